@@ -6,8 +6,9 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads import quantiles
 from payloads.isr.amp_mask import find_railed, mask_amp, mask_dark_part
-from payloads.isr.dead_amps import DEAD_LEVEL_E, LIT_E, find_dead
+from payloads.isr.dead_amps import DEAD_LEVEL_E, find_dead, is_lit
 from payloads.isr.inputs import (
     IsrInputs,
     IsrPlanes,
@@ -27,7 +28,7 @@ def measure_amps(frame: Frame, inputs: IsrInputs, planes: IsrPlanes, off: Mappin
     reads = {amp.name: scatter_reads(amp) for amp in frame.detector.amps}
     medians, stdevs, noises = np.full((3, len(layout.names)), np.nan)
     overscans = measure_levels(planes.levels[:, box.y0 : box.y1])
-    parallels = np.median(planes.parallel_levels, axis=1)
+    parallels = quantiles.medians(planes.parallel_levels)
     for place, amp_name in enumerate(layout.names):
         x0, y0 = (int(value) for value in layout.place[place, :2])
         statistics = measure_region(planes.image, planes.mask, (slice(y0, y0 + box.height), slice(x0, x0 + box.width)))
@@ -64,12 +65,12 @@ def measure_amps(frame: Frame, inputs: IsrInputs, planes: IsrPlanes, off: Mappin
         frame.metrics["n_excluded_amps"] = len(layout.names) - int(sum(name not in off for name in layout.names))
     frame.metrics.update(
         {
-            f"image_median_{unit}": float(np.median(medians)) if len(medians) else None,
-            f"image_stdev_{unit}": float(np.median(stdevs)) if len(stdevs) else None,
+            f"image_median_{unit}": quantiles.median(medians) if len(medians) else None,
+            f"image_stdev_{unit}": quantiles.median(stdevs) if len(stdevs) else None,
             "amp_median_scatter": float(np.std(medians) / abs(np.mean(medians)))
             if len(medians) and abs(np.mean(medians)) > 0
             else None,
-            "read_noise_median_electron": float(np.median(noises)) if len(noises) else None,
+            "read_noise_median_electron": quantiles.median(noises) if len(noises) else None,
             "read_noise_max_electron": float(np.max(noises)) if len(noises) else None,
             "n_saturated": int(on[0]),
             "n_suspect": int(on[1]),
@@ -91,7 +92,7 @@ def _mask_railed(
     railed = np.asarray(find_railed(planes, inputs.layout) & np.array([name not in off for name in names]))
     others = medians[~railed & np.isfinite(medians)]
     for place in np.flatnonzero(railed):
-        value = np.median(others) if len(others) else inputs.saturation[place] * inputs.gain[place]
+        value = quantiles.median(others) if len(others) else inputs.saturation[place] * inputs.gain[place]
         stand_in = float(value) if inputs.interpolate else None
         mask_amp(planes, inputs.layout, int(place), value=stand_in, plane=SAT)
         row = dict.fromkeys((f"image_{what}_{unit}" for what in ("median", "mean", "stdev")), None)
@@ -112,12 +113,12 @@ def _mask_dead(
         return np.zeros(len(layout.names), dtype=np.bool_)
     used = inputs.gain * inputs.photon_gain
     known = noises[np.isfinite(noises)]
-    usual = float(np.median(known)) if len(known) else np.nan
-    if not usual >= float(np.median(used)):
+    usual = quantiles.median(known) if len(known) else np.nan
+    if not usual >= quantiles.median(used):
         usual = np.nan  # Noise below one count is measured too badly to find missing noise.
     levels = medians * inputs.photon_gain
     dead = find_dead(noises, levels, usual_noise_e=usual)
-    if np.isfinite(levels).any() and np.nanpercentile(levels, 90) > LIT_E:
+    if is_lit(levels):
         for place in np.flatnonzero(~dead & np.isfinite(levels)):
             least = DEAD_LEVEL_E / inputs.photon_gain[place]
             if mask_dark_part(planes, layout, int(place), least=least, is_filled=inputs.interpolate):
@@ -127,7 +128,7 @@ def _mask_dead(
     if not dead.any():
         return dead
     lit = medians[~dead & np.isfinite(medians)]
-    value = float(np.median(lit)) if len(lit) else 0.0
+    value = quantiles.median(lit) if len(lit) else 0.0
     for place in np.flatnonzero(dead):
         mask_amp(planes, layout, int(place), value=value if inputs.interpolate else None)
         frame.amps[layout.names[place]].update(

@@ -5,10 +5,17 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.quantiles import percentiles
+
 DEAD_NOISE_PART = 0.25
 """An amp with less than this fraction of the usual read noise is dead."""
 DEAD_LEVEL_E, LIT_E = 5.0, 50.0
 """An amp with less light than the first value is dead if the others have more than the second [electron]."""
+
+
+def is_lit(level_e: NDArray[Any]) -> bool:
+    """Whether the brightest amps have light; most amps or whole CCDs may be dead."""
+    return percentiles(level_e, 90)[0] > LIT_E
 
 
 def find_dead(noise_e: NDArray[Any], level_e: NDArray[Any], *, usual_noise_e: float) -> NDArray[np.bool_]:
@@ -26,8 +33,6 @@ def find_dead(noise_e: NDArray[Any], level_e: NDArray[Any], *, usual_noise_e: fl
     >>> find_dead(np.array([6.0, 1.0, 6.0]), np.array([300.0, 290.0, 0.0]), usual_noise_e=6.0).tolist()
     [False, True, True]
     """
-    # Most amps or whole CCDs may be dead, so compare with the brightest amps.
-    sky = float(np.nanpercentile(level_e, 90)) if np.isfinite(level_e).any() else np.nan
     with np.errstate(invalid="ignore"):
         dead = np.asarray(noise_e < DEAD_NOISE_PART * usual_noise_e)
-        return np.asarray(dead | ((sky > LIT_E) & (level_e < DEAD_LEVEL_E)))
+        return np.asarray(dead | (is_lit(level_e) & (level_e < DEAD_LEVEL_E)))

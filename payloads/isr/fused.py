@@ -198,6 +198,7 @@ def run_kernels(readout: ReadOut, inputs: IsrInputs, planes: IsrPlanes) -> None:
         np.float32(inputs.dark_scale),
         _readonly(inputs.defects, np.uint8, 2),
         _readonly(inputs.flat, np.float32, 2),
+        _readonly(np.arange(layout.height) if inputs.calib_rows is None else inputs.calib_rows, np.int64, 1),
         inputs.interpolate,
         planes.image,
         planes.mask,

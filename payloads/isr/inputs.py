@@ -5,9 +5,9 @@ numpy) and `payloads.isr.kernels` (fast and compiled) use only these.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import combinations
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -113,7 +113,7 @@ def layout_of(amps: tuple[Amp, ...], *, height: int, width: int) -> AmpLayout:
         serial=overscan_range(serial.x0, serial.width) if serial else None,
         parallel=overscan_range(parallel.y0, parallel.height) if parallel else None,
         place=place,
-        bands=np.unique(place[:, [1, 3]], axis=0),
+        bands=np.array(sorted({(amp.trimmed.y0, amp.flip_y) for amp in amps}), dtype=np.int64),
         height=height,
         width=width,
     )
@@ -145,6 +145,8 @@ class IsrInputs:
         Factor for the dark: the dark time [s].
     defects : ndarray of shape (height, width), uint8
         Nonzero is bad.
+    calib_rows : ndarray of shape (n_rows,)
+        Row of these four planes for each row of the image, if that has only some of the detector's.
     interpolate
         Whether pixels without a value are interpolated from their neighbours in the row.
     """
@@ -167,6 +169,15 @@ class IsrInputs:
     flat: NDArray[np.float32] | None = None
     defects: NDArray[np.uint8] | None = None
     interpolate: bool = True
+    calib_rows: NDArray[np.intp] | None = None
+
+    def with_cut_calibs(self) -> "IsrInputs":
+        """Return the same with calibs of the image's shape, for steps that work on whole planes."""
+        if self.calib_rows is None:
+            return self
+        planes = {"bias": self.bias, "dark": self.dark, "flat": self.flat, "defects": self.defects}
+        cut: dict[str, Any] = {name: plane[self.calib_rows] for name, plane in planes.items() if plane is not None}
+        return replace(self, calib_rows=None, **cut)
 
 
 @dataclass

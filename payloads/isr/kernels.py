@@ -266,7 +266,7 @@ def make_buffers(
 @kernel(allocates=False, error_model="numpy")
 def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
     plane, levels, parallel, place, order, bands, size, electronics, adc_max, unmix, knots, pieces, nearby, bins_per_unit,  # noqa: ANN001
-    bias, dark, dark_scale, defects, flat, interpolate, image, mask, variance, binned, counts, runs,  # noqa: ANN001
+    bias, dark, dark_scale, defects, flat, calib_rows, interpolate, image, mask, variance, binned, counts, runs,  # noqa: ANN001
     means, flagged, buffers,  # noqa: ANN001
 ):  # fmt: skip
     """Apply all corrections to all pixels.
@@ -296,6 +296,8 @@ def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
         As from `payloads.isr.overscan.unmixing`.
     knots, pieces, nearby, bins_per_unit
         As in `payloads.isr.linearity.Linearity`.
+    calib_rows : ndarray of shape (height,), int64
+        Row of the calibs for each row of the image.
     image, mask, variance, binned, counts
         Written.
     runs : ndarray of shape (n, 3), int64
@@ -348,8 +350,9 @@ def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
                 row = line
                 if has_flags[amp]:
                     _reverse_row(flags[amp], line_flags)
-            row_bias, row_dark = bias[min(y, bias.shape[0] - 1), x0:x1], dark[min(y, dark.shape[0] - 1), x0:x1]
-            row_flat, row_defects = flat[min(y, flat.shape[0] - 1), x0:x1], defects[min(y, defects.shape[0] - 1), x0:x1]
+            v = calib_rows[y]
+            row_bias, row_dark = bias[min(v, bias.shape[0] - 1), x0:x1], dark[min(v, dark.shape[0] - 1), x0:x1]
+            row_flat, row_defects = flat[min(v, flat.shape[0] - 1), x0:x1], defects[min(v, defects.shape[0] - 1), x0:x1]
             row_image, row_mask, row_variance = image[y, x0:x1], mask[y, x0:x1], variance[y, x0:x1]
             noise_variance, per_photon = electronics[amp, 2], electronics[amp, 1]
             is_sound = _finish_row(
@@ -416,7 +419,7 @@ def _or_row(calib: NDArray[Any], value: float, image: NDArray[np.float32]) -> ND
 
 def calibrate(  # type: ignore[no-untyped-def] # noqa: ANN201
     plane, levels, parallel, place, order, bands, size, electronics, adc_max, unmix, knots, pieces, nearby, bins_per_unit,  # noqa: ANN001
-    bias, dark, dark_scale, defects, flat, interpolate, image, mask, variance, binned, counts, runs,  # noqa: ANN001
+    bias, dark, dark_scale, defects, flat, calib_rows, interpolate, image, mask, variance, binned, counts, runs,  # noqa: ANN001
     means=None, flagged=None,  # noqa: ANN001
 ):  # fmt: skip
     """Apply all corrections to all pixels: `calibrate_rows`, also without some calibs, which are then of shape (0, 0)."""
@@ -427,5 +430,5 @@ def calibrate(  # type: ignore[no-untyped-def] # noqa: ANN201
     return calibrate_rows(
         plane, levels, parallel, place, order, bands, size, electronics, adc_max, unmix, knots, pieces, nearby, bins_per_unit,
         _or_row(bias, 0, image), _or_row(dark, 0, image), dark_scale, _or_row(defects, 0, image), _or_row(flat, 1, image),
-        interpolate, image, mask, variance, binned, counts, runs, means, flagged, buffers,
+        calib_rows, interpolate, image, mask, variance, binned, counts, runs, means, flagged, buffers,
     )  # fmt: skip

@@ -19,6 +19,7 @@ from payloads.isr.inputs import IsrInputs, IsrPlanes
 from payloads.isr.stability import correlate_levels, find_bias_shifts, without_drift
 from payloads.kernel import kernel
 from payloads.plugin import Frame, PayloadConfig
+from payloads.quantiles import median
 
 
 class OptionalSteps(PayloadConfig):
@@ -133,7 +134,8 @@ def apply_optional_steps(
     deferred = frame.calibs.get("serial_cti") if steps.serial_cti and is_charge else None
     layout = inputs.layout
     if kernel is not None or deferred is not None:
-        flat, dark, dark_scale = _plane(inputs.flat), _plane(inputs.dark), np.float32(inputs.dark_scale)
+        cut = inputs.with_cut_calibs()
+        flat, dark, dark_scale = _plane(cut.flat), _plane(cut.dark), np.float32(inputs.dark_scale)
         _put_back(planes.image, flat, dark, dark_scale)
         if deferred is not None:
             correct_serial_cti(
@@ -166,7 +168,7 @@ def apply_optional_steps(
             planes.variance,
             planes.mask,
             pixel_scale_arcsec=frame.camera.plate_scale_arcsec_per_mm * frame.detector.pixel_mm,
-            per_photon=float(np.median(1.0 / inputs.photon_gain)),
+            per_photon=median(1.0 / inputs.photon_gain),
             config=steps.cosmic_ray_search,
         )
         if planes.blocks is not None:

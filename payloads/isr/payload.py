@@ -99,14 +99,14 @@ class Isr:
         pool, rows = self._pool, np.arange(opened.shape[0])
         if strips is not None:
             pool, rows = self._strip_pool, segment_rows(inputs.layout, strips, opened.shape[0])
-            inputs = cut_inputs(inputs, strips, pool)
+            inputs = cut_inputs(inputs, strips)
         planes, readout = pool.take(inputs.layout, len(rows), opened.shape[1])
         if read_segments(opened, inputs.layout, readout, self._scratch, rows=None if strips is None else rows):
             run_kernels(readout, inputs, planes)
             overscan_rows = readout.parallel
         else:
             stack = SegmentReader().read_all(opened).pixels.take(rows, axis=1)
-            planes = run_steps(stack, inputs)
+            planes = run_steps(stack, inputs.with_cut_calibs())
             box = inputs.layout.data
             overscan_rows = stack[:, slice(*inputs.layout.parallel or (0, 0)), box.x0 : box.x1]
         if inputs.layout.serial is None and inputs.parallel_overscan:

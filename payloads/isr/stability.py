@@ -10,6 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.isr.smoothing import running_mean, running_median
+from payloads.quantiles import medians
 
 WINDOW = 30
 """Number of rows on both sides of a step whose means are compared."""
@@ -88,7 +89,7 @@ def _find_shifts(levels: NDArray[np.float32], window: int) -> list[list[BiasShif
     # Differences between neighbouring rows give the noise, independent of slow changes. Levels are multiples of half a
     # count, and so is the median of the differences; therefore it is only used to exclude outliers.
     change = np.diff(values, axis=1)
-    usual = 1.4826 * np.median(np.abs(change), axis=1, keepdims=True)
+    usual = 1.4826 * medians(np.abs(change))[:, None]
     is_noise = np.abs(change) <= 4.0 * np.maximum(usual, LEVEL_STEP_ADU)
     n_noise = np.maximum(is_noise.sum(axis=1, keepdims=True), 1)
     noise = np.sqrt((change**2 * is_noise).sum(axis=1, keepdims=True) / n_noise / 2.0)

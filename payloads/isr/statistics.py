@@ -8,6 +8,7 @@ from numpy.typing import NDArray
 from payloads.isr.steps import CLIPPED_SIGMA_BIAS, SIGMA_PER_IQR
 from payloads.kernel import kernel
 from payloads.mask import NOT_FOR_STATISTICS
+from payloads.quantiles import medians
 from payloads.ranks import mean_of_ranks, sort
 
 ROW_STEP = 32
@@ -145,7 +146,7 @@ def measure_levels(levels: NDArray[np.float32]) -> list[tuple[float, float, floa
     if levels.size and not np.isnan(levels).any():
         # All amps at once, as nearly always.
         drifts = levels[:, -N_END_ROWS:].mean(axis=1) - levels[:, :N_END_ROWS].mean(axis=1)
-        statistics = np.median(levels, axis=1), levels.std(axis=1, dtype=np.float64), drifts
+        statistics = medians(levels), levels.std(axis=1, dtype=np.float64), drifts
         return [(float(level), float(scatter), float(drift)) for level, scatter, drift in zip(*statistics, strict=True)]
     known = (row[~np.isnan(row)] for row in levels)
     return [measure_levels(row[None])[0] if len(row) else None for row in known]

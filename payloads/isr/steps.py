@@ -12,6 +12,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads import quantiles
 from payloads.isr import linearity
 from payloads.isr.inputs import AmpLayout, IsrInputs, IsrPlanes
 from payloads.isr.smoothing import running_median
@@ -124,8 +125,8 @@ def serial_levels(stack: NDArray[Any], columns: tuple[int, int]) -> Array:
             overall = np.nanmedian(np.nanmedian(rows, axis=1))
             rows = np.where(np.abs(rows - overall) <= MAX_DEVIATION_ADU, rows, np.nan)
             # Without missing pixels both functions give the same result, but nanpercentile loops over rows in Python.
-            quantiles = np.nanpercentile if np.isnan(rows).any() else np.percentile
-            q1, median, q3 = quantiles(rows, [25, 50, 75], axis=1)
+            percentile = np.nanpercentile if np.isnan(rows).any() else np.percentile
+            q1, median, q3 = percentile(rows, [25, 50, 75], axis=1)
             sigma = SIGMA_PER_IQR * (q3 - q1)
             usual = np.nanmedian(sigma)
             sigma = np.where(sigma > 2.0 * usual, usual, sigma)
@@ -234,7 +235,7 @@ def parallel_levels(
             for amp in amps:
                 overall[amp] = np.median(columns[amp][~bad[amp]])
         else:
-            overall[...] = np.median(columns, axis=1)
+            overall[...] = quantiles.medians(columns)
         far = rows > (overall + PARALLEL_DEVIATION_ADU * gain).astype(rows.dtype)[:, None, None]
         for amp, x in np.argwhere(far.any(axis=1) & ~bad):
             kept = rows[amp, :, x][~far[amp, :, x]]

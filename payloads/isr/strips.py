@@ -1,12 +1,10 @@
 """Cut the geometry of the amps, the calibs and the masks to strips of rows, so that one pass calibrates part or whole."""
 
 from dataclasses import replace
-from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.isr.fused import PlanePool
 from payloads.isr.inputs import AmpLayout, IsrInputs
 from payloads.row_strips import RowStrips
 
@@ -17,23 +15,9 @@ def segment_rows(layout: AmpLayout, strips: RowStrips, raw_height: int) -> NDArr
     return np.concatenate((np.arange(box.y0), box.y0 + strips.amp_rows, np.arange(box.y1, raw_height)))
 
 
-def cut_inputs(inputs: IsrInputs, strips: RowStrips, pool: PlanePool) -> IsrInputs:
+def cut_inputs(inputs: IsrInputs, strips: RowStrips) -> IsrInputs:
     """Return the corrections for segments that have only their `segment_rows`."""
-
-    def cut(name: str, plane: NDArray[Any] | None) -> NDArray[Any] | None:
-        if plane is None:
-            return None
-        out = pool.array(name, (len(strips.rows), plane.shape[1]), plane.dtype.type)
-        return np.concatenate([plane[start : start + strips.strip_height] for start in strips.starts], out=out)
-
-    return replace(
-        inputs,
-        layout=_cut_layout(inputs.layout, strips),
-        bias=cut("bias", inputs.bias),
-        dark=cut("dark", inputs.dark),
-        flat=cut("flat", inputs.flat),
-        defects=cut("defects", inputs.defects),
-    )
+    return replace(inputs, layout=_cut_layout(inputs.layout, strips), calib_rows=strips.rows)
 
 
 def _cut_layout(layout: AmpLayout, strips: RowStrips) -> AmpLayout:

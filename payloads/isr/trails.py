@@ -8,6 +8,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.quantiles import median, medians
+
 MAD_TO_SIGMA = 1.4826
 MIN_FADING_SIGMA = 4.0
 """Least excess fading of a row's overscan from its first to its last quarter, compared with the usual one, in standard
@@ -45,8 +47,8 @@ def level_trailed_rows(levels: NDArray[np.float32], fading: NDArray[np.float32])
     levels, fading : ndarray of shape (n_amps, n_rows), float32, ADU
     """
     sample = fading[:, :: max(1, fading.shape[1] // N_SAMPLE)]
-    usual = np.median(sample, axis=1, keepdims=True)
-    scatter = MAD_TO_SIGMA * np.median(np.abs(sample - usual), axis=1, keepdims=True)
+    usual = medians(sample)[:, None]
+    scatter = MAD_TO_SIGMA * medians(np.abs(sample - usual))[:, None]
     suspects = fading > usual + MIN_FADING_SIGMA * scatter
     for amp in np.flatnonzero(suspects.any(axis=1)):
         level = levels[amp]
@@ -55,9 +57,9 @@ def level_trailed_rows(levels: NDArray[np.float32], fading: NDArray[np.float32])
             continue
         rows = np.flatnonzero(suspects[amp])
         first = np.clip(np.searchsorted(sound, rows) - N_NEAR, 0, len(sound) - 2 * N_NEAR)
-        near = np.median(level[sound[first[:, None] + np.arange(2 * N_NEAR)]], axis=1)
+        near = medians(level[sound[first[:, None] + np.arange(2 * N_NEAR)]])
         # Use differences of neighbours, so that a slow drift does not count as noise. Levels are medians of whole
         # counts, so differences of half a count do not count either.
-        noise = max(MAD_TO_SIGMA * float(np.median(np.abs(np.diff(level[sound])))) / np.sqrt(2.0), 0.5)
+        noise = max(MAD_TO_SIGMA * median(np.abs(np.diff(level[sound]))) / np.sqrt(2.0), 0.5)
         trailed = level[rows] - near > MIN_EXCESS_SIGMA * noise
         level[rows[trailed]] = near[trailed]

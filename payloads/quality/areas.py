@@ -35,6 +35,7 @@ from payloads.quality.astrometry import Solution, project
 from payloads.quality.cores import measure_cores, measure_halo
 from payloads.quality.measure import SIGMA_TO_FWHM, Quality
 from payloads.quality.streaks import find_streaks
+from payloads.quantiles import median
 from payloads.row_strips import RowStrips
 
 Columns = dict[str, list[float | None]]
@@ -92,7 +93,7 @@ class MeasuredImage:
     @cached_property
     def sigma_px(self) -> float:
         """Width of the usual star."""
-        return float(np.median(self.quality.stars.sigma_px[self.quality.stars.is_psf]))
+        return median(self.quality.stars.sigma_px[self.quality.stars.is_psf])
 
     @cached_property
     def stars(self) -> Array:
@@ -112,7 +113,7 @@ class MeasuredImage:
             return math.nan, math.nan
         cores = measure_cores(self.image, None, self.stars[usual], sky=self.quality.sky, sigma_px=self.sigma_px)
         zero_mag = self.total_mag[usual] + 2.5 * np.log10(np.maximum(cores.flux, 1e-9))
-        return float(np.median(zero_mag)), float(np.median(cores.spread))
+        return median(zero_mag), median(cores.spread)
 
     @property
     def sure_mag(self) -> float:
@@ -184,7 +185,7 @@ def _means(plane: NDArray[Any]) -> Array:
 def _sky(measured: MeasuredImage) -> Columns:
     sky, size = measured.quality.sky, (SKY_SIDE, SKY_SIDE)
     smooth_e = measured.gain * np.asarray(cv2.resize(sky.level_map, size))
-    usual = max(float(np.median(smooth_e)), LEAST_SKY_E)
+    usual = max(median(smooth_e), LEAST_SKY_E)
     dark = usual / np.where(smooth_e > LIT * usual, smooth_e, usual)
     # The smooth map lacks narrow shadows. The brightest quarter of an area's points may be on stars.
     points = np.ix_(*((2 * np.arange(SKY_SIDE) + 1) * side // (2 * SKY_SIDE) for side in sky.subtracted.shape))

@@ -41,6 +41,10 @@ class Cores:
     planes: NDArray[np.int32]
 
 
+def _finite(pixels: NDArray[np.float32]) -> NDArray[np.float32]:
+    return pixels if np.isfinite(pixels).all() else np.nan_to_num(pixels)
+
+
 def measure_cores(
     image: NDArray[np.float32], mask: NDArray[np.int32] | None, places: Array, *, sky: Sky, sigma_px: float
 ) -> Cores:
@@ -52,7 +56,7 @@ def measure_cores(
     columns, rows = np.rint(x).astype(np.intp) + steps, np.rint(y).astype(np.intp) + steps
     height, width = image.shape
     pixels = (width * rows.clip(0, height - 1))[:, :, None] + columns.clip(0, width - 1)[:, None, :]
-    stamps = np.nan_to_num(image.take(pixels), copy=False) - level_at(sky, x[:, 0], y[:, 0])[:, None, None]
+    stamps = _finite(image.take(pixels)) - level_at(sky, x[:, 0], y[:, 0])[:, None, None]
     flux = np.zeros(len(places))
     for _ in range(2):  # the first round finds the centre
         across, up = (np.exp(-0.5 * (offset / sigma_px) ** 2) for offset in (columns - x, rows - y))
@@ -91,7 +95,7 @@ def measure_halo(
         np.rint(places[:, axis, None, None] + offset).astype(np.intp).clip(0, image.shape[1 - axis] - 1)
         for axis, offset in enumerate((rings.real, rings.imag))
     )
-    levels = np.sort(np.nan_to_num(image[rows, columns]), axis=2)[:, :, N_ON_RING // 2]  # a median ignores neighbours
+    levels = np.sort(_finite(image[rows, columns]), axis=2)[:, :, N_ON_RING // 2]  # a median ignores neighbours
     n_rings, area_px = len(HALO_RINGS), 2.0 * math.pi * fwhm_px**2 * np.array(HALO_RINGS)
     halo = (levels[:, :n_rings] - levels[:, n_rings:].mean(axis=1, keepdims=True)) @ area_px
     error = 1.25 * noise * math.sqrt((area_px @ area_px + area_px.sum() ** 2 / len(SKY_RINGS)) / N_ON_RING)

@@ -12,6 +12,7 @@ from payloads.quality.photometry import Fluxes, measure_fluxes
 from payloads.quality.profile import StackedProfile, measure_profile
 from payloads.quality.sky import Sky, Sources, Workspace, choose_bin_factor, detect_sources, level_at, measure_sky
 from payloads.quality.stars import Stars, choose_candidates, mark_star_locus, measure_moments
+from payloads.quantiles import median
 from payloads.small_blocks import SmallBlocks
 
 SIGMA_TO_FWHM = math.sqrt(8.0 * math.log(2.0))
@@ -80,11 +81,8 @@ def _select(stars: Stars, keep: NDArray[np.bool_]) -> Stars:
 
 def _count_star_like(sources: Sources, stars: Stars) -> int:
     """Count the sources with the width of those at the positions of PSF stars."""
-    widths = [
-        sources.sigma_px[int(np.argmin((sources.x - x) ** 2 + (sources.y - y) ** 2))]
-        for x, y in zip(stars.x[stars.is_psf][:50], stars.y[stars.is_psf][:50], strict=True)
-    ]
-    middle = float(np.median(widths))
+    x, y = stars.x[stars.is_psf][:50, None], stars.y[stars.is_psf][:50, None]
+    middle = median(sources.sigma_px[np.argmin((sources.x - x) ** 2 + (sources.y - y) ** 2, axis=1)])
     # Faint sources have only their cores above the threshold, so narrower sources also count as stars.
     return int(np.count_nonzero((sources.sigma_px < 1.6 * middle) & (sources.sigma_px > 0.3 * middle)))
 
@@ -144,8 +142,8 @@ def measure_quality(
     if len(sources) == 0:
         return Quality(sky, sources, nothing, no_flux, None, 0.0, 0, "no sources detected")
     lonely = np.flatnonzero(~sources.is_blended)[:N_GUESS]
-    guess = max(1.0, _narrowed(float(np.median(sources.sigma_px[lonely])), sky.factor)) if len(lonely) else 2.0
-    reach = _narrowed(float(np.median(sources.major_px[lonely])), sky.factor) if len(lonely) else 2.0
+    guess = max(1.0, _narrowed(median(sources.sigma_px[lonely]), sky.factor)) if len(lonely) else 2.0
+    reach = _narrowed(median(sources.major_px[lonely]), sky.factor) if len(lonely) else 2.0
     least = int(np.clip(round(3.2 / pixel_scale_arcsec), 8, 16))
     half = int(np.clip(math.ceil(7.0 * reach), least, 48))
     stars = nothing
@@ -173,7 +171,7 @@ def measure_quality(
             break
     n_psf = int(np.count_nonzero(stars.is_psf))
     psf_stars = _select(stars, stars.is_psf)
-    sigma = float(np.median(psf_stars.sigma_px)) if n_psf else guess
+    sigma = median(psf_stars.sigma_px) if n_psf else guess
     radius = min(told.aperture_fwhm * SIGMA_TO_FWHM * sigma, half - 1.0)
     fluxes = measure_fluxes(image, stars, radius_px=radius, pixel_noise=sky.noise or 0.0, gain=gain)
     if n_psf < 3:

@@ -7,6 +7,7 @@ import numpy as np
 
 from payloads.measured import Metric
 from payloads.quality.sky import Sources
+from payloads.quantiles import median, medians
 
 N_BRIGHT = 100
 """Brightest sources that are compared."""
@@ -35,9 +36,9 @@ def find_moves(sources: Sources, *, scale_arcsec: float) -> dict[str, Metric]:
     if n < MIN_SOURCES:
         return moves
     major, width = sources.major_px[:n], np.maximum(sources.sigma_px[:n], 0.3)
-    length_arcsec = float(np.median(major)) * scale_arcsec * 12.0**0.5
+    length_arcsec = median(major) * scale_arcsec * 12.0**0.5
     moves["source_length_arcsec"] = length_arcsec
-    moves["source_axis_ratio"] = float(np.median((major / width) ** 2))
+    moves["source_axis_ratio"] = median((major / width) ** 2)
     # The fainter of two images may be below the brightest sources, so companions are sought among twice as many.
     x, y = sources.x[: 2 * n] * scale_arcsec, sources.y[: 2 * n] * scale_arcsec
     apart2 = (x[:n, None] - x) ** 2 + (y[:n, None] - y) ** 2
@@ -59,5 +60,5 @@ def find_moves(sources: Sources, *, scale_arcsec: float) -> dict[str, Metric]:
     # The cells give the move only to their own size; the pairs that voted for it give it exactly.
     voters = shifts[((cells >= place) & (cells <= np.add(place, 1))).all(axis=1)]
     if len(voters):
-        moves["double_distance_arcsec"] = float(np.hypot(*np.median(voters, axis=0)))
+        moves["double_distance_arcsec"] = float(np.hypot(*medians(voters.T)))
     return moves

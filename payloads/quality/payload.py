@@ -8,6 +8,7 @@ from typing import Any, ClassVar
 import numpy as np
 from pydantic import Field
 
+from payloads import quantiles
 from payloads.focus.donut import DonutSettings, donut_columns, donut_metrics, measure_donuts
 from payloads.plugin import Frame, Metric, PayloadConfig
 from payloads.quality.areas import MeasuredImage, measure_areas
@@ -241,8 +242,8 @@ def _psf_metrics(quality: Quality, scale_arcsec: float) -> dict[str, Metric]:
         **{f"psf_{name}": values for name, values in stars.named_higher().items()},
     }
     table = np.stack([values[psf] for values in columns.values()])
-    medians = np.median(table, axis=1)
-    scatters = MAD_TO_SIGMA * np.median(np.abs(table[:3] - medians[:3, None]), axis=1)
+    medians = quantiles.medians(table)
+    scatters = MAD_TO_SIGMA * quantiles.medians(np.abs(table[:3] - medians[:3, None]))
     metrics: dict[str, Metric] = {name: float(value) for name, value in zip(columns, medians, strict=True)}
     names = ("psf_fwhm_scatter_arcsec", "psf_e1_scatter", "psf_e2_scatter")
     metrics |= {name: float(value) for name, value in zip(names, scatters, strict=True)}

@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 from payloads.quality.kernels import cut_stamp
 from payloads.quality.sky import NO_MASK
 from payloads.quality.stars import REJECT, Stars
+from payloads.quantiles import median
 
 N_STARS = 24
 """Number of stacked stars: some 5000 pixels; more would not change the result."""
@@ -84,6 +85,22 @@ def _fit_moffat(r2: NDArray[np.float64], values: NDArray[np.float64]) -> NDArray
     return None
 
 
+def _cut_stamps(
+    image: NDArray[np.float32], mask: NDArray[np.int32], stars: Stars, half_size_px: int
+) -> tuple[NDArray[np.intp], NDArray[np.float32], NDArray[np.float64], NDArray[np.float64]]:
+    """Return which of the brightest stars have a stamp, these stamps without sky, and their pixels' offsets in x and y."""
+    size = 2 * half_size_px + 1
+    x0, y0 = (np.rint(place[:N_STARS]).astype(np.intp) - half_size_px for place in (stars.x, stars.y))
+    is_inside = (x0 >= 0) & (y0 >= 0) & (x0 + size <= image.shape[1]) & (y0 + size <= image.shape[0])
+    stamps, ring = np.empty((len(x0), size, size), dtype=np.float32), np.full(len(x0), np.nan)
+    for k in np.flatnonzero(is_inside):
+        _, ring[k] = cut_stamp(image, mask, REJECT, int(x0[k]), int(y0[k]), 0.0, 0.75 * half_size_px, stamps[k])
+    used, steps = np.flatnonzero(np.isfinite(ring)), np.arange(size)
+    above = (ring[used] - stars.background[used]).astype(np.float32)  # use the same sky level as for the moments
+    dx, dy = steps - (stars.x[used] - x0[used])[:, None], steps - (stars.y[used] - y0[used])[:, None]
+    return used, stamps[used] + above[:, None, None], dx[:, None, :], dy[:, :, None]
+
+
 def measure_profile(
     image: NDArray[np.float32], mask: NDArray[np.int32] | None, stars: Stars, *, half_size_px: int
 ) -> StackedProfile | None:
@@ -106,46 +123,21 @@ def measure_profile(
     2.355 sigma; for the Moffat of a seeing disk (beta 2.5-4) it is 5-10 % below that, as the adaptive weight
     reaches into the wings.
     """
-    n = min(len(stars), N_STARS)
-    if n == 0:
+    used, stamps, dx, dy = _cut_stamps(image, NO_MASK if mask is None else mask, stars, half_size_px)
+    ixx, iyy, ixy = (moment[used, None, None] for moment in (stars.ixx, stars.iyy, stars.ixy))
+    det = ixx * iyy - ixy**2
+    r2 = (iyy / det * dx**2 + ixx / det * dy**2) - 2.0 * ixy / det * dx * dy
+    norm = (np.exp(-0.5 * r2) * stamps).sum(axis=(1, 2), keepdims=True)
+    near = (r2 < REACH**2) & (norm > 0.0)
+    if not near.any():
         return None
-    size = 2 * half_size_px + 1
-    stamp = np.empty((size, size), dtype=np.float32)
-    grid_y, grid_x = np.mgrid[:size, :size]
-    radii: list[NDArray[np.float64]] = []
-    values: list[NDArray[np.float64]] = []
-    planes = NO_MASK if mask is None else mask
-    sigma = stars.sigma_px
-    height, width = image.shape
-    for k in range(n):
-        x0, y0 = round(float(stars.x[k])) - half_size_px, round(float(stars.y[k])) - half_size_px
-        if x0 < 0 or y0 < 0 or x0 + size > width or y0 + size > height:
-            continue
-        _, background = cut_stamp(image, planes, REJECT, x0, y0, 0.0, 0.75 * half_size_px, stamp)
-        if not math.isfinite(background):
-            continue
-        stamp += np.float32(background - stars.background[k])  # use the same sky level as for the moments
-        dx, dy = grid_x - (stars.x[k] - x0), grid_y - (stars.y[k] - y0)
-        ixx, iyy, ixy = stars.ixx[k], stars.iyy[k], stars.ixy[k]
-        det = ixx * iyy - ixy**2
-        r2 = (iyy * dx**2 - 2.0 * ixy * dx * dy + ixx * dy**2) / det
-        near = r2 < REACH**2
-        weight = np.exp(-0.5 * r2)
-        norm = float((weight * stamp).sum())
-        if norm <= 0.0:
-            continue
-        radii.append(r2[near])
-        # Divide by the amplitude of the adaptive Gaussian, so that all profiles have the same height.
-        values.append(stamp[near].astype(np.float64) * (math.pi * math.sqrt(det)) / norm)
-    if not radii:
-        return None
-    r2_all, value_all = np.concatenate(radii), np.concatenate(values)
-
+    # Divide by the amplitude of the adaptive Gaussian, so that all profiles have the same height.
+    values = stamps * (math.pi * np.sqrt(det) / np.where(norm > 0.0, norm, 1.0))
     # A linear loss preserves the peak. Robust fits are unnecessary, because the stars are isolated.
-    moffat = _fit_moffat(r2_all, value_all)
+    moffat = _fit_moffat(r2[near], values[near])
     if moffat is None:
         return None
     _, log_alpha2, log_beta = moffat
     half_radius2 = math.exp(log_alpha2) * math.expm1(math.log(2.0) * math.exp(-log_beta))
-    fwhm_px = 2.0 * math.sqrt(half_radius2) * float(np.median(sigma[:n]))
-    return StackedProfile(fwhm_px, math.exp(log_beta)) if 0.0 < fwhm_px < size else None
+    fwhm_px = 2.0 * math.sqrt(half_radius2) * median(stars.sigma_px[:N_STARS])
+    return StackedProfile(fwhm_px, math.exp(log_beta)) if 0.0 < fwhm_px < 2 * half_size_px + 1 else None

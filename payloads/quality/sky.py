@@ -17,6 +17,7 @@ from payloads.mask import BAD, CR, NO_DATA, SAT, UNMASKEDNAN
 from payloads.quality.binning import bin_image
 from payloads.quality.detect import SearchPlanes, detect
 from payloads.quality.kernels import MAD_TO_SIGMA, sample_residuals, subtract_level
+from payloads.quantiles import median, percentiles
 from payloads.small_blocks import SIDE, SmallBlocks
 
 NOT_DETECTABLE = BAD | CR | NO_DATA | UNMASKEDNAN
@@ -140,7 +141,7 @@ def _rise(cells: NDArray[np.float32]) -> float:
     """Return the typical change of the sky across a cell."""
     steps = [np.abs(np.diff(cells, axis=axis)).ravel() for axis in (0, 1)]
     both = np.concatenate(steps)
-    return 2.0 * float(np.median(both)) if both.size else 0.0
+    return 2.0 * median(both) if both.size else 0.0
 
 
 def measure_sky(
@@ -207,15 +208,15 @@ def measure_sky(
     step = max(1, math.isqrt(image.size // N_NOISE_SAMPLES) + 1)
     n = sample_residuals(image, planes, NOT_DETECTABLE | SAT, level_map, factor * every, step, work.samples)
     subtract_level(binned, level_map, every)
-    low, high = np.percentile(cells, (5.0, 95.0))
+    low, high = percentiles(cells, 5.0, 95.0)
     # The scatter within the cells includes the slope of the sky.
     sparse = slice(None, None, max(1, math.isqrt(binned.size // N_BLOCK_SAMPLES)))
     about_level = clipped_scatter(binned[sparse, sparse][~not_sky[sparse, sparse]])
     block_noise = min(noise_in_cells, about_level or math.inf)
     return Sky(
-        level=float(np.median(cells)),
+        level=median(cells),
         noise=clipped_scatter(work.samples[:n]),
-        gradient=float(high - low),
+        gradient=high - low,
         subtracted=binned,
         level_map=level_map,
         unusable=unusable,

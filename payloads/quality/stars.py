@@ -14,6 +14,7 @@ from payloads.mask import CR, EDGE, NOT_FOR_STATISTICS, SUSPECT
 from payloads.quality.adaptive import measure_stamps
 from payloads.quality.kernels import MAD_TO_SIGMA
 from payloads.quality.sky import NO_MASK, Sources
+from payloads.quantiles import medians
 
 REJECT = NOT_FOR_STATISTICS | CR | EDGE | SUSPECT
 """Mask planes not allowed in a star's core. Near saturation, a star's profile is already too flat."""
@@ -269,8 +270,8 @@ def mark_star_locus(stars: Stars, *, min_snr: float = SNR_OF_WIDTHS) -> NDArray[
     keep = np.asarray(((points - densest) ** 2).sum(axis=1) <= 1.5**2, dtype=bool)
     floor = scale * MIN_SCATTER / widths
     for _ in range(3):
-        centre = np.median(points[keep], axis=0)
-        scatter = MAD_TO_SIGMA * np.median(np.abs(points[keep] - centre), axis=0)
+        centre = medians(points[keep].T)
+        scatter = MAD_TO_SIGMA * medians(np.abs(points[keep] - centre).T)
         near = np.abs(points - centre) <= N_CLIP * np.maximum(scatter, floor)
         new = np.asarray(near.all(axis=1), dtype=bool)
         if not new.any() or (new == keep).all():

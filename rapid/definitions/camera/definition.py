@@ -265,7 +265,8 @@ class CameraDefinition(FiniteDocument):
         if twice := next((one for one, n_rows in rows.items() if n_rows > 1), None):
             raise ValueError(f"amps: amp {twice[1]} of detector {twice[0]} is there twice")
         n_amps = Counter(entry.detector for entry in self.amps)
-        fewer = [one for one in sorted(listed) if n_amps[one] < max(n_amps.values())]
+        most = max(n_amps.values(), default=0)
+        fewer = [one for one in sorted(listed) if n_amps[one] < most]
         if {*fewer} - ids and {*fewer} & ids:
             unknown, partial = min({*fewer} - ids), min({*fewer} & ids)
             raise ValueError(f"amps: detector {unknown} is not among the detectors; {partial} lacks an amp")

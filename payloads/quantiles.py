@@ -1,0 +1,49 @@
+"""Medians and percentiles of short arrays. Numpy's own spend most of their time on checks; a quick look needs forty."""
+
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+
+def median(values: NDArray[Any]) -> float:
+    """Return the median of all values; NaN if one of them is NaN, or without any.
+
+    Examples
+    --------
+    >>> median(np.array([4.0, 1.0, 2.0, 9.0]))
+    3.0
+    """
+    return float(medians(values.ravel())) if values.size else np.nan
+
+
+def medians(values: NDArray[Any]) -> NDArray[Any]:
+    """Return the medians along the last axis, which must not be empty; NaN where a value is NaN.
+
+    Examples
+    --------
+    >>> medians(np.array([[4.0, 1.0, 2.0], [4.0, np.nan, 2.0]])).tolist()
+    [2.0, nan]
+    """
+    ordered, n = np.sort(values), values.shape[-1]
+    if ordered.dtype.kind != "f":
+        ordered = ordered.astype(np.float64)
+    middle = ordered[..., n // 2] if n % 2 else (ordered[..., n // 2 - 1] + ordered[..., n // 2]) / 2
+    return np.asarray(np.minimum(middle, ordered[..., -1]))  # NaN is sorted last
+
+
+def percentiles(values: NDArray[Any], *percents: float) -> list[float]:
+    """Return percentiles of the finite values, linearly interpolated; NaN without any.
+
+    Examples
+    --------
+    >>> percentiles(np.array([4.0, np.nan, 0.0, 2.0]), 25, 100)
+    [1.0, 4.0]
+    """
+    ordered = np.sort(values[np.isfinite(values)])
+    if not len(ordered):
+        return [np.nan] * len(percents)
+    ranks = (divmod(percent / 100 * (len(ordered) - 1), 1) for percent in percents)
+    return [
+        (1 - part) * float(ordered[int(rank)]) + part * float(ordered[int(rank) + (part > 0)]) for rank, part in ranks
+    ]
