@@ -1,7 +1,9 @@
 """Convert an exposure in memory to a row of the night's table. Pure functions."""
 
 import statistics
+from collections import defaultdict
 from collections.abc import Iterable, Mapping
+from typing import Any
 
 from payloads.focal_plane.sky_angles import zenith_of
 from payloads.verdict.models import CauseKind
@@ -138,12 +140,9 @@ def _with_numbers_of_verdict(metrics: dict[str, Scalar], summary: ExposureSummar
 def _beside(track: Track) -> dict[str, Scalar]:
     """Return the metrics of the wavefront sensors, which have a separate summary."""
     summaries = (batch.summary for batch in track.batches.values() if batch.summary is not None)
-    return {
-        name: value
-        for summary in summaries
-        for name, value in with_derived(summary.metrics).items()
-        if name.startswith(WAVEFRONT)
-    }
+    return with_derived(
+        {name: value for summary in summaries for name, value in summary.metrics.items() if name.startswith(WAVEFRONT)}
+    )
 
 
 def state_of(batch: Batch, *, n_finished: int, n_expected: int) -> ExposureState:
@@ -162,11 +161,11 @@ def state_of(batch: Batch, *, n_finished: int, n_expected: int) -> ExposureState
 
 def medians(results: Iterable[Mapping[str, Scalar]]) -> dict[str, Scalar]:
     """Return the median of every number over detectors, with the names used in summaries."""
-    columns: dict[str, list[float]] = {}
+    columns: defaultdict[str, list[Any]] = defaultdict(list)
     for metrics in results:
         for key, value in metrics.items():
-            if isinstance(value, int | float) and not isinstance(value, bool):
-                columns.setdefault(key, []).append(value)
+            if type(value) is float or type(value) is int:
+                columns[key].append(value)
     return {f"{key}_median": statistics.median(values) for key, values in columns.items()}
 
 

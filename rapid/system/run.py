@@ -255,6 +255,7 @@ async def run_worker(settings: RoleSettings, stop: asyncio.Event | None = None) 
         calibs_path=Path(settings.calibs),
         thresholds=checked_thresholds(settings),
         templates=settings.templates.absolute() if settings.templates else None,
+        camera=camera.name,
         warm=list(warm_pipelines(default_book(), camera=camera.name, pools=spec.pools)),
     )
     async with _board(settings, stop) as board:

@@ -12,6 +12,7 @@ from rapid.definitions.calib_kinds import GAINS, calib_kind
 if __name__ == "__main__":
     begin_start()
 
+import contextlib
 import errno
 import json
 import os
@@ -148,6 +149,9 @@ class ChildWorker:
         self.preloads = Preloads(self.results, self._cache, self.runner.built)
         self._exclusions = ExclusionStore(self.results.engine)
         self.verifier = Verifier(self.runner, self._calibs_for, settings.thresholds)
+        if settings.camera is not None:
+            with contextlib.suppress(RapidError):  # its jobs will fail with the reason
+                load_camera(settings.camera)
         for name in settings.warm:
             try:
                 for payload in self.runner.payloads_of(load_pipeline(name)):

@@ -5,6 +5,7 @@ payload, so that science code needs no instrumentation.
 """
 
 import hashlib
+import math
 import resource
 import socket
 import sys
@@ -138,6 +139,8 @@ def _memory_mb() -> dict[str, float]:
 
 def _finite(value: Any) -> Scalar:
     """Return a JSON-safe scalar: numpy's numbers become Python's; masked and non-finite ones become None."""
+    if type(value) is float:  # nearly all are
+        return value if math.isfinite(value) else None
     if hasattr(value, "item"):
         value = None if getattr(value, "mask", False) else value.item()
     if isinstance(value, int | float) and not abs(value) <= sys.float_info.max:

@@ -17,6 +17,7 @@ from sqlalchemy.exc import DBAPIError, SQLAlchemyError
 from rapid.errors import ConfigurationError, StoreError
 from rapid.stores.results.migrations import KNOWN, NEWEST, find_missing, migrate, version
 from rapid.stores.results.network_folder import network_type
+from rapid.stores.results.sql import column_text
 
 log = structlog.get_logger()
 
@@ -67,7 +68,7 @@ def open_engine(url: str) -> sa.Engine:
         if parsed.drivername == "postgresql+psycopg":
             # Behind PgBouncer the next transaction may use another connection, which lacks our prepared statements.
             options["connect_args"] = {"prepare_threshold": None}
-        engine = sa.create_engine(parsed, **options)
+        engine = sa.create_engine(parsed, json_serializer=column_text, **options)
         limit_postgresql_waits(engine)
     except (SQLAlchemyError, ModuleNotFoundError) as error:
         # Leave out the URL: it may contain a password.

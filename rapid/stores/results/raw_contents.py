@@ -1,7 +1,7 @@
 """Record the content of posted raws, so that a later head can tell which raws are new."""
 
 from collections.abc import Iterable
-from dataclasses import astuple, dataclass, field
+from dataclasses import dataclass, field
 
 import sqlalchemy as sa
 
@@ -66,7 +66,7 @@ class RawContents(SqlStore):
                 "exposure": exposure,
                 "document": {
                     "pipelines": sorted(raws.pipelines),
-                    "raws": {where: list(astuple(one)) for where, one in raws.contents.items()},
+                    "raws": {where: list(vars(one).values()) for where, one in raws.contents.items()},
                 },
             }
             for exposure, raws in posted

@@ -1,5 +1,6 @@
 """Differences between SQLite and PostgreSQL, errors of databases, and the conversion of documents for storage."""
 
+import json
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from datetime import UTC, datetime
@@ -7,6 +8,7 @@ from enum import Enum
 from functools import lru_cache
 from typing import Any, TypeVar
 
+import pydantic_core
 import sqlalchemy as sa
 from pydantic import BaseModel
 from sqlalchemy.exc import DataError, DBAPIError, IntegrityError, SQLAlchemyError, StatementError
@@ -53,7 +55,23 @@ def row_of(table: sa.Table, record: BaseModel, **others: Any) -> dict[str, Any]:
     row = {name: naive(value) if isinstance(value, datetime) else value for name, value in row.items()}
     # PostgreSQL's driver would store the name of an enumeration's member instead of its value.
     row = {name: value.value if isinstance(value, Enum) else value for name, value in row.items()}
-    return row | ({"document": document_of(record)} if "document" in table.c else {})
+    return row | ({"document": document_of(record)} if "document" in table.c and "document" not in row else {})
+
+
+class JsonText(str):
+    """A value for a column of JSON that is written already: pydantic writes ten times as fast as Python."""
+
+    __slots__ = ()
+
+    @classmethod
+    def of(cls, value: Any, *, without: set[str] | None = None) -> "JsonText":
+        """Return a record or plain values as text, with null for every number that is not finite."""
+        return cls(pydantic_core.to_json(value, exclude=without, inf_nan_mode="null", ensure_ascii=True).decode())
+
+
+def column_text(value: Any) -> str:
+    """Return the text for a column of JSON."""
+    return str(value) if isinstance(value, JsonText) else json.dumps(value)
 
 
 def document_of(record: BaseModel) -> Any:
@@ -84,7 +102,7 @@ def _is_of_record(error: Exception) -> bool:
         state = getattr(error.orig, "sqlstate", None) or ""
         return isinstance(error, DataError | IntegrityError) or state[:2] in OF_THE_RECORD
     # Values that a driver cannot send: invalid Unicode, integers beyond 64 bits, objects that JSON cannot express.
-    return isinstance(error, StatementError | UnicodeError | OverflowError)
+    return isinstance(error, StatementError | UnicodeError | OverflowError | pydantic_core.PydanticSerializationError)
 
 
 @contextmanager
@@ -98,7 +116,7 @@ def database_errors(doing: str = "") -> Iterator[None]:
     """
     try:
         yield
-    except (SQLAlchemyError, UnicodeError, OverflowError) as error:
+    except (SQLAlchemyError, UnicodeError, OverflowError, pydantic_core.PydanticSerializationError) as error:
         kind = BadRecordError if _is_of_record(error) else StoreError
         raise kind(f"results store: {doing}{': ' if doing else ''}{error}", error=type(error).__name__) from error
 

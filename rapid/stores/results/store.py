@@ -27,7 +27,7 @@ from rapid.stores.results.models import LONGEST_REASON, DetectorResult, Exposure
 from rapid.stores.results.nights import NightCounts, exposures_of_night, night_stamp, without_index
 from rapid.stores.results.registry import CalibRegistry
 from rapid.stores.results.sky_exposures import record_sky_exposure
-from rapid.stores.results.sql import alike, document_of, equal, naive, record_of, row_of, text_of, upsert
+from rapid.stores.results.sql import JsonText, alike, document_of, equal, naive, record_of, row_of, text_of, upsert
 from rapid.stores.results.trend_schema import queue_for_trends
 
 BATCH = ("camera", "exposure", "run", "pipeline")
@@ -104,9 +104,8 @@ class ResultsStore(CalibRegistry):
     @staticmethod
     def _write_result(connection: sa.Connection, result: DetectorResult) -> None:
         t = schema.detector_result
-        row = row_of(t, result)
         # In a column of their own: earlier releases refuse a document with a field that they do not know.
-        del row["document"]["areas"]
+        row = row_of(t, result, areas=JsonText.of(result.areas), document=JsonText.of(result, without={"areas"}))
         upsert(connection, t, [row], _RESULT_KEYS)
         # A separate query, because SQLite below 3.35 has no RETURNING.
         result_key = connection.execute(_RESULT_ID, {name: row[name] for name in _RESULT_KEYS}).scalar_one()
