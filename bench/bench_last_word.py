@@ -8,16 +8,14 @@ also loads what a night loads once, and is left out of the median. The goal is 2
 
 import argparse
 import statistics
-import sys
 import tempfile
-from collections.abc import Iterator
 from pathlib import Path
 from threading import Event as Flag
 
-from bench_focal_plane import STALL_S, STARTING_CPU_S, tree_cpu_s
+from bench_focal_plane import follow, tree_cpu_s, wait_until_quiet
 
 from rapid.board.dispatch.board import Board
-from rapid.board.dispatch.models import Event, EventKind
+from rapid.board.dispatch.models import EventKind
 from rapid.board.dispatch.verdicts import verdict_of
 from rapid.definitions.camera.store import load_camera
 from rapid.system.settings import make_settings
@@ -42,24 +40,6 @@ def write_exposures(folder: Path, n: int) -> dict[int, list[Path]]:
         for path, detector in zip(raws[exposure.exposure_id], camera.detectors, strict=True):
             path.write_bytes(raw_bytes(primary_header(exposure, camera, detector), stack, detector))
     return raws
-
-
-def follow(board: Board) -> Iterator[Event]:
-    """Yield the events of the board; end the program if they stop."""
-    last = "0"
-    while events := board.events(last, timeout_s=STALL_S):
-        yield from events
-        last = events[-1].event_id
-    sys.exit(f"nothing for {STALL_S:.0f} s")
-
-
-def wait_until_quiet(supervisor: Supervisor) -> float:
-    """Wait until the roles are idle, as between two exposures; return their CPU time so far [s]."""
-    before, spent_s = -STALL_S, 0.0
-    while spent_s - before > STARTING_CPU_S / 2:
-        Flag().wait(2.0)
-        before, spent_s = spent_s, sum(tree_cpu_s(supervisor.processes()).values())
-    return spent_s
 
 
 def main() -> None:

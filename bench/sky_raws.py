@@ -47,14 +47,18 @@ class SkyRaws:
         CCDs that are really rendered, of each vendor in proportion.
     n_detectors
         CCDs that are read out, spread over the focal plane.
+    place
+        Of the exposure in the night, from 0.
     """
 
-    def __init__(self, n_distinct: int, *, stars_per_detector: int = 2000, n_detectors: int | None = None) -> None:
+    def __init__(
+        self, n_distinct: int, *, stars_per_detector: int = 2000, n_detectors: int | None = None, place: int = 0
+    ) -> None:
         self.camera = _camera()
         numbers = sorted(self.camera.science_ids)
         n_detectors = min(n_detectors or len(numbers), len(numbers))
         chosen = tuple(numbers[place * len(numbers) // n_detectors] for place in range(n_detectors))
-        self.exposure = plan_exposure(stars_per_detector=stars_per_detector, detectors=chosen)[0]
+        self.exposure = plan_exposure(stars_per_detector=stars_per_detector, n=place + 1, detectors=chosen)[-1]
         renderer = Renderer(self.camera, 1)
         science = [self.camera.by_id[number] for number in self.exposure.detectors]
         by_vendor: dict[str, list] = {}

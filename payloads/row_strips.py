@@ -44,7 +44,7 @@ class RowStrips:
             return None
         own = np.concatenate([np.arange(strip.start, strip.stop) for strip in strips])
         bands = {(amp.trimmed.y1 - 1, -1) if amp.flip_y else (amp.trimmed.y0, 1) for amp in detector.amps}
-        rows = np.unique([first + direction * own for first, direction in bands])
+        rows = np.sort([first + direction * own for first, direction in bands], axis=None)
         return cls(own, rows, len(strips[0]), detector.height)
 
     @property

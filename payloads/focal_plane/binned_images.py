@@ -1,8 +1,9 @@
 """The binned images of a mosaic: as workers stored them, or with sky subtracted and throughput corrected."""
 
 import math
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -28,12 +29,15 @@ NJY_ZERO_MAG = 31.4
 MAX_ZERO_POINT_ERROR_MAG = 0.05
 """A detector with a larger error of its zero point uses that of the focal plane."""
 
+Empty = Callable[[tuple[int, int]], NDArray[np.float32]]
+_new: Empty = partial(np.empty, dtype=np.float32)
 
-def read_binned(data: bytes, room: NDArray[np.float32] | None = None) -> NDArray[np.float32]:
+
+def read_binned(data: bytes, empty: Empty = _new) -> NDArray[np.float32]:
     """Return the image of a binned FITS product.
 
     Reads only the format that workers write: a primary image of 32-bit floats without scaling. A general reader takes
-    a millisecond per detector, this one a tenth of that. The image uses the memory of ``room``, if that is large enough.
+    a millisecond per detector, this one a tenth of that. ``empty`` gives the array for a shape.
 
     Returns
     -------
@@ -64,9 +68,7 @@ def read_binned(data: bytes, room: NDArray[np.float32] | None = None) -> NDArray
     if width <= 0 or height <= 0 or len(data) < begin + 4 * width * height:
         raise ValueError(f"{len(data)} bytes are too few for an image of {width} x {height}")
     pixels = np.frombuffer(data, ">f4", width * height, begin).reshape(height, width)
-    if room is None or room.size < pixels.size:
-        return pixels.astype(np.float32)
-    image = room.reshape(-1)[: pixels.size].reshape(pixels.shape)
+    image = empty((height, width))
     np.copyto(image, pixels)
     return image
 
@@ -88,11 +90,12 @@ def sky_mesh(image: NDArray[np.float32], *, cell_px: int = CELL_PX) -> NDArray[n
     return mesh
 
 
-def bin_further(image: NDArray[np.float32], n: int) -> NDArray[np.float32]:
-    """Return the means of whole blocks of ``n`` by ``n`` pixels."""
+def bin_further(image: NDArray[np.float32], n: int, empty: Empty = _new) -> NDArray[np.float32]:
+    """Return the means of whole blocks of ``n`` by ``n`` pixels; ``empty`` gives the array for a shape."""
     height, width = (max(side // n, 1) for side in image.shape)
+    blocks = image[: n * height, : n * width]
     return np.asarray(
-        cv2.resize(image[: n * height, : n * width], (width, height), interpolation=cv2.INTER_AREA), np.float32
+        cv2.resize(blocks, (width, height), empty((height, width)), interpolation=cv2.INTER_AREA), np.float32
     )
 
 

@@ -13,6 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 from pydantic import Field
 
+from payloads import quantiles
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.documents import FixedDocument
 
@@ -94,10 +95,10 @@ def choose_stretch(images: Iterable[NDArray[np.float32]], *, sky: bool) -> Stret
     good = sample[np.isfinite(sample)]
     if good.size == 0:
         return Stretch(curve=Curve.LINEAR, low=0.0, high=1.0)
-    low, median, high = (float(value) for value in np.percentile(good, (2.0, 50.0, 99.5)))
+    low, median, high = quantiles.percentiles(good, 2.0, 50.0, 99.5)
     if not sky:
         return Stretch(curve=Curve.LINEAR, low=low, high=max(high, low + max(abs(low) * 1e-6, 1e-6)))
-    noise = max(1.4826 * float(np.median(np.abs(good - median))), abs(median) * 1e-6, 1e-6)
+    noise = max(1.4826 * quantiles.median(np.abs(good - median)), abs(median) * 1e-6, 1e-6)
     return Stretch(
         curve=Curve.ASINH,
         low=median - 2 * noise,

@@ -4,13 +4,10 @@
 reused for the next image. `payloads.isr.steps` does the same in numpy.
 """
 
-import weakref
-from typing import Any
-
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.isr.aligned import aligned, memory_of
+from payloads.array_pool import ArrayPool
 from payloads.isr.inputs import AmpLayout, IsrInputs, IsrPlanes
 from payloads.isr.kernels import BLOCK, calibrate
 from payloads.isr.overscan import column_medians, level_parallel_rows, measure_serial, unmixing
@@ -29,9 +26,6 @@ from payloads.mask import NO_DATA
 from payloads.raw.bit_words import STREAMS
 from payloads.small_blocks import SIDE, SmallBlocks
 
-SPARE_PART = 64
-"""A buffer is larger than needed by one part in so many: an e2v CCD has 0.7 % more pixels than an ITL one."""
-
 
 def _readonly(values: NDArray | None, dtype: type, ndim: int) -> NDArray:  # type: ignore[type-arg]
     """Return values as a contiguous read-only array, empty for None. The single type needs only one compiled kernel."""
@@ -42,26 +36,8 @@ def _readonly(values: NDArray | None, dtype: type, ndim: int) -> NDArray:  # typ
     return view
 
 
-class PlanePool:
+class PlanePool(ArrayPool):
     """Planes and read-out buffers, reused for the next image once the last one's are free."""
-
-    def __init__(self) -> None:
-        self._kept: dict[str, tuple[memoryview, weakref.ref[NDArray[Any]]]] = {}
-
-    def array(self, name: str, shape: tuple[int, ...], dtype: type) -> NDArray[Any]:
-        """Return an array with arbitrary content.
-
-        All views of an array, and views of these, keep the first array over its memory alive. So once that is gone, no
-        frame uses the memory, or a slice of one of its planes.
-        """
-        memory, lent = self._kept.get(name, (None, None))
-        size = memory_of(shape, dtype)
-        # The vendors' CCDs differ a little in size and come in turns. New memory costs as much as the calibration.
-        if memory is None or not size <= len(memory) <= 2 * size or (lent is not None and lent() is not None):
-            memory = np.empty(size + size // SPARE_PART, dtype=np.uint8).data
-        first = np.frombuffer(memory, dtype=np.uint8, count=size)
-        self._kept[name] = memory, weakref.ref(first)
-        return aligned(shape, dtype, first)
 
     def take(self, layout: AmpLayout, raw_height: int, raw_width: int) -> tuple[IsrPlanes, ReadOut]:
         """Return planes for one image, and the read-out buffers for them."""

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.isr.aligned import aligned
+from payloads.aligned import aligned
 from payloads.isr.linearity import correct_row
 from payloads.isr.overscan import unmix_row
 from payloads.isr.row_filling import STRETCH, clear_flags, fill_places, fill_row, planes_in

@@ -2,13 +2,15 @@
 
 import time
 from collections.abc import Sequence
+from functools import partial
 
 import numpy as np
 import structlog
 from numpy.typing import NDArray
 
+from payloads.array_pool import ArrayPool
 from payloads.focal_plane.binned_images import CELL_PX, FluxScale, bin_further, flux_scale, read_binned, without_sky
-from payloads.focal_plane.mosaic import BINNING, draw_mosaic, picture_binning
+from payloads.focal_plane.mosaic import BINNING, draw_mosaic, mosaic_shape, picture_binning
 from payloads.focal_plane.pyramid import draw_pyramid
 from payloads.focal_plane.stretch import choose_stretch
 from rapid.definitions.camera.store import load_camera
@@ -21,17 +23,20 @@ from rapid.stores.results.models import DetectorResult, ExposureSummary
 log = structlog.get_logger()
 
 
-def add_mosaics(summary: ExposureSummary, found: Sequence[DetectorResult], products: ProductsStore) -> None:
+def add_mosaics(
+    summary: ExposureSummary, found: Sequence[DetectorResult], products: ProductsStore, pool: ArrayPool | None = None
+) -> None:
     """Draw the binned images as they are; for sky exposures, also with the sky subtracted and on one flux scale."""
-    begin = time.perf_counter()
+    begin, pool = time.perf_counter(), pool or ArrayPool()
     camera, is_sky = load_camera(summary.camera), ImageType(summary.image_type).is_sky
     binning = picture_binning(camera)
-    images = _load_binned([one for one in found if one.detector in camera.by_id], products, binning // BINNING)
+    images = _load_binned([one for one in found if one.detector in camera.by_id], products, binning // BINNING, pool)
     summary.timings["load_s"] = time.perf_counter() - begin
     if not images:
         return
 
-    def draw(kind: str, flux: FluxScale, out: NDArray[np.uint8] | None = None) -> NDArray[np.uint8]:
+    def draw(kind: str, flux: FluxScale) -> None:
+        out = pool.array("mosaic", mosaic_shape(camera, binning=binning), np.uint8)
         stretch = choose_stretch(images.values(), sky=is_sky)
         levels = draw_mosaic(camera, images, stretch, out=out, binning=binning)
         drawn = draw_pyramid(camera, levels, stretch, unit=flux.unit, factors=flux.factors, binning=binning)
@@ -41,34 +46,27 @@ def add_mosaics(summary: ExposureSummary, found: Sequence[DetectorResult], produ
         ):
             summary.products[name] = key = summary_key(summary, kind=name, extension=extension)
             products.put(key, data, content_type=content_type)
-        return levels
 
-    levels = draw("mosaic", FluxScale("e⁻", {}))
+    draw("mosaic", FluxScale("e⁻", {}))
     if is_sky:
         seconds = summary.facts.exposure_time_s
         flux = flux_scale({result.detector: result.metrics for result in found}, exposure_time_s=seconds)
         for number, image in images.items():
             without_sky(image, factor=flux.factors.get(number, 1.0), out=image, cell_px=CELL_PX * BINNING // binning)
-        draw("mosaic_calibrated", flux, levels)
+        draw("mosaic_calibrated", flux)
     summary.timings["mosaic_s"] = time.perf_counter() - begin - summary.timings["load_s"]
 
 
 def _load_binned(
-    found: Sequence[DetectorResult], products: ProductsStore, further: int
+    found: Sequence[DetectorResult], products: ProductsStore, further: int, pool: ArrayPool
 ) -> dict[int, NDArray[np.float32]]:
     """Return the binned images by detector, binned further by a factor."""
     keys = {result.detector: key for result in found if (key := result.products.get("binned")) is not None}
     images: dict[int, NDArray[np.float32]] = {}
-    # Images that are binned further are read into the same memory: new memory costs more than the reading.
-    room = np.empty(0, np.float32)
     for detector, key in keys.items():
+        own, shared = (partial(pool.array, name, dtype=np.float32) for name in (f"detector {detector}", "as read"))
         try:
-            image = read_binned(products.get(key), room)
+            images[detector] = bin_further(read_binned(products.get(key), shared), further, own)
         except (NotFoundError, OSError, ValueError) as error:
             log.warning("binned image left out", key=key, error=str(error))
-            continue
-        if further > 1:
-            room = image.ravel() if image.size > room.size else room
-            image = bin_further(image, further)
-        images[detector] = image
     return images

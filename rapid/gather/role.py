@@ -12,6 +12,7 @@ from pathlib import Path
 import structlog
 
 import rapid
+from payloads.array_pool import ArrayPool
 from payloads.focal_plane.field import field_metrics
 from payloads.focal_plane.sky_angles import moon_metrics, sky_brightness
 from rapid.base.runtime.outage import Outage
@@ -90,7 +91,7 @@ class Gatherer:
         self._n_parallel = n_parallel
         self._on_stop = on_stop
         self._on_summary = on_summary
-        self._drawing = threading.Lock()
+        self._drawing, self._pictures = threading.Lock(), ArrayPool()
         self._wait_s = wait_s
         self._lease_ms = lease_ms
         self._requirements = requirements
@@ -209,7 +210,7 @@ class Gatherer:
         )
         if not is_build(gather.batch.pipeline):
             with self._drawing:  # one at a time, because the images of a whole focal plane are large
-                add_mosaics(summary, detector_results, self._products)
+                add_mosaics(summary, detector_results, self._products, self._pictures)
         self._add_field(summary, detector_results)
         for step in self._steps:
             self._run_step(step, summary)

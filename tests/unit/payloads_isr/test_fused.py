@@ -7,7 +7,7 @@ import pytest
 from amp_raws import DictCalibs, detector, expose, frame_of, raw_bytes
 from test_isr_steps_and_kernels import full_inputs, troubled_stack
 
-from payloads.isr.aligned import CACHE_LINE
+from payloads.aligned import CACHE_LINE
 from payloads.isr.fused import PlanePool, calibrate_stack, run_kernels
 from payloads.isr.inputs import layout_of
 from payloads.isr.payload import Isr, IsrConfig
