@@ -5,6 +5,8 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.quantiles import median
+
 Array = NDArray[np.float64]
 
 N_SIDE = 4
@@ -92,7 +94,7 @@ def tally_known_stars(area: NDArray[np.intp], *, light: Array, core: Array) -> d
     is_visible = core > LEAST_CORE
     usual = median_by_area(core[is_visible], area[is_visible])
     relative = is_visible * core / np.fmin(usual, 1.0)[area]
-    scatter = 1.48 * float(np.median(np.abs(relative - 1.0))) if len(area) else 0.0
+    scatter = 1.48 * median(np.abs(relative - 1.0)) if len(area) else 0.0
     found = np.where(relative > np.clip(1.0 - N_SCATTERS * scatter, *FOUND_CORE), 1.0, relative**2)
     is_smeared = is_visible & (found < 1.0) & ~(FOUND_CORE[1] * light < core)
     return {

@@ -16,6 +16,7 @@ from payloads.measured import number_of
 from payloads.quality import area_grid
 from payloads.quality.area_grid import EDGE_PX, MIN_STARS, Array
 from payloads.quality.astrometry import Pointing, match_points, pixels_to_field_angle, project, unproject
+from payloads.quantiles import median
 from payloads.verdict.light import MIN_STARS_OF_FIELD
 from payloads.verdict.recent import has_similar_time
 from rapid.definitions.camera.models import Camera, Detector
@@ -164,7 +165,7 @@ class _Pair:
             # With stars enough of its own, it overlaps little, or the camera's geometry is not exact.
             has_own = np.isfinite(now.mag[mine]).sum() > np.isfinite(before.mag[known]).sum() / 2
             return _with_light(row, None, n_matched=0, n_known=0 if has_own else len(known))
-        usual_mag = float(np.median(matched))
+        usual_mag = median(matched)
         expected_mag = before.core_mag[known] - usual_mag
         brightest, faintest = np.array(row.areas["star_range_mag"], dtype=np.float64)
         # A source without all its light may have been a hot pixel or a piece of a streak.
@@ -184,7 +185,7 @@ class _Pair:
         new, old = (stars.mag[stars.measured] for stars in (self.now, self.before))
         if not MIN_STARS <= len(new) < min(len(old) / 2, N_MATCHED_SURELY):
             return None
-        loss_mag = float(np.median(new - old[: len(new)])) - self.extinction_mag
+        loss_mag = median(new - old[: len(new)]) - self.extinction_mag
         return 10.0 ** (-0.4 * loss_mag) if loss_mag > THICK_MAG else None
 
 
@@ -225,7 +226,7 @@ def compare_with_earlier(rows: list[Any], info: Mapping[str, Any], earlier: Earl
 def has_same_light(rows: list[Any], info: Mapping[str, Any], earlier: Earlier, camera: Camera) -> bool:
     """Whether an exposure shows the stars of an earlier one, each as bright as it was."""
     gain_mag = _Pair(rows, info, earlier, camera).gain_mag
-    return len(gain_mag) >= N_MATCHED_SURELY and float(np.median(np.abs(gain_mag))) < SAME_LIGHT_MAG
+    return len(gain_mag) >= N_MATCHED_SURELY and median(np.abs(gain_mag)) < SAME_LIGHT_MAG
 
 
 def _pointing(info: Mapping[str, Any], camera: Camera) -> Pointing:

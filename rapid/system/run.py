@@ -268,8 +268,10 @@ async def run_worker(settings: RoleSettings, stop: asyncio.Event | None = None) 
 
 
 def _prepare_summaries() -> None:
-    """Load what the first summary of a sky exposure needs; it would come one or two seconds later."""
+    """Load what the first summaries of sky exposures need; they would come one or two seconds later."""
     import cv2
+    import scipy.spatial
+    import scipy.special  # noqa: F401 - to match stars with an earlier exposure
 
     from payloads.focal_plane.kernels import prepare
 

@@ -9,6 +9,7 @@ from typing import Any
 
 import structlog
 from pydantic import ValidationError
+from pydantic_core import from_json
 
 from rapid.base.text.wrong_values import fault_in_words
 from rapid.stores.results.models import DetectorResult, ExposureSummary, GatherReason
@@ -47,12 +48,12 @@ def read_results(rows: Iterable[Any]) -> list[DetectorResult]:
     for row in rows:
         try:
             result = DetectorResult.model_validate_json(row.document)
-            result.areas = getattr(row, "areas", None) or {}
+            result.areas = from_json(getattr(row, "areas", None) or "{}") or {}
             results.append(result)
-        except (ValidationError, TypeError) as error:
+        except (ValueError, TypeError) as error:
             log.error("result cannot be read", exposure_id=row.exposure, detector=row.detector, error=_shortly(error))
     return results
 
 
-def _shortly(error: ValidationError | TypeError) -> str:
+def _shortly(error: ValueError | TypeError) -> str:
     return (fault_in_words(error) if isinstance(error, ValidationError) else str(error))[:300]

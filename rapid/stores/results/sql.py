@@ -86,9 +86,9 @@ def alike(table: sa.Table, record: object, names: Iterable[str]) -> sa.ColumnEle
     return sa.and_(*(table.c[name] == getattr(record, name) for name in names))
 
 
-def text_of(document: sa.ColumnElement[Any]) -> sa.Label[str]:
+def text_of(document: sa.ColumnElement[Any], name: str = "document") -> sa.Label[str]:
     """Return a document as text, which a model parses three times as fast as the output of Python's own JSON."""
-    return sa.cast(document, sa.Text).label("document")
+    return sa.cast(document, sa.Text).label(name)
 
 
 def equal(*wanted: tuple[Any, Any]) -> list[Any]:

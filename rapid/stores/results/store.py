@@ -38,7 +38,7 @@ _RESULT_KEYS = (*BATCH, "detector")
 _RESULT = schema.detector_result.c
 _RESULT_ID = sa.select(_RESULT.id).where(*(_RESULT[name] == sa.bindparam(name) for name in _RESULT_KEYS))
 _LOCK_RESULT = _RESULT_ID.with_only_columns(
-    text_of(_RESULT.document), _RESULT.areas, _RESULT.exposure, _RESULT.detector
+    text_of(_RESULT.document), text_of(_RESULT.areas, "areas"), _RESULT.exposure, _RESULT.detector
 ).with_for_update()
 
 
@@ -126,7 +126,7 @@ class ResultsStore(CalibRegistry):
         conditions = equal(
             (t.exposure, exposure), (t.camera, camera), (t.run, run), (t.pipeline, pipeline), (t.detector, detector)
         )
-        columns = (text_of(t.document), t.areas, t.exposure, t.detector)
+        columns = (text_of(t.document), text_of(t.areas, "areas"), t.exposure, t.detector)
         return read_results(self._fetch(sa.select(*columns).where(*conditions).order_by(t.detector, t.id)))
 
     def results_of(self, summary: ExposureSummary) -> list[DetectorResult]:
