@@ -83,12 +83,12 @@ def make_mosaic(
     return mosaic
 
 
-def picture_binning(camera: Camera) -> int:
-    """Return the binning at which the whole focal plane is shown without tiles."""
+def picture_binning(camera: Camera, *, is_sketch: bool = False) -> int:
+    """Return the binning at which the whole focal plane is shown without tiles; a sketch of a large one has half the size."""
     binning = BINNING
     while max(mosaic_shape(camera, binning=binning)) > MAX_SIDE:
         binning *= 2
-    return binning
+    return 2 * binning if is_sketch and binning > BINNING else binning
 
 
 def _shape_of(camera: Camera, pixels_per_mm: float) -> tuple[int, int]:

@@ -13,6 +13,7 @@ from payloads.focal_plane.binned_images import CELL_PX, FluxScale, bin_further, 
 from payloads.focal_plane.mosaic import BINNING, draw_mosaic, mosaic_shape, picture_binning
 from payloads.focal_plane.pyramid import draw_pyramid
 from payloads.focal_plane.stretch import choose_stretch
+from payloads.measured import number_of
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import NotFoundError
@@ -29,7 +30,9 @@ def add_mosaics(
     """Draw the binned images as they are; for sky exposures, also with the sky subtracted and on one flux scale."""
     begin, pool = time.perf_counter(), pool or ArrayPool()
     camera, is_sky = load_camera(summary.camera), ImageType(summary.image_type).is_sky
-    binning = picture_binning(camera)
+    # Pictures that will be replaced, or are mostly smooth sky, do not take the workers' time. Finer tiles come on request.
+    is_in_part = (number_of(summary.metrics.get("measured_fraction")) or 1.0) < 1.0
+    binning = picture_binning(camera, is_sketch=summary.is_in_hand or is_in_part)
     images = _load_binned([one for one in found if one.detector in camera.by_id], products, binning // BINNING, pool)
     summary.timings["load_s"] = time.perf_counter() - begin
     if not images:

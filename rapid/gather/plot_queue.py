@@ -29,7 +29,7 @@ from rapid.definitions.pipeline.models import is_build
 from rapid.errors import Retry, StoreError
 from rapid.gather.plot_messages import PLOTS, NightTask, PlotProcessAnswer, PlotProcessTask, PlotTask
 from rapid.stores.nightlog.night import lean
-from rapid.stores.results.models import DetectorState, ExposureSummary
+from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.night import each_summary
 from rapid.stores.results.store import ResultsStore
 
@@ -37,7 +37,6 @@ log = structlog.get_logger()
 
 MAX_WAITING = 2000
 """Length of the queue: a whole night may wait for a store. The newest summary is always drawn first."""
-IN_HAND = frozenset({DetectorState.QUEUED, DetectorState.RUNNING})
 LONGEST_WAIT_S = 120.0
 """Plots of an exposure that is not ready are drawn after this time all the same: its last detectors may never come."""
 FIRST_PAUSE_S, LONGEST_PAUSE_S = 2.0, 60.0
@@ -109,8 +108,7 @@ class PlotQueue:
             pipeline=summary.pipeline,
             version=summary.version,
         )
-        is_in_hand = any(status.state in IN_HAND for status in summary.detectors.values())
-        self._not_before_s[batch.id] = time.monotonic() + (LONGEST_WAIT_S if is_in_hand else 0.0)
+        self._not_before_s[batch.id] = time.monotonic() + (LONGEST_WAIT_S if summary.is_in_hand else 0.0)
         while len(self._waiting) > MAX_WAITING:
             oldest, _ = self._waiting.popitem(last=False)
             del self._not_before_s[oldest]

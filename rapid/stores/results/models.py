@@ -210,6 +210,11 @@ class ExposureSummary(Document):
         return self.is_complete or (DetectorState.FINISHED in states and has_ended)
 
     @property
+    def is_in_hand(self) -> bool:
+        """Whether detectors are queued or running, so that another version is to come."""
+        return any(one.state in {DetectorState.QUEUED, DetectorState.RUNNING} for one in self.detectors.values())
+
+    @property
     def not_arrived(self) -> frozenset[int]:
         """The detectors whose raws have not arrived."""
         return frozenset(number for number, status in self.detectors.items() if status.state is DetectorState.WAITING)

@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 from astropy.io import fits
 
+from payloads.array_pool import ArrayPool
 from payloads.focal_plane.binned_images import without_sky
 from payloads.focal_plane.mosaic import draw_mosaic
 from payloads.focal_plane.pyramid import TILE_PX, Pyramid, draw_pyramid
@@ -19,14 +20,15 @@ from rapid.errors import NotFoundError
 from rapid.gather.mosaics import add_mosaics
 from rapid.stores.products.naming import summary_key
 from rapid.stores.products.store import open_products
+from rapid.stores.results.models import DetectorState, DetectorStatus
 from tests.support.records import make_summary
 
 CAMERA = load_camera("LSSTCam")
 
 
-def gather(products, images):
+def gather(products, images, pool=None, **changes):
     """Store binned images as workers do, and return their summary with its mosaics."""
-    summary, found = make_summary(1), []
+    summary, found = make_summary(1).model_copy(update=changes), []
     folder = summary_key(summary).rpartition("/")[0]
     for number, image in images.items():
         key, file = f"{folder}/{CAMERA.by_id[number].name}.binned.fits", io.BytesIO()
@@ -34,22 +36,33 @@ def gather(products, images):
         products.put(key, file.getvalue())
         metrics = {"zero_point_mag": 28.0 + 0.001 * number}
         found.append(SimpleNamespace(detector=number, metrics=metrics, products={"binned": key}))
-    add_mosaics(summary, found, products)
+    add_mosaics(summary, found, products, pool)
     return summary
 
 
-@pytest.mark.parametrize("is_in_part", [False, True])
-def test_the_picture_is_the_same_size_and_has_no_dark_stripes(tmp_path, is_in_part):
+@pytest.mark.parametrize(
+    ("changes", "scale"),
+    [
+        pytest.param({}, 16, id="whole"),
+        pytest.param({"metrics": {"measured_fraction": 0.25}}, 32, id="in part"),
+        pytest.param({"detectors": {93: DetectorStatus(state=DetectorState.RUNNING)}}, 32, id="CCDs to come"),
+        pytest.param({"detectors": {93: DetectorStatus(state=DetectorState.FAILED)}}, 16, id="a CCD failed"),
+    ],
+)
+def test_a_picture_has_no_dark_stripes_and_a_sketch_has_all_scales_on_request(tmp_path, changes, scale):
     image = np.random.default_rng(1).normal(900.0, 4.0, (500, 512)).astype(np.float32)
-    if is_in_part:
+    if "metrics" in changes:
         image = RowStrips.of(CAMERA.by_id[94], 0.25).spread_binned(image[:128])
     products = open_products(str(tmp_path))
-    summary = gather(products, {94: image})
+    summary = gather(products, {94: image}, **changes)
     for kind in ("mosaic", "mosaic_calibrated"):
-        assert Pyramid(products.get(summary.products[f"{kind}_tiles"])).info.levels[0].scale == 16
+        key, pyramids = summary.products[f"{kind}_tiles"], Pyramids(products, CAMERA)
+        assert Pyramid(products.get(key)).info.levels[0].scale == scale
+        assert [level.scale for level in pyramids.info(key).levels] == [8, 16, 32, 64, 128]
+        assert pyramids.tile(key, 16, 3, 3) is not None
         picture = cv2.imdecode(np.frombuffer(products.get(summary.products[kind]), np.uint8), cv2.IMREAD_GRAYSCALE)
-        assert len(picture) == pytest.approx(3960, abs=30)
-        middle = slice(len(picture) // 2 - 100, len(picture) // 2 + 100)
+        assert len(picture) == pytest.approx(63_360 / scale, abs=30)
+        middle = slice(len(picture) // 2 - 1600 // scale, len(picture) // 2 + 1600 // scale)
         assert picture[middle, middle].mean(axis=1).min() > DARKEST + 30
 
 
@@ -87,3 +100,11 @@ def test_a_damaged_or_removed_binned_image_is_left_out_of_a_tile(tmp_path):
     products.put(one, b"SIMPLE")
     products.delete(other)
     assert pyramids.tile(key, 8, middle, middle) is None
+
+
+def test_a_summary_has_nothing_of_the_one_before_in_the_same_memory(tmp_path):
+    products, pool = open_products(str(tmp_path)), ArrayPool()
+    one, other = np.random.default_rng(3).normal(900.0, 4.0, (2, 500, 512)).astype(np.float32)
+    alone = products.get(gather(products, {94: one}).products["mosaic_calibrated"])
+    gather(products, {93: other, 94: other}, pool)
+    assert products.get(gather(products, {94: one}, pool).products["mosaic_calibrated"]) == alone
