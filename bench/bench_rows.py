@@ -80,9 +80,7 @@ def print_numbers(pairs: Pairs) -> None:
         print(
             f"{name:16} median difference {np.median(found):.4f}; {within:.1f} % of {len(found)} CCDs within 3 errors"
         )
-    whole = Counter(
-        part.metrics.get("all_rows_note", "electronics") for _, part in pairs if "measured_fraction" not in part.metrics
-    )
+    whole = Counter(part.metrics.get("all_rows_note") for _, part in pairs if "measured_fraction" not in part.metrics)
     print(f"{whole.total()} of {len(pairs)} CCDs needed all rows: {dict(whole.most_common())}")
 
 

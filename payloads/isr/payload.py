@@ -28,7 +28,7 @@ from payloads.isr.overscan_noise import noise_of_rows
 from payloads.isr.readout import Scratch, read_segments
 from payloads.isr.statistics import measure_region
 from payloads.isr.steps import run_steps
-from payloads.isr.strips import cut_inputs, segment_rows
+from payloads.isr.strips import cut_inputs, segment_rows, why_all_rows
 from payloads.plugin import Frame
 from payloads.raw.guider import measure_stamps
 from payloads.raw.segments import OpenSegments, SegmentReader
@@ -136,6 +136,6 @@ class Isr:
         frame.metrics["measured_fraction"] = round(strips.fraction, 3)
         for metrics in (frame.metrics, *frame.amps.values()):
             strips.scale_counts(metrics, COUNTS)
-        # The gaps may hide more shifts, or the end of a dead part.
-        if frame.metrics.get("n_bias_shifts") or any("partly_dead" in amp for amp in frame.amps.values()):
+        if why := why_all_rows(frame, strips, planes):
             frame.use_all_rows()
+            frame.metrics["all_rows_note"] = why

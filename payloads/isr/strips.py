@@ -1,12 +1,16 @@
-"""Cut the geometry of the amps, the calibs and the masks to strips of rows, so that one pass calibrates part or whole."""
+"""Cut the amps to strips of rows, so that one pass calibrates part or whole, and decide whether strips are enough."""
 
 from dataclasses import replace
 
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.isr.inputs import AmpLayout, IsrInputs
+from payloads.isr.inputs import AmpLayout, IsrInputs, IsrPlanes
+from payloads.plugin import Frame
 from payloads.row_strips import RowStrips
+
+LOST_PART = 0.1
+"""Least part of an amp that is saturated or bad for another reason than stars and defects: less than one of its strips."""
 
 
 def segment_rows(layout: AmpLayout, strips: RowStrips, raw_height: int) -> NDArray[np.intp]:
@@ -18,6 +22,18 @@ def segment_rows(layout: AmpLayout, strips: RowStrips, raw_height: int) -> NDArr
 def cut_inputs(inputs: IsrInputs, strips: RowStrips) -> IsrInputs:
     """Return the corrections for segments that have only their `segment_rows`."""
     return replace(inputs, layout=_cut_layout(inputs.layout, strips), calib_rows=strips.rows)
+
+
+def why_all_rows(frame: Frame, strips: RowStrips, planes: IsrPlanes) -> str | None:
+    """Return why the gaps between calibrated strips must be seen: they may hide more shifts, or the end of a lost part."""
+    if frame.metrics.get("n_bias_shifts"):
+        return "bias shifts"
+    n_saturated, _, n_bad = planes.counts.T
+    lost = np.maximum(n_saturated, n_bad) / (len(strips.amp_rows) * frame.detector.amps[0].data.width)
+    is_partly_lost = ((lost > LOST_PART) & (lost < 1.0 - LOST_PART)).any()
+    if is_partly_lost or any("partly_dead" in amp for amp in frame.amps.values()):
+        return "a part of an amp is saturated or empty"
+    return None
 
 
 def _cut_layout(layout: AmpLayout, strips: RowStrips) -> AmpLayout:

@@ -72,3 +72,11 @@ def test_no_gap_is_a_tenth_of_a_ccd_and_positions_come_back(name):
 
 def test_small_ccds_are_whole():
     assert RowStrips.of(load_camera("TestCam205").by_id[94], 0.25) is None
+
+
+def test_steps_on_whole_planes_get_the_calibs_of_the_strips(monkeypatch):
+    fused = calibrate(make_raw(), 0.25)
+    monkeypatch.setattr("payloads.isr.payload.read_segments", lambda *_, **__: False)  # as for a raw of floats
+    by_steps = calibrate(make_raw(), 0.25)
+    np.testing.assert_array_equal(by_steps.mask, fused.mask)
+    np.testing.assert_allclose(by_steps.image, fused.image, rtol=1e-4, atol=0.05)

@@ -40,6 +40,14 @@ def streak(stack):
     cv2.line(stack[2], (6, 100), (55, 400), int(np.median(stack[2, :, 10])) + 2000, 5)
 
 
+def saturation(stack):
+    stack[:8, :700, 3:59] = 200_000
+
+
+def shift(stack):
+    stack[3, 500:] += 30
+
+
 @pytest.mark.parametrize(
     ("raw", "why"),
     [
@@ -47,6 +55,8 @@ def streak(stack):
         ({"change": trail}, "wide or trailed stars"),
         ({"change": streak}, "a streak"),
         ({"change": glow}, "an uneven image"),
+        ({"change": saturation}, "a part of an amp is saturated or empty"),
+        ({"change": shift}, "bias shifts"),
     ],
 )
 def test_what_strips_cannot_judge_is_measured_whole(raw, why):
