@@ -31,7 +31,7 @@ LONGEST_INTERVAL_S = 600.0
 SHED_ROW_FRACTION = 0.25
 """Fraction of the rows that is measured before detectors are left out."""
 
-FIXED_COST = 0.3
+FIXED_COST = 0.4
 """Part of a job's time that does not depend on its rows: the file, its headers, the brightest stars, the stores."""
 
 HALF = 0.5
