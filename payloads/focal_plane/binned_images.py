@@ -3,7 +3,6 @@
 import math
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -30,7 +29,11 @@ MAX_ZERO_POINT_ERROR_MAG = 0.05
 """A detector with a larger error of its zero point uses that of the focal plane."""
 
 Empty = Callable[[tuple[int, int]], NDArray[np.float32]]
-_new: Empty = partial(np.empty, dtype=np.float32)
+"""A function that returns an array of a shape, with arbitrary content."""
+
+
+def _new(shape: tuple[int, int]) -> NDArray[np.float32]:
+    return np.empty(shape, np.float32)
 
 
 def read_binned(data: bytes, empty: Empty = _new) -> NDArray[np.float32]:

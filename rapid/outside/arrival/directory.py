@@ -36,7 +36,7 @@ from rapid.errors import ConfigurationError, NotFoundError, Retry, StoreError
 from rapid.outside.arrival.arrival_filter import ArrivalFilter, expected_sensors, quarantined
 from rapid.outside.arrival.decide import FileKind, FileLook, Patience, Verdict, decide_file, kind_of
 from rapid.outside.arrival.finder import Finder, Spacing
-from rapid.outside.arrival.inspect_file import Look, Stamp, content_of, inspect_file
+from rapid.outside.arrival.inspect_file import Look, Stamp, content_of, inspect_file, stamp_at
 from rapid.outside.arrival.models import Arrival, IsDone, RawHeader
 
 log = structlog.get_logger()
@@ -300,7 +300,13 @@ class _Watch:
         return list(dict.fromkeys(paths))
 
     def _inspect_all(self, paths: list[str]) -> list[tuple[str, Look | None]]:
-        return [(path, inspect_file(path, kind=self.kind_of(path), camera=self._source.camera)) for path in paths]
+        return [(path, self._inspect(path)) for path in paths]
+
+    def _inspect(self, path: str) -> Look | None:
+        stamp = stamp_at(path)
+        if stamp is not None and self._finder.decided.holds(path, stamp):
+            return None  # watch and listing have both found it
+        return inspect_file(path, kind=self.kind_of(path), camera=self._source.camera)
 
     def _decide(self, path: str, look: Look | None) -> list[Arrival]:
         if look is None or self._finder.decided.holds(path, look.stamp):
