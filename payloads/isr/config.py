@@ -36,5 +36,5 @@ class IsrConfig(OptionalSteps):
         default=1.0,
         gt=0,
         le=1,
-        description="Fraction of each amp's rows to calibrate in sky images, unless something needs the whole image.",
+        description="Fraction of each amp's rows to calibrate in sky images, unless something needs the whole image. A strip has at least 96 rows.",
     )

@@ -1,5 +1,6 @@
 """`rapid campaign holes` and `compare`: missing results, and differences between two runs."""
 
+from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -72,7 +73,7 @@ def compare(
     from rapid.board.campaign.records import nights_of_runs, read_nights
     from rapid.board.requests.archive import RequestArchive
     from replay.checking.compare import Tolerance, Tolerances, load_tolerances
-    from replay.checking.compare_runs import compare_runs
+    from replay.checking.compare_runs import compare_runs, compare_verdicts
     from replay.checking.report import render_html, render_text, report_facts
 
     with Stores(camera, data=data) as stores:
@@ -84,15 +85,22 @@ def compare(
         if rel is not None:
             rules = rules.model_copy(update={"default": Tolerance(rel=rel, abs=1e-6 if rel else 0.0)})
         report = compare_runs(results, known.name, before=before, after=after, nights=nights, tolerances=rules)
+        verdicts = compare_verdicts(results, known.name, before=before, after=after, nights=nights)
+    other = [pair for pair in verdicts if not pair.is_same_word]
     if html is not None:
         try:
             html.write_text(render_html(report, title=f"{after} beside {before}"), encoding="utf-8")
         except OSError as error:
             raise ConfigurationError("html", f"{html}: {error.strerror}") from error
     if as_json:
-        print_json({"before": before, "after": after, "nights": nights, **report_facts(report)})
+        words = {"n_verdicts": len(verdicts), "other_verdicts": [asdict(pair) for pair in other]}
+        print_json({"before": before, "after": after, "nights": nights, **words, **report_facts(report)})
     else:
         print(render_text(report).replace("the replay", f"run {after}", 1))
+        if verdicts:
+            print(f"\nverdicts: the same word on {len(verdicts) - len(other)} of {len(verdicts)} exposures")
+        for pair in other:
+            print(f"{pair.exposure_id}\n  {before}: {pair.before}\n  {after}: {pair.after}")
     if not report.is_good:
         raise typer.Exit(NOT_DONE)
 

@@ -24,7 +24,9 @@ def _detector_names(camera: str | None) -> dict[int, str]:
 
 def _newest_facts(board: Any) -> dict[str, Any]:
     """Return the progress, the excluded detectors and the last verdict of the newest exposure; empty without an exposure."""
+    from payloads.measured import number_of
     from rapid.board.dispatch.verdicts import last_verdict
+    from rapid.definitions.exposure.read_out import rows_in_words
 
     states = [board.state(key) for key in board.newest()]
     state = max(filter(None, states), key=lambda one: len(one.expected), default=None)
@@ -34,12 +36,14 @@ def _newest_facts(board: Any) -> dict[str, Any]:
     by_state: dict[str, list[int]] = {}
     for detector, status in sorted(state.detectors.items()):
         by_state.setdefault(status.state.value, []).append(detector)
+    parts = [number_of(metrics.get("measured_fraction")) or 1.0 for metrics in state.metrics.values()]
     return {
         "exposure_id": state.key.exposure_id,
         "pipeline": state.key.pipeline,
         "image_type": state.image_type,
         "verdict": None if verdict is None else {"exposure_id": verdict.exposure_id, "text": verdict.text},
         "detectors": {name: len(numbers) for name, numbers in sorted(by_state.items())},
+        "rows_note": rows_in_words(sum(parts) / len(parts) if parts else None, state.control),
         "excluded": {number: state.detectors[number].reason for number in by_state.get("excluded", ())},
         "excluded_amps": state.info.get("excluded_amps", {}),
     }
@@ -49,11 +53,15 @@ def _newest_text(newest: dict[str, Any], camera: str | None) -> list[str]:
     if not newest:
         return []
     counts = ", ".join(f"{count} {state}" for state, count in newest["detectors"].items())
+    counts += f"; {newest['rows_note']}" if newest["rows_note"] else ""
     lines = [f"newest exposure {newest['exposure_id']} ({newest['image_type']}, {newest['pipeline']}): {counts}"]
     if (verdict := newest["verdict"]) is not None:
         lines.insert(0, f"verdict on {verdict['exposure_id']}: {verdict['text']}")
     names = _detector_names(camera) if newest["excluded"] else {}
-    lines += [f"  excluded {names.get(number, number)}: {why}" for number, why in newest["excluded"].items()]
+    by_reason: dict[str, list[str]] = {}
+    for number, why in newest["excluded"].items():
+        by_reason.setdefault(why, []).append(str(names.get(number, number)))
+    lines += [f"  excluded {' '.join(these)}: {why}" for why, these in by_reason.items()]
     for detector, amps in newest["excluded_amps"].items():
         lines += [f"  excluded {detector}/{amp}: {why}" for amp, why in amps.items()]
     return [*lines, ""]

@@ -9,6 +9,7 @@ from rapid.board.dispatch.waiting import NO_GATHER, NO_HEAD, count_overdue_summa
 from rapid.board.requests.models import PROMPT
 from rapid.cli.options import read_exposure
 from rapid.cli.stores import Stores
+from rapid.definitions.exposure.read_out import rows_in_words
 from rapid.errors import NotFoundError
 from rapid.outside.arrival.decide import FileKind, kind_of
 from rapid.outside.arrival.inspect_file import inspect_file
@@ -57,6 +58,8 @@ def _exposure_lines(exposure_id: int, stores: Stores) -> Iterator[str]:
     for summary in summaries.values():
         if summary.verdict is not None:
             yield f"verdict on {exposure_id}: {summary.verdict.text}"
+        if rows := rows_in_words(summary.metrics.get("measured_fraction"), summary.control):
+            yield rows
     progress = {pipeline: summary.detectors for pipeline, summary in summaries.items()}
     reasons: list[str] = []
     if not summaries or not all(summary.n_finished == len(summary.detectors) for summary in summaries.values()):

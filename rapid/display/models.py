@@ -85,6 +85,7 @@ class ExposureRow(Document):
     n_expected: int
     n_excluded: int = 0
     n_later: int = Field(default=0, description="Detectors left for later: outside the pattern, or at high load.")
+    rows_note: str = Field(default="", description="How much was measured and why, if not all rows of the CCDs were.")
     missing: list[MissingDetector] = Field(default_factory=list, description="Without a result after the gather.")
     not_read_out: list[str] = Field(default_factory=list, description="CCDs that were not read out; not expected.")
     excluded: list[MissingDetector] = Field(default_factory=list, description="With the reason; they are not missing.")

@@ -11,6 +11,7 @@ from payloads.verdict.verdict import Require
 from rapid.board.dispatch.replies import WAITS
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import ImageType, is_of_sky
+from rapid.definitions.exposure.read_out import rows_in_words
 from rapid.definitions.exposure.stored_facts import StoredFacts
 from rapid.definitions.exposure.times import day_obs_of_exposure
 from rapid.display.catalogue import with_derived
@@ -102,6 +103,7 @@ def make_row(
         n_expected=n_expected,
         n_excluded=n_excluded,
         n_later=states.count(DetectorState.SUPERSEDED),
+        rows_note=rows_in_words(summary_metrics.get("measured_fraction"), main.control),
         not_read_out=unread,
         missing=missing,
         excluded=_excluded(main, names) if n_excluded else [],

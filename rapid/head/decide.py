@@ -395,7 +395,8 @@ def plan_batches(
     for (name, is_science), raws in grouped.items():
         pipeline = load_pipeline(name, book)
         uris = {raw.info.detector: raw.uri for raw in raws}
-        wanted = expected if is_science else frozenset(uris)
+        # A CCD that is switched off is often not read out either. Without its state it would count as missing.
+        wanted = expected | (camera.science_ids & excluded.keys()) if is_science else frozenset(uris)
         uninvited = dict.fromkeys(frozenset(uris) - wanted, "arrived though it was not announced")
         left = {detector: why for detector, why in later.items() if detector in wanted} if is_science else {}
         off = {detector: why for detector, why in excluded.items() if detector in wanted or detector in uninvited}

@@ -4,9 +4,11 @@ Both are read from the results store as recordings, and compared like a night an
 """
 
 from collections.abc import Iterable
+from dataclasses import dataclass
 from datetime import UTC, datetime
 
 from rapid.errors import ConfigurationError
+from rapid.stores.results.night import each_summary
 from rapid.stores.results.store import ResultsStore
 from replay.checking.compare import CheckReport, Tolerances, check
 from replay.recording.models import Manifest, Recording, ResultTable, SummaryFacts
@@ -53,6 +55,37 @@ def compare_runs(
         _as_recording(camera, after, tables, summaries, pipelines),
         rules.model_copy(update={"latency": None}),
     )
+
+
+@dataclass(frozen=True)
+class VerdictPair:
+    """The verdicts of two runs on one exposure."""
+
+    exposure_id: int
+    before: str
+    after: str
+    is_same_word: bool
+
+
+def compare_verdicts(
+    results: ResultsStore, camera: str, *, before: str, after: str, nights: Iterable[int]
+) -> list[VerdictPair]:
+    """Return the verdicts on the exposures that both runs have judged."""
+    pairs = []
+    for day_obs in sorted(set(nights)):
+        old, new = (
+            {
+                one.exposure: one.verdict
+                for one in each_summary(results, camera, day_obs=day_obs, run=run)
+                if one.verdict
+            }
+            for run in (before, after)
+        )
+        pairs += [
+            VerdictPair(one, old[one].text, new[one].text, old[one].judgement is new[one].judgement)
+            for one in sorted(old.keys() & new.keys())
+        ]
+    return pairs
 
 
 def _exposures(results: ResultsStore, camera: str, run: str, nights: list[int]) -> set[int]:

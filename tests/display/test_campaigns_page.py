@@ -248,7 +248,7 @@ def test_a_campaign_is_begun_and_followed_to_its_end_on_the_page(open_campaigns,
     expect(line(page, "newpsf")).to_contain_text("1/2")
     work(stage, n_exposures=1)
     expect(line(page, "newpsf").locator(".state")).to_have_text("done")
-    expect(line(page, "newpsf")).to_contain_text("2 of 2 exposures whole, 18 results")
+    expect(line(page, "newpsf")).to_contain_text("2 of 2 exposures complete, 18 results")
     assert page.url.endswith("?run=newpsf")
     assert page.evaluate("window.untouched")
 

@@ -1,4 +1,4 @@
-"""Find the CCDs that the camera did not read out in an exposure."""
+"""Find what was left out of an exposure: CCDs that the camera did not read out, and rows that were not measured."""
 
 from collections.abc import Iterable, Mapping
 from typing import Any
@@ -9,6 +9,19 @@ from rapid.definitions.camera.models import Camera
 def selects_all_detectors(control: Mapping[str, Any]) -> bool:
     """Whether neither a pattern nor load shedding has left out detectors of an exposure; rows may have been shed."""
     return control.get("pattern") == "all" and (not control.get("shed_level") or control.get("shed_to") == "all")
+
+
+def rows_in_words(fraction: object, control: Mapping[str, Any]) -> str:
+    """Return how much of its CCDs an exposure's ``measured_fraction`` says was measured, and why; empty for all rows.
+
+    Examples
+    --------
+    >>> rows_in_words(0.256, {"row_fraction": 0.25}), rows_in_words(0.5, {}), rows_in_words(None, {})
+    ('26 % of the rows measured to keep up', '50 % of the rows measured', '')
+    """
+    if not isinstance(fraction, float) or not 0 < fraction < 1:
+        return ""
+    return f"{100 * fraction:.0f} % of the rows measured{' to keep up' if control.get('row_fraction') else ''}"
 
 
 def detectors_not_read_out(camera: Camera, control: Mapping[str, Any], known: Iterable[int]) -> list[int]:

@@ -109,6 +109,12 @@ def test_a_partial_summary_names_what_is_missing(night):
     ]
 
 
+def test_a_row_says_how_many_rows_were_measured_and_why(night):
+    shed = {"metrics": {"measured_fraction": 0.256}, "control": {"row_fraction": 0.25}}
+    night.put_summary(summary_of({0: S.FINISHED}).model_copy(update=shed))
+    assert night.row(DAY + 1).rows_note == "26 % of the rows measured to keep up"
+
+
 def test_what_was_left_for_later_is_not_missing_and_not_expected(night):
     summary = summary_of({0: S.FINISHED, 1: S.SUPERSEDED, 2: S.SUPERSEDED})
     night.put_summary(summary.model_copy(update={"n_expected": 1}))

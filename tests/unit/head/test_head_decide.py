@@ -43,6 +43,14 @@ def test_one_science_raw_makes_a_batch_that_expects_all_science_detectors():
     assert batch.superseded == {}
 
 
+def test_a_ccd_that_is_switched_off_and_not_read_out_is_known_as_excluded():
+    off = {93: "no power", 191: "a wavefront sensor"}
+    (batch,) = plan_batches(
+        [make_header(94)], camera=LSSTCAM, book=default_book(), expected=frozenset({94}), excluded=off
+    )
+    assert (batch.expected, batch.excluded) == ({93, 94}, {93: "no power"})
+
+
 @pytest.mark.parametrize(
     ("image_type", "pipeline"),
     [

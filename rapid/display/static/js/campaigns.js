@@ -46,7 +46,7 @@ function bar({ progress, state }) {
 function outcome({ error, answer }) {
   if (error) return error.message;
   if (!answer) return "";
-  return `${answer.n_done} of ${answer.n_exposures} exposures whole, ${answer.n_results} results${answer.n_failed ? `, ${counted(answer.n_failed)} without one` : ""}`;
+  return `${answer.n_done} of ${answer.n_exposures} exposures complete, ${answer.n_results} results${answer.n_failed ? `, ${counted(answer.n_failed)} without one` : ""}`;
 }
 
 const HEADS = ["State", "Campaign", "Exposures", "Outcome", "Who", "Begun (UTC)"];

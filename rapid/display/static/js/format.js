@@ -48,10 +48,9 @@ export function seq(seqNum) {
 }
 
 /** A short text on detectors that are excluded, left for later or measured in part; empty if there are none. */
-export function excludedWords({ n_excluded: detectors, n_excluded_amps: amps, n_later: later, metrics }) {
+export function excludedWords({ n_excluded: detectors, n_excluded_amps: amps, n_later: later, rows_note: rows }) {
   const count = (n, word) => (n ? `${n} ${word}${n === 1 ? "" : "s"}` : "");
   const off = amps ? `${[count(detectors, "detector"), count(amps, "amp")].filter(Boolean).join(" and ")} excluded` : detectors ? `${detectors} excluded` : "";
-  const rows = metrics?.measured_fraction ? `${Math.round(100 * metrics.measured_fraction)} % of the rows measured` : "";
   return [rows, off, later ? `${later} left for later` : ""].filter(Boolean).join(", ");
 }
 

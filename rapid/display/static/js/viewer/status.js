@@ -4,7 +4,7 @@ import { isProcessed } from "./exposuredata.js";
 import { STORED_SCALE } from "./layer.js";
 import { CHOICES } from "./viewstate.js";
 
-export function statusOf({ visible, cache, state }, scale, { missing, skipped }) {
+export function statusOf({ visible, cache, state, row }, scale, { missing, skipped }) {
   if (!visible.length) return "no CCD is in view; ⤢ shows all";
   const failed = missing.filter(({ image }) => cache.failures.has(image));
   const namesOf = (parts) => [...new Set(parts.map(({ shown }) => shown.ccd.name))];
@@ -19,6 +19,7 @@ export function statusOf({ visible, cache, state }, scale, { missing, skipped })
   return [
     `${CHOICES.correction[correction] ?? "template"}${isCalibrated ? ", without sky" : ""}, ${scale > 1 ? `bins of ${scale} × ${scale}` : "full resolution"}`,
     skipped.length ? `${skipped.length} unprocessed CCDs: zoom in, or choose them under “more”` : unmeasured.length && `${some(unmeasured)}: not measured, shown from the raw`,
+    isStored && row?.rows_note && `${row.rows_note}: zoom in to fill the gaps`,
     ccd.sky && !ccd.is_angle_known && "▲ north is only assumed: the header has no ROTPA or WCS",
     state.smooth !== "0" && "smoothed",
     state.mask && isStored && "zoom in to see the mask",
