@@ -12,6 +12,8 @@ from payloads.quality.streaks import ALONG_AXIS, THRESHOLD_SIGMA
 
 LEAST_STARS = 25
 """Least number of PSF stars: with fewer, their medians and the areas of the CCD are too uncertain."""
+MANY_CCDS, LEAST_STARS_AMONG_MANY = 9, 10
+"""The same in a mosaic, whose verdict rests on all CCDs. Otherwise clouds would make a busy night's jobs twice as long."""
 LONGEST_SOURCE = 0.2
 """Largest length of sources as a part of a strip's height. Longer ones are cut too often."""
 MOST_DOUBLES = 0.2
@@ -40,7 +42,7 @@ def why_all_rows(frame: Frame, sky: Sky) -> str | None:
         return "wide or trailed stars"
     if number("double_part") > MOST_DOUBLES:
         return "double stars"
-    if number("n_psf_stars") < LEAST_STARS:
+    if number("n_psf_stars") < (LEAST_STARS if len(frame.camera.science_ids) < MANY_CCDS else LEAST_STARS_AMONG_MANY):
         return "few stars"
     if number("n_catalogue_stars") and not number("n_astrometry_stars"):
         return "no match with the catalogue"

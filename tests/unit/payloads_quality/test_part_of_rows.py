@@ -7,12 +7,13 @@ import pytest
 from payloads.focal_plane.statistics import focal_plane_metrics
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.worker.run import PipelineRunner
+from tests.support.changed_pixels import with_detectors
 from tests.support.tall_raws import CAMERA, make_raw
 
 
-def look(raw, fraction=0.25, *, pipeline="quicklook", needs_all_rows=False, **config):
+def look(raw, fraction=0.25, *, pipeline="quicklook", needs_all_rows=False, camera=CAMERA, **config):
     chosen = load_pipeline(pipeline).with_config({"isr": {"row_fraction": fraction}, **config})
-    return PipelineRunner(needs_all_rows=needs_all_rows).run(raw, pipeline=chosen, camera=CAMERA).frame
+    return PipelineRunner(needs_all_rows=needs_all_rows).run(raw, pipeline=chosen, camera=camera).frame
 
 
 def test_numbers_and_places_of_stars_are_those_of_the_whole_image():
@@ -71,3 +72,10 @@ def test_what_strips_cannot_judge_is_measured_whole(raw, why):
 def test_what_needs_the_whole_image_gets_it(use):
     frame = look(make_raw(), **use)
     assert (len(frame.image), frame.metrics.get("measured_fraction")) == (4000, None)
+
+
+def test_a_ccd_of_a_mosaic_needs_fewer_stars_than_one_alone():
+    raw, alone = make_raw(n_stars=300), with_detectors(CAMERA, (94,))
+    assert 10 <= look(raw).metrics["n_psf_stars"] < 25
+    assert look(raw).strips is not None
+    assert look(raw, camera=alone).metrics["all_rows_note"] == "few stars"
