@@ -121,9 +121,11 @@ class _Pair:
         self.now, self.before = _Stars.of(rows, camera, self.pointing), _Stars.of(earlier.rows, camera, then)
         airmass, airmass_before = (number_of(facts.get("airmass")) for facts in (info, earlier.info))
         self.extinction_mag = USUAL_EXTINCTION_MAG * (airmass - airmass_before) if airmass and airmass_before else 0.0
-        self.expected, self.gain_mag = self._match(then)
+        # If only one of them was measured in strips, most stars of the other are in its gaps.
+        parts = sorted(_measured_part(these) for these in (rows, earlier.rows))
+        self.expected, self.gain_mag = self._match(then, least_part=MATCHED_PART * parts[0] / parts[1])
 
-    def _match(self, then: Pointing) -> tuple[Array, Array]:
+    def _match(self, then: Pointing, *, least_part: float) -> tuple[Array, Array]:
         """Return where the earlier stars are now, and how much brighter the matched ones are; empty without a match."""
         unit = max(1.0, self.camera.pixel_scale_arcsec)
         new, old = self.now.measured, self.before.measured
@@ -132,7 +134,7 @@ class _Pair:
             places = project(*sky, centre_ra_deg=self.pointing.ra_deg, centre_dec_deg=self.pointing.dec_deg) / unit
             for radius, cell in SEARCHES if np.isfinite(places).all() else ():
                 match = match_points(places[old], self.now.plane[new] / unit, radius_arcsec=radius, cell_arcsec=cell)
-                if match is not None and len(match.first) >= MATCHED_PART * min(len(old), len(new)):
+                if match is not None and len(match.first) >= least_part * min(len(old), len(new)):
                     gain_mag = self.before.mag[old[match.first]] - self.now.mag[new[match.second]]
                     return unit * match.apply(places), gain_mag + self.extinction_mag
         return np.zeros((0, 2)), np.zeros(0)
@@ -227,6 +229,11 @@ def has_same_light(rows: list[Any], info: Mapping[str, Any], earlier: Earlier, c
     """Whether an exposure shows the stars of an earlier one, each as bright as it was."""
     gain_mag = _Pair(rows, info, earlier, camera).gain_mag
     return len(gain_mag) >= N_MATCHED_SURELY and median(np.abs(gain_mag)) < SAME_LIGHT_MAG
+
+
+def _measured_part(rows: Sequence[Any]) -> float:
+    """Return the part of their rows that the detectors of an exposure were measured in."""
+    return sum(number_of(row.metrics.get("measured_fraction")) or 1.0 for row in rows) / len(rows) if rows else 1.0
 
 
 def _pointing(info: Mapping[str, Any], camera: Camera) -> Pointing:
