@@ -123,18 +123,20 @@ class _Pair:
         self.extinction_mag = USUAL_EXTINCTION_MAG * (airmass - airmass_before) if airmass and airmass_before else 0.0
         # If only one of them was measured in strips, most stars of the other are in its gaps.
         parts = sorted(_measured_part(these) for these in (rows, earlier.rows))
-        self.expected, self.gain_mag = self._match(then, least_part=MATCHED_PART * parts[0] / parts[1])
+        self.expected, self.gain_mag = self._match(then, shared_part=parts[0] / parts[1])
 
-    def _match(self, then: Pointing, *, least_part: float) -> tuple[Array, Array]:
+    def _match(self, then: Pointing, *, shared_part: float) -> tuple[Array, Array]:
         """Return where the earlier stars are now, and how much brighter the matched ones are; empty without a match."""
         unit = max(1.0, self.camera.pixel_scale_arcsec)
         new, old = self.now.measured, self.before.measured
+        least = MATCHED_PART * min(len(old), len(new))
+        least = min(least, max(shared_part * least, N_MATCHED_SURELY))
         for flip in (1.0, -1.0):
             sky = unproject(flip * self.before.plane, centre_ra_deg=then.ra_deg, centre_dec_deg=then.dec_deg)
             places = project(*sky, centre_ra_deg=self.pointing.ra_deg, centre_dec_deg=self.pointing.dec_deg) / unit
             for radius, cell in SEARCHES if np.isfinite(places).all() else ():
                 match = match_points(places[old], self.now.plane[new] / unit, radius_arcsec=radius, cell_arcsec=cell)
-                if match is not None and len(match.first) >= least_part * min(len(old), len(new)):
+                if match is not None and len(match.first) >= least:
                     gain_mag = self.before.mag[old[match.first]] - self.now.mag[new[match.second]]
                     return unit * match.apply(places), gain_mag + self.extinction_mag
         return np.zeros((0, 2)), np.zeros(0)
