@@ -1,9 +1,10 @@
 """Whether a quick look at a part of the rows gives the verdict and the numbers of the whole image.
 
-    python bench/bench_rows.py [--n 100] [--changed 200] [--first 1000] [--fraction 0.25] [--most-ccds 25]
+    python bench/bench_rows.py [--n 100] [--changed 200] [--first 1000] [--fraction 0.25] [--least-ccds 1] [--most-ccds 25]
 
 The exposures are those of `bench_verdict.py`. Its CCDs are too small for strips, so here they have the 4000 rows of real
-ones, 448 columns and 1000 stars. Each raw is measured both ways.
+ones, 448 columns and 1000 stars. Each raw is measured both ways. A single such CCD has too few stars for strips, so the
+exposures of mosaics are counted apart.
 """
 
 import argparse
@@ -90,22 +91,27 @@ def main() -> None:
     parser.add_argument("--changed", type=int, default=200, help="exposures with changed pixels and headers")
     parser.add_argument("--first", type=int, default=1000, help="first seed")
     parser.add_argument("--fraction", type=float, default=0.25, help="of the rows")
-    parser.add_argument("--most-ccds", type=int, default=25, help="of changed exposures; 1 is quick and the hardest")
+    parser.add_argument("--least-ccds", type=int, default=1, help="of changed exposures")
+    parser.add_argument("--most-ccds", type=int, default=25, help="of changed exposures")
     options = parser.parse_args()
-    words, pairs = [], []
+    words, of_mosaics, pairs = [], [], []
     with tempfile.TemporaryDirectory(prefix="bench-rows-") as folder:
         in_part = SmallField(Path(folder), amp_rows=AMP_ROWS, isr=IsrConfig(row_fraction=options.fraction))
         field = BothWays(Path(folder), amp_rows=AMP_ROWS, part=in_part)
         seeds = (
-            one for one in count(options.first) if len(draw_unforeseen(one).exposure.detectors) <= options.most_ccds
+            one
+            for one in count(options.first)
+            if options.least_ccds <= len(draw_unforeseen(one).exposure.detectors) <= options.most_ccds
         )
         known, changed = range(options.first, options.first + options.n), list(islice(seeds, options.changed))
         for name, found, (whole, part) in take(field, known, changed):
             pairs += found
             words.append((whole.judgement, part.judgement))
+            of_mosaics += words[-1:] if len(found) > 1 else []
             if whole.judgement is not part.judgement:
                 print(f"{name}, {len(found)} CCDs\n  whole:   {whole.text}\n  in part: {part.text}", flush=True)
     print(f"the same word: {sum(whole is part for whole, part in words)} of {len(words)}")
+    print(f"  with several CCDs: {sum(whole is part for whole, part in of_mosaics)} of {len(of_mosaics)}")
     n_bad = sum(whole is Judgement.BAD for whole, _ in words)
     print(f"Good in part, but Bad whole: {words.count((Judgement.BAD, Judgement.GOOD))} of {n_bad} Bad ones")
     print_numbers(pairs)

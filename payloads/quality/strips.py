@@ -10,10 +10,8 @@ from payloads.plugin import Frame
 from payloads.quality.sky import Sky
 from payloads.quality.streaks import ALONG_AXIS, THRESHOLD_SIGMA
 
-LEAST_STARS = 25
-"""Least number of PSF stars: with fewer, their medians and the areas of the CCD are too uncertain."""
-MANY_CCDS, LEAST_STARS_AMONG_MANY = 9, 10
-"""The same in a mosaic, whose verdict rests on all CCDs. Otherwise clouds would make a busy night's jobs twice as long."""
+LEAST_STARS, LEAST_STARS_OF_CAMERA = 10, 100
+"""Least number of PSF stars on a CCD, and on all CCDs of its camera. Fifty do not show that a fifth of them is missing."""
 LONGEST_SOURCE = 0.2
 """Largest length of sources as a part of a strip's height. Longer ones are cut too often."""
 MOST_DOUBLES = 0.2
@@ -42,7 +40,7 @@ def why_all_rows(frame: Frame, sky: Sky) -> str | None:
         return "wide or trailed stars"
     if number("double_part") > MOST_DOUBLES:
         return "double stars"
-    if number("n_psf_stars") < (LEAST_STARS if len(frame.camera.science_ids) < MANY_CCDS else LEAST_STARS_AMONG_MANY):
+    if number("n_psf_stars") < max(LEAST_STARS, LEAST_STARS_OF_CAMERA / max(len(frame.camera.science_ids), 1)):
         return "few stars"
     if number("n_catalogue_stars") and not number("n_astrometry_stars"):
         return "no match with the catalogue"
