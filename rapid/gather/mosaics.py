@@ -39,7 +39,7 @@ def add_mosaics(
         return
 
     def draw(kind: str, flux: FluxScale) -> None:
-        out = pool.array("mosaic", mosaic_shape(camera, binning=binning), np.uint8)
+        out = pool.array(f"mosaic by {binning}", mosaic_shape(camera, binning=binning), np.uint8)
         stretch = choose_stretch(images.values(), sky=is_sky)
         levels = draw_mosaic(camera, images, stretch, out=out, binning=binning)
         drawn = draw_pyramid(camera, levels, stretch, unit=flux.unit, factors=flux.factors, binning=binning)
@@ -67,7 +67,7 @@ def _load_binned(
     keys = {result.detector: key for result in found if (key := result.products.get("binned")) is not None}
     images: dict[int, NDArray[np.float32]] = {}
     for detector, key in keys.items():
-        own, shared = (partial(pool.array, name, dtype=np.float32) for name in (f"detector {detector}", "as read"))
+        own, shared = (partial(pool.array, name, dtype=np.float32) for name in (f"{detector} by {further}", "as read"))
         try:
             images[detector] = bin_further(read_binned(products.get(key), shared), further, own)
         except (NotFoundError, OSError, ValueError) as error:
