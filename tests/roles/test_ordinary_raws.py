@@ -114,10 +114,9 @@ def test_small_files_that_expand_to_much_are_set_aside_and_do_not_end_the_head(h
 
 
 def test_all_that_waits_is_posted_the_newest_first_by_a_small_camera(head):
-    head.wait(lambda: head.posted(WAITING))
-    n_then = head.said('"exposure posted"')
     head.wait(lambda: head.said('"exposure posted"') >= WAITING, 240.0)  # a busy machine takes its time
-    assert n_then < WAITING / 2, "the newest came before most others"
+    posts = [line for line in head.log.read_text().splitlines() if '"exposure posted"' in line]
+    assert any(f"20261120{WAITING:05d}" in line for line in posts[: WAITING // 2]), "the newest came before most others"
     assert all(head.posted(seq_num) for seq_num in range(1, WAITING + 1))
     assert head.said('"head leads"') == 1
 
