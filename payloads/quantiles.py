@@ -1,4 +1,4 @@
-"""Medians and percentiles of short arrays. Numpy's own spend most of their time on checks; a quick look needs forty."""
+"""Medians and percentiles of short arrays. Numpy's own spend most of their time on checks; a quick look needs dozens."""
 
 from typing import Any
 
@@ -43,7 +43,9 @@ def percentiles(values: NDArray[Any], *percents: float) -> list[float]:
     ordered = np.sort(values[np.isfinite(values)])
     if not len(ordered):
         return [np.nan] * len(percents)
-    ranks = (divmod(percent / 100 * (len(ordered) - 1), 1) for percent in percents)
-    return [
-        (1 - part) * float(ordered[int(rank)]) + part * float(ordered[int(rank) + (part > 0)]) for rank, part in ranks
-    ]
+    found = []
+    for percent in percents:
+        rank, part = divmod(percent / 100 * (len(ordered) - 1), 1)
+        below, above = float(ordered[int(rank)]), float(ordered[int(rank) + (part > 0)])
+        found.append(below + part * (above - below))
+    return found

@@ -25,3 +25,7 @@ def test_unknown_values_spoil_a_median_but_not_a_percentile():
     assert median(values[2:]) == 3.0
     assert percentiles(values, 50) == [2.0]
     assert np.isnan([median(values[:0]), *percentiles(values[1:2], 10, 90)]).all()
+
+
+def test_percentiles_of_equal_values_are_exactly_that_value():
+    assert set(percentiles(np.full(38, 865.3), *range(101))) == {865.3}
