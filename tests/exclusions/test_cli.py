@@ -113,6 +113,23 @@ def test_a_mistake_is_told_in_a_line_and_changes_nothing(rapid, words, error, sa
     assert listed(rapid, "--all") == before
 
 
+def test_status_says_how_many_rows_were_measured_and_names_ccds_with_one_reason_together(rapid, board):
+    board.post(
+        BatchSpec(
+            key=BatchKey(exposure_id=2026112000001, pipeline="quicklook"),
+            camera="LSSTCam",
+            image_type="science",
+            expected={93, 94, 95, 96},
+            finished={95: {"measured_fraction": 0.2}, 96: {"n_stars": 3}},
+            excluded={93: "no power", 94: "no power"},
+            control={"row_fraction": 0.25},
+        )
+    )
+    text = rapid("status")
+    assert "2 excluded, 2 finished; 60 % of the rows measured to keep up" in text
+    assert "excluded R22_S10 R22_S11: no power" in text
+
+
 def test_status_names_what_is_excluded_in_the_newest_exposure(rapid, board):
     for seq_num, excluded in ((1, {0: "old"}), (2, {94: "noisy (ann)"})):
         board.post(
