@@ -59,7 +59,7 @@ def row_of(table: sa.Table, record: BaseModel, **others: Any) -> dict[str, Any]:
 
 
 class JsonText(str):
-    """A value for a column of JSON that is written already: pydantic writes ten times as fast as Python."""
+    """A value for a column of JSON that is written already: pydantic does it without a walk in Python."""
 
     __slots__ = ()
 
