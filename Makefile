@@ -47,9 +47,10 @@ cluster-test: install ## A night of failures and upgrades on two real nodes of K
 coverage: install ## The tests once more, slower by half: which lines and branches of rapid and payloads they run
 	@PATH="$(CURDIR)/$(BIN):$$PATH" $(BIN)/python tests/run_all.py --cov --cov-report term:skip-covered tests
 
-lint: install ## Ruff, mypy strict and the import contracts
+lint: install ## Ruff, mypy strict, the import contracts, and Biome and tsc for JavaScript
 	@$(BIN)/ruff check .
 	@$(BIN)/ruff format --check .
+	@$(BIN)/python -m tests.javascript
 	@$(BIN)/mypy
 	@$(BIN)/lint-imports
 
@@ -71,6 +72,7 @@ image-check: install ## Run the Dockerfile's own steps in a bare Debian (deboots
 lock: ## Update the versions in the lock files
 	@$(BIN)/uv pip compile pyproject.toml --extra postgres --extra wavefront --extra kafka --upgrade --universal --python-version 3.11 --generate-hashes --no-emit-index-url --no-emit-find-links --no-annotate --no-header -q -o requirements.lock
 	@$(BIN)/uv pip compile pyproject.toml --group test --upgrade --universal --python-version 3.11 --generate-hashes --no-emit-index-url --no-emit-find-links --no-annotate --no-header -q -o requirements-test.lock
+	@$(BIN)/uv pip compile tests/javascript/requirements.in --upgrade --universal --python-version 3.11 --generate-hashes --no-emit-index-url --no-emit-find-links --no-annotate --no-header -q -o tests/javascript/requirements.lock
 
 clean: ## Remove the environment and what tests and demo left
-	@rm -rf $(VENV) build demo-night .pytest_cache .mypy_cache .ruff_cache .hypothesis htmlcov
+	@rm -rf $(VENV) node_modules build demo-night .pytest_cache .mypy_cache .ruff_cache .hypothesis htmlcov

@@ -156,6 +156,7 @@ def main() -> None:
     begin = time.monotonic()
     run("ruff", str(BIN / "ruff"), "check", ".")
     run("format", str(BIN / "ruff"), "format", "--check", ".")
+    run("JavaScript", str(BIN / "python"), "-m", "tests.javascript")
     install_servers()
     install_programs()
     print("\n== tests", flush=True)

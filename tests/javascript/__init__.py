@@ -1,0 +1,1 @@
+"""Checks of the JavaScript of the display."""
