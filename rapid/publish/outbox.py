@@ -7,7 +7,8 @@ any time, and an outage of hours takes only a few MB. It guarantees:
 old data never overwrite new ones.
 * **The newest counts.** A newer parcel replaces a waiting one of the same key.
 * **An outage loses nothing.** While the destination does not answer, only one parcel is tried at a time, with growing,
-limited pauses. The others wait. Sending resumes by itself.
+limited pauses. The others wait. Sending resumes by itself. These probes use different parcels in turn, because a
+destination that refuses one parcel gives the same response as one that is down.
 * **A bad parcel does not stop others.** If a parcel repeatedly fails while others succeed, it becomes a dead letter:
 counted, logged, and listed in the status. If the destination asks for it later (`Retry.WAIT`), only this parcel waits.
 """
@@ -121,6 +122,11 @@ class _Waiting:
     due_s: float = field(compare=False, default=0.0)
     """End of the pause after a failure, on the monotonic clock."""
 
+    @property
+    def has_failed(self) -> bool:
+        """Whether an attempt to send this key has failed, during an outage or otherwise."""
+        return self.failed_at_success >= 0
+
     def go_on_from(self, earlier: "_Waiting") -> None:
         """Take over age and failures of a parcel with the same key."""
         self.since, self.failures = earlier.since, earlier.failures
@@ -189,6 +195,10 @@ class Outbox:
         self._changed = asyncio.Event()
         self._failures_in_a_row = 0
         self._resume_at = 0.0
+        # Repeated failures of the same parcels say nothing about the others, so untried parcels have their own backoff.
+        self._first_failures_in_a_row = 0
+        self._resume_untried_at = 0.0
+        self._n_untried_probes = 0
         self._n_sent = 0
         self._n_dead = 0
         self._is_probing = False
@@ -283,9 +293,10 @@ class Outbox:
 
     async def _send_all(self, stop: asyncio.Event) -> None:
         while not stop.is_set():
-            waiting = self._next()
+            now = time.monotonic()
+            waiting = self._next(now)
             if waiting is None:
-                await self._wait_for_change(self._until_due())
+                await self._wait_for_change(self._until_due(now))
                 continue
             key = waiting.parcel.key
             self._busy.add(key)
@@ -299,19 +310,39 @@ class Outbox:
                     self._is_probing = False
                 self._changed.set()
 
-    def _until_due(self) -> float:
+    def _until_due(self, now: float) -> float:
         """Return the time until the next parcel can be sent [s], unless something changes."""
-        now = time.monotonic()
-        due = [one.due_s for one in self._waiting.values() if one.due_s > now]
+        due = [waiting.due_s for waiting in self._waiting.values() if waiting.due_s > now]
         if self._failures_in_a_row and not self._is_probing and self._waiting:
-            due.append(self._resume_at)
+            due.extend(resume_at for resume_at in (self._resume_at, self._resume_untried_at) if resume_at > now)
         return min(max(min(due) - now, 0.01), 5.0) if due else 5.0
 
-    def _next(self) -> _Waiting | None:
-        """Return the most urgent parcel that may be sent now."""
-        now = time.monotonic()
-        if not self._may_send() or (self._failures_in_a_row and (self._is_probing or now < self._resume_at)):
+    def _next(self, now: float) -> _Waiting | None:
+        """Take the next parcel that may be sent now."""
+        if not self._may_send():
             return None
+        return self._next_probe(now) if self._failures_in_a_row else self._most_urgent(now)
+
+    def _next_probe(self, now: float) -> _Waiting | None:
+        """Take the parcel that tests whether the destination is down or only refuses some parcels.
+
+        Untried parcels come first, alternately from both ends of the queue, since refused parcels are often neighbours.
+        After them comes the parcel whose last failure is the oldest.
+        """
+        if self._is_probing or now < self._resume_untried_at:
+            return None
+        ready = [waiting for key, waiting in self._waiting.items() if key not in self._busy and waiting.due_s <= now]
+        if untried := [waiting for waiting in ready if not waiting.has_failed]:
+            self._n_untried_probes += 1
+            probe = min(untried) if self._n_untried_probes % 2 else max(untried)
+        elif ready and now >= self._resume_at:
+            probe = min(ready, key=lambda waiting: waiting.number)
+        else:
+            return None
+        return self._waiting.pop(probe.parcel.key)
+
+    def _most_urgent(self, now: float) -> _Waiting | None:
+        """Take the most urgent parcel that is due and whose key is not being sent."""
         put_back = []
         found = None
         while self._heap and found is None:
@@ -352,7 +383,7 @@ class Outbox:
 
     def _record_answer(self) -> None:
         """Record that the destination answers, even if it did not accept the parcel."""
-        self._failures_in_a_row = 0
+        self._failures_in_a_row = self._first_failures_in_a_row = 0
         if self._down_since is not None:
             log.info("destination answers again", destination=self._destination.name)
             self._down_since = None
@@ -367,12 +398,15 @@ class Outbox:
         self._sent.pop(parcel.key, None)  # it may have arrived nevertheless, or in part
         retry = error.retry if isinstance(error, RapidError) else None if is_theirs else Retry.NEVER
         self._last_error = message if is_theirs else self._last_error
-        if is_theirs and retry is Retry.LATER:
-            self._record_outage(getattr(error, "facts", {}).get("wait_s") or 0.0)
-        elif is_theirs and retry is not None:
-            self._record_answer()
         # During an outage, no other parcel was sent since this one's last failure.
         is_outage = is_theirs and retry is Retry.LATER and self._n_sent <= waiting.failed_at_success
+        if is_theirs and retry is Retry.LATER:
+            asked_s = getattr(error, "facts", {}).get("wait_s") or 0.0
+            # A parcel that fails again after others were accepted is itself at fault, and must not delay them.
+            if is_outage or asked_s or not waiting.has_failed:
+                self._record_outage(asked_s, is_first_failure=not waiting.has_failed)
+        elif is_theirs and retry is not None:
+            self._record_answer()
         if self._counts_outages or not is_outage:
             waiting.failures += 1
         waiting.failed_at_success = self._n_sent
@@ -394,10 +428,14 @@ class Outbox:
         again.due_s = time.monotonic() + pause_s
         heapq.heappush(self._heap, again)
 
-    def _record_outage(self, asked_s: float) -> None:
+    def _record_outage(self, asked_s: float, *, is_first_failure: bool) -> None:
         """Pause sending, because the destination does not answer or asks for it."""
         self._failures_in_a_row += 1
-        self._resume_at = time.monotonic() + max(self._pause_after(self._failures_in_a_row), asked_s)
+        self._first_failures_in_a_row += is_first_failure
+        now = time.monotonic()
+        self._resume_at = now + max(self._pause_after(self._failures_in_a_row), asked_s)
+        untried_pause_s = self._pause_after(self._first_failures_in_a_row) if is_first_failure else 0.0
+        self._resume_untried_at = now + max(untried_pause_s, asked_s)
         if self._down_since is None and self._failures_in_a_row >= 2:
             self._down_since = datetime.now(UTC)
             log.warning("destination does not answer", destination=self._destination.name, error=self._last_error)

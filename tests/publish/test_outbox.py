@@ -199,6 +199,70 @@ def test_one_bad_parcel_ends_visibly_and_stops_no_other(place):
     assert "k05" in dict(place.got)
 
 
+async def wait_until(outbox: Outbox, condition) -> None:
+    """Wait for a condition that changes when the outbox finishes an attempt."""
+    while not condition():
+        await outbox.drain(0.005)
+
+
+@pytest.mark.parametrize("n_parallel", [1, 4])
+@pytest.mark.parametrize("n_refused", [1, 3, 12])
+def test_refused_parcels_at_the_front_do_not_block_the_backlog(place, n_refused, n_parallel):
+    place.bad = {f"refused{number}": StoreError("503") for number in range(n_refused)}
+
+    async def scenario():
+        # With equal pauses, a refused parcel is always due again when the next probe is.
+        outbox = quick(place, n_parallel=n_parallel, pause_s=0.001, pause_max_s=0.001)
+
+        async def work():
+            for key in place.bad:
+                outbox.offer(parcel(key, rank=0))
+            await wait_until(outbox, lambda: not outbox.status.is_up)
+            for number in range(1, 21):
+                outbox.offer(parcel(f"good{number}", rank=number))
+            await wait_until(outbox, lambda: len(place.got) == 20)
+
+        await sending(outbox, work)
+
+    asyncio.run(scenario())
+    assert {key for key, _ in place.got} == {f"good{number}" for number in range(1, 21)}
+
+
+def test_parcels_that_failed_in_an_outage_pass_one_that_is_still_refused(place):
+    place.is_down = True
+    place.bad = {"k0": StoreError("503")}
+
+    async def scenario():
+        outbox = quick(place, n_parallel=1, pause_s=0.001, pause_max_s=0.001)
+
+        async def work():
+            for number in range(5):
+                outbox.offer(parcel(f"k{number}", rank=number))
+            await wait_until(outbox, lambda: all(place.attempts.get(f"k{number}", 0) >= 2 for number in range(5)))
+            place.is_down = False
+            await wait_until(outbox, lambda: len(place.got) == 4)
+
+        await sending(outbox, work)
+
+    asyncio.run(scenario())
+    assert sorted(key for key, _ in place.got) == ["k1", "k2", "k3", "k4"]
+
+
+def test_a_long_run_of_refused_parcels_is_not_probed_one_by_one(place):
+    place.bad = {f"refused{number}": StoreError("503") for number in range(50)}
+
+    async def scenario():
+        outbox = quick(place, n_parallel=1, pause_s=0.001, pause_max_s=0.001)
+        for key in place.bad:
+            outbox.offer(parcel(key, rank=0))
+        tried_before = []
+        outbox.offer(parcel("good", rank=1, on_sent=lambda: tried_before.append(len(place.attempts) - 1)))
+        await sending(outbox, lambda: wait_until(outbox, lambda: tried_before))
+        assert tried_before == [2]
+
+    asyncio.run(scenario())
+
+
 @pytest.mark.parametrize(
     "error", [NotFoundError("product", "gone"), ValueError("nonsense"), RefusedError("not you")], ids=type
 )
