@@ -14,8 +14,6 @@ NOISY_FACTOR, NOISY_E = 3.0, 15.0
 """Limits of a noisy amp: read noise relative to all amps, and in electrons. Beyond both it is visible with any sky."""
 N_JUMPS, JUMP_ADU = 3, 10.0
 """Number and size of bias jumps that leave steps in the image although each row's level is subtracted."""
-MIN_PART = 0.005
-"""Least fraction of bad amps for a cause, because every camera has some."""
 MAX_NAMED = 3
 METRICS = ("read_noise_electron", "image_median_electron", "n_bias_shifts", "bias_shift_adu")
 
@@ -79,12 +77,13 @@ def causes_of_amps(faults: AmpFaults) -> list[Cause]:
         (CauseKind.NOISY_AMPS, faults.noisy, "with too much noise"),
         (CauseKind.UNSTABLE_BIAS, faults.jumping, "with a jumping bias"),
     ):
-        if not amps or len(amps) < MIN_PART * faults.n_amps:
+        if not amps:
             continue
         more = f" and {len(amps) - MAX_NAMED} more" if len(amps) > MAX_NAMED else ""
         causes.append(
             Cause(
                 kind=kind,
+                components=amps,
                 size=round(len(amps) / faults.n_amps, 4),
                 unit="",
                 text=f"{len(amps)} amp{'s' if len(amps) > 1 else ''} {word}",

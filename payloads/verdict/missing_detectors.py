@@ -53,6 +53,7 @@ class DetectorCount:
             Cause(
                 kind=CauseKind.MISSING_DETECTORS,
                 size=round(part, 4),
+                components=tuple(names),
                 text=f"{len(names)} of {self.n_expected} CCDs are missing",
                 advice=advise(Counter(self.lost.values()).most_common(1)[0][0]),
                 evidence=(Evidence(what="CCDs", value=", ".join(names[:3]) + more), cost_of(part)),

@@ -133,7 +133,7 @@ NEAREST_KNOWN = {
 """For kinds that releases up to commit 2e0fdabf refuse: the nearest one that they know. They may read a store or board to
 which newer roles write."""
 
-KIND = "kind of cause"
+KIND, COMPONENTS = "kind of cause", "components"
 
 
 class Cause(FixedDocument):
@@ -144,16 +144,21 @@ class Cause(FixedDocument):
     def _restore_kind(cls, document: Any) -> Any:
         """Take the exact kind from the evidence of a stored cause; see `to_stored`."""
         evidence = document.get("evidence") if isinstance(document, dict) else None
+        if evidence and isinstance(evidence[-1], dict) and evidence[-1].get("what") == COMPONENTS:
+            document = document | {"components": evidence[-1]["value"].split("\n"), "evidence": evidence[:-1]}
+            evidence = evidence[:-1]
         if not evidence or not isinstance(evidence[-1], dict) or evidence[-1].get("what") != KIND:
             return document
         return document | {"kind": evidence[-1]["value"], "evidence": evidence[:-1]}
 
     def to_stored(self) -> dict[str, Any]:
         """Return it as JSON that earlier releases can read: they get the nearest kind, and the exact one as evidence."""
-        document = self.model_dump(mode="json")
+        document = self.model_dump(mode="json", exclude={"components"})
         if self.kind in NEAREST_KNOWN:
             exact = Evidence(what=KIND, value=self.kind.value).model_dump(mode="json")
             document |= {"kind": NEAREST_KNOWN[self.kind].value, "evidence": [*document["evidence"], exact]}
+        if self.components:
+            document["evidence"].append(Evidence(what=COMPONENTS, value="\n".join(self.components)).model_dump())
         return document
 
     kind: CauseKind
@@ -165,6 +170,9 @@ class Cause(FixedDocument):
     text: str = Field(description='A few words, to stand in a sentence: "focus 1.1″".')
     advice: str = Field(default="", description="The next step, one sentence; empty if there is none.")
     evidence: tuple[Evidence, ...] = Field(min_length=1)
+    components: tuple[str, ...] = Field(
+        default=(), description='Names of the affected CCDs or amplifiers: "R22_S11 C00".'
+    )
 
     @property
     def cost(self) -> float | None:

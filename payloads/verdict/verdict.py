@@ -170,6 +170,7 @@ class Check(FixedDocument):
     unit: str = Field(default="", description="Unit of value and limit, for display.")
     judgement: Judgement = Field(description="For this requirement alone.")
     source: str = Field(default="", description="Reason for this limit, and its author.")
+    baseline: float | None = Field(default=None, description="Usual value for this camera and filter; None if unknown.")
 
 
 class NotMeasured(FixedDocument):
@@ -206,6 +207,17 @@ class Verdict(FixedDocument):
         return any(gap.what == TO_COME for gap in self.not_measured)
 
     @property
+    def qualifier(self) -> str:
+        """The words that limit the grade, such as ``provisional``; empty if there are none."""
+        if self.is_provisional and self.judgement is not Judgement.CANNOT_TELL:
+            return "provisional"
+        if self.judgement is not Judgement.GOOD:
+            return ""
+        if self.reason:
+            return "with notes"
+        return "cloud not checked" if self.unchecked else ""
+
+    @property
     def word(self) -> str:
         """The word shown large.
 
@@ -227,7 +239,8 @@ class Verdict(FixedDocument):
 
     def to_stored(self) -> dict[str, Any]:
         """Return it as JSON for stores and messages, which earlier releases may read too."""
-        return self.model_dump(mode="json") | {"causes": [cause.to_stored() for cause in self.causes]}
+        document = self.model_dump(mode="json", exclude={"checks": {"__all__": {"baseline"}}})
+        return document | {"causes": [cause.to_stored() for cause in self.causes]}
 
     @property
     def main_cause(self) -> str | None:

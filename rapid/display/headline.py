@@ -10,7 +10,7 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Any
 
-from pydantic import Field
+from pydantic import Field, model_validator
 
 from payloads.measured import number_of
 from payloads.verdict.advice import advise
@@ -51,8 +51,15 @@ class Missed(FixedDocument):
 class Headline(FixedDocument):
     """The headline of an exposure."""
 
+    @model_validator(mode="before")
+    @classmethod
+    def _use_word_as_grade(cls, fields: Any) -> Any:
+        return {"grade": fields.get("word", "")} | fields if isinstance(fields, dict) else fields
+
     mark: Mark
-    word: str = Field(description="One or two words, shown large.")
+    word: str = Field(description='The grade with its qualifier: "Good (with notes)".')
+    grade: str = Field(default="", description='The part of `word` that is shown large: "Good".')
+    qualifier: str = Field(default="", description='The rest of `word`, without parentheses: "with notes".')
     reason: str = Field(default="", description="One sentence with the reason; empty for a good exposure.")
     advice: str = Field(default="", description="The next step, one sentence; empty if there is none.")
     cause: str | None = Field(default=None, description="Kind of the main cause, as in the verdict; null without one.")
@@ -175,6 +182,8 @@ def headline_of_verdict(verdict: Verdict | None, missing: Sequence[str] = ()) ->
         mark=Mark.IN_WORK if is_so_far else mark,
         so_far=mark if is_so_far else None,
         word=verdict.word,
+        grade=verdict.judgement.word,
+        qualifier=verdict.qualifier,
         reason=_capital(verdict.reason),
         advice=verdict.advice,
         cause=verdict.main_cause,
@@ -243,6 +252,8 @@ def headline_of_sweep(said: Headline, metrics: Mapping[str, Any], info: Mapping[
         update={
             "mark": mark,
             "word": answer,
+            "grade": answer,
+            "qualifier": "",
             "reason": reason,
             "advice": advice,
             "is_plain": mark is Mark.GOOD,
@@ -290,6 +301,7 @@ def headline_of_progress(
             "mark": Mark.IN_WORK,
             "so_far": Mark(early.judgement.value),
             "word": f"{early.judgement.word} so far",
+            "qualifier": "provisional",
             "reason": f"{provisional.reason} {done}".strip(),
             "unchecked": [],  # a first word does not look at earlier exposures; the last one may
         }

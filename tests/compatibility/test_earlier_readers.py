@@ -32,6 +32,7 @@ def test_a_shared_document_has_no_field_or_value_that_earlier_releases_refuse(do
     schema = document.model_json_schema()
     translated = {kind.value for kind in NEAREST_KNOWN}
     packed = {"RequestSpec": {"analysis"}, "RequestAnswer": {"analysis"}, "Selection": {"time"}}  # see the next test
+    packed |= {"Cause": {"components"}, "Check": {"baseline"}}
     for name, part in {schema["title"]: schema, **schema.get("$defs", {})}.items():
         words = set(part.get("properties", ())) | set(map(str, part.get("enum", ())))
         refused = words - accepted.get(name, words) - translated - packed.get(name, set())
