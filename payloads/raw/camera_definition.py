@@ -4,10 +4,9 @@ import json
 import math
 import re
 import statistics
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
-
-import erfa
 
 from payloads.raw.camera_electronics import (
     DEFAULT_NOISE_E,
@@ -22,10 +21,12 @@ from payloads.raw.camera_keys import filter_of, header_lines, known_keys, preset
 from payloads.raw.camera_layout import FoundType, Layout, binning_of, find_layout, lit_section
 from payloads.raw.camera_lines import QUESTION, flow, value_line
 from payloads.raw.camera_samples import Sample, choose_samples, header_of, image_type_in
+from payloads.raw.camera_site import site_lines
 from payloads.raw.known_instruments import KnownInstrument, find_instrument
 from rapid.definitions.exposure.common_keys import FILTER_KEYS
 from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.definitions.exposure.models import ImageType
+from rapid.definitions.exposure.readout_keys import readout_in
 from rapid.definitions.exposure.values import Values
 
 NOISE_RANGE = 1.5
@@ -34,10 +35,6 @@ NOISE_RANGE = 1.5
 ARCSEC_PER_RADIAN = 206_264.806
 
 IS_GUESS = "      is_guess: true  # calibs may differ from gain and read_noise; false once both are right"
-
-_LATITUDES = ("SITELAT", "LAT-OBS", "OBS-LAT", "OBSGEO-B", "LATITUDE", "GEOLAT", "ESO TEL GEOLAT")
-_LONGITUDES = ("SITELONG", "LONG-OBS", "OBSGEO-L", "LONGITUD", "GEOLON", "ESO TEL GEOLON")
-_ELEVATIONS = ("SITEELEV", "ALT-OBS", "ELEV-OBS", "OBS-ELEV", "OBSGEO-H", "HEIGHT", "GEOELEV", "ESO TEL GEOELEV")
 
 
 def name_of(instrument: str) -> str:
@@ -88,11 +85,12 @@ def definition_of(instrument: str, files: Sequence[Sample], *, name: str = "") -
         f"aliases: {json.dumps([instrument] if instrument else [])}",
         f"code: {json.dumps(code)}  # begins the names of its exposures",
         *header_lines(files, values, preset, known),
+        _readout_line(files, layout),
         *_optics(values, known, pixel_um),
         value_line(
             "parity", _parity(values, layout), 1, "with +y to the north, +x is to the east (1) or to the west (-1)"
         ),
-        *_site(values, known),
+        *site_lines(files, values, known),
         f"filters: {json.dumps(filters)}",
         f"witness_detector: {layout.detectors[len(layout.detectors) // 2].number}",
         "ccd_types:",
@@ -151,19 +149,13 @@ def _optics(values: Values, known: KnownInstrument, pixel_um: float | None) -> l
     ]
 
 
-def _site(values: Values, known: KnownInstrument) -> list[str]:
-    """Return the lines about the place of the telescope."""
-    north, east = values.angle_deg(*_LATITUDES, low=-90, high=90), _longitude(values)
-    up = values.number(*_ELEVATIONS, low=-500, high=9000)
-    geocentric_m = [values.number(f"OBSGEO-{axis}") or 0.0 for axis in "XYZ"]
-    if north is None and 6.3e6 < math.hypot(*geocentric_m) < 6.4e6:
-        east_rad, north_rad, up = erfa.gc2gd(erfa.WGS84, geocentric_m)
-        north, east = math.degrees(north_rad), math.degrees(east_rad)
-    return [
-        value_line("latitude_deg", known.latitude_deg or north, 0.0, "north"),
-        value_line("longitude_deg", known.longitude_deg or east, 0.0, "east; the observing day turns at noon there"),
-        value_line("elevation_m", known.elevation_m or up, 0.0, "above the sea"),
-    ]
+def _readout_line(files: Sequence[Sample], layout: Layout) -> str:
+    """Return the line with the most frequent readout mode, preferably of the exposures of the sky."""
+    of_sky = [structure for _, structure in files if image_type_in(structure).is_sky]
+    modes = Counter(readout_in(Values(header_of(one))) for one in of_sky or [structure for _, structure in files])
+    of_detector = {"size", "origin", "gain", "offset"} if len(layout.detectors) > 1 else set()
+    usual = modes.most_common(1)[0][0].model_dump(mode="json", exclude_none=True, exclude=of_detector)
+    return f"readout: {flow(usual)}  # the mode that this file describes"
 
 
 def _noise_adu(structure: FitsStructure, layout: Layout) -> float | None:
@@ -251,13 +243,6 @@ def _shape(kind: FoundType) -> list[str]:
         else:
             lines.append(f"    {key}: {flow(value)}{question}")
     return lines
-
-
-def _longitude(values: Values) -> float | None:
-    """Return the longitude, east positive; OBS-LONG is positive to the west in files of the NOAO."""
-    west = values.angle_deg("OBS-LONG", low=-180, high=360)
-    east = values.angle_deg(*_LONGITUDES, low=-180, high=360)
-    return east or (None if west is None else -west)
 
 
 def _detectors(layout: Layout, pixel_mm: float) -> list[str]:

@@ -416,4 +416,4 @@ def plan_batches(
 
 def info_facts(info: ExposureInfo) -> dict[str, object]:
     """Return an exposure's facts for gather and display, without those of the detector."""
-    return info.model_dump(mode="json", exclude={"detector", "detector_name", "is_guider", "detector_serial"})
+    return info.to_stored()

@@ -144,13 +144,14 @@ class Verifier:
                 failures=list(verification.failures[:10]),
                 not_measured=list(verification.not_measured[:10]),
             )
+        no_limits = "no threshold is valid on the date of its exposures"
         named = verification.failures or tuple(f"{what} not measured" for what in verification.not_measured)
         return Verified(
             outcome=verification.outcome.value,
             is_success=verification.outcome.is_success,
             failures=verification.failures,
             document=verification.to_stored(),
-            reason="" if verification.outcome.is_success else f"verification: {', '.join(named[:10])}",
+            reason="" if verification.outcome.is_success else f"verification: {', '.join(named[:10]) or no_limits}",
         )
 
     @staticmethod

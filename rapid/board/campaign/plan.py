@@ -199,8 +199,6 @@ def read_facts(candidate: Candidate, listing: Listing) -> Mapping[str, Any] | No
         except RapidError:
             break
         candidate.image_type = raw.info.image_type.value
-        candidate.info = raw.info.model_dump(
-            mode="json", exclude={"detector", "detector_name", "is_guider", "detector_serial"}
-        )
+        candidate.info = raw.info.to_stored()
         return raw.header
     return None

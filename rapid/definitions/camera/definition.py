@@ -15,6 +15,7 @@ from pydantic import Field, model_validator
 
 from rapid.definitions.camera.headers import HeaderKeys
 from rapid.definitions.camera.models import AimPoint, Amp, Box, Camera, Detector, Purpose
+from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.sections import AmpSections, shape_of_sections
 from rapid.documents import FiniteDocument
 
@@ -209,6 +210,7 @@ class CameraDefinition(FiniteDocument):
     code: str
     translator: Literal["lsst", "latiss", "ts8"] = "lsst"
     headers: HeaderKeys = HeaderKeys()
+    readout: Readout = Readout()
     raw_format: str = "fits"
     plate_scale_arcsec_per_mm: float
     radial_coefficients: tuple[float, ...] = (0.0, 1.0)

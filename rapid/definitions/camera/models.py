@@ -18,6 +18,7 @@ from typing import Literal
 from pydantic import Field
 
 from rapid.definitions.camera.headers import HeaderKeys
+from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.sections import AmpSections
 from rapid.documents import FixedDocument
 
@@ -142,6 +143,7 @@ class Camera(FixedDocument):
     code: str = Field(pattern=r"^[A-Z]{2}$", description="Two letters that start the obs id, e.g. MC.")
     translator: str = Field(default="lsst", description="Header translator that reads its raws.")
     headers: HeaderKeys = Field(default=HeaderKeys(), description="Header keys of its raws.")
+    readout: Readout = Field(default=Readout(), description="The readout mode that the definition describes.")
     raw_format: str = Field(default="fits", description="Format of its raws: an entry of rapid.formats.")
     plate_scale_arcsec_per_mm: float = Field(gt=0)
     radial_coefficients: tuple[float, ...] = Field(

@@ -225,6 +225,12 @@ def _is_date_alone(text: str | None) -> bool:
     return text is not None and re.fullmatch(r"\d{5}(\.0*)?|24\d{5}(\.50*)?|\d{8}|\d+[-/]\d+[-/]\d+", text) is not None
 
 
+def find_pointing(values: Values) -> tuple[float | None, float | None]:
+    """Return the right ascension and declination that the usual keys give [deg]."""
+    pointing = _pointing(values, None, None)
+    return pointing["RASTART"], pointing["DECSTART"]
+
+
 def _pointing(values: Values, ra: AngleKey | None, dec: HeaderKey | None) -> dict[str, Any]:
     """Return the pointing of the telescope from the first pair of keys that has one."""
     given = zip(ra.keys, dec.keys, strict=True) if ra and dec else _POINTINGS

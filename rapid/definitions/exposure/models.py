@@ -76,6 +76,17 @@ class RawWcs(FiniteDocument):
     )
 
 
+_DETECTOR_FIELDS = {"detector", "detector_name", "is_guider", "detector_serial"}
+_OPTIONAL_FIELDS = {
+    "header_conflicts",
+    "is_moving_target",
+    "readout_mode",
+    "pixel_scale_arcsec",
+    "sensor_temperature_c",
+}
+"""Fields of `ExposureInfo` that are stored only if they differ from their default. Earlier releases do not know them."""
+
+
 class ExposureInfo(FixedDocument):
     """The facts of one exposure, and the detector whose raw gave them."""
 
@@ -124,3 +135,19 @@ class ExposureInfo(FixedDocument):
     humidity_percent: float | None = None
     detector_serial: str | None = None
     simulated: bool = False
+    header_conflicts: dict[str, str] = Field(
+        default_factory=dict, description="A message for each contradiction in the header, by a stable code."
+    )
+    is_moving_target: bool = Field(default=False, description="Whether the header declares non-sidereal tracking.")
+    readout_mode: str = Field(
+        default="", description="Name of the settings that differ from the camera's default mode, e.g. bin2x2,350x250."
+    )
+    pixel_scale_arcsec: float | None = Field(
+        default=None, gt=0, description="Size of a pixel on the sky, if binning makes it differ from the camera's."
+    )
+    sensor_temperature_c: float | None = None
+
+    def to_stored(self) -> dict[str, Any]:
+        """Return the ``info`` of a batch or summary: the exposure's values as JSON, without those of the detector."""
+        always = self.model_dump(mode="json", exclude=_DETECTOR_FIELDS | _OPTIONAL_FIELDS)
+        return always | self.model_dump(mode="json", include=_OPTIONAL_FIELDS, exclude_defaults=True)

@@ -6,6 +6,7 @@ written as it was read. A fact that it lacks, or has with another type, reads as
 
 import math
 from collections.abc import Callable, Mapping
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Generic, TypeVar
 
@@ -35,6 +36,23 @@ def _moment(value: object) -> datetime | None:
         return datetime.fromisoformat(value)
     except ValueError:
         return None
+
+
+@dataclass(frozen=True)
+class HeaderConflict:
+    """A contradiction between the values of a header, or between them and the sky.
+
+    Attributes
+    ----------
+    code
+        Stable name of the kind of contradiction: ``airmass``, ``altitude``, ``site_longitude``, ``site_radians`` or
+        ``time_or_site``.
+    message
+        One sentence with the values, and with the one that is used.
+    """
+
+    code: str
+    message: str
 
 
 class _Fact(Generic[T]):
@@ -85,3 +103,22 @@ class StoredFacts:
     airmass = _Fact(_number)
     focus_z_mm = _Fact(_number)
     seeing_arcsec = _Fact(_number)
+    pixel_scale_arcsec = _Fact(_number)
+    sensor_temperature_c = _Fact(_number)
+
+    @property
+    def header_conflicts(self) -> tuple[HeaderConflict, ...]:
+        """The contradictions that were found in the header."""
+        stored = self.info.get("header_conflicts")
+        pairs = stored.items() if isinstance(stored, Mapping) else ()
+        return tuple(HeaderConflict(str(code), message) for code, message in pairs if isinstance(message, str))
+
+    @property
+    def readout_mode(self) -> str:
+        """Name of the binning, window, gain and offset; empty for the camera's default mode."""
+        return _text(self.info.get("readout_mode")) or ""
+
+    @property
+    def is_moving_target(self) -> bool:
+        """Whether the header declares non-sidereal tracking."""
+        return self.info.get("is_moving_target") is True

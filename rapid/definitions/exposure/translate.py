@@ -11,18 +11,23 @@ is hectopascal, above it pascal; dates are TAI.
 import re
 from collections.abc import Callable, Mapping
 from datetime import datetime, timedelta
-from math import radians, sin
 from typing import Any
 
 from pydantic import ValidationError
 
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.camera.readout import Readout
 from rapid.definitions.exposure.common_keys import is_of_rubin, with_common_keys
 from rapid.definitions.exposure.corrections import corrected_latiss, corrected_lsstcam
+from rapid.definitions.exposure.cross_check import CheckedAirmass, Observation, check_airmass, site_in_header
 from rapid.definitions.exposure.identity import Identity, choose_camera, identify_detector, identify_exposure
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
+from rapid.definitions.exposure.moving_target import is_moving_target
 from rapid.definitions.exposure.naming import RawName
 from rapid.definitions.exposure.raw_wcs import WCS_KEY, angle_from_wcs, read_wcs
+from rapid.definitions.exposure.readout_keys import readout_in, sensor_temperature_c
+from rapid.definitions.exposure.sky_position import Site
+from rapid.definitions.exposure.times import utc_of_tai
 from rapid.definitions.exposure.values import Values
 from rapid.errors import ConfigurationError, HeaderError
 
@@ -210,6 +215,20 @@ class Translator:
         if not is_of_rubin(camera) and values.number("ROTPA") is None:  # each telescope counts ROTANGLE in its own way
             by_wcs = angle_from_wcs(values, detector, camera.parity)
             angle_deg = angle_deg if by_wcs is None else by_wcs
+        can_see_sky = self.can_see_sky(values, image_type, identity, camera)
+        is_simulated = (
+            identity.controller in "HPQS"
+            or values.is_true("SIMULATE")
+            or (values.text("INSTRUME") or "").lower().endswith("sim")
+        )
+        checked = CheckedAirmass()
+        if not image_type.is_calibration:
+            observation = Observation(utc_of_tai(begin), exposure_time_s, ra_deg, dec_deg)
+            is_real_sky = image_type.is_sky and can_see_sky is not False and not is_simulated
+            checked = _checked_airmass(values, observation, camera, is_real_sky=is_real_sky)
+        if elevation_deg is None or "altitude" in checked.conflicts:
+            elevation_deg = checked.altitude_deg
+        changed = readout_in(values).differences_from(camera.readout)
         return ExposureInfo(
             camera=camera.name,
             exposure_id=identity.exposure_id,
@@ -242,18 +261,21 @@ class Translator:
             rotator_angle_deg=angle_deg,
             rotator_frame=_lower(values.text("ROTCOORD")),
             wcs=wcs,
-            airmass=_airmass(values, elevation_deg, image_type),
+            airmass=checked.airmass,
             focus_z_mm=values.number("FOCUSZ", low=-LONGEST_FOCUS_MM, high=LONGEST_FOCUS_MM),
-            can_see_sky=self.can_see_sky(values, image_type, identity, camera),
+            can_see_sky=can_see_sky,
             seeing_arcsec=values.number("SEEING", "DIMMSEE", low=0.0, high=100.0),
             requirements=_requirements(values),
             temperature_c=values.number("AIRTEMP", low=-100.0, high=100.0),
             pressure_pa=None if pressure is None else pressure * (1.0 if pressure > 10_000 else 100.0),
             humidity_percent=values.number("HUMIDITY", low=0.0, high=100.0),
             detector_serial=(values.text("LSST_NUM", "DETSER") or detector.serial).removesuffix("-Dev") or None,
-            simulated=identity.controller in "HPQS"
-            or values.is_true("SIMULATE")
-            or (values.text("INSTRUME") or "").lower().endswith("sim"),
+            simulated=is_simulated,
+            header_conflicts=checked.conflicts,
+            is_moving_target=image_type.is_sky and is_moving_target(values),
+            readout_mode=changed.name,
+            pixel_scale_arcsec=_pixel_scale_arcsec(changed, camera),
+            sensor_temperature_c=None if is_of_rubin(camera) else sensor_temperature_c(values),
         )
 
 
@@ -322,13 +344,18 @@ def _pointing(values: Values, image_type: ImageType) -> tuple[float | None, floa
     return None, None
 
 
-def _airmass(values: Values, elevation_deg: float | None, image_type: ImageType) -> float | None:
-    if image_type.is_calibration:
+def _checked_airmass(values: Values, observation: Observation, camera: Camera, *, is_real_sky: bool) -> CheckedAirmass:
+    """Return the consistent airmass, at the camera's site or else at the header's."""
+    has_site = bool(camera.latitude_deg or camera.longitude_deg)
+    site = Site(camera.latitude_deg, camera.longitude_deg) if has_site else site_in_header(values)
+    return check_airmass(values, observation, site if is_real_sky else None)
+
+
+def _pixel_scale_arcsec(changed: Readout, camera: Camera) -> float | None:
+    """Return the pixel scale of an exposure whose binning differs from the camera's default."""
+    if changed.binning is None or camera.readout.binning is None:
         return None
-    told = values.number("AMSTART", "AIRMASS", low=1.0, high=40.0)
-    if told is not None or elevation_deg is None or not 5.0 <= elevation_deg <= 90.0:
-        return told
-    return max(1.0, 1.0 / sin(radians(elevation_deg)))  # a plane atmosphere: within 1 % above 20 degrees
+    return camera.pixel_scale_arcsec * changed.binning[0] / camera.readout.binning[0]
 
 
 def joined_header(primary: Mapping[str, Any], segment: Mapping[str, Any]) -> dict[str, Any]:

@@ -108,6 +108,10 @@ class Values:
                 return True
         return False
 
+    def is_set(self, key: str) -> bool:
+        """Whether a key is a flag that is set: T, 1, "true", "yes" or "on"."""
+        return str(self._header.get(key)).strip().upper() in {"T", "TRUE", "1", "Y", "YES", "ON"}
+
     def has(self, *keys: str) -> bool:
         """Whether the header has any of the keys."""
         return any(key in self._header for key in keys)

@@ -8,7 +8,9 @@ from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.stored_facts import StoredFacts
 from tests.support.records import make_summary
 
-NAMES = [name for name in vars(StoredFacts) if not name.startswith("_")]
+NAMES = [
+    name for name, member in vars(StoredFacts).items() if not name.startswith("_") and not isinstance(member, property)
+]
 
 INFO = ExposureInfo(
     camera="LSSTCam",
@@ -39,6 +41,8 @@ INFO = ExposureInfo(
     airmass=1.15,
     focus_z_mm=-0.1,
     seeing_arcsec=0.8,
+    pixel_scale_arcsec=0.4,
+    sensor_temperature_c=-20.0,
 )
 
 

@@ -1,0 +1,229 @@
+"""Check a header's airmass, altitude, site and time against each other and against the sky.
+
+There are up to four independent estimates of the target's altitude: from time, site and pointing; from the altitude key;
+from the airmass key; and from the hour angle. The one that most others confirm is used, and each contradiction is reported.
+A wrong airmass is worse than none: it makes a cloudy exposure look clear and wide stars look sharp.
+"""
+
+import math
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+
+from rapid.definitions.exposure.sky_position import Site, airmass_at, altitude_at_airmass, altitude_at_hour_angle
+from rapid.definitions.exposure.values import Values
+
+LATITUDE_KEYS = (
+    "SITELAT", "LAT-OBS", "OBS-LAT", "OBSGEO-B", "LATITUDE", "GEOLAT", "OBSLAT", "SITE_LAT", "TELLAT", "ESO TEL GEOLAT",
+    "ESO TEL LAT",
+)  # fmt: skip
+LONGITUDE_KEYS = (
+    "SITELONG", "LONG-OBS", "OBSGEO-L", "LONGITUD", "GEOLON", "OBSLONG", "SITELON", "SITE_LON", "TELLONG",
+    "ESO TEL GEOLON", "ESO TEL LON",
+)  # fmt: skip
+_AIRMASS_KEYS = ("AMSTART", "AIRMASS", "SECZ", "AIRMAS", "AIR_MASS", "ESO TEL AIRM START")
+_ALTITUDE_KEYS = ("ELSTART", "EL", "CENTALT", "OBJCTALT", "TELALT", "TEL_ALT", "TEL-ALT", "ALT_OBJ", "ESO TEL ALT")
+_AMBIGUOUS_ALTITUDE_KEYS = ("ALT", "ALTITUDE", "ELEVATIO", "ELEV")
+"""Some programs write the altitude of the target into these keys, and others the height of the site in metres."""
+_AZIMUTH_KEYS = ("AZ", "AZIMUTH", "AZIMUT", "AZIM")
+_ZENITH_DISTANCE_KEYS = ("ZD", "ZDSTART", "ZENDIST", "ZENITH")
+
+MIN_ALTITUDE_DEG = 3.0
+"""Minimum altitude of an observation. Lower values in a header are placeholders, such as 0, or radians."""
+MAX_UNCONFIRMED_AIRMASS = 6.0
+"""Maximum airmass that is believed without confirmation. It is an altitude of 10 degrees, below most mounts' limits."""
+MAX_SUN_ALTITUDE_DEG = 2.0
+"""With the sun above this altitude, a time and site that nothing confirms are taken to be wrong."""
+ALTITUDE_TOLERANCE_DEG = 1.5
+"""Allows for refraction, a site that is rounded to degrees, and a header that was written some minutes earlier."""
+AIRMASS_TOLERANCE = 0.03
+"""Relative difference of airmasses that is ignored. It changes the extinction by less than 0.01 mag."""
+_SKY_ROTATION_DEG_PER_S = 360.0 / 86_164.0
+
+
+@dataclass(frozen=True)
+class Observation:
+    """When and where a telescope pointed. Unknown values are None."""
+
+    begin_utc: datetime | None
+    exposure_time_s: float | None
+    ra_deg: float | None
+    dec_deg: float | None
+
+    def altitude_deg(self, site: Site) -> float | None:
+        """Return the altitude of the target in the middle of the exposure."""
+        if self.begin_utc is None or self.ra_deg is None or self.dec_deg is None:
+            return None
+        middle = self.begin_utc + timedelta(seconds=(self.exposure_time_s or 0.0) / 2)
+        return site.altitude_deg(self.ra_deg, self.dec_deg, middle)
+
+    def objection_to(self, site: Site) -> str | None:
+        """Return why the exposure cannot have been taken at a site; None if it can."""
+        if self.begin_utc is not None and (sun_deg := site.sun_altitude_deg(self.begin_utc)) > MAX_SUN_ALTITUDE_DEG:
+            return f"the sun {sun_deg:.0f}° above the horizon"
+        if (altitude_deg := self.altitude_deg(site)) is not None and altitude_deg < MIN_ALTITUDE_DEG:
+            return f"the target at an altitude of {altitude_deg:.0f}°"
+        return None
+
+    def agree(self, first_deg: float | None, second_deg: float | None) -> bool:
+        """Return whether two altitudes can both belong to this exposure."""
+        if first_deg is None or second_deg is None:
+            return False
+        tolerance_deg = ALTITUDE_TOLERANCE_DEG + _SKY_ROTATION_DEG_PER_S * (self.exposure_time_s or 0.0)
+        return abs(first_deg - second_deg) <= tolerance_deg or (
+            min(first_deg, second_deg) > MIN_ALTITUDE_DEG
+            and math.isclose(airmass_at(first_deg), airmass_at(second_deg), rel_tol=AIRMASS_TOLERANCE)
+        )
+
+
+@dataclass(frozen=True)
+class CheckedAirmass:
+    """The consistent airmass and altitude of an exposure, and a message for each contradiction by its code."""
+
+    airmass: float | None = None
+    altitude_deg: float | None = None
+    conflicts: dict[str, str] = field(default_factory=dict)
+
+
+def longitude_in_header(values: Values) -> float | None:
+    """Return the longitude as a header writes it [deg]. OBS-LONG is positive to the west, as in files of the NOAO."""
+    west_deg = values.angle_deg("OBS-LONG", low=-180, high=360)
+    east_deg = values.angle_deg(*LONGITUDE_KEYS, low=-360, high=360) or (None if west_deg is None else -west_deg)
+    return east_deg + 360.0 if east_deg is not None and east_deg < -180.0 else east_deg
+
+
+def site_in_header(values: Values) -> Site | None:
+    """Return the site as a header writes it; None unless it has both angles."""
+    latitude_deg, longitude_deg = values.angle_deg(*LATITUDE_KEYS, low=-90, high=90), longitude_in_header(values)
+    return None if latitude_deg is None or not longitude_deg else Site(latitude_deg, longitude_deg)
+
+
+def altitude_in_header(values: Values) -> float | None:
+    """Return the altitude of the target according to a header [deg]."""
+    has_azimuth, has_site = values.text(*_AZIMUTH_KEYS) is not None, values.text(*LATITUDE_KEYS) is not None
+    # A height of the site stands beside the latitude, has no azimuth, and is never sexagesimal.
+    others = [key for key in _AMBIGUOUS_ALTITUDE_KEYS if has_azimuth or not has_site or values.number(key) is None]
+    altitude_deg = values.angle_deg(*_ALTITUDE_KEYS, *others, low=MIN_ALTITUDE_DEG, high=90.0)
+    if altitude_deg is not None:
+        return altitude_deg
+    zenith_distance_deg = values.angle_deg(*_ZENITH_DISTANCE_KEYS, low=1e-6, high=90.0 - MIN_ALTITUDE_DEG)
+    return None if zenith_distance_deg is None else 90.0 - zenith_distance_deg
+
+
+def _airmass_in_header(values: Values) -> tuple[str, float | None]:
+    """Return the key and value of the airmass. Zero and negative numbers are the usual placeholders for "unknown"."""
+    given = [(key, number) for key in _AIRMASS_KEYS if (number := values.number(key, low=1e-6)) is not None]
+    return next((pair for pair in given if 1.0 <= pair[1] <= 40.0), given[0] if given else ("AIRMASS", None))
+
+
+def _altitude_by_hour_angle(values: Values, observation: Observation, site: Site | None) -> float | None:
+    """Return the altitude that follows from HA. A plain number is not used: it may be in hours or in degrees."""
+    if site is None or observation.dec_deg is None or values.number("HA") is not None:
+        return None
+    hour_angle_deg = values.angle_deg("HA", low=-360.0, high=360.0, hours=True)
+    if hour_angle_deg is None:
+        return None
+    altitude_deg = altitude_at_hour_angle(hour_angle_deg, observation.dec_deg, site.latitude_deg)
+    return altitude_deg if altitude_deg >= MIN_ALTITUDE_DEG else None
+
+
+def _header_estimates(values: Values, observation: Observation, site: Site | None) -> list[float | None]:
+    """Return the altitudes that follow from the altitude key, the airmass key and the hour angle."""
+    airmass = _airmass_in_header(values)[1]
+    by_airmass = altitude_at_airmass(airmass) if airmass and airmass >= 1.0 - AIRMASS_TOLERANCE else None
+    return [altitude_in_header(values), by_airmass, _altitude_by_hour_angle(values, observation, site)]
+
+
+def support_for_site(values: Values, observation: Observation, site: Site) -> int:
+    """Return the number of header values that confirm a site, or -1 if none does and the sky excludes the site."""
+    computed_deg = observation.altitude_deg(site)
+    n_confirming = sum(
+        observation.agree(computed_deg, estimate) for estimate in _header_estimates(values, observation, site)
+    )
+    if computed_deg is not None and computed_deg >= MIN_ALTITUDE_DEG and n_confirming:
+        return n_confirming
+    return -1 if observation.objection_to(site) else 0
+
+
+def _consistent_site(values: Values, observation: Observation, site: Site) -> tuple[Site, dict[str, str]]:
+    """Return the site after radians and the sign of the longitude are corrected, and the corrections."""
+    conflicts = {}
+    if site.is_in_radians:
+        given, site = site, site.from_radians
+        conflicts["site_radians"] = (
+            f"The site ({given.latitude_deg:.3f}, {given.longitude_deg:.3f}) is given in radians; "
+            f"latitude {site.latitude_deg:.2f}° and longitude {site.longitude_deg:.2f}° are used."
+        )
+    mirrored = site.mirrored
+    support, mirrored_support = (support_for_site(values, observation, place) for place in (site, mirrored))
+    # A stuck airmass matches the mirrored site by chance for some minutes, so one value does not overrule a possible site.
+    if support <= 0 and mirrored_support >= support + 2 and observation.objection_to(mirrored) is None:
+        objection = observation.objection_to(site) or "the target at another altitude than the header gives"
+        conflicts["site_longitude"] = (
+            f"The longitude {site.longitude_deg:+.2f}° puts {objection}; "
+            f"{mirrored.longitude_deg:+.2f}° (east is positive) is used."
+        )
+        site = mirrored
+    return site, conflicts
+
+
+def check_airmass(values: Values, observation: Observation, site: Site | None) -> CheckedAirmass:
+    """Return the airmass and altitude of an exposure of the sky that agree with most of its header.
+
+    The header's own airmass is kept if it is consistent.
+
+    Parameters
+    ----------
+    site
+        None if it is unknown, or if time and pointing are not those of a real sky.
+
+    Examples
+    --------
+    >>> unknown = Observation(None, None, None, None)
+    >>> check_airmass(Values({"AIRMASS": 13.37, "OBJCTALT": 71.0}), unknown, None).conflicts
+    {'airmass': 'AIRMASS is 13.37, but the altitude of 71° gives 1.06; 1.06 is used.'}
+    """
+    conflicts: dict[str, str] = {}
+    if site is not None:
+        site, conflicts = _consistent_site(values, observation, site)
+    key, given = _airmass_in_header(values)
+    by_key, by_airmass, by_hour_angle = estimates = _header_estimates(values, observation, site)
+    computed = None if site is None else observation.altitude_deg(site)
+    objection = None
+    if site is not None and (support := support_for_site(values, observation, site)) <= 0:
+        objection = observation.objection_to(site) if support < 0 else None
+        confirmed = by_key if by_key is not None else by_hour_angle
+        if objection is None and computed is not None and observation.agree(confirmed, by_airmass):
+            objection = f"the target at an altitude of {computed:.0f}°, but the header gives {confirmed:.0f}°"
+    if objection is not None:
+        computed = None
+        conflicts["time_or_site"] = (
+            f"The time, site and pointing put {objection}; check that the clock is in UTC and that the site is right."
+        )
+    if given is not None and given > MAX_UNCONFIRMED_AIRMASS:
+        is_confirmed = any(observation.agree(by_airmass, other) for other in (computed, by_key, by_hour_angle))
+        by_airmass = by_airmass if is_confirmed else None
+    candidates = [estimate for estimate in (computed, by_key, by_airmass, by_hour_angle) if estimate is not None]
+    if not candidates:
+        if given is not None:
+            conflicts["airmass"] = f"{key} is {given:.4g}, which is not a plausible airmass; it is not used."
+        return CheckedAirmass(conflicts=conflicts)
+    best = max(candidates, key=lambda candidate: sum(observation.agree(candidate, other) for other in estimates))
+    if computed is not None and observation.agree(best, computed):
+        best = computed
+    elif computed is not None and sum(observation.agree(best, other) for other in estimates) < 2:
+        best = computed  # one header value does not outweigh time, site and pointing
+    airmass = airmass_at(best)
+    if given is not None and observation.agree(best, by_airmass):
+        airmass = max(given, 1.0)
+    elif given is not None:
+        conflicts["airmass"] = (
+            f"{key} is {given:.4g}, but the altitude of {best:.0f}° gives {airmass:.2f}; {airmass:.2f} is used."
+        )
+    if by_key is not None and observation.agree(best, by_key):
+        best = by_key
+        airmass = airmass_at(best) if given is None else airmass
+    elif by_key is not None:
+        conflicts["altitude"] = (
+            f"The header's altitude is {by_key:.0f}°, but its other values give {best:.0f}°; {best:.0f}° is used."
+        )
+    return CheckedAirmass(airmass, best, conflicts)

@@ -1,0 +1,38 @@
+"""Recognise from a header that the telescope followed a moving target, so that the stars are trailed on purpose."""
+
+import re
+
+from rapid.definitions.exposure.values import Values
+
+_KIND_KEYS = ("SRCTYPE", "TARGTYPE", "OBJTYPE", "TRACKSYS", "TRACKING", "TRACKMOD", "TRAKMODE", "TRK_MODE", "TEL-TRAC")
+_MOVING = re.compile(
+    r"non[ _-]?sid|(minor|major)[ _-]?planet|^planet$|asteroid|comet|satellite|moving|ephem|^lunar|^solar",
+    re.IGNORECASE,
+)
+_FLAG_KEYS = ("NONSIDER", "NONSID", "NON_SID", "NON-SID", "MTFLAG", "MOVTARG")
+_RA_RATE_KEYS = ("RATRACK", "RARATE", "RA_RATE", "RA-RATE", "TRKRATRA", "DRACOSD", "ESO TEL TARG ADDVELALPHA")
+_DEC_RATE_KEYS = ("DECTRACK", "DECRATE", "DEC_RATE", "DEC-RATE", "TRKRATDE", "ESO TEL TARG ADDVELDELTA")
+_SIDEREAL_RATES = (15.041, 15.041 / 3600, 1.0)
+"""Some mounts write the whole rate in right ascension: in arcsec/s, in deg/s, or in units of the sidereal rate."""
+_MIN_RATE = 1e-4
+"""Smaller rates are rounding errors in any of the usual units."""
+
+
+def is_moving_target(values: Values) -> bool:
+    """Return whether a header declares non-sidereal tracking.
+
+    Examples
+    --------
+    >>> [is_moving_target(Values(keys)) for keys in ({"SRCTYPE": "MINORPLANET"}, {"DECTRACK": -0.2}, {"RARATE": 15.04})]
+    [True, True, False]
+    """
+    if values.number("TRACFRAC") == 0.0:  # Las Cumbres: the target moves, but the telescope follows the stars
+        return False
+    ra_rate, dec_rate = (abs(values.number(*keys) or 0.0) for keys in (_RA_RATE_KEYS, _DEC_RATE_KEYS))
+    is_sidereal = ra_rate < _MIN_RATE or any(abs(ra_rate / rate - 1.0) < 0.005 for rate in _SIDEREAL_RATES)
+    return (
+        not is_sidereal
+        or dec_rate >= _MIN_RATE
+        or any(values.is_set(key) for key in _FLAG_KEYS)
+        or any(_MOVING.search(values.text(key) or "") for key in _KIND_KEYS)
+    )
