@@ -80,6 +80,12 @@ def add_command(app: typer.Typer, name: str) -> None:
         app.command(name)(command)
 
 
+def add_replay_commands(app: typer.Typer) -> None:
+    """Add ``replay`` and ``demo`` to another program's app; also available as ``replay.cli.register``."""
+    for name in ("replay", "demo"):
+        add_command(app, name)
+
+
 class CommandsByName(MutableMapping[str, Any]):
     """The commands of `rapid` by name. A command is loaded when it is read, not when names are listed."""
 

@@ -16,7 +16,7 @@ from tests.cluster.image import LAYERS, Image, build, image_of_program
 from tests.run_all import ROOT
 
 STORE = LAYERS.with_name("containerd")
-EARLIER_COMMIT = "2e0fdabf"
+EARLIER_COMMIT = "2dc2454f"
 NEW, EARLIER, SLOW, BROKEN = (
     f"ghcr.io/rapid-analysis/rapid:{tag}" for tag in ("0.1.0", EARLIER_COMMIT, "slow", "broken")
 )
@@ -34,7 +34,7 @@ END
 
 
 def earlier_release() -> Image:
-    """Return the image of the earlier release, with the packages of this one: its own had none for PostgreSQL."""
+    """Return the image of the earlier release, with the packages of this one."""
     with tempfile.TemporaryDirectory() as folder:
         files = subprocess.check_output(["git", "archive", EARLIER_COMMIT], cwd=ROOT)
         subprocess.run(["tar", "-x"], input=files, cwd=folder, check=True)

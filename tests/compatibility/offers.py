@@ -18,7 +18,13 @@ from tests.compatibility import doors, python_names
 from tests.compatibility.offer import find_breaks, read_line, read_text, write_text
 
 FOLDER = Path(__file__).parent
-KEPT = (FOLDER / "e761e73.txt", FOLDER / "2e0fdabf.txt")
+COMMITS = ("e761e73", "2e0fdabf", "2dc2454f")
+"""The earlier releases, oldest first."""
+
+PREVIOUS_COMMIT = COMMITS[-1]
+"""The release whose roles must keep running beside those of this one."""
+
+KEPT = tuple(FOLDER / f"{commit}.txt" for commit in COMMITS)
 """What these commits offered: of Python, the modules of the manual's page."""
 
 MODULE = "module "
@@ -38,11 +44,9 @@ def read_doors() -> dict[str, list[str]]:
 
 
 def read_modules() -> Iterator[tuple[str, list[str]]]:
-    """Yield the modules of this tree with what each offers."""
-    for name in python_names.list_modules():
-        module = importlib.import_module(name)
-        names = python_names.names_of(module)
-        yield f"{MODULE}{name}", [line for one in names for line in python_names.describe(module, one, inherited=False)]
+    """Yield the modules of ``docs/python.md`` with what each offers."""
+    for name in python_names.list_documented_modules((doors.ROOT / "docs/python.md").read_text()):
+        yield f"{MODULE}{name}", list(python_names.describe_module(importlib.import_module(name)))
 
 
 def documented_names() -> set[str]:

@@ -3,50 +3,52 @@
 import ast
 import dis
 import enum
-import importlib
 import inspect
 import pkgutil
+import re
 import typing
 from collections.abc import Callable, Iterator
 from types import ModuleType
 from typing import Any
 
 PACKAGES = ("rapid", "payloads", "replay")
-NOT_IMPORTED = ("rapid.__main__",)
-"""Run by ``python -m``."""
 
 
-def list_modules() -> Iterator[str]:
-    """Yield the names of all public modules."""
-    for package in PACKAGES:
-        yield package
-        folders = importlib.import_module(package).__path__
-        for found in pkgutil.walk_packages(folders, f"{package}."):
-            if "._" not in found.name and not found.name.startswith(NOT_IMPORTED):
-                yield found.name
+def list_documented_modules(page: str) -> Iterator[str]:
+    """Yield the modules in the table of ``docs/python.md``; ``.models`` is a sibling of the module before it."""
+    for cell in re.findall(r"^\| (`.*?) \|", page, re.MULTILINE):
+        package = ""
+        for name in re.findall(r"`(.+?)`", cell):
+            module = package + name if name.startswith(".") else name
+            package = module.rpartition(".")[0]
+            yield module
 
 
-def names_of(module: ModuleType) -> Iterator[str]:
-    """Yield what a module defines; of a package's own module also what it imports for others."""
-    is_package = hasattr(module, "__path__")
-    tree = ast.parse(inspect.getsource(module) or "")
-    found: set[str] = set(getattr(module, "__all__", ()))
-    for node in tree.body:
+def describe_module(module: ModuleType) -> Iterator[str]:
+    """Yield the lines of everything that a module defines, or imports from the project's other modules.
+
+    Users import such names too. Of an imported function, only the name is promised.
+    """
+    defined, imported = set(getattr(module, "__all__", ())), set()
+    for node in ast.parse(inspect.getsource(module) or "").body:
         match node:
             case ast.FunctionDef() | ast.AsyncFunctionDef() | ast.ClassDef():
-                found.add(node.name)
+                defined.add(node.name)
             case ast.Assign():
-                found |= {part.id for target in node.targets for part in ast.walk(target) if isinstance(part, ast.Name)}
+                defined |= {
+                    part.id for target in node.targets for part in ast.walk(target) if isinstance(part, ast.Name)
+                }
             case ast.AnnAssign(target=ast.Name()):
-                found.add(node.target.id)
-            case ast.ImportFrom() if is_package:
-                found |= {name.asname or name.name for name in node.names}
-    for name in sorted(found):
-        if (
-            is_public(name)
-            and name not in {"log", "logger"}
-            and not isinstance(getattr(module, name, None), typing.TypeVar)
-        ):
+                defined.add(node.target.id)
+            case ast.ImportFrom() if (node.module or "").split(".")[0] in PACKAGES:
+                imported |= {name.asname or name.name for name in node.names}
+    for name in sorted((defined | imported) - {"log", "logger"}):
+        value = getattr(module, name, None)
+        if not is_public(name) or isinstance(value, typing.TypeVar):
+            continue
+        if name in defined or inspect.isclass(value):
+            yield from describe(module, name)
+        else:
             yield name
 
 
@@ -64,28 +66,20 @@ def is_public(name: str) -> bool:
     return not name.startswith("_")
 
 
-def describe(module: ModuleType, name: str, *, inherited: bool = True) -> Iterator[str]:
-    """Yield the lines of one name of a module; none if it is not there.
-
-    Parameters
-    ----------
-    inherited
-        Say again what a class has from others that are public themselves, and what comes from another module.
-    """
+def describe(module: ModuleType, name: str) -> Iterator[str]:
+    """Yield the lines of one name of a module; none if it is not there."""
     if not hasattr(module, name):
         return
     value = getattr(module, name)
-    if not inherited and getattr(value, "__module__", module.__name__) != module.__name__:
-        yield name
-    elif inspect.isclass(value):
-        yield from describe_class(name, value, inherited=inherited)
+    if inspect.isclass(value):
+        yield from describe_class(name, value)
     elif callable(value):
         yield f"{name}{arguments_of(value)}"
     else:
         yield name
 
 
-def describe_class(name: str, kind: type, *, inherited: bool) -> Iterator[str]:
+def describe_class(name: str, kind: type) -> Iterator[str]:
     """Yield a class: how it is made, what its instances have, its methods."""
     is_protocol = getattr(kind, "_is_protocol", False)
     yield name if is_protocol or issubclass(kind, enum.Enum) else f"{name}{arguments_of(kind)}"
@@ -96,8 +90,6 @@ def describe_class(name: str, kind: type, *, inherited: bool) -> Iterator[str]:
         members = {member for member in [*vars(base), *inspect.get_annotations(base)] if is_public(member)}
         if is_protocol:
             duties |= members
-        if not (inherited or base is kind or not is_public(base.__name__)):
-            continue
         for member in members:
             value = getattr(kind, member, None)
             if callable(value) and not inspect.isclass(value) and not isinstance(value, enum.Enum):

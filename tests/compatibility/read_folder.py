@@ -47,7 +47,9 @@ STATUS_ALONE = re.compile(
 """What tells how the system stands, or what it knows, and files as they are stored: they have to answer, no more."""
 
 CHANGING = re.compile(r"as_of|took_s|.*_age_s|.*_ms")
-WORDS = {"state", "outcome", "flag", "text", "calib_id", "raw_sha256"}
+WORDS = {"state", "outcome", "flag", "calib_id", "raw_sha256"}
+OBSERVER_TEXTS = {"Clear, no moon.", "Satellite.", "Trailed."}
+"""Comments that `write_folder` enters. They must never change, whereas the product's own sentences may be reworded."""
 
 COMMANDS = (
     f"night report {DAY_OBS} --json",
@@ -80,7 +82,7 @@ def numbers_of(document: Any) -> Any:
         found = {
             name: numbers_of(value)
             for name, value in document.items()
-            if not CHANGING.fullmatch(name) and (not isinstance(value, str) or name in WORDS)
+            if not CHANGING.fullmatch(name) and (not isinstance(value, str) or name in WORDS or value in OBSERVER_TEXTS)
         }
         return {name: value for name, value in found.items() if value not in (None, {}, [])}
     if isinstance(document, list):

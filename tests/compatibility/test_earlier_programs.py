@@ -11,12 +11,13 @@ from rapid.client import RapidClient
 from rapid.stores.results.store import open_results
 from tests.compatibility.earlier_programs import check_out, find_changes, list_programs, open_site, run_program
 from tests.compatibility.installation import CAMERA, Installation
+from tests.compatibility.offers import COMMITS, PREVIOUS_COMMIT
 from tests.compatibility.read_folder import DAY_OBS, wait_until_ready
 from tests.support.valkey import serve_valkey
 
 PROGRAMS = [
     pytest.param(commit, program, id=f"{commit}-{program.stem}")
-    for commit in ("e761e73", "2e0fdabf")
+    for commit in COMMITS
     for program in list_programs(commit)
 ]
 
@@ -35,24 +36,17 @@ def test_a_program_prints_what_it_printed_with_its_own_release(site, program):
     assert list(find_changes(expected, run_program(program, *site))) == []
 
 
-@pytest.fixture(scope="module", params=["e761e73", "2e0fdabf"])
-def release(request, tmp_path_factory) -> tuple[str, Path]:
-    """Return a commit and the folder of its code, where it also keeps its compiled kernels."""
-    source = check_out(request.param, tmp_path_factory.mktemp("release"))
-    if request.param == "e761e73":  # its workers give up if they compile for five minutes, as on a busy machine
-        system = open_site(request.param, source / "site")
-        with system.start("-m", "rapid", "warm-up", source=source) as compiling:
-            assert compiling.wait() == 0
-    return request.param, source
+@pytest.fixture(scope="module")
+def source(tmp_path_factory) -> Path:
+    """Return a folder with the code of the previous release."""
+    return check_out(PREVIOUS_COMMIT, tmp_path_factory.mktemp("release"))
 
 
-@pytest.mark.slow("roles of the earlier release start cold, and e761e73 compiles its kernels")
+@pytest.mark.slow("roles of the previous release start cold, and may compile their kernels")
 @pytest.mark.timeout(2400)
 @pytest.mark.parametrize("old_roles", [("worker",), ("head", "gather")], ids=["old worker", "new worker"])
-def test_a_worker_of_one_release_works_on_the_board_of_the_other(release, old_roles, tmp_path):
-    commit, source = release
-    system = open_site(commit, tmp_path / "night")
-    del system.environment["RAPID_THRESHOLDS"]
+def test_a_worker_of_one_release_works_on_the_board_of_the_other(source, old_roles, tmp_path):
+    system = open_site(PREVIOUS_COMMIT, tmp_path / "night")
     exposure, raws = DAY_OBS * 100_000 + 12, tmp_path / "raws"
 
     def deliver_and_process(exposure_id: int, *pipelines: str) -> None:
@@ -73,7 +67,7 @@ def test_a_worker_of_one_release_works_on_the_board_of_the_other(release, old_ro
     raws.mkdir()
     with serve_valkey(tmp_path / "valkey") as board, contextlib.ExitStack() as roles:
         system.environment |= {"RAPID_REDIS_URL": board.url, "RAPID_RAWS": str(raws)}
-        # As in an upgrade: roles of e761e73 go on with a newer store, but do not start on one.
+        # As in an upgrade, all roles start with the previous release and some are then replaced.
         running = {role: start(role, source) for role in ("head", "gather", "worker")}
         deliver_and_process(exposure, "quicklook")
         for role in running.keys() - old_roles:

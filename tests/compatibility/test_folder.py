@@ -40,6 +40,9 @@ DATA = Path(__file__).parent / "data"
 FOLDERS = sorted(path.name for path in DATA.iterdir())
 """Each has the name of the commit that wrote it."""
 
+MIRRORED_FOLDERS = ("e761e73", "2e0fdabf")
+"""These commits stored mirrored sky positions."""
+
 FIRST_LATER = DAY_OBS * 100_000 + 12
 
 
@@ -47,6 +50,7 @@ FIRST_LATER = DAY_OBS * 100_000 + 12
 class Opened:
     """The folder, with today's system running on it."""
 
+    commit: str
     system: Installation
     url: str
     """Of the display."""
@@ -88,7 +92,7 @@ def opened(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFact
     with system.running() as display:
         wait_until_ready(display)
         kept = json.loads((DATA / request.param / "answers.json").read_text())
-        yield Opened(system, display, kept, read_display(display))
+        yield Opened(request.param, system, display, kept, read_display(display))
 
 
 def test_the_display_and_the_commands_tell_what_they_told(opened):
@@ -117,6 +121,9 @@ def test_the_sky_is_no_longer_mirrored(opened):
     angles = pixels_to_field_angle(camera, camera.by_id[detector], stars["x"], stars["y"])
     sky = unproject(Pointing(60.0, -30.0, 0.0, -1).to_plane(*angles), centre_ra_deg=60.0, centre_dec_deg=-30.0)
     np.testing.assert_allclose((stars["ra_deg"], stars["dec_deg"]), sky, atol=1e-6)
+    if opened.commit not in MIRRORED_FOLDERS:
+        assert not any(tile["is_mirrored"] for tile in json.loads(run_command(opened.system, "template list --json")))
+        return
     # Templates are of the wrong places. The same exposures make new ones.
     assert "3 of them have a mirrored sky" in run_command(opened.system, "template list")
     run_command(opened.system, f"template build -e {exposure}-{exposure + 1} --min-exposures 2")
@@ -126,10 +133,11 @@ def test_the_sky_is_no_longer_mirrored(opened):
 
 
 @pytest.mark.parametrize("folder", [folder for folder in FOLDERS if (DATA / folder / "catalogue").exists()])
-def test_a_learnt_catalogue_is_known_to_be_mirrored(folder):
+def test_it_is_known_whether_a_learnt_catalogue_is_mirrored(folder):
     catalogue = ReferenceCatalogue(DATA / folder / "catalogue")
     assert len(catalogue.stars_around(60.0, -30.0, 0.5, "r")) > 0
-    assert catalogue.facts.is_mirrored_for(load_camera(str(DATA / folder / f"cameras/{CAMERA}.yaml")))
+    camera = load_camera(str(DATA / folder / f"cameras/{CAMERA}.yaml"))
+    assert catalogue.facts.is_mirrored_for(camera) == (folder in MIRRORED_FOLDERS)
 
 
 @pytest.mark.parametrize("folder", FOLDERS)

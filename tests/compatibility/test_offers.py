@@ -1,10 +1,15 @@
 """What a commit offered once is offered today: commands, routes, settings, keys, entry points, Python names."""
 
+import contextlib
 import subprocess
 import sys
 
 import pytest
+import typer
 
+import replay.cli
+from rapid.stores.results.store import open_results
+from rapid.stores.trends.store import TrendStore
 from tests.compatibility.offer import find_breaks, read_line
 from tests.compatibility.offers import compare
 
@@ -46,3 +51,17 @@ def test_what_is_gone_is_named_whole():
         "rapid.board.Board.post: is gone",
         "rapid.board.Board has: prefix is gone",
     ]
+
+
+def test_another_program_can_register_the_replay_commands():
+    app = typer.Typer()
+    replay.cli.register(app)
+    assert set(typer.main.get_group(app).commands) == {"replay", "demo"}
+
+
+def test_arrays_that_a_program_puts_into_the_trends_replace_earlier_ones(tmp_path):
+    with contextlib.closing(open_results(str(tmp_path / "results.sqlite"))) as results:
+        for packed in (b"first", b"second"):
+            TrendStore(results.engine).put_arrays([(1, packed)], 2026112000099, day_obs=20261120)
+        with results.engine.connect() as connection:
+            assert connection.exec_driver_sql("SELECT packed FROM trend_values").scalars().all() == [b"second"]

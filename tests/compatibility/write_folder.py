@@ -10,6 +10,7 @@ people leave behind is there too.
 """
 
 import argparse
+import json
 import shutil
 from pathlib import Path
 
@@ -17,6 +18,7 @@ import httpx
 import redis
 
 from tests.compatibility.installation import CAMERA, TOKEN, Installation
+from tests.support.failover import wait_until
 
 DAY_OBS = 20261120
 CAMERA_YAML = f"""\
@@ -35,6 +37,13 @@ pipelines:
       - payload: isr
       - payload: quality
       - payload: keep_calibrated
+"""
+ALERTS = """\
+alerts:
+  - name: bright_sky
+    summary: sky_level_e_median
+    when: {min: 1}
+    text: Check the dome lights.
 """
 FIRST_OF_NIGHT = 10
 PLAN = f"""\
@@ -108,6 +117,8 @@ def write(folder: Path) -> None:
         (folder / name).parent.mkdir(parents=True)
         (folder / name).write_text(text)
     system = Installation(folder)
+    (folder / "alerts.yaml").write_text(ALERTS)
+    system.environment["RAPID_ALERTS"] = str(folder / "alerts.yaml")
     rapid = system.rapid
     first = DAY_OBS * 100_000 + FIRST_OF_NIGHT
     last = first + 1
@@ -129,6 +140,9 @@ def write(folder: Path) -> None:
         rapid("control", "set", "timeouts.gather_s=4", "--reason", "few detectors")
         post(f"{display}api/log", {"day_obs": DAY_OBS, "text": "Clear, no moon."})
         post(f"{display}api/log", {"exposure_id": last, "text": "Satellite.", "flag": "questionable"})
+        post(f"{display}api/log", {"exposure_id": first, "text": "Trailed.", "verdict": "bad"})
+        wait_until(lambda: json.loads(rapid("alerts", "list", DAY_OBS, "--json")))
+        rapid("alerts", "seen", 1)
         rapid("template", "build", "-e", f"{first}-{last}", "--min-exposures", 2)
         sky = sorted(folder.glob(f"raws/{DAY_OBS}/*_{FIRST_OF_NIGHT:06d}/*.fits"))
         rapid("catalogue", "learn", *sky, "--into", folder / "catalogue", "--calibs", folder / "data")

@@ -246,6 +246,8 @@ FORMER_NAMES = {
     "rapid.board.control.backup": {"ControlKeeper": "ControlBackup"},
     "rapid.board.control.rubintv_commands": {"RubinTVDoor": "RubinTVCommands"},
     "rapid.board.next_visit.announcements": {"VisitDesk": "VisitAnnouncements"},
+    "rapid.definitions.camera.store": {"module_on_use": "rapid.base.runtime.lazy_modules:lazy_module"},
+    "rapid.definitions.exposure.formats": {"tell_ccd_type": "rapid.definitions.exposure.identity:ccd_type_of"},
     "rapid.display.campaigns.routes": {"CampaignDoor": "CampaignRoutes"},
     "rapid.display.headline": {"Staff": "AvailableRoles"},
     "rapid.display.images.image_cache": {
@@ -278,17 +280,23 @@ FORMER_NAMES = {
         "BucketDestination": "rapid.publish.rubintv.parcels:BucketDestination",
         "RubinTVPublisher": "rapid.publish.rubintv.parcels:RubinTVPublisher",
     },
+    "rapid.stores.calibs.store": {"module_on_use": "rapid.base.runtime.lazy_modules:lazy_module"},
     "rapid.stores.nightlog.report_models": {
         "Gap": "payloads.night.models:Gap",
         "SeriesPoint": "payloads.night.models:SeriesPoint",
     },
     "rapid.stores.nightlog.rollup": {"Spread": "payloads.night.rollup:Spread"},
+    "rapid.stores.results.store": {
+        "note_change": "rapid.stores.results.changes_schema:count_change",
+        "note_for_trends": "rapid.stores.results.trend_schema:queue_for_trends",
+    },
     "rapid.stores.trends.store": {
         "STRETCHES": "payloads.trend.drift:STRETCHES",
         "drift_of": "payloads.trend.drift:drift_of",
     },
     "rapid.system.supervisor_pipe": {"Lifeline": "SupervisorPipe"},
     "replay.checking.invariants": {"Accountant": "FateChecker"},
+    "replay.cli": {"register": "rapid.cli.commands:add_replay_commands"},
     "replay.playing.board_events": {"Witness": "BoardFollower", "Heard": "BoardHistory"},
     "replay.playing.bucket_proxy": {"S3Gate": "BucketProxy"},
     "replay.playing.direct_source": {"DoorSource": "DirectSource"},

@@ -356,6 +356,10 @@ class RequestCommands:
         yield Command(("RPUSH", key, _encode_answer(record)))
         yield Command(("PEXPIRE", key, PUSHED_KEEP_MS))
 
+    # Former names, which `rapid.client` has offered.
+    tell_refused = report_refused
+    take_pushed = collect_pushed
+
 
 def _post_of(entry_id: bytes, flat: list[bytes]) -> Post:
     fields = {name.decode(errors="replace"): value for name, value in zip(flat[::2], flat[1::2], strict=False)}

@@ -6,10 +6,13 @@ nothing, and a result that was made again replaces or removes its old numbers. I
 with the remaining notes.
 """
 
+from collections.abc import Sequence
+from datetime import datetime
+
 import sqlalchemy as sa
 
 from rapid.stores.results.schema import detector_result
-from rapid.stores.results.sql import SqlStore
+from rapid.stores.results.sql import SqlStore, naive
 from rapid.stores.results.trend_schema import TRENDED, trend_pending, trend_series, trend_values
 from rapid.stores.trends.update import Fold
 
@@ -78,6 +81,16 @@ class TrendFeed(SqlStore):
             chosen = sa.select(*(r[name] for name in columns)).where(wanted).order_by(r.exposure, r.detector)
             connection.execute(trend_pending.insert().from_select(columns, chosen))
         return self.update()
+
+    def put_arrays(
+        self, arrays: Sequence[tuple[int, bytes]], exposure: int, *, day_obs: int, taken_at: datetime | None = None
+    ) -> None:
+        """Write the packed arrays of one exposure, each with the id of its series, in place of any stored ones."""
+        rows = [
+            {"series": series, "exposure": exposure, "day_obs": day_obs, "taken_at": naive(taken_at), "packed": packed}
+            for series, packed in arrays
+        ]
+        self._upsert(trend_values, rows, ("series", "exposure"))
 
     def _work_off(self, limit: int) -> int:
         with self._begin("cannot update trends") as connection:
