@@ -52,6 +52,7 @@ def primary_header(exposure: PlannedExposure, camera: Camera, detector: Detector
     airmass = None
     if exposure.elevation_deg is not None:
         airmass = float(1.0 / np.sin(np.radians(exposure.elevation_deg)))
+    monitor_arcsec = exposure.scene.zenith_seeing_arcsec if exposure.scene else exposure.seeing_arcsec
     return {
         "INSTRUME": INSTRUMENTS.get(camera.name, camera.name),
         "TELESCOP": "Simonyi Survey Telescope",
@@ -94,7 +95,7 @@ def primary_header(exposure: PlannedExposure, camera: Camera, detector: Detector
         "AMSTART": airmass,
         "FOCUSZ": float(exposure.focus_z_mm),
         "VIGN_MIN": "NO" if exposure.sees_sky else "FULLY",
-        "SEEING": round(exposure.seeing_arcsec, 3) if exposure.sees_sky else None,
+        "SEEING": round(monitor_arcsec, 3) if exposure.sees_sky else None,
         "AIRTEMP": 8.5,
         "PRESSURE": 743.0,
         "HUMIDITY": 22.0,

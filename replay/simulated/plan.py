@@ -25,6 +25,8 @@ from rapid.definitions.exposure.translate import band_of
 from rapid.documents import FiniteDocument
 from rapid.errors import ConfigurationError, NotFoundError
 from replay.simulated.causes import NOTHING, Causes
+from replay.simulated.ordinary_sky import OrdinarySky, SkySimulator
+from replay.simulated.scene import Scene
 from replay.simulated.star_image import Air
 
 LAST_SEQ_NUM = 99_999
@@ -147,6 +149,8 @@ class PlannedExposure(FiniteDocument):
     stars_per_detector: int = 0
     causes: Causes = NOTHING
     air: Air | None = None
+    # Left out when absent, so that recordings without an ordinary sky keep their format.
+    scene: Scene | None = Field(default=None, exclude_if=lambda scene: scene is None)
     detectors: tuple[int, ...]
 
 
@@ -178,6 +182,9 @@ class NightPlan(FiniteDocument):
         default=None,
         description="Turbulence for traced stars; von_karman for known telescopes or blurring causes, otherwise Moffat stars.",
     )
+    sky: OrdinarySky | None = Field(
+        default=None, description="Variations of an ordinary night, for the science blocks; a steady sky if absent."
+    )
     first_seq_num: int = Field(default=1, ge=1, le=LAST_SEQ_NUM)
     blocks: tuple[Block, ...] = Field(min_length=1)
 
@@ -200,14 +207,16 @@ class NightPlan(FiniteDocument):
         n_sky = sum(
             _length(block) for block in self.blocks if isinstance(block, ScienceBlock | SweepBlock | DonutBlock)
         )
-        sky = 0
+        n_science = sum(block.n for block in self.blocks if isinstance(block, ScienceBlock))
+        sky = self.sky and SkySimulator(self.sky, camera, detectors=detectors, day_obs=self.day_obs, seed=self.seed)
+        sky_index = 0
         day = datetime.strptime(str(self.day_obs), "%Y%m%d")  # noqa: DTZ007 - TAI has no zone
-        begin = day + timedelta(hours=20)
+        begin = sky.start - timedelta(hours=4) if sky else day + timedelta(hours=20)
         planned: list[PlannedExposure] = []
         fields: dict[tuple[object, ...], int] = {}
         for number, block in enumerate(self.blocks):
-            if isinstance(block, ScienceBlock | SweepBlock | DonutBlock) and begin < day + timedelta(hours=24):
-                begin = day + timedelta(hours=24)  # the night begins
+            if isinstance(block, ScienceBlock | SweepBlock | DonutBlock):
+                begin = max(begin, sky.start if sky else day + timedelta(hours=24))  # the night begins
             is_traced = camera.name in OPTICS or (isinstance(block, ScienceBlock) and block.causes.moves_light)
             for facts in _expand(block, number, self.seed):
                 seq_num = self.first_seq_num + len(planned)
@@ -231,19 +240,23 @@ class NightPlan(FiniteDocument):
                     "detectors": tuple(d for d in detectors if d not in absent),
                     **facts,
                 }
+                interval_s = max(self.cadence_s, values["exposure_time_s"] + 4)
                 if values.get("sees_sky"):
                     # The same field has the same stars. They have no colours, so each filter gets its own.
                     place = values["ra_deg"], values["dec_deg"], values["physical_filter"], values["object_name"]
                     values["field_seed"] = fields.setdefault(place, values["field_seed"])
-                    along, sky = sky / max(n_sky - 1, 1), sky + 1
+                    along, sky_index = sky_index / max(n_sky - 1, 1), sky_index + 1
                     if self.seeing_history_arcsec:
                         values["seeing_arcsec"] = _at(self.seeing_history_arcsec, along)
                     if self.transparency_history:
                         values["transparency"] = _at(self.transparency_history, along)
-                    values["seeing_arcsec"] = values["seeing_arcsec"] * (1 + 0.06 * math.sin(1.7 * seq_num))
-                exposure = PlannedExposure.model_validate(values)
-                planned.append(exposure)
-                begin += timedelta(seconds=max(self.cadence_s, exposure.exposure_time_s + 4))
+                    if sky and isinstance(block, ScienceBlock):
+                        values |= sky.observe(values, interval_s=interval_s, n_remaining=n_science)
+                        n_science -= 1
+                    else:
+                        values["seeing_arcsec"] *= 1 + 0.06 * math.sin(1.7 * seq_num)
+                planned.append(PlannedExposure.model_validate(values))
+                begin += timedelta(seconds=interval_s)
         return planned
 
     def _check(self, camera: Camera, detectors: tuple[int, ...], total: int) -> None:
@@ -253,14 +266,11 @@ class NightPlan(FiniteDocument):
                 "blocks",
                 f"{total} exposures from {self.first_seq_num} on: a day has sequence numbers to {LAST_SEQ_NUM}",
             )
+        for name in self.sky.filters if self.sky else ():
+            _check_filter("sky.filters", name, camera)
         for number, block in enumerate(self.blocks):
             field = f"blocks.{number}.{block.kind}"
-            taken = getattr(block, "physical_filter", None)
-            # With two wheels, FILTER~GRATING, a definition lists only the usual filters of the first.
-            if taken is not None and camera.filters and "~" not in taken and taken not in camera.filters:
-                raise ConfigurationError(
-                    f"{field}.physical_filter", f"{camera.name} has no {taken}: it has {', '.join(camera.filters)}"
-                )
+            _check_filter(f"{field}.physical_filter", getattr(block, "physical_filter", None), camera)
             if not isinstance(block, ScienceBlock):
                 continue
             for place, absent in block.missing.items():
@@ -270,6 +280,13 @@ class NightPlan(FiniteDocument):
                     )
                 if set(detectors) <= set(_numbers(f"{field}.missing.{place}", absent, camera)):
                     raise ConfigurationError(f"{field}.missing.{place}", "leaves no detector to read out")
+
+
+def _check_filter(field: str, name: str | None, camera: Camera) -> None:
+    """Refuse a filter that the camera does not have."""
+    # With two wheels, FILTER~GRATING, a definition lists only the usual filters of the first.
+    if name is not None and camera.filters and "~" not in name and name not in camera.filters:
+        raise ConfigurationError(field, f"{camera.name} has no {name}: it has {', '.join(camera.filters)}")
 
 
 def usual_filter(camera: Camera) -> str:

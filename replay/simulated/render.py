@@ -6,20 +6,23 @@ crosstalk, rounding.
 """
 
 import threading
+from collections.abc import Callable
 from dataclasses import dataclass, replace
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
+from rapid.definitions.camera.geometry import focal_plane_to_detector
 from rapid.definitions.camera.models import Camera, Detector
-from replay.simulated import kernels
+from replay.simulated import extended_sources, kernels
 from replay.simulated.blurred_moffat_stars import add_blurred_moffat_stars
 from replay.simulated.causes import stray_light_at, transparency_at
 from replay.simulated.corner_donuts import add_corner_donuts, has_corner_donuts
 from replay.simulated.moffat_stars import add_moffat_stars, psf_of
 from replay.simulated.plan import PlannedExposure
+from replay.simulated.scene import Scene, Target
 from replay.simulated.star_image import OVERSAMPLING
 from replay.simulated.traced_stars import shape_of, star_of
 from replay.simulated.truth import (
@@ -45,6 +48,12 @@ DEAD_NOISE_ADU = 0.3
 JUMP_ADU, N_JUMPS = 25, 5
 N_DONUTS = 12
 """Donuts on a CCD, the brightest stars of the field that do not overlap."""
+PSF_STAMP_PX = 49
+"""Side of the PSF with which galaxies are convolved; odd, so that it has a middle pixel."""
+
+Array = NDArray[np.float64]
+DrawStars = Callable[[NDArray[np.float32], Array, Array, Array], None]
+"""Adds stars at x, y [px] with fluxes [electron] to an image."""
 
 
 @dataclass(frozen=True)
@@ -162,16 +171,81 @@ def donut_template(
     return np.asarray(blurred / blurred.sum(), dtype=np.float32)
 
 
+def _pointing_shift_px(scene: Scene, camera: Camera, detector: Detector) -> tuple[float, float]:
+    """Return how far the pointing error moves the sources along a detector's axes."""
+    x_mm, y_mm = (error / camera.plate_scale_arcsec_per_mm for error in scene.pointing_error_arcsec)
+    x, y = focal_plane_to_detector(detector, [0.0, x_mm], [0.0, y_mm])
+    return float(x[1] - x[0]), float(y[1] - y[0])
+
+
+def _shifted_target(scene: Scene, camera: Camera) -> Target | None:
+    """Return the extended target where the pointing error puts it."""
+    if scene.target is None:
+        return None
+    x_mm, y_mm = (error / camera.plate_scale_arcsec_per_mm for error in scene.pointing_error_arcsec)
+    return scene.target.model_copy(update={"x_mm": scene.target.x_mm + x_mm, "y_mm": scene.target.y_mm + y_mm})
+
+
+def _visible_stars(exposure: PlannedExposure, camera: Camera, detector: Detector, field: int) -> tuple[Array, ...]:
+    """Return x, y [px] and magnitude of the stars on a detector, with the pointing error and any globular cluster."""
+    x, y, magnitude = catalogue(camera, detector, field, exposure.stars_per_detector)
+    if exposure.scene is None:
+        return x, y, magnitude
+    # Stars that leave on one side stand in for those that enter on the other, which no catalogue lists.
+    shift_x, shift_y = _pointing_shift_px(exposure.scene, camera, detector)
+    stars = (x + shift_x) % detector.width, (y + shift_y) % detector.height, magnitude
+    target = _shifted_target(exposure.scene, camera)
+    if target is None or exposure.causes.wrong_field:
+        return stars
+    members = extended_sources.cluster_stars(
+        target, detector, field_seed=field, stars_per_detector=exposure.stars_per_detector
+    )
+    return tuple(np.concatenate(pair) for pair in zip(stars, members, strict=True))
+
+
+def _add_extended_sources(
+    image: NDArray[np.float32],
+    exposure: PlannedExposure,
+    camera: Camera,
+    detector: Detector,
+    *,
+    field: int,
+    effective_time_s: float,
+    draw_stars: DrawStars,
+) -> None:
+    """Add the galaxies and the diffuse target of an ordinary sky; ``effective_time_s`` includes all losses of light."""
+    scene = exposure.scene
+    if scene is None:
+        return
+    if (target := _shifted_target(scene, camera)) and not exposure.causes.wrong_field:
+        image += np.float32(effective_time_s) * extended_sources.diffuse_light(target, detector, field_seed=field)
+    psf, middle = np.zeros((PSF_STAMP_PX, PSF_STAMP_PX), dtype=np.float32), np.array([float(PSF_STAMP_PX // 2)])
+    draw_stars(psf, middle, middle, np.array([1e6]))  # only bright stars are drawn with their wings
+    rng, n = rng_of(field, detector.id, 6), scene.galaxies_per_detector
+    shift_x, shift_y = _pointing_shift_px(scene, camera, detector)
+    magnitude = extended_sources.draw_magnitudes(rng, n, extended_sources.GALAXY_MAGNITUDES, slope=0.45)
+    extended_sources.add_galaxies(
+        image,
+        (rng.uniform(0, detector.width, n) + shift_x) % detector.width,
+        (rng.uniform(0, detector.height, n) + shift_y) % detector.height,
+        effective_time_s * 10 ** (0.4 * (ZERO_POINT - magnitude)),
+        psf=psf / np.float32(1e6),
+        pixel_scale_arcsec=camera.plate_scale_arcsec_per_mm * detector.pixel_mm,
+        rng=rng,
+    )
+
+
 def _add_sources(
     exposure: PlannedExposure, camera: Camera, detector: Detector, image: NDArray[np.float32]
 ) -> StarTruth:
     scale = camera.plate_scale_arcsec_per_mm * detector.pixel_mm
     field = exposure.field_seed + (OTHER_FIELD if exposure.causes.wrong_field else 0)
-    x, y, magnitude = catalogue(camera, detector, field, exposure.stars_per_detector)
+    x, y, magnitude = _visible_stars(exposure, camera, detector, field)
     transparency = transparency_at(exposure.transparency, exposure.causes, camera, detector, seed=exposure.field_seed)
-    flux = (
-        exposure.causes.light_factor * transparency * exposure.exposure_time_s * 10 ** (0.4 * (ZERO_POINT - magnitude))
-    )
+    effective_time_s = exposure.causes.light_factor * transparency * exposure.exposure_time_s
+    if exposure.scene is not None:
+        effective_time_s *= exposure.scene.flux_factor
+    flux = effective_time_s * 10 ** (0.4 * (ZERO_POINT - magnitude))
     fwhm, e1, e2 = psf_of(exposure, detector, camera)
     fwhm_px = max(fwhm / scale, 1.2)
     if exposure.defocus_mm:
@@ -194,18 +268,29 @@ def _add_sources(
         add_corner_donuts(
             image, x, y, flux, exposure=exposure, camera=camera, detector=detector, fwhm_arcsec=exposure.seeing_arcsec
         )
-    elif exposure.air is None and not exposure.causes.moves_light:
-        add_moffat_stars(image, x, y, flux, fwhm_px=fwhm_px, e1=e1, e2=e2)
-    elif exposure.air is None and not exposure.causes.mirror_um:
-        seeing = max(exposure.seeing_arcsec, 1.2 * scale)
-        add_blurred_moffat_stars(
-            image, x, y, flux, exposure=exposure, camera=camera, detector=detector, seeing_arcsec=seeing
-        )
     else:
-        star = np.ascontiguousarray(np.rot90(star_of(exposure, camera, detector), k=detector.n_quarter))
-        kernels.add_sampled(image, x, y, flux, star, OVERSAMPLING)
-        return StarTruth(x, y, flux, *shape_of(star), image=star)
+        draw_stars, traced = _choose_psf(exposure, camera, detector, fwhm_px=fwhm_px, e1=e1, e2=e2)
+        draw_stars(image, x, y, flux)
+        _add_extended_sources(
+            image, exposure, camera, detector, field=field, effective_time_s=effective_time_s, draw_stars=draw_stars
+        )
+        if traced is not None:
+            return StarTruth(x, y, flux, *shape_of(traced), image=traced)
     return StarTruth(x=x, y=y, flux_e=flux, fwhm_px=fwhm_px, e1=e1, e2=e2)
+
+
+def _choose_psf(
+    exposure: PlannedExposure, camera: Camera, detector: Detector, *, fwhm_px: float, e1: float, e2: float
+) -> tuple[DrawStars, NDArray[np.float32] | None]:
+    """Return the function that draws an exposure's stars, and their image in fine pixels if they are traced."""
+    if exposure.air is None and not exposure.causes.moves_light:
+        return partial(add_moffat_stars, fwhm_px=fwhm_px, e1=e1, e2=e2), None
+    if exposure.air is None and not exposure.causes.mirror_um:
+        seeing = max(exposure.seeing_arcsec, 1.2 * (camera.plate_scale_arcsec_per_mm * detector.pixel_mm))
+        optics: dict[str, Any] = {"exposure": exposure, "camera": camera, "detector": detector}
+        return partial(add_blurred_moffat_stars, seeing_arcsec=seeing, **optics), None
+    star = np.ascontiguousarray(np.rot90(star_of(exposure, camera, detector), k=detector.n_quarter))
+    return lambda image, x, y, flux: kernels.add_sampled(image, x, y, flux, star, OVERSAMPLING), star
 
 
 def _add_cosmic_rays(rng: np.random.Generator, image: NDArray[np.float32], rate: float) -> None:

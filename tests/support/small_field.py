@@ -114,7 +114,11 @@ class SmallField:
         a, b = vignetting(self.camera)
         r2 = np.median([d.x_mm**2 + d.y_mm**2 for d in self.camera.detectors if d.id in exposure.detectors])
         clear_mag = round(CLEAR_ZERO_POINT + 2.5 * float(np.log10(1.0 - a * r2 - b * r2**2)), 2)
-        key = exposure.field_seed, exposure.stars_per_detector, clear_mag
+        band, extinction_mag = "r", 0.0
+        if scene := exposure.scene:  # the site knows its bands and their extinction, but not its present throughput
+            band, extinction_mag = exposure.physical_filter[0], scene.extinction_mag_per_airmass
+            clear_mag = round(clear_mag + scene.band_offset_mag, 2)
+        key = exposure.field_seed, exposure.stars_per_detector, clear_mag, band
         if key not in self._catalogues:
             places, magnitudes = [], []
             for detector in self.camera.detectors:
@@ -127,11 +131,11 @@ class SmallField:
             ra, dec = np.concatenate([np.stack(place) for place in places], axis=1)
             directory = self.folder / f"field{len(self._catalogues)}"
             mag = np.concatenate(magnitudes)
-            write_catalogue(directory, ra, dec, {"r": mag}, name="truth", system="AB", made_on=date(2026, 1, 1))
-            values = self.folder / f"clear{clear_mag}.yaml"
+            write_catalogue(directory, ra, dec, {band: mag}, name="truth", system="AB", made_on=date(2026, 1, 1))
+            values = self.folder / f"clear{len(self._catalogues)}.yaml"
             values.write_text(
                 "entries:\n  - {cameras: [LSSTCam], valid_from: 2020-01-01, source: simulated,\n"
-                f"     bands: {{r: {{zero_point_mag: {clear_mag}, extinction_mag: 0.0}}}}}}\n"
+                f"     bands: {{{band}: {{zero_point_mag: {clear_mag}, extinction_mag: {extinction_mag}}}}}}}\n"
             )
             self._catalogues[key] = ImageQuality(QualityConfig(reference_catalogue=directory, reference_values=values))
         return self._catalogues[key]

@@ -1,0 +1,45 @@
+"""The true conditions of one exposure under an ordinary sky. None of them is a fault."""
+
+from enum import StrEnum
+
+from pydantic import Field
+
+from rapid.documents import FiniteDocument
+
+
+class TargetKind(StrEnum):
+    """A kind of extended target."""
+
+    NEBULA = "nebula"
+    GLOBULAR_CLUSTER = "globular_cluster"
+    GALAXY = "galaxy"
+
+
+class Target(FiniteDocument):
+    """An extended target. Its structure follows from the exposure's ``field_seed``."""
+
+    kind: TargetKind
+    x_mm: float = Field(description="Centre in the focal plane, without the pointing error.")
+    y_mm: float
+    radius_mm: float = Field(gt=0, description="Radius that contains most of the light.")
+    peak_e_s: float = Field(gt=0, description="Central surface brightness at a throughput of 1 [electron/px/s].")
+
+
+class Scene(FiniteDocument):
+    """What an exposure sees besides its stars, and through how much air."""
+
+    airmass: float = Field(ge=1)
+    zenith_seeing_arcsec: float = Field(gt=0, description="Seeing at the zenith and 500 nm, as a monitor reports it.")
+    moon_sky_ratio: float = Field(ge=1, description="Sky background as a multiple of that without the moon.")
+    band_offset_mag: float = Field(description="Nominal zero point of the band minus that of r.")
+    extinction_mag_per_airmass: float = Field(ge=0)
+    throughput: float = Field(gt=0, description="Throughput of the telescope as a fraction of the nominal one.")
+    pointing_error_arcsec: tuple[float, float] = Field(description="Shift of the stars along the focal plane's axes.")
+    galaxies_per_detector: int = Field(ge=0)
+    target: Target | None = None
+
+    @property
+    def flux_factor(self) -> float:
+        """Flux of a source relative to its nominal flux in r at the zenith."""
+        offset_mag = self.band_offset_mag - self.extinction_mag_per_airmass * (self.airmass - 1.0)
+        return float(self.throughput * 10 ** (0.4 * offset_mag))
