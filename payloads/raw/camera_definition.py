@@ -1,7 +1,6 @@
 """Describe a new camera from the headers of its raws, as far as they tell."""
 
 import json
-import math
 import re
 import statistics
 from collections import Counter
@@ -20,6 +19,7 @@ from payloads.raw.camera_electronics import (
 from payloads.raw.camera_keys import filter_of, header_lines, known_keys, preset_of
 from payloads.raw.camera_layout import FoundType, Layout, binning_of, find_layout, lit_section
 from payloads.raw.camera_lines import QUESTION, flow, value_line
+from payloads.raw.camera_optics import optics_lines, pixel_area_deg2
 from payloads.raw.camera_samples import Sample, choose_samples, header_of, image_type_in
 from payloads.raw.camera_site import site_lines
 from payloads.raw.known_instruments import KnownInstrument, find_instrument
@@ -31,8 +31,6 @@ from rapid.definitions.exposure.values import Values
 
 NOISE_RANGE = 1.5
 """A measured read noise that differs from the header's by this factor shows that the header is out of date."""
-
-ARCSEC_PER_RADIAN = 206_264.806
 
 IS_GUESS = "      is_guess: true  # calibs may differ from gain and read_noise; false once both are right"
 
@@ -55,10 +53,10 @@ def definition_of(instrument: str, files: Sequence[Sample], *, name: str = "") -
         Name of the camera; by default that of the instrument.
     """
     name = name or name_of(instrument)
-    files, others = choose_samples(files)
+    files = choose_samples(files)[0]
     path, structure = files[0]
     values = Values(known_keys(files))
-    known = find_instrument(instrument) or KnownInstrument()
+    known = find_instrument(instrument, values.text("TELESCOP") or "") or KnownInstrument()
     layout = find_layout(structure.images, lit=lit_section(values, known.lit_section))
     full_adu = known.full_adu or full_count([one for _, one in files])
     electronics = amp_table(layout, structure.primary, full_adu=full_adu)
@@ -77,16 +75,12 @@ def definition_of(instrument: str, files: Sequence[Sample], *, name: str = "") -
         filters = sorted({word.split()[0] for word in filters})
     lines = [
         f"# Written from the header of {json.dumps(path.name)}. Lines with {QUESTION} are guesses: check them.",
-        *(
-            f"{QUESTION} {json.dumps(other.name)} has another size: each binning or window needs its own camera (--name)"
-            for other in others[:3]
-        ),
         f"name: {json.dumps(name)}",
         f"aliases: {json.dumps([instrument] if instrument else [])}",
         f"code: {json.dumps(code)}  # begins the names of its exposures",
         *header_lines(files, values, preset, known),
         _readout_line(files, layout),
-        *_optics(values, known, pixel_um),
+        *optics_lines(values, known, pixel_um),
         value_line(
             "parity", _parity(values, layout), 1, "with +y to the north, +x is to the east (1) or to the west (-1)"
         ),
@@ -127,26 +121,6 @@ def definition_of(instrument: str, files: Sequence[Sample], *, name: str = "") -
         *(["amps:", *(f"  - {flow(row)}" for row in electronics)] if electronics else []),
     ]
     return "\n".join(lines) + "\n"
-
-
-def _optics(values: Values, known: KnownInstrument, pixel_um: float | None) -> list[str]:
-    """Return the lines about the telescope, for a size of binned pixels."""
-    focal_mm = values.number("FOCALLEN", low=10.0, high=1e6)
-    aperture_mm = values.number("APTDIA", low=5.0, high=1e5)
-    f_ratio = focal_mm / aperture_mm if focal_mm and aperture_mm else values.number("FOCRATIO", low=0.2, high=200.0)
-    pixel_arcsec = _pixel_arcsec(values)
-    if known.pixel_arcsec:
-        # PIXSCALE may be of binned pixels or not. If it is near the preset, it knows better: CCDs get replaced.
-        expected = known.pixel_arcsec * binning_of(values)
-        pixel_arcsec = pixel_arcsec if pixel_arcsec and 0.8 < pixel_arcsec / expected < 1.25 else expected
-    plate_scale = pixel_arcsec and pixel_um and 1000 * pixel_arcsec / pixel_um
-    plate_scale = ARCSEC_PER_RADIAN / focal_mm if focal_mm else plate_scale
-    return [
-        value_line("pixel_arcsec", pixel_arcsec, 1.0, "size of a pixel on the sky")
-        if pixel_arcsec and not pixel_um
-        else value_line("plate_scale_arcsec_per_mm", plate_scale, 100.0, "206265 / focal length [mm]"),
-        value_line("f_ratio", f_ratio or known.f_ratio, 5.0, "focal length / aperture"),
-    ]
 
 
 def _readout_line(files: Sequence[Sample], layout: Layout) -> str:
@@ -201,28 +175,9 @@ def _pixel_um(values: Values) -> float | None:
     return alone and alone * binning_of(values)
 
 
-def _pixel_arcsec(values: Values) -> float | None:
-    """Return the size of a pixel on the sky, from its key or from the coordinates of the image."""
-    told = values.number("PIXSCAL1", "PIXSCALE", "SECPIX", "SECPIX1", "ESO INS PIXSCALE", low=1e-4, high=1000.0)
-    if told is not None:
-        return told
-    scale = 3600.0 * math.sqrt(abs(_pixel_area(values)))
-    return scale if 1e-4 < scale < 1000.0 else None
-
-
-def _pixel_area(values: Values) -> float:
-    """Return the determinant of the matrix from pixels to the sky [deg^2]; 0 if the header has none."""
-    steps = [values.number(key, low=-1.0, high=1.0) or 0.0 for key in ("CDELT1", "CDELT2")]
-    for name, area in (("CD", 1.0), ("PC", steps[0] * steps[1])):
-        a, b, c, d = (values.number(f"{name}{key}", low=-1.0, high=1.0) for key in ("1_1", "1_2", "2_1", "2_2"))
-        if a is not None and d is not None:
-            return area * (a * d - (b or 0.0) * (c or 0.0))
-    return steps[0] * steps[1]
-
-
 def _parity(values: Values, layout: Layout) -> int | None:
     """Return the camera's parity from the coordinates of an image; None if the header has none."""
-    area, axis = _pixel_area(values), (values.text("CTYPE1") or "")[:3]
+    area, axis = pixel_area_deg2(values), (values.text("CTYPE1") or "")[:3]
     if not area or axis not in {"RA-", "DEC"}:
         return None
     amps = layout.types[0].amps

@@ -2,8 +2,7 @@
 
 import yaml
 
-QUESTION = "# ?"
-"""Marks lines whose value is not in the headers."""
+from rapid.definitions.camera.guesses import QUESTION as QUESTION
 
 
 def flow(value: object) -> str:

@@ -20,7 +20,7 @@ from rapid.definitions.exposure.sky_position import Site
 from rapid.definitions.exposure.values import Values
 
 _ELEVATION_KEYS = (
-    "SITEELEV", "ALT-OBS", "ELEV-OBS", "OBS-ELEV", "OBSGEO-H", "HEIGHT", "GEOELEV", "ESO TEL GEOELEV", "ESO TEL ALTITUDE",
+    "SITEELEV", "ALT-OBS", "ELEV-OBS", "OBS-ELEV", "OBSGEO-H", "HEIGHT", "GEOELEV", "ESO TEL GEOELEV",
 )  # fmt: skip
 
 

@@ -17,6 +17,7 @@ class KnownInstrument(FixedDocument):
     """The preset of an instrument. Values that it leaves out come from the headers."""
 
     name: str = Field(default="", description="Regular expression for INSTRUME, without regard to case.")
+    telescope: str = Field(default=".*", description="The same for TELESCOP, if the instrument is used on several.")
     pixel_um: float | None = Field(default=None, description="Size of a pixel that is not binned.")
     pixel_arcsec: float | None = Field(default=None, description="Its size on the sky.")
     f_ratio: float | None = Field(default=None, description="At the detector.")
@@ -39,12 +40,16 @@ def _instruments() -> tuple[KnownInstrument, ...]:
     return tuple(map(KnownInstrument.model_validate, yaml.safe_load(PACKAGED.read_text(encoding="utf-8"))))
 
 
-def find_instrument(instrument: str) -> KnownInstrument | None:
-    """Return the preset of an instrument by its INSTRUME; None if there is none.
+def find_instrument(instrument: str, telescope: str = "") -> KnownInstrument | None:
+    """Return the preset of an instrument by its INSTRUME and TELESCOP; None if there is none.
 
     Examples
     --------
     >>> find_instrument("fa15").pixel_arcsec, find_instrument("GMOS-S").pixel_um, find_instrument("SmallCam")
     (0.389, 15.0, None)
     """
-    return next((one for one in _instruments() if re.fullmatch(one.name, instrument.strip(), re.IGNORECASE)), None)
+    for preset in _instruments():
+        pairs = ((preset.name, instrument), (preset.telescope, telescope))
+        if all(re.fullmatch(pattern, text.strip(), re.IGNORECASE) for pattern, text in pairs):
+            return preset
+    return None

@@ -1,29 +1,173 @@
-"""`rapid camera new RAW...`: write the definition of a new camera from the headers of its raws."""
+"""Write the definition of a new camera from the headers of its raws, for `rapid camera new` and `rapid up FOLDER`."""
 
+import contextlib
+import itertools
+import math
+import os
 import re
 import tempfile
 from collections import Counter
-from collections.abc import Hashable, Sequence
+from collections.abc import Hashable, Iterable, Sequence
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from payloads.raw.camera_definition import definition_of, name_of
-from payloads.raw.camera_lines import QUESTION
-from payloads.raw.camera_samples import Sample, choose_samples, header_of
+from payloads.raw.camera_samples import Sample, choose_samples, header_of, image_type_in
 from payloads.raw.known_instruments import find_instrument
 from payloads.raw.segments import image_shape
+from rapid.definitions.camera.guesses import find_guesses
 from rapid.definitions.camera.models import CAMERA_NAME, Camera
-from rapid.definitions.camera.store import load_camera
+from rapid.definitions.camera.store import guesses_of, list_cameras, load_camera
 from rapid.definitions.exposure.common_keys import TYPE_KEYS
+from rapid.definitions.exposure.compressed_files import is_compressed
 from rapid.definitions.exposure.fits_header import FitsStructure, scan
+from rapid.definitions.exposure.identity import choose_camera
+from rapid.definitions.exposure.naming import parse_raw_name
+from rapid.definitions.exposure.processing_signs import count_processing_signs
 from rapid.definitions.exposure.reader import read_info
 from rapid.definitions.exposure.values import Values
-from rapid.errors import RawError, RefusedError, WrongCameraError
+from rapid.errors import NotFoundError, RawError, RefusedError, WrongCameraError
+from rapid.outside.arrival.decide import FileKind, kind_of
+from rapid.outside.arrival.ranged import RangedBytes
 
 N_ALIKE = 3
 """Raws of one type and size that are kept in memory. A night has gigabytes."""
 
 MOST_KEPT = 40
 """No further filters are looked for after so many raws: a key that only looks like a filter may differ in each."""
+
+
+MAX_SURVEYED = 200
+"""Maximum number of files whose headers are read to find the camera of a folder."""
+
+SCALE_KEYS = ("plate_scale_arcsec_per_mm", "pixel_arcsec")
+
+
+@dataclass(frozen=True)
+class InferredCamera:
+    """The camera of some files.
+
+    Attributes
+    ----------
+    path
+        Its definition, which the user can edit; None for a camera that is known by name.
+    guesses
+        Lines of the definition whose value is not from the headers.
+    question
+        The one thing that the user must supply for correct results, as a sentence; None if there is none.
+    is_new
+        Whether the definition was written just now.
+    is_readable
+        Whether the files can be read with it. If not, `question` says why.
+    """
+
+    camera: Camera
+    path: Path | None = None
+    guesses: list[str] = field(default_factory=list)
+    question: str | None = None
+    is_new: bool = False
+    is_readable: bool = True
+
+
+def find_raws(paths: Iterable[Path], camera: Camera | None = None, *, skipped: Iterable[Path] = ()) -> list[Path]:
+    """Return the given files, and the files with a raw's name below the given folders, sorted within each folder.
+
+    Hidden folders, data folders of this program and the ``skipped`` folders are left out.
+    """
+    left_out = {folder.resolve() for folder in skipped}
+    raws: list[Path] = []
+    for path in paths:
+        if not path.is_dir():
+            raws.append(path)
+        for folder, below, names in os.walk(path):
+            here = Path(folder)
+            below[:] = sorted(name for name in below if name[0] != "." and (here / name).resolve() not in left_out)
+            if "results.sqlite" in names:
+                below[:] = [name for name in below if name not in {"calibs", "products"}]
+            raws += [here / name for name in sorted(names) if kind_of(name, camera) is FileKind.RAW]
+    return raws
+
+
+def infer_camera(paths: Iterable[Path], folder: Path, *, name: str = "") -> InferredCamera:
+    """Return the camera that took most of some files. Its definition is written into ``folder`` unless it has one.
+
+    Parameters
+    ----------
+    paths
+        Raws, or folders with raws. Unreadable files, processed copies and files of other cameras are ignored.
+    folder
+        A definition of the same instrument in this folder is used as it is, with the user's edits.
+    name
+        Name of a new camera; by default that of the instrument.
+
+    Raises
+    ------
+    NotFoundError
+        Raised if there is no readable raw.
+    """
+    paths = list(paths)
+    samples = _survey(find_raws(paths, skipped=[folder]))
+    if not samples:
+        raise NotFoundError("readable raw in", ", ".join(map(str, paths)))
+    first, structure = samples[0]
+    instrument = Values(header_of(structure)).text("INSTRUME") or ""
+    with contextlib.suppress(WrongCameraError):
+        known = choose_camera(header_of(structure), name=parse_raw_name(first.name))
+        if guesses_of(known.name)[0].parent.resolve() != folder.resolve():
+            return InferredCamera(known)
+    raws = choose_raws([path for path, _ in samples])
+    path = _definition_in(folder, instrument, name)
+    is_new = path is None
+    if path is None:
+        folder.mkdir(parents=True, exist_ok=True)
+        path = write_new_camera(raws, folder, name=name or _free_name(instrument, folder))[0]
+    text = path.read_text(encoding="utf-8")
+    unreadable = find_unreadable(path, raws[:1])
+    question = None
+    if unreadable:
+        question = f"The raws cannot be read until you have corrected {path}: {unreadable}"
+    elif guess := next((guess for guess in find_guesses(text) if guess.key in SCALE_KEYS), None):
+        question = (
+            "What is the pixel scale in arcsec? The headers do not settle it, so sizes in arcsec may be wrong. "
+            f"Replace line {guess.line} of {path} by `pixel_arcsec: VALUE`."
+        )
+    camera = load_camera(str(path.resolve()))
+    return InferredCamera(camera, path, _questions_in(text), question, is_new=is_new, is_readable=not unreadable)
+
+
+def _survey(raws: Sequence[Path]) -> list[Sample]:
+    """Return the headers of the least processed raws of the most frequent instrument, among an even sample of files."""
+    by_instrument: dict[str | None, list[Sample]] = {}
+    for path in raws[:: math.ceil(len(raws) / MAX_SURVEYED) or 1]:
+        with contextlib.suppress(RawError, OSError):
+            structure = scan_headers(path)
+            if structure.images:
+                by_instrument.setdefault(Values(header_of(structure)).text("INSTRUME"), []).append((path, structure))
+    samples = max(by_instrument.values(), key=len, default=[])
+    counts = [count_processing_signs(Values(header_of(structure)), str(path)) for path, structure in samples]
+    of_sky = [count for count, (_, structure) in zip(counts, samples, strict=True) if image_type_in(structure).is_sky]
+    return [sample for sample, count in zip(samples, counts, strict=True) if count <= min(of_sky or counts)]
+
+
+def _definition_in(folder: Path, instrument: str, name: str) -> Path | None:
+    """Return the definition in a folder that has a name, or else that describes an instrument."""
+    for path in sorted(folder.glob(f"{name or '*'}.yaml")):
+        camera = load_camera(str(path.resolve()))
+        if name or (instrument in {camera.name, *camera.aliases} if instrument else not camera.aliases):
+            return path
+    return None
+
+
+def _free_name(instrument: str, folder: Path) -> str:
+    """Return a name for an instrument that no other camera has."""
+    taken = {name.lower() for name in (*list_cameras(), *(path.stem for path in folder.glob("*.yaml")))}
+    names = (name_of(instrument) + (f"-{number}" if number > 1 else "") for number in itertools.count(1))
+    return next(name for name in names if name.lower() not in taken)
+
+
+def _questions_in(text: str) -> list[str]:
+    lines = text.splitlines()
+    return list(dict.fromkeys(lines[guess.line - 1].strip() for guess in find_guesses(text)))
 
 
 def choose_raws(raws: Sequence[Path]) -> list[Path]:
@@ -37,7 +181,7 @@ def choose_raws(raws: Sequence[Path]) -> list[Path]:
     kept: list[Sample] = []
     seen: Counter[Hashable] = Counter()
     for path in raws:
-        structure = _scanned(path)
+        structure = scan_headers(path)
         values = Values(header_of(structure))
         kind = values.text("INSTRUME"), values.text(*TYPE_KEYS), tuple(map(image_shape, structure.images[:1]))
         in_beam = tuple(str(value) for key, value in header_of(structure).items() if re.search("FI?LT", key))
@@ -60,7 +204,7 @@ def find_unreadable(camera: Path, raws: Sequence[Path]) -> str | None:
 
 def needs_camera_option(raw: Path) -> bool:
     """Whether a raw does not name its camera, so that commands must."""
-    return Values(header_of(_scanned(raw))).text("INSTRUME") is None
+    return Values(header_of(scan_headers(raw))).text("INSTRUME") is None
 
 
 def write_new_camera(raws: Sequence[Path], folder: Path = Path(), *, name: str = "") -> tuple[Path, list[str]]:
@@ -94,16 +238,30 @@ def write_new_camera(raws: Sequence[Path], folder: Path = Path(), *, name: str =
     except FileExistsError as error:
         raise RefusedError(f"{path} is there already; move it away to write it again") from error
     load_camera(str(path.resolve()))
-    return path, list(dict.fromkeys(line.strip() for line in text.splitlines()[1:] if QUESTION in line))
+    return path, _questions_in(text)
 
 
 def camera_from_preset(raw: Path) -> tuple[Camera, list[str]] | None:
     """Return a camera for one raw of an instrument with a preset, and the guesses in it; None for other raws."""
-    if find_instrument(Values(header_of(_scanned(raw))).text("INSTRUME") or "") is None:
+    values = Values(header_of(scan_headers(raw)))
+    if find_instrument(values.text("INSTRUME") or "", values.text("TELESCOP") or "") is None:
         return None
     with tempfile.TemporaryDirectory(prefix="rapid-camera-") as folder:
         path, questions = write_new_camera([raw], Path(folder))
         return load_camera(str(path)), questions
+
+
+def scan_headers(path: Path) -> FitsStructure:
+    """Return the structure of a file without reading its pixels; its ``data`` cannot be used."""
+    with path.open("rb") as file:
+        descriptor = file.fileno()
+        data = RangedBytes(os.fstat(descriptor).st_size, lambda offset, length: os.pread(descriptor, length, offset))
+        try:
+            if is_compressed(data):
+                data.expand()
+            return scan(data)
+        except RawError as error:
+            raise type(error)(f"{path}: {error.message}", **error.facts) from error
 
 
 def _scanned(path: Path) -> FitsStructure:

@@ -17,6 +17,9 @@ from rapid.errors import ConfigurationError
 
 
 def up(
+    folder: Annotated[
+        str | None, typer.Argument(help="Folder where raws arrive. The camera is inferred from their headers.")
+    ] = None,
     camera: CameraName = None,
     raws: Raws = None,
     data: Data = None,
@@ -42,7 +45,9 @@ def up(
 ) -> None:
     """Run all roles on one machine and process the raws that arrive, until stopped.
 
-    Example: rapid up --camera LSSTComCam --raws /data/raws
+    Example: rapid up /data/tonight
+
+    With a known camera: rapid up --camera LSSTComCam --raws /data/raws
 
     Ctrl-C stops: running jobs are finished or kept for the next start.
     """
@@ -65,10 +70,12 @@ def up(
     from rapid.system.supervisor import LOOPBACK, Supervisor
     from rapid.worker.registry import check_book
 
+    if folder is not None and raws is not None:
+        raise typer.BadParameter("give the raws either as FOLDER or with --raws, not both")
     settings = make_settings(
         joins_running=False,
         camera=camera,
-        raws=raws,
+        raws=folder or raws,
         data=data,
         port=port,
         host=host,
@@ -77,15 +84,24 @@ def up(
         publish_consdb=consdb,
         butler_repo=None if butler is None else _absolute(butler),
     )
-    for needed in ("camera", "raws"):  # a default would be another observatory's
-        if needed not in settings.model_fields_set or not getattr(settings, needed):
-            raise typer.BadParameter(f"give --{needed} or set RAPID_{needed.upper()}")
-    name, raws = adopt_camera(settings.camera).name, settings.raws
+    if not (raws := settings.raws):
+        raise typer.BadParameter("give the folder of the raws (rapid up FOLDER), or give --raws or set RAPID_RAWS")
+    is_folder = "://" not in raws and not raws.startswith(BUTLER)
+    if is_folder:
+        raws = _absolute(raws)
+    if "camera" in settings.model_fields_set and settings.camera:  # the default would be another observatory's
+        name = adopt_camera(settings.camera).name
+    elif is_folder:
+        from rapid.cli.folder_camera import camera_of_folder
+
+        _make_raws_folder(Path(raws))
+        name = adopt_camera(camera_of_folder(Path(raws), settings.data)).name
+    else:
+        raise typer.BadParameter("give --camera or set RAPID_CAMERA: it is inferred only from raws in a folder")
     check_book(default_book(), trusted=packaged_book())
     check_site_metrics()
     read_alerts(settings)
-    if "://" not in raws and not raws.startswith(BUTLER):
-        raws = _absolute(raws)
+    if is_folder:
         _make_raws_folder(Path(raws))
     settings = settings.model_copy(update={"camera": name, "raws": raws})
     has_own_board = redis == "" or "redis_url" not in settings.model_fields_set

@@ -62,6 +62,32 @@
   headers:
     filter_wheels: [ALFLTNM, FAFLTNM, FBFLTNM]
 
+# Lick Observatory's 1 m telescope. Its headers have the pixel scale, but no site.
+- name: Nickel.*
+  f_ratio: 17.0
+  latitude_deg: 37.3414
+  longitude_deg: -121.6429
+  elevation_m: 1283
+
+# The SITe CCDs of the South African Astronomical Observatory, at 12.94 arcsec/mm.
+- name: STE[34].*
+  telescope: SAAO 1\.0.*
+  pixel_um: 24.0
+  pixel_arcsec: 0.31
+  f_ratio: 16.0
+  latitude_deg: -32.38
+  longitude_deg: 20.81
+  elevation_m: 1800
+
+# Magdalena Ridge Observatory's 2.4 m telescope.
+- name: MRO2K
+  pixel_um: 13.5
+  pixel_arcsec: 0.13
+  f_ratio: 8.9
+  latitude_deg: 33.98
+  longitude_deg: -107.19
+  elevation_m: 3250
+
 # Cameras for any telescope. INDI, N.I.N.A. and MaxIm DL write optics and site if they know them.
 - {name: (ZWO|ASI).*, shifts_counts: true}
 - {name: (Canon|QHY|SBIG).*}

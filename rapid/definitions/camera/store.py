@@ -18,6 +18,7 @@ from rapid.base.runtime.plugins import definition_folders
 from rapid.base.text.known_names import closest
 from rapid.base.text.site_files import folder_files, is_yaml_name, read_table, read_text, read_yaml
 from rapid.base.text.wrong_values import reason_of, refusal_of
+from rapid.definitions.camera.guesses import Guess, find_guesses
 from rapid.definitions.camera.names import PACKAGED
 from rapid.errors import ConfigurationError, NotFoundError
 
@@ -213,6 +214,12 @@ def portable_definition(name_or_path: str) -> str:
     # Written even if it is the default, because the default depends on the camera's name.
     told["headers"] = {"preset": definition.headers.preset, **told.get("headers", {})}
     return yaml.safe_dump(told, sort_keys=False)
+
+
+def guesses_of(name_or_path: str) -> tuple[Path, list[Guess]]:
+    """Return the file of a camera's definition, and the values in it that are marked as guesses."""
+    path = _path_of(name_or_path, os.environ.get("RAPID_CAMERA_PATH", ""))
+    return path, [] if path.parent == PACKAGED else find_guesses(read_text(path))
 
 
 def list_cameras() -> list[str]:

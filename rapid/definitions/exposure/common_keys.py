@@ -19,7 +19,7 @@ from rapid.definitions.exposure.values import Values, from_iso, from_mjd
 _BEGIN = TimeKey(
     keys=(
         "DATE-BEG", "MJD-BEG", "DATE-OBS", "MJD-OBS", "DATE_OBS", "DATEOBS", "MJD-STR", "EXPSTART", "MJD", "MJD_OBS",
-        "UTDATE", "UT-DATE", "UTC-DATE", "DATE-UT", "DATE-UTC", "OBS-DATE", "JD", "JD-OBS", "JD-BEG", "JD_UTC", "JULIAN",
+        "UTDATE", "UT_DATE", "UT-DATE", "UTC-DATE", "DATE-UT", "DATE-UTC", "OBS-DATE", "JD", "JD-OBS", "JD-BEG", "JD_UTC", "JULIAN",
     )
 )  # fmt: skip
 _TIME = HeaderKey(
@@ -44,6 +44,7 @@ _TIME = HeaderKey(
         "STARTTIM",
         "UTSTRT",
         "OBS-TIME",
+        "TAIHMS",
     )
 )
 _POINTINGS = (
@@ -213,6 +214,8 @@ def _parsed(text: str, date_format: str | None) -> datetime | None:
             return None
     if old := _DAY_FIRST.fullmatch(text):
         text = f"19{old[3]}-{old[2]}-{old[1]}"
+    elif short := re.fullmatch(r"(\d\d)(0[1-9]|1[0-2])([0-3]\d)", text):
+        text = f"{19 if int(short[1]) >= FIRST_YEAR % 100 else 20}{short[1]}-{short[2]}-{short[3]}"
     found = from_iso(text.replace("/", "-"))
     if found is None and (days := re.fullmatch(r"(24)?(\d{5}(?:\.\d*)?)", text)):
         # Seven digits before the point are a Julian date, which starts at noon.
@@ -222,7 +225,10 @@ def _parsed(text: str, date_format: str | None) -> datetime | None:
 
 def _is_date_alone(text: str | None) -> bool:
     """Whether a date has no time: no hour, or, for an MJD, no fraction of the day."""
-    return text is not None and re.fullmatch(r"\d{5}(\.0*)?|24\d{5}(\.50*)?|\d{8}|\d+[-/]\d+[-/]\d+", text) is not None
+    return (
+        text is not None
+        and re.fullmatch(r"\d{5}(\.0*)?|24\d{5}(\.50*)?|\d{6}|\d{8}|\d+[-/]\d+[-/]\d+", text) is not None
+    )
 
 
 def find_pointing(values: Values) -> tuple[float | None, float | None]:

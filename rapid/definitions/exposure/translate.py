@@ -346,7 +346,7 @@ def _pointing(values: Values, image_type: ImageType) -> tuple[float | None, floa
 
 def _checked_airmass(values: Values, observation: Observation, camera: Camera, *, is_real_sky: bool) -> CheckedAirmass:
     """Return the consistent airmass, at the camera's site or else at the header's."""
-    has_site = bool(camera.latitude_deg or camera.longitude_deg)
+    has_site = bool(camera.latitude_deg and camera.longitude_deg)
     site = Site(camera.latitude_deg, camera.longitude_deg) if has_site else site_in_header(values)
     return check_airmass(values, observation, site if is_real_sky else None)
 

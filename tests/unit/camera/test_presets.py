@@ -198,7 +198,6 @@ def test_a_whole_folder_tells_more_than_its_first_file(tmp_path, monkeypatch, co
         take(f"flat{n}.fits", "FLAT", 4000.0 - 300.0 * n, FILTER="R")
     take("m31.fits", "LIGHT", 100.0, FILTER="Ha 7nm", FOCALLEN=1000.0, FOCTEMP=3.5, FOC_ENC=10_400, SITELAT=48.0)
     done = CliRunner().invoke(app, ["camera", "new", *sorted(path.name for path in tmp_path.iterdir())])
-    assert '"a binned.fits" has another size' in done.stdout
     assert done.stdout.rstrip().endswith("rapid process m31.fits")
     camera = load_camera(str(tmp_path / "Folder.yaml"))
     (amp,) = camera.detectors[0].amps

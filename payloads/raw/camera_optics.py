@@ -1,0 +1,81 @@
+"""Find the pixel scale of a new camera. Headers give it in up to three forms, which are checked against each other."""
+
+import math
+
+from payloads.raw.camera_layout import binning_of
+from payloads.raw.camera_lines import QUESTION, value_line
+from payloads.raw.known_instruments import KnownInstrument
+from rapid.definitions.exposure.values import Values
+
+ARCSEC_PER_RADIAN = 206_264.806
+
+SCALE_TOLERANCE = 0.05
+"""Relative difference within which two pixel scales agree: a nominal focal length is often a few percent off."""
+
+_SCALE_KEYS = (
+    "PIXSCAL1", "PIXSCALE", "SECPIX", "SECPIX1", "ESO INS PIXSCALE", "IM_SCALE", "IMSCALE", "PIX_SCAL", "PIXSCAL",
+    "XPIXSCAL", "CCDSCALE", "SCALE",
+)  # fmt: skip
+
+
+def optics_lines(values: Values, known: KnownInstrument, pixel_um: float | None) -> list[str]:
+    """Return the lines of a definition with the plate scale and the focal ratio.
+
+    Parameters
+    ----------
+    pixel_um
+        Size of a pixel as binned.
+    """
+    focal_mm = values.number("FOCALLEN", low=10.0, high=1e6)
+    aperture_mm = values.number("APTDIA", low=5.0, high=1e5)
+    f_ratio = focal_mm / aperture_mm if focal_mm and aperture_mm else values.number("FOCRATIO", low=0.2, high=200.0)
+    by_optics = ARCSEC_PER_RADIAN / focal_mm * pixel_um / 1000 if focal_mm and pixel_um else None
+    pixel_arcsec, question = _choose_scale(values, by_optics)
+    if known.pixel_arcsec and by_optics is None:
+        # The header's scale may be of binned pixels or not. If it is near the preset, it is preferred: CCDs get replaced.
+        expected = known.pixel_arcsec * binning_of(values)
+        pixel_arcsec = pixel_arcsec if pixel_arcsec and 0.8 < pixel_arcsec / expected < 1.25 else expected
+        question = ""
+    if pixel_arcsec and not pixel_um:
+        scale = value_line("pixel_arcsec", pixel_arcsec, 1.0, "size of a pixel on the sky")
+    else:
+        plate_scale = 1000 * pixel_arcsec / pixel_um if pixel_arcsec and pixel_um else None
+        plate_scale = plate_scale or (focal_mm and ARCSEC_PER_RADIAN / focal_mm)
+        scale = value_line("plate_scale_arcsec_per_mm", plate_scale, 100.0, "206265 / focal length [mm]")
+    return [scale + question, value_line("f_ratio", f_ratio or known.f_ratio, 5.0, "focal length / aperture")]
+
+
+def _choose_scale(values: Values, by_optics: float | None) -> tuple[float | None, str]:
+    """Return the pixel scale that most forms agree on [arcsec], and a question if that cannot be decided.
+
+    A WCS of the sky is preferred if the others contradict it: it is usually measured, whereas a focal length is typed
+    and often ignores a reducer.
+    """
+    by_matrix = 3600.0 * math.sqrt(abs(pixel_area_deg2(values)))
+    by_wcs = by_matrix if 1e-4 < by_matrix < 1000.0 else None
+    by_key = values.number(*_SCALE_KEYS, low=1e-4, high=1000.0)
+    is_of_sky = (values.text("CTYPE1") or "")[:3] in {"RA-", "DEC"}
+    scales = [scale for scale in (by_optics, by_key, by_wcs) if scale is not None]
+    if not scales:
+        return None, ""
+
+    def n_agreeing(scale: float) -> int:
+        return sum(math.isclose(scale, other, rel_tol=SCALE_TOLERANCE) for other in scales)
+
+    best = max(scales, key=n_agreeing)
+    if by_wcs is not None and is_of_sky and not math.isclose(best, by_wcs, rel_tol=SCALE_TOLERANCE):
+        best = by_wcs if n_agreeing(best) == 1 else best
+    elif n_agreeing(best) > 1 or None in {by_optics, by_key}:
+        return best, ""
+    others = " and ".join(f"{scale:.3g}" for scale in scales if not math.isclose(scale, best, rel_tol=SCALE_TOLERANCE))
+    return best, f"  {QUESTION} {best:.3g} arcsec per pixel is used, but the header also gives {others}"
+
+
+def pixel_area_deg2(values: Values) -> float:
+    """Return the determinant of the matrix from pixels to the sky; 0 if the header has none."""
+    steps = [values.number(key, low=-1.0, high=1.0) or 0.0 for key in ("CDELT1", "CDELT2")]
+    for name, area in (("CD", 1.0), ("PC", steps[0] * steps[1])):
+        a, b, c, d = (values.number(f"{name}{key}", low=-1.0, high=1.0) for key in ("1_1", "1_2", "2_1", "2_2"))
+        if a is not None and d is not None:
+            return area * (a * d - (b or 0.0) * (c or 0.0))
+    return steps[0] * steps[1]

@@ -1,0 +1,49 @@
+"""Find the camera for `rapid up FOLDER`, and tell the user what was guessed."""
+
+import threading
+from pathlib import Path
+
+from rapid.cli.new_camera import InferredCamera, find_raws, infer_camera
+from rapid.definitions.camera.guesses import find_guesses
+from rapid.errors import ConfigurationError, NotFoundError
+from rapid.system.camera_definitions import FOLDER
+
+POLL_S = 1.0
+"""Time between two listings of a folder that has no raw yet."""
+
+
+def camera_of_folder(raws: Path, data: Path) -> str:
+    """Return the name or the definition file of the camera whose raws are in a folder; wait for the first raw.
+
+    A new definition is saved in the data folder. Later starts use that file, with the user's edits.
+
+    Raises
+    ------
+    ConfigurationError
+        Raised if the raws cannot be read without an edit of the definition.
+    """
+    inferred = _wait_for_camera(raws, data)
+    if not inferred.is_readable:
+        raise ConfigurationError("camera", str(inferred.question))
+    if inferred.path is None:
+        return inferred.camera.name
+    origin = "inferred from the headers and saved as" if inferred.is_new else "as described in"
+    print(f"camera    {inferred.camera.name}, {origin} {inferred.path}", flush=True)
+    guessed = dict.fromkeys(guess.key for guess in find_guesses(inferred.path.read_text(encoding="utf-8")) if guess.key)
+    if guessed:
+        print(f"          guessed: {', '.join(guessed)}. To correct them, edit that file and restart.", flush=True)
+    if inferred.question:
+        print(f"question  {inferred.question}", flush=True)
+    return str(inferred.path)
+
+
+def _wait_for_camera(raws: Path, data: Path) -> InferredCamera:
+    is_announced = False
+    while True:
+        try:
+            return infer_camera(find_raws([raws], skipped=[data]), data / FOLDER)
+        except NotFoundError:
+            if not is_announced:
+                print(f"rapid: waiting for the first raw in {raws} to infer the camera (or give --camera)", flush=True)
+            is_announced = True
+            threading.Event().wait(POLL_S)

@@ -1,0 +1,47 @@
+"""Find the guessed values in a camera's definition: the lines that are marked with a question."""
+
+import re
+from dataclasses import dataclass
+
+QUESTION = "# ?"
+"""Marks a line of a definition whose value is not from the headers."""
+
+
+@dataclass(frozen=True)
+class Guess:
+    """A value that the user should check.
+
+    Attributes
+    ----------
+    line
+        Number of its line in the file, from 1.
+    key, value
+        The setting as it is written; both are empty for a remark, and the value for a setting that is left out.
+    question
+        What the value means, or why it is doubtful.
+    """
+
+    line: int
+    key: str
+    value: str
+    question: str
+
+
+def find_guesses(text: str) -> list[Guess]:
+    r"""Return the guesses in the text of a definition. Deleting the mark from a line confirms its value.
+
+    Examples
+    --------
+    >>> find_guesses("# Check the lines with # ? below.\nf_ratio: 5  # ? focal length / aperture\n")
+    [Guess(line=2, key='f_ratio', value='5', question='focal length / aperture')]
+    """
+    guesses = []
+    for number, line in enumerate(text.splitlines(), 1):
+        before, mark, question = line.partition(QUESTION)
+        setting = re.match(r"\s*(?P<off># )?(?:- )?\{?(?P<key>\w+):\s*(?P<value>.*?)\s*(?:  #.*)?$", before)
+        if mark and setting:
+            value = "" if setting["off"] else setting["value"]
+            guesses.append(Guess(number, setting["key"], value, question.strip()))
+        elif mark and not before.strip():
+            guesses.append(Guess(number, "", "", question.strip()))
+    return guesses

@@ -1,0 +1,51 @@
+"""Recognise files that other programs have made from raws: calibrated copies, stacks and master calibrations."""
+
+import re
+
+from rapid.definitions.exposure.values import Values
+
+_CALIBRATION_KEYS = (
+    "CALSTAT", "CCDPROC", "ZEROCOR", "BIASCOR", "DARKCOR", "FLATCOR", "BIASCORR", "DARKCORR", "FLATCORR", "SUBBIAS",
+    "SUBDARK", "SUBTRACT_BIAS", "SUBTRACT_DARK", "FLAT_CORRECT", "PROCTYPE",
+)  # fmt: skip
+_NOT_DONE = {"RAW", "OMIT", "PERFORM", "NO", "F", "0"}
+_COUNT_KEYS = ("NCOMBINE", "STACKCNT", "NSTACK", "NUMSTACK", "NSTACKED")
+_PROCESSED_FOLDER = re.compile(r"(pre)?process(ed)?|calibrated|registered|aligned|reduced|debayered|cosmetized", re.I)
+_PROCESSED_NAME = re.compile(r"^(r_|pp_|bkg_)|[_-](c|cc|d|r|cal|red|proc|calibrated|reduced)\.", re.IGNORECASE)
+"""The prefixes of Siril and the suffixes of PixInsight and others."""
+
+
+def is_stack(values: Values) -> bool:
+    """Return whether a header says that its image was combined from several exposures.
+
+    Examples
+    --------
+    >>> [is_stack(Values(keys)) for keys in ({"STACKCNT": 12}, {"IMAGETYP": "Master Flat"}, {"NCOMBINE": 1})]
+    [True, True, False]
+    """
+    image_type = (values.text("IMAGETYP", "IMGTYPE", "OBSTYPE") or "").lower()
+    return values.whole(*_COUNT_KEYS, low=2) is not None or "master" in image_type
+
+
+def count_processing_signs(values: Values, uri: str) -> int:
+    """Return the number of signs that a file was processed. Of two files of one exposure, the raw has fewer.
+
+    No sign is proof by itself: some cameras write floating-point pixels, and some observatories deliver only calibrated
+    images.
+
+    Examples
+    --------
+    >>> count_processing_signs(Values({"BITPIX": -32, "CALSTAT": "BDF"}), "night/process/pp_light_1.fit")
+    4
+    """
+    *folders, name = uri.split("/")
+    signs = (
+        any((values.text(key) or "NO").upper() not in _NOT_DONE or values.is_set(key) for key in _CALIBRATION_KEYS),
+        values.whole("RLEVEL", low=1) is not None,
+        (values.number("ZBITPIX", "BITPIX") or 0) < 0,
+        values.whole("ZNAXIS3", "NAXIS3") == 3,
+        is_stack(values),
+        any(_PROCESSED_FOLDER.fullmatch(folder) for folder in folders[-3:]),
+        _PROCESSED_NAME.search(name) is not None,
+    )
+    return sum(signs)
