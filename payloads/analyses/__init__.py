@@ -18,7 +18,7 @@ if TYPE_CHECKING:  # the head lists analyses without loading these
     from numpy.typing import NDArray
 
     from payloads.measured import MeasuredExposure
-    from payloads.mount.metrics import AxisSamples
+    from payloads.mount.metrics import AxisSamples, HexapodSamples
 
 PACKAGED = {
     "mount_jitter": "payloads.analyses.mount_jitter:mount_jitter",
@@ -45,6 +45,10 @@ class Span(Protocol):
     def field_radius_deg(self) -> float:
         """Radius of the camera's field."""
 
+    @property
+    def bad_motion_arcsec(self) -> float:
+        """RMS image motion that counts as bad at this telescope."""
+
     def telemetry(
         self, measurement: str, field: str, /, **where: Any
     ) -> "tuple[NDArray[np.float64], NDArray[np.float64]]":
@@ -52,6 +56,9 @@ class Span(Protocol):
 
     def mount(self, first_s: float, last_s: float) -> "Mapping[str, AxisSamples]":
         """Return the positions of the mount's axes in a part of the span."""
+
+    def hexapods(self, first_s: float, last_s: float) -> "Mapping[str, HexapodSamples]":
+        """Return the image displacements that the hexapods caused in a part of the span."""
 
     def exposures(self) -> "Sequence[MeasuredExposure]":
         """Return the summaries of the exposures that started in the span, oldest first."""

@@ -12,7 +12,7 @@ from pydantic import Field
 
 from payloads.analyses import Report, Span
 from payloads.mount.kernels import DEGREE, tracking_error
-from payloads.mount.metrics import HEADLINE, AxisSamples, mount_metrics
+from payloads.mount.metrics import HEADLINE, AxisSamples, HexapodSamples, mount_metrics
 from rapid.errors import PayloadError
 
 READ_S = 1200.0
@@ -21,14 +21,12 @@ READ_S = 1200.0
 SLEW_DEG_PER_S = 0.2
 """A faster axis slews: tracking needs a third of this at 3.5 degrees from the zenith."""
 
-BAD_ARCSEC = 0.10
-"""Motion that spoils an image; see `HEADLINE`."""
-
 
 @dataclass(frozen=True)
 class _Window:
     start_s: float
     axes: Mapping[str, AxisSamples]
+    hexapods: Mapping[str, HexapodSamples]
 
 
 def mount_jitter(span: Span, *, window_s: Annotated[float, Field(ge=1, le=READ_S)] = 30.0) -> Report:
@@ -37,7 +35,7 @@ def mount_jitter(span: Span, *, window_s: Annotated[float, Field(ge=1, le=READ_S
     n_windows = max(round(duration_s / window_s), 1)
     rows, worst, worst_arcsec = [], None, -1.0
     for window in _tracking_windows(span, np.linspace(0.0, duration_s, n_windows + 1)):
-        metrics = mount_metrics(window.axes, field_radius_deg=span.field_radius_deg)
+        metrics = mount_metrics(window.axes, field_radius_deg=span.field_radius_deg, hexapods=window.hexapods)
         rows.append({"time_s": window.start_s, **metrics})
         if (motion_arcsec := float(metrics[HEADLINE] or 0.0)) > worst_arcsec:
             worst, worst_arcsec = window, motion_arcsec
@@ -48,13 +46,13 @@ def mount_jitter(span: Span, *, window_s: Annotated[float, Field(ge=1, le=READ_S
     numbers = {
         name: np.nanmax(values) if "_peak_" in name else np.sqrt(np.nanmean(values**2))
         for name, values in table.items()
-        if name != "time_s"
+        if name != "time_s" and np.isfinite(values).any()
     }
     errors = {name: tracking_error(axis.time_s, axis.actual_deg, axis.demand_deg) for name, axis in worst.axes.items()}
     spectra = {name: _spectrum(worst.axes[name].time_s, error) for name, error in errors.items()}
     shaking = max(("azimuth", "elevation"), key=lambda name: errors[name].std())
     frequency_hz = spectra[shaking][0][spectra[shaking][1].argmax()]
-    n_bad = int((table[HEADLINE] >= BAD_ARCSEC).sum())
+    n_bad = int((table[HEADLINE] >= span.bad_motion_arcsec).sum())
     text = f"The mount moves the image by {numbers[HEADLINE]:.3f}″ rms, at worst by {worst_arcsec:.3f}″."
     if n_bad:
         text += f" {n_bad} of {len(rows)} windows are bad; in the worst, {shaking} shakes at {frequency_hz:.2f} Hz."
@@ -65,8 +63,8 @@ def mount_jitter(span: Span, *, window_s: Annotated[float, Field(ge=1, le=READ_S
     figure = Figure(figsize=(9, 6), layout="constrained")
     plots = figure.subplot_mosaic([["motion", "motion"], ["error", "spectrum"]])
     plots["motion"].plot((table["time_s"] + duration_s / n_windows / 2) / 60, table[HEADLINE], "o", color="k", ms=3)
-    plots["motion"].axhline(BAD_ARCSEC, color="C3", linestyle="--", label="bad")
-    plots["motion"].set(xlim=(0, duration_s / 60), ylim=(0, 1.1 * max(worst_arcsec, BAD_ARCSEC)))
+    plots["motion"].axhline(span.bad_motion_arcsec, color="C3", linestyle="--", label="bad")
+    plots["motion"].set(xlim=(0, duration_s / 60), ylim=(0, 1.1 * max(worst_arcsec, span.bad_motion_arcsec)))
     plots["motion"].set(xlabel=f"minutes from {span.begin:%Y-%m-%d %H:%M:%S} UTC", ylabel="image motion, rms [″]")
     for name, error in errors.items():
         plots["error"].plot(worst.axes[name].time_s - worst.start_s, error, linewidth=0.7)
@@ -82,12 +80,13 @@ def _tracking_windows(span: Span, edges_s: NDArray[np.float64]) -> Iterator[_Win
     n_at_once = max(int(READ_S / edges_s[1]), 1)
     for first in range(0, len(edges_s) - 1, n_at_once):
         part = edges_s[first : first + n_at_once + 1]
-        samples = span.mount(part[0], part[-1])
+        samples, hexapods = span.mount(part[0], part[-1]), span.hexapods(part[0], part[-1])
         for start_s, end_s in pairwise(part):
             cut = {name: axis.between(start_s, end_s) for name, axis in samples.items()}
             axes = {name: axis for name, axis in cut.items() if len(axis.time_s) >= DEGREE + 2}
             if axes.keys() >= {"azimuth", "elevation"} and not any(map(_slews, axes.values())):
-                yield _Window(float(start_s), axes)
+                shifts = {name: hexapod.between(start_s, end_s) for name, hexapod in hexapods.items()}
+                yield _Window(float(start_s), axes, {name: cut for name, cut in shifts.items() if len(cut.time_s)})
 
 
 def _slews(axis: AxisSamples) -> bool:

@@ -40,6 +40,8 @@ class MountMotion:
         Root of the mean square distance of a star from its mean position, over the field.
     fwhm_arcsec
         Full width of a Gaussian with the mean variance of both directions. The motion adds it to the image in quadrature.
+    azimuth_image_arcsec, rotator_image_arcsec
+        RMS image motion that each of these axes causes. That of the elevation equals its tracking error.
     """
 
     azimuth: AxisMotion
@@ -47,6 +49,8 @@ class MountMotion:
     rotator: AxisMotion | None
     image_rms_arcsec: float
     fwhm_arcsec: float
+    azimuth_image_arcsec: float
+    rotator_image_arcsec: float
 
 
 def axis_motion(
@@ -88,6 +92,23 @@ def tracking_error(
     return np.asarray((error - error.mean()) * ARCSEC_OF_DEG)
 
 
+def demand_at(
+    time_s: NDArray[np.float64], demand_time_s: NDArray[np.float64], demand_deg: NDArray[np.float64]
+) -> NDArray[np.float64]:
+    """Interpolate the demanded position to the times of the measured one [deg]; NaN outside the demand's time range.
+
+    Position and demand of one telemetry row may be 50 ms apart, in which a tracking axis moves by up to 2 arcsec.
+
+    Examples
+    --------
+    >>> demand_at(np.array([0.0, 1.5]), np.array([1.0, 2.0]), np.array([359.0, 1.0]))
+    array([ nan, 360.])
+    """
+    times_s, first = np.unique(demand_time_s, return_index=True)
+    path_deg = np.unwrap(demand_deg[first], period=360.0)
+    return np.asarray(np.interp(time_s, times_s, path_deg, left=np.nan, right=np.nan))
+
+
 def mount_motion(
     azimuth: AxisMotion,
     elevation: AxisMotion,
@@ -95,6 +116,7 @@ def mount_motion(
     *,
     elevation_deg: float,
     field_radius_deg: float = 1.75,
+    hexapods_arcsec: float = 0.0,
 ) -> MountMotion:
     """Return the effect of the axes' errors on an image.
 
@@ -105,10 +127,12 @@ def mount_motion(
     field_radius_deg
         Radius of the field. A rotation moves a star by the angle times its distance from the axis. The mean square of this
         distance over a round field is half the radius squared.
+    hexapods_arcsec
+        RMS image motion that the hexapods cause.
     """
     across = azimuth.rms_arcsec * float(np.cos(np.deg2rad(elevation_deg)))
     turned = 0.0
     if rotator is not None:
         turned = rotator.rms_arcsec * float(np.deg2rad(field_radius_deg)) / float(np.sqrt(2.0))
-    total = float(np.sqrt(across**2 + elevation.rms_arcsec**2 + turned**2))
-    return MountMotion(azimuth, elevation, rotator, total, FWHM_OF_SIGMA * total / float(np.sqrt(2.0)))
+    total = float(np.sqrt(across**2 + elevation.rms_arcsec**2 + turned**2 + hexapods_arcsec**2))
+    return MountMotion(azimuth, elevation, rotator, total, FWHM_OF_SIGMA * total / float(np.sqrt(2.0)), across, turned)

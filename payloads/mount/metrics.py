@@ -1,5 +1,6 @@
 """Metrics of an exposure from the motion of its mount."""
 
+import math
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
@@ -12,7 +13,7 @@ from payloads.mount.kernels import axis_motion, mount_motion
 from rapid.definitions.exposure.models import is_of_sky
 
 HEADLINE = "mount_motion_image_degradation_arcsec"
-"""Root mean square motion of a star's image [arcsec]; from 0.05 it deserves attention, from 0.10 it is bad."""
+"""Root mean square motion of a star's image [arcsec]."""
 
 PSF = "psf_fwhm_arcsec_median"
 
@@ -32,6 +33,30 @@ class AxisSamples:
         return AxisSamples(self.time_s[part], self.actual_deg[part], demand)
 
 
+@dataclass(frozen=True)
+class HexapodSamples:
+    """The image displacements that a hexapod's position errors cause, in order of time.
+
+    Attributes
+    ----------
+    shifts_arcsec : ndarray of shape (4, n), float64
+        One row each for the decentres x and y and the tilts u and v.
+    """
+
+    time_s: NDArray[np.float64]
+    shifts_arcsec: NDArray[np.float64]
+
+    def between(self, first_s: float, last_s: float) -> "HexapodSamples":
+        """Return the samples from one time up to another."""
+        part = slice(*np.searchsorted(self.time_s, [first_s, last_s]))
+        return HexapodSamples(self.time_s[part], self.shifts_arcsec[:, part])
+
+    @property
+    def rms_arcsec(self) -> float | None:
+        """RMS image motion about the mean, with the four errors taken as independent; None without enough samples."""
+        return float(np.sqrt(self.shifts_arcsec.var(axis=1).sum())) if len(self.time_s) > 1 else None
+
+
 def span_of(summary: MeasuredExposure) -> tuple[datetime, datetime] | None:
     """Return start and end of an exposure [TAI]; None if it does not show the sky or has no times."""
     if not is_of_sky(summary.image_type, summary.info):
@@ -40,13 +65,17 @@ def span_of(summary: MeasuredExposure) -> tuple[datetime, datetime] | None:
     return (begin, end) if begin is not None and end is not None and end > begin else None
 
 
-def mount_metrics(axes: Mapping[str, AxisSamples], *, field_radius_deg: float) -> dict[str, Metric]:
+def mount_metrics(
+    axes: Mapping[str, AxisSamples], *, field_radius_deg: float, hexapods: Mapping[str, HexapodSamples] | None = None
+) -> dict[str, Metric]:
     """Return the metrics of the mount during an exposure.
 
     Parameters
     ----------
     axes
         The samples of azimuth, elevation and, if the camera turns, rotator.
+    hexapods
+        The samples of each hexapod. One without samples has the metric None and adds nothing to the total.
 
     Raises
     ------
@@ -54,18 +83,24 @@ def mount_metrics(axes: Mapping[str, AxisSamples], *, field_radius_deg: float) -
         Raised if the samples of an axis are too few or not finite.
     """
     motions = {name: axis_motion(one.time_s, one.actual_deg, one.demand_deg) for name, one in axes.items()}
+    hexapod_rms = {f"mount_{name}_rms_arcsec": samples.rms_arcsec for name, samples in (hexapods or {}).items()}
     found = mount_motion(
         motions["azimuth"],
         motions["elevation"],
         motions.get("rotator"),
         elevation_deg=float(np.mean(axes["elevation"].actual_deg)),
         field_radius_deg=field_radius_deg,
+        hexapods_arcsec=math.hypot(*(rms or 0.0 for rms in hexapod_rms.values())),
     )
     metrics: dict[str, Metric] = {HEADLINE: found.image_rms_arcsec, "mount_motion_fwhm_arcsec": found.fwhm_arcsec}
     for name, motion in motions.items():
         metrics[f"mount_{name}_rms_arcsec"] = motion.rms_arcsec
         metrics[f"mount_{name}_peak_arcsec"] = motion.peak_arcsec
-    return metrics
+    metrics["mount_azimuth_image_arcsec"] = found.azimuth_image_arcsec
+    metrics["mount_elevation_image_arcsec"] = found.elevation.rms_arcsec
+    if found.rotator is not None:
+        metrics["mount_rotator_image_arcsec"] = found.rotator_image_arcsec
+    return {**metrics, **hexapod_rms}
 
 
 def with_share(metrics: dict[str, Metric], summary: MeasuredExposure) -> dict[str, Metric]:

@@ -346,6 +346,11 @@ metrics:
   mount_azimuth_rms_arcsec: {title: "Mount motion, azimuth", of_exposure: true, consdb: {whole_exposure: mount_jitter_rms_az}, description: "Motion of the azimuth about its demand, root mean square."}
   mount_elevation_rms_arcsec: {title: "Mount motion, elevation", of_exposure: true, consdb: {whole_exposure: mount_jitter_rms_el}, description: "Motion of the elevation about its demand, root mean square."}
   mount_rotator_rms_arcsec: {title: "Mount motion, rotator", of_exposure: true, consdb: {whole_exposure: mount_jitter_rms_rot}, description: "Motion of the rotator about its demand, root mean square."}
+  mount_camera_hexapod_rms_arcsec: {title: "Image motion, camera hexapod", of_exposure: true, consdb: {whole_exposure: mount_jitter_rms_cam_hexapod}, description: "RMS image motion caused by the camera hexapod."}
+  mount_m2_hexapod_rms_arcsec: {title: "Image motion, M2 hexapod", of_exposure: true, consdb: {whole_exposure: mount_jitter_rms_m2_hexapod}, description: "RMS image motion caused by the hexapod of the secondary mirror."}
+  mount_azimuth_image_arcsec: {title: "Image motion, azimuth", of_exposure: true, consdb: {whole_exposure: mount_motion_image_degradation_az}, description: "RMS image motion caused by the azimuth axis."}
+  mount_elevation_image_arcsec: {title: "Image motion, elevation", of_exposure: true, consdb: {whole_exposure: mount_motion_image_degradation_el}, description: "RMS image motion caused by the elevation axis."}
+  mount_rotator_image_arcsec: {title: "Image motion, rotator", of_exposure: true, consdb: {whole_exposure: mount_motion_image_degradation_rot}, description: "RMS image motion caused by the rotator, averaged over the field."}
   mount_*_rms_arcsec: {title: "Mount motion, *", of_exposure: true, description: "Motion of an axis about its demand, root mean square."}
   mount_*_peak_arcsec: {title: "Mount motion, *, largest", of_exposure: true, description: "Largest distance of an axis from its demand."}
 

@@ -2,6 +2,8 @@
 
 import asyncio
 
+import structlog
+
 from rapid.board.dispatch.board import AsyncBoard
 from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.config import read_table
@@ -13,9 +15,13 @@ from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 from rapid.system.settings import RoleSettings
 
+log = structlog.get_logger()
 
-def make_mount_motion(settings: RoleSettings, board: AsyncBoard, results: ResultsStore) -> tuple[MountMotion, ...]:
-    """Return the object that measures the mount's motion, if telemetry is configured.
+
+def make_mount_motion(
+    settings: RoleSettings, board: AsyncBoard, results: ResultsStore, *, camera: str
+) -> tuple[MountMotion, ...]:
+    """Return the object that measures the mount's motion, if telemetry is configured for the camera's telescope.
 
     Raises
     ------
@@ -24,7 +30,10 @@ def make_mount_motion(settings: RoleSettings, board: AsyncBoard, results: Result
     """
     if not settings.telemetry:
         return ()
-    config = read_table(TelemetryConfig, settings.telemetry, field="telemetry")
+    config = read_table(TelemetryConfig, settings.telemetry, field="telemetry").for_camera(camera)
+    if config is None:
+        log.info("mount motion is not measured: set azimuth and elevation in RAPID_TELEMETRY", camera=camera)
+        return ()
     products, loop = open_products(settings.products), asyncio.get_running_loop()
 
     def tell(summary: ExposureSummary) -> None:

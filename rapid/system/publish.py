@@ -178,7 +178,7 @@ async def run_publish(settings: RoleSettings, stop: asyncio.Event | None = None)
         )
         deliveries = [
             *(deliver(one, **_limits(settings)) for one in _make_destinations(settings, camera, results)),
-            *map(deliver, make_mount_motion(settings, board, results)),
+            *map(deliver, make_mount_motion(settings, board, results, camera=camera.name)),
         ]
         messages = make_alert_senders(settings, results, camera=camera.name, may_send=lead.is_held)
         publisher = Publisher(

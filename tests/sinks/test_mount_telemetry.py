@@ -22,6 +22,7 @@ from rapid.system.mount_motion import make_mount_motion
 from rapid.system.settings import publishes
 from tests.support.deliver import delivering, until_delivered
 from tests.support.influx import Influx, serve_influx
+from tests.support.telemetry import write_series
 
 BEGIN = datetime(2026, 11, 21, 3, 0, 0)  # noqa: DTZ001 - TAI has no zone
 END = BEGIN + timedelta(seconds=30)
@@ -116,6 +117,89 @@ def test_what_the_mount_did_is_measured(influx):
     assert metrics["mount_rotator_rms_arcsec"] == pytest.approx(0.0, abs=1e-3)
 
 
+def write_tracking(influx: Influx, begin: datetime) -> datetime:
+    """Write a perfect mount whose demand is 50 ms later than its position in every 56th row; return the UTC start."""
+    start = (begin - timedelta(seconds=37)).replace(tzinfo=UTC)
+    time_s = np.arange(-2.0, 32.0, 0.05)
+    demand_s = time_s + 0.05 * (np.arange(len(time_s)) % 56 == 40)
+    clock_s = start.timestamp() + 37.0 - 0.2
+    for name, first_deg, rate in (("azimuth", 359.9, 40 / 3600), ("elevation", 70.0, 12 / 3600)):
+        positions = {
+            "actualPosition": (first_deg + rate * time_s) % 360,
+            "demandPosition": (first_deg + rate * demand_s) % 360,
+        }
+        stamps = {"actualPositionTimestamp": clock_s + time_s, "demandPositionTimestamp": clock_s + demand_s}
+        write_series(influx, f"lsst.sal.MTMount.{name}", start, time_s, **positions, **stamps)
+    write_series(influx, "lsst.sal.MTRotator.rotation", start, time_s, actualPosition=1.0, demandPosition=1.0)
+    return start
+
+
+def test_a_perfect_mount_does_not_shake_when_its_demand_has_other_time_stamps(influx):
+    begin = BEGIN + timedelta(hours=7)
+    write_tracking(influx, begin)
+    config = TelemetryConfig(url=influx.url)
+    metrics = measure_mount(TelemetryReader(config), config, begin, begin + timedelta(seconds=30))
+    assert metrics[HEADLINE] < 1e-3
+    assert metrics["mount_azimuth_peak_arcsec"] < 1e-3
+    assert metrics["mount_m2_hexapod_rms_arcsec"] is None
+
+
+def test_each_hexapod_adds_its_image_motion(influx):
+    begin = BEGIN + timedelta(hours=8)
+    start, time_s = write_tracking(influx, begin), np.arange(0.0, 30.0, 0.05)
+    wave, still = np.sqrt(2) * np.sin(2 * np.pi * time_s), {f"error{n}": 0.5 for n in range(6)}
+    write_series(influx, "lsst.sal.MTHexapod.application", start, time_s, salIndex=1, **still | {"error0": 3.0 * wave})
+    tilt = {"error4": 0.1 / 3600 * wave, "error2": 50.0 * wave}
+    write_series(influx, "lsst.sal.MTHexapod.application", start, time_s + 0.01, salIndex=2, **still | tilt)
+    config = TelemetryConfig(url=influx.url)
+    metrics = measure_mount(TelemetryReader(config), config, begin, begin + timedelta(seconds=30))
+    # A decentre of 3 um is 0.3 pixels. A tilt of M2 by 0.1 arcsec moves the image by 3.7 um.
+    assert metrics["mount_camera_hexapod_rms_arcsec"] == pytest.approx(0.06, rel=0.01)
+    assert metrics["mount_m2_hexapod_rms_arcsec"] == pytest.approx(0.0745, rel=0.01)
+    assert metrics[HEADLINE] == pytest.approx(np.hypot(0.06, 0.0745), rel=0.01)
+
+
+def test_latiss_gets_the_motion_of_the_auxiliary_telescope(influx):
+    begin = BEGIN + timedelta(hours=9)
+    start, first_s = write_tracking(influx, begin), np.arange(-3.5, 33.0)
+
+    def packed(field: str, path) -> dict[str, np.ndarray]:
+        return {f"{field}{n}": path(first_s + n / 100) for n in range(100)}
+
+    def elevation(time_s):
+        # The mount still slews one second before the shutter opens.
+        return 50.0 + 0.002 * time_s + 0.3 * np.sqrt(2) / 3600 * np.sin(2 * np.pi * 7 * time_s) + (time_s < -0.1)
+
+    stamp = {"cRIO_timestamp": start.timestamp() + 37.0 + first_s}
+    encoders = packed("azimuthCalculatedAngle", lambda time_s: 10.0 + 0.004 * time_s) | packed(
+        "elevationCalculatedAngle", elevation
+    )
+    write_series(influx, "lsst.sal.ATMCS.mount_AzEl_Encoders", start, first_s + 1.0, **stamp, **encoders)
+    nasmyth = packed("nasmyth2CalculatedAngle", lambda time_s: 0.001 * time_s)
+    write_series(influx, "lsst.sal.ATMCS.mount_Nasmyth_Encoders", start, first_s + 1.0, **stamp, **nasmyth)
+    config = TelemetryConfig(url=influx.url).for_camera("LATISS")
+    metrics = measure_mount(TelemetryReader(config), config, begin, begin + timedelta(seconds=30))
+    assert metrics[HEADLINE] == pytest.approx(0.3, rel=0.01)
+    assert "mount_m2_hexapod_rms_arcsec" not in metrics
+
+
+def test_another_telescope_has_only_the_series_that_its_site_names():
+    axes = {"azimuth": {"measurement": "az"}, "elevation": {"measurement": "el"}}
+    config = TelemetryConfig.model_validate({"url": "http://efd:8086", **axes}).for_camera("GMOS")
+    assert [axis.measurement for axis in config.axes.values()] == ["az", "el"]
+    assert config.hexapods == {}
+
+
+def test_a_server_with_a_row_limit_gives_all_samples(tmp_path, monkeypatch):
+    monkeypatch.setenv("INFLUXDB_HTTP_MAX_ROW_LIMIT", "10000")
+    start, time_s = BEGIN.replace(tzinfo=UTC), np.arange(24_000) / 20
+    with serve_influx(tmp_path) as server:
+        server.query("CREATE DATABASE efd")
+        write_series(server, "wind", start, time_s, speed=time_s)
+        reader = TelemetryReader(TelemetryConfig(url=server.url))
+        assert reader.samples("wind", ["speed"], start, start + timedelta(hours=1))[1].tolist() == time_s.tolist()
+
+
 async def test_it_joins_the_summary_and_is_told(influx, serving):
     write(influx)
     mount = await serving()
@@ -202,5 +286,6 @@ def test_a_source_that_is_not_described_well_is_named():
     settings = make_settings(telemetry={"url": "efd:8086"})
     assert publishes(settings)
     with pytest.raises(ConfigurationError, match=r"telemetry\.url"):
-        make_mount_motion(settings, None, None)
-    assert make_mount_motion(make_settings(), None, None) == ()
+        make_mount_motion(settings, None, None, camera="LSSTCam")
+    assert make_mount_motion(make_settings(), None, None, camera="LSSTCam") == ()
+    assert make_mount_motion(make_settings(telemetry={"url": "http://efd:8086"}), None, None, camera="GMOS") == ()

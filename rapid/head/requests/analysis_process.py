@@ -18,7 +18,7 @@ from numpy.typing import NDArray
 from pydantic import TypeAdapter, ValidationError
 
 from payloads.analyses import Report, load_analysis
-from payloads.mount.metrics import AxisSamples
+from payloads.mount.metrics import AxisSamples, HexapodSamples
 from rapid.base.runtime.line_process import answer_lines
 from rapid.base.text.json_text import finite
 from rapid.base.text.known_names import nearest
@@ -31,7 +31,8 @@ from rapid.definitions.exposure.times import day_obs_at, utc_of_tai
 from rapid.definitions.telemetry import SeriesName
 from rapid.errors import BadRequestError, PayloadError, RapidError
 from rapid.head.requests.analysis_messages import FAILED, AnalysisOrder
-from rapid.outside.telemetry.influx import TelemetryReader, open_telemetry
+from rapid.outside.telemetry.influx import TelemetryError, TelemetryReader, open_telemetry
+from rapid.outside.telemetry.models import TelemetryConfig
 from rapid.stores.nightlog.night import lean, main_summaries
 from rapid.stores.products.naming import safe_part
 from rapid.stores.products.store import open_products
@@ -58,10 +59,24 @@ class StoredSpan:
         # A long span may need more time than the query for one exposure.
         return open_telemetry(self._order.site.telemetry, read_s=self._order.site.limit_s / 2)
 
+    @cached_property
+    def _telescope(self) -> TelemetryConfig:
+        config = self._reader.config.for_camera(self._order.camera)
+        if config is None:
+            raise TelemetryError(
+                f"the mount of {self._order.camera} is unknown: set azimuth and elevation in RAPID_TELEMETRY"
+            )
+        return config
+
+    @property
+    def bad_motion_arcsec(self) -> float:
+        """RMS image motion that counts as bad at this telescope."""
+        return self._telescope.bad_motion_arcsec
+
     @property
     def field_radius_deg(self) -> float:
         """Radius of the camera's field."""
-        return self._reader.config.field_radius_deg
+        return (self._reader.config.for_camera(self._order.camera) or self._reader.config).field_radius_deg
 
     def telemetry(
         self, measurement: str, field: str, /, **where: Any
@@ -73,8 +88,16 @@ class StoredSpan:
     def mount(self, first_s: float, last_s: float) -> dict[str, AxisSamples]:
         """Return the positions of the mount's axes in a part of the span."""
         begin, end = (self.begin + timedelta(seconds=seconds) for seconds in (first_s, last_s))
-        axes = {name: self._reader.positions(axis, begin, end) for name, axis in self._reader.config.axes.items()}
+        axes = {name: self._reader.positions(axis, begin, end) for name, axis in self._telescope.axes.items()}
         return {name: replace(axis, time_s=axis.time_s + first_s) for name, axis in axes.items()}
+
+    def hexapods(self, first_s: float, last_s: float) -> dict[str, HexapodSamples]:
+        """Return the image displacements that the hexapods caused in a part of the span."""
+        begin, end = (self.begin + timedelta(seconds=seconds) for seconds in (first_s, last_s))
+        shifts = {
+            name: self._reader.hexapod_shifts(series, begin, end) for name, series in self._telescope.hexapods.items()
+        }
+        return {name: replace(samples, time_s=samples.time_s + first_s) for name, samples in shifts.items()}
 
     def exposures(self) -> list[ExposureSummary]:
         """Return the summaries of the exposures that started in the span."""

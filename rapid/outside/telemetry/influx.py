@@ -1,5 +1,6 @@
 """Read telemetry from InfluxDB, with the query interface of version 1, which version 2 also has."""
 
+import operator
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Annotated, Any
@@ -10,14 +11,15 @@ import urllib3
 from numpy.typing import NDArray
 from pydantic import BaseModel, Field, ValidationError
 
-from payloads.mount.metrics import AxisSamples, mount_metrics
+from payloads.mount.metrics import AxisSamples, HexapodSamples, mount_metrics
 from rapid.base.http.http_call import Caller
 from rapid.base.text.plain_text import without_login
 from rapid.config import read_table
 from rapid.definitions.exposure.times import leap_seconds
 from rapid.definitions.telemetry import SeriesStatistic, Where
 from rapid.errors import RapidError, Retry
-from rapid.outside.telemetry.models import AxisSeries, TelemetryConfig, TimeScale
+from rapid.outside.telemetry.axis_rows import axis_fields, axis_samples
+from rapid.outside.telemetry.models import AxisSeries, HexapodSeries, TelemetryConfig, TimeScale
 from rapid.stores.results.models import Scalar
 
 PAGE = 100_000
@@ -25,6 +27,9 @@ PAGE = 100_000
 
 MAX_SAMPLES = 2_000_000
 """Most samples of one series: a night at 50 Hz."""
+
+MARGIN_S = 0.5
+"""Time that is read before and after a span, so that the demand can be interpolated at its ends [s]."""
 
 N_STATEMENTS = 200
 """Statistics in one query."""
@@ -39,6 +44,8 @@ class TelemetryError(RapidError):
 
 class _SeriesAnswer(BaseModel):
     values: list[Annotated[list[Scalar], Field(min_length=2)]] = []
+    partial: bool = False
+    """Whether the server's ``max-row-limit`` may have cut the rows."""
 
 
 class _Result(BaseModel):
@@ -75,17 +82,26 @@ class TelemetryReader:
         """Return the samples that have the first field: a row of times since ``begin`` [s], and one for each field."""
         first, last = (stored_ns(moment, self.config.time_scale) for moment in (begin, end))
         columns, start, pages = ", ".join(map(_quoted, fields)), first, []
-        for _ in range(MAX_SAMPLES // PAGE):
-            (rows,) = self._ask([f"{_select(columns, measurement, start, last, where or {})} LIMIT {PAGE}"])
+        n_rows = 0
+        while n_rows < MAX_SAMPLES:
+            (series,) = self._ask([f"{_select(columns, measurement, start, last, where or {})} LIMIT {PAGE}"])
+            rows = series.values
             try:
                 # Subtract nanoseconds as integers: as floats they would be wrong by a tenth of a microsecond.
-                numbers = [((row[0] - first) / 1e9, *row[1:]) for row in rows if row[1] is not None]
+                times_ns = [operator.index(row[0]) for row in rows]  # type: ignore[arg-type] # other types raise
+                numbers = [
+                    ((time_ns - first) / 1e9, *row[1:])
+                    for time_ns, row in zip(times_ns, rows, strict=True)
+                    if row[1] is not None
+                ]
                 pages.append(np.array(numbers, dtype=float).reshape(len(numbers), 1 + len(fields)))
             except (TypeError, ValueError):
                 raise TelemetryError(f"{measurement}: the samples of {columns} are not numbers") from None
-            if len(rows) < PAGE:
+            if not rows or (len(rows) < PAGE and not series.partial):
                 return np.concatenate(pages).T
-            start = rows[-1][0] + 1
+            if times_ns[-1] < start:
+                raise TelemetryError(f"{measurement}: the server returned samples from outside the requested time")
+            start, n_rows = times_ns[-1] + 1, n_rows + len(rows)
         raise TelemetryError(f"{measurement} has {MAX_SAMPLES} samples or more in this time: choose a shorter one")
 
     def statistics(self, series: SeriesStatistic, moments: Sequence[datetime]) -> list[Scalar]:
@@ -94,16 +110,26 @@ class TelemetryReader:
         ends = [stored_ns(moment, self.config.time_scale) for moment in moments]
         statements = [_select(column, series.measurement, end - window_ns, end, series.where) for end in ends]
         return [
-            rows[0][1] if rows else None
+            result.values[0][1] if result.values else None
             for first in range(0, len(statements), N_STATEMENTS)
-            for rows in self._ask(statements[first : first + N_STATEMENTS])
+            for result in self._ask(statements[first : first + N_STATEMENTS])
         ]
 
     def positions(self, axis: AxisSeries, begin: datetime, end: datetime) -> AxisSamples:
         """Return the samples of an axis of the mount."""
-        fields = [axis.actual, *([axis.demand] if axis.demand else [])]
-        time_s, actual, *demand = self.samples(axis.measurement, fields, begin, end)
-        return AxisSamples(time_s, actual, demand[0] if demand and np.isfinite(demand[0]).all() else None)
+        # A row of several samples is written after the last of them.
+        before, after = (timedelta(seconds=MARGIN_S + n / axis.rate_hz) for n in (0, axis.samples_per_row - 1))
+        fields = axis_fields(axis)
+        row_time_s, *columns = self.samples(axis.measurement, fields, begin - before, end + after)
+        samples = axis_samples(axis, row_time_s - MARGIN_S, dict(zip(fields, columns, strict=True)))
+        return samples.between(0.0, (end - begin).total_seconds())
+
+    def hexapod_shifts(self, hexapod: HexapodSeries, begin: datetime, end: datetime) -> HexapodSamples:
+        """Return the image displacements that a hexapod caused."""
+        rows = self.samples(hexapod.measurement, hexapod.errors, begin, end, where=hexapod.where)
+        rows = rows[:, np.isfinite(rows).all(axis=0)]
+        sensitivities = np.repeat([hexapod.arcsec_per_um, hexapod.arcsec_per_deg], 2)
+        return HexapodSamples(rows[0], rows[1:] * sensitivities[:, None])
 
     def read(self, axis: AxisSeries, begin: datetime, end: datetime) -> AxisSamples:
         """Return the samples of an axis during an exposure; raises also if they do not cover it (yet)."""
@@ -118,7 +144,7 @@ class TelemetryReader:
             raise TelemetryError(f"{axis.measurement} has {n_samples} samples in {duration_s:.1f} s: too few")
         return samples
 
-    def _ask(self, statements: Sequence[str]) -> list[list[list[Any]]]:
+    def _ask(self, statements: Sequence[str]) -> list[_SeriesAnswer]:
         """Return the rows of each statement."""
         config, server = self.config, without_login(self.config.url)
         fields = {"db": config.database, "q": "; ".join(statements), "epoch": "ns"}
@@ -141,7 +167,7 @@ class TelemetryReader:
             raise TelemetryError(f"{server}: {answer.status}: {(problem or 'refused')[:200]}")
         if len(parsed.results) != len(statements):
             raise TelemetryError(f"{server} gave an answer that does not fit the query")
-        return [result.series[0].values if result.series else [] for result in parsed.results]
+        return [result.series[0] if result.series else _SeriesAnswer() for result in parsed.results]
 
 
 def open_telemetry(setting: Mapping[str, Any], *, read_s: float | None = None) -> TelemetryReader:
@@ -162,8 +188,9 @@ def measure_mount(
         Raised if the telemetry is missing or insufficient.
     """
     series = {name: reader.read(axis, begin, end) for name, axis in config.axes.items()}
+    hexapods = {name: reader.hexapod_shifts(hexapod, begin, end) for name, hexapod in config.hexapods.items()}
     try:
-        return mount_metrics(series, field_radius_deg=config.field_radius_deg)
+        return mount_metrics(series, field_radius_deg=config.field_radius_deg, hexapods=hexapods)
     except ValueError as error:
         raise TelemetryError(f"the mount's motion cannot be measured: {error}") from error
 

@@ -1,9 +1,11 @@
-"""Settings of the telemetry archive: address and names of the series."""
+"""Settings of the telemetry archive: its address, and the series of each camera's telescope."""
 
 from enum import StrEnum
+from typing import Any
 
 from pydantic import Field, SecretStr
 
+from rapid.definitions.telemetry import Where
 from rapid.documents import FixedDocument
 
 
@@ -15,19 +17,66 @@ class TimeScale(StrEnum):
 
 
 class AxisSeries(FixedDocument):
-    """The series of one axis."""
+    """The series of one axis. Where the archive lacks a time stamp field, the time of the row is used."""
 
     measurement: str = Field(min_length=1, max_length=200)
     actual: str = Field(
         default="actualPosition", min_length=1, max_length=200, description="Field with the position [deg]."
     )
     demand: str = Field(
-        default="demandPosition", max_length=200, description="Field with the wanted position [deg]; none if empty."
+        default="demandPosition", max_length=200, description="Field with the demanded position [deg]; none if empty."
     )
+    actual_time: str = Field(
+        default="actualPositionTimestamp", max_length=200, description="Field with the time stamp of the position [s]."
+    )
+    demand_time: str = Field(
+        default="demandPositionTimestamp", max_length=200, description="Field with the time stamp of the demand [s]."
+    )
+    samples_per_row: int = Field(
+        default=1, ge=1, le=1000, description="Number of positions in a row. If there are several, their fields end in 0, 1, ..."
+    )  # fmt: skip
+    rate_hz: float = Field(default=100.0, gt=0, description="Sampling rate within a row of several positions [Hz].")
+
+
+class HexapodSeries(FixedDocument):
+    """The position errors of a hexapod, and their effect on the image."""
+
+    measurement: str = Field(default="lsst.sal.MTHexapod.application", min_length=1, max_length=200)
+    where: Where = Field(default_factory=dict, description="Tags or fields that select this hexapod.")
+    errors: tuple[str, str, str, str] = Field(
+        default=("error0", "error1", "error3", "error4"), description="Fields with the errors in x, y [um], u, v [deg]."
+    )
+    arcsec_per_um: float = Field(ge=0, description="Image motion per decentre.")
+    arcsec_per_deg: float = Field(ge=0, description="Image motion per tilt.")
+
+
+def _auxtel_axis(topic: str, field: str) -> AxisSeries:
+    names = {"measurement": f"lsst.sal.ATMCS.{topic}", "actual": field, "actual_time": "cRIO_timestamp"}
+    return AxisSeries(**names, demand="", demand_time="", samples_per_row=100, rate_hz=100.0)
+
+
+_AUXTEL: dict[str, Any] = {
+    "azimuth": _auxtel_axis("mount_AzEl_Encoders", "azimuthCalculatedAngle"),
+    "elevation": _auxtel_axis("mount_AzEl_Encoders", "elevationCalculatedAngle"),
+    "rotator": _auxtel_axis("mount_Nasmyth_Encoders", "nasmyth2CalculatedAngle"),
+    "camera_hexapod": None,
+    "m2_hexapod": None,
+    "field_radius_deg": 280.0 / 3600.0,
+    "bad_motion_arcsec": 0.4,
+}
+_TELESCOPES: dict[str, dict[str, Any]] = {
+    "LSSTCam": {},
+    "LSSTCamSim": {},
+    "LSSTComCam": {"field_radius_deg": 0.5},
+    "LSSTComCamSim": {"field_radius_deg": 0.5},
+    "LATISS": _AUXTEL,
+}
+"""By camera, the defaults that differ from those of `TelemetryConfig`. Sources: ts_xml for the series, and the mount
+analyses of summit_utils and rubintv_production for the radii and limits."""
 
 
 class TelemetryConfig(FixedDocument):
-    """An InfluxDB with the telemetry of a mount; the names are those of the summit's archive."""
+    """An InfluxDB with the telemetry of a mount. The defaults describe LSSTCam on the Simonyi Survey Telescope."""
 
     url: str = Field(pattern=r"^https?://", description="http://host:8086")
     database: str = Field(default="efd", min_length=1)
@@ -36,11 +85,19 @@ class TelemetryConfig(FixedDocument):
     azimuth: AxisSeries = AxisSeries(measurement="lsst.sal.MTMount.azimuth")
     elevation: AxisSeries = AxisSeries(measurement="lsst.sal.MTMount.elevation")
     rotator: AxisSeries | None = AxisSeries(measurement="lsst.sal.MTRotator.rotation")
+    # The sensitivities are those of summit_utils, at 0.02 arcsec per micrometre in the focal plane.
+    camera_hexapod: HexapodSeries | None = HexapodSeries(
+        where={"salIndex": 1}, arcsec_per_um=1.00 * 0.02, arcsec_per_deg=4.92 * 0.02 * 3600.0
+    )
+    m2_hexapod: HexapodSeries | None = HexapodSeries(
+        where={"salIndex": 2}, arcsec_per_um=1.13 * 0.02, arcsec_per_deg=37.26 * 0.02 * 3600.0
+    )
     time_scale: TimeScale = Field(default=TimeScale.UTC, description="Time scale of the samples.")
     field_radius_deg: float = Field(default=1.75, gt=0, le=90)
-    min_rate_hz: float = Field(default=2.0, gt=0, description="Least number of samples per second.")
-    max_gap_s: float = Field(default=2.0, gt=0, description="Longest gap between samples, also at start and end [s].")
-    timeout_s: float = Field(default=5.0, gt=0, le=60, description="Of one question [s].")
+    bad_motion_arcsec: float = Field(default=0.10, gt=0, description="RMS image motion that analyses report as bad.")
+    min_rate_hz: float = Field(default=2.0, gt=0, description="Minimum number of samples per second.")
+    max_gap_s: float = Field(default=2.0, gt=0, description="Maximum gap between samples, also at start and end [s].")
+    timeout_s: float = Field(default=5.0, gt=0, le=60, description="Timeout of one query [s].")
     retry_s: float = Field(default=5.0, gt=0, description="Time between two queries for one exposure [s].")
     give_up_s: float = Field(default=120.0, gt=0, description="Time from the first query to the last [s].")
 
@@ -49,3 +106,21 @@ class TelemetryConfig(FixedDocument):
         """The axes that the mount has, by name."""
         rotator = {"rotator": self.rotator} if self.rotator else {}
         return {"azimuth": self.azimuth, "elevation": self.elevation, **rotator}
+
+    @property
+    def hexapods(self) -> dict[str, HexapodSeries]:
+        """The hexapods that the telescope has, by name."""
+        both = {"camera_hexapod": self.camera_hexapod, "m2_hexapod": self.m2_hexapod}
+        return {name: series for name, series in both.items() if series is not None}
+
+    def for_camera(self, camera: str) -> "TelemetryConfig | None":
+        """Return the settings with the defaults of a camera's own telescope; None if its mount is unknown.
+
+        The mount of a camera that is not at the Rubin Observatory is known if ``azimuth`` and ``elevation`` are set.
+        """
+        defaults = _TELESCOPES.get(camera)
+        if defaults is None:
+            if not {"azimuth", "elevation"} <= self.model_fields_set:
+                return None
+            defaults = dict.fromkeys(("rotator", "camera_hexapod", "m2_hexapod"))
+        return self.model_copy(update={name: defaults[name] for name in defaults.keys() - self.model_fields_set})

@@ -1,0 +1,63 @@
+"""Convert the archive's rows of a mount axis to samples whose position and demand refer to the same time."""
+
+from collections.abc import Mapping
+
+import numpy as np
+from numpy.typing import NDArray
+
+from payloads.mount.kernels import demand_at
+from payloads.mount.metrics import AxisSamples
+from rapid.outside.telemetry.models import AxisSeries
+
+
+def axis_fields(axis: AxisSeries) -> list[str]:
+    """Return the fields to query for an axis; the first is a position."""
+    names = [*_numbered(axis, axis.actual), *_numbered(axis, axis.demand), axis.actual_time, axis.demand_time]
+    return [name for name in dict.fromkeys(names) if name]
+
+
+def axis_samples(
+    axis: AxisSeries, row_time_s: NDArray[np.float64], columns: Mapping[str, NDArray[np.float64]]
+) -> AxisSamples:
+    """Return the samples of an axis in order of time.
+
+    Parameters
+    ----------
+    row_time_s : ndarray of shape (n,), float64
+        The archive's time of each row.
+    columns
+        The values of `axis_fields`, each of shape (n,), with NaN where a row lacks the field.
+    """
+    if not len(row_time_s):
+        return AxisSamples(row_time_s, row_time_s, None)
+    within_row_s = np.arange(axis.samples_per_row) / axis.rate_hz
+    start_s = demand_start_s = row_time_s - within_row_s[-1]
+    stamps = columns.get(axis.actual_time)
+    if stamps is not None and np.isfinite(stamps).any():
+        # The stamps come from the controller's clock, whose time scale is unknown. Only their differences are used.
+        clock_offset_s = np.nanmedian(stamps - start_s)
+        start_s = demand_start_s = stamps - clock_offset_s
+        demand_stamps = columns.get(axis.demand_time)
+        if demand_stamps is not None and np.isfinite(demand_stamps).any():
+            demand_start_s = demand_stamps - clock_offset_s
+
+    def unpack(field: str, first_s: NDArray[np.float64]) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
+        values = np.column_stack([columns[name] for name in _numbered(axis, field)]).ravel()
+        times_s = (first_s[:, None] + within_row_s).ravel()
+        is_valid = np.isfinite(values) & np.isfinite(times_s)
+        times_s, first = np.unique(times_s[is_valid], return_index=True)
+        return times_s, values[is_valid][first]
+
+    time_s, actual_deg = unpack(axis.actual, start_s)
+    if not axis.demand or not all(np.isfinite(columns[name]).all() for name in _numbered(axis, axis.demand)):
+        return AxisSamples(time_s, actual_deg, None)
+    demand_deg = demand_at(time_s, *unpack(axis.demand, demand_start_s))
+    has_demand = np.isfinite(demand_deg)
+    return AxisSamples(time_s[has_demand], actual_deg[has_demand], demand_deg[has_demand])
+
+
+def _numbered(axis: AxisSeries, field: str) -> list[str]:
+    """Return the names under which the archive stores the elements of an array field."""
+    if not field or axis.samples_per_row == 1:
+        return [field]
+    return [f"{field}{index}" for index in range(axis.samples_per_row)]
