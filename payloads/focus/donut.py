@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 from pydantic import Field
 
 from payloads.focus.annulus import Annulus, measure_annulus
+from payloads.focus.blends import is_blended
 from payloads.focus.defocus import beam_slope, defocus_from_diameter_um
 from payloads.focus.defocus import focus_offset_um as focus_offset_um  # others import it from here
 from payloads.mask import NOT_FOR_STATISTICS
@@ -193,7 +194,7 @@ def _measure(
     annulus = measure_annulus(stamp, x - x0, y - y0, radius, noise=sky.noise or 0.0, min_edge_snr=told.min_edge_snr)
     if annulus is None or not told.min_diameter_px <= 2.0 * annulus.outer_radius_px <= 3.0 * radius:
         return None
-    if math.hypot(annulus.e1, annulus.e2) > MAX_ELLIPTICITY:
+    if math.hypot(annulus.e1, annulus.e2) > MAX_ELLIPTICITY or is_blended(stamp, annulus, noise=sky.noise or 0.0):
         return None
     inside = np.hypot(grid_x - annulus.x, grid_y - annulus.y) <= 1.25 * annulus.outer_radius_px
     return Donut(

@@ -11,7 +11,10 @@ from typing import Any
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.stored_facts import StoredFacts
 
-FOCUSZ_REVERSED = frozenset({"LATISS"})
+DEFOCUS_PER_FOCUSZ = {"LATISS": -41.0}
+"""Defocus at the detector per unit of FOCUSZ, for cameras that are focused with the secondary mirror; 1 for others."""
+
+FOCUSZ_REVERSED = frozenset(camera for camera, factor in DEFOCUS_PER_FOCUSZ.items() if factor < 0)
 """Cameras whose FOCUSZ grows towards the intra-focal side. For LSSTCam and LSSTComCam, positive means extra-focal. The
 Auxiliary Telescope focuses with its secondary mirror, whose axis points at the primary. Source: the observatory's
 wavefront pipeline, which uses the same rule."""

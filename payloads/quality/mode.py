@@ -2,6 +2,7 @@
 
 from enum import StrEnum
 
+from payloads.focus.pairs import DEFOCUS_PER_FOCUSZ
 from rapid.definitions.camera.models import Camera, Detector, Purpose
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 
@@ -29,7 +30,8 @@ class Mode(StrEnum):
 
 def donuts_are_expected(info: ExposureInfo, camera: Camera, detector: Detector) -> bool:
     """Whether stars are far out of focus by command. Positions of other observatories' focusers count from anywhere."""
-    if camera.headers.focus is not None:
+    # A secondary mirror's position includes the night's focus corrections, which can be as large as a donut's offset.
+    if camera.headers.focus is not None or camera.name in DEFOCUS_PER_FOCUSZ:
         return False
     return expected_donut_diameter_px(info, camera, detector) > DONUT_DIAMETER_PX
 
@@ -40,10 +42,11 @@ def commanded_defocus_um(info: ExposureInfo, detector: Detector) -> float | None
     Notes
     -----
     FOCUSZ moves the camera in the direction of the incoming light: positive is beyond focus. The heights of the
-    wavefront halves have the opposite direction: the halves SW0, at -1.5 mm, are extra-focal.
+    wavefront halves have the opposite direction: the halves SW0, at -1.5 mm, are extra-focal. Where FOCUSZ moves the
+    secondary mirror, it is converted to the defocus at the detector.
     """
     height_mm = detector.z_mm if detector.purpose is Purpose.WAVEFRONT else 0.0
-    total_mm = (info.focus_z_mm or 0.0) - height_mm
+    total_mm = (info.focus_z_mm or 0.0) * DEFOCUS_PER_FOCUSZ.get(info.camera, 1.0) - height_mm
     return total_mm * 1000.0 if total_mm else None
 
 

@@ -158,8 +158,9 @@ def donut_template(
     )
     del r2
     sign = 1.0 if defocus_mm > 0 else -1.0
-    x = n // 2 + sign * radius_px * u + scale * gx
-    y = n // 2 + sign * radius_px * v + scale * gy
+    # Beyond focus the rays have crossed, so the pupil appears turned by 180 degrees.
+    x = n // 2 - sign * radius_px * u - scale * gx
+    y = n // 2 - sign * radius_px * v - scale * gy
     image = np.zeros((n, n), dtype=np.float64)
     left, bottom = np.floor(x).astype(int), np.floor(y).astype(int)
     fx, fy = x - left, y - bottom

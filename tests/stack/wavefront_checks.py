@@ -94,5 +94,6 @@ def test_the_wavefront_of_a_corner_is_the_simulated_one_under_our_names(display)
 def test_the_second_exposure_of_a_pair_has_its_wavefront(display) -> None:
     assert "wavefront_n_pairs" not in summary_of(display, INTRA).metrics
     summary = summary_of(display, EXTRA)
-    assert summary.metrics["wavefront_z6_um"] == pytest.approx(-ASTIGMATISM_UM, abs=0.12)
+    found_um = [summary.metrics[f"wavefront_z{j}_um"] for j in (6, 7, 8)]
+    assert found_um == pytest.approx([-ASTIGMATISM_UM, COMA_X_UM, COMA_Y_UM], abs=0.12)
     assert display.get(f"products/{summary.products['aggregateAOSVisitTableAvg']}").json()["detector"] == ["R22_S11"]
