@@ -131,6 +131,8 @@ def try_on_nights(
                 print(f"{rule.name} cannot be tried on {night}: {one_line(not_tried)}")
             for call in calls[:N_SHOWN]:
                 print(f"    {call.at:%H:%M:%S} UTC  {one_line(call.text)}")
+            for rise in trials[rule.name].rises[:N_SHOWN]:
+                print(f"    {rise.at:%H:%M:%S} UTC  a firing alert becomes {rule.alert}: {one_line(rise.text)}")
 
 
 @alerts_app.command("test")

@@ -95,6 +95,8 @@ class OpenExposure:
     """URI of each raw that arrived."""
 
     read_out: frozenset[str] | None = None
+    read_out_uri: str = ""
+    """URI of the camera's list of the sensors that it has read out."""
     quarantined: dict[int, str] = field(default_factory=dict)
     """Detectors whose raw could not be read, with the reason."""
     posted: dict[str, frozenset[int]] = field(default_factory=dict)

@@ -133,7 +133,7 @@ class FanOut:
             self._unreadable[arrival.uri] = arrival
         elif isinstance(arrival, ExpectedSensors):
             exposure = self._exposures.get(arrival.exposure_id)
-            exposure.read_out = arrival.detector_names
+            exposure.read_out, exposure.read_out_uri = arrival.detector_names, arrival.uri
             if exposure.raws:
                 self._waiting.setdefault(exposure.exposure_id, [])
         else:

@@ -206,7 +206,7 @@ class Head:
             "replaced raws": replaced.run,
             "memory of raws": self._memory.run,
             "leases": self._board.lease_keeper,
-            "alerts": AlertWatch(self._camera, self._board, self._results, self._alerts).run,
+            "alerts": AlertWatch(self._camera, self._board, self._results, self._alerts, exposures).run,
             "failures": FailureRecorder(self._camera, self._board, self._results).run,
             "orders": ClusterOrderRunner(self._camera, self._board, self._results).run,
             "lost results": LostResults(self._camera, self._board, self._results).run,

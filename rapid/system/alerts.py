@@ -40,8 +40,10 @@ def alert_settings(settings: RoleSettings) -> "AlertSettings":
 
     places = (str(settings.data), settings.products, settings.results, settings.raws)
     paths = (place.removeprefix("file://").removeprefix("sqlite:///") for place in places if place)
+    file = read_alerts(settings)
     return AlertSettings(
-        rules=read_alerts(settings).alerts,
+        rules=file.alerts,
+        max_exposure_age_s=file.max_exposure_age_s,
         folders=[Path(path) for path in paths if "://" not in path],
         telemetry=settings.telemetry,
         kafka=parse_kafka(settings.kafka),

@@ -4,7 +4,8 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from payloads.verdict.verdict import Judgement, Verdict
+from payloads.verdict.models import Cause, Evidence
+from payloads.verdict.verdict import TO_COME, Judgement, NotMeasured, Verdict
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.alerts.site_file import load_alerts
 from rapid.stores.results.store import open_results
@@ -37,12 +38,24 @@ alerts:
 """
 
 
+def make_verdict(letter: str, kind: str = "", *, components=(), is_provisional=False) -> Verdict:
+    """Return a verdict with one cause, or with none."""
+    evidence = (Evidence(what="size", value=1.0),)
+    return Verdict(
+        judgement=WORDS[letter],
+        reason=f"Reason {kind}." if kind else "",
+        advice=f"Action {kind}." if kind else "",
+        causes=(Cause(kind=kind, text=kind, evidence=evidence, components=components),) if kind else (),
+        not_measured=(NotMeasured(what=TO_COME, why="late"),) if is_provisional else (),
+    )
+
+
 def judged(seq_num: int, letter: str, *, at: datetime | None = None, info=None, **changes):
     """Return a summary with a verdict, by default 40 s after the one before."""
     at = at or START + timedelta(seconds=40 * seq_num)
     end_tai = (at + timedelta(seconds=37)).replace(tzinfo=None).isoformat()
     facts = {"day_obs": 20251120, "exposure": 2025112000000 + seq_num, "gathered_at": at}
-    verdict = Verdict(judgement=WORDS[letter])
+    verdict = make_verdict(letter)
     return make_summary(seq_num, **facts | {"verdict": verdict, "info": {"end": end_tai, **(info or {})}} | changes)
 
 

@@ -34,14 +34,14 @@ def course(rules, summaries) -> str:
 @pytest.mark.parametrize(
     ("image_type", "verdicts", "expected"),
     [
-        ("science", "ggbg", "..w."),
-        ("science", "guuguuug", "......s."),
-        ("science", "bubbg", "wwss."),
-        ("science", "b?b?bg", "wwwws."),
+        ("science", "ggbggg", "..www."),
+        ("science", "guuguuug", "........"),
+        ("science", "bubbggg", "wwssss."),
+        ("science", "b?b?bg?gg", "wwwwssss."),
         ("flat", "gbbbg", ".sss."),
     ],
 )
-def test_poor_exposures_are_one_trouble_until_a_good_one(read, image_type, verdicts, expected):
+def test_poor_exposures_are_one_trouble_until_three_good_ones(read, image_type, verdicts, expected):
     summaries = [judged(n, letter, image_type=image_type) for n, letter in enumerate(verdicts, 1)]
     assert course(read("").alerts, summaries) == expected
 
@@ -137,18 +137,18 @@ def test_an_image_is_late_after_two_cadences_and_three_minutes(hour, cadence_s, 
 
 
 def test_rules_are_tried_on_the_summaries_and_the_telemetry_of_a_past_night(read, results, influx):
-    for n, letter in enumerate("gbgbbbg", 1):
+    for n, letter in enumerate("gbgbbbggg", 1):
         results.put_summary(judged(n, letter))
     time_s = np.arange(5.0, 3600.0, 10.0)
     write_series(influx, WIND, START, time_s, speed=np.where(np.isin(time_s // 300, (1, 3, 9)), 15.0, 5.0))
     telemetry = open_telemetry({"url": influx.url}, read_s=60).statistics
     trials = try_rules(read(EXAMPLE).alerts, results, CAMERA, 20251120, telemetry=telemetry)
     assert {name: [f"{call.at:%H:%M}" for call in trial.calls] for name, trial in trials.items() if trial.calls} == {
-        "bad_exposure": ["03:01", "03:02"],
-        "poor_exposures": ["03:04"],
-        "no_image": ["03:08"],
+        "bad_exposure": ["03:01"],
+        "no_image": ["03:09"],
         "wind": ["03:06", "03:46"],  # the gust between them falls into the pause
     }
+    assert [f"{rise.at:%H:%M}" for rise in trials["poor_exposures"].rises] == ["03:04"]
     assert "seeing_arcsec" in trials["worse_than_the_sky"].not_tried
 
 
@@ -167,6 +167,7 @@ def test_rules_are_tried_on_the_summaries_and_the_telemetry_of_a_past_night(read
         ("wind_forecast", "wind_forcast", "did you mean wind_forecast"),
         ("name: flat_without_light", "name: wind", r"given twice \(line 15\)"),
         ("in_a_row: 2", "only_while: wnd", "did you mean wind"),
+        ("in_a_row: 2", "only_while: worse_than_the_sky", "wait for each other"),
         ("alerts:", "alerts:\n  - {name: no_imag, alert: none}", "did you mean no_image"),
         ("alerts:", "tell: [{slack: hooks.example/SECRET}]\nalerts:", "must be an address"),
         ("alerts:", "tell: [{email: a@b.example, smtp: 'a:SECRET@b:c'}]\nalerts:", "HOST:PORT"),
@@ -176,3 +177,35 @@ def test_a_mistake_in_the_file_is_named(read, old, new, message):
     with pytest.raises(ConfigurationError, match=f"alerts.yaml: .*{message}") as caught:
         read(EXAMPLE.replace(old, new, 1))
     assert "SECRET" not in str(caught.value)
+
+
+@pytest.mark.parametrize(
+    ("fields", "field", "allowed"),
+    [
+        *((f"summary: airmass, when: {text}", "when", "limits like") for text in ("2..3", "≥ 2", "'2,5'", "'2.5'")),
+        ("summary: psf_fwhm_arcsec, when: [1, 10%]", "when", "limits like"),
+        ("summary: airmass, when: {max: 0.5}", "when", "at least 1"),
+        ("summary: airmass, when: {min: .nan}", "when", "limits like"),
+        ("summary: airmass, when: {min: 2, present: false}", "when", "limits like"),
+        ("summary: airmass * 2, when: high", "when", "limits like"),
+        ("summary: airmass, when: {min: 2}, until: {min: 3}", "until", "does not include"),
+        ("summary: verdict, when: [bad, usble]", "when", "good, usable, bad"),
+        ("summary: verdict, when: bad, until: bad", "until", "does not include"),
+        ("summary: image_type, when: light", "when", "science"),
+        ("summary: physical_filter, when: {min: 1}", "when", "a text"),
+        ("summary: can_see_sky, when: 0", "when", "true or false"),
+        ("telemetry: {measurement: a, field: b}, when: '12'", "when", "limits like"),
+        ("kafka: {topic: a, field: b}, when: '>= 3'", "when", "limits like"),
+        ("system: n_workers, when: {max: -1}", "when", "at least 0"),
+    ],
+)
+def test_a_condition_that_is_never_met_is_refused_with_the_allowed_form(read, fields, field, allowed):
+    with pytest.raises(ConfigurationError, match=rf"alerts.yaml: alerts.0.{field}: .*{allowed}.*line 1"):
+        read(f"alerts: [{{name: mine, {fields}}}]")
+
+
+def test_grades_may_have_capitals_and_former_spellings_are_read(read):
+    rule = "{name: mine, summary: verdict, when: [Bad, cannot_tell], until: Good, %s: 5}"
+    old = read(f"alerts: [{rule % 'pause_s'}]\ntell: [{{webhook: 'http://a.example'}}]")
+    assert old == read(f"alerts: [{rule % 'cooldown_s'}]\nreceivers: [{{webhook: 'http://a.example'}}]")
+    assert (old.alerts[-1].when, old.alerts[-1].until, old.alerts[-1].cooldown_s) == (["bad"], "good", 5)

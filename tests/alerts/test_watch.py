@@ -13,6 +13,8 @@ from rapid.board.dispatch.talk import Command
 from rapid.board.requests.reading import read_request
 from rapid.board.requests.store import AsyncRequestBoard
 from rapid.head.alerts.watch import AlertSettings, AlertWatch
+from rapid.head.exposures import Exposures
+from rapid.stores.alerts.night_state import NightStateChange, NightStateStore
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.trends.alarms import AlarmStore
 from tests.alerts.conftest import CAMERA, EXAMPLE, judged
@@ -29,12 +31,12 @@ class Night:
         self.store = AlertStore(results.engine)
         self._last, self._heard = "0-0", []
 
-    def head(self, text: str = "", **sources):
+    def head(self, text: str = "", arriving=None, **sources):
         settings = AlertSettings(self._read(text).alerts, every_s=0.1, settle_s=0.0, **sources)
-        return running(AlertWatch(CAMERA, self.board, self.results, settings).run())
+        return running(AlertWatch(CAMERA, self.board, self.results, settings, arriving).run())
 
-    async def expose(self, seq_num: int, letter: str) -> None:
-        summary = judged(seq_num, letter, at=datetime.now(UTC))
+    async def expose(self, seq_num: int, letter: str, **changes) -> None:
+        summary = judged(seq_num, letter, **{"at": datetime.now(UTC)} | changes)
         self.results.put_summary(summary)
         key = BatchKey(exposure_id=summary.exposure, pipeline=summary.pipeline)
         await self.board.publish(EventKind.SUMMARY_READY, batch=key)
@@ -72,7 +74,8 @@ async def test_one_alert_outlives_its_head_and_calls_again_when_it_gets_worse(ni
         await night.expose(3, "u")
         worse = await night.hear("poor_exposures")
         assert (worse.id, worse.seen_by, worse.trouble.severity) == (first.id, "", "serious")
-        await night.expose(4, "g")
+        for seq_num in (4, 5, 6):
+            await night.expose(seq_num, "g")
         over = await night.hear("poor_exposures", "resolve")
     assert first.id in [alert.id for alert in night.store.of_night(CAMERA, 20251120)]
     assert first.id in [alert.id for alert in night.store.shown(CAMERA.name, now=over.over_at)]
@@ -85,6 +88,42 @@ async def test_a_new_head_finds_the_newest_exposure_after_the_numbers_have_start
     async with night.head("alerts: [{name: no_worker, for_s: 0}]", first_worker_s=600):
         alert = await night.hear("bad_exposure")
     assert [shown.id for shown in night.store.shown(CAMERA.name, now=alert.begun_at)] == [alert.id]
+
+
+async def test_old_exposures_and_foreign_files_notify_nobody(night):
+    now = datetime.now(UTC)
+    async with night.head("alerts: [{name: unreadable_raws, for_s: 0}]", max_exposure_age_s=3600, first_worker_s=600):
+        for _ in range(5):
+            await night.board.publish(EventKind.RAW_QUARANTINED, data={"code": "raw_wrong_camera", "reason": "other"})
+        await night.expose(1, "b", at=now - timedelta(hours=2), gathered_at=now)
+        assert (await night.hear("bad_exposure")).trouble.severity == "none"
+        assert night.store.shown(CAMERA.name, now=now) == []
+        await night.expose(2, "b")
+        present = await night.hear("bad_exposure")
+    assert (present.trouble.severity, present.trouble.exposures) == ("warning", (2025112000002,))
+
+
+async def test_an_announced_exposure_without_raws_raises_one_alert_until_a_raw_arrives(night):
+    arriving, exposure_id = Exposures(), CAMERA.day_obs_at(datetime.now(UTC)) * 100_000 + 7
+    for announced in (exposure_id, 2025112000007):  # the second is of an old night
+        arriving.get(announced).read_out = frozenset({"R22_S11"})
+    async with night.head(arriving=arriving, missing_after_s=0.0):
+        assert "arrived: 000007." in (await night.hear("missing_exposure")).trouble.text
+        arriving.get(exposure_id).quarantined[94] = "truncated"
+        await night.hear("missing_exposure", "resolve")
+
+
+async def test_a_pause_resolves_the_alert_about_missing_images_and_the_next_exposure_resumes_the_night(night):
+    for seq_num, minutes in ((1, 5), (2, 4)):
+        night.results.put_summary(judged(seq_num, "g", gathered_at=datetime.now(UTC) - timedelta(minutes=minutes)))
+    nights = NightStateStore(night.results.engine)
+    async with night.head():
+        await night.hear("no_image")
+        nights.put(CAMERA.name, NightStateChange(state="paused", reason="Humidity", by="ann", at=datetime.now(UTC)))
+        assert (await night.hear("no_image", "resolve")).resolution == "not_observing"
+        await night.expose(3, "b")
+        await night.hear("bad_exposure")
+    assert nights.current(CAMERA.name).state == "observing"
 
 
 async def test_wind_starts_one_analysis_and_an_outage_of_the_archive_does_not_end_its_alert(night, influx):

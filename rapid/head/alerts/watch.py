@@ -4,7 +4,7 @@ import asyncio
 import contextlib
 import time
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
@@ -22,15 +22,19 @@ from rapid.board.requests.store import AsyncRequestBoard
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.telemetry import SeriesName
 from rapid.errors import RefusedError, StoreError
+from rapid.head.alerts.arrivals import MissingExposures, is_damaged, is_foreign, read_modification_time
 from rapid.head.alerts.outside_values import OutsideValues
 from rapid.head.alerts.system_values import read_disks, read_eviction, read_trend_alarms
+from rapid.head.exposures import Exposures
 from rapid.outside.kafka.models import KafkaConfig
-from rapid.stores.alerts.decide import RuleEngine
-from rapid.stores.alerts.exposures import Exposure, RecentExposures
-from rapid.stores.alerts.models import N_READINGS, Alert, Reading, Trouble
+from rapid.stores.alerts.exposures import Exposure, has_no_results, read_history
+from rapid.stores.alerts.models import Alert, Reading, Trouble
+from rapid.stores.alerts.monitor import Monitor
+from rapid.stores.alerts.night_state import NIGHT_STATE, NightStateStore
 from rapid.stores.alerts.rules import AlertRule, SystemValue
 from rapid.stores.alerts.site_file import load_alerts
-from rapid.stores.alerts.store import AlertStore
+from rapid.stores.alerts.store import NEWS, AlertStore
+from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
 log = structlog.get_logger()
@@ -55,6 +59,10 @@ class AlertSettings:
         Time that a new head needs to find the newest raws and to ask the outside sources [s].
     first_worker_s
         Time that the first worker may need to start [s].
+    max_exposure_age_s
+        Exposures and files that arrive later than this are old data [s]; None for no limit.
+    missing_after_s
+        Time after its announcement at which an exposure without raws is missing [s].
     """
 
     rules: Sequence[AlertRule] = field(default_factory=lambda: load_alerts(None).alerts)
@@ -64,19 +72,39 @@ class AlertSettings:
     every_s: float = 5.0
     settle_s: float = 20.0
     first_worker_s: float = 0.0
+    max_exposure_age_s: float | None = None
+    missing_after_s: float = 120.0
 
 
 class AlertWatch:
-    """Keeps the alerts of a camera."""
+    """Keeps the alerts of a camera.
 
-    def __init__(self, camera: Camera, board: AsyncBoard, results: ResultsStore, settings: AlertSettings) -> None:
-        self._camera = camera.name
+    Parameters
+    ----------
+    arriving
+        The head's memory of the exposures whose files have arrived.
+    """
+
+    def __init__(
+        self,
+        camera: Camera,
+        board: AsyncBoard,
+        results: ResultsStore,
+        settings: AlertSettings,
+        arriving: Exposures | None = None,
+    ) -> None:
+        self._camera = camera
         self._board = board
         self._results = results
         self._store = AlertStore(results.engine)
+        self._nights = NightStateStore(results.engine)
         self._settings = settings
-        self._engine = RuleEngine(settings.rules)
-        self._recent = RecentExposures(camera)
+        self._arriving = arriving or Exposures()
+        self._started_at = datetime.now(UTC)
+        self._monitor = Monitor(camera, settings.rules, now=self._started_at)
+        self._missing = MissingExposures(camera, results, self._arriving, after_s=settings.missing_after_s)
+        self._failures: dict[int, str] = {}
+        """The error of each exposure with a failed job since the last exposure that had results."""
         self._outside = OutsideValues(
             camera.name, settings.rules, self._add_value, telemetry=settings.telemetry, kafka=settings.kafka
         )
@@ -84,7 +112,7 @@ class AlertWatch:
         self._n_unreadable = 0
         self._workers_due_s = time.monotonic() + settings.first_worker_s
         self._stored: list[Trouble] | None = None
-        self._severities: dict[str, str] = {}
+        self._severities: dict[str, tuple[str, bool]] = {}
         self._storing = asyncio.Lock()
 
     async def run(self) -> None:
@@ -104,67 +132,116 @@ class AlertWatch:
 
     async def _restore(self) -> None:
         now, rules = datetime.now(UTC), self._settings.rules
-        since = now - timedelta(seconds=max((rule.pause_s for rule in rules), default=0.0))
-        alerts = await asyncio.to_thread(self._store.latest, self._camera, since=since)
-        self._engine, self._stored = RuleEngine(rules, alerts), None
+        since = now - max(NEWS, timedelta(seconds=max((rule.cooldown_s for rule in rules), default=0.0)))
+        alerts = await asyncio.to_thread(self._store.latest, self._camera.name, since=since)
+        history = await asyncio.to_thread(self._read_history)
+        self._monitor, self._stored = Monitor(self._camera, rules, now=now, alerts=alerts, history=history), None
         self._severities = _severities(alert.trouble for alert in alerts if alert.is_open)
-        for exposure in await asyncio.to_thread(self._read_newest):
-            self._recent.add(exposure, now=now)
-        self._engine.set_exposures(self._recent.tonight)
+        await self._read_night_state()
         for rule in rules:
-            if rule.system is SystemValue.N_UNREADABLE and (last := self._engine.newest(rule)):
+            if rule.system is SystemValue.N_UNREADABLE and (last := self._monitor.engine.newest(rule)):
                 self._n_unreadable, self._arrived_at = int(last.value or 0), last.at
         for alert in alerts:
             await self._start_analysis(alert)
 
     # Exposures
 
-    def _read_newest(self) -> list[Exposure]:
+    def _read_history(self) -> list[Exposure]:
         # The newest exposures need not have the highest numbers: counters start again.
-        highest = self._results.summaries(self._camera, limit=N_READINGS)
-        last = self._results.last_gathered(self._camera, limit=N_LAST)
-        return sorted(map(Exposure.from_summary, (*highest, *last)), key=lambda exposure: exposure.is_master)
+        last = map(Exposure.from_summary, self._results.last_gathered(self._camera.name, limit=N_LAST))
+        return [self._mark_age(exposure) for exposure in (*read_history(self._results, self._camera.name), *last)]
+
+    def _mark_age(self, exposure: Exposure) -> Exposure:
+        """Return an exposure, marked as old data if it is.
+
+        A simulated night has any date, so its exposures are current unless their files were there before the start.
+        """
+        if not self._is_old(exposure.taken_at, now=exposure.known_at):
+            return exposure
+        if exposure.values.get("simulated") and (arrived := self._arriving.find(exposure.exposure_id)):
+            written_at = read_modification_time(arrived.first.uri) if arrived.first else None
+            return replace(exposure, is_current=written_at is not None and written_at >= self._started_at)
+        return replace(exposure, is_current=False)
+
+    def _is_old(self, moment: datetime | None, *, now: datetime) -> bool:
+        limit_s = self._settings.max_exposure_age_s
+        return limit_s is not None and moment is not None and (now - moment).total_seconds() > limit_s
 
     async def _follow(self, follower: Follower) -> None:
         while True:
-            for key in self._read_events(await follower.read()):
+            events = await follower.read()
+            if any(event.data.get("what") == NIGHT_STATE for event in events):
+                await self._read_night_state()
+                await self._decide()
+            for key in await self._read_events(events):
                 summary = await asyncio.to_thread(
-                    self._results.latest_summary, self._camera, key.exposure_id, pipeline=key.pipeline
+                    self._results.latest_summary, self._camera.name, key.exposure_id, pipeline=key.pipeline
                 )
                 if summary is not None:
-                    self._recent.add(Exposure.from_summary(summary), now=datetime.now(UTC))
-                    self._engine.set_exposures(self._recent.tonight)
-                    await self._decide()
+                    await self._add_summary(summary)
 
-    def _read_events(self, events: Iterable[Event]) -> list[BatchKey]:
-        """Count arrivals and unreadable files; return the batches whose summaries have changed."""
+    async def _add_summary(self, summary: ExposureSummary) -> None:
+        exposure = await asyncio.to_thread(self._mark_age, Exposure.from_summary(summary))
+        self._monitor.add_exposure(exposure, now=datetime.now(UTC))
+        await self._decide()
+        await self._resume_night()
+        self._monitor.update_readings()
+        if summary.n_finished:
+            self._failures.clear()
+            self._set(SystemValue.N_FAILED_EXPOSURES, 0)
+        elif has_no_results(summary) and exposure.is_current and (error := self._failures.get(summary.exposure)):
+            self._set(SystemValue.N_FAILED_EXPOSURES, len(self._failures), error, exposure_id=summary.exposure)
+        await self._decide()
+
+    async def _read_events(self, events: Iterable[Event]) -> list[BatchKey]:
+        """Count arrivals and failures; return the batches whose summaries have changed."""
         changed: dict[BatchKey, None] = {}
         for event in events:
             if event.kind is EventKind.RAW_QUARANTINED:
                 self._arrived_at = datetime.now(UTC)
-                self._set_unreadable(self._n_unreadable + 1, event.data.get("reason"))
+                await self._count_unreadable(event.data.get("code"), event.data.get("reason"), event.data.get("uri"))
             if not event.batch_id or not event.batch_id.startswith(f"{PROMPT}."):
                 continue
-            if event.kind is EventKind.JOB_FAILED and str(event.data.get("code")).startswith("raw_"):
-                self._set_unreadable(self._n_unreadable + 1, event.data.get("message"))
+            key, code = BatchKey.parse(event.batch_id), event.data.get("code")
+            if event.kind is EventKind.JOB_FAILED and not is_foreign(code):
+                self._failures[key.exposure_id] = str(event.data.get("message") or code)[:160]
+                raw = arrived.first if (arrived := self._arriving.find(key.exposure_id)) else None
+                await self._count_unreadable(code or "failed", event.data.get("message"), raw and raw.uri)
             elif event.kind is EventKind.JOB_FINISHED and self._n_unreadable:
                 self._set_unreadable(0, "")
-            elif event.kind is EventKind.EXPOSURE_POSTED and self._recent.is_new(
-                BatchKey.parse(event.batch_id).exposure_id
-            ):
+            elif event.kind is EventKind.EXPOSURE_POSTED and self._monitor.recent.is_new(key.exposure_id):
                 self._arrived_at = datetime.now(UTC)
             elif event.kind in {EventKind.SUMMARY_READY, EventKind.PRODUCTS_ADDED}:
-                changed[BatchKey.parse(event.batch_id)] = None
+                changed[key] = None
         return list(changed)
+
+    async def _count_unreadable(self, code: object, reason: object, uri: object) -> None:
+        if is_damaged(code):
+            written_at = await asyncio.to_thread(read_modification_time, str(uri)) if uri else None
+            if not self._is_old(written_at, now=datetime.now(UTC)):
+                self._set_unreadable(self._n_unreadable + 1, reason)
 
     def _set_unreadable(self, n: int, reason: object) -> None:
         self._n_unreadable = n
         self._set(SystemValue.N_UNREADABLE, n, str(reason)[:160])
 
+    # The state of the night
+
+    async def _read_night_state(self) -> None:
+        self._monitor.set_night(await asyncio.to_thread(self._nights.current, self._camera.name))
+        await self._resume_night()
+
+    async def _resume_night(self) -> None:
+        if change := self._monitor.find_resumption():
+            self._monitor.set_night(change)
+            await asyncio.to_thread(self._nights.put, self._camera.name, change)
+            await self._board.publish(EventKind.LOG_CHANGED, data=change.to_event())
+
     # The system, and outside values
 
-    def _set(self, name: SystemValue, value: int | str, detail: str = "") -> None:
-        self._engine.set_system(name, {"": Reading(at=datetime.now(UTC), value=value, detail=detail)})
+    def _set(self, name: SystemValue, value: int | str, detail: str = "", *, exposure_id: int | None = None) -> None:
+        reading = Reading(at=datetime.now(UTC), value=value, detail=detail, exposure_id=exposure_id)
+        self._monitor.engine.set_system(name, {"": reading})
 
     async def _measure_system(self) -> None:
         settled_s = time.monotonic() + self._settings.settle_s
@@ -183,12 +260,14 @@ class AlertWatch:
                     self._set(SystemValue.EVICTION_POLICY, await self._board.connection.run(read_eviction()))
                     may_ask_server = True
             if time.monotonic() >= settled_s:
-                silence = self._recent.missed_cadences(now, arrived_at=self._arrived_at)
-                self._engine.set_system(SystemValue.MISSED_CADENCES, {"": silence})
+                await self._read_night_state()  # in case its event was lost
+                self._monitor.measure_silence(now, arrived_at=self._arrived_at)
+                missing = await self._missing.measure(now)
+                self._monitor.engine.set_system(SystemValue.N_MISSING_EXPOSURES, {"": missing})
                 faults = [f"{rule}: {reason}" for rule, reason in sorted(self._outside.faults.items())]
                 self._set(SystemValue.N_RULES_WITHOUT_DATA, len(faults), "; ".join(faults)[:400])
-                alarms = await asyncio.to_thread(read_trend_alarms, self._results, self._camera, now)
-                self._engine.set_system(SystemValue.N_TREND_ALARMS, alarms)
+                alarms = await asyncio.to_thread(read_trend_alarms, self._results, self._camera.name, now)
+                self._monitor.engine.set_system(SystemValue.N_TREND_ALARMS, alarms)
             await self._decide()
             await asyncio.sleep(self._settings.every_s)
 
@@ -196,11 +275,11 @@ class AlertWatch:
         """Measure apart from the other values: a network disk may hang, and then no image comes."""
         while True:
             disks = await asyncio.to_thread(read_disks, self._settings.folders, datetime.now(UTC))
-            self._engine.set_system(SystemValue.DISK_FREE_PERCENT, disks)
+            self._monitor.engine.set_system(SystemValue.DISK_FREE_PERCENT, disks)
             await asyncio.sleep(self._settings.every_s)
 
     async def _add_value(self, rule: AlertRule, value: Any) -> None:
-        self._engine.add_value(rule, value, at=datetime.now(UTC))
+        self._monitor.engine.add_value(rule, value, at=datetime.now(UTC))
         await self._decide(only_urgent=True)
 
     # Alerts
@@ -209,12 +288,17 @@ class AlertWatch:
         """Store and announce changes. With ``only_urgent``, new readings of open alerts wait: topics can be fast."""
         async with self._storing:
             now = datetime.now(UTC)
-            troubles = self._engine.decide(now)
+            troubles = self._monitor.decide(now)
             before, after = self._severities, _severities(troubles)
             if troubles == self._stored or (only_urgent and before == after):
                 return
             changed = await asyncio.to_thread(
-                self._store.reconcile, self._camera, troubles, now=now, day_obs=self._recent.day_obs(now)
+                self._store.reconcile,
+                self._camera.name,
+                troubles,
+                now=now,
+                day_obs=self._monitor.recent.day_obs(now),
+                resolutions=dict(self._monitor.engine.resolutions),
             )
             self._stored, self._severities = troubles, after
             for alert in changed:
@@ -241,9 +325,12 @@ class AlertWatch:
             }
         )
         with contextlib.suppress(QueueFullError):  # tried again at the alert's next change
-            ticket = await AsyncRequestBoard(self._board.connection, self._camera).post(spec, by=rule.name, door="rule")
-            await asyncio.to_thread(self._store.link_analysis, self._camera, alert.id, ticket)
+            ticket = await AsyncRequestBoard(self._board.connection, self._camera.name).post(
+                spec, by=rule.name, door="rule"
+            )
+            await asyncio.to_thread(self._store.link_analysis, self._camera.name, alert.id, ticket)
 
 
-def _severities(troubles: Iterable[Trouble]) -> dict[str, str]:
-    return {trouble.key: trouble.severity for trouble in troubles}
+def _severities(troubles: Iterable[Trouble]) -> dict[str, tuple[str, bool]]:
+    """Return what receivers must learn at once about each problem."""
+    return {trouble.key: (trouble.severity, trouble.is_provisional) for trouble in troubles}

@@ -1,51 +1,68 @@
-"""The rule engine: decide from the readings of all rules which troubles there are. No clock and no I/O.
+"""The rule engine: decide from the readings of all rules which problems exist. It has no clock and no I/O.
 
-The head feeds it the present, `rapid.stores.alerts.past` a past night. Open alerts keep their readings, so a new head
-continues them instead of ending them and calling again.
+Alerts keep their readings and the state of their episode, so a new head continues them and notifies nobody twice.
+Rules on summaries count time by the exposures' headers, so a night gives the same episodes at any speed of processing.
 """
 
 import math
 from collections.abc import Iterable, Mapping, Sequence
-from datetime import datetime
-from itertools import groupby, takewhile
+from datetime import datetime, timedelta
+from itertools import groupby
 from typing import Any
 
 from rapid.base.text.plain_text import one_line
+from rapid.stores.alerts.episodes import Episode, find_unresolved
 from rapid.stores.alerts.exposures import Exposure
 from rapid.stores.alerts.formula import evaluate
-from rapid.stores.alerts.models import N_READINGS, Alert, Reading, Trouble
-from rapid.stores.alerts.rules import PLACEHOLDER, AlertRule, SystemValue
+from rapid.stores.alerts.models import N_READINGS, Alert, Reading, Resolution, Severity, Trouble
+from rapid.stores.alerts.night_state import NightState
+from rapid.stores.alerts.rules import PLACEHOLDER, AlertRule, SystemValue, sort_by_dependency
 from rapid.stores.results.models import Scalar
 
 MAX_VALUE = 200
-"""Characters of a value that is a text."""
+"""Maximum length of a text value."""
+
+OLD_DATA = "Nobody was notified, because the exposure is old."
 
 
 class RuleEngine:
     """The newest readings of some rules. Call `decide` after each new one, and as time passes.
 
-    A rule may watch several *subjects*, each with an alert of its own: disks, or types of calibration.
+    A rule may watch several *subjects*, each with an alert of its own: disks, types of calibration, or groups of causes.
 
     Parameters
     ----------
     alerts
-        Open alerts, and those whose pause may not be over.
+        The firing alerts, and those whose cooldown or episode may not be over.
+
+    Attributes
+    ----------
+    resolutions
+        Why each problem ended, by its key.
     """
 
     def __init__(self, rules: Sequence[AlertRule], alerts: Iterable[Alert] = ()) -> None:
-        self._rules = rules
+        self.night_state = NightState.OBSERVING
+        self.resolutions: dict[str, Resolution] = {}
+        self._rules = {rule.name: rule for rule in sort_by_dependency(rules)}
         self._readings: dict[str, dict[str, list[Reading]]] = {rule.name: {} for rule in rules}
+        self._exposures: dict[int | None, Exposure] = {}
+        self._exposure_delay = timedelta(0)
         self._met_since: dict[tuple[str, str], datetime] = {}
         self._true: set[tuple[str, str]] = set()
         self._started_at: dict[str, datetime] = {}
-        self._open: set[str] = set()
+        self._episodes: dict[str, Episode] = {}
         for alert in sorted(alerts, key=lambda alert: alert.begun_at):
             trouble = alert.trouble
             self._started_at[trouble.key] = alert.begun_at
-            if alert.is_open and trouble.rule in self._readings:
+            if trouble.rule not in self._rules or alert.resolution is Resolution.CORRECTED:
+                continue
+            self._episodes[trouble.key] = Episode(trouble, is_firing=alert.is_open, last_seen_at=trouble.last_met_at)
+            if alert.is_open:
                 self._readings[trouble.rule][trouble.subject] = list(trouble.readings)
                 self._true.add((trouble.rule, trouble.subject))
-                self._open.add(trouble.key)
+
+    # Readings
 
     def newest(self, rule: AlertRule) -> Reading | None:
         """Return the newest reading of a rule."""
@@ -59,68 +76,154 @@ class RuleEngine:
 
     def set_system(self, name: SystemValue, readings: Mapping[str, Reading]) -> None:
         """Set a value of the system for all its subjects. Only changes are kept."""
-        for rule in (rule for rule in self._rules if rule.system is name):
+        for rule in (rule for rule in self._rules.values() if rule.system is name):
             known = {subject: self._readings[rule.name].get(subject, []) for subject in readings}
             self._readings[rule.name] = known
             for subject, reading in readings.items():
                 if [(last.value, last.detail) for last in known[subject][-1:]] != [(reading.value, reading.detail)]:
                     self._add(rule, subject, reading)
 
+    def set_exposure_clock(self, newest: Exposure) -> None:
+        """Let the time of the rules on summaries run on from the end of an exposure."""
+        self._exposure_delay = newest.known_at - newest.taken_at
+
     def set_exposures(self, exposures: Sequence[Exposure]) -> None:
         """Replace the readings of the rules on summaries, because summaries change and come in any order."""
-        for rule in self._rules:
+        self._exposures = {exposure.exposure_id: exposure for exposure in exposures}
+        if exposures:
+            self.set_exposure_clock(exposures[-1])
+        for rule in self._rules.values():
             if rule.summary is None:
                 continue
             self._readings[rule.name] = {}
-            for exposure in exposures:
-                is_wanted = exposure.image_type in rule.image_types if rule.image_types else exposure.is_sky
-                if is_wanted and rule.counts(value := _scalar(evaluate(rule.summary, exposure.values))):
-                    reading = Reading(
-                        at=exposure.known_at,
-                        value=value,
-                        exposure_id=exposure.exposure_id,
-                        detail=exposure.verdict_text,
-                    )
-                    self._add(rule, "" if exposure.is_sky else exposure.image_type, reading)
+            watched = [exposure for exposure in exposures if _is_watched(rule, exposure)]
+            if rule.by_cause:
+                self._add_grades_by_cause(rule, watched)
+                continue
+            for exposure in watched:
+                if rule.counts(value := _scalar(evaluate(rule.summary, exposure.values))):
+                    self._add(rule, "" if exposure.is_sky else exposure.image_type, _make_reading(exposure, value))
+
+    def _add_grades_by_cause(self, rule: AlertRule, exposures: Sequence[Exposure]) -> None:
+        groups = {exposure.cause_group for exposure in exposures if exposure.cause_group is not None}
+        groups = groups & set(rule.causes) if rule.causes else groups
+        last_met_at = None
+        for exposure in exposures:
+            if exposure.is_provisional and last_met_at and rule.is_within_episode(last_met_at, exposure.taken_at):
+                continue  # it may not know its cause yet, and would start a second alert for the same episode
+            if not exposure.is_provisional and rule.is_met(exposure.values["verdict"]):
+                last_met_at = exposure.taken_at
+            for group in sorted(groups):
+                if (grade := exposure.find_grade(group)) is not None:
+                    self._add(rule, group, _make_reading(exposure, grade))
 
     def _add(self, rule: AlertRule, subject: str, reading: Reading) -> None:
         readings = self._readings[rule.name].setdefault(subject, [])
         readings.append(reading)
         del readings[:-N_READINGS]
 
+    def _clock(self, rule: AlertRule, now: datetime) -> datetime:
+        return now if rule.summary is None else now - self._exposure_delay
+
+    # Episodes
+
     def decide(self, now: datetime) -> list[Trouble]:
-        """Return the present troubles. Among rules that share a trouble, the most urgent one describes it."""
+        """Return the present problems. Among rules that share a problem, the most urgent one describes it."""
+        for episode in self._episodes.values():
+            rule = self._rules[episode.trouble.rule]
+            episode.extend(rule, self._readings[rule.name].get(episode.trouble.subject, ()))
+        troubles = self._evaluate(now)
+        for key, episode in list(self._episodes.items()):
+            if key not in troubles and episode.is_firing:
+                self._hold_or_resolve(episode, now)
+        for key, trouble in troubles.items():
+            self._start_or_continue(key, trouble, now)
+        firing = [episode.trouble for episode in self._episodes.values() if episode.is_firing]
+        return sorted(firing, key=lambda trouble: list(self._rules).index(trouble.rule))
+
+    def _start_or_continue(self, key: str, trouble: Trouble, now: datetime) -> None:
+        episode, rule = self._episodes.get(key), self._rules[trouble.rule]
+        if episode is not None and episode.is_firing:
+            episode.trouble = trouble.model_copy(update={"is_relapse": episode.trouble.is_relapse})
+        elif episode is not None and rule.episode_gap_s and episode.includes(trouble):
+            if trouble.last_met_at != episode.trouble.last_met_at:  # a relapse needs a new reading
+                episode.trouble, episode.is_firing = trouble.model_copy(update={"is_relapse": True}), True
+        elif key not in self._started_at or not 0 <= (now - self._started_at[key]).total_seconds() < rule.cooldown_s:
+            self._episodes[key] = Episode(trouble, is_firing=True, last_seen_at=trouble.last_met_at)
+            self._started_at[key] = now
+
+    def _hold_or_resolve(self, episode: Episode, now: datetime) -> None:
+        trouble, rule = episode.trouble, self._rules[episode.trouble.rule]
+        resolution = self._find_resolution(rule, trouble, now)
+        if resolution in {Resolution.RECOVERED, Resolution.CORRECTED} and episode.is_held(rule, self._clock(rule, now)):
+            readings = self._readings[rule.name].get(trouble.subject) or trouble.readings
+            episode.trouble = trouble.model_copy(update={"is_recovering": True, "readings": tuple(readings)})
+            return
+        episode.is_firing, self.resolutions[trouble.key] = False, resolution
+        if resolution is Resolution.CORRECTED:
+            del self._episodes[trouble.key]
+
+    def _find_resolution(self, rule: AlertRule, trouble: Trouble, now: datetime) -> Resolution:
+        if self.night_state not in rule.during:
+            return Resolution.NOT_OBSERVING
+        readings = self._readings[rule.name].get(trouble.subject, [])
+        if rule.summary is not None and trouble.exposure_id in self._exposures:
+            own = (reading for reading in readings if reading.exposure_id == trouble.exposure_id)
+            if not any(rule.is_met(reading.value) for reading in own):
+                return Resolution.CORRECTED
+        if not readings:
+            return Resolution.EXPIRED if rule.system is None else Resolution.RECOVERED
+        is_stale = (self._clock(rule, now) - readings[-1].at).total_seconds() > rule.max_age_s
+        return Resolution.EXPIRED if is_stale else Resolution.RECOVERED
+
+    # Rules
+
+    def _evaluate(self, now: datetime) -> dict[str, Trouble]:
+        """Return the problems of the rules that are true, by key."""
         troubles: dict[str, Trouble] = {}
         true: set[tuple[str, str]] = set()
-        for rule in self._rules:
-            is_allowed = rule.only_while is None or any(name == rule.only_while for name, _ in true)
+        for rule in self._rules.values():
             for subject, readings in self._readings[rule.name].items():
-                row = self._troubled_row(rule, subject, now)
-                if not row or not is_allowed:
+                row = self._find_firing_row(rule, subject, self._clock(rule, now))
+                if not row or self.night_state not in rule.during or not self._is_allowed(rule, subject, true):
                     continue
                 true.add((rule.name, subject))
-                trouble = _describe(rule, subject, row, readings)
-                is_worst = trouble.severity.rank >= troubles.get(trouble.key, trouble).severity.rank
-                if is_worst and not self._is_paused(rule, trouble.key, now):
+                trouble = self._mark_by_exposure(rule, _describe(rule, subject, row, readings))
+                if trouble.severity.rank >= troubles.get(trouble.key, trouble).severity.rank:
                     troubles[trouble.key] = trouble
-        self._started_at |= dict.fromkeys(troubles.keys() - self._open, now)
-        self._true, self._open = true, set(troubles)
-        return list(troubles.values())
+        self._true = true
+        return troubles
 
-    def _is_paused(self, rule: AlertRule, key: str, now: datetime) -> bool:
-        is_again = key in self._started_at and key not in self._open
-        return is_again and 0 <= (now - self._started_at[key]).total_seconds() < rule.pause_s
+    def _is_allowed(self, rule: AlertRule, subject: str, true: set[tuple[str, str]]) -> bool:
+        if rule.only_while is None:
+            return True
+        if rule.by_cause and rule.only_while in self._rules and self._rules[rule.only_while].by_cause:
+            return (rule.only_while, subject) in true
+        return any(name == rule.only_while for name, _ in true)
 
-    def _troubled_row(self, rule: AlertRule, subject: str, now: datetime) -> list[Reading]:
-        """Return the readings since the last good one if the rule is true; otherwise none."""
+    def _mark_by_exposure(self, rule: AlertRule, trouble: Trouble) -> Trouble:
+        exposure = self._exposures.get(trouble.exposure_id) if rule.summary is not None else None
+        if exposure is None:
+            return trouble
+        episode = self._episodes.get(trouble.key)
+        has_notified = episode is not None and episode.is_firing and episode.trouble.severity is not Severity.NONE
+        if not exposure.is_current and not has_notified:
+            return trouble.model_copy(update={"severity": Severity.NONE, "text": f"{trouble.text} {OLD_DATA}"})
+        return trouble.model_copy(update={"is_provisional": exposure.is_provisional})
+
+    def _find_firing_row(self, rule: AlertRule, subject: str, now: datetime) -> list[Reading]:
+        """Return the readings since the rule was last resolved if it is true; otherwise none."""
         readings, key = self._readings[rule.name][subject], (rule.name, subject)
         since = self._met_since.pop(key, now)
         if not readings or (now - readings[-1].at).total_seconds() > rule.max_age_s:
             return []
-        row = list(takewhile(lambda reading: not rule.is_ended_by(reading.value), reversed(readings)))[::-1]
+        row = find_unresolved(rule, readings)
         streaks = [list(part) for is_met, part in groupby(row, lambda reading: rule.is_met(reading.value)) if is_met]
         if key in self._true and (streaks or len(row) == N_READINGS):
             return row
+        episode = self._episodes.get(rule.make_key(subject))
+        if rule.is_ended_by(readings[-1].value) and not (episode and episode.is_firing):
+            return []  # the problem was found late, and is already going away
         if not rule.for_s:
             return row if any(len(streak) >= rule.in_a_row for streak in streaks) else []
         if not rule.is_met(readings[-1].value):
@@ -128,6 +231,16 @@ class RuleEngine:
         # Remember the start: a fast topic fills the readings in seconds.
         self._met_since[key] = since = min(since, streaks[-1][0].at)
         return row if len(streaks[-1]) >= rule.in_a_row and (now - since).total_seconds() >= rule.for_s else []
+
+
+def _is_watched(rule: AlertRule, exposure: Exposure) -> bool:
+    if rule.image_types:
+        return exposure.image_type in rule.image_types
+    return exposure.is_sky and not (exposure.is_defocused and rule.depends_on_focus)
+
+
+def _make_reading(exposure: Exposure, value: Scalar) -> Reading:
+    return Reading(at=exposure.taken_at, value=value, exposure_id=exposure.exposure_id, detail=exposure.verdict_text)
 
 
 def _scalar(value: Any) -> Scalar:
@@ -140,10 +253,11 @@ def _scalar(value: Any) -> Scalar:
 
 def _describe(rule: AlertRule, subject: str, row: Sequence[Reading], readings: Sequence[Reading]) -> Trouble:
     newest = next((reading for reading in reversed(row) if rule.is_met(reading.value)), row[-1])
+    affected = [reading for reading in row if not rule.is_ended_by(reading.value)]
     value = f"{float(f'{newest.value:.4g}'):g}" if isinstance(newest.value, float) else newest.value
     words = {
         "value": "missing" if value is None else value,
-        "n": len(row) if len(row) < N_READINGS else f"{N_READINGS} or more",
+        "n": len(affected) if len(row) < N_READINGS else f"{len(affected)} or more",
         "seq_num": f"{newest.exposure_id % 100_000:06d}" if newest.exposure_id else "",
         "subject": subject,
         "detail": newest.detail,
@@ -154,14 +268,17 @@ def _describe(rule: AlertRule, subject: str, row: Sequence[Reading], readings: S
         where = f" in {words['seq_num']}" if newest.exposure_id else ""
         sentence = f"{rule.name.replace('_', ' ').capitalize()}: {rule.quantity} {state}{where}."
     return Trouble(
-        key=f"{rule.trouble or rule.name}: {subject[-130:]}".removesuffix(": "),
+        key=rule.make_key(subject),
         rule=rule.name,
         subject=subject,
         severity=rule.alert,
         text=f"{sentence} {rule.text}".strip(),
         exposure_id=newest.exposure_id,
-        exposures=tuple(reading.exposure_id for reading in row if reading.exposure_id),
+        exposures=tuple(reading.exposure_id for reading in affected if reading.exposure_id),
         quantity=rule.quantity,
         limits=rule.limits,
         readings=tuple(readings),
+        action=rule.text,
+        last_met_at=newest.at if rule.episode_gap_s else None,
+        is_recovering=rule.is_ended_by(row[-1].value),
     )

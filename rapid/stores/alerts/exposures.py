@@ -10,21 +10,27 @@ from payloads.measured import number_of
 from payloads.night.sun import NAUTICAL_DEG, sun_altitude_deg
 from payloads.verdict.verdict import Judgement
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.times import as_utc, day_obs_of_exposure, last_night, order_taken, utc_of_tai
 from rapid.definitions.pipeline.models import is_build
+from rapid.stores.alerts.cause_groups import find_group, find_main_group, names_dead_amps
 from rapid.stores.alerts.models import N_READINGS, Alert, Reading
-from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.models import DetectorState, ExposureSummary
+from rapid.stores.results.store import ResultsStore
 
-LEAST_SILENCE = timedelta(minutes=3)
+MIN_SILENCE = timedelta(minutes=3)
 """An image is never late sooner: a slew or a change of filter takes two minutes."""
 
-LONGEST_SILENCE = timedelta(hours=12)
+MAX_SILENCE = timedelta(hours=12)
 
 N_GAPS = 9
 """Intervals between exposures whose median is the cadence."""
 
 TWILIGHT_H = 2
 """Images within this time after dawn are the last of their night [h]."""
+
+MAX_HISTORY_PAGES = 5
+"""Maximum number of queries with which a new head looks past calibrations for an exposure of the sky."""
 
 
 @dataclass(frozen=True)
@@ -39,6 +45,12 @@ class Exposure:
         Whether these are the values of a calib that was built from this exposure and those before it.
     weight
         Where pipelines have the same value, the one with a verdict and the most detectors counts.
+    is_current
+        False for old data, which notifies nobody.
+    cause_group, cause_groups
+        The group of its main cause (see `find_main_group`), and the groups of all its causes.
+    examined
+        The detectors on which a dead amplifier would have shown.
     """
 
     exposure_id: int
@@ -50,14 +62,29 @@ class Exposure:
     verdict_text: str
     weight: tuple[bool, int]
     values: dict[str, Any] = field(repr=False)
+    is_current: bool = True
+    is_provisional: bool = False
+    cause_group: str | None = ""
+    cause_groups: frozenset[str] = frozenset()
+    dead_amps: frozenset[str] = frozenset()
+    examined: frozenset[int] = frozenset()
 
     @classmethod
     def from_summary(cls, summary: ExposureSummary) -> "Exposure":
         """Return the values of one pipeline."""
         verdict, known_at = summary.verdict, as_utc(summary.gathered_at or datetime.now(UTC))
-        word = verdict.judgement.value if verdict and verdict.judgement is not Judgement.CANNOT_TELL else None
-        if verdict and verdict.is_provisional and verdict.judgement is Judgement.GOOD:
-            word = None  # it must not end an alert about missing CCDs
+        grade = verdict.judgement.value if verdict and verdict.judgement is not Judgement.CANNOT_TELL else None
+        is_provisional = verdict is not None and verdict.is_provisional
+        if is_provisional and grade == Judgement.GOOD:
+            grade = None  # it must not resolve an alert about missing CCDs
+        if has_no_results(summary) and not is_build(summary.pipeline):
+            grade = None  # no image was measured, and the files may not be meant for this camera
+        causes = verdict.causes if verdict else ()
+        dead_amps = frozenset(name for cause in causes if names_dead_amps(cause) for name in cause.components)
+        shows_amps = (
+            summary.is_sky and not is_provisional and (dead_amps or grade in {Judgement.GOOD, Judgement.USABLE})
+        )
+        finished = (number for number, status in summary.detectors.items() if status.state is DetectorState.FINISHED)
         return cls(
             exposure_id=summary.exposure,
             image_type=summary.image_type,
@@ -67,8 +94,35 @@ class Exposure:
             known_at=known_at,
             verdict_text=verdict.text if verdict else "",
             weight=(verdict is not None, summary.n_expected),
-            values={**summary.info, **summary.metrics, "verdict": word},
+            values={**summary.info, **summary.metrics, "verdict": grade},
+            is_provisional=is_provisional,
+            cause_group=find_main_group(verdict) if verdict else "",
+            cause_groups=frozenset(find_group(cause.kind.value) for cause in causes),
+            dead_amps=dead_amps,
+            examined=frozenset(finished if shows_amps else ()),
         )
+
+    @property
+    def is_defocused(self) -> bool:
+        """Whether it is out of focus on purpose."""
+        return self.image_type in {ImageType.FOCUS, ImageType.CWFS}
+
+    @property
+    def duration_s(self) -> float:
+        """The exposure time in seconds; 0 if it is unknown."""
+        return number_of(self.values.get("exposure_time_s")) or 0.0
+
+    def find_grade(self, group: str) -> str | None:
+        """Return its grade as far as one group of causes is concerned; None if it is no evidence either way."""
+        grade: str | None = self.values["verdict"]
+        if grade in {None, Judgement.GOOD} or self.cause_group == group:
+            return grade
+        if self.is_provisional or self.cause_group == "":
+            return None
+        if self.cause_group is None:
+            return Judgement.GOOD.value  # only dead amplifiers spoil it
+        # A bad exposure can hide other problems: behind thick cloud, no star shows the tracking.
+        return Judgement.GOOD.value if grade == Judgement.USABLE and group not in self.cause_groups else None
 
     def is_concerned_by(self, alert: Alert) -> bool:
         """Whether it is one of the exposures of an alert, or that was open while it was taken or processed."""
@@ -80,6 +134,23 @@ class Exposure:
         start = utc_of_tai(self.values.get("begin")) or self.taken_at
         spans = ((start, self.taken_at), (self.known_at, self.known_at))
         return any(alert.begun_at <= last and first <= (alert.over_at or datetime.now(UTC)) for first, last in spans)
+
+
+def has_no_results(summary: ExposureSummary) -> bool:
+    """Return whether every detector of a summary has ended without a result, or has not arrived beside one that has."""
+    return not summary.n_finished and any(status.state.is_without_result for status in summary.detectors.values())
+
+
+def read_history(results: ResultsStore, camera: str, *, before: int | None = None) -> list[Exposure]:
+    """Return the exposures with the highest ids, reading past a long run of calibrations to the last ones of the sky."""
+    exposures: list[Exposure] = []
+    for _ in range(MAX_HISTORY_PAGES):
+        page = [Exposure.from_summary(row) for row in results.summaries(camera, limit=N_READINGS, before=before)]
+        exposures += page
+        if len(page) < N_READINGS or any(exposure.examined for exposure in page):
+            break
+        before = page[-1].exposure_id
+    return exposures
 
 
 class RecentExposures:
@@ -110,7 +181,10 @@ class RecentExposures:
             return
         by_id = {known.exposure_id: known for known in self.tonight}
         minor, main = sorted((by_id.get(exposure.exposure_id, exposure), exposure), key=lambda part: part.weight)
-        by_id[exposure.exposure_id] = replace(main, values=minor.values | main.values)
+        first = by_id.get(exposure.exposure_id, exposure)  # reprocessing does not make an exposure new
+        by_id[exposure.exposure_id] = replace(
+            main, values=minor.values | main.values, known_at=first.known_at, is_current=first.is_current
+        )
         night = last_night(map(day_obs_of_exposure, by_id), now=now)
         tonight = (known for known in by_id.values() if day_obs_of_exposure(known.exposure_id) == night)
         self.tonight = sorted(tonight, key=lambda known: (known.taken_at, order_taken(known.exposure_id)))[-N_READINGS:]
@@ -142,15 +216,15 @@ class RecentExposures:
         arrived_at
             Arrival of the newest raw, which may have no summary.
         """
-        if len(self.tonight) < 2:
+        if len(self.tonight) < 2 or not self.tonight[-1].is_current:
             return Reading(at=now, value=0)
         newest = self.tonight[-1]
         last_at = arrived_at or newest.known_at
         silence = now - last_at
-        if not LEAST_SILENCE <= silence < LONGEST_SILENCE or not self._expects_more(newest, now - newest.known_at):
+        if not MIN_SILENCE <= silence < MAX_SILENCE or not self._expects_more(newest, now - newest.known_at):
             return Reading(at=now, value=0)
         gaps_s = [(b.taken_at - a.taken_at).total_seconds() for a, b in pairwise(self.tonight[-N_GAPS - 1 :])]
-        cadence_s = max(median(gaps_s), number_of(newest.values.get("exposure_time_s")) or 0.0, 1.0)
+        cadence_s = max(median(gaps_s), newest.duration_s, 1.0)
         return Reading(at=now, value=int(silence.total_seconds() / cadence_s), detail=f"{last_at:%H:%M} UTC")
 
     def _expects_more(self, newest: Exposure, age: timedelta) -> bool:

@@ -1,4 +1,4 @@
-"""Troubles, and the alerts that they raise."""
+"""Problems, and the alerts that they raise."""
 
 from datetime import datetime
 from enum import StrEnum
@@ -41,6 +41,22 @@ class Severity(StrEnum):
         return list(Severity).index(self)
 
 
+class Resolution(StrEnum):
+    """Why an alert has stopped firing."""
+
+    RECOVERED = "recovered"
+    """New readings show that the problem is over."""
+
+    CORRECTED = "corrected"
+    """A later summary of the same exposure does not show the problem."""
+
+    EXPIRED = "expired"
+    """There were no new readings for a long time. The problem may still exist."""
+
+    NOT_OBSERVING = "not_observing"
+    """The night was paused or ended."""
+
+
 class Reading(FixedDocument):
     """One value of a rule."""
 
@@ -66,6 +82,17 @@ class Trouble(FixedDocument):
     quantity: str = Field(default="", description="The name of the rule's values.")
     limits: tuple[float, ...] = ()
     readings: tuple[Reading, ...] = Field(default=(), description="The newest values; left out in lists of alerts.")
+    action: str = Field(default="", description="The end of the text that says what to do, if the rule has one.")
+    components: tuple[str, ...] = Field(default=(), description="The amplifiers that it is about.")
+    last_met_at: datetime | None = Field(default=None, description="UTC; the newest reading that met the condition.")
+    is_provisional: bool = Field(default=False, description="Whether it rests on a provisional verdict.")
+    is_recovering: bool = Field(default=False, description="Whether the newest reading is clear.")
+    is_relapse: bool = Field(default=False, description="Whether it has returned after its alert was resolved.")
+
+    @property
+    def group(self) -> str:
+        """The key without the subject."""
+        return self.key.partition(": ")[0]
 
 
 class Alert(FixedDocument):
@@ -80,6 +107,10 @@ class Alert(FixedDocument):
     over_at: datetime | None = Field(default=None, description="UTC; None while the trouble lasts.")
     seen_by: str = Field(default="", description="Name of the first person who has seen it.")
     seen_at: datetime | None = Field(default=None, description="UTC.")
+    resolution: Resolution | None = Field(default=None, description="Why it has stopped firing.")
+    reopened_at: datetime | None = Field(default=None, description="UTC; when it fired again in the same episode.")
+    raised_at: datetime | None = Field(default=None, description="UTC; when its severity last rose.")
+    first_key: str = Field(default="", description="Its key before the final verdict named the cause, if it differs.")
 
     @property
     def is_open(self) -> bool:
@@ -91,11 +122,19 @@ class Alert(FixedDocument):
         """Its state in the words of pagers."""
         return "trigger" if self.is_open else "resolve"
 
-    def continued(self, trouble: Trouble) -> "Alert":
-        """Return it with the present trouble. It keeps its highest severity, and a higher one calls again."""
+    def continued(self, trouble: Trouble, *, now: datetime) -> "Alert":
+        """Return it with the present problem. It keeps its highest severity, and a higher one notifies again."""
+        changes: dict[str, Any] = {"first_key": self.trouble.key} if trouble.key != self.trouble.key else {}
         if trouble.severity.rank > self.trouble.severity.rank:
-            return self.model_copy(update={"trouble": trouble, "seen_by": "", "seen_at": None})
-        return self.model_copy(update={"trouble": trouble.model_copy(update={"severity": self.trouble.severity})})
+            changes |= {"seen_by": "", "seen_at": None, "raised_at": now}
+        else:
+            trouble = trouble.model_copy(update={"severity": self.trouble.severity})
+        return self.model_copy(update={"trouble": trouble, **changes})
+
+    def reopened(self, trouble: Trouble, *, now: datetime) -> "Alert":
+        """Return it firing again, with the severity of the relapse."""
+        changes = {"trouble": trouble, "over_at": None, "resolution": None, "reopened_at": now, "raised_at": now}
+        return self.continued(trouble, now=now).model_copy(update=changes)
 
     def to_event(self, status: str) -> dict[str, Any]:
         """Return the data of the board's event: ``trigger``, ``update``, ``seen`` or ``resolve``."""

@@ -1,34 +1,82 @@
 # The rules of every installation. In a site's file, an entry with the same name changes single fields.
 
+- name: lasting_cloud
+  trouble: exposures
+  summary: verdict
+  by_cause: true
+  causes: [transparency]
+  when: [usable, bad]
+  in_a_row: 3
+  resolve_after: 3
+  episode_gap_s: 1860  # half an hour, and a minute more so that a cadence that divides it does not split an episode
+  during: [observing, paused]
+  sentence: "{n} exposures have lost light. {seq_num}: {detail}"
+
 - name: bad_exposure
   trouble: exposures
   summary: verdict
+  by_cause: true
   when: bad
   until: good
+  resolve_after: 3
+  episode_gap_s: 1860
+  during: [observing, paused]
   sentence: "{seq_num}: {detail}"
 
 - name: poor_exposures
   trouble: exposures
   summary: verdict
+  by_cause: true
   when: [usable, bad]
   in_a_row: 3
+  only_while: bad_exposure
   alert: serious
-  sentence: "{n} exposures in a row are not good. {seq_num}: {detail}"
+  resolve_after: 3
+  episode_gap_s: 1860
+  during: [observing, paused]
+  sentence: "{n} exposures are not good. {seq_num}: {detail}"
 
 - name: failed_calibration
   summary: verdict
   image_types: [bias, dark, flat, spot]
   when: bad
+  episode_gap_s: 1860
   over_after_s: 1800
   alert: serious
   sentence: "The {subject} {seq_num} has failed. {detail}"
 
+- name: dead_amplifier
+  system: n_new_dead_amps
+  when: {min: 1}
+  over_after_s: 43200  # after that it is a known defect
+  alert: serious
+  sentence: "Dead amplifier since {seq_num}: {detail}."
+  text: Report it to the camera's support.
+
+- name: missing_exposure
+  trouble: no_image
+  system: n_missing_exposures
+  when: {min: 1}
+  over_after_s: 1800
+  sentence: "Announced, but no raw has arrived: {detail}."
+  text: Check the transfer of the raws, and repeat what is lost.
+
 - name: no_image
   system: missed_cadences
   when: {min: 2}
+  during: [observing]
   alert: serious
   sentence: "No image since {detail}."
-  text: Check the camera and the transfer of its raws.
+  text: Check the camera and the transfer of its raws. If observing has stopped, pause or end the night.
+
+- name: failed_exposure
+  trouble: unreadable_raws
+  system: n_failed_exposures
+  when: {min: 1}
+  episode_gap_s: 1860
+  over_after_s: 3600
+  sentence: "Exposure {seq_num} could not be processed ({detail})."
+  text: 'List the reasons with: rapid jobs failed'
 
 - name: no_worker
   system: n_workers
@@ -72,7 +120,7 @@
 - name: board_evicts_keys
   system: eviction_policy
   when: [{like: "allkeys*"}, {like: "volatile*"}]
-  sentence: "The board's server may forget jobs and requests: its maxmemory-policy is {value}."
+  sentence: "Redis may forget jobs and requests: its maxmemory-policy is {value}."
   text: Set it to noeviction.
 
 - name: rules_without_data

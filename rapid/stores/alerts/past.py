@@ -1,4 +1,4 @@
-"""Try rules on a past night, to see when they would have called."""
+"""Try rules on a past night, to see when they would have fired."""
 
 from collections import defaultdict
 from collections.abc import Callable, Sequence
@@ -9,12 +9,15 @@ from functools import partial
 from pydantic import Field
 
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.models import exposure_id_of
 from rapid.definitions.telemetry import SeriesStatistic
 from rapid.documents import Document
 from rapid.errors import RapidError
-from rapid.stores.alerts.decide import RuleEngine
-from rapid.stores.alerts.exposures import Exposure, RecentExposures
-from rapid.stores.alerts.rules import DAY_S, AlertRule, SystemValue
+from rapid.stores.alerts.exposures import Exposure, read_history
+from rapid.stores.alerts.models import Trouble
+from rapid.stores.alerts.monitor import Monitor
+from rapid.stores.alerts.night_state import NightStateStore
+from rapid.stores.alerts.rules import DAY_S, AlertRule
 from rapid.stores.alerts.store import start_of_day
 from rapid.stores.results.models import Scalar
 from rapid.stores.results.night import each_summary
@@ -37,7 +40,8 @@ class Call(Document):
 class Trial(Document):
     """What a rule would have done in a night."""
 
-    calls: list[Call] = Field(default_factory=list)
+    calls: list[Call] = Field(default_factory=list, description="The alerts that it would have raised.")
+    rises: list[Call] = Field(default_factory=list, description="When it would have made a firing alert more severe.")
     not_tried: str = Field(default="", description="The reason, if the rule had no values.")
 
 
@@ -45,22 +49,23 @@ def try_rules(
     rules: Sequence[AlertRule], results: ResultsStore, camera: Camera, day_obs: int, *, telemetry: ReadTelemetry
 ) -> dict[str, Trial]:
     """Return the trial of each rule by name, for the stored summaries and the telemetry of an observing day."""
-    engine, recent, start = RuleEngine(rules), RecentExposures(camera), start_of_day(camera, day_obs)
+    start = start_of_day(camera, day_obs)
+    history = read_history(results, camera.name, before=exposure_id_of(day_obs, 0))
+    monitor = Monitor(camera, rules, now=start, history=(replace(past, is_current=False) for past in history))
+    monitor.recent.tonight.clear()  # the night before only tells which amplifiers were already dead
+    monitor.update_readings()
+    engine = monitor.engine
     steps: defaultdict[datetime, list[Callable[[], None]]] = defaultdict(list)
     trials = {rule.name: Trial(not_tried=_why_no_values(rule)) for rule in rules}
 
-    def add_exposure(exposure: Exposure) -> None:
-        recent.add(replace(exposure, known_at=exposure.taken_at), now=exposure.taken_at)
-        engine.set_exposures(recent.tonight)
-
-    def measure_silence(now: datetime) -> None:
-        engine.set_system(SystemValue.MISSED_CADENCES, {"": recent.missed_cadences(now)})
-
     exposures = map(Exposure.from_summary, each_summary(results, camera.name, day_obs=day_obs))
     for exposure in sorted(exposures, key=lambda exposure: (exposure.is_master, exposure.exposure_id)):
-        steps[exposure.taken_at].append(partial(add_exposure, exposure))
+        at = exposure.taken_at
+        steps[at] += [partial(monitor.add_exposure, replace(exposure, known_at=at), now=at), monitor.update_readings]
     for moment in _moments(start, STEP_S) if steps else ():
-        steps[moment].append(partial(measure_silence, moment))
+        steps[moment].append(partial(monitor.measure_silence, moment))
+    for change in NightStateStore(results.engine).between(camera.name, start, start + timedelta(days=1)):
+        steps[change.at or start].append(partial(monitor.set_night, change))
     for rule, series in ((rule, rule.telemetry) for rule in rules if rule.telemetry):
         moments = _moments(start, series.every_s)
         try:
@@ -70,13 +75,14 @@ def try_rules(
             trials[rule.name].not_tried = error.message
 
     ranks: dict[str, int] = {}
+    firing: set[str] = set()
     for moment, step in ((at, step) for at in sorted(steps) for step in steps[at]):
         step()
-        troubles = engine.decide(moment)
-        for trouble in troubles:
-            if trouble.severity.rank > ranks.get(trouble.key, -1):
-                trials[trouble.rule].calls.append(Call(at=moment, text=trouble.text, exposure_id=trouble.exposure_id))
-        ranks = {trouble.key: max(trouble.severity.rank, ranks.get(trouble.key, -1)) for trouble in troubles}
+        now_firing = set()
+        for trouble in monitor.decide(moment):
+            _record(trials[trouble.rule], trouble, moment, ranks, was_firing=trouble.key in firing)
+            now_firing.add(trouble.key)
+        firing = now_firing
         for rule in rules:
             if trials[rule.name].not_tried and engine.newest(rule) is not None:
                 trials[rule.name].not_tried = ""
@@ -84,6 +90,14 @@ def try_rules(
         if rule.only_while and trials[rule.only_while].not_tried:
             trials[rule.name].not_tried = f"it depends on {rule.only_while}"
     return trials
+
+
+def _record(trial: Trial, trouble: Trouble, at: datetime, ranks: dict[str, int], *, was_firing: bool) -> None:
+    """Record the start of an alert or a rise of its severity. ``ranks`` keeps the highest severity of each episode."""
+    is_new = not was_firing and not trouble.is_relapse
+    if is_new or trouble.severity.rank > ranks[trouble.key]:
+        ranks[trouble.key] = trouble.severity.rank
+        (trial.calls if is_new else trial.rises).append(Call(at=at, text=trouble.text, exposure_id=trouble.exposure_id))
 
 
 def _moments(start: datetime, step_s: float) -> list[datetime]:

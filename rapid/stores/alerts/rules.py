@@ -1,28 +1,38 @@
-"""Rules for alerts: where the values come from, when they are a trouble, and what follows."""
+"""Rules for alerts: where the values come from, when they are a problem, and what follows."""
 
 import math
 import re
+from collections.abc import Sequence
+from datetime import datetime
 from enum import StrEnum
 from fnmatch import fnmatchcase
 from typing import Any, Self
 
-from pydantic import Field, field_validator, model_validator
+from pydantic import AliasChoices, Field, ValidationInfo, field_validator, model_validator
 
 from payloads.analyses import analysis_names
-from payloads.verdict.verdict import Judgement
 from rapid.base.text.known_names import known_name, misspelt
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.metrics import check_metric, metric_catalogue, parts_of, summary_name
 from rapid.definitions.pipeline.models import NAME, Condition, HeaderCondition, is_met
 from rapid.definitions.telemetry import Name, SeriesStatistic, Where
 from rapid.documents import FixedDocument
+from rapid.stores.alerts.cause_groups import group_names
+from rapid.stores.alerts.conditions import GRADES, Domain, list_parts
 from rapid.stores.alerts.formula import names_in
 from rapid.stores.alerts.models import N_READINGS, Severity
+from rapid.stores.alerts.night_state import NightState
 
 SOURCES = ("summary", "telemetry", "kafka", "system")
 PLACEHOLDER = re.compile(r"\{(\w+)\}")
 NOT_METRICS = frozenset({"verdict", *ExposureInfo.model_fields})
 DAY_S = 86_400.0
+
+LIMIT_GAP_S = 600.0
+"""Default `AlertRule.episode_gap_s` of a limit without hysteresis or cooldown, around which a value would flicker."""
+
+FOCUS_METRICS = ("verdict", "psf_", "n_stars", "hfr", "half_flux")
+"""Beginnings of the names of the values that are meaningless in an exposure that is defocused on purpose."""
 
 
 class SystemValue(StrEnum):
@@ -32,6 +42,9 @@ class SystemValue(StrEnum):
     N_WORKERS = "n_workers"
     N_OVERDUE_SUMMARIES = "n_overdue_summaries"
     N_UNREADABLE = "n_unreadable"
+    N_FAILED_EXPOSURES = "n_failed_exposures"
+    N_MISSING_EXPOSURES = "n_missing_exposures"
+    N_NEW_DEAD_AMPS = "n_new_dead_amps"
     DISK_FREE_PERCENT = "disk_free_percent"
     N_TREND_ALARMS = "n_trend_alarms"
     EVICTION_POLICY = "eviction_policy"
@@ -55,13 +68,32 @@ class AlertRule(FixedDocument):
     kafka: TopicField | None = None
     system: SystemValue | None = None
     image_types: tuple[ImageType, ...] = Field(default=(), description="Only these; all of the sky if left out.")
+    by_cause: bool = Field(default=False, description="With `summary: verdict`, one alert for each group of causes.")
+    causes: tuple[str, ...] = Field(default=(), description="With `by_cause`, only these groups.")
 
     when: Condition | None = Field(default=None, description="As for headers; without it, any message of a topic.")
     until: Condition | None = Field(default=None, description="Ends the trouble; by default any value outside `when`.")
     in_a_row: int = Field(default=1, ge=1, le=N_READINGS, description="Values in a row that must meet `when`.")
     for_s: float = Field(default=0.0, ge=0, le=DAY_S, description="How long they must meet it [s].")
-    only_while: str | None = Field(default=None, description="An earlier rule that must be true too.")
-    pause_s: float = Field(default=0.0, ge=0, le=7 * DAY_S, description="Least time between two starts [s].")
+    only_while: str | None = Field(default=None, description="Another rule that must be true too.")
+    cooldown_s: float = Field(
+        default=0.0,
+        ge=0,
+        le=7 * DAY_S,
+        validation_alias=AliasChoices("cooldown_s", "cooldown", "pause_s"),
+        description="Minimum time between the starts of two alerts [s].",
+    )
+    during: tuple[NightState, ...] = Field(
+        default=tuple(NightState), min_length=1, description="The states of the night in which the rule can fire."
+    )
+    resolve_after: int = Field(default=1, ge=1, le=N_READINGS, description="Clear values in a row that resolve it.")
+    episode_gap_s: float | None = Field(
+        default=None,
+        ge=0,
+        le=DAY_S,
+        validate_default=True,
+        description="A problem that returns within this time reopens its alert [s].",
+    )
     over_after_s: float | None = Field(default=None, gt=0, description="Ends the trouble if no value comes [s].")
 
     alert: Severity = Severity.WARNING
@@ -96,12 +128,33 @@ class AlertRule(FixedDocument):
         known = ("value", "n", "seq_num", "subject", "detail")
         return PLACEHOLDER.sub(lambda match: "{" + known_name(match[1], known, what="placeholder") + "}", sentence)
 
+    @field_validator("causes")
+    @classmethod
+    def _are_known_groups(cls, groups: tuple[str, ...]) -> tuple[str, ...]:
+        return tuple(known_name(group, group_names(), what="group of causes") for group in groups)
+
     @field_validator("when", "until")
     @classmethod
-    def _can_be_met(cls, condition: Any) -> Any:
-        if condition == [] or (isinstance(condition, str) and condition.startswith(("<", ">", "="))):
-            raise ValueError("must be a value, a list of values, or limits like {min: 12}")
+    def _can_be_met(cls, condition: Any, info: ValidationInfo) -> Any:
+        if condition is None:
+            return None
+        domain = _find_domain(info.data)
+        condition = domain.check(condition)
+        if info.field_name == "until" and (when := info.data.get("when")) is not None:
+            values = [value for value in domain.list_examples(when, condition) if value is not None]
+            values += [None] * any(isinstance(part, HeaderCondition) and part.present for part in list_parts(when))
+            if not any(is_met(condition, value) and not is_met(when, value) for value in values):
+                raise ValueError("never resolves the alert: it needs a value that `when` does not include")
         return condition
+
+    @field_validator("episode_gap_s")
+    @classmethod
+    def _default_by_condition(cls, gap_s: float | None, info: ValidationInfo) -> float:
+        if gap_s is not None:
+            return gap_s
+        has_limit = bool(_list_limits(info.data.get("when")))
+        is_exempt = any(info.data.get(name) for name in ("until", "cooldown_s", "system", "image_types"))
+        return LIMIT_GAP_S if has_limit and not is_exempt else 0.0
 
     @model_validator(mode="after")
     def _is_complete(self) -> Self:
@@ -113,34 +166,45 @@ class AlertRule(FixedDocument):
             raise ValueError("`when` needs the `field` of the topic")
         if self.image_types and self.summary is None:
             raise ValueError("`image_types` needs `summary`")
-        if self.summary == "verdict" and not any(self.is_met(judgement.value) for judgement in Judgement):
-            raise ValueError("`when` is never met: a verdict is good, usable or bad")
+        if (self.by_cause and self.summary != "verdict") or (self.causes and not self.by_cause):
+            raise ValueError("`causes` needs `by_cause: true`, which needs `summary: verdict`")
         if self.analysis is None and self.model_fields_set & {"last_minutes", "settings"}:
             raise ValueError("`last_minutes` and `settings` need `analysis`")
         return self
 
     def is_met(self, value: Any) -> bool:
-        """Whether a value is a trouble."""
+        """Whether a value is a problem."""
         return self.when is None or is_met(self.when, value)
 
     def is_ended_by(self, value: Any) -> bool:
-        """Whether a value ends the trouble."""
+        """Whether a value is clear, so that it counts towards resolving the alert."""
         return not self.is_met(value) and (self.until is None or is_met(self.until, value))
 
     def counts(self, value: Any) -> bool:
         """Whether a value says anything. A missing one neither starts nor ends a trouble, unless the rule asks for it."""
         return value is not None or self.when is None or any(part.present is not None for part in self._conditions)
 
+    def is_within_episode(self, last_seen_at: datetime, moment: datetime) -> bool:
+        """Whether a moment follows the last sign of a problem closely enough to belong to its episode."""
+        return (moment - last_seen_at).total_seconds() <= (self.episode_gap_s or 0.0)
+
+    def make_key(self, subject: str) -> str:
+        """Return the key of its problem with a subject."""
+        return f"{self.trouble or self.name}: {subject[-130:]}".removesuffix(": ")
+
     @property
     def _conditions(self) -> list[HeaderCondition]:
-        parts = self.when if isinstance(self.when, list) else [self.when]
-        return [part for part in parts if isinstance(part, HeaderCondition)]
+        return [part for part in list_parts(self.when) if isinstance(part, HeaderCondition)]
 
     @property
     def limits(self) -> tuple[float, ...]:
         """The numbers in ``when``."""
-        ends = (end for part in self._conditions for end in (part.min, part.max))
-        return tuple(end for end in ends if end is not None and math.isfinite(end))
+        return _list_limits(self.when)
+
+    @property
+    def depends_on_focus(self) -> bool:
+        """Whether its values are meaningless in a focus sweep."""
+        return any(name.startswith(FOCUS_METRICS) for name in names_in(self.summary or "0"))
 
     @property
     def unlisted_names(self) -> list[str]:
@@ -174,6 +238,48 @@ class AlertRule(FixedDocument):
         return math.inf if self.system else 3600.0
 
 
+def _list_limits(condition: Any) -> tuple[float, ...]:
+    parts = (part for part in list_parts(condition) if isinstance(part, HeaderCondition))
+    return tuple(end for part in parts for end in (part.min, part.max) if end is not None and math.isfinite(end))
+
+
+def _is_numeric(name: str) -> bool:
+    if name in ExposureInfo.model_fields:
+        return float in Domain.from_header(name).types
+    return name in metric_catalogue() or bool(parts_of(name)[1])
+
+
+def _find_domain(fields: dict[str, Any]) -> Domain:
+    """Return the possible values of a rule's source, given the fields that were read so far."""
+    if formula := fields.get("summary"):
+        name = formula.strip()
+        if name == "verdict":
+            return Domain((str,), choices=GRADES)
+        if name in ExposureInfo.model_fields:
+            return Domain.from_header(name)
+        if not name.isidentifier() and " or " not in name:
+            return Domain((float,))
+        # A site's own payloads may also report texts.
+        return Domain((float, bool)) if all(map(_is_numeric, names_in(name))) else Domain()
+    if (series := fields.get("telemetry")) and series.take != "last":
+        return Domain((float,), minimum=0.0 if series.take in {"spread", "stddev"} else -math.inf)
+    if system := fields.get("system"):
+        return Domain((str,)) if system is SystemValue.EVICTION_POLICY else Domain((float,), minimum=0.0)
+    return Domain()
+
+
+def sort_by_dependency(rules: Sequence[AlertRule]) -> list[AlertRule]:
+    """Return rules with each one after its ``only_while``. Rules that depend on themselves are left out."""
+    names, ordered = {rule.name for rule in rules}, dict[str, AlertRule]()
+    while ready := [
+        rule
+        for rule in rules
+        if rule.name not in ordered and (rule.only_while in ordered or rule.only_while not in names)
+    ]:
+        ordered |= {rule.name: rule for rule in ready}
+    return list(ordered.values())
+
+
 def tolerance_rules(tile: str, *, low: float | None, high: float | None, why: str) -> list[AlertRule]:
     """Return the rule for the tolerance of a tile of the display; none for an unknown tile, which the display refuses."""
     metrics = {
@@ -192,6 +298,7 @@ def tolerance_rules(tile: str, *, low: float | None, high: float | None, why: st
         summary=" or ".join(metrics),
         image_types=tuple(kind for kind in ImageType if kind.is_calibration and page == "calibration"),
         when=[*below, *above],
+        episode_gap_s=1860.0,
         sentence=f"{{seq_num}}: {title} is out of tolerance: {{value}} {unit}".strip() + ".",
         text=why[:500],
     )

@@ -4,7 +4,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
-from pydantic import ValidationError, ValidationInfo, field_validator
+from pydantic import AliasChoices, Field, ValidationError, ValidationInfo, field_validator
 
 from rapid.base.text.known_names import misspelt, nearest
 from rapid.base.text.site_files import read_yaml
@@ -12,7 +12,7 @@ from rapid.base.text.wrong_values import line_of, refusal_of
 from rapid.documents import FixedDocument
 from rapid.errors import ConfigurationError
 from rapid.stores.alerts.receivers import Receiver
-from rapid.stores.alerts.rules import SOURCES, AlertRule
+from rapid.stores.alerts.rules import SOURCES, AlertRule, sort_by_dependency
 
 PACKAGED = Path(__file__).with_name("packaged_rules.yaml")
 
@@ -21,9 +21,17 @@ class AlertFile(FixedDocument):
     """Rules and addresses."""
 
     alerts: tuple[AlertRule, ...] = ()
-    tell: tuple[Receiver, ...] = ()
+    receivers: tuple[Receiver, ...] = Field(default=(), validation_alias=AliasChoices("receivers", "tell"))
+    max_exposure_age_s: float | None = Field(
+        default=3600.0, gt=0, description="Exposures that arrive later than this notify nobody [s]; null for no limit."
+    )
 
-    @field_validator("alerts", "tell", mode="before")
+    @property
+    def tell(self) -> tuple[Receiver, ...]:
+        """The former name of ``receivers``."""
+        return self.receivers
+
+    @field_validator("alerts", "receivers", mode="before")
     @classmethod
     def _complete(cls, entries: Any, info: ValidationInfo) -> Any:
         if isinstance(entries, list) and info.field_name == "alerts" and info.context:
@@ -52,8 +60,9 @@ def load_alerts(file: Path | None, *, tolerances: Iterable[AlertRule] = ()) -> A
     packaged = {rule.name: rule for rule in (*map(AlertRule.model_validate, read_yaml(PACKAGED)), *tolerances)}
     if file is None:
         return AlertFile(alerts=tuple(packaged.values()))
+    document = read_yaml(file, is_secret=True) or {}
     try:
-        own = AlertFile.model_validate(read_yaml(file, is_secret=True) or {}, context=packaged)
+        own = AlertFile.model_validate(document, context=packaged)
     except ValidationError as error:
         place, reason = refusal_of(error, file, AlertFile)
         raise ConfigurationError(f"{file.name}: {place.replace('.condition', '') or 'document'}", reason) from None
@@ -68,10 +77,16 @@ def load_alerts(file: Path | None, *, tolerances: Iterable[AlertRule] = ()) -> A
     for index, rule in enumerate(own.alerts):
         if rule.name in rules:
             raise refusal(f"{rule.name} is given twice", "alerts", index, "name")
-        if rule.only_while is not None and rule.only_while not in rules:
-            raise refusal(f"must name a rule above{nearest(rule.only_while, rules)}", "alerts", index, "only_while")
         rules[rule.name] = rule
-    for index, receiver in enumerate(own.tell):
-        if any(other.key == receiver.key for other in own.tell[:index]):
-            raise refusal("this address is given twice", "tell", index)
-    return AlertFile(alerts=tuple(rules.values()), tell=own.tell)
+    decidable = {rule.name for rule in sort_by_dependency(list(rules.values()))}
+    for index, rule in enumerate(own.alerts):
+        if rule.only_while is not None and rule.only_while not in rules:
+            raise refusal(f"must name another rule{nearest(rule.only_while, rules)}", "alerts", index, "only_while")
+        if rule.name not in decidable:
+            raise refusal("is never met, because the rules wait for each other", "alerts", index, "only_while")
+        if rule.only_while is not None and not set(rule.during) & set(rules[rule.only_while].during):
+            raise refusal(f"is never met: it has no state in common with {rule.only_while}", "alerts", index, "during")
+    for index, receiver in enumerate(own.receivers):
+        if any(other.key == receiver.key for other in own.receivers[:index]):
+            raise refusal("this address is given twice", "receivers" if "receivers" in document else "tell", index)
+    return own.model_copy(update={"alerts": tuple(rules.values())})

@@ -1,7 +1,7 @@
 """Alerts in the results store. A trouble has one open alert, whoever finds it."""
 
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -10,7 +10,7 @@ import sqlalchemy as sa
 from rapid.base.text.json_text import finite
 from rapid.definitions.camera.models import Camera
 from rapid.errors import BadRequestError, NotFoundError
-from rapid.stores.alerts.models import Alert, Severity, Trouble
+from rapid.stores.alerts.models import Alert, Resolution, Severity, Trouble
 from rapid.stores.results.alert_schema import alert as alerts
 from rapid.stores.results.alert_schema import alert_delivery
 from rapid.stores.results.sql import SqlStore, add_row, naive, text_of
@@ -25,6 +25,10 @@ MAX_LISTED = 2000
 FIRST_USE = 0
 """Stands for an alert in the record of deliveries, with the time at which an address was added."""
 
+DETAILS = ("resolution", "reopened_at", "raised_at", "first_key")
+TROUBLE_DETAILS = ("action", "components", "last_met_at", "is_provisional", "is_recovering", "is_relapse")
+"""Fields that are stored in a column of their own, because earlier releases refuse a document that has them."""
+
 _A, _D = alerts.c, alert_delivery.c
 _IS_OPEN = _A.over_at.is_(None)
 
@@ -38,19 +42,34 @@ class AlertStore(SqlStore):
     """The alerts of all cameras. Lists have the newest first, and no readings."""
 
     def reconcile(
-        self, camera: str, troubles: Iterable[Trouble], *, now: datetime, day_obs: int | None = None
+        self,
+        camera: str,
+        troubles: Iterable[Trouble],
+        *,
+        now: datetime,
+        day_obs: int | None = None,
+        resolutions: Mapping[str, Resolution] | None = None,
     ) -> list[Alert]:
-        """Start, change and end alerts so that the open ones are those of the present troubles; return the changed ones."""
+        """Start, change and resolve alerts so that those of the present problems fire; return the changed ones."""
         present = {trouble.key: trouble for trouble in troubles}
         changed = []
         with self._begin("cannot write alerts") as connection:
             self._lock(connection, ALERT_LOCK)
-            for known in map(_alert_of, connection.execute(_select(camera, _IS_OPEN, whole=True)).fetchall()):
-                trouble = present.pop(known.trouble.key, None)
-                alert = known.model_copy(update={"over_at": now}) if trouble is None else known.continued(trouble)
+            firing = [_alert_of(row) for row in connection.execute(_select(camera, _IS_OPEN, whole=True))]
+            own = {alert.id: present.pop(alert.trouble.key, None) for alert in firing}
+            for known in firing:
+                if trouble := own[known.id] or pop_final(known.trouble, present):
+                    alert = known.continued(trouble, now=now)
+                else:
+                    resolution = (resolutions or {}).get(known.trouble.key)
+                    alert = known.model_copy(update={"over_at": now, "resolution": resolution})
                 if alert != known:
                     changed.append(_replace(connection, alert))
             for trouble in present.values():
+                same_key = _select(camera, _A.trouble == trouble.key).limit(1)
+                if trouble.is_relapse and (last := connection.execute(same_key).first()):
+                    changed.append(_replace(connection, _alert_of(last).reopened(trouble, now=now)))
+                    continue
                 alert = Alert(id=0, camera=camera, trouble=trouble, begun_at=now, day_obs=day_obs)
                 changed.append(alert.model_copy(update={"id": add_row(connection, alerts, _row(alert))}))
         return changed
@@ -120,12 +139,21 @@ class AlertStore(SqlStore):
         return [_alert_of(row) for row in self._fetch(statement)]
 
 
+def pop_final(provisional: Trouble, new: dict[str, Trouble]) -> Trouble | None:
+    """Remove and return the new problem that continues a provisional one under the cause of its final verdict."""
+    for trouble in new.values() if provisional.is_provisional else ():
+        if trouble.group == provisional.group and provisional.exposure_id in trouble.exposures:
+            return new.pop(trouble.key)
+    return None
+
+
 def _open_since(moment: datetime) -> sa.ColumnElement[bool]:
     return sa.or_(_IS_OPEN, _A.over_at >= naive(moment))
 
 
 def _select(camera: str, *conditions: sa.ColumnElement[bool], whole: bool = False) -> sa.Select[Any]:
-    statement = sa.select(_A.id, text_of(_A.document), _A.readings if whole else sa.null().label("readings"))
+    readings = _A.readings if whole else sa.null().label("readings")
+    statement = sa.select(_A.id, text_of(_A.document), _A.details, readings)
     return statement.where(_A.camera == camera, *conditions).order_by(_A.id.desc()).limit(MAX_LISTED)
 
 
@@ -150,11 +178,16 @@ def _row(alert: Alert) -> dict[str, Any]:
         "begun_at": naive(alert.begun_at),
         "over_at": naive(alert.over_at),
         "readings": document["trouble"].pop("readings"),
+        "details": {name: document.pop(name) for name in DETAILS}
+        | {name: document["trouble"].pop(name) for name in TROUBLE_DETAILS},
         "document": document,
     }
 
 
 def _alert_of(row: sa.Row[Any]) -> Alert:
     document = json.loads(row.document)
+    details = row.details or {}
+    document |= {name: details[name] for name in DETAILS if name in details}
+    document["trouble"] |= {name: details[name] for name in TROUBLE_DETAILS if name in details}
     document["trouble"]["readings"] = row.readings or ()
     return Alert.model_validate({**document, "id": row.id})

@@ -1,6 +1,6 @@
 """Tables of the alerts, and of what other systems know of them."""
 
-from sqlalchemy import JSON, BigInteger, Column, DateTime, Index, Integer, String, Table
+from sqlalchemy import JSON, BigInteger, Column, DateTime, Index, Integer, String, Table, Text
 
 from rapid.stores.results.schema import camera_table, metadata
 
@@ -12,7 +12,27 @@ alert = camera_table(
     Column("document", JSON, nullable=False),
     Column("day_obs", Integer, nullable=True),
     Column("readings", JSON, nullable=True),
+    Column("details", JSON, nullable=True),
     Index("ix_alert_over", "camera", "over_at"),
+)
+
+night_state = camera_table(
+    "night_state",
+    Column("state", String(16), nullable=False),
+    Column("reason", Text, nullable=False),
+    Column("by", String(200), nullable=False),
+    Column("at", DateTime, nullable=False),
+    Index("ix_night_state_camera", "camera", "at"),
+)
+
+alert_silence = camera_table(
+    "alert_silence",
+    Column("matches", String(200), nullable=False),
+    Column("reason", Text, nullable=False),
+    Column("by", String(200), nullable=False),
+    Column("starts_at", DateTime, nullable=False),
+    Column("ends_at", DateTime, nullable=False),
+    Index("ix_alert_silence_end", "camera", "ends_at"),
 )
 
 alert_delivery = Table(

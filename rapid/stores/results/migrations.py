@@ -40,6 +40,7 @@ ADDITIONS: Mapping[str, Callable[[sa.Connection], None] | None] = {
     "exposures of the sky": None,
     "verdicts of observers": None,
     "index of the trends' days": None,
+    "episodes, silences and states of nights": None,
 }
 """Tables and columns that came after `NEWEST`, by a name for each change, oldest first; with a function that fills them
 from the stored results, if they belong there. Earlier releases continue writing rows without them: a new column may be

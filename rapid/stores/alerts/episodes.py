@@ -1,0 +1,58 @@
+"""Episodes: the periods during which a problem lasts, however often it crosses its limit.
+
+An alert resolves after a rule's ``resolve_after`` clear readings. If the problem returns within ``episode_gap_s``, that
+is a *relapse*: the same alert fires again, and then resolves only after a whole gap without the problem.
+"""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+
+from rapid.stores.alerts.models import Reading, Trouble
+from rapid.stores.alerts.rules import AlertRule
+
+
+@dataclass
+class Episode:
+    """The last episode of a problem.
+
+    Attributes
+    ----------
+    last_seen_at
+        Time of its last reading that was not clear; None if the rule joins no episodes.
+    """
+
+    trouble: Trouble
+    is_firing: bool
+    last_seen_at: datetime | None
+
+    def extend(self, rule: AlertRule, readings: Iterable[Reading]) -> None:
+        """Prolong the episode by the readings that are not clear and follow closely enough."""
+        for reading in readings:
+            if self.last_seen_at is None or reading.at <= self.last_seen_at or rule.is_ended_by(reading.value):
+                continue
+            if self.is_firing or rule.is_within_episode(self.last_seen_at, reading.at):
+                self.last_seen_at = reading.at
+
+    def includes(self, trouble: Trouble) -> bool:
+        """Return whether a problem belongs to this episode."""
+        return bool(self.last_seen_at and trouble.last_met_at and trouble.last_met_at <= self.last_seen_at)
+
+    def is_held(self, rule: AlertRule, now: datetime) -> bool:
+        """Return whether the alert keeps firing although its readings are clear, because it has relapsed before."""
+        return bool(self.trouble.is_relapse and self.last_seen_at and rule.is_within_episode(self.last_seen_at, now))
+
+
+def find_unresolved(rule: AlertRule, readings: Sequence[Reading]) -> list[Reading]:
+    """Return the readings from the first one that is not clear after the rule was last resolved or expired."""
+    row: list[Reading] = []
+    n_clear = 0
+    for reading in readings:
+        if row and rule.summary is not None and (reading.at - row[-1].at).total_seconds() > rule.max_age_s:
+            row = []
+        n_clear = n_clear + 1 if rule.is_ended_by(reading.value) else 0
+        if n_clear >= rule.resolve_after:
+            row = []
+        elif row or not n_clear:
+            row.append(reading)
+    return row

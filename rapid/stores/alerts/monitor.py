@@ -1,0 +1,121 @@
+"""Turn a camera's exposures and the state of its night into readings for the rule engine.
+
+The head and ``rapid alerts try`` both use this class, so they find the same episodes. It has no clock and no I/O.
+"""
+
+from collections.abc import Iterable, Sequence
+from datetime import datetime, timedelta
+
+from rapid.definitions.camera.models import Camera
+from rapid.stores.alerts.amplifiers import DeadAmplifiers
+from rapid.stores.alerts.decide import RuleEngine
+from rapid.stores.alerts.exposures import Exposure, RecentExposures
+from rapid.stores.alerts.models import Alert, Trouble
+from rapid.stores.alerts.night_state import NightState, NightStateChange
+from rapid.stores.alerts.rules import AlertRule, SystemValue
+
+MAX_LATENCY_S = 60.0
+"""Time allowed between the end of an exposure and its summary, in seconds."""
+
+
+class Monitor:
+    """The state from which a camera's alerts are decided.
+
+    Parameters
+    ----------
+    alerts
+        The last alert of each problem, so that a restart continues them.
+    history
+        The exposures before the start.
+    """
+
+    def __init__(
+        self,
+        camera: Camera,
+        rules: Sequence[AlertRule],
+        *,
+        now: datetime,
+        alerts: Sequence[Alert] = (),
+        history: Iterable[Exposure] = (),
+    ) -> None:
+        self.engine = RuleEngine(rules, alerts)
+        self.recent = RecentExposures(camera)
+        self.night = NightStateChange()
+        self._amps = DeadAmplifiers(camera)
+        self._amp_rules = {rule.name for rule in rules if rule.system is SystemValue.N_NEW_DEAD_AMPS}
+        self._interrupted_at: datetime | None = None
+        reported = [alert for alert in alerts if alert.trouble.rule in self._amp_rules]
+        reported_in = {alert.trouble.exposure_id for alert in reported}
+        for exposure in sorted(history, key=lambda exposure: (exposure.is_master, exposure.taken_at)):
+            self.recent.add(exposure, now=now)
+            self._amps.add(exposure, is_news=exposure.is_current and exposure.exposure_id not in reported_in)
+        for alert in reported:
+            if alert.is_open and alert.trouble.readings:
+                self._amps.restore(alert.trouble.readings[-1], alert.trouble.components)
+        self.update_readings()
+
+    def add_exposure(self, exposure: Exposure, *, now: datetime) -> None:
+        """Add an exposure, and advance the clock of the exposures to it.
+
+        Call `decide`, `update_readings` and `decide` again. The first decision ends the alerts that have expired before
+        this exposure, which matters when a night is processed faster than it was observed.
+        """
+        self.recent.add(exposure, now=now)
+        newest = self.recent.tonight[-1]
+        if newest.exposure_id == exposure.exposure_id:
+            self.engine.set_exposure_clock(newest)
+            self._amps.add(newest, is_news=newest.is_current)
+
+    def update_readings(self) -> None:
+        """Pass the exposures to the rules."""
+        self.engine.set_exposures(self.recent.tonight)
+        self.engine.set_system(SystemValue.N_NEW_DEAD_AMPS, self._amps.readings())
+
+    def set_night(self, change: NightStateChange) -> None:
+        """Set the state of the night."""
+        self.night, self.engine.night_state = change, change.state
+        if change.state is not NightState.OBSERVING:
+            self._interrupted_at = change.at
+        elif change.by:
+            self._interrupted_at = None
+
+    def find_resumption(self) -> NightStateChange | None:
+        """Return the change to record if an exposure of the sky has arrived since the night was paused or ended.
+
+        Calibrations do not resume a night, because they are taken with the dome closed.
+        """
+        newest = self._newest_of_sky()
+        if self.night.state is NightState.OBSERVING or self.night.at is None or newest is None:
+            return None
+        if not newest.is_current or newest.known_at <= self.night.at:
+            return None
+        return NightStateChange(reason=f"Resumed by exposure {newest.exposure_id}.", at=newest.known_at)
+
+    def measure_silence(self, now: datetime, *, arrived_at: datetime | None = None) -> None:
+        """Update the number of cadences without an image."""
+        if self.night.by and self.night.at and self.recent.tonight:
+            # Somebody who resumes the night needs time for the first exposure.
+            arrived_at = max(arrived_at or self.recent.tonight[-1].known_at, self.night.at)
+        reading = self.recent.missed_cadences(now, arrived_at=arrived_at)
+        if self._was_last_exposure():
+            reading = reading.model_copy(update={"value": 0, "detail": ""})
+        self.engine.set_system(SystemValue.MISSED_CADENCES, {"": reading})
+
+    def _was_last_exposure(self) -> bool:
+        """Whether the newest exposure had begun before the night was interrupted, so that no further one is expected."""
+        newest = self._newest_of_sky()
+        if newest is None or self._interrupted_at is None:
+            return False
+        return newest.known_at - timedelta(seconds=newest.duration_s + MAX_LATENCY_S) < self._interrupted_at
+
+    def _newest_of_sky(self) -> Exposure | None:
+        return next((exposure for exposure in reversed(self.recent.tonight) if exposure.is_sky), None)
+
+    def decide(self, now: datetime) -> list[Trouble]:
+        """Return the present problems."""
+        return [
+            trouble.model_copy(update={"components": self._amps.list_names(trouble.exposure_id)})
+            if trouble.rule in self._amp_rules
+            else trouble
+            for trouble in self.engine.decide(now)
+        ]

@@ -1,0 +1,60 @@
+"""The state of the night: observing, paused or ended. Every change is a row in the results store."""
+
+from datetime import datetime
+from enum import StrEnum
+
+import sqlalchemy as sa
+from pydantic import Field
+
+from rapid.documents import FixedDocument
+from rapid.stores.results.alert_schema import night_state as changes
+from rapid.stores.results.sql import SqlStore, add_row, naive, record_of, row_of
+
+MAX_REASON = 500
+
+NIGHT_STATE = "night_state"
+"""The value of ``what`` in the events that announce a change."""
+
+
+class NightState(StrEnum):
+    """Whether exposures are expected."""
+
+    OBSERVING = "observing"
+    PAUSED = "paused"
+    """Observing is interrupted, for example by the weather."""
+
+    ENDED = "ended"
+
+
+class NightStateChange(FixedDocument):
+    """The state of the night, and who set it."""
+
+    state: NightState = NightState.OBSERVING
+    reason: str = Field(default="", max_length=MAX_REASON, description="For example: high humidity.")
+    by: str = Field(default="", description="Who set it; empty if an exposure resumed the night.")
+    at: datetime | None = Field(default=None, description="UTC; null if the state was never set.")
+
+    def to_event(self) -> dict[str, object]:
+        """Return the data of its event. The key ``alert`` makes pages and publishers of all releases look again."""
+        return {"what": NIGHT_STATE, "alert": None, "status": NIGHT_STATE, "state": self.state.value}
+
+
+class NightStateStore(SqlStore):
+    """The changes of the night's state of all cameras."""
+
+    def current(self, camera: str) -> NightStateChange:
+        """Return the present state."""
+        rows = self._fetch(sa.select(changes).where(changes.c.camera == camera).order_by(changes.c.id.desc()).limit(1))
+        return record_of(NightStateChange, rows[0]) if rows else NightStateChange()
+
+    def put(self, camera: str, change: NightStateChange) -> NightStateChange:
+        """Record a change, and return it."""
+        with self._begin("cannot write the state of the night") as connection:
+            add_row(connection, changes, row_of(changes, change, camera=camera, by=change.by[:200]))
+        return change
+
+    def between(self, camera: str, start: datetime, end: datetime) -> list[NightStateChange]:
+        """Return the changes in a time span, oldest first."""
+        during = changes.c.camera == camera, changes.c.at >= naive(start), changes.c.at < naive(end)
+        rows = self._fetch(sa.select(changes).where(*during).order_by(changes.c.id))
+        return [record_of(NightStateChange, row) for row in rows]
