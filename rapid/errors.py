@@ -155,6 +155,22 @@ class SharedBeginError(RawError):
     code = "raw_same_begin"
 
 
+class ProcessedCopyError(RawError):
+    """A file is a processed copy of a raw that has arrived too."""
+
+    code = "raw_processed_copy"
+
+
+class StackError(RawError):
+    """A file is a stack or a master calibration, not an exposure."""
+
+    code = "raw_stack"
+
+
+OTHER_FILE_CODES = frozenset({WrongCameraError.code, ProcessedCopyError.code, StackError.code})
+"""Codes of files that are sound, but no raws of the camera. They are listed, and are not errors."""
+
+
 class BadNameError(RawError):
     """A raw has a name that is not valid UTF-8, so it cannot be reported."""
 

@@ -19,6 +19,7 @@ from rapid.definitions.exposure.common_keys import (
 from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.naming import parse_raw_name
+from rapid.definitions.exposure.processing_signs import is_stack
 from rapid.definitions.exposure.times import is_time_scale
 from rapid.definitions.exposure.translate import Translator, image_type_of
 from rapid.definitions.exposure.values import Values
@@ -71,6 +72,8 @@ def header_lines(files: Sequence[Sample], values: Values, preset: str, known: Kn
     lines = ["headers:", f"  preset: {preset}", *(f"  {key}: {flow(value)}" for key, value in known.headers.items())]
     if "seq_num" not in known.headers:
         lines.append(_numbers(files))
+    if 2 * sum(is_stack(Values(header_of(one))) for _, one in files) < len(files):
+        lines.append("  skip_stacks: true  # images that other programs have combined are not exposures")
     if "begin" not in known.headers:
         lines += _time_lines(known_keys(files[:1]))
     if values.text(*EXPOSURE_TIME_KEYS) is None:
@@ -152,4 +155,4 @@ def _numbers(files: Sequence[Sample]) -> str:
     names = [parse_raw_name(path.name) for path, _ in files]
     if all(name is not None and name.seq_num is not None for name in names):
         return "  number_by: header  # as the files' names do"
-    return "  number_by: time  # of exposures that begin a second or more apart"
+    return "  number_by: time  # the second of the observing day, or the next free number"

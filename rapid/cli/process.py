@@ -16,6 +16,7 @@ from rapid.errors import RapidError, WrongCameraError
 if TYPE_CHECKING:
     from rapid.definitions.camera.models import Camera
     from rapid.definitions.exposure.models import ExposureInfo
+    from rapid.outside.arrival.exposure_numbers import ExposureNumbers
 
 
 def process(
@@ -51,11 +52,13 @@ def process(
     failed = False
     earlier: dict[tuple[str, int, int], tuple[str, Any, str]] = {}
     said: set[str] = set()
+    numbers: dict[str, ExposureNumbers] = {}
     for uri, read, used in (raw for path in files for raw in _raws_of(path, expected, said)):
         try:
             data = read()
+            numbered = _numbered(uri, used, data, numbers)
             with showing_compilations():
-                run = runner.run(RawInput(uri=uri, data=data), pipeline=wanted, camera=used)
+                run = runner.run(RawInput(uri=numbered, data=data), pipeline=wanted, camera=used)
             _check_id(run.frame.info, uri, run.result.provenance.raw_sha256, earlier, camera=used)
             if write_images is not None:
                 run.result.products.update(_write_images(run, write_images))
@@ -95,6 +98,16 @@ def _raws_of(
         yield str(path), lambda: data, camera
     for uri in parts:
         yield uri, partial(cut_out, data, split_uri(uri)[2]), camera
+
+
+def _numbered(uri: str, camera: "Camera | None", data: bytes, numbers: "dict[str, ExposureNumbers]") -> str:
+    """Return a raw's URI with a sequence number of its own, if an earlier exposure began in the same second."""
+    from rapid.definitions.camera.store import load_camera
+    from rapid.definitions.exposure.formats import format_of
+    from rapid.outside.arrival.exposure_numbers import ExposureNumbers
+
+    camera = camera or load_camera(format_of(uri).read(data, uri=uri, camera=None).info.camera)
+    return numbers.setdefault(camera.name, ExposureNumbers(camera)).uri_of(uri)
 
 
 def _from_preset(path: Path, said: set[str]) -> "Camera | None":

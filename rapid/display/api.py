@@ -148,7 +148,7 @@ def api_routes(settings: DisplaySettings, archive: Archive, reader: Reader, hub:
     @router.get("/api/quarantine", tags=["failures"], summary="Raws that could not be read")
     async def quarantine() -> QuarantineView:
         """Return quarantined raws with the reason, newest first."""
-        return QuarantineView(records=await archive.quarantine())
+        return QuarantineView(records=await archive.quarantine(), other_files=await archive.other_files())
 
     @router.get("/api/failures", tags=["failures"], summary="Jobs that failed for good")
     async def failures() -> FailuresView:

@@ -76,6 +76,7 @@ from rapid.display.nightlog import log_routes
 from rapid.display.page_addresses import reading_addresses
 from rapid.display.pages import alert_page_routes, page_routes, wants_page, watch_page_routes
 from rapid.display.parameters import check_parameters
+from rapid.display.path_prefix import PathPrefix
 from rapid.display.reader import Reader
 from rapid.display.report import report_routes
 from rapid.display.settings import DisplaySettings
@@ -245,6 +246,8 @@ def create_app(
     app.add_middleware(DetectorNames, camera=camera)
     if others:
         app.add_middleware(OtherCameras, first=settings.camera, others=others)
+    if settings.base_path:
+        app.add_middleware(PathPrefix, prefix=settings.base_path)
     nightlog = NightLog(results.engine)
     app.include_router(api_routes(settings, archive, reader, hub, nightlog))
     app.include_router(image_routes(pictures))

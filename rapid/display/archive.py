@@ -244,7 +244,11 @@ class Archive:
 
     async def quarantine(self) -> list[QuarantineRecord]:
         """Return quarantined raws, newest first."""
-        return await self._reader.ask_results(lambda: self._results.quarantined(self.camera.name))
+        return await self._reader.ask_results(lambda: self._results.quarantined(self.camera.name, are_errors=True))
+
+    async def other_files(self) -> list[QuarantineRecord]:
+        """Return files of other cameras, processed copies and stacks, newest first."""
+        return await self._reader.ask_results(lambda: self._results.quarantined(self.camera.name, are_errors=False))
 
     async def failures(self, exposure_id: int | None = None) -> list[FailureView]:
         """Return failed jobs, newest first: those in the store, and newer dead letters on the board."""
@@ -281,7 +285,9 @@ class Archive:
         if kept is not None and kept[0] == stamp:
             return kept[1]
         summaries = await self._reader.summaries_of(day_obs)
-        raws = await self._reader.ask_results(lambda: self._results.quarantined(camera, limit=None, day_obs=day_obs))
+        raws = await self._reader.ask_results(
+            lambda: self._results.quarantined(camera, limit=None, day_obs=day_obs, are_errors=True)
+        )
 
         def add_up() -> list[ExposureRow]:
             night = LiveNight(self._reader.names, day_obs=day_obs, camera=self._reader.camera)

@@ -20,6 +20,7 @@ from rapid.display.rows import medians as medians
 from rapid.display.rows import state_of as state_of
 from rapid.display.tracks import UNREADABLE, Track
 from rapid.display.tracks import Batch as Batch
+from rapid.errors import OTHER_FILE_CODES
 from rapid.stores.nightlog.night import lean
 from rapid.stores.results.models import SETTLED as SETTLED
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary, QuarantineRecord, Scalar
@@ -131,6 +132,8 @@ class LiveNight:
         changed: dict[int, list[DetectorCell]] = {}
         self._unplaced = None
         for raw in raws:
+            if raw.code in OTHER_FILE_CODES and self.tracks:
+                continue  # without any exposure, it may explain why: the wrong camera was chosen
             if raw.exposure is None or raw.detector is None:
                 self._unplaced = self._unplaced or raw
                 continue
@@ -253,7 +256,7 @@ class LiveNight:
         raw, newest = self._unplaced, self.tracks.get(self.newest or 0)
         if raw is None or (newest and newest.first_seen and newest.first_seen > as_utc(raw.quarantined_at)):
             return None
-        return f"{raw.uri.rpartition('/')[2]} cannot be read: {raw.reason}"
+        return f"{raw.uri.rpartition('/')[2]} {'is not processed' if raw.code in OTHER_FILE_CODES else 'cannot be read'}: {raw.reason}"
 
     def rows(self) -> list[ExposureRow]:
         """Return every exposure as a row, newest first."""

@@ -62,6 +62,9 @@ class ExposureRow(Document):
     is_sky: bool = Field(default=True, description="Whether it shows the sky and is not a calibration.")
     physical_filter: str | None = None
     object_name: str | None = None
+    file_name: str | None = Field(
+        default=None, description="Name of its raw; * stands for the detector if each has a file."
+    )
     program: str | None = None
     begin: datetime | None = Field(default=None, description="Start of the exposure, TAI.")
     end: datetime | None = Field(default=None, description="End of the exposure, TAI.")
@@ -244,6 +247,9 @@ class QuarantineView(Document):
     """Raws that could not be read, newest first."""
 
     records: list[QuarantineRecord]
+    other_files: list[QuarantineRecord] = Field(
+        default_factory=list, description="Files of other cameras, processed copies and stacks. They are not errors."
+    )
 
 
 class FailuresView(Document):

@@ -56,7 +56,7 @@ def night_as_csv(rows: Sequence[ExposureRow], log: Iterable[LogEntry] = ()) -> s
     metrics = sorted({key for row in rows for key in row.metrics})
     out = io.StringIO()
     writer = csv.writer(out, lineterminator="\n")
-    writer.writerow([*FACTS, *LOGGED, *JUDGED, *metrics])
+    writer.writerow([*FACTS, *LOGGED, *JUDGED, "file_name", *metrics])
     for row in reversed(rows):
         facts = row.model_dump(mode="json", include=set(FACTS))
         values = [
@@ -66,6 +66,7 @@ def night_as_csv(rows: Sequence[ExposureRow], log: Iterable[LogEntry] = ()) -> s
             row.headline.mark.value,
             row.headline.reason,
             utc_of_tai(row.begin),
+            row.file_name,
             *(row.metrics.get(key) for key in metrics),
         ]
         writer.writerow([safe_cell(value) for value in values])

@@ -1,5 +1,6 @@
 """The HTML pages. The server renders them with their data, and the scripts in ``static/js`` update them."""
 
+import asyncio
 import json
 from collections.abc import Awaitable, Callable, Mapping
 from datetime import UTC, datetime
@@ -16,6 +17,7 @@ from payloads.analyses import analysis_names
 from rapid.board.dispatch.models import WorkerMode
 from rapid.board.requests.models import Combine, RequestPriority
 from rapid.definitions.calib_kinds import CALIB_KINDS
+from rapid.definitions.camera.store import guesses_of
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.spellings import parse_day
 from rapid.definitions.exposure.times import leap_seconds
@@ -26,10 +28,10 @@ from rapid.display.archive import Archive
 from rapid.display.models import ExposureView, NowView, TileView
 from rapid.display.page_addresses import page_address, reading_addresses
 from rapid.display.settings import DisplaySettings
-from rapid.errors import NotFoundError
+from rapid.errors import NotFoundError, RapidError
 from rapid.stores.alerts.models import Alert
 from rapid.stores.nightlog.models import Flag
-from rapid.stores.results.models import Scalar
+from rapid.stores.results.models import QuarantineRecord, Scalar
 
 DASH = "—"
 
@@ -138,6 +140,14 @@ def _other_day(settings: DisplaySettings, page: str) -> Response | None:
     return RedirectResponse(f"{settings.base_path}/{page}/{day}{query}", status_code=307)
 
 
+async def _other_files(archive: Archive) -> list[QuarantineRecord]:
+    """Return the files that are no raws of the camera; none during an outage, when the Cluster page must still open."""
+    try:
+        return await asyncio.wait_for(archive.other_files(), 1.0)
+    except (RapidError, TimeoutError):
+        return []
+
+
 def _pipelines() -> list[str]:
     """Return the pipelines for exposures; those that build calibs are left out."""
     book = default_book()
@@ -199,6 +209,8 @@ def page_routes(settings: DisplaySettings, archive: Archive) -> APIRouter:
     router = _router(archive)
     page = _Pages(settings, archive)
 
+    n_guesses = len(guesses_of(settings.camera)[1])
+
     @router.get("/")
     async def first_page(request: Request) -> Response:
         """Show *Now*; all cameras if this display has several, unless the address asks for a part of *Now*."""
@@ -216,6 +228,7 @@ def page_routes(settings: DisplaySettings, archive: Archive) -> APIRouter:
             "row": row,
             "headline": view.headline,
             "problem": view.problem,
+            "n_guesses": n_guesses,
             "tiles": tiles,
             "n_tiles": sum(not tile.is_optional or value != DASH for tile, value in tiles),
         }
@@ -272,6 +285,7 @@ def watch_page_routes(settings: DisplaySettings, archive: Archive) -> APIRouter:
     """Return the routes of the other pages: focus, calibrations, cluster, campaigns, night log."""
     router = _router(archive)
     page = _Pages(settings, archive)
+    camera_file, guesses = guesses_of(settings.camera)
     key = archive.camera.headers.focus
     focuser = key and {"unit": key.unit_name, "mm": key.unit_mm}
 
@@ -290,7 +304,8 @@ def watch_page_routes(settings: DisplaySettings, archive: Archive) -> APIRouter:
 
     @router.get("/cluster")
     async def cluster() -> Response:
-        return page("cluster")
+        shown = {"camera_file": camera_file, "guesses": guesses, "other_files": await _other_files(archive)}
+        return page("cluster", shown=shown)
 
     @router.get("/system")
     async def system(request: Request) -> Response:

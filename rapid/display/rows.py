@@ -85,6 +85,7 @@ def make_row(
         is_sky=is_of_sky(main.image_type, info),
         physical_filter=facts.physical_filter,
         object_name=facts.object_name,
+        file_name=facts.file_name,
         program=facts.program,
         begin=info.get("begin"),
         end=info.get("end"),

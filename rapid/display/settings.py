@@ -96,6 +96,11 @@ class DisplayOptions(BaseModel):
         default_factory=dict,
         description="Addresses of the site's other displays, by camera, for the page of all cameras. JSON in the environment.",
     )
+    base_path: str = Field(
+        default="",
+        pattern=r"^(/[\w.~-]+)*$",
+        description="Path prefix of the display behind a reverse proxy, e.g. /rapid.",
+    )
     image_viewer: str = Field(
         default="",
         description="Address of an exposure in the site's own image viewer; {camera}, {day_obs}, {seq_num} and {exposure_id} "
@@ -156,6 +161,11 @@ class DisplayOptions(BaseModel):
             _check_address(address)
         return pages
 
+    @field_validator("base_path", mode="before")
+    @classmethod
+    def _with_usual_slashes(cls, prefix: object) -> object:
+        return f"/{prefix.strip('/')}".removesuffix("/") if isinstance(prefix, str) else prefix
+
     @field_validator("other_displays", "viewer_links")
     @classmethod
     def _are_addresses(cls, displays: dict[str, str]) -> dict[str, str]:
@@ -204,9 +214,6 @@ class DisplaySettings(DisplayOptions):
     )
     thresholds: Path | None = Field(default=None, description="A site's own thresholds for verifications (YAML).")
     requirements: Path | None = Field(default=None, description="A site's own requirements on exposures (YAML).")
-    base_path: str = Field(
-        default="", pattern=r"^(/[^/?#]+)*$", description="Path prefix of the pages, without a slash at its end."
-    )
 
     @property
     def now_address(self) -> str:

@@ -62,7 +62,7 @@ class OtherCameras:
             if scope["type"] == "http" and (path == base or path.startswith(f"{base}/")):
                 # Without a slash at its end, a camera's address is not a path of its application.
                 inside = {**scope, "root_path": base, "path": f"{base}/" if path == base else path}
-                await other(inside, receive, _with_base(send, base))
+                await other(inside, receive, with_base(send, base))
                 return
         own = f"{root}/{self._first}"
         if scope["type"] == "http" and (path == own or path.startswith(f"{own}/")):
@@ -71,7 +71,7 @@ class OtherCameras:
         await self._app(scope, receive, send)
 
 
-def _with_base(send: Send, base: str) -> Send:
+def with_base(send: Send, base: str) -> Send:
     """Return a sender that adds the camera's prefix to addresses in headers, because routes do not know it."""
 
     def complete(name: bytes, value: bytes) -> bytes:

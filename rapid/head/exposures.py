@@ -11,13 +11,13 @@ import time
 from collections import OrderedDict
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
-from hashlib import blake2b
 
 import structlog
 
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.recent import Recent
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.formats import parse_name
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.times import order_taken
@@ -25,6 +25,7 @@ from rapid.errors import RapidError
 from rapid.head.decide import Choice
 from rapid.outside.arrival.arrival_filter import Novelty, compare_raws
 from rapid.outside.arrival.compressed_copies import compressed_uris, uncompressed_uri
+from rapid.outside.arrival.fingerprint import digest_of_uri
 from rapid.outside.arrival.listing import detector_of
 from rapid.outside.arrival.models import Content, RawHeader
 from rapid.stores.exclusions.decide import Excluded
@@ -56,19 +57,25 @@ class PostedExposure:
     def __init__(self, posted: PostedRaws) -> None:
         self.posted = posted
 
-    def is_replaced_by(self, place: Place, content: Content) -> bool:
-        """Whether a raw was posted with other content than it has now."""
+    def compare(self, place: Place, content: Content) -> Novelty:
+        """Return the relation of a raw to the one that was posted for its detector."""
         before = self.posted.contents.get(_name_of(place))
         if before is None:
-            return False
+            return Novelty.NEW
         plain = uncompressed_uri(content.uri)
-        uri = next((one for one in (content.uri, plain, *compressed_uris(plain)) if _digest(one) == before.place), "")
-        return compare_raws(content, Content(uri, before.size_bytes, before.mark, before.ends)) is Novelty.REPLACEMENT
+        uri = next(
+            (one for one in (content.uri, plain, *compressed_uris(plain)) if digest_of_uri(one) == before.place), ""
+        )
+        return compare_raws(content, Content(uri, before.size_bytes, before.mark, before.ends))
+
+    def is_replaced_by(self, place: Place, content: Content) -> bool:
+        """Whether a raw has other pixels than the one that was posted for its detector."""
+        return self.compare(place, content) is Novelty.REPLACEMENT
 
     def add(self, pipelines: Collection[str], contents: Mapping[Place, Content]) -> bool:
         """Add posted raws; return whether anything is new."""
         added = {
-            _name_of(place): StoredContent(one.size_bytes, one.mark, one.ends, _digest(one.uri))
+            _name_of(place): StoredContent(one.size_bytes, one.mark, one.ends, digest_of_uri(one.uri))
             for place, one in contents.items()
         }
         before = self.posted
@@ -114,6 +121,8 @@ class OpenExposure:
     """Its posted raws, including those of earlier heads; None if not yet read from the store."""
     replaced: set[str] = field(default_factory=set)
     """URIs of raws that replace earlier ones and are not processed yet."""
+    not_retaken: set[str] = field(default_factory=set)
+    """Those of them that are no new exposure: header updates, and originals of processed copies."""
     is_posted: bool = False
     """Whether the batches of its first raws are on the board."""
 
@@ -121,6 +130,16 @@ class OpenExposure:
     def info(self) -> ExposureInfo | None:
         """Facts from the first raw; None if only the list of sensors has arrived."""
         return self.first.info if self.first else None
+
+    @property
+    def file_name(self) -> str | None:
+        """Name of the first raw's file, with ``*`` in place of the detector's name."""
+        if self.first is None:
+            return None
+        file = split_uri(self.first.uri)[0]
+        file = file.partition("?")[0] if "://" in file else file
+        name = file.rpartition("/")[2]
+        return name.replace(self.first.info.detector_name, "*")
 
 
 class Exposures:
@@ -219,6 +238,10 @@ class PostedMemory:
                 self._done[exposure_id] = posted.contents if is_done else {}
             return self._done[exposure_id]
 
+    def posted_in_night(self, day_obs: int) -> dict[int, PostedRaws]:
+        """Return the posted raws of an observing day, by exposure id. Called in the source's thread."""
+        return self._stored.of_night(self._camera.name, day_obs)
+
     async def read(self, exposure_id: int) -> PostedExposure:
         """Return the posted raws of an exposure."""
         waiting = self._unwritten.get(exposure_id)
@@ -232,7 +255,16 @@ class PostedMemory:
         Called before they are posted: if this head dies, replaced raws are still noticed.
         """
         before = exposure.before = exposure.before or await self.read(exposure.exposure_id)
-        exposure.replaced |= {one.uri for place, one in exposure.fresh.items() if before.is_replaced_by(place, one)}
+        for place, content in list(exposure.fresh.items()):
+            novelty = before.compare(place, content)
+            if novelty is Novelty.PROCESSED_COPY:
+                del exposure.fresh[place]  # the record of the raw stays
+            elif novelty in {Novelty.HEADER_UPDATE, Novelty.ORIGINAL} and content.uri not in exposure.replaced:
+                exposure.replaced.add(content.uri)
+                exposure.not_retaken.add(content.uri)
+                exposure.first = exposure.raws.get(place, exposure.first)
+            elif before.is_replaced_by(place, content):
+                exposure.replaced.add(content.uri)
         if before.add([], {place: one for place, one in exposure.fresh.items() if one.uri not in exposure.replaced}):
             await asyncio.to_thread(self._stored.put, self._camera.name, [(exposure.exposure_id, before.posted)])
         return before
@@ -273,7 +305,3 @@ class PostedMemory:
 
 def _name_of(place: Place) -> str:
     return f"{place[0]} guider" if place[1] else str(place[0])
-
-
-def _digest(uri: str) -> str:
-    return blake2b(uri.encode(errors="surrogateescape"), digest_size=4).hexdigest()

@@ -154,7 +154,7 @@ class FanOut:
             await self._quarantine.add(_set_aside_of(arrival, error))
             return None
         uri = uri_in_words(arrival.uri)
-        if uri in self._quarantine.problems and not await self._quarantine.release(uri, raw.info):
+        if uri in self._quarantine.problems and not await self._quarantine.release(uri, raw):
             return None
         self._metrics.arrivals.inc()
         self._unreadable.pop(uri, None)
@@ -187,6 +187,7 @@ class FanOut:
                 self._results.finished_detectors, self._camera.name, exposure.exposure_id, run=PROMPT
             )
         before = await self._memory.record_fresh(exposure)
+        info = exposure.info or info  # a header update has other values
         choice = await self._choice_for(exposure, info)
         to_redo: set[str] = set()
         plans = plan_batches(
@@ -212,6 +213,7 @@ class FanOut:
                 finished = batch.metrics_of(batch.results.keys() - again.keys())
             facts = {
                 **info_facts(info),
+                "file_name": exposure.file_name,
                 "posted_after_s": round(time.monotonic() - exposure.first_s, 3),
                 **exposure.excluded.facts,
             }
@@ -237,7 +239,8 @@ class FanOut:
                 )
             )
             if not receipt.created:
-                self._replaced.add(key, again, day_obs=info.day_obs, info=facts)
+                is_retaken = not exposure.not_retaken.issuperset(again.values())
+                self._replaced.add(key, again, day_obs=info.day_obs, info=facts, is_retaken=is_retaken)
                 to_redo |= set(again.values())
             if receipt.queued or receipt.created:
                 log.info(
@@ -274,6 +277,7 @@ class FanOut:
             self._replaced.when_taken(exposure_id, lambda: remember([], later))
         exposure.fresh.clear()
         exposure.replaced.clear()
+        exposure.not_retaken.clear()
 
     async def _choice_for(self, exposure: OpenExposure, info: ExposureInfo) -> Choice:
         """Return the choice for an exposure, made at its first raw (I9)."""

@@ -11,14 +11,15 @@ from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.identity import has_id_from_time
-from rapid.definitions.exposure.models import ExposureInfo
 from rapid.errors import (
+    OTHER_FILE_CODES,
     BadRecordError,
+    ProcessedCopyError,
     SharedBeginError,
 )
 from rapid.head.exposures import Exposures, OpenExposure
 from rapid.head.metrics import HeadMetrics
-from rapid.outside.arrival.models import RawQuarantined
+from rapid.outside.arrival.models import RawHeader, RawQuarantined
 from rapid.stores.results.models import LONGEST_REASON, DetectorState, QuarantineRecord
 from rapid.stores.results.store import ResultsStore
 
@@ -49,10 +50,14 @@ class Quarantine:
         records = await asyncio.to_thread(self._results.quarantined, self._camera.name, limit=100_000)
         self.problems = {record.uri: (record.code, record.reason) for record in records}
 
-    async def release(self, uri: str, info: ExposureInfo) -> bool:
+    async def release(self, uri: str, raw: RawHeader) -> bool:
         """Release a quarantined raw that can be read now; return False if it must stay."""
-        if self.problems[uri][0] == SharedBeginError.code and has_id_from_time(info, self._camera):
-            return False  # a head that starts finds it without the raw that was kept
+        # A head that starts may find such a file before the raw that was kept.
+        code = self.problems[uri][0]
+        if code == SharedBeginError.code and has_id_from_time(raw.info, self._camera):
+            return False
+        if code == ProcessedCopyError.code and raw.fingerprint is not None and raw.fingerprint.n_processing_signs:
+            return False
         del self.problems[uri]
         await asyncio.to_thread(self._results.release_quarantine, self._camera.name, uri)
         return True
@@ -74,7 +79,10 @@ class Quarantine:
             await self.settle(exposure)
 
     async def _record(self, raw: RawQuarantined, detector: int | None) -> None:
-        log.warning("raw quarantined", uri=raw.uri, code=raw.code, reason=raw.reason)
+        if raw.code in OTHER_FILE_CODES:
+            log.info("file is not a raw of this camera", uri=raw.uri, code=raw.code, reason=raw.reason)
+        else:
+            log.warning("raw quarantined", uri=raw.uri, code=raw.code, reason=raw.reason)
         self._metrics.quarantined.labels(code=raw.code).inc()
         record = QuarantineRecord(
             camera=self._camera.name,

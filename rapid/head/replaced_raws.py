@@ -51,11 +51,17 @@ class ReplacedRaws:
         self._server = ""
         self._wake = asyncio.Event()
 
-    def add(self, key: BatchKey, raws: Mapping[int, str], *, day_obs: int, info: Mapping[str, Any]) -> None:
-        """Add new raws, by detector, of a batch on the board, with the facts of the exposure from them."""
+    def add(
+        self, key: BatchKey, raws: Mapping[int, str], *, day_obs: int, info: Mapping[str, Any], is_retaken: bool = True
+    ) -> None:
+        """Add new raws, by detector, of a batch on the board, with the facts of the exposure from them.
+
+        Only an exposure that was taken again gets an entry in the night log.
+        """
         if raws:
+            if is_retaken:
+                self._days[key.exposure_id] = day_obs
             self._info[key] = info
-            self._days[key.exposure_id] = day_obs
             self._waiting.setdefault(key, {}).update(raws)
             self._wake.set()
 
@@ -114,7 +120,8 @@ class ReplacedRaws:
             log.info(
                 "replaced raws are processed again", exposure_id=key.exposure_id, n_raws=len(raws), n_queued=queued
             )
-            await self._write_night_log(key.exposure_id, frozenset(raws))
+            if key.exposure_id in self._days:
+                await self._write_night_log(key.exposure_id, frozenset(raws))
 
     async def _write_night_log(self, exposure_id: int, detectors: frozenset[int]) -> None:
         """Note replaced raws in the night log, with one entry per exposure."""

@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 
     from rapid.base.http.access import Access
     from rapid.definitions.camera.models import Camera
+    from rapid.outside.arrival.exposure_numbers import PostedNight
     from rapid.outside.arrival.models import IsDone
     from rapid.outside.arrival.source import RawSource
 
@@ -117,7 +118,7 @@ def checked_requirements(settings: RoleSettings) -> "Path | None":
     return settings.requirements.absolute() if settings.requirements else None
 
 
-def _open_source(settings: RoleSettings, camera: "Camera", is_done: "IsDone") -> "RawSource":
+def _open_source(settings: RoleSettings, camera: "Camera", is_done: "IsDone", posted: "PostedNight") -> "RawSource":
     """Return the source of raws: a directory, a bucket, or a Butler repository into which they are ingested."""
     from rapid.outside.arrival.recent_nights import skip_older
     from rapid.outside.arrival.source import open_source
@@ -125,7 +126,7 @@ def _open_source(settings: RoleSettings, camera: "Camera", is_done: "IsDone") ->
     if settings.oldest_night:
         is_done = skip_older(is_done, camera, settings.oldest_night)
     if not settings.raws.startswith("butler:"):
-        return open_source(settings.raws, camera=camera, is_done=is_done, own=settings.own_folders)
+        return open_source(settings.raws, camera=camera, is_done=is_done, own=settings.own_folders, posted=posted)
     from rapid.ingest.butler_source import ButlerSource
 
     # A separate connection to the board: it blocks while the head's is busy, and ends with the process.
@@ -172,7 +173,7 @@ async def run_head(
     camera = adopt_camera(settings.camera)
     results = await when_available(lambda: asyncio.to_thread(open_results, settings.results), stop)
     memory = PostedMemory(camera, results)
-    source = source or _open_source(settings, camera, memory.is_done)
+    source = source or _open_source(settings, camera, memory.is_done, memory.posted_in_night)
     # Bucket notifications arrive over HTTP at /notify, beside the health endpoints; listings find any that were missed.
     routers: tuple[APIRouter, ...] = ()
     if isinstance(source, BucketSource):

@@ -1,6 +1,7 @@
 """What programs get from the display: JSON, products, the live stream, health."""
 
 import json
+import re
 import socket
 import threading
 import time
@@ -335,3 +336,24 @@ def test_a_large_body_needs_a_login(url):
         f"{url.rstrip('/')}/api/exclusion-rules/preview", json=document, trust_env=False, timeout=WAIT_S
     )
     assert (answer.status_code, answer.json()["error"]["message"]) == (413, "the body is larger than 65536 bytes")
+
+
+@pytest.mark.parametrize("asked", ["", "/rapid"], ids=["the proxy removes the prefix", "the proxy keeps it"])
+def test_below_a_path_prefix_all_links_and_redirects_have_it(stage, serve, asked):
+    stage.put_night(1, day_obs=20261101)
+    url = serve(stage.settings.model_copy(update={"base_path": "/rapid"})) + asked
+    addresses = re.findall(r'(?:href|src)="(/[^"]*)"', get(url, "/").text)
+    assert addresses
+    assert [address for address in addresses if not address.startswith("/rapid/")] == []
+    assert get(url, "/night").headers["location"] == "/rapid/night/20261101"
+    assert get(url, "/api/camera").json()["name"] == stage.camera.name
+    assert get(url, "/static/icon.svg").status_code == 200
+
+
+def test_files_of_another_camera_are_listed_apart_from_unreadable_ones(stage, url):
+    for uri, code in (("/guider.fits", "raw_wrong_camera"), ("/short.fits", "raw_truncated")):
+        record = QuarantineRecord(camera=stage.camera.name, uri=uri, code=code, reason="why", quarantined_at=stage.now)
+        stage.results.put_quarantine(record)
+    listed = {name: [row["uri"] for row in rows] for name, rows in get(url, "/api/quarantine").json().items()}
+    assert listed == {"records": ["/short.fits"], "other_files": ["/guider.fits"]}
+    assert "/guider.fits" in get(url, "/cluster").text

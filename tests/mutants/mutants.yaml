@@ -40,7 +40,7 @@
   nights: [worker_massacre]
 - name: a raw that was set aside and mended stays so
   file: rapid/head/fan_out.py
-  find: "if uri in self._quarantine.problems and not await self._quarantine.release(uri, raw.info):"
+  find: "if uri in self._quarantine.problems and not await self._quarantine.release(uri, raw):"
   replace: "if False:"
   why: I1. A raw has two fates, a result and a quarantine that is over.
   nights: [late_detectors]

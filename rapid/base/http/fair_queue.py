@@ -137,7 +137,7 @@ class FairQueue:
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Pass a call on when it has its turn."""
-        is_queued = scope["type"] == "http" and scope["path"] not in PROBES
+        is_queued = scope["type"] == "http" and scope["path"].removeprefix(scope.get("root_path", "")) not in PROBES
         has_login = is_queued and self._has_login(Request(scope))
         if not is_queued:
             await self._app(scope, receive, send)

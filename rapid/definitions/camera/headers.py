@@ -119,8 +119,11 @@ class HeaderKeys(FixedDocument):
     seq_num: HeaderKey | None = Field(default=None, description="Number of the exposure within its night.")
     number_by: Literal["header", "time"] | None = Field(
         default=None,
-        description="If neither header nor name has a number: 'time' counts the seconds since noon UTC, for exposures "
-        "that begin a second or more apart. So do the presets maxim, nina and ascom: their programs write no number.",
+        description="If neither header nor name has a number: 'time' counts the seconds of the observing day, and takes "
+        "the next free number in a faster series. So do the presets maxim, nina and ascom: their programs write no number.",
+    )
+    skip_stacks: bool = Field(
+        default=False, description="Whether stacks (NCOMBINE or STACKCNT above 1) and master calibrations are skipped."
     )
     physical_filter: WordKey | None = None
     filter_wheels: HeaderKey | None = Field(

@@ -1,6 +1,7 @@
 """Expand raws that were compressed as a whole, by gzip, bzip2 or xz, piece by piece and within limits.
 
-A small file can expand to any size, so nothing here needs memory for the whole content unless the caller keeps it.
+A small file can expand to any size, so nothing here needs memory for the whole content unless the caller keeps it. An XISF file
+counts as a compressed FITS file; it is converted in one piece.
 """
 
 import bz2
@@ -11,6 +12,8 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from typing import Any, Protocol
 
+from rapid.definitions.exposure.xisf_files import SIGNATURE as XISF_SIGNATURE
+from rapid.definitions.exposure.xisf_files import xisf_to_fits
 from rapid.errors import CorruptRawError, TruncatedRawError
 
 MAX_EXPANDED = 1 << 29
@@ -91,8 +94,8 @@ def _expander_for(begin: bytes) -> _Expander | None:
 
 
 def is_compressed(data: Any) -> bool:
-    """Whether a file was compressed as a whole."""
-    return bytes(data[:6]).startswith(tuple(_EXPANDERS))
+    """Whether a file was compressed as a whole, or is XISF."""
+    return bytes(data[:8]).startswith((*_EXPANDERS, XISF_SIGNATURE))
 
 
 def expand_pieces(read: Callable[[int, int], bytes]) -> Iterator[bytes]:
@@ -110,6 +113,9 @@ def expand_pieces(read: Callable[[int, int], bytes]) -> Iterator[bytes]:
     CorruptRawError
         Raised if it is damaged, or expands to more than `MAX_EXPANDED` bytes.
     """
+    if read(0, len(XISF_SIGNATURE)) == XISF_SIGNATURE:
+        yield xisf_to_fits(read(0, MAX_EXPANDED), max_bytes=MAX_EXPANDED)
+        return
     at = n_members = n_expanded = 0
     # Members follow one another; bytes after the last one are padding.
     while (expander := _expander_for(read(at, 6))) is not None:

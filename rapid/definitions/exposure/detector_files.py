@@ -16,6 +16,7 @@ from rapid.definitions.exposure.values import Values
 from rapid.errors import CorruptRawError
 
 _PART = re.compile(rf"(?P<file>.+{RAW_ENDING})#detector=(?P<detector>\d+)&hdu=(?P<hdus>\d+(?:,\d+)*)", re.I | re.S)
+_NUMBERED = re.compile(rf"(?P<file>.+{RAW_ENDING})#seq=\d+", re.I | re.S)
 
 DETECTOR_KEYS = ("CCDNUM", "CCDNAME", "DETPOS", "EXTNAME")
 """Header keys that name the detector of an image in a mosaic, unless the camera's definition gives others."""
@@ -43,8 +44,20 @@ def split_uri(uri: str) -> tuple[str, int | None, tuple[int, ...]]:
     """
     match = _PART.fullmatch(uri)
     if match is None:
-        return uri, None, ()
+        numbered = _NUMBERED.fullmatch(uri)
+        return numbered["file"] if numbered else uri, None, ()
     return match["file"], int(match["detector"]), tuple(int(hdu) for hdu in match["hdus"].split(","))
+
+
+def numbered_uri(file: str, seq_num: int) -> str:
+    """Return the URI of a raw whose sequence number does not follow from its header.
+
+    Examples
+    --------
+    >>> numbered_uri("a/bias.fits", 37201), split_uri("a/bias.fits#seq=37201")[0]
+    ('a/bias.fits#seq=37201', 'a/bias.fits')
+    """
+    return f"{file}#seq={seq_num}"
 
 
 def detector_of_header(header: Any, camera: Camera) -> Detector | None:

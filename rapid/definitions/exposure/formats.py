@@ -13,6 +13,7 @@ from rapid.base.runtime.plugins import FORMATS, entries_of, load_entry
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.common_keys import is_of_rubin
+from rapid.definitions.exposure.fits_header import Hdu
 from rapid.definitions.exposure.identity import ccd_type_of
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import RawName, parse_raw_name
@@ -39,6 +40,8 @@ class RawFacts:
         Kind of CCD, for cameras in which a position can have different kinds.
     parts
         Facts of each detector's raw by its URI, for a file with several detectors; see `rapid.definitions.exposure.detector_files`.
+    images
+        The HDUs with pixels, for a FITS file.
     """
 
     info: ExposureInfo
@@ -47,6 +50,7 @@ class RawFacts:
     n_segments: int | None = None
     ccd_type: str | None = None
     parts: Mapping[str, ExposureInfo] = field(default_factory=dict)
+    images: tuple[Hdu, ...] = ()
 
 
 class RawFormat(Protocol):
@@ -94,6 +98,7 @@ class FitsFormat:
             n_segments=len(images),
             ccd_type=ccd_type_of(structure.primary, images[0].header) if images else None,
             parts=read_parts(structure, uri=uri, camera=used),
+            images=images,
         )
 
 

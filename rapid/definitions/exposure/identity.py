@@ -128,6 +128,13 @@ def has_id_from_time(info: ExposureInfo, camera: Camera) -> bool:
     )
 
 
+def with_seq_num(info: ExposureInfo, seq_num: int) -> ExposureInfo:
+    """Return the values of an exposure with another sequence number, and the ids that follow from it."""
+    exposure_id = exposure_id_for(info.controller, info.day_obs, seq_num)
+    obs_id = make_obs_id(info.obs_id[:2], info.controller, info.day_obs, seq_num)
+    return info.model_copy(update={"seq_num": seq_num, "exposure_id": exposure_id, "obs_id": obs_id})
+
+
 def _as_day(digits: object) -> int | None:
     """Return an observing day, written as YYYYMMDD; None if there is no such date since 1990."""
     try:

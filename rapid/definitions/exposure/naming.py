@@ -20,10 +20,11 @@ _LAST_DAY_OF_OFFSET = {"C": 20231004, "P": 20250417, "S": 20250417, "Q": 2025041
 _OBS_ID = re.compile(r"(?P<code>[A-Z]{2})_(?P<controller>[A-Z])_(?P<day_obs>\d{8})_(?P<seq_num>\d{5,6})")
 _SENSOR = re.compile(r"(?P<raft>R[0-9X]{2})[-_](?P<slot>S[0-9GW][0-9])")
 _OLD = re.compile(r"(?P<exposure>\d{13,15})(?:-(?P<raft>R[\dTM-]+)-(?P<slot>S\w\d))?-det(?P<detector>\d{3})")
-RAW_ENDING = r"\.(?:fits?|fts)(?:\.(?:fz|gz|bz2|xz|z|zst|lz4|zip))?"
-"""End of the name of a FITS file, in any case. Files of programs that we cannot unpack count, to be reported."""
+RAW_ENDING = r"\.(?:xisf|(?:fits?|fts)(?:\.(?:fz|gz|bz2|xz|z|zst|lz4|zip))?)"
+"""End of the name of a FITS or XISF file, in any case. Files of programs that we cannot unpack count, to be reported."""
 
 _RAW_SUFFIX = re.compile(f"{RAW_ENDING}$", re.IGNORECASE)
+_NUMBERED = re.compile(rf".+{RAW_ENDING}#seq=(?P<seq_num>\d{{1,5}})", re.IGNORECASE)
 
 
 class RawName(FixedDocument):
@@ -95,6 +96,8 @@ def parse_raw_name(path: str) -> RawName | None:
     A FITS file with an unknown kind of name gives an empty `RawName`: its header decides.
     """
     name = path.rsplit("/", 1)[-1]
+    if numbered := _NUMBERED.fullmatch(name):  # of a fast series: `rapid.outside.arrival.exposure_numbers`
+        return RawName(seq_num=int(numbered["seq_num"]))
     name, _, part = name.partition("#detector=")  # of a file with several: `rapid.definitions.exposure.detector_files`
     if name.startswith(".") or not _RAW_SUFFIX.search(name):
         return None

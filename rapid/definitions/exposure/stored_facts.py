@@ -114,6 +114,11 @@ class StoredFacts:
         return tuple(HeaderConflict(str(code), message) for code, message in pairs if isinstance(message, str))
 
     @property
+    def file_name(self) -> str | None:
+        """Name of the raw without its folder; ``*`` stands for the detector if each has a file."""
+        return _text(self.info.get("file_name"))
+
+    @property
     def readout_mode(self) -> str:
         """Name of the binning, window, gain and offset; empty for the camera's default mode."""
         return _text(self.info.get("readout_mode")) or ""

@@ -15,12 +15,14 @@ import structlog
 from rapid.base.runtime.recent import Recent
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.formats import parse_name
 from rapid.definitions.exposure.identity import has_id_from_time
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import RawName, parse_raw_name
-from rapid.errors import NotFoundError, RawError, SharedBeginError
+from rapid.errors import NotFoundError, ProcessedCopyError, RawError, SharedBeginError, StackError
 from rapid.outside.arrival.compressed_copies import uncompressed_uri
+from rapid.outside.arrival.fingerprint import Fingerprint
 from rapid.outside.arrival.models import Arrival, Content, ExpectedSensors, RawArrived, RawHeader, RawQuarantined
 
 log = structlog.get_logger()
@@ -50,6 +52,12 @@ class Novelty(StrEnum):
     TOUCHED = "touched"
     """The same file with the same content, written again."""
     REPLACEMENT = "replacement"
+    """New pixels under the same id: the exposure was taken again."""
+    HEADER_UPDATE = "header_update"
+    """The same file and pixels, with other header values on which the results depend."""
+    PROCESSED_COPY = "processed_copy"
+    ORIGINAL = "original"
+    """The raw of a processed copy that came first."""
 
 
 class Deduper:
@@ -63,7 +71,8 @@ class Deduper:
         before = self._seen.get(identity)
         novelty = compare_raws(content, before)
         # A copy does not take the place of the first raw, unless that is its compressed form.
-        if before is not None and novelty is Novelty.DUPLICATE and not _is_compressed_copy(before, content):
+        is_copy = novelty in {Novelty.DUPLICATE, Novelty.PROCESSED_COPY}
+        if before is not None and is_copy and not _is_compressed_copy(before, content):
             content = before
         self._seen[identity] = content
         return novelty, before
@@ -81,10 +90,28 @@ def compare_raws(now: Content, before: Content | None) -> Novelty:
     if _is_compressed_copy(now, before) or _is_compressed_copy(before, now):
         return Novelty.DUPLICATE
     is_same_place = now.uri == before.uri
+    if novelty := _compare_fingerprints(now, before):
+        return novelty
     if _is_other_raw(now, before, is_same_place=is_same_place):
         return Novelty.REPLACEMENT
     is_as_before = (now.size_bytes, now.mark) == (before.size_bytes, before.mark)
     return Novelty.TOUCHED if is_same_place and not is_as_before else Novelty.DUPLICATE
+
+
+def _compare_fingerprints(now: Content, before: Content) -> Novelty | None:
+    """Return what another program has done to a raw; None if the fingerprints show nothing of the kind."""
+    new, old = Fingerprint.from_text(now.ends), Fingerprint.from_text(before.ends)
+    if new is None or old is None or new == old:
+        return None
+    is_same_place = now.uri == before.uri
+    if new.pixels == old.pixels:
+        return Novelty.HEADER_UPDATE if is_same_place and new.header != old.header else Novelty.DUPLICATE
+    if is_same_place:
+        is_processed_in_place = new.begin == old.begin and new.n_processing_signs > old.n_processing_signs
+        return Novelty.DUPLICATE if is_processed_in_place else None
+    if new.n_processing_signs == old.n_processing_signs:
+        return None
+    return Novelty.PROCESSED_COPY if new.n_processing_signs > old.n_processing_signs else Novelty.ORIGINAL
 
 
 def _is_compressed_copy(packed: Content, plain: Content) -> bool:
@@ -129,26 +156,32 @@ class ArrivalFilter:
         arrivals: list[Arrival] = []
         for raw in header.parts or (header,):
             now = replace(content, uri=raw.uri if header.parts else content.uri)
-            arrival, before = self._admit(raw, now)
+            arrival, novelty, before = self._admit(raw, now)
             if arrival is not None:
                 arrivals.append(arrival)
-            if before is not None and _share_begin(raw.info, now, before):
-                arrivals.append(_left_out(*((now, before) if arrival is None else (before, now)), raw.info))
+            if before is None:
+                continue
+            left_out, kept = (now, before) if arrival is None else (before, now)
+            if novelty in {Novelty.PROCESSED_COPY, Novelty.ORIGINAL}:
+                problem = ProcessedCopyError(f"it is a processed copy of {uri_in_words(split_uri(kept.uri)[0])}")
+                arrivals.append(quarantined(left_out.uri, problem, left_out.size_bytes))
+            elif _share_begin(raw.info, now, before):
+                arrivals.append(_left_out(left_out, kept, raw.info))
         return arrivals
 
     def admit(self, header: RawHeader, content: Content) -> RawArrived | None:
         """Return the arrival of a raw; None if the same raw came before."""
         return self._admit(header, content)[0]
 
-    def _admit(self, header: RawHeader, content: Content) -> tuple[RawArrived | None, Content | None]:
-        """Return the arrival of a raw, and the content of the raw that came before under its id."""
+    def _admit(self, header: RawHeader, content: Content) -> tuple[RawArrived | None, Novelty, Content | None]:
+        """Return the arrival of a raw, its relation to the raw that came before under its id, and that raw."""
         info = header.info
         novelty, before = self._deduper.classify(
             Identity(info.camera, info.exposure_id, info.detector, info.is_guider), content
         )
-        if novelty is Novelty.DUPLICATE:
+        if novelty in {Novelty.DUPLICATE, Novelty.PROCESSED_COPY}:
             log.debug("raw came again", uri=content.uri, first=before.uri if before else None)
-            return None, before
+            return None, novelty, before
         replaced = before.uri if before and novelty is Novelty.REPLACEMENT else None
         if replaced is not None:
             log.warning(
@@ -172,13 +205,15 @@ class ArrivalFilter:
             header=header,
             content=content,
         )
-        return arrival, before
+        return arrival, novelty, before
 
 
 def _share_begin(info: ExposureInfo, now: Content, before: Content) -> bool:
     """Whether two files are different exposures with the same id, because the id comes from their start."""
     if uncompressed_uri(now.uri) == uncompressed_uri(before.uri):
         return False  # written again, or compressed
+    if _compare_fingerprints(now, before) is Novelty.DUPLICATE:
+        return False
     try:
         return _is_other_raw(now, before, is_same_place=True) and has_id_from_time(info, load_camera(info.camera))
     except NotFoundError:
@@ -205,7 +240,7 @@ def uri_in_words(uri: str) -> str:
 
 def quarantined(uri: str, problem: RawError, size_bytes: int | None) -> RawQuarantined:
     """Return the quarantine message of a raw, with the facts in its name."""
-    name = parse_name(uri)
+    name = None if isinstance(problem, ProcessedCopyError | StackError) else parse_name(uri)  # no detector is lost
     return RawQuarantined(
         uri=uri_in_words(uri),
         code=problem.code,

@@ -77,11 +77,14 @@ class FileLook:
         Error in its content; None for a complete raw.
     unchanged_s
         Time since size or modification time last changed.
+    has_unwritten_pixels
+        Whether the file is complete, but its pixels seem to be missing. They may also be really zero.
     """
 
     writer: Writer
     problem: RawError | None
     unchanged_s: float
+    has_unwritten_pixels: bool = False
 
 
 class Verdict(StrEnum):
@@ -103,12 +106,14 @@ def decide_file(look: FileLook, patience: Patience) -> tuple[Verdict, float]:
     needed_s = _needed_s(look, patience)
     if look.unchanged_s >= needed_s:
         return (Verdict.DELIVER if look.problem is None else Verdict.QUARANTINE), 0.0
+    if look.has_unwritten_pixels:  # such writers are mostly on network shares, which send no events
+        return Verdict.WAIT, min(needed_s - look.unchanged_s, patience.settle_s)
     return Verdict.WAIT, needed_s - look.unchanged_s
 
 
 def _needed_s(look: FileLook, patience: Patience) -> float:
     """Return the time for which a file must be unchanged before anything is done with it."""
-    if look.writer is Writer.PRESENT:
+    if look.writer is Writer.PRESENT or look.has_unwritten_pixels:
         return patience.open_s
     if look.problem is None:
         return 0.0 if look.writer is Writer.GONE else patience.settle_s

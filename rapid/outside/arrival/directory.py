@@ -11,7 +11,7 @@ import time
 import warnings
 from collections import OrderedDict
 from collections.abc import AsyncIterator, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from heapq import heappop, heappush
 from pathlib import Path
 
@@ -31,10 +31,13 @@ from watchdog.observers.api import BaseObserver
 from rapid.base.runtime.pause import wait_for_event
 from rapid.base.runtime.tasks import cancel
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.detector_files import split_uri
-from rapid.errors import ConfigurationError, NotFoundError, Retry, StoreError
+from rapid.definitions.exposure.detector_files import numbered_uri, split_uri
+from rapid.definitions.exposure.identity import with_seq_num
+from rapid.definitions.exposure.naming import parse_raw_name
+from rapid.errors import ConfigurationError, NotFoundError, Retry, SharedBeginError, StoreError
 from rapid.outside.arrival.arrival_filter import ArrivalFilter, expected_sensors, quarantined
 from rapid.outside.arrival.decide import FileKind, FileLook, Patience, Verdict, decide_file, kind_of
+from rapid.outside.arrival.exposure_numbers import ExposureNumbers, PostedNight
 from rapid.outside.arrival.finder import Finder, Spacing
 from rapid.outside.arrival.inspect_file import Look, Stamp, content_of, inspect_file, stamp_at
 from rapid.outside.arrival.models import Arrival, IsDone, RawHeader
@@ -102,6 +105,8 @@ class DirectorySource:
         Whether a raw from before the start of the watch has been processed; see `rapid.outside.arrival.source.open_source`.
     own
         Folders that the system writes to: their files are not raws.
+    posted
+        Source of the raws that were posted before, so that the exposures of a fast series keep their numbers.
     """
 
     def __init__(
@@ -113,12 +118,14 @@ class DirectorySource:
         sweep_s: float = 30.0,
         is_done: IsDone | None = None,
         own: Iterable[Path] = (),
+        posted: PostedNight | None = None,
     ) -> None:
         self.root = root.absolute()
         self.camera = camera
         self.patience = patience or Patience()
         self.sweep_s = sweep_s
         self.is_done = is_done
+        self.posted = posted
         self.filter = ArrivalFilter()
         top, places = root.resolve(), [folder.resolve() for folder in own]  # a link may lead to either
         self.own = tuple(f"{self.root / one.relative_to(top)}/" for one in places if top in one.parents)
@@ -145,7 +152,7 @@ class DirectorySource:
 
     def read(self, uri: str) -> bytes:
         """Return a raw's bytes."""
-        return read_file(uri)
+        return read_file(split_uri(uri)[0])
 
     def read_header(self, uri: str) -> RawHeader:
         """Return the identity and facts of a raw.
@@ -162,6 +169,9 @@ class DirectorySource:
             raise NotFoundError("raw", uri)
         if look.header is None:
             raise look.problem or NotFoundError("raw", uri)
+        name = parse_raw_name(uri)
+        if name is not None and name.seq_num is not None and uri == numbered_uri(look.header.uri, name.seq_num):
+            return replace(look.header, uri=uri, info=with_seq_num(look.header.info, name.seq_num))
         return look.header.of(uri)
 
 
@@ -184,6 +194,7 @@ class _Watch:
             is_done=source.is_done,
             on_found=self._wake_after_listing,
         )
+        self._numbers = ExposureNumbers(source.camera, source.posted) if source.camera else None
         self._batch = 1
         """Files to check next: one at the start, because the newest raw waits for the whole first batch."""
         self._wake = asyncio.Event()
@@ -306,7 +317,10 @@ class _Watch:
         stamp = stamp_at(path)
         if stamp is not None and self._finder.decided.holds(path, stamp):
             return None  # watch and listing have both found it
-        return inspect_file(path, kind=self.kind_of(path), camera=self._source.camera)
+        look = inspect_file(path, kind=self.kind_of(path), camera=self._source.camera)
+        if self._numbers is not None and look is not None and look.header is not None:
+            self._numbers.prepare(look.header)
+        return look
 
     def _decide(self, path: str, look: Look | None) -> list[Arrival]:
         if look is None or self._finder.decided.holds(path, look.stamp):
@@ -317,7 +331,9 @@ class _Watch:
         since_s = before.since_s if before and before.stamp == look.stamp else now_s
         # The clocks of file server and host may differ: use the longer unchanged time.
         unchanged_s = max(now_s - since_s, look.idle_s)
-        verdict, wait_s = decide_file(FileLook(look.writer, look.problem, unchanged_s), self._source.patience)
+        is_unwritten = look.header is not None and look.header.has_unwritten_pixels
+        file_look = FileLook(look.writer, look.problem, unchanged_s, has_unwritten_pixels=is_unwritten)
+        verdict, wait_s = decide_file(file_look, self._source.patience)
         if verdict is Verdict.WAIT:
             self._check_later(path, _Pending(look.stamp, since_s, now_s + wait_s))
             return []
@@ -339,7 +355,11 @@ class _Watch:
         if look.problem is not None:
             return [quarantined(path, look.problem, look.stamp.size_bytes)]
         if look.header is not None:
-            return self._source.filter.admit_all(look.header, content_of(path, look.stamp, look.ends))
+            try:
+                raw = self._numbers.assign(look.header) if self._numbers else look.header
+            except SharedBeginError as problem:
+                return [quarantined(path, problem, look.stamp.size_bytes)]
+            return self._source.filter.admit_all(raw, content_of(raw.uri, look.stamp, look.ends))
         told = expected_sensors(path, look.sensors or frozenset(), self._source.camera)
         return [] if told is None else [told]
 

@@ -2,7 +2,6 @@
 
 import errno
 import fcntl
-import hashlib
 import os
 import signal
 import stat
@@ -14,9 +13,6 @@ from rapid.errors import RawError, TruncatedRawError, UnreadableRawError
 from rapid.outside.arrival.decide import FileKind, Writer
 from rapid.outside.arrival.models import Content, RawHeader
 from rapid.outside.arrival.ranged import RangedBytes, read_raw_header, read_sidecar
-
-END_BYTES = 32 * 1024
-"""Bytes that the header reader has already read, so they cost nothing."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +35,7 @@ class Look:
     header, sensors
         Content of a raw or a side-car, respectively; None if there is a problem.
     ends
-        Digest of a raw's first and last bytes, after gunzip. It stays the same if the same content is written again.
+        The text of a raw's fingerprint.
     """
 
     stamp: Stamp
@@ -111,8 +107,8 @@ def inspect_file(path: str, *, kind: FileKind, camera: Camera | None) -> Look | 
         header, sensors, problem, ends = None, None, None, ""
         try:
             if kind is FileKind.RAW:
-                header = read_raw_header(data, uri=path, camera=camera)
-                ends = _digest_of_ends(data)
+                header = read_raw_header(data, uri=path, camera=camera, with_fingerprint=True)
+                ends = header.fingerprint.to_text() if header.fingerprint else ""
             else:
                 sensors = read_sidecar(data)
         except RawError as error:
@@ -127,10 +123,6 @@ def inspect_file(path: str, *, kind: FileKind, camera: Camera | None) -> Look | 
         return Look(stamp_of(facts), writer, _idle_s(facts), header, sensors, problem, ends)
     finally:
         os.close(descriptor)
-
-
-def _digest_of_ends(data: RangedBytes) -> str:
-    return hashlib.blake2b(data[:END_BYTES] + data[-END_BYTES:], digest_size=16).hexdigest()
 
 
 def _inspect_unreadable(path: str, error: OSError) -> Look | None:

@@ -13,6 +13,7 @@ from pydantic import Field, SkipValidation
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import RawName
 from rapid.documents import FixedDocument
+from rapid.outside.arrival.fingerprint import Fingerprint
 
 
 @dataclass(frozen=True)
@@ -25,12 +26,18 @@ class RawHeader:
         Its primary header.
     parts
         The raws of a file with several detectors, each with its own URI; empty for a raw of one detector.
+    fingerprint
+        None for a raw of a bucket, whose ETag serves instead.
+    has_unwritten_pixels
+        Whether its pixels seem to be still missing, although the file has its full length.
     """
 
     uri: str
     info: ExposureInfo
     header: dict[str, Any] = field(default_factory=dict)
     parts: tuple["RawHeader", ...] = ()
+    fingerprint: Fingerprint | None = None
+    has_unwritten_pixels: bool = False
 
     def of(self, uri: str) -> "RawHeader":
         """Return the header of one detector's raw, by its URI."""
@@ -46,8 +53,7 @@ class Content:
     mark
         Modification time of a file, ETag of an object: changes with the content.
     ends
-        Digest of a file's first and last bytes, after gunzip. If the same content is written again, the file's time
-        changes but the digest does not. A repeated exposure has other times in its header and other noise in its last pixels.
+        The text of a file's `Fingerprint`. If the same content is written again, the file's time changes but this does not.
     """
 
     uri: str

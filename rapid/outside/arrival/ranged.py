@@ -4,18 +4,26 @@ A memory map is unsafe here: if a writer shortens a mapped file, SIGBUS kills th
 """
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Any
 
 from rapid.base.text.json_text import JsonLimitError, load_json, why_unreadable
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.common_keys import is_of_rubin
 from rapid.definitions.exposure.compressed_files import MAX_EXPANDED, ExpandedRanges, is_compressed
 from rapid.definitions.exposure.formats import format_of
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import parse_expected_sensors
-from rapid.errors import BadNameError, CorruptRawError, EmptyRawError, RapidError, TruncatedRawError
+from rapid.definitions.exposure.processing_signs import count_processing_signs, is_stack
+from rapid.definitions.exposure.values import Values
+from rapid.errors import BadNameError, CorruptRawError, EmptyRawError, RapidError, StackError, TruncatedRawError
+from rapid.outside.arrival.fingerprint import Fingerprint, has_unwritten_pixels, sample_pixels
 from rapid.outside.arrival.models import RawHeader
 from rapid.stores.products.s3 import S3_ERRORS
+
+END_BYTES = 32 * 1024
+"""Bytes of each end of a file of another format than FITS that make its fingerprint."""
 
 MAX_SIDECAR_BYTES = 1 << 20
 """205 names need 4 KB."""
@@ -76,8 +84,10 @@ class RangedBytes:
         self._size, self._fetch, self._start, self._chunk = expanded.size, expanded.fetch, 0, b""
 
 
-def read_raw_header(data: RangedBytes, *, uri: str, camera: Camera | None) -> RawHeader:
+def read_raw_header(data: RangedBytes, *, uri: str, camera: Camera | None, with_fingerprint: bool = False) -> RawHeader:
     """Read the identity and facts of a raw, and check that the file is as long as its headers say.
+
+    With ``with_fingerprint``, samples of the pixels are read too.
 
     Raises
     ------
@@ -85,7 +95,7 @@ def read_raw_header(data: RangedBytes, *, uri: str, camera: Camera | None) -> Ra
         Raised as the subclass for the fault.
     """
     try:
-        return _read_header(data, uri, camera)
+        return _read_header(data, uri, camera, with_fingerprint=with_fingerprint)
     except Exception as error:
         if isinstance(error, (RapidError, OSError, *S3_ERRORS)):
             raise  # already explained, or of the file's store
@@ -93,7 +103,7 @@ def read_raw_header(data: RangedBytes, *, uri: str, camera: Camera | None) -> Ra
         raise CorruptRawError(f"its headers cannot be read: {type(error).__name__}: {error}") from error
 
 
-def _read_header(data: RangedBytes, uri: str, camera: Camera | None) -> RawHeader:
+def _read_header(data: RangedBytes, uri: str, camera: Camera | None, *, with_fingerprint: bool) -> RawHeader:
     check_name(uri)
     if len(data) == 0:
         raise EmptyRawError("the file is empty")
@@ -107,11 +117,25 @@ def _read_header(data: RangedBytes, uri: str, camera: Camera | None) -> RawHeade
     elif is_compressed(data):
         data.expand()
     facts = raw_format.read(content, uri=uri, camera=camera)
+    used, values = camera or load_camera(facts.info.camera), Values(facts.header)
+    if used.headers.skip_stacks and is_stack(values):
+        raise StackError("it is a stack or a master calibration, not an exposure")
     if facts.n_segments is not None and not facts.parts:
         _check_segments(facts.info, facts.n_segments, camera)
     header = _first_cards(facts.header)
     parts = tuple(RawHeader(uri=part, info=info, header=header) for part, info in facts.parts.items())
-    return RawHeader(uri=uri, info=facts.info, header=header, parts=parts)
+    raw = RawHeader(uri=uri, info=facts.info, header=header, parts=parts)
+    if not with_fingerprint:
+        return raw
+    # Where the pixels of other formats lie is unknown, so the ends of the file stand for them.
+    samples = sample_pixels(data.__getitem__, facts.images) or [data[:END_BYTES], data[-END_BYTES:]]
+    return replace(
+        raw,
+        fingerprint=Fingerprint.of(samples, facts.info, count_processing_signs(values, uri)),
+        has_unwritten_pixels=bool(facts.images)
+        and not is_of_rubin(used)
+        and has_unwritten_pixels(samples, facts.images[-1]),
+    )
 
 
 def _first_cards(header: Mapping[str, Any]) -> dict[str, Any]:

@@ -13,6 +13,7 @@ from rapid.outside.arrival.bucket import BucketSource, read_object
 from rapid.outside.arrival.compressed_copies import compressed_uris
 from rapid.outside.arrival.decide import Patience
 from rapid.outside.arrival.directory import DirectorySource, read_file
+from rapid.outside.arrival.exposure_numbers import PostedNight
 from rapid.outside.arrival.models import Arrival, IsDone, RawArrived, RawHeader
 from rapid.stores.products.s3 import is_s3_uri, parse_store_url
 from rapid.stores.products.store import path_of
@@ -74,6 +75,7 @@ def open_source(
     n_days: int | None = None,
     is_done: IsDone | None = None,
     own: Iterable[Path] = (),
+    posted: PostedNight | None = None,
 ) -> RawSource:
     """Open a raw source.
 
@@ -94,6 +96,8 @@ def open_source(
         Called in a thread for each raw from before the start of the watch. A raw that has been processed is skipped.
     own
         Folders that the system writes to: a directory's raws are not searched there.
+    posted
+        Source of the raws that were posted before, so that the exposures of a fast series keep their numbers.
 
     Raises
     ------
@@ -105,7 +109,7 @@ def open_source(
         bucket = functools.partial(BucketSource, place, camera=camera, n_days=n_days, is_done=is_done)
         return bucket() if sweep_s is None else bucket(sweep_s=sweep_s)
     directory = functools.partial(
-        DirectorySource, path_of(url), camera=camera, patience=patience, is_done=is_done, own=own
+        DirectorySource, path_of(url), camera=camera, patience=patience, is_done=is_done, own=own, posted=posted
     )
     return directory() if sweep_s is None else directory(sweep_s=sweep_s)
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
+from typing import Any
 
 import sqlalchemy as sa
 
@@ -43,6 +44,11 @@ class PostedRaws:
     contents: dict[str, StoredContent] = field(default_factory=dict)
 
 
+def _posted_of(document: dict[str, Any]) -> PostedRaws:
+    contents = {place: StoredContent(*content) for place, content in document["raws"].items()}
+    return PostedRaws(frozenset(document["pipelines"]), contents)
+
+
 class RawContents(SqlStore):
     """The posted raws of all cameras. Methods block and are quick; an asyncio role calls them in a thread."""
 
@@ -50,13 +56,14 @@ class RawContents(SqlStore):
         """Return the posted raws of an exposure; empty if there are none."""
         t = raw_contents.c
         rows = self._fetch(sa.select(t.document).where(t.camera == camera, t.exposure == exposure))
-        if not rows:
-            return PostedRaws()
-        document = rows[0].document
-        return PostedRaws(
-            frozenset(document["pipelines"]),
-            {place: StoredContent(*content) for place, content in document["raws"].items()},
-        )
+        return _posted_of(rows[0].document) if rows else PostedRaws()
+
+    def of_night(self, camera: str, day_obs: int) -> dict[int, PostedRaws]:
+        """Return the posted raws of an observing day, by exposure id."""
+        t = raw_contents.c
+        is_of_night = t.exposure.between(day_obs * 100_000, day_obs * 100_000 + 99_999)
+        rows = self._fetch(sa.select(t.exposure, t.document).where(t.camera == camera, is_of_night))
+        return {row.exposure: _posted_of(row.document) for row in rows}
 
     def put(self, camera: str, posted: Iterable[tuple[int, PostedRaws]]) -> None:
         """Write the posted raws of exposures, in place of earlier entries."""

@@ -16,7 +16,7 @@ import sqlalchemy as sa
 from payloads.verdict.verdict import Verdict
 from rapid.base.runtime.store_probe import ping_folder
 from rapid.base.text.json_text import finite
-from rapid.errors import LeaseLostError
+from rapid.errors import OTHER_FILE_CODES, LeaseLostError
 from rapid.stores.results import schema
 from rapid.stores.results.afterburner import OutdatedError, join_results, keep_joined
 from rapid.stores.results.calib_uses import record_result_uses
@@ -334,11 +334,17 @@ class ResultsStore(CalibRegistry):
         self._upsert(schema.quarantine, [row], ("camera", "uri"))
 
     def quarantined(
-        self, camera: str, *, limit: int | None = 200, day_obs: int | None = None
+        self, camera: str, *, limit: int | None = 200, day_obs: int | None = None, are_errors: bool | None = None
     ) -> list[QuarantineRecord]:
-        """Return quarantined raws, newest first; with a night, those of its exposures, of any controller."""
+        """Return quarantined raws, newest first; with a night, those of its exposures, of any controller.
+
+        ``are_errors`` selects unusable raws (True), or files of other cameras, processed copies and stacks (False).
+        """
         table = schema.quarantine
         statement = sa.select(table).where(table.c.camera == camera)
+        if are_errors is not None:
+            is_other = table.c.code.in_(sorted(OTHER_FILE_CODES))
+            statement = statement.where(~is_other if are_errors else is_other)
         if day_obs is not None:
             # Other controllers have thousands of years added.
             statement = statement.where(((table.c.exposure - day_obs * 100_000) % 10**12).between(0, 99_999))

@@ -15,6 +15,7 @@ const FACTS = [
   plain("physical_filter", "Filter"),
   plain("object_name", "Object"),
   plain("program", "Program"),
+  plain("file_name", "File"),
   plain("exposure_time_s", "Exposure", { unit: "s", decimals: 1 }),
   plain("airmass", "Airmass", { decimals: 2 }),
   plain("azimuth_deg", "Azimuth", { unit: "°", decimals: 1 }),
@@ -35,7 +36,7 @@ const FACTS = [
 ];
 
 const FACTS_AT_FIRST = ["seq_num", "verdict", "reason", "begin", "image_type", "physical_filter", "object_name"];
-const FACTS_AFTER_METRICS = ["state", "flag", "observed", "exposure_time_s", "airmass", "took_s"];
+const FACTS_AFTER_METRICS = ["state", "flag", "observed", "exposure_time_s", "airmass", "took_s", "file_name"];
 
 /** The columns of a file for one of the table: `begin` is TAI there, as everywhere in the data, so what the page shows stands beside it. */
 export const inFile = (column) => (column.key === "begin" ? [column, { key: "begin_utc", value: utcOf }] : [column]);

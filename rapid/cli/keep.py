@@ -1,0 +1,103 @@
+"""`rapid night keep`: list or link the raws that are worth keeping. Raws are never moved or changed."""
+
+import os
+import sys
+from collections import Counter
+from collections.abc import Sequence
+from enum import StrEnum
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from rapid.base.text.plain_text import one_line
+from rapid.cli.options import AsJson, CameraName, Data, path, read_day
+from rapid.cli.output import print_json
+from rapid.cli.stores import Stores
+from rapid.errors import NotFoundError, RefusedError
+
+
+class Grade(StrEnum):
+    """The values of `payloads.verdict.verdict.Judgement`, which ``rapid --help`` does not load."""
+
+    GOOD = "good"
+    USABLE = "usable"
+    CANNOT_TELL = "cannot_tell"
+    BAD = "bad"
+
+
+def keep(
+    day_obs: Annotated[
+        int | None, typer.Argument(parser=read_day, metavar="DAY_OBS", help="Observing day; the newest if left out.")
+    ] = None,
+    grades: Annotated[
+        list[Grade] | None, typer.Option("--grade", help="Grade to keep; may be repeated. Default: good and usable.")
+    ] = None,
+    link: Annotated[
+        Path | None, typer.Option(parser=path, help="Create symbolic links to the raws in this folder.")
+    ] = None,
+    as_json: AsJson = False,
+    camera: CameraName = None,
+    data: Data = None,
+) -> None:
+    """Print the raws of a night that are worth keeping, with observer overrides applied.
+
+    Example: rapid night keep 20261120 --link keepers
+    """
+    from rapid.stores.nightlog.keepers import files_of, graded_exposures
+
+    wanted = {grade.value for grade in grades or (Grade.GOOD, Grade.USABLE)}
+    with Stores(camera, data=data) as stores:
+        name = stores.camera.name
+        nights = [day for day, _ in stores.results.nights(name)]
+        if not nights or (day_obs is not None and day_obs not in nights):
+            raise NotFoundError("night", day_obs or "with exposures", ", ".join(map(str, nights[:10])))
+        exposures = graded_exposures(stores.results, name, day_obs or nights[0])
+        kept = {
+            exposure: [_present_place(uri) for uri in files_of(stores.results, name, exposure.exposure_id)]
+            for exposure in exposures
+            if exposure.grade.value in wanted
+        }
+    files = [file for of_exposure in kept.values() for file in of_exposure]
+    if link is not None:
+        link_files(files, link)
+    if as_json:
+        print_json([{**vars(exposure), "files": of_exposure} for exposure, of_exposure in kept.items()])
+    else:
+        for file in files:
+            print(file if file.isprintable() else one_line(file))
+    left_out = Counter(exposure.grade.word for exposure in exposures if exposure not in kept)
+    others = "".join(f", {count} {word} left out" for word, count in left_out.items())
+    print(f"rapid: {len(kept)} of {len(exposures)} exposures of the sky kept{others}", file=sys.stderr)
+
+
+def _present_place(uri: str) -> str:
+    """Return the path of a raw, or of its compressed form if it has been compressed since it was processed."""
+    from rapid.outside.arrival.compressed_copies import compressed_uris
+
+    return next((place for place in (uri, *compressed_uris(uri)) if Path(place).exists()), uri)
+
+
+def link_files(files: Sequence[str], folder: Path) -> None:
+    """Create a symbolic link to each file. If names repeat, the files' subfolders are kept.
+
+    Raises
+    ------
+    RefusedError
+        Raised before any link is made, if a file is not on this machine or if a link would replace something else.
+    """
+    if absent := [file for file in files if not Path(file).is_file()]:
+        raise RefusedError(f"{len(absent)} raws are not files on this machine, such as {absent[0]}; nothing is linked")
+    targets = [Path(file).absolute() for file in files]
+    has_repeats = len({target.name for target in targets}) < len(targets)
+    links = {
+        folder / (target.relative_to(os.path.commonpath(targets)) if has_repeats else target.name): target
+        for target in targets
+    }
+    new = {link: target for link, target in links.items() if not (link.is_symlink() and link.readlink() == target)}
+    if taken := next((link for link in new if os.path.lexists(link)), None):
+        raise RefusedError(f"{taken} exists and is not a link to its raw; nothing is linked. Choose an empty folder")
+    folder.mkdir(parents=True, exist_ok=True)
+    for link, target in new.items():
+        link.parent.mkdir(parents=True, exist_ok=True)
+        link.symlink_to(target)

@@ -1,0 +1,132 @@
+"""Give every exposure of a fast series a sequence number of its own.
+
+A camera without an exposure counter numbers its exposures by the second of the observing day. If that number is taken by
+another exposure, the next free one is used. It becomes a part of the raw's URI, ``bias_7.fits#seq=37201``, so that workers
+and later requests get the same exposure id from the file.
+"""
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, replace
+
+from rapid.base.runtime.recent import Recent
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.detector_files import numbered_uri
+from rapid.definitions.exposure.identity import has_id_from_time, with_seq_num
+from rapid.errors import SharedBeginError
+from rapid.outside.arrival.compressed_copies import compressed_uris, uncompressed_uri
+from rapid.outside.arrival.decide import FileKind
+from rapid.outside.arrival.fingerprint import Fingerprint, digest_of_uri
+from rapid.outside.arrival.inspect_file import inspect_file
+from rapid.outside.arrival.models import RawHeader
+from rapid.stores.results.raw_contents import PostedRaws
+
+PostedNight = Callable[[int], Mapping[int, PostedRaws]]
+"""Function that returns the posted raws of an observing day by exposure id. It may raise `StoreError`."""
+
+N_NUMBERS = 100_000
+N_NIGHTS = 8
+"""Number of nights in memory. Others are read from the results store again."""
+
+
+@dataclass(frozen=True)
+class _Numbered:
+    seq_num: int
+    fingerprint: Fingerprint
+    uri_digest: str
+
+
+@dataclass
+class _Night:
+    taken: set[int] = field(default_factory=set)
+    by_begin: dict[str, list[_Numbered]] = field(default_factory=dict)
+    without_begin: set[int] = field(default_factory=set)
+    """Numbers that an earlier release has posted. It did not record the start, so any raw of that second may be theirs."""
+
+    def add(self, numbered: _Numbered) -> None:
+        self.taken.add(numbered.seq_num)
+        self.by_begin.setdefault(numbered.fingerprint.begin, []).append(numbered)
+
+
+class ExposureNumbers:
+    """The sequence numbers in use for a camera.
+
+    Parameters
+    ----------
+    posted
+        Source of the numbers that earlier processes have given out; None if there are none.
+    """
+
+    def __init__(self, camera: Camera, posted: PostedNight | None = None) -> None:
+        self._camera = camera
+        self._posted = posted
+        self._nights: Recent[int, _Night] = Recent(N_NIGHTS if posted else N_NUMBERS)
+
+    def prepare(self, raw: RawHeader) -> None:
+        """Read the numbers of a raw's night, so that `assign` does not block."""
+        if self._is_numbered_here(raw):
+            self._night(raw.info.day_obs)
+
+    def assign(self, raw: RawHeader) -> RawHeader:
+        """Return a raw with the sequence number of its exposure. Copies of a raw get the number of the original.
+
+        Raises
+        ------
+        SharedBeginError
+            Raised if the night has no free number.
+        """
+        if raw.fingerprint is None or not self._is_numbered_here(raw):
+            return raw
+        night, second = self._night(raw.info.day_obs), raw.info.seq_num
+        same_begin = night.by_begin.get(raw.fingerprint.begin, [])
+        seq_num = _number_among(same_begin, raw, raw.fingerprint)
+        if seq_num is None:
+            free = (number % N_NUMBERS for number in range(second, second + N_NUMBERS))
+            seq_num = second if second in night.without_begin else next((n for n in free if n not in night.taken), None)
+            if seq_num is None:
+                raise SharedBeginError(f"the night has {N_NUMBERS} exposures already, and no further number")
+            night.add(_Numbered(seq_num, raw.fingerprint, digest_of_uri(_uri_of(raw, seq_num))))
+        if seq_num == second:
+            return raw
+        return replace(raw, uri=_uri_of(raw, seq_num), info=with_seq_num(raw.info, seq_num))
+
+    def uri_of(self, path: str) -> str:
+        """Return the URI under which a file must be processed to get its own exposure id; its path if it is unreadable."""
+        look = inspect_file(path, kind=FileKind.RAW, camera=self._camera)
+        return path if look is None or look.header is None else self.assign(look.header).uri
+
+    def _is_numbered_here(self, raw: RawHeader) -> bool:
+        return len(self._camera.detectors) == 1 and has_id_from_time(raw.info, self._camera)
+
+    def _night(self, day_obs: int) -> _Night:
+        return self._nights.fetch(day_obs, lambda: self._read_night(day_obs))
+
+    def _read_night(self, day_obs: int) -> _Night:
+        night = _Night()
+        for exposure_id, posted in (self._posted(day_obs) if self._posted else {}).items():
+            seq_num = exposure_id % N_NUMBERS
+            night.taken.add(seq_num)
+            for content in posted.contents.values():
+                if (fingerprint := Fingerprint.from_text(content.ends)) is None:
+                    night.without_begin.add(seq_num)
+                else:
+                    night.add(_Numbered(seq_num, fingerprint, content.place))
+        return night
+
+
+def _uri_of(raw: RawHeader, seq_num: int) -> str:
+    return raw.uri if seq_num == raw.info.seq_num else numbered_uri(raw.uri, seq_num)
+
+
+def _number_among(same_begin: list[_Numbered], raw: RawHeader, fingerprint: Fingerprint) -> int | None:
+    """Return the number of the exposure that a raw belongs to, among those with its start; None if it is a new one."""
+    for other in same_begin:
+        plain = uncompressed_uri(_uri_of(raw, other.seq_num))
+        is_same_file = other.uri_digest in map(digest_of_uri, (plain, *compressed_uris(plain)))
+        if is_same_file or other.fingerprint.pixels == fingerprint.pixels:
+            return other.seq_num
+    # Short exposures have the same start if the camera writes only whole seconds.
+    may_share_begin = "." not in fingerprint.begin and (raw.info.exposure_time_s or 0.0) < 1.0
+    for other in same_begin:
+        if not may_share_begin or other.fingerprint.n_processing_signs != fingerprint.n_processing_signs:
+            return other.seq_num
+    return None

@@ -1,0 +1,143 @@
+"""Other programs edit, copy, stack and preallocate the files in a watched folder, and cameras write them quickly."""
+
+from datetime import datetime, timedelta
+
+import numpy as np
+import pytest
+from astropy.io import fits
+from xisf import XISF
+
+from rapid.cli.new_camera import infer_camera
+from rapid.definitions.exposure.reader import read_info
+from rapid.definitions.pipeline.store import load_pipeline
+from rapid.errors import TruncatedRawError
+from rapid.head.exposures import PostedExposure
+from rapid.outside.arrival.arrival_filter import ArrivalFilter, Novelty, compare_raws
+from rapid.outside.arrival.decide import FileKind, Patience
+from rapid.outside.arrival.directory import DirectorySource
+from rapid.outside.arrival.exposure_numbers import ExposureNumbers
+from rapid.outside.arrival.inspect_file import content_of, inspect_file
+from rapid.outside.arrival.models import RawArrived, RawQuarantined
+from rapid.outside.arrival.source import read_raw
+from rapid.stores.results.raw_contents import PostedRaws
+from rapid.worker.run import PipelineRunner, RawInput
+
+pytestmark = pytest.mark.filterwarnings("ignore:Callback with id:RuntimeWarning")
+
+BEGIN = datetime.fromisoformat("2026-11-21T03:00:00")
+HEADER = {"INSTRUME": "Small", "IMAGETYP": "LIGHT", "EXPTIME": 30.0, "FILTER": "R", "DATE-OBS": BEGIN.isoformat()}
+
+
+def make_pixels(seed=0):
+    return np.random.default_rng(seed).poisson(500, (200, 300)).astype(np.uint16)
+
+
+def write(path, pixels=None, **keys):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    fits.PrimaryHDU(make_pixels() if pixels is None else pixels, fits.Header(HEADER | keys)).writeto(
+        path, overwrite=True
+    )
+    return path
+
+
+@pytest.fixture
+def camera(tmp_path):
+    return infer_camera([write(tmp_path / "sample.fits")], tmp_path / "cameras").camera
+
+
+def look_at(path, camera):
+    return inspect_file(str(path), kind=FileKind.RAW, camera=camera)
+
+
+def content(path, camera):
+    look = look_at(path, camera)
+    return content_of(str(path), look.stamp, look.ends)
+
+
+@pytest.mark.parametrize(
+    ("pixels", "keys", "novelty"),
+    [
+        pytest.param(None, {f"SOLVED{n}": n for n in range(60)}, Novelty.TOUCHED, id="a solver adds keys"),
+        pytest.param(None, {"FILTER": "V"}, Novelty.HEADER_UPDATE, id="the filter is corrected"),
+        pytest.param(make_pixels() / 65535.0, {"CALSTAT": "BD"}, Novelty.DUPLICATE, id="calibrated in place"),
+        pytest.param(make_pixels(1), {}, Novelty.REPLACEMENT, id="taken again"),
+    ],
+)
+def test_only_new_pixels_are_an_exposure_that_was_taken_again(tmp_path, camera, pixels, keys, novelty):
+    path = tmp_path / "light.fits"
+    before = content(write(path), camera)
+    assert compare_raws(content(write(path, pixels, **keys), camera), before) is novelty
+
+
+@pytest.mark.parametrize("order", [1, -1], ids=["raw first", "copy first"])
+@pytest.mark.parametrize(
+    ("name", "pixels", "keys"),
+    [
+        ("copy.fits", make_pixels() / 65535.0, {}),
+        ("copy.fits", make_pixels() - 100, {"CALSTAT": "B"}),
+        ("registered/light.fits", np.roll(make_pixels(), 3), {}),
+    ],
+    ids=["floats", "CALSTAT", "folder"],
+)
+def test_the_raw_counts_and_its_processed_copy_is_listed(tmp_path, camera, order, name, pixels, keys):
+    raw, copy = write(tmp_path / "light.fits"), write(tmp_path / name, pixels, **keys)
+    arrivals, admitted = [], ArrivalFilter()
+    for path in (raw, copy)[::order]:
+        arrivals += admitted.admit_all(look_at(path, camera).header, content(path, camera))
+    listed = [(arrival.uri, arrival.code) for arrival in arrivals if isinstance(arrival, RawQuarantined)]
+    last = [arrival for arrival in arrivals if isinstance(arrival, RawArrived)][-1]
+    assert listed == [(str(copy), "raw_processed_copy")]
+    assert (last.uri, last.replaces) == (str(raw), None)
+
+
+@pytest.mark.parametrize("keys", [{"STACKCNT": 20}, {"IMAGETYP": "Master Dark"}])
+def test_a_stack_is_not_an_exposure(tmp_path, camera, keys):
+    assert look_at(write(tmp_path / "result.fits", **keys), camera).problem.code == "raw_stack"
+
+
+async def test_a_preallocated_file_arrives_once_it_is_filled(tmp_path, camera, watch):
+    whole = write(tmp_path / "whole.fits").read_bytes()
+    (root := tmp_path / "raws").mkdir()
+    (root / "light.fits").write_bytes(whole[:40_000].ljust(len(whole), b"\0"))
+    watched = watch(DirectorySource(root, camera=camera, patience=Patience(settle_s=0.1, open_s=600.0)))
+    write(root / "other.fits", make_pixels(1), **{"DATE-OBS": "2026-11-21T02:00:00"})
+    assert [arrival.uri for arrival in await watched.count(1)] == [str(root / "other.fits")]
+    (root / "light.fits").write_bytes(whole)
+    filled = (await watched.count(2))[-1]
+    assert (filled.uri, filled.replaces) == (str(root / "light.fits"), None)
+
+
+@pytest.mark.parametrize("timespec", ["milliseconds", "seconds"])
+def test_ten_frames_a_second_get_ids_that_survive_a_restart(tmp_path, camera, timespec):
+    paths = []
+    for number in range(30):
+        begin = (BEGIN + timedelta(seconds=number / 10)).isoformat(timespec=timespec)
+        paths.append(write(tmp_path / f"fast_{number}.fits", make_pixels(number), EXPTIME=0.05, **{"DATE-OBS": begin}))
+    numbers, posted = ExposureNumbers(camera), {}
+    raws = [numbers.assign(look_at(path, camera).header) for path in paths]
+    first = read_info(paths[0].read_bytes(), uri=str(paths[0]), camera=camera)[0].exposure_id
+    assert [raw.info.exposure_id for raw in raws] == list(range(first, first + 30))
+    for raw, path in zip(raws, paths, strict=True):
+        assert read_info(read_raw(raw.uri), uri=raw.uri, camera=camera)[0] == raw.info
+        look, exposure = look_at(path, camera), PostedExposure(PostedRaws())
+        exposure.add([], {(0, False): content_of(raw.uri, look.stamp, look.ends)})
+        posted[raw.info.exposure_id] = exposure.posted
+    restarted = ExposureNumbers(camera, lambda _day_obs: posted)
+    assert [restarted.uri_of(str(path)) for path in reversed(paths)] == [raw.uri for raw in reversed(raws)]
+
+
+@pytest.mark.parametrize("codec", [None, "zlib"])
+def test_an_xisf_file_gives_the_pixels_and_header_of_its_fits_twin(tmp_path, camera, codec):
+
+    path = tmp_path / "light.xisf"
+    keywords = {key: [{"value": repr(value), "comment": ""}] for key, value in HEADER.items()}
+    XISF.write(str(path), make_pixels()[..., None], image_metadata={"FITSKeywords": keywords}, codec=codec)
+    twin = write(tmp_path / "light.fits")
+    assert look_at(path, camera).header.info == look_at(twin, camera).header.info
+    images = [
+        PipelineRunner().run(RawInput(str(file), file.read_bytes()), pipeline=load_pipeline("assemble"), camera=camera)
+        for file in (path, twin)
+    ]
+    np.testing.assert_array_equal(images[0].frame.image, images[1].frame.image)
+    path.write_bytes(path.read_bytes()[:-5000])
+    assert isinstance(look_at(path, camera).problem, TruncatedRawError)
