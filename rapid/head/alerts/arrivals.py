@@ -7,13 +7,19 @@ from pathlib import Path
 
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.times import day_obs_of_exposure
-from rapid.errors import BadNameError, HeaderError, SharedBeginError, UnlikeCameraError, WrongCameraError
+from rapid.errors import (
+    OTHER_FILE_CODES,
+    BadNameError,
+    HeaderError,
+    SharedBeginError,
+    UnlikeCameraError,
+)
 from rapid.head.exposures import Exposures, OpenExposure
 from rapid.stores.alerts.models import Reading
 from rapid.stores.results.store import ResultsStore
 
-FOREIGN = frozenset(
-    error.code for error in (UnlikeCameraError, WrongCameraError, HeaderError, SharedBeginError, BadNameError)
+FOREIGN = OTHER_FILE_CODES | frozenset(
+    error.code for error in (UnlikeCameraError, HeaderError, SharedBeginError, BadNameError)
 )
 """The errors of intact files, such as binned frames or those of a guide camera in the same folder."""
 
