@@ -36,6 +36,11 @@ class ButlerPipelineConfig(PayloadConfig):
     output_run: str = Field(
         default="", description="RUN collection that keeps outputs in the repository; none are kept if empty."
     )
+    output_chain: str = Field(
+        default="",
+        description="CHAINED collection that gets the run at its head. Without output_run, a new run is started "
+        "whenever software or configuration change.",
+    )
     keep: tuple[str, ...] | None = Field(default=None, description="Dataset types for output_run; all if left out.")
     ingest_wait_s: float = Field(default=20.0, ge=0, description="Longest wait for the ingest of a raw [s].")
     max_snaps: int = Field(
@@ -54,8 +59,8 @@ class ButlerPipelineConfig(PayloadConfig):
 
     @model_validator(mode="after")
     def _keeps_what_a_visit_needs(self) -> "ButlerPipelineConfig":
-        if self.visit_pipeline and not self.output_run:
-            raise ValueError("visit_pipeline needs output_run, where the detectors' outputs are kept")
+        if self.visit_pipeline and not (self.output_run or self.output_chain):
+            raise ValueError("visit_pipeline needs output_run or output_chain, where the detectors' outputs are kept")
         return self
 
 
@@ -79,6 +84,7 @@ class ButlerPipeline:
             collections=config.collections,
             overrides=config.overrides,
             output_run=config.output_run,
+            output_chain=config.output_chain,
             keep=config.keep,
         )
 
@@ -92,14 +98,18 @@ class ButlerPipeline:
         Raises
         ------
         PayloadError
-            Raised as by `payloads.lsst_pipeline.quanta.RepositoryPipeline.run`, and if ``image`` is not an Exposure.
+            Raised as by `payloads.lsst_pipeline.quanta.RepositoryPipeline.run`, for a task that failed, and if
+            ``image`` is not an Exposure.
         """
         config = self.config
         target = Target(
             config.instrument or frame.camera.name, frame.info.exposure_id, frame.info.model_dump(mode="json"),
             frame.detector, other_half_of(frame.detector, frame.camera), config.max_snaps,
+            has_other_jobs=len(frame.camera.detectors) > 1,
         )  # fmt: skip
         outputs = self._pipeline.run(target, wait_s=config.ingest_wait_s)
+        if outputs.errors:
+            raise outputs.errors[0]
         outputs.add_to(frame, config.outputs and [name for name in config.outputs if name != config.image])
         for datasets in outputs.datasets.values():
             for dataset in datasets.values():

@@ -8,6 +8,8 @@ from typing import Any
 from lsst.daf.butler import ButlerMetrics, LimitedButler
 from lsst.pipe.base import InMemoryDatasetHandle
 
+from payloads.lsst_pipeline.output_run import Dataset
+
 N_KEPT = 64
 """Datasets kept of a type that all detectors share, such as shards of a reference catalogue."""
 
@@ -33,8 +35,8 @@ class MemoryButler(LimitedButler):  # type: ignore[misc] # the Butler has no typ
         self._datastore = source._datastore
         self._metrics = ButlerMetrics()
         self._cache: dict[str, OrderedDict[Any, Any]] = {name: OrderedDict() for name in cached}
-        self.written: dict[Any, tuple[Any, Any]] = {}
-        """Reference and dataset of each output, by dataset id."""
+        self.written: dict[Any, Dataset] = {}
+        """The outputs, by dataset id."""
         self.elsewhere: dict[Any, Any] = {}
         """Reference in the repository of each output that another process has made, by dataset id."""
 
@@ -51,7 +53,7 @@ class MemoryButler(LimitedButler):  # type: ignore[misc] # the Butler has no typ
             part_ref = stored_ref.makeComponentRef(component) if component else stored_ref
             return self._source.get(part_ref, parameters=parameters, storageClass=wanted)
         if ref.id in self.written:
-            stored_ref, dataset = self.written[ref.id]
+            stored_ref, dataset = self.written[ref.id].ref, self.written[ref.id].value
         elif name in self._cache:
             stored_ref, dataset = self._read_once(ref.makeCompositeRef() if component else ref)
         else:
@@ -72,9 +74,11 @@ class MemoryButler(LimitedButler):  # type: ignore[misc] # the Butler has no typ
         kept.move_to_end(ref.id)
         return kept[ref.id]
 
-    def put(self, obj: Any, ref: Any, /, *, provenance: Any = None) -> Any:  # noqa: ARG002 - the Butler's
+    def put(self, obj: Any, ref: Any, /, *, provenance: Any = None) -> Any:
         """Keep an output, converted to its storage class as a repository would."""
-        self.written[ref.id] = ref, ref.datasetType.storageClass.coerce_type(obj)
+        # The task may read more inputs later, which do not belong to this output.
+        inputs_so_far = provenance and provenance.model_copy(update={"inputs": list(provenance.inputs)})
+        self.written[ref.id] = Dataset(ref, ref.datasetType.storageClass.coerce_type(obj), inputs_so_far)
         return ref
 
     def stored_many(self, refs: Iterable[Any]) -> dict[Any, bool]:

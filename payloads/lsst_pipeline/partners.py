@@ -15,6 +15,9 @@ from payloads.lsst_pipeline.pipeline import middleware
 from rapid.definitions.camera.models import Camera, Detector, Purpose
 from rapid.definitions.exposure.stored_facts import StoredFacts
 
+OBSERVATIONS = frozenset({"exposure", "visit", "group"})
+"""The dimensions that limit a task or a dataset to one set of partners."""
+
 
 @dataclass(frozen=True)
 class Target:
@@ -28,6 +31,8 @@ class Target:
         The other detector of a corner wavefront sensor.
     max_snaps
         Visits with more exposures are processed one exposure at a time.
+    has_other_jobs
+        Whether other jobs process other detectors of the exposure.
     """
 
     instrument: str
@@ -36,6 +41,7 @@ class Target:
     detector: Detector | None = None
     other_half: Detector | None = None
     max_snaps: int = 2
+    has_other_jobs: bool = False
 
     def __str__(self) -> str:
         detector = "" if self.detector is None else f", detector {self.detector.id}"
@@ -98,6 +104,39 @@ def other_half_of(detector: Detector, camera: Camera) -> Detector | None:
         return None
     halves = (other for other in camera.detectors if other.raft == detector.raft and other.z_mm * detector.z_mm < 0)
     return next((other for other in halves if other.purpose is Purpose.WAVEFRONT), None)
+
+
+def incomplete_combination(graph: Any, target: Target, *, shares_outputs: bool) -> str | None:
+    """Return why a task would get only a part of the data that it combines; None if every task gets all.
+
+    Parameters
+    ----------
+    graph
+        The resolved ``PipelineGraph``.
+    shares_outputs
+        Whether the jobs of several detectors write to the same run.
+    """
+    is_donut = focus_side(target.info, camera=target.instrument) is not None
+
+    def dimensions(edges: Mapping[str, Any]) -> list[set[str]]:
+        return [set(graph.dataset_types[edge.parent_dataset_type_name].dimensions.names) for edge in edges.values()]
+
+    for label, task in graph.tasks.items():
+        inputs, outputs = dimensions(task.inputs), dimensions(task.outputs)
+        if OBSERVATIONS.isdisjoint(task.dimensions.names) and any(OBSERVATIONS & names for names in inputs):
+            # The tasks that pair intra- and extra-focal exposures also lack these dimensions, but their outputs do not.
+            is_pairing = is_donut and all(OBSERVATIONS & names for names in outputs)
+            if not is_pairing:
+                return (
+                    f"the task {label} combines exposures, but a job has only one visit, group or intra/extra pair: "
+                    "run it with pipetask, or select the other tasks with #"
+                )
+        combines_detectors = any("detector" in names for names in inputs) and any(
+            "detector" not in names for names in outputs
+        )
+        if shares_outputs and combines_detectors and "detector" not in task.dimensions.names:
+            return f"the task {label} combines detectors, but a job has only one: move it to visit_pipeline"
+    return None
 
 
 def find_scope(butler: Any, graph: Any, target: Target) -> Scope | None:

@@ -51,13 +51,15 @@ def explain(error: BaseException) -> str:
     return text if error.__cause__ is None else f"{text}, because of {explain(error.__cause__)}"
 
 
-def load_pipeline(uri: str, overrides: Mapping[str, Mapping[str, Any]]) -> LoadedPipeline:
+def load_pipeline(uri: str, overrides: Mapping[str, Mapping[str, Any]], *, save_logs: bool = False) -> LoadedPipeline:
     """Read a pipeline from any URI of lsst-resources: a YAML file, a saved pipeline graph or a quantum graph.
 
     Parameters
     ----------
     overrides
         Configuration by task label and field; a dotted field reaches a subtask's.
+    save_logs
+        Whether the tasks of a YAML file write their logs as datasets, as they do in ``pipetask``.
 
     Raises
     ------
@@ -66,7 +68,8 @@ def load_pipeline(uri: str, overrides: Mapping[str, Mapping[str, Any]]) -> Loade
     """
     middleware()
     try:
-        graph, text = (_read_graph if uri.endswith((".json.gz", ".qg", ".qgraph")) else _read_yaml)(uri, overrides)
+        is_saved = uri.endswith((".json.gz", ".qg", ".qgraph"))
+        graph, text = _read_graph(uri, overrides) if is_saved else _read_yaml(uri, overrides, save_logs=save_logs)
     except PayloadError:
         raise
     except Exception as error:
@@ -76,7 +79,7 @@ def load_pipeline(uri: str, overrides: Mapping[str, Mapping[str, Any]]) -> Loade
     return LoadedPipeline(graph, f"lsst_pipeline {','.join(graph.tasks)} sha256:{checksum[:16]}")
 
 
-def _read_yaml(uri: str, overrides: Mapping[str, Mapping[str, Any]]) -> tuple[Any, str]:
+def _read_yaml(uri: str, overrides: Mapping[str, Mapping[str, Any]], *, save_logs: bool) -> tuple[Any, str]:
     """Return the graph of a pipeline, and a text that changes with its configuration."""
     pipeline = middleware().pipe.base.Pipeline.from_uri(uri)
     for label, fields in overrides.items():
@@ -85,8 +88,7 @@ def _read_yaml(uri: str, overrides: Mapping[str, Mapping[str, Any]]) -> tuple[An
             raise PayloadError(f"overrides: the pipeline has no task {label} (known: {known})")
         for field, value in fields.items():
             pipeline.addConfigOverride(label, field, value)
-    for label in pipeline.task_labels:
-        # Log like the rest of the process, because logs as datasets need files.
+    for label in () if save_logs else pipeline.task_labels:
         pipeline.addConfigOverride(label, "saveLogOutput", False)
     return pipeline.to_graph(), str(pipeline)
 

@@ -2,19 +2,23 @@
 
 Everything that does not depend on the exposure is done once: imports, the pipeline's graph, the tasks. The calibs stay in
 memory. Tasks write to memory; the outputs go to the repository in one transaction after the last task, so
-that a killed process leaves nothing half-written.
+that a killed process leaves nothing half-written. As in ``pipetask``, a failed task stops only the tasks that need its
+outputs.
 """
 
 import os
 import threading
 import time
-from collections.abc import Callable, Mapping, Sequence
+import uuid
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from payloads.lsst_pipeline.partners import Scope, Target, find_scope
+from payloads.lsst_pipeline.output_run import Dataset, OutputRun, configuration_of, run_in_chain, with_stored_inputs
+from payloads.lsst_pipeline.partners import Scope, Target, find_scope, incomplete_combination
 from payloads.lsst_pipeline.pipeline import LoadedPipeline, explain, load_pipeline, middleware
 from payloads.lsst_pipeline.results import Results, add_result
+from payloads.lsst_pipeline.task_logs import informative_task_logs
 from rapid.errors import PayloadError, PayloadRetryError
 
 _SCRATCH = "rapid/in-memory"
@@ -38,6 +42,10 @@ class Outputs:
         CPU time by task label [s].
     failures
         By label, the errors of tasks that still wrote some outputs, as ``calibrateImage`` does without a catalogue match.
+    errors
+        The errors of tasks that failed entirely. The tasks that depend on them did not run.
+    warning
+        A problem of the output run that does not stop the work.
     """
 
     scope: Scope
@@ -45,13 +53,18 @@ class Outputs:
     ends: tuple[str, ...] = ()
     cpu_s: dict[str, float] = field(default_factory=dict)
     failures: dict[str, str] = field(default_factory=dict)
+    errors: list[PayloadError] = field(default_factory=list)
+    warning: str | None = None
     n_quanta: int = 0
 
     @property
     def note(self) -> str | None:
         """The failures and a missing partner, in a sentence."""
         notes = [f"the task {label} failed in part: {error}" for label, error in self.failures.items()]
-        return "; ".join(filter(None, [*notes, self.scope.note])) or None
+        return (
+            "; ".join(filter(None, [*(error.message for error in self.errors), *notes, self.scope.note, self.warning]))
+            or None
+        )
 
     def add_to(self, results: Results, names: Sequence[str] | None) -> None:
         """Add the named dataset types, or the `ends`, to results; several datasets of a type get their detector or band."""
@@ -70,7 +83,10 @@ class RepositoryPipeline:
     collections
         Searched for inputs, in this order.
     output_run
-        RUN collection for the outputs; none are written if it is empty.
+        RUN collection for the outputs. If it is empty, they go to a run of ``output_chain``, or are not written.
+    output_chain
+        CHAINED collection at whose head the run is put. Without ``output_run``, each combination of software and
+        configuration gets a run of its own.
     keep
         Dataset types to write there; None for all.
     """
@@ -83,13 +99,17 @@ class RepositoryPipeline:
         collections: Sequence[str],
         overrides: Mapping[str, Mapping[str, Any]],
         output_run: str = "",
+        output_chain: str = "",
         keep: Sequence[str] | None = None,
     ) -> None:
         self._repository = repository
         self._uri = pipeline
         self._collections = list(collections)
         self._overrides = overrides
-        self._run = output_run
+        self._run_name = output_run
+        self._chain = output_chain
+        self._run: OutputRun | None = None
+        self._warning: str | None = None
         self._keep = keep
         self._loaded: LoadedPipeline | None = None
         self._butler: Any = None
@@ -116,18 +136,30 @@ class RepositoryPipeline:
         lsst = middleware()
         from payloads.lsst_pipeline.memory import MemoryButler
 
-        self._loaded = self._loaded or load_pipeline(self._uri, self._overrides)
+        writes = bool(self._run_name or self._chain)
+        self._loaded = self._loaded or load_pipeline(self._uri, self._overrides, save_logs=writes)
         graph = self._loaded.graph.copy()
         if unknown := sorted(set(self._keep or ()) - set(graph.dataset_types)):
             raise PayloadError(f"keep: the pipeline has no dataset type {unknown[0]}", pipeline=self._uri)
         try:
-            butler = lsst.daf.butler.Butler.from_config(
-                self._repository, collections=self._collections, run=self._run or None, inferDefaults=False
-            )
+            name = self._run_name or None
+            if name is None and self._chain:
+                name = run_in_chain(self._chain, [configuration_of(graph), self._collections])
+            butler = lsst.daf.butler.Butler.from_config(self._repository, run=name, inferDefaults=False)
+            self._run = OutputRun(butler) if name else None
+            if self._run and self._chain:
+                self._run.join(self._chain)  # first, because the chain may be one of the input collections
+            if self._run and self._run.lacks_logs(graph):
+                self._loaded = load_pipeline(self._uri, self._overrides)
+                graph = self._loaded.graph.copy()
+            butler = butler.clone(collections=self._collections, inferDefaults=False)
             graph.resolve(butler.registry)
             self._tasks = dict(zip(graph.tasks, graph.instantiate_tasks(butler.get), strict=True))
             if self._run:
-                _prepare_run(graph, butler)
+                self._run.prepare(graph)
+                if changed := self._run.record_packages():
+                    advice = "set output_chain instead of output_run, or name a new run"
+                    self._warning = f"{name} was started with another version of {', '.join(changed[:3])}: {advice}"
         except Exception as error:
             message = f"the pipeline {self._uri} does not fit {self._repository}: {explain(error)}"
             raise PayloadRetryError(message, pipeline=self._uri) from error
@@ -143,24 +175,36 @@ class RepositoryPipeline:
         PayloadRetryError
             Raised if the repository has nothing to process, even after ``wait_s``.
         PayloadError
-            Raised for a task that failed; the message names it.
+            Raised if a task would get only a part of the data that it combines. The errors of tasks are returned.
         """
         self.open()
+        shares_outputs = target.has_other_jobs and self._run is not None
+        if reason := incomplete_combination(self._graph, target, shares_outputs=shares_outputs):
+            raise PayloadError(reason, pipeline=self._uri)
         scope, quanta = self._wait_for_quanta(target, wait_s)
-        outputs = Outputs(ends=tuple(self._ends()), scope=scope)
+        outputs = Outputs(ends=tuple(self._ends()), scope=scope, warning=self._warning)
+        is_shared = target.detector is not None and scope.has_partners
+        blocked: set[Any] = set()
         try:
             for node, quantum in quanta:
-                if scope.is_own(node.label, quantum.dataId) or not self._take_from_partner(quantum):
-                    self._execute(node, quantum, outputs)
+                if blocked & _ids(quantum.inputs):
+                    blocked |= _ids(quantum.outputs)
+                elif scope.is_own(node.label, quantum.dataId) or not self._take_from_partner(quantum):
+                    try:
+                        self._execute(node, quantum, outputs)
+                    except PayloadError as error:
+                        outputs.errors.append(error)
+                        blocked |= _ids(quantum.outputs)
+                        self._drop_outputs(node, quantum, keep_log=not is_shared)
+            if self._run:
+                self._write(self._run, is_shared=is_shared)
             written = list(self._memory.written.values())
         finally:
             self._memory.forget_outputs()
-        if self._run:
-            kept = [pair for pair in written if self._keep is None or pair[0].datasetType.name in self._keep]
-            self._write(kept, is_shared=target.detector is not None and scope.has_partners)
-        for ref, dataset in written:
+        for dataset in written:
+            ref = dataset.ref
             if scope.is_own(self._graph.producer_of(ref.datasetType.name).label, ref.dataId):
-                outputs.datasets.setdefault(ref.datasetType.name, {})[ref.dataId] = dataset
+                outputs.datasets.setdefault(ref.datasetType.name, {})[ref.dataId] = dataset.value
         return outputs
 
     def _wait_for_quanta(self, target: Target, wait_s: float) -> tuple[Scope, list[tuple[Any, Any]]]:
@@ -217,10 +261,18 @@ class RepositoryPipeline:
         if not self._run:
             return False
         outputs = (ref for refs in quantum.outputs.values() for ref in refs)
-        places = {ref.id: self._place(ref) for ref in outputs if self._graph.consumers_of(ref.datasetType.name)}
+        places = {
+            ref.id: self._place(self._run, ref) for ref in outputs if self._graph.consumers_of(ref.datasetType.name)
+        }
         if is_complete := all(self._butler.stored_many(places.values()).values()):
             self._memory.elsewhere |= places
         return is_complete
+
+    def _drop_outputs(self, node: Any, quantum: Any, *, keep_log: bool) -> None:
+        """Forget what a failed quantum wrote. Where a later attempt can replace its log, the log stays."""
+        log_name = node.log_output.dataset_type_name if keep_log and node.log_output else None
+        refs = (ref for refs in quantum.outputs.values() for ref in refs)
+        self._memory.pruneDatasets([ref for ref in refs if ref.datasetType.name != log_name])
 
     def _execute(self, node: Any, quantum: Any, outputs: Outputs) -> None:
         from lsst.pipe.base.single_quantum_executor import SingleQuantumExecutor
@@ -235,7 +287,8 @@ class RepositoryPipeline:
         self._tasks[node.label].emptyMetadata()  # of the exposure before
         begin = _cpu_time_s()
         try:
-            executor.execute(node, quantum)
+            with informative_task_logs():
+                executor.execute(node, quantum, uuid.uuid4())
         except (Exception, SystemExit) as error:
             # A task that exits would end the worker's child process, and the job would be repeated.
             message = f"the task {node.label} failed: {explain(error)}"
@@ -259,14 +312,11 @@ class RepositoryPipeline:
             and not name.endswith(("_config", "_metadata", "_log"))
         ]
 
-    def _place(self, ref: Any) -> Any:
-        """Return the reference of an output in ``output_run``; every process gives it the same id."""
-        butler = middleware().daf.butler
-        kind = self._graph.dataset_types[ref.datasetType.name].dataset_type
-        by_place = butler.DatasetIdGenEnum.DATAID_TYPE_RUN
-        return butler.DatasetRef(kind, ref.dataId, run=self._run, id_generation_mode=by_place)
+    def _place(self, run: OutputRun, ref: Any) -> Any:
+        """Return the reference that an output in memory has in the output run."""
+        return run.ref_for(self._graph.dataset_types[ref.datasetType.name].dataset_type, ref.dataId)
 
-    def _write(self, written: Sequence[tuple[Any, Any]], *, is_shared: bool) -> None:
+    def _write(self, run: OutputRun, *, is_shared: bool) -> None:
         """Put all outputs into the repository, or none.
 
         Parameters
@@ -275,40 +325,25 @@ class RepositoryPipeline:
             Whether a partner's job may write or read the same datasets. If so, those that exist stay; otherwise they
             are replaced, as the results of a whole exposure must be when a late detector arrives.
         """
-        butler = self._butler
-
-        def put(news: dict[Any, Any]) -> None:
-            there = {ref for ref, is_there in butler.stored_many(news).items() if is_there}
-            if there and not is_shared:
-                butler.pruneDatasets(there, disassociate=True, unstore=True, purge=True)
-            with butler.transaction():
-                for ref, dataset in news.items():
-                    if not (is_shared and ref in there):
-                        butler.put(dataset, ref)
-
+        written = self._memory.written
+        stored = {key: self._place(run, dataset.ref) for key, dataset in written.items()} | self._memory.elsewhere
+        kept = [
+            Dataset(stored[key], dataset.value, with_stored_inputs(dataset.provenance, stored))
+            for key, dataset in written.items()
+            if self._keep is None or dataset.ref.datasetType.name in self._keep
+        ]
         try:
-            _again_after_conflict(put, {self._place(ref): dataset for ref, dataset in written})
+            run.write(kept, keep_existing=is_shared)
         except Exception as error:
-            message = f"the outputs cannot be kept in {self._run}: {explain(error)}"
+            message = f"the outputs cannot be kept in {run.name}: {explain(error)}"
             raise PayloadRetryError(message, pipeline=self._uri) from error
+
+
+def _ids(refs_by_type: Mapping[Any, Sequence[Any]]) -> set[Any]:
+    return {ref.id for refs in refs_by_type.values() for ref in refs}
 
 
 def _cpu_time_s() -> float:
     """Return the CPU time of this process and its ended children, in which ``ts_wep`` fits donuts."""
     times = os.times()
     return time.process_time() + times.children_user + times.children_system
-
-
-def _again_after_conflict(write: Callable[[Any], object], argument: Any) -> None:
-    """Write; once more if another worker has written the same at the same time."""
-    try:
-        write(argument)
-    except middleware().daf.butler.registry.ConflictingDefinitionError:
-        write(argument)
-
-
-def _prepare_run(graph: Any, butler: Any) -> None:
-    """Write dataset types, schemas and configurations as ``pipetask`` does; refuse a run with another configuration."""
-    graph.register_dataset_types(butler)
-    for write in (graph.write_configs, graph.write_init_outputs):
-        _again_after_conflict(write, butler)

@@ -52,9 +52,10 @@ def _open_pipeline(config_json: str) -> tuple[ButlerPipelineConfig, RepositoryPi
     return config, RepositoryPipeline(
         config.repository,
         config.visit_pipeline,
-        collections=(config.output_run, *config.collections),
+        collections=(config.output_run or config.output_chain, *config.collections),
         overrides=config.visit_overrides,
         output_run=config.output_run,
+        output_chain=config.output_chain,
     )
 
 

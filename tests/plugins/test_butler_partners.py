@@ -12,6 +12,7 @@ from payloads.lsst_pipeline.quanta import RepositoryPipeline
 from payloads.lsst_pipeline.repository import _describe
 from payloads.plugin import Frame
 from rapid.definitions.exposure.models import ImageType
+from rapid.errors import PayloadError
 from tests.plugins.partner_tasks import RAW
 from tests.plugins.test_lsst_pipeline import make_frame
 
@@ -92,6 +93,19 @@ def test_the_second_exposure_of_a_pair_takes_over_the_work_of_the_first_or_does_
     )
     assert (first.datasets, first.note) == ({}, None)
     assert list(second.datasets["field"].values()) == [{"counts": 1100}]
+
+
+@pytest.mark.parametrize(
+    ("label", "frame", "combined"),
+    [("master", frame_of(2), "exposures"), ("master", donuts(2, "extra"), "exposures"), ("field", frame_of(2), "detectors")],
+)  # fmt: skip
+def test_a_task_that_would_get_only_a_part_of_its_inputs_is_refused(site, label, frame, combined):
+    site.ingest(frame_of(1), 1)
+    site.ingest(frame, 10)
+    with pytest.raises(PayloadError, match=f"the task add_{label} combines {combined}"):
+        site.run(label, frame, output_run="out")
+    site.butler.registry.refresh()
+    assert not site.butler.query_datasets(label, collections="out", explain=False)
 
 
 def test_half_a_pair_gets_its_own_tasks_and_names_what_is_missing(site):

@@ -8,11 +8,14 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from lsst.daf.butler import Butler, DatasetType
+from lsst.daf.butler import Butler, DatasetProvenance, DatasetType
+from lsst.utils.packages import Packages
 
+from payloads.lsst_pipeline import output_run
 from payloads.lsst_pipeline.butler_payload import ButlerPipeline, ButlerPipelineConfig, renumber_planes
-from payloads.lsst_pipeline.partners import Scope, find_scope
+from payloads.lsst_pipeline.partners import Scope, Target, find_scope
 from payloads.lsst_pipeline.pipeline import load_pipeline
+from payloads.lsst_pipeline.quanta import RepositoryPipeline
 from payloads.lsst_pipeline.repository import _describe
 from payloads.mask import MASK_PLANES
 from rapid.definitions.pipeline.models import Pipeline, Step
@@ -24,18 +27,21 @@ from tests.support.records import make_summary
 PLACE = ("instrument", "visit", "detector")
 
 OUTPUTS = "u/rapid/quick"
-CONFIGS = ["peaks_config", "sky_config"]
+AFTER_FAILURE = [
+    "packages", "peaks_config", "peaks_log", "quick_sky", "quick_subtracted", "sky_config", "sky_log", "sky_metadata",
+]  # fmt: skip
 KILLED_WHILE_WRITING = """
 import os, signal, sys
 from tests.plugins.test_butler_pipeline import OUTPUTS, make_frame, payload
 quick = payload(sys.argv[1], output_run=OUTPUTS)
 quick.warm_up()
-put = quick._pipeline._butler.put
-def put_and_die(dataset, ref):
-    put(dataset, ref)
+butler = quick._pipeline._run._butler
+put = butler.put
+def put_and_die(dataset, ref, **options):
+    put(dataset, ref, **options)
     if ref.datasetType.name == "quick_peaks":
         os.kill(os.getpid(), signal.SIGKILL)
-quick._pipeline._butler.put = put_and_die
+butler.put = put_and_die
 quick.run(make_frame(None))
 """
 
@@ -97,20 +103,101 @@ def test_outputs_are_kept_whole_or_not_at_all_and_a_repeated_job_replaces_them(r
     with pytest.raises(PayloadError, match="the task peaks failed: ZeroDivisionError") as failure:
         broken.run(make_frame(None))
     assert failure.value.facts["task"] == "peaks"
-    assert names(repository) == CONFIGS, "the first task had ended"
+    assert names(repository) == AFTER_FAILURE, "the first task had ended"
     assert (
         subprocess.run([sys.executable, "-c", KILLED_WHILE_WRITING, repository], check=False).returncode
         == -signal.SIGKILL
     )
-    assert names(repository) == CONFIGS
+    assert names(repository) == ["packages", "peaks_config", "sky_config"]
     for _ in range(2):
         payload(repository, output_run=OUTPUTS).run(make_frame(None))
         assert names(repository) == [
-            "peaks_config", "peaks_metadata", "quick_peaks", "quick_sky", "quick_subtracted", "quick_summary",
-            "sky_config", "sky_metadata",
+            "packages", "peaks_config", "peaks_log", "peaks_metadata", "quick_peaks", "quick_sky", "quick_subtracted",
+            "quick_summary", "sky_config", "sky_log", "sky_metadata",
         ]  # fmt: skip
     with pytest.raises(PayloadError, match="must be consistent within the same run"):
         payload(repository, output_run=OUTPUTS, overrides={"peaks": {"threshold": 3.0}}).warm_up()
+
+
+def test_a_failed_task_of_a_whole_exposure_leaves_the_results_of_the_others(repository):
+    pipeline = RepositoryPipeline(repository, PIPELINE, collections=["inputs"], overrides={})
+    pipeline.open()
+    pipeline._tasks["peaks"].run = lambda **_: 1 / 0
+    outputs = pipeline.run(Target("LSSTCam", make_frame(None).info.exposure_id))
+    assert "quick_sky" in outputs.datasets
+    assert "quick_summary" not in outputs.datasets
+    assert outputs.note.startswith("the task peaks failed: ZeroDivisionError")
+
+
+def test_the_tasks_after_a_failed_one_do_not_run(repository):
+    pipeline = RepositoryPipeline(repository, PIPELINE, collections=["inputs"], overrides={})
+    pipeline.open()
+    pipeline._tasks["sky"].run = lambda **_: 1 / 0
+    outputs = pipeline.run(Target("LSSTCam", make_frame(None).info.exposure_id))
+    assert ([error.facts["task"] for error in outputs.errors], outputs.datasets) == (["sky"], {})
+
+
+def test_a_failed_write_leaves_no_files(repository):
+    quick = payload(repository, output_run="u/rapid/unwritable")
+    quick.warm_up()
+    before = set(Path(repository, "u/rapid/unwritable").rglob("*.*"))
+    run_peaks = quick._pipeline._tasks["peaks"].run
+
+    def with_unserialisable_summary(**inputs):
+        result = run_peaks(**inputs)
+        result.summary["lock"] = (number for number in ())
+        return result
+
+    quick._pipeline._tasks["peaks"].run = with_unserialisable_summary
+    with pytest.raises(PayloadRetryError, match="cannot be kept"):
+        quick.run(make_frame(None))
+    assert set(Path(repository, "u/rapid/unwritable").rglob("*.*")) == before
+
+
+def test_outputs_name_their_stored_inputs_and_have_logs_and_packages(repository):
+    payload(repository, output_run="u/rapid/traced").run(make_frame(None))
+    with Butler.from_config(repository, collections=["u/rapid/traced", "inputs"]) as butler:
+        peaks, subtracted, log = (
+            butler.query_datasets(name)[0] for name in ("quick_peaks", "quick_subtracted", "sky_log")
+        )
+        provenance, _ = DatasetProvenance.from_flat_dict(
+            butler.get(peaks, parameters={"strip_astropy_meta_yaml": False}).meta, butler
+        )
+        assert subtracted.id in {ref.id for ref in provenance.inputs}
+        assert provenance.quantum_id is not None
+        assert any("Execution of task 'sky'" in record.message for record in butler.get(log))
+        assert butler.get("packages")["numpy"] == np.__version__
+
+
+def test_each_change_of_software_or_configuration_starts_a_run_at_the_head_of_the_chain(repository, monkeypatch):
+    chain = "LSSTCam/runs/quickLook"
+
+    def runs_after(**config) -> tuple[str, ...]:
+        payload(repository, output_chain=chain, **config).run(make_frame(None))
+        with Butler.from_config(repository) as butler:
+            children = butler.collections.get_info(chain).children
+            assert butler.query_datasets("quick_summary", collections=chain)[0].run == children[0]
+            return children
+
+    (first,) = runs_after()
+    assert runs_after() == (first,)
+    second, *others = runs_after(overrides={"peaks": {"threshold": 3.0}})
+    assert others == [first]
+    assert runs_after() == (first, second)
+    upgraded = Packages({**output_run.installed_packages(), "numpy": "99"})
+    monkeypatch.setattr(output_run, "installed_packages", lambda: upgraded)
+    assert runs_after()[1:] == (first, second)
+    frame = make_frame(None)
+    payload(repository, output_run=first).run(frame)
+    assert "another version of numpy" in frame.metrics["lsst_note"]
+
+
+def test_a_run_that_was_started_without_logs_is_continued(repository):
+    without_logs = {label: {"saveLogOutput": False} for label in ("sky", "peaks")}
+    payload(repository, output_run="u/rapid/earlier", overrides=without_logs).warm_up()
+    frame = make_frame(None)
+    payload(repository, output_run="u/rapid/earlier").run(frame)
+    assert frame.metrics["quick_summary_n"] == 2
 
 
 def test_a_task_that_fails_after_writing_its_outputs_keeps_them_and_is_named(repository):

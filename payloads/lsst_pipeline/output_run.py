@@ -1,0 +1,145 @@
+"""The RUN collection that keeps a pipeline's outputs: its name, its chain, its provenance, and writes to it."""
+
+import contextlib
+import hashlib
+import json
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cache
+from typing import Any
+
+from payloads.lsst_pipeline.pipeline import middleware
+
+PACKAGES = "packages"
+"""Dataset type in which ``pipetask`` records the software versions of a run."""
+
+
+@dataclass(frozen=True)
+class Dataset:
+    """An output with its reference, and the ``DatasetProvenance`` that lists its inputs."""
+
+    ref: Any
+    value: Any
+    provenance: Any = None
+
+
+@cache
+def installed_packages() -> Any:
+    """Return the versions of all installed software. The imported modules would differ between workers."""
+    from lsst.utils.packages import Packages
+
+    return Packages.fromSystem(include_all=True)
+
+
+def run_in_chain(chain: str, configuration: object) -> str:
+    """Return the name of a chain's run for this software and a configuration; every process finds the same name."""
+    text = json.dumps([dict(installed_packages()), configuration], sort_keys=True)
+    return f"{chain}/{hashlib.sha256(text.encode()).hexdigest()[:12]}"
+
+
+def configuration_of(graph: Any) -> dict[str, tuple[str, str]]:
+    """Return the class and the whole configuration of each task of a pipeline graph."""
+    # The recorded imports depend on what the process had imported before.
+    return {
+        label: (task.task_class_name, task.config.saveToString(skipImports=True)) for label, task in graph.tasks.items()
+    }
+
+
+class OutputRun:
+    """The default run of a writeable Butler."""
+
+    def __init__(self, butler: Any) -> None:
+        self._butler = butler
+        self.name: str = butler.run
+
+    def join(self, chain: str) -> None:
+        """Put the run at the head of a chain, which is created if needed. Its other collections stay."""
+        collections = self._butler.collections
+        collections.register(chain, middleware().daf.butler.CollectionType.CHAINED)
+        if collections.get_info(chain).children[:1] != (self.name,):
+            collections.prepend_chain(chain, self.name)
+
+    def lacks_logs(self, graph: Any) -> bool:
+        """Whether the run was started with ``saveLogOutput`` off, which later jobs must then keep."""
+        with contextlib.suppress(LookupError):
+            return not any(self._get(f"{label}_config").saveLogOutput for label in graph.tasks)
+        return False
+
+    def prepare(self, graph: Any) -> None:
+        """Write dataset types, configurations and schemas as ``pipetask`` does; refuse another configuration."""
+        graph.register_dataset_types(self._butler)
+        for write in (graph.write_configs, graph.write_init_outputs):
+            _again_after_conflict(write, self._butler)
+
+    def record_packages(self) -> list[str]:
+        """Write the software versions unless the run has them; return the packages whose versions have changed since."""
+        butler, packages = self._butler, installed_packages()
+        empty = butler.dimensions.empty
+        butler.registry.registerDatasetType(middleware().daf.butler.DatasetType(PACKAGES, empty, "Packages"))
+        if butler.find_dataset(PACKAGES, collections=[self.name]) is None:
+            with contextlib.suppress(middleware().daf.butler.registry.ConflictingDefinitionError):  # another worker's
+                butler.put(packages, PACKAGES)
+            return []
+        return sorted(packages.difference(self._get(PACKAGES)))
+
+    def _get(self, name: str) -> Any:
+        return self._butler.get(name, collections=[self.name])
+
+    def ref_for(self, dataset_type: Any, data_id: Any) -> Any:
+        """Return the reference of an output; every process gives it the same id."""
+        butler = middleware().daf.butler
+        mode = butler.DatasetIdGenEnum.DATAID_TYPE_RUN
+        return butler.DatasetRef(dataset_type, data_id, run=self.name, id_generation_mode=mode)
+
+    def write(self, datasets: Sequence[Dataset], *, keep_existing: bool = False) -> None:
+        """Put all datasets into the repository, or none. They replace earlier ones unless ``keep_existing`` is set."""
+        butler = self._butler
+        files: dict[Any, Any] = {}
+
+        def put(news: Sequence[Dataset]) -> None:
+            existing = {ref for ref, is_stored in butler.stored_many([new.ref for new in news]).items() if is_stored}
+            if existing and not keep_existing:
+                butler.pruneDatasets(existing, disassociate=True, unstore=True, purge=True)
+            with butler.transaction():
+                for dataset in news:
+                    if not (keep_existing and dataset.ref in existing):
+                        butler.put(dataset.value, dataset.ref, provenance=dataset.provenance)
+                        files[dataset.ref] = butler.getURIs(dataset.ref)
+
+        try:
+            _again_after_conflict(put, datasets)
+        except Exception:
+            self._remove_orphans(files)
+            raise
+
+    def _remove_orphans(self, files: Mapping[Any, Any]) -> None:
+        """Remove the files of a failed transaction. When one put fails, the Butler leaves those of the earlier ones."""
+        with contextlib.suppress(Exception):  # the caller reports the first error, which has the cause
+            for ref, (primary, components) in files.items():
+                if self._butler.get_dataset(ref.id) is None:
+                    for uri in filter(None, (primary, *components.values())):
+                        with contextlib.suppress(FileNotFoundError):
+                            uri.remove()
+
+
+def with_stored_inputs(provenance: Any, stored: Mapping[Any, Any]) -> Any:
+    """Return a provenance that names inputs by their references in the repository.
+
+    Parameters
+    ----------
+    stored
+        By the id that an intermediate dataset had in memory, its reference in the output run.
+    """
+    if provenance is None:
+        return None
+    inputs: Iterable[Any] = (stored[ref.id].to_simple() if ref.id in stored else ref for ref in provenance.inputs)
+    extras = {stored[key].id if key in stored else key: extra for key, extra in provenance.extras.items()}
+    return type(provenance)(inputs=list(inputs), quantum_id=provenance.quantum_id, extras=extras)
+
+
+def _again_after_conflict(write: Callable[[Any], object], argument: Any) -> None:
+    """Write; once more if another worker has written the same at the same time."""
+    try:
+        write(argument)
+    except middleware().daf.butler.registry.ConflictingDefinitionError:
+        write(argument)
