@@ -34,7 +34,7 @@ from rapid.board.requests.query import read_data_query
 from rapid.board.requests.reading import read_json, read_spec
 from rapid.board.requests.store import AsyncRequestBoard
 from rapid.board.requests.waiters import TooManyWaitersError, Waiters
-from rapid.definitions.pipeline.models import LAST, WHOLE, PipelineBook
+from rapid.definitions.pipeline.models import LAST, WHOLE, Pipeline, PipelineBook
 from rapid.definitions.pipeline.store import default_book
 from rapid.documents import Document
 from rapid.errors import BadRequestError, NotFoundError
@@ -62,7 +62,7 @@ NO_ROOM = re.compile(r"no-room-([0-9]{13})")
 """Id of a job that did not fit into the inbox. It is not stored; its answer follows from the id."""
 
 _OPTION = re.compile(r"([A-Za-z_]\w*):([A-Za-z_][\w.]*)=(.*)", re.DOTALL)
-_BUILDS = re.compile(r"(?:cp|verify)(Bias|Dark|Flat|Ptc|Linearizer|Crosstalk|Defects)")
+_BUILDS = re.compile(r"cp(Bias|Dark|Flat|Ptc|Linearizer|Crosstalk|Defects)")
 _GAINS = re.compile(r"(?:cpPtc|gen|cp)?Gains?FromFlatPairs", re.IGNORECASE)
 """The part of cpPtc that measures gains and builds nothing, as the summit's pipelines have called it over the years."""
 
@@ -162,18 +162,41 @@ def _what_to_run(name: str, parts: list[str], book: PipelineBook) -> dict[str, A
             return {"combine": "build_gains"}
         known = [name]
         wanted: dict[str, Any] = {"combine": f"build_{kind.group(1).lower().replace('linearizer', 'linearity')}"}
-    elif (pipeline := book.get(name)) is not None:
+    elif (pipeline := _find_pipeline(name, book)) is not None:
         steps = [step.payload for step in pipeline.steps]
-        known, wanted = [name, *steps], {"pipeline": name}
+        known, wanted = [name, *steps], {"pipeline": pipeline.name}
         if parts and name not in parts and (places := [steps.index(part) for part in parts if part in steps]):
             wanted["config"] = {WHOLE: {LAST: steps[max(places)]}}
     else:
-        return {"pipeline": name}  # the head says that there is no such pipeline
+        if _folded(name).startswith("verify"):
+            kinds = ", ".join(f"verify{kind.title()}" for kind in _verifiers(book))
+            raise BadRequestError("environment.PIPELINE_URL", f"{name[:60]} is not available here: use one of {kinds}")
+        # The head reports that there is no such pipeline, under a name that a site could give it.
+        return {"pipeline": re.sub(r"(?<=[a-z0-9])(?=[A-Z])|-", "_", name).lower()}
     for part in parts:
         if part not in known:
             has = f"has the parts {', '.join(known[1:])}" if known[1:] else "only runs as a whole"
             raise BadRequestError("environment.PIPELINE_URL", f"{name} has no part {part[:60]!r} here: it {has}")
     return wanted
+
+
+def _find_pipeline(name: str, book: PipelineBook) -> Pipeline | None:
+    """Return the pipeline for the name of a file, ignoring case, hyphens and underscores.
+
+    Unless the site has a pipeline of that name, ``verifyBias`` and its siblings are those that verify such exposures.
+    """
+    by_name = {f"verify{kind}": pipeline for kind, pipeline in _verifiers(book).items()}
+    by_name |= {_folded(pipeline.name): pipeline for pipeline in book.pipelines}
+    return book.get(name) or by_name.get(_folded(name))
+
+
+def _verifiers(book: PipelineBook) -> dict[str, Pipeline]:
+    """Return the pipelines that verify calibration exposures, by image type."""
+    return {pipeline.name: pipeline for pipeline in book.pipelines if pipeline.verifies == pipeline.name}
+
+
+def _folded(name: str) -> str:
+    return re.sub(r"[-_]", "", name).lower()
 
 
 def _read_options(text: str) -> tuple[dict[str, dict[str, Any]], list[str]]:
@@ -248,7 +271,7 @@ def job_document(record: RequestRecord, base_url: str) -> dict[str, Any]:
             "ignoredOptions": record.outside.get("ignored", ""),
             "butlerCollection": None,
             "butlerNote": f"No Butler collection u/ocps/{record.request_id} is made, so scripts cannot verify or certify from "
-            "it. This job itself verifies and certifies its calibs; `results` links to the answer and the products.",
+            "it. A job that builds a calib also verifies and certifies it; `results` links to the answer and the products.",
         },
     }
 

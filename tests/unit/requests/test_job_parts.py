@@ -32,3 +32,23 @@ def test_a_pipeline_ends_with_the_last_part_that_is_named():
 def test_a_part_that_is_not_there_is_refused_by_name(url):
     with pytest.raises(BadRequestError, match="has no part"):
         read(url)
+
+
+@pytest.mark.parametrize(("name", "pipeline"), [("verifyBias", "bias"), ("VerifyDark", "dark"), ("verifyFlat", "flat")])
+def test_a_job_that_verifies_builds_nothing(name, pipeline):
+    spec = read(f"${{CP_VERIFY_DIR}}/pipelines/LSSTCam/{name}.yaml")
+    assert (spec.pipeline, spec.combine) == (pipeline, None)
+
+
+@pytest.mark.parametrize("name", ["verifyPtc", "verifyLinearizer", "verifyCrosstalk", "verifyDefects"])
+def test_a_verification_that_needs_a_build_is_refused(name):
+    with pytest.raises(BadRequestError, match="use one of verifyBias, verifyDark, verifyFlat"):
+        read(f"{name}.yaml")
+
+
+@pytest.mark.parametrize(
+    ("name", "pipeline"),
+    [("quickLook", "quicklook"), ("wavefront-FAM", "wavefront_fam"), ("nightly-validation", "nightly_validation")],
+)
+def test_file_names_may_have_capitals_and_hyphens(name, pipeline):
+    assert read(f"$DRP_PIPE_DIR/pipelines/LSSTCam/{name}.yaml").pipeline == pipeline
