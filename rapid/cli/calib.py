@@ -10,6 +10,7 @@ import typer
 from rapid.base.text.plain_text import one_line
 from rapid.cli.calib_build import DEADLINE_S as DEADLINE_S
 from rapid.cli.calib_build import MAX_SHOWN, build
+from rapid.cli.calib_import import import_calibs
 from rapid.cli.options import AsJson, CameraName, Data, Redis
 from rapid.cli.output import print_json
 from rapid.cli.request import NOT_DONE
@@ -303,6 +304,7 @@ def show(
 for name, command in (
     ("build", build),
     ("verify", verify),
+    ("import", import_calibs),
     ("certify", certify),
     ("reject", reject),
     ("list", list_),

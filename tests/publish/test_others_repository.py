@@ -95,6 +95,15 @@ def register_as_the_observatory(root: str, *, exposure: bool = False) -> None:
         insert("physical_filter", {**here, "name": "r_57", "band": "r"})
 
 
+async def test_a_document_that_is_no_table_is_published_as_one_row(night) -> None:
+    document = {"unit": "arcsec", "x": [1.0, 2.0, 3.0], "detectors": [{"id": 94}], "median": None}
+    night.take(7, more={"psf_map": ("json", json.dumps(document).encode())})
+    await night.send_all()
+    with Butler.from_config(str(night.repo), collections="LSSTCam/rapid/defaults") as butler:
+        (row,) = butler.get("rapid_quicklook_psf_map", instrument="LSSTCam", exposure=EXPOSURE, detector=94)
+    assert {name: row[name] if name == "unit" else json.loads(row[name]) for name in document} == document
+
+
 async def test_what_is_published_there_is_read_without_this_package(night) -> None:
     image = np.zeros((6, 8), np.float32)
     calibrated = write_calibrated(image, np.eye(6, 8, dtype=np.int32), image + 1, facts={}, noise_fraction=0.0)

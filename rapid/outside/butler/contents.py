@@ -3,6 +3,7 @@
 An image is a column whose cells are the rows of pixels.
 """
 
+import contextlib
 import io
 import json
 from collections.abc import Callable
@@ -50,8 +51,29 @@ def _facts(header: fits.Header) -> dict[str, Any]:
 
 
 def read_table(data: bytes) -> Table:
-    """Return one of our tables (JSON by column) as an astropy table; cells without a value are masked."""
-    return Table({name: _column(values) for name, values in json.loads(data).items()})
+    """Return one of our tables (JSON by column) as an astropy table; cells without a value are masked.
+
+    Any other JSON document becomes a table of one row, with a column for each of its fields.
+
+    Examples
+    --------
+    >>> table = read_table(b'{"name": "map", "x": [1, 2], "y": [3]}')
+    >>> len(table), table["x"][0]
+    (1, [1, 2])
+    """
+    document = json.loads(data)
+    fields = document if isinstance(document, dict) else {"document": document}
+    with contextlib.suppress(ValueError):  # the columns or their cells have different lengths
+        return Table({name: _column(values) for name, values in fields.items()})
+    return Table({name: _single_cell(value) for name, value in fields.items()})
+
+
+def _single_cell(value: Any) -> NDArray[Any]:
+    if isinstance(value, str | int | float):
+        return np.array([value])
+    column = np.empty(1, object)
+    column[0] = value
+    return column
 
 
 def _column(values: Any) -> Any:

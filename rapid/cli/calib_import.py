@@ -1,0 +1,74 @@
+"""`rapid calib import`: use the calibs that the observatory has certified in a Butler repository."""
+
+import sys
+from datetime import datetime, timedelta
+from typing import Annotated
+
+import typer
+
+from rapid.base.text.plain_text import one_line
+from rapid.cli.options import CameraName, Data, Redis
+from rapid.cli.stores import Stores, whoami
+from rapid.cli.trend import detector_of
+from rapid.errors import ConfigurationError, RapidError
+
+
+def import_calibs(
+    repository: Annotated[str, typer.Argument(help="Root of the Butler repository.")],
+    collection: Annotated[str, typer.Option(help="Calibration collection or chain; CAMERA/calib by default.")] = "",
+    kind: Annotated[str | None, typer.Option(help="Only this kind: bias, dark or flat.")] = None,
+    detector: Annotated[str | None, typer.Option(help="Only this detector: R22_S11 or 94.")] = None,
+    at: Annotated[
+        datetime | None, typer.Option(help="Import the calibs valid at this time [TAI]; now by default.")
+    ] = None,
+    camera: CameraName = None,
+    redis: Redis = None,
+    data: Data = None,
+) -> None:
+    """Import the certified biases, darks and flats of a Butler repository. Example: rapid calib import /repo/main --collection LSSTCam/calib"""
+    from rapid.definitions.exposure.times import leap_seconds
+    from rapid.outside.butler.certified_calibs import KINDS, find_certified, read_image
+    from rapid.outside.butler.middleware import close_butler, daf_butler
+    from rapid.outside.butler.repository import open_reader
+    from rapid.stores.calibs.store import CalibStore
+
+    if kind is not None and kind not in KINDS:
+        raise ConfigurationError("--kind", f"{kind!r} cannot be imported: use one of {', '.join(KINDS)}")
+    stores, lsst = Stores(camera, data=data, redis_url=redis), daf_butler()
+    store = CalibStore(stores.settings.calibs, stores.results)
+    collection = collection or f"{stores.camera.name}/calib"
+    only = None if detector is None else detector_of(stores.camera, detector)
+    at = at or stores.now.replace(tzinfo=None) + timedelta(seconds=leap_seconds(stores.now))
+    butler = open_reader(repository)
+    imported, n_failed = [], 0
+    try:
+        certified = find_certified(butler, collection, stores.camera, kinds=[kind] if kind else KINDS, at=at)
+        for calib in (calib for calib in certified if only in {None, calib.detector.id}):
+            try:
+                record = store.certify(
+                    kind=calib.kind, camera=stores.camera.name, detector=calib.detector.id,
+                    image=read_image(butler, calib), physical_filter=calib.physical_filter,
+                    valid_from=calib.valid_from, valid_to=calib.valid_to, certified_by=whoami(),
+                    note=f"imported from {calib.ref.run}, dataset {calib.ref.id}",
+                )  # fmt: skip
+            except (RapidError, OSError, ValueError) as error:
+                n_failed += 1
+                print(
+                    one_line(f"rapid: the {calib.kind} of {calib.detector.name} was not imported: {error}"),
+                    file=sys.stderr,
+                )
+                continue
+            imported.append(record.calib_id)
+            print(f"{record.state.value:11}{record.calib_id}")
+    except lsst.MissingCollectionError as error:
+        raise ConfigurationError("--collection", f"{repository} has no collection {collection}") from error
+    finally:
+        close_butler(butler)
+    if imported:
+        stores.notify("calib_certified", what="certify", calibs=imported)
+    elif not n_failed:
+        raise ConfigurationError(
+            "--collection", f"{collection} has no such calib that is valid at {at:%Y-%m-%dT%H:%M:%S}"
+        )
+    if n_failed:
+        raise typer.Exit(1)

@@ -1,0 +1,100 @@
+"""Read the biases, darks and flats that the observatory has certified in a Butler repository.
+
+The files are those of ``cp_pipe``: an ``ExposureF`` in FITS, which astropy reads without the Science Pipelines. The header
+keys are those that ``IsrTask`` and ``IsrTaskLSST`` of lsst/ip_isr write.
+"""
+
+import io
+from collections.abc import Collection
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any
+
+import numpy as np
+from astropy.io import fits
+from astropy.time import Time
+from numpy.typing import NDArray
+
+from rapid.definitions.camera.models import Camera, Detector
+from rapid.errors import ConfigurationError
+from rapid.outside.butler.middleware import daf_butler
+
+KINDS = ("bias", "dark", "flat")
+"""The dataset types that can be imported; the kinds of our calibs have the same names."""
+
+EARLIEST = datetime(1970, 1, 1)  # noqa: DTZ001 - TAI has no zone
+"""Start of a validity that the repository leaves open."""
+
+
+@dataclass(frozen=True)
+class CertifiedCalib:
+    """A dataset of a calibration collection, and its validity [TAI]."""
+
+    ref: Any
+    detector: Detector
+    valid_from: datetime
+    valid_to: datetime | None
+
+    @property
+    def kind(self) -> str:
+        """One of `KINDS`."""
+        return str(self.ref.datasetType.name)
+
+    @property
+    def physical_filter(self) -> str | None:
+        """The filter of a flat."""
+        name: str | None = self.ref.dataId.get("physical_filter")
+        return name
+
+
+def find_certified(
+    butler: Any, collection: str, camera: Camera, *, kinds: Collection[str], at: datetime
+) -> list[CertifiedCalib]:
+    """Return the calibs that are valid at a time [TAI]. In a chain the first match counts, as it does for a pipeline."""
+    lsst, moment = daf_butler(), Time(at, scale="tai")
+    types = {lsst.CollectionType.CALIBRATION}
+    known = {dataset_type.name for dataset_type in butler.registry.queryDatasetTypes()}
+    found: dict[tuple[str, Any], CertifiedCalib] = {}
+    for child in butler.collections.query(collection, collection_types=types, flatten_chains=True):
+        for kind in sorted(known.intersection(kinds)):
+            for entry in butler.registry.queryDatasetAssociations(kind, collections=[child], collectionTypes=types):
+                data_id, span = entry.ref.dataId, entry.timespan
+                detector = camera.by_id.get(data_id["detector"])
+                if data_id["instrument"] == camera.name and detector is not None and span.contains(moment):
+                    begin, end = (bound and bound.tai.to_datetime() for bound in (span.begin, span.end))
+                    found.setdefault((kind, data_id), CertifiedCalib(entry.ref, detector, begin or EARLIEST, end))
+    return sorted(found.values(), key=lambda calib: (calib.kind, calib.detector.id, calib.physical_filter or ""))
+
+
+def read_image(butler: Any, calib: CertifiedCalib) -> NDArray[np.float32]:
+    """Return a calib in our units: a bias in electrons, a dark in electrons per second, a flat with a median of 1.
+
+    Electrons refer to the gains of our camera definition. Otherwise the flat would leave steps between amplifiers.
+
+    Raises
+    ------
+    ConfigurationError
+        Raised if the file is not a trimmed image of the detector.
+    """
+    with fits.open(io.BytesIO(butler.getURI(calib.ref).read()), memmap=False) as hdus:
+        header = hdus[0].header
+        planes = (hdu.data for hdu in hdus if hdu.is_image and hdu.data is not None)
+        image = np.array(next(planes, np.empty(0)), np.float32)
+    if image.shape != (shape := (calib.detector.height, calib.detector.width)):
+        raise ConfigurationError("calib", f"the image has the shape {image.shape}, not {shape}")
+    is_in_electrons = str(header.get("LSST ISR UNITS", "adu")).lower() == "electron"
+    for amp in calib.detector.amps:
+        their_gain = float(header.get(f"LSST ISR GAIN {amp.name}") or amp.gain) if is_in_electrons else 1.0
+        image[amp.trimmed.slices] *= amp.gain / their_gain
+    is_valid = np.isfinite(image)
+    if not is_valid.any():
+        raise ConfigurationError("calib", "the image has no finite pixel")
+    if calib.kind == "dark":
+        image /= float(header.get("DARKTIME") or 1.0)
+    elif calib.kind == "flat":
+        level = float(np.median(image[is_valid]))
+        if level <= 0.0:
+            raise ConfigurationError("calib", f"the flat has a median of {level:g}")
+        image /= level
+    image[~is_valid] = 0.0  # ISR masks the pixels where a flat is 0
+    return image

@@ -1,0 +1,112 @@
+"""`rapid calib import` on a real Butler repository, with files laid out as ``cp_pipe`` writes them."""
+
+from contextlib import closing
+from datetime import datetime
+
+import numpy as np
+import pytest
+from astropy.io import fits
+from astropy.time import Time
+from lsst.daf.butler import Butler, CollectionType, DatasetRef, DatasetType, FileDataset, Timespan
+from typer.testing import CliRunner
+
+from rapid.cli import app
+from rapid.stores.calibs.store import CalibStore
+from rapid.stores.results.store import open_results
+from tests.support.night import adopt_small_camera
+
+NIGHT = datetime(2026, 11, 21, 3)  # noqa: DTZ001 - TAI has no zone
+THEIR_GAIN = 1.9
+
+
+class Observatory:
+    """A repository with certified calibs, and the stores of an installation."""
+
+    def __init__(self, folder, butler: Butler, camera) -> None:
+        self.folder, self.butler, self.camera = folder, butler, camera
+        self.detector = self.camera.detectors[0]
+        here = {"instrument": self.camera.name}
+        butler.registry.insertDimensionData("instrument", {"name": self.camera.name})
+        butler.registry.insertDimensionData(
+            "detector", {**here, "id": self.detector.id, "full_name": self.detector.name}
+        )
+        butler.registry.insertDimensionData("physical_filter", {**here, "name": "r_57", "band": "r"})
+        for name in ("new", "old"):
+            butler.collections.register(name, CollectionType.CALIBRATION)
+        butler.collections.register(f"{self.camera.name}/calib", CollectionType.CHAINED)
+        butler.collections.redefine_chain(f"{self.camera.name}/calib", ["new", "old"])
+        open_results(str(folder / "results.sqlite")).close()
+
+    def certify(self, kind, level, *, collection="new", since="2026-11-01", until=None, shape=None, **cards) -> None:
+        data_id = {"instrument": self.camera.name, "detector": self.detector.id}
+        data_id |= {"physical_filter": "r_57", "band": "r"} if kind == "flat" else {}
+        dataset_type = DatasetType(
+            kind, list(data_id), "ExposureF", universe=self.butler.dimensions, isCalibration=True
+        )
+        self.butler.registry.registerDatasetType(dataset_type)
+        primary = fits.PrimaryHDU()
+        primary.header.update({f"HIERARCH {key}" if len(key) > 8 else key: value for key, value in cards.items()})
+        image = np.full(shape or (self.detector.height, self.detector.width), level, np.float32)
+        image[0, 0] = np.nan
+        path = self.folder / f"{kind}-{collection}-{since}.fits"
+        fits.HDUList([primary, fits.ImageHDU(image, name="IMAGE"), fits.ImageHDU(0 * image, name="MASK")]).writeto(path)
+        ref = DatasetRef(dataset_type, data_id, run=f"{collection}/{since}")
+        self.butler.collections.register(ref.run)
+        # The formatter of the Science Pipelines is not installed; an import never uses it.
+        formatter = "rapid.outside.butler.formatters.RawFormatter"
+        self.butler.ingest(FileDataset(str(path), [ref], formatter=formatter), transfer="copy")
+        span = Timespan(*(bound and Time(bound, scale="tai") for bound in (since, until)))
+        self.butler.registry.certify(collection, [ref], span)
+
+    def run_import(self, *words: str):
+        given = ["--camera", self.camera.name, "--data", str(self.folder), "--at", NIGHT.isoformat()]
+        return CliRunner().invoke(app, ["calib", "import", str(self.folder / "repo"), *given, *words])
+
+    def levels(self, kind: str) -> list[float] | None:
+        """Return the level in each amplifier of the calib that an exposure of the night gets."""
+        with closing(open_results(str(self.folder / "results.sqlite"))) as results:
+            store = CalibStore(self.folder / "calibs", results)
+            record = store.choose(self.camera.name, self.detector.id, kind, at=NIGHT, physical_filter="r_57")
+            image = record and store.load(record).image
+        return record and [float(np.median(image[amp.trimmed.slices])) for amp in self.detector.amps]
+
+
+@pytest.fixture
+def observatory(tmp_path, monkeypatch):
+    monkeypatch.setattr("rapid.cli.stores.Stores.notify", lambda *_, **__: None)  # no display is running
+    Butler.makeRepo(tmp_path / "repo")
+    with Butler.from_config(tmp_path / "repo", writeable=True) as butler:
+        yield Observatory(tmp_path, butler, adopt_small_camera(tmp_path, monkeypatch))
+
+
+def test_the_calibs_that_a_pipeline_would_use_are_imported_in_our_units(observatory):
+    amps = observatory.detector.amps
+    gains = np.array([amp.gain for amp in amps])
+    their_gains = THEIR_GAIN + 0.1 * np.arange(len(amps))
+    electrons = {"LSST ISR UNITS": "electron"} | {
+        f"LSST ISR GAIN {amp.name}": gain for amp, gain in zip(amps, their_gains, strict=True)
+    }
+    observatory.certify("bias", 2.0, **{"LSST ISR UNITS": "adu"})
+    observatory.certify("bias", 50.0, collection="old", since="2026-11-10")
+    observatory.certify("bias", 70.0, since="2026-10-01", until="2026-11-01")
+    observatory.certify("dark", 0.6, since=None, DARKTIME=30.0, **electrons)
+    observatory.certify("flat", 0.8, collection="old", **electrons)
+    first = observatory.run_import()
+    assert first.exit_code == 0, first.output
+    assert observatory.levels("bias") == pytest.approx(2.0 * gains)
+    assert observatory.levels("dark") == pytest.approx(0.02 * gains / their_gains)
+    assert observatory.levels("flat") == pytest.approx(gains / their_gains / np.median(gains / their_gains), rel=0.04)
+    assert len(first.stdout.splitlines()) == 3
+    assert observatory.run_import().stdout == first.stdout, "a second import makes no new versions"
+
+
+def test_a_calib_of_another_shape_fails_alone(observatory):
+    observatory.certify("bias", 2.0, shape=(7, 9))
+    observatory.certify("flat", 1.0)
+    result = observatory.run_import()
+    assert result.exit_code == 1
+    assert f"the bias of {observatory.detector.name} was not imported" in result.stderr
+    assert observatory.levels("bias") is None
+    assert observatory.levels("flat") is not None
+    assert "has no collection missing" in str(observatory.run_import("--collection", "missing").exception)
+    assert "has no such calib" in str(observatory.run_import("--kind", "dark").exception)
