@@ -13,7 +13,7 @@ import structlog
 from fastapi import APIRouter, HTTPException, Request
 from pydantic import ValidationError
 
-from rapid.base.http.access import body_of, secret_in
+from rapid.base.http.access import body_of, secret_in, wrong_secret
 from rapid.base.text.json_text import load_json, why_unreadable
 from rapid.board.dispatch.board import AsyncBoard
 from rapid.definitions.camera.models import Camera
@@ -190,7 +190,8 @@ def ingest_router(endpoint: NotificationEndpoint) -> APIRouter:
 
 async def _answer(take: Any, request: Request, limit: int) -> dict[str, int]:
     try:
-        receipt: NotificationReceipt = await take(await body_of(request, limit), given=secret_in(request))
+        body = await body_of(request, limit)
+        receipt: NotificationReceipt = await take(body, given=secret_in(request))
     except StoreError as error:
         raise HTTPException(503, error.message, headers={"Retry-After": "5"}) from None
     except ValueError as error:
@@ -198,5 +199,5 @@ async def _answer(take: Any, request: Request, limit: int) -> dict[str, int]:
     if receipt.n_bad or receipt.n_refused:
         log.warning("bad notification records", n_bad=receipt.n_bad, n_refused=receipt.n_refused)
     if receipt.n_refused and not receipt.n_taken:
-        raise HTTPException(403, "neither opaqueData nor the header Authorization has the agreed secret")
+        raise wrong_secret(request, body)
     return {"taken": receipt.n_taken, "ignored": receipt.n_ignored, "bad": receipt.n_bad}

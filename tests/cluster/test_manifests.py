@@ -367,6 +367,21 @@ def test_the_controller_may_set_the_sizes_it_decides_on_and_nothing_else():
     assert not {resource for resource, _ in verbs if resource in {"secrets", "pods/exec", "*"}}
 
 
+def test_keda_counts_the_backlog_of_its_own_namespace():
+    (scaled,) = (item for item in render(K8S / "overlays" / "base-test-stand") if item["kind"] == "ScaledObject")
+    (trigger,) = scaled["spec"]["triggers"]
+    assert re.findall(r'namespace="([^"]*)"', trigger["metadata"]["query"]) == 2 * [scaled["metadata"]["namespace"]]
+    assert (trigger["metricType"], trigger["metadata"]["ignoreNullValues"]) == ("AverageValue", "false")
+
+
+def test_pods_that_run_the_science_pipelines_have_their_image_and_memory():
+    pods = dict(pods_of(render(K8S / "overlays" / "summit-science-pipelines")))
+    for name in ("rapid-worker-science", "rapid-worker-backlog", "rapid-worker-wavefront", "rapid-gather"):
+        [container] = pods[name]["containers"]
+        assert container["image"].endswith("/rapid-stack:0.1.0"), name
+        assert int(container["resources"]["requests"]["memory"].removesuffix("Gi")) * 2**30 > 5.0e9, name
+
+
 def test_alerts_and_dashboard_are_those_of_the_code():
     folder = K8S / "components" / "monitoring"
     assert yaml.safe_load((folder / "alerts.yaml").read_text()) == alert_rules()

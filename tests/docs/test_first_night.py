@@ -86,7 +86,8 @@ def test_a_first_night_from_the_camera_to_a_restored_backup(tmp_path):
     user.type(camera + settings + boot)
     unit = configparser.ConfigParser()
     unit.read(tmp_path / "site/rapid.service")
-    assert unit["Service"]["ExecStart"] == f"{Path(sys.executable).parent}/{observe.strip()}"
+    assert unit["Service"]["ExecStart"] == f'"{Path(sys.executable).parent}/rapid" up'
+    assert observe.strip() == "rapid up"
     assert unit["Service"]["WorkingDirectory"] == str(tmp_path / "site")
     user.take_biases()
     with user.running(observe):

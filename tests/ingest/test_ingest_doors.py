@@ -138,6 +138,11 @@ async def test_a_wrong_secret_is_refused_and_the_right_one_is_not(stage, s3, buc
     async with client_of(door) as client:
         wrong = {"Records": [record(bucket.bucket, key, opaqueData="guessed")]}
         assert (await client.post("/notify", json=wrong)).status_code == 403
+        plain = {"Records": [record(bucket.bucket, key)]}
+        plain["Records"][0].pop("opaqueData", None)
+        challenge = await client.post("/notify", json=plain)
+        assert (challenge.status_code, challenge.headers["WWW-Authenticate"].split()[0]) == (401, "Basic")
+        assert (await client.post("/notify", json=plain, auth=("sns", "guessed"))).status_code == 403
         right = {"Records": [record(bucket.bucket, key, opaqueData="agreed")]}
         assert (await client.post("/notify", json=right)).json()["taken"] == 1
 

@@ -37,6 +37,15 @@ def test_what_was_not_committed_comes_again_and_what_was_does_not(broker) -> Non
         assert [record.value for record in taken(second, 2)] == [b"3", b"4"]
 
 
+def test_a_single_record_is_returned_without_waiting_for_a_full_batch(broker) -> None:
+    broker.put("single", 0)
+    with closing(Subscription(broker.config(), ["single"], group="g2")) as subscription:
+        taken(subscription, 1)
+        broker.put("single", 1)
+        # Waiting for a full batch would take the whole hour, and the test would time out.
+        assert [record.value for record in subscription.take(500, timeout_s=3600.0)] == [b"1"]
+
+
 def test_a_broker_that_is_not_there_is_told_of() -> None:
     config = KafkaConfig(servers="127.0.0.1:1", options={"socket.connection.setup.timeout.ms": 1000})
     with closing(Subscription(config, ["one"], group="g")) as subscription:

@@ -17,9 +17,15 @@ spec:
           policies: [{type: Percent, value: 50, periodSeconds: 60}]
   triggers:
     - type: prometheus
+      metricType: AverageValue  # the fallback needs it
       metadata:
         serverAddress: http://prometheus-operated.monitoring:9090
         # Both heads tell the same of the board. 60 jobs a worker: about 20 s of work.
-        query: max(sum by (pod) (rapid_queue_jobs{class="backlog", pool=~"science|build"}))
+        # The second term makes an empty queue 0. If no head is scraped, the result is empty and the fallback applies.
+        # An overlay in another namespace replaces both values, as overlays/base-test-stand does.
+        query: >-
+          max(sum by (pod) (rapid_queue_jobs{namespace="rapid", class="backlog", pool=~"science|build"}))
+          or 0 * max(up{namespace="rapid", pod=~"rapid-head-.*"} == 1)
+        ignoreNullValues: "false"
         threshold: "60"
         activationThreshold: "0"

@@ -17,6 +17,12 @@ configMapGenerator:
 patches:
   - path: smaller.yaml
     target: {kind: StatefulSet, name: rapid-worker-science}
+replacements:
+  # KEDA must count the backlog of this namespace only.
+  - source: {kind: ScaledObject, fieldPath: metadata.namespace}
+    targets:
+      - {select: {kind: ScaledObject}, fieldPaths: [spec.triggers.0.metadata.query], options: {delimiter: '"', index: 1}}
+      - {select: {kind: ScaledObject}, fieldPaths: [spec.triggers.0.metadata.query], options: {delimiter: '"', index: 7}}
 replicas:
   - {name: rapid-worker-science, count: 5}
   - {name: rapid-worker-backlog, count: 1}

@@ -410,6 +410,17 @@ def secret_in(request: Request) -> str:
     return _credentials_in(request)[2]
 
 
+def wrong_secret(request: Request, body: bytes) -> HTTPException:
+    """Return the error for a notification without the agreed secret.
+
+    A request without credentials gets a challenge, because SNS sends the password of its URL only after one.
+    """
+    message = "neither opaqueData nor the header Authorization has the agreed secret"
+    if secret_in(request) or b'"opaqueData"' in body:
+        return HTTPException(403, message)
+    return HTTPException(401, message, headers={"WWW-Authenticate": 'Basic realm="rapid"'})
+
+
 def _credentials_in(request: Request) -> tuple[bool, str, str]:
     """Return whether a request has a login from its URL, the name in it, and the password or token."""
     scheme, _, secret = request.headers.get("authorization", "").partition(" ")

@@ -69,7 +69,7 @@ class Subscription:
             self._trouble = error.str()
 
     def take(self, limit: int, *, timeout_s: float) -> list[Record]:
-        """Return new records; an empty list after the timeout.
+        """Return new records as soon as there is one; an empty list after the timeout.
 
         Raises
         ------
@@ -78,7 +78,11 @@ class Subscription:
         """
         records = []
         trouble = None
-        for message in self._consumer.consume(limit, timeout=timeout_s):
+        # A call for many records would wait for all of them, so only the first is waited for.
+        messages = self._consumer.consume(1, timeout=timeout_s)
+        if messages and limit > 1:
+            messages += self._consumer.consume(limit - 1, timeout=0)
+        for message in messages:
             error = message.error()
             if error is None:
                 has_time, at_ms = message.timestamp()
