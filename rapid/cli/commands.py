@@ -24,6 +24,7 @@ class CommandEntry:
 
 COMMANDS = {
     "up": CommandEntry("Run everything on one machine.", "rapid.cli.up:up"),
+    "judge": CommandEntry("Grade the exposures in files or folders.", "rapid.cli.judge:judge"),
     "demo": CommandEntry("Play a simulated night through the whole system and watch it.", "replay.commands.demo:demo"),
     "process": CommandEntry("Run a pipeline on raws and print the results.", "rapid.cli.process:process"),
     "status": CommandEntry("Show the newest verdict, or where a picture is.", "rapid.cli.status:status"),

@@ -87,11 +87,10 @@ class Gatherer:
         self._board = board
         self._results = results
         self._products = products
-        self._steps = steps
+        self._maker = SummaryMaker(results, products, steps=steps, requirements=requirements)
         self._n_parallel = n_parallel
         self._on_stop = on_stop
         self._on_summary = on_summary
-        self._drawing, self._pictures = threading.Lock(), ArrayPool()
         self._wait_s = wait_s
         self._lease_ms = lease_ms
         self._requirements = requirements
@@ -203,12 +202,42 @@ class Gatherer:
 
     def make_summary(self, gather: GatherJob) -> ExposureSummary:
         """Make and store one version of a summary."""
+        return self._maker.make_summary(gather)
+
+
+class SummaryMaker:
+    """Makes summaries and their verdicts from stored results. It needs no broker.
+
+    Parameters
+    ----------
+    steps, requirements
+        As for `Gatherer`.
+    """
+
+    def __init__(
+        self,
+        results: ResultsStore,
+        products: ProductsStore,
+        *,
+        steps: tuple[SummaryStep, ...],
+        requirements: Path | None,
+        draws_mosaics: bool = True,
+    ) -> None:
+        self._results = results
+        self._products = products
+        self._steps = steps
+        self._requirements = requirements
+        self._draws_mosaics = draws_mosaics
+        self._drawing, self._pictures = threading.Lock(), ArrayPool()
+
+    def make_summary(self, gather: GatherJob) -> ExposureSummary:
+        """Make and store one version of a summary."""
         begin = time.perf_counter()
         summary = summarise(gather, run=gather.batch.run)
         detector_results = self._results.results(
             summary.exposure, camera=summary.camera, run=summary.run, pipeline=summary.pipeline
         )
-        if not is_build(gather.batch.pipeline):
+        if self._draws_mosaics and not is_build(gather.batch.pipeline):
             with self._drawing:  # one at a time, because the images of a whole focal plane are large
                 add_mosaics(summary, detector_results, self._products, self._pictures)
         self._add_field(summary, detector_results)

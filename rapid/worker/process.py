@@ -55,14 +55,15 @@ class PayloadChild:
             raise
         self._process.answer_s = None  # the worker limits the time of each job
 
-    async def run(self, job: Job) -> ChildAnswer:
-        """Send the child a job and wait for the answer.
+    async def run(self, job: Job, *, timeout_s: float | None = None) -> ChildAnswer:
+        """Send the child a job and wait for the answer. The timeout restarts whenever the child compiles a kernel.
 
         Raises
         ------
         ChildDiedError
             Raised if the child ends without an answer.
         """
+        self._process.answer_s = timeout_s
         return await self._ask(job.model_dump_json())
 
     async def preload(self, preload: Preload) -> bool:

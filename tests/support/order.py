@@ -17,6 +17,7 @@ FIRST = (
     "tests/unit/payloads_focus",
     "tests/board/test_board_stateful.py",
     "tests/journey",
+    "tests/judge",
     "tests/display",
     "tests/compatibility",
     "tests/control",

@@ -1,0 +1,91 @@
+"""Sort the files of `rapid judge` by camera, and infer the cameras that have no definition."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from rapid.cli.judge_setups import group_by_setup, read_setup
+from rapid.cli.new_camera import find_raws, infer_camera
+from rapid.definitions.camera.models import Camera
+from rapid.errors import NotFoundError, RapidError
+from rapid.system.camera import adopt_camera
+from rapid.system.standalone.exposures import FileExposure, FileProblem, read_exposures
+
+
+@dataclass
+class CameraFiles:
+    """The files of one camera.
+
+    Attributes
+    ----------
+    is_scale_guessed
+        Whether the camera was inferred from headers that do not give its pixel scale.
+    """
+
+    camera: Camera
+    is_scale_guessed: bool = False
+    paths: list[Path] = field(default_factory=list)
+    exposures: list[FileExposure] = field(default_factory=list)
+
+    @property
+    def name(self) -> str:
+        """The camera's name."""
+        return self.camera.name
+
+
+def sort_by_camera(
+    paths: Sequence[Path], folder: Path, *, camera: str | None
+) -> tuple[list[CameraFiles], list[FileProblem]]:
+    """Return the cameras that have exposures among some files and folders, and the files that cannot be judged.
+
+    Parameters
+    ----------
+    folder
+        Receives the definitions of inferred cameras.
+    camera
+        Name or definition file of the only camera; None to infer the cameras.
+
+    Raises
+    ------
+    NotFoundError
+        Raised if the folders have no file with a raw's name.
+    """
+    given = adopt_camera(camera) if camera else None
+    raws = list(dict.fromkeys(find_raws(paths, given)))
+    if not raws:
+        raise NotFoundError("FITS file in", ", ".join(map(str, paths)))
+    problems: list[FileProblem] = []
+    cameras = [CameraFiles(given, paths=raws)] if given else _infer_cameras(raws, folder, problems)
+    for files in cameras:
+        files.exposures, unusable = read_exposures(files.paths, files.camera)
+        problems += unusable
+    return [files for files in cameras if files.exposures], sorted(problems, key=lambda problem: problem.path)
+
+
+def _infer_cameras(raws: Sequence[Path], folder: Path, problems: list[FileProblem]) -> list[CameraFiles]:
+    """Return the camera of each combination of instrument and telescope; add the files without one to ``problems``."""
+    setups = []
+    for path in raws:
+        try:
+            setups.append(read_setup(path))
+        except RapidError as error:
+            problems.append(FileProblem.from_error(path, error))
+    cameras: dict[str, CameraFiles] = {}
+    definitions = []
+    for number, paths in enumerate(group_by_setup(setups), start=1):
+        try:
+            inferred = infer_camera(paths, folder / str(number))
+            if inferred.path is not None and inferred.camera.name.lower() in map(str.lower, cameras):
+                inferred = infer_camera(paths, folder / f"{number}-renamed", name=f"{inferred.camera.name}-{number}")
+        except Exception as error:  # noqa: BLE001 - whatever these headers cause, the other cameras are still judged
+            reason = error.message if isinstance(error, RapidError) else f"{type(error).__name__}: {error}"
+            problems += [
+                FileProblem(path, "unknown_camera", f"its camera cannot be inferred: {reason}") for path in paths
+            ]
+            continue
+        definitions += [inferred.path] if inferred.path else []
+        is_scale_guessed = inferred.is_readable and inferred.question is not None
+        cameras.setdefault(inferred.camera.name, CameraFiles(inferred.camera, is_scale_guessed)).paths += paths
+    for definition in definitions:  # only now, or the instrument on its second telescope would be taken as known
+        adopt_camera(str(definition))
+    return list(cameras.values())

@@ -1,0 +1,218 @@
+"""The output formats of `rapid judge`. Results go to standard output, notes and totals to standard error."""
+
+import csv
+import math
+import os
+import sys
+from abc import ABC, abstractmethod
+from collections import Counter
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+from payloads.measured import number_of
+from payloads.verdict.verdict import Judgement
+from rapid.base.text.plain_text import one_line, safe_cell, terminal
+from rapid.cli.judge_cameras import CameraFiles
+from rapid.cli.output import print_json
+from rapid.system.standalone.exposures import DUPLICATE, FileProblem
+from rapid.system.standalone.judge import JudgedExposure
+
+FWHM_PER_SIGMA = 2.0 * math.sqrt(2.0 * math.log(2.0))
+
+COLUMNS = (
+    "file", "grade", "fwhm_arcsec", "fwhm_px", "cause", "action", "cause_kind", "camera", "exposure_id", "begin",
+    "image_type", "filter", "exposure_time_s", "n_files",
+)  # fmt: skip
+"""Columns of the CSV output, and the first fields of the JSON output."""
+
+ERROR, SKIPPED = "error", "skipped"
+"""The ``grade`` of a file that cannot be judged, and of a second copy of an exposure."""
+
+Row = dict[str, Any]
+
+
+def print_note(text: str) -> None:
+    """Print a message on standard error."""
+    print(f"rapid: {one_line(text)}", file=sys.stderr)
+
+
+def _printable(text: object) -> str:
+    """Return a text in which the bytes of a file name that are not UTF-8 are escaped."""
+    return os.fsencode(str(text)).decode(errors="backslashreplace")
+
+
+def describe_exposure(judged: JudgedExposure) -> Row:
+    """Return the row of an exposure."""
+    summary, verdict = judged.summary, judged.verdict
+    fwhm_arcsec, sigma_px = (
+        number_of(summary.metrics.get(f"psf_{name}_median")) for name in ("fwhm_arcsec", "sigma_px")
+    )
+    further = [f"Also: {cause.text.removesuffix('.')}." for cause in verdict.further_causes]
+    actions = dict.fromkeys([verdict.advice, *(cause.advice for cause in verdict.further_causes)])
+    return {
+        "file": str(judged.files[0]),
+        "grade": verdict.judgement.value,
+        "fwhm_arcsec": fwhm_arcsec and round(fwhm_arcsec, 3),
+        "fwhm_px": sigma_px and round(FWHM_PER_SIGMA * sigma_px, 3),
+        "cause": " ".join(filter(None, [verdict.reason, *further])),
+        "action": " ".join(filter(None, actions)),
+        "cause_kind": verdict.causes[0].kind.value if verdict.causes and verdict.reason else None,
+        "camera": summary.camera,
+        "exposure_id": summary.exposure,
+        "begin": summary.info.get("begin"),
+        "image_type": summary.image_type,
+        "filter": summary.facts.physical_filter,
+        "exposure_time_s": summary.facts.exposure_time_s,
+        "n_files": len(judged.files),
+        "files": [str(path) for path in judged.files],
+        "calibs": list(judged.calibs),
+        "verdict": verdict.model_dump(mode="json"),
+        "error": None,
+    }
+
+
+def describe_problem(problem: FileProblem) -> Row:
+    """Return the row of a file that was not judged."""
+    message = _printable(problem.message)
+    return dict.fromkeys(COLUMNS) | {
+        "file": _printable(problem.path),
+        "grade": SKIPPED if problem.code == DUPLICATE else ERROR,
+        "cause": message,
+        "action": "",
+        "n_files": 1,
+        "files": [_printable(problem.path)],
+        "calibs": [],
+        "verdict": None,
+        "error": {"code": problem.code, "message": message},
+    }
+
+
+def _grade_title(grade: str) -> str:
+    return grade.replace("_", " ").capitalize()
+
+
+class Output(ABC):
+    """Prints rows and counts their grades."""
+
+    def __init__(self, *, sky_only: bool) -> None:
+        self._sky_only = sky_only
+        self._grades: Counter[str] = Counter()
+
+    @property
+    def has_errors(self) -> bool:
+        """Whether a file could not be judged."""
+        return self._grades[ERROR] > 0
+
+    def add_exposure(self, judged: JudgedExposure) -> None:
+        """Print an exposure."""
+        if judged.summary.is_sky or not self._sky_only:
+            self._add(describe_exposure(judged))
+
+    def add_problem(self, problem: FileProblem) -> None:
+        """Print a file that was not judged."""
+        self._add(describe_problem(problem))
+
+    def finish(self) -> None:
+        """Print the totals."""
+        grades = (*(judgement.value for judgement in Judgement), SKIPPED, ERROR)
+        totals = [f"{_grade_title(grade)}: {self._grades[grade]}" for grade in grades if self._grades[grade]]
+        sys.stdout.flush()
+        print(", ".join(totals) or "There are no sky exposures.", file=sys.stderr)
+
+    def _add(self, row: Row) -> None:
+        self._grades[row["grade"]] += 1
+        self._print(row)
+        sys.stdout.flush()
+
+    @abstractmethod
+    def _print(self, row: Row) -> None:
+        """Print one row."""
+
+
+class TableOutput(Output):
+    """Prints aligned lines for people. The FWHM is in pixels if the pixel scale is a guess."""
+
+    def __init__(self, cameras: Sequence[CameraFiles], problems: Sequence[FileProblem], *, sky_only: bool) -> None:
+        super().__init__(sky_only=sky_only)
+        self._in_pixels = {camera.name for camera in cameras if camera.is_scale_guessed}
+        exposures = (exposure.files for camera in cameras for exposure in camera.exposures)
+        names = [self._name(files[0], len(files)) for files in exposures] or [str(problem.path) for problem in problems]
+        self._width = max(len(name) for name in ("File", *names))
+        self._print_line("File", "Grade", "FWHM", "Cause and action")
+
+    @staticmethod
+    def _name(path: Path | str, n_files: int) -> str:
+        return one_line(path) + (f" (+{n_files - 1})" if n_files > 1 else "")
+
+    def _print_line(self, file: str, grade: str, fwhm: str, text: str) -> None:
+        print(f"{file:{self._width}}  {grade:11}  {fwhm:>8}  {one_line(text)}".rstrip())
+
+    def _print(self, row: Row) -> None:
+        if row["image_type"] in {"bias", "dark", "flat"}:
+            fwhm = f"({row['image_type']})"
+        elif row["camera"] in self._in_pixels:
+            fwhm = f"{row['fwhm_px']:.1f} px" if row["fwhm_px"] else "-"
+        else:
+            fwhm = f"{row['fwhm_arcsec']:.2f}″" if row["fwhm_arcsec"] else "-"
+        text = row["cause"][:1].upper() + row["cause"][1:] if row["verdict"] else row["cause"]
+        text += f" Action: {row['action']}" if row["action"] else ""
+        self._print_line(self._name(row["file"], row["n_files"]), _grade_title(row["grade"]), fwhm, text.strip())
+
+
+class CsvOutput(Output):
+    """Prints CSV with a header line."""
+
+    def __init__(self, *, sky_only: bool) -> None:
+        super().__init__(sky_only=sky_only)
+        self._write(COLUMNS)
+
+    @staticmethod
+    def _write(cells: Sequence[object]) -> None:
+        csv.writer(sys.stdout, lineterminator="\n").writerow(map(safe_cell, cells))
+
+    def _print(self, row: Row) -> None:
+        self._write([row[column] for column in COLUMNS])
+
+
+class JsonOutput(Output):
+    """Prints one JSON list at the end."""
+
+    def __init__(self, *, sky_only: bool) -> None:
+        super().__init__(sky_only=sky_only)
+        self._rows: list[Row] = []
+
+    def _print(self, row: Row) -> None:
+        self._rows.append(row)
+
+    def finish(self) -> None:
+        """Print the list and the totals."""
+        print_json(self._rows)
+        super().finish()
+
+
+class KeepOutput(Output):
+    """Prints the exact names of the files whose exposures are not Bad, each followed by a terminator."""
+
+    def __init__(self, *, terminator: bytes, sky_only: bool) -> None:
+        super().__init__(sky_only=sky_only)
+        self._terminator = terminator
+        self._has_unlisted_name = False
+
+    @property
+    def has_errors(self) -> bool:
+        """Whether a file could not be judged, or not be listed."""
+        return super().has_errors or self._has_unlisted_name
+
+    def _print(self, row: Row) -> None:
+        if row["error"]:
+            print_note(f"{row['file']}: {row['cause']}")
+            return
+        for name in row["files"] if row["grade"] != Judgement.BAD.value else ():
+            if self._terminator in os.fsencode(name):
+                self._has_unlisted_name = True
+                print_note(f"{name} is worth keeping, but its name contains a line break; use --null")
+            elif sys.stdout.isatty():
+                print(one_line(name))
+            else:
+                terminal().buffer.write(os.fsencode(name) + self._terminator)

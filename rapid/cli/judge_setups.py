@@ -1,0 +1,95 @@
+"""Tell which files were taken with the same camera on the same telescope.
+
+``INSTRUME`` alone is not enough: it often names a model or a driver, and one camera is used on several telescopes.
+"""
+
+import math
+import os
+from collections.abc import Hashable, Iterable
+from dataclasses import dataclass
+from pathlib import Path
+
+from payloads.raw.camera_samples import header_of, image_type_in
+from payloads.raw.segments import image_shape
+from rapid.cli.new_camera import scan_headers
+from rapid.definitions.exposure.values import Values
+from rapid.errors import NotFoundError, RawError, UnreadableRawError
+
+FOCAL_LENGTH_TOLERANCE = 0.1
+"""Programs that solve the field write a slightly different focal length into each file."""
+
+
+@dataclass(frozen=True)
+class FileSetup:
+    """What a file's header says about the equipment.
+
+    Attributes
+    ----------
+    instrument
+        ``INSTRUME``, or else the size of the image.
+    """
+
+    path: Path
+    is_sky: bool
+    instrument: Hashable
+    telescope: str | None
+    focal_length: float | None
+
+    def has_same_optics(self, other: "FileSetup") -> bool:
+        """Whether two files agree on the telescope. Within one folder, a missing value agrees with any."""
+        is_beside = self.path.parent == other.path.parent
+        if self.focal_length and other.focal_length:
+            is_same_length = math.isclose(self.focal_length, other.focal_length, rel_tol=FOCAL_LENGTH_TOLERANCE)
+        else:
+            is_same_length = is_beside or self.focal_length == other.focal_length
+        is_unnamed = not (self.telescope and other.telescope)
+        return is_same_length and (self.telescope == other.telescope or (is_beside and is_unnamed))
+
+
+def read_setup(path: Path) -> FileSetup:
+    """Return the equipment that a file names.
+
+    Raises
+    ------
+    NotFoundError, RawError
+        Raised if the file is missing, cannot be read or has no image.
+    """
+    try:
+        if not path.is_file():  # opening a FIFO would block
+            raise NotFoundError("file", path)
+        structure = scan_headers(path)
+    except OSError as error:
+        raise UnreadableRawError(f"the file cannot be read: {error.strerror}") from error
+    if not structure.images:
+        raise RawError("the file has no image")
+    values = Values(header_of(structure))
+    return FileSetup(
+        path=path,
+        is_sky=image_type_in(structure).is_sky,
+        instrument=values.text("INSTRUME") or image_shape(structure.images[0]),
+        telescope=values.text("TELESCOP"),
+        focal_length=values.number("FOCALLEN") or None,
+    )
+
+
+def group_by_setup(files: Iterable[FileSetup]) -> list[list[Path]]:
+    """Return the files of each combination of camera and telescope.
+
+    Sky exposures define the groups. Calibration exposures often name no telescope, so each joins the best group of its
+    instrument: one with the same telescope, and then the nearest in the folder tree.
+    """
+    groups: dict[FileSetup, list[Path]] = {}
+    for file in sorted(files, key=lambda file: (not file.is_sky, not file.telescope, not file.focal_length)):
+        candidates = [
+            first
+            for first in groups
+            if first.instrument == file.instrument and (not file.is_sky or file.has_same_optics(first))
+        ]
+        ranks = {first: (file.has_same_optics(first), _shared_depth(file.path, first.path)) for first in candidates}
+        groups.setdefault(max(ranks, key=ranks.__getitem__, default=file), []).append(file.path)
+    return sorted(sorted(paths) for paths in groups.values())
+
+
+def _shared_depth(path: Path, other: Path) -> int:
+    """Return the number of folders that two paths have in common."""
+    return len(Path(os.path.commonpath([path.absolute(), other.absolute()])).parts)

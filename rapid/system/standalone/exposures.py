@@ -1,0 +1,142 @@
+"""Group files into exposures, by the same rules as the head applies to arriving raws."""
+
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from datetime import datetime
+from pathlib import Path
+
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.detector_files import split_uri
+from rapid.definitions.exposure.models import ExposureInfo
+from rapid.definitions.exposure.times import order_taken
+from rapid.errors import NotFoundError, RapidError, WrongCameraError
+from rapid.outside.arrival.arrival_filter import ArrivalFilter, expected_sensors, quarantined
+from rapid.outside.arrival.decide import FileKind, kind_of
+from rapid.outside.arrival.inspect_file import content_of, inspect_file
+from rapid.outside.arrival.models import RawArrived, RawHeader, RawQuarantined
+
+DUPLICATE = "duplicate"
+"""Code of a file whose exposure is judged from another file. That is not an error."""
+
+
+@dataclass(frozen=True)
+class FileProblem:
+    """The reason why a file was not judged, with a stable code."""
+
+    path: Path
+    code: str
+    message: str
+
+    @classmethod
+    def from_error(cls, path: Path, error: RapidError) -> "FileProblem":
+        """Return the problem that an error describes."""
+        return cls(path, error.code, error.message.removeprefix(f"{path}: "))
+
+
+@dataclass
+class FileExposure:
+    """An exposure and its files.
+
+    Attributes
+    ----------
+    raws
+        Its readable raws, by detector and by whether the raw is a guider file.
+    paths
+        The file of each raw as the user named it, by the raw's URI.
+    read_out
+        Names of the detectors that the camera announced; None if it announced none.
+    quarantined
+        Why a detector's raw cannot be read, by detector.
+    """
+
+    camera: Camera
+    raws: dict[tuple[int, bool], RawHeader] = field(default_factory=dict)
+    paths: dict[str, Path] = field(default_factory=dict)
+    read_out: frozenset[str] | None = None
+    quarantined: dict[int, str] = field(default_factory=dict)
+
+    @property
+    def info(self) -> ExposureInfo:
+        """The header values of its first raw."""
+        return next(iter(self.raws.values())).info
+
+    @property
+    def files(self) -> list[Path]:
+        """Its readable files."""
+        return list(dict.fromkeys(self.paths[raw.uri] for raw in self.raws.values()))
+
+    @property
+    def time_order(self) -> tuple[int, datetime, int]:
+        """A key that sorts exposures in the order in which they were taken."""
+        info = self.info
+        return info.day_obs, info.begin or datetime.min, order_taken(info.exposure_id)  # noqa: DTZ901 - TAI has no zone
+
+
+def read_exposures(paths: Iterable[Path], camera: Camera) -> tuple[list[FileExposure], list[FileProblem]]:
+    """Return the exposures of some files in time order, and a problem for every file that belongs to none of them."""
+    by_uri = {str(path.absolute()): path for path in paths}
+    exposures: dict[int, FileExposure] = {}
+    identities: dict[str, ExposureInfo] = {}
+    refusals: dict[str, RawQuarantined] = {}
+    problems: list[FileProblem] = []
+    arrivals = ArrivalFilter()
+    for uri, path in by_uri.items():
+        file = inspect_file(uri, kind=FileKind.RAW, camera=camera)
+        if file is None:
+            problems.append(FileProblem.from_error(path, NotFoundError("file", path)))
+        elif file.header is None or file.problem is not None:
+            assert file.problem is not None  # noqa: S101 - a raw has a header or a problem
+            refusals[uri] = quarantined(uri, file.problem, file.stamp.size_bytes)
+        elif (info := file.header.info).detector not in camera.by_id:
+            refusals[uri] = quarantined(
+                uri, WrongCameraError(f"{camera.name} has no detector {info.detector_name}"), None
+            )
+        else:
+            identities[uri] = info
+            for arrival in arrivals.admit_all(file.header, content_of(uri, file.stamp, file.ends)):
+                if isinstance(arrival, RawQuarantined):
+                    refusals[split_uri(arrival.uri)[0]] = arrival
+                elif isinstance(arrival, RawArrived) and (raw := arrival.header) is not None:
+                    exposure = exposures.setdefault(arrival.exposure_id, FileExposure(camera))
+                    exposure.raws[arrival.detector, arrival.is_guider] = raw
+                    exposure.paths[raw.uri] = path
+    used = {path for exposure in exposures.values() for path in exposure.files}
+    for uri, path in by_uri.items():
+        if path in used:
+            continue
+        if (refusal := refusals.get(uri)) is not None:
+            problems.append(FileProblem(path, refusal.code, refusal.reason))
+            _quarantine_detector(exposures, refusal)
+        elif uri in identities:
+            problems.append(_duplicate(path, identities[uri], exposures[identities[uri].exposure_id]))
+    _read_announcements({path.parent for path in used}, exposures, camera)
+    return sorted(exposures.values(), key=lambda exposure: exposure.time_order), problems
+
+
+def _duplicate(path: Path, info: ExposureInfo, exposure: FileExposure) -> FileProblem:
+    """Return the problem of a file whose exposure id and detector another file has too."""
+    other = exposure.raws[info.detector, info.is_guider]
+    other_path = exposure.paths[other.uri]
+    if other.info.begin == info.begin:
+        return FileProblem(path, DUPLICATE, f"the same exposure as {other_path}, which is judged")
+    message = (
+        f"{other_path} has the same exposure id, {info.exposure_id}, but another start time; judge this file separately"
+    )
+    return FileProblem(path, "same_exposure_id", message)
+
+
+def _quarantine_detector(exposures: dict[int, FileExposure], refusal: RawQuarantined) -> None:
+    """Record an unreadable raw in its exposure, if its name gives exposure and detector."""
+    exposure = exposures.get(refusal.exposure_id or 0)
+    if exposure is not None and (detector := exposure.camera.by_name.get(refusal.detector_name or "")) is not None:
+        exposure.quarantined[detector.id] = refusal.reason
+
+
+def _read_announcements(folders: Iterable[Path], exposures: dict[int, FileExposure], camera: Camera) -> None:
+    """Read the camera's lists of the detectors that it read out. Without a list, all detectors are expected."""
+    for folder in folders:
+        for uri in (str(path) for path in folder.glob("*.json") if kind_of(path.name) is FileKind.EXPECTED_SENSORS):
+            file = inspect_file(uri, kind=FileKind.EXPECTED_SENSORS, camera=camera)
+            announced = expected_sensors(uri, file.sensors, camera) if file and file.sensors else None
+            if announced is not None and announced.exposure_id in exposures:
+                exposures[announced.exposure_id].read_out = announced.detector_names

@@ -1,0 +1,245 @@
+"""Judge the exposures of one camera as `rapid up` does when their files arrive in time order.
+
+The calibration exposures are processed first, so that every sky exposure has the calibs that `rapid up` applies to it in
+the end. Jobs run in parallel. Summaries are made one at a time and in time order, because a verdict depends on the
+exposures before it.
+"""
+
+import asyncio
+import contextlib
+from collections.abc import AsyncIterator, Callable, Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from itertools import groupby
+from pathlib import Path
+
+from payloads.verdict.verdict import Verdict
+from rapid.board.dispatch.models import BatchKey, BatchSpec
+from rapid.board.requests.models import PROMPT
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.models import ImageType
+from rapid.definitions.pipeline.store import default_book
+from rapid.errors import RapidError
+from rapid.gather.decide import summarise
+from rapid.gather.guiders import add_guiding
+from rapid.gather.installed import installed_steps
+from rapid.gather.role import SummaryMaker, SummaryStep
+from rapid.gather.sweep import add_donut_pair, add_focus_sweep
+from rapid.gather.verification import VerificationStep
+from rapid.gather.wavefront import WavefrontStep
+from rapid.head.calibs.decide import choose_builds
+from rapid.head.decide import expected_detectors, info_facts, plan_batches
+from rapid.stores.products.store import open_products
+from rapid.stores.results.models import CalibState, ExposureSummary
+from rapid.stores.results.store import ResultsStore, open_results
+from rapid.system.run import checked_requirements, checked_thresholds
+from rapid.system.settings import RoleSettings
+from rapid.system.standalone.batches import JobOutcomes, JobPool, make_gather_job
+from rapid.system.standalone.calibs import find_groups, plan_build
+from rapid.system.standalone.exposures import FileExposure, FileProblem
+from rapid.worker.messages import ChildSettings
+
+CALIBRATION_ORDER = (ImageType.BIAS, ImageType.DARK, ImageType.FLAT, ImageType.SPOT)
+"""Exposures of each type are corrected with the calibs of the types before it."""
+
+MIN_JOBS_PER_PROCESS = 4
+"""Starting a payload process costs as much as several jobs."""
+
+
+@dataclass(frozen=True)
+class JudgedExposure:
+    """An exposure with its verdict.
+
+    Attributes
+    ----------
+    files
+        The files that were processed.
+    calibs
+        Kinds of calib that were applied.
+    """
+
+    summary: ExposureSummary
+    verdict: Verdict
+    files: tuple[Path, ...]
+    calibs: tuple[str, ...]
+
+
+@dataclass(frozen=True)
+class Listener:
+    """Functions that receive the results as they become known.
+
+    Attributes
+    ----------
+    on_exposure_done
+        Called once for each exposure, whether it has a verdict or not.
+    on_note
+        Receives a sentence about a calib that could not be built.
+    """
+
+    on_verdict: Callable[[JudgedExposure], None]
+    on_problem: Callable[[FileProblem], None]
+    on_exposure_done: Callable[[], None]
+    on_note: Callable[[str], None]
+
+
+async def judge_exposures(
+    exposures: Sequence[FileExposure], settings: RoleSettings, listener: Listener, *, folder: Path, n_workers: int
+) -> None:
+    """Judge exposures of one camera, which are given in time order.
+
+    Parameters
+    ----------
+    settings
+        Requirements, thresholds and the like. Its stores are not used.
+    folder
+        An empty folder for results, products and calibs.
+    """
+    camera = exposures[0].camera
+    settings = settings.model_copy(update={"camera": camera.name})
+    child = ChildSettings(
+        results_url=str(folder / "results.sqlite"),
+        products_url=str(folder / "products"),
+        calibs_path=folder / "calibs",
+        thresholds=checked_thresholds(settings),
+        templates=settings.templates.absolute() if settings.templates else None,
+        camera=camera.name,
+    )
+    steps: tuple[SummaryStep, ...] = (
+        add_focus_sweep,
+        add_donut_pair,
+        add_guiding,
+        VerificationStep(child.thresholds),
+        WavefrontStep(budget_s=settings.wavefront_fit_s, n_pairs=settings.wavefront_pairs),
+        *installed_steps(),
+    )
+    n_processes = min(n_workers, 1 + sum(len(exposure.raws) for exposure in exposures) // MIN_JOBS_PER_PROCESS)
+    with contextlib.closing(open_results(child.results_url)) as results:
+        products = open_products(child.products_url)
+        maker = SummaryMaker(
+            results, products, steps=steps, requirements=checked_requirements(settings), draws_mosaics=False
+        )
+        pool = JobPool(child, results, n_processes=n_processes)
+        try:
+            await _Session(camera, results, pool, maker, listener).run(exposures, builds_calibs=settings.build_calibs)
+        finally:
+            await pool.close()
+
+
+class _Session:
+    """The processing of one camera's exposures."""
+
+    def __init__(
+        self, camera: Camera, results: ResultsStore, pool: JobPool, maker: SummaryMaker, listener: Listener
+    ) -> None:
+        self._camera, self._results, self._pool, self._maker, self._listener = camera, results, pool, maker, listener
+        self._book = default_book()
+        self._processed: set[int] = set()
+        self._built: dict[tuple[str, int], bool] = {}
+
+    async def run(self, exposures: Sequence[FileExposure], *, builds_calibs: bool) -> None:
+        """Process the calibration exposures night by night, and then the sky exposures."""
+        for _, group in groupby(exposures, key=lambda exposure: exposure.info.day_obs):
+            night = list(group)
+            for image_type in CALIBRATION_ORDER:
+                if of_type := [exposure for exposure in night if exposure.info.image_type is image_type]:
+                    await self._process(of_type)
+                    if builds_calibs:
+                        await self._build_calibs(night)
+        await self._process([exposure for exposure in exposures if exposure.info.image_type not in CALIBRATION_ORDER])
+
+    def _plan(self, exposure: FileExposure) -> list[BatchSpec]:
+        """Return the batches of an exposure. Its main batch is last, because its verdict uses the others' summaries."""
+        camera, info = self._camera, exposure.info
+        expected = expected_detectors(camera, read_out=exposure.read_out)
+        plans = plan_batches(exposure.raws.values(), camera=camera, book=self._book, expected=expected)
+        main = next((plan for plan in plans if plan.expected >= expected), plans[0])
+        # Science and wavefront sensors can have the same pipeline, and then share a batch.
+        pipelines = sorted({plan.pipeline: None for plan in plans}, key=lambda pipeline: pipeline == main.pipeline)
+        return [
+            BatchSpec(
+                key=BatchKey(run=PROMPT, exposure_id=info.exposure_id, pipeline=pipeline),
+                camera=camera.name,
+                image_type=info.image_type.value,
+                expected=frozenset(detector for plan in shared for detector in plan.expected),
+                raws={detector: uri for plan in shared for detector, uri in plan.raws.items()},
+                info=info_facts(info),
+                time_limit_ms=shared[0].time_limit_ms,
+            )
+            for pipeline in pipelines
+            if (shared := [plan for plan in plans if plan.pipeline == pipeline])
+        ]
+
+    @contextlib.asynccontextmanager
+    async def _started(
+        self, batches: Sequence[BatchSpec]
+    ) -> AsyncIterator[dict[BatchKey, "asyncio.Task[JobOutcomes]"]]:
+        """Submit batches to the pool; cancel those that remain at the end."""
+        tasks = {batch.key: asyncio.create_task(self._pool.run(batch)) for batch in batches}
+        try:
+            yield tasks
+        finally:
+            for task in tasks.values():
+                task.cancel()
+            await asyncio.gather(*tasks.values(), return_exceptions=True)
+
+    async def _process(self, exposures: Sequence[FileExposure]) -> None:
+        plans = [self._plan(exposure) for exposure in exposures]
+        async with self._started([batch for batches in plans for batch in batches]) as tasks:
+            for exposure, batches in zip(exposures, plans, strict=True):
+                for batch in batches:
+                    outcomes = await tasks.pop(batch.key)
+                    gather = make_gather_job(batch, outcomes, exposure.quarantined)
+                    summary = await asyncio.to_thread(self._maker.make_summary, gather)
+                self._report(exposure, batch, outcomes, summary)
+                self._processed.add(summary.exposure)
+                self._listener.on_exposure_done()
+
+    def _report(
+        self, exposure: FileExposure, batch: BatchSpec, outcomes: JobOutcomes, summary: ExposureSummary
+    ) -> None:
+        """Report the verdict of an exposure's main batch, and each file that has none."""
+        problems = {
+            (path := exposure.paths[batch.raws[detector]]): FileProblem.from_error(path, outcome)
+            for detector, outcome in outcomes.items()
+            if isinstance(outcome, RapidError)
+        }
+        finished = (detector for detector, outcome in outcomes.items() if isinstance(outcome, dict))
+        failed = problems.keys() - {exposure.paths[batch.raws[detector]] for detector in finished}
+        files = tuple(path for path in exposure.files if path not in failed)
+        if summary.verdict is not None and summary.n_finished:
+            calibs = {kind for result in self._results.results_of(summary) for kind in result.provenance.calibs}
+            self._listener.on_verdict(JudgedExposure(summary, summary.verdict, files, tuple(sorted(calibs))))
+        else:
+            message = "the exposure has no image that can be judged"
+            problems = {path: FileProblem(path, "no_image", message) for path in files} | problems
+        for problem in problems.values():
+            self._listener.on_problem(problem)
+
+    async def _build_calibs(self, night: Sequence[FileExposure]) -> None:
+        """Build every calib whose exposures have been processed."""
+        camera, results = self._camera, self._results
+        summaries = results.summaries(camera.name, day_obs=night[0].info.day_obs, limit=None, run=PROMPT)
+        # Sky exposures separate the sequences of a night, so the exposures that are still to come take part too.
+        pending = (exposure for exposure in night if exposure.info.exposure_id not in self._processed)
+        summaries += [summarise(make_gather_job(self._plan(exposure)[-1], {}, {}), run=PROMPT) for exposure in pending]
+        later = datetime.now(UTC) + timedelta(days=1)  # no further file will arrive, so every sequence is over
+        while due := choose_builds(
+            find_groups(results, camera, summaries, now=later, given_up=self._processed), self._built
+        ):
+            self._built |= {group.key: True for group in due}
+            batches = [batch for group in due if (batch := plan_build(results, camera, self._book, group))]
+            async with self._started(batches) as tasks:
+                for batch in batches:
+                    outcomes = await tasks.pop(batch.key)
+                    summary = await asyncio.to_thread(self._maker.make_summary, make_gather_job(batch, outcomes, {}))
+                    self._report_build(batch, outcomes, summary)
+
+    def _report_build(self, batch: BatchSpec, outcomes: JobOutcomes, summary: ExposureSummary) -> None:
+        """Say why a calib will not be applied."""
+        reasons = [outcome.message for outcome in outcomes.values() if isinstance(outcome, RapidError)]
+        states = {outcome.get("calib_state") for outcome in outcomes.values() if isinstance(outcome, dict)}
+        if states - {CalibState.CERTIFIED.value}:
+            reasons.append(summary.verdict.reason if summary.verdict else "it failed its verification")
+        if reasons:
+            calib = f"{batch.key.pipeline.removeprefix('build_')} from {len(batch.inputs)} exposures"
+            self._listener.on_note(f"The {calib} of {self._camera.name} is not applied: {reasons[0]}")

@@ -1,0 +1,219 @@
+"""`rapid judge` gives the verdicts of `rapid up`, accounts for every file, and leaves nothing behind."""
+
+import contextlib
+import csv
+import io
+import json
+import os
+import pty
+import shutil
+import subprocess
+import sys
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+
+import numpy as np
+import pytest
+from astropy.io import fits
+
+from rapid.stores.results.models import CalibState
+from rapid.stores.results.store import open_results
+from replay.simulated.night import NightSimulator, directory_sink
+from replay.simulated.plan import make_plan
+from tests.compatibility.installation import Installation
+from tests.support.failover import wait_until
+from tests.support.small_cameras import make_sky
+
+SHAPE = (300, 400)
+HEADER = {
+    "INSTRUME": "Kite 16", "TELESCOP": "Newton 300", "XPIXSZ": 9.0, "YPIXSZ": 9.0, "FOCALLEN": 3600.0, "APTDIA": 300.0,
+    "FILTER": "r", "OBJECT": "M 31", "EGAIN": 1.0, "RDNOISE": 5.0, "SITELAT": "28 18 00", "SITELONG": "-16 30 36",
+}  # fmt: skip
+SKY = {"IMAGETYP": "Light Frame", "EXPTIME": 60.0, "OBJCTRA": "00 42 44", "OBJCTDEC": "+41 16 09"}
+ARCSEC_PER_PX = 206.265 * 9.0 / 3600.0
+
+
+def write_raw(path: Path, minute: int, electrons=0.0, **cards) -> Path:
+    """Write a raw with a bias level and read noise. Its first 60 columns have a higher level, which only a bias removes."""
+    counts = np.random.default_rng(minute).normal(1000.0, 5.0, SHAPE) + electrons
+    counts[:, :60] += 30
+    begin = f"2026-11-20T{20 + minute // 60}:{minute % 60:02d}:00"
+    path.parent.mkdir(parents=True, exist_ok=True)
+    fits.writeto(path, counts.round().astype(np.uint16), fits.Header(HEADER | {"DATE-OBS": begin} | cards))
+    return path
+
+
+def write_night(folder: Path) -> list[Path]:
+    """Write three biases, darks and flats, four good sky exposures, a blurred one and one without stars, in time order."""
+    rng = np.random.default_rng(1)
+    paths = [write_raw(folder / f"calib/bias{n}.fits", n, IMAGETYP="Bias Frame", EXPTIME=0.0) for n in range(3)]
+    for n in range(3, 6):
+        electrons = rng.poisson(1.0, SHAPE)
+        paths.append(write_raw(folder / f"calib/dark{n}.fits", n, electrons, IMAGETYP="Dark Frame", EXPTIME=60.0))
+    for n in range(7, 10):
+        electrons = rng.poisson(20_000.0, SHAPE)
+        paths.append(write_raw(folder / f"calib/flat{n}.fits", n, electrons, IMAGETYP="Flat Field", EXPTIME=2.0))
+    skies = {f"M 31 #{n}": make_sky(SHAPE, fwhm_px=3.4 + 0.05 * n) for n in range(4)}
+    skies |= {"=blurred": make_sky(SHAPE, fwhm_px=9.0), "empty": make_sky(SHAPE, n_stars=0)}
+    for n, (name, sky) in enumerate(skies.items()):
+        paths.append(write_raw(folder / f"{name}.fits", 70 + 2 * n, sky, **SKY))
+    return paths
+
+
+def run_judge(folder: Path, *arguments: str, **streams) -> subprocess.CompletedProcess:
+    """Run the command in a folder, and check that it leaves no file there or in its temporary folder."""
+    temporary = folder.with_name(f"{folder.name}-tmp")
+    temporary.mkdir(exist_ok=True)
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("RAPID_")}
+    before = sorted(folder.rglob("*"))
+    done = subprocess.run(
+        [sys.executable, "-m", "rapid", "judge", "--workers", "1", *arguments],
+        cwd=folder,
+        env=environment | {"TMPDIR": str(temporary), "TERM": "xterm"},
+        check=False,
+        **{"stdout": subprocess.PIPE, "stderr": subprocess.PIPE} | streams,
+    )
+    assert sorted(folder.rglob("*")) == before
+    assert not list(temporary.glob("rapid-*"))
+    return done
+
+
+def judge_as_json(folder: Path, *arguments: str, status: int = 0) -> dict[str, dict]:
+    done = run_judge(folder, "--json", *arguments)
+    assert done.returncode == status, done.stderr.decode() + done.stdout.decode()
+    return {row["file"]: row for row in json.loads(done.stdout)}
+
+
+@dataclass
+class JudgedNight:
+    folder: Path
+    paths: list[Path]
+    rows: dict[str, dict]
+
+
+@pytest.fixture(scope="module")
+def night(tmp_path_factory) -> JudgedNight:
+    folder = tmp_path_factory.mktemp("night")
+    paths = write_night(folder)
+    return JudgedNight(folder, paths, judge_as_json(folder, "."))
+
+
+def test_every_exposure_is_listed_in_time_order_with_its_fwhm_and_calibs(night):
+    assert list(night.rows) == [str(path.relative_to(night.folder)) for path in night.paths]
+    first = night.rows["M 31 #0.fits"]
+    assert (first["grade"], first["calibs"]) == ("good", ["bias", "dark", "flat"])
+    assert first["fwhm_px"] == pytest.approx(3.4, rel=0.05)
+    assert first["fwhm_arcsec"] == pytest.approx(3.4 * ARCSEC_PER_PX, rel=0.05)
+    for name in ("=blurred.fits", "empty.fits"):
+        assert night.rows[name]["grade"] == "bad"
+        assert night.rows[name]["cause"]
+
+
+@pytest.mark.slow("starts the whole system, and waits for its calibs")
+def test_the_verdicts_equal_those_of_rapid_up(night, tmp_path):
+    camera = night.rows["empty.fits"]["camera"]
+    system = Installation(tmp_path)
+    (tmp_path / "cameras").mkdir()
+    (tmp_path / "raws").mkdir()
+    system.environment |= {"RAPID_CAMERA": camera, "RAPID_BUILD_CALIBS": "true"}
+    del system.environment["RAPID_PIPELINE_PATH"]
+    command = [sys.executable, "-m", "rapid", "camera", "new", *night.paths]
+    subprocess.run(command, cwd=tmp_path / "cameras", env=system.environment, check=True)
+    with system.running(), contextlib.closing(open_results(str(tmp_path / "data/results.sqlite"))) as results:
+        for path, row in zip(night.paths, night.rows.values(), strict=True):
+            Path(shutil.copy(path, tmp_path / "part")).rename(tmp_path / "raws" / path.name)
+            pipeline = "quicklook" if row["image_type"] == "science" else row["image_type"]
+            read_summary = partial(results.latest_summary, camera, row["exposure_id"], pipeline=pipeline)
+            wait_until(read_summary)
+            assert read_summary().verdict.model_dump(mode="json") == row["verdict"], path.name
+            if path.stem in {"bias2", "dark5", "flat9"}:
+                read_calibs = partial(results.calibs, camera, kind=pipeline)
+                wait_until(lambda read=read_calibs: any(calib.state is CalibState.CERTIFIED for calib in read()))
+
+
+def test_csv_has_the_same_rows_and_no_cell_that_a_spreadsheet_would_run(night):
+    rows = list(csv.DictReader(io.StringIO(run_judge(night.folder, ".", "--csv", "--sky-only").stdout.decode())))
+    sky = [row for row in night.rows.values() if row["image_type"] == "science"]
+    assert [(row["grade"], row["cause"]) for row in rows] == [(row["grade"], row["cause"]) for row in sky]
+    assert rows[-2]["file"] == "'=blurred.fits"
+
+
+def test_the_files_worth_keeping_are_printed_exactly(tmp_path):
+    folder = tmp_path / "raws"
+    write_raw(folder / "two\nlines.fits", 70, make_sky(SHAPE), **SKY)
+    write_raw(folder / "été 1.fits", 72, make_sky(SHAPE), **SKY)
+    write_raw(folder / "empty.fits", 74, make_sky(SHAPE, n_stars=0), **SKY)
+    done = run_judge(folder, ".", "--keep", "--null")
+    assert (done.returncode, done.stdout) == (0, "two\nlines.fits\0été 1.fits\0".encode())
+    done = run_judge(folder, ".", "--keep")
+    assert (done.returncode, done.stdout) == (1, "été 1.fits\n".encode())
+    assert b"--null" in done.stderr
+
+
+def test_the_table_has_one_line_per_exposure_and_a_terminal_gets_a_progress_bar(night):
+    reader, terminal = pty.openpty()
+    done = run_judge(night.folder, "M 31 #0.fits", "empty.fits", stderr=terminal)
+    os.close(terminal)
+    shown = b""
+    with contextlib.suppress(OSError), open(reader, "rb", buffering=0) as screen:  # noqa: PTH123 - a descriptor
+        while chunk := screen.read(4096):
+            shown += chunk
+    assert b"Judging" in shown
+    assert b"2/2" in shown
+    _, good, bad = done.stdout.decode().splitlines()
+    assert good.split()[:4] == ["M", "31", "#0.fits", "Good"]
+    assert float(good.split()[4].removesuffix("″")) == pytest.approx(3.4 * ARCSEC_PER_PX, rel=0.05)
+    assert bad.split()[:3] == ["empty.fits", "Bad", "-"]
+
+
+def test_each_bad_file_fails_alone_and_each_telescope_has_its_own_scale(tmp_path):
+    folder = tmp_path / "raws"
+    good = write_raw(folder / "a/good.fits", 70, make_sky(SHAPE), **SKY)
+    write_raw(folder / "b/short_focus.fits", 70, make_sky(SHAPE), **SKY, FOCALLEN=1800.0)
+    write_raw(folder / "a/other_camera.fit", 70, make_sky(SHAPE), **SKY, INSTRUME="Heron 8", XPIXSZ=3.0, YPIXSZ=3.0)
+    shutil.copy2(good, folder / "a/good_copy.fits")
+    (folder / "cut.fits").write_bytes(good.read_bytes()[:50_000])
+    (folder / "nothing.fits").touch()
+    (folder / "text.fits").write_text("not an image\n" * 400)
+    (folder / os.fsdecode(b"latin\xe9.fits")).write_bytes(good.read_bytes())
+    (folder / "dangling.fits").symlink_to("nowhere")
+    (folder / "notes.txt").write_text("ignored")
+    os.mkfifo(folder / "pipe.fits")
+    fits.BinTableHDU.from_columns([fits.Column("x", "E", array=[1.0])]).writeto(folder / "table.fits")
+    rows = judge_as_json(folder, ".", "missing.fits", status=1)
+    errors = {name for name, row in rows.items() if row["grade"] == "error" and row["error"]["message"]}
+    stems = ("cut", "nothing", "text", "latin\\xe9", "dangling", "pipe", "table", "missing")
+    assert errors == {f"{stem}.fits" for stem in stems}
+    assert rows["a/good_copy.fits"]["grade"] == "skipped"
+    scales = {name: row["fwhm_arcsec"] / row["fwhm_px"] / ARCSEC_PER_PX for name, row in rows.items() if row["verdict"]}
+    assert scales == pytest.approx({"a/good.fits": 1, "b/short_focus.fits": 2, "a/other_camera.fit": 1 / 3}, rel=0.01)
+
+
+def test_the_files_of_a_mosaic_are_one_exposure_and_a_damaged_one_counts_against_it(tmp_path):
+    folder = tmp_path / "raws"
+    blocks = [{"kind": "science", "n": 2, "physical_filter": "r_57"}]
+    plan = {"camera": "TestCam205", "day_obs": 20261120, "detectors": [93, 94, 95], "stars_per_detector": 40}
+    simulator = NightSimulator(make_plan(plan | {"blocks": blocks}), directory_sink(folder))
+    with contextlib.closing(simulator):
+        for exposure in simulator.exposures:
+            list(simulator.take(exposure))
+    (damaged,) = folder.rglob("*000002_R22_S11.fits")
+    damaged.write_bytes(damaged.read_bytes()[:20_000])
+    error, whole, incomplete = judge_as_json(folder, ".", status=1).values()
+    assert (error["grade"], Path(error["file"]).name) == ("error", damaged.name)
+    assert (whole["n_files"], incomplete["n_files"]) == (3, 2)
+    kinds = [{cause["kind"] for cause in row["verdict"]["causes"]} for row in (whole, incomplete)]
+    assert ["missing_detectors" in causes for causes in kinds] == [False, True]
+
+
+@pytest.mark.parametrize(
+    ("arguments", "status", "message"),
+    [((".",), 1, b"FITS file"), ((".", "--csv", "--keep"), 2, b"only one"), ((".", "--camera", "Nope"), 1, b"Nope")],
+    ids=["empty folder", "two formats", "unknown camera"],
+)
+def test_a_mistake_is_named(arguments, status, message, tmp_path):
+    (tmp_path / "raws").mkdir()
+    done = run_judge(tmp_path / "raws", *arguments)
+    assert (done.returncode, done.stdout) == (status, b"")
+    assert message in done.stderr
