@@ -38,6 +38,15 @@ ROUNDING = 1e-5
 """Relative margin for rounding, because a limit is computed in another way than the exact condition."""
 MIN_FWHM_PX = 1.2
 """Smallest width of a star that can be distinguished from a hit. With less, only single hot pixels would be found."""
+COARSE_PIXEL_ARCSEC, COARSE_FWHM_PX = 2.0, 1.0
+"""With pixels of at least this size, a star can be smaller than a pixel, and this width replaces `MIN_FWHM_PX`."""
+STAR_SIGMA, STAR_NEIGHBOURS, STAR_ROUNDNESS = 30.0, 0.2, 1.6
+"""A hit looks like a star if it is a peak of this significance, its neighbours along both axes have at least this fraction
+of its height, and the two fractions agree within this ratio."""
+MIN_STARS, MIN_STAR_FRACTION = 3, 0.1
+"""Minimum number and fraction of the bright hits that look like stars, for the conclusion that stars are being flagged."""
+N_CHECKED = 150
+"""Number of brightest hits that are compared with stars."""
 PRESELECT = 1.1
 """Fraction of ``contrast_sigma`` that the first pass requires at least between a pixel and a pair, in units of the
 pixel's own noise. A hit at the limits has a quarter more. Where the sky is bright, `_limits` requires more."""
@@ -351,13 +360,13 @@ def _finish(image, variance, mask, found, kept, repair):  # type: ignore[no-unty
     return n_groups
 
 
-def star_contrast(fwhm_px: float) -> tuple[float, float]:
+def star_contrast(fwhm_px: float, min_fwhm_px: float = MIN_FWHM_PX) -> tuple[float, float]:
     """Return the least brightness of the neighbours of a star's brightest pixel, relative to that pixel.
 
     Parameters
     ----------
-    fwhm_px
-        FWHM of the sharpest star.
+    fwhm_px, min_fwhm_px
+        FWHM of the sharpest star, and its lower limit.
 
     Returns
     -------
@@ -370,7 +379,7 @@ def star_contrast(fwhm_px: float) -> tuple[float, float]:
     >>> tuple(round(value, 3) for value in star_contrast(3.0))
     (0.735, 0.54)
     """
-    side = math.exp(-4.0 * math.log(2.0) / max(fwhm_px, MIN_FWHM_PX) ** 2)
+    side = math.exp(-4.0 * math.log(2.0) / max(fwhm_px, min_fwhm_px) ** 2)
     return side, side * side
 
 
@@ -392,6 +401,35 @@ def _limits(side: float, diagonal: float, per_photon: float, config: CosmicRayCo
         photons = max(photons, 2.0 * (most - config.contrast_sigma * fraction) / max(1.0 - fraction, 1e-9))
     below_zero = (most**2 - least**2) * (max(photons, 0.0) * per_photon) ** 2
     return np.array([least**2, most**2, below_zero], dtype=np.float32)
+
+
+def _has_hit_stars(
+    image: NDArray[np.float32], variance: NDArray[np.float32], hits: NDArray[np.int64], values: NDArray[np.float32]
+) -> bool:
+    """Return whether many of the brightest hits are round and soft, like stars that are sharper than expected.
+
+    ``values`` are the pixels at ``hits``, where ``image`` has the values of their neighbours.
+    """
+    if len(hits) < MIN_STARS:
+        return False
+    y, x = hits.T
+    replaced = image[y, x]
+    image[y, x] = values
+    brightest = np.argsort(-values)[:N_CHECKED]
+    steps = np.arange(-RING_PX, RING_PX + 1)
+    rows = (y[brightest, None] + steps).clip(0, image.shape[0] - 1)[:, :, None]
+    stamps = image[rows, (x[brightest, None] + steps).clip(0, image.shape[1] - 1)[:, None, :]]
+    image[y, x] = replaced
+    corners = stamps[:, :: 2 * RING_PX, :: 2 * RING_PX].min(axis=(1, 2), keepdims=True)
+    core = (stamps - corners)[:, RING_PX - 1 : RING_PX + 2, RING_PX - 1 : RING_PX + 2]
+    noise = np.sqrt(np.maximum(variance[rows[:, 0, 0], x[brightest]], 0.0))
+    core = core[(core[:, 1, 1] >= core.max(axis=(1, 2))) & (core[:, 1, 1] > STAR_SIGMA * noise)]
+    narrow, wide = np.sort([core[:, 1, ::2].mean(axis=1), core[:, ::2, 1].mean(axis=1)], axis=0) / core[:, 1, 1]
+    diagonal = np.minimum(core[:, 0, 0] + core[:, 2, 2], core[:, 0, 2] + core[:, 2, 0]) / (2.0 * core[:, 1, 1])
+    is_star = (
+        (narrow > STAR_NEIGHBOURS) & (wide < STAR_ROUNDNESS * narrow) & (STAR_ROUNDNESS * diagonal > narrow * wide)
+    )
+    return bool(np.count_nonzero(is_star) >= max(MIN_STARS, MIN_STAR_FRACTION * len(core)))
 
 
 def find_cosmic_rays(
@@ -435,19 +473,29 @@ def find_cosmic_rays(
     times, found pixels get their neighbours' value, and the pixels around them are judged with ``grow_sigma``. Hot
     pixels missing in the defect map are also flagged, because one image cannot distinguish them. The outermost rows and
     columns are not judged.
+
+    If the hits include stars, because the seeing is better than expected or the pixel scale is wrong, the search is
+    repeated for the sharpest stars that can be told from hits at all.
     """
     if not image.shape == variance.shape == mask.shape:
         raise ValueError(f"image {image.shape}, variance {variance.shape} and mask {mask.shape} differ in shape")
-    told = config or CosmicRayConfig()
-    side, diagonal = star_contrast(told.sharpest_fwhm_arcsec / pixel_scale_arcsec)
-    n_max = max(int(told.max_fraction * image.size), 1)
+    config = config or CosmicRayConfig()
+    min_fwhm_px = COARSE_FWHM_PX if pixel_scale_arcsec >= COARSE_PIXEL_ARCSEC else MIN_FWHM_PX
+    n_max = max(int(config.max_fraction * image.size), 1)
     hits = np.empty((n_max, 2), dtype=np.int64)
     kept = np.empty(n_max, dtype=np.float32)
-    n = _search(
-        image, variance, mask, side, diagonal, per_photon, told.min_sigma, told.contrast_sigma, told.grow_sigma,
-        told.n_grow, hits, kept, _limits(side, diagonal, per_photon, told),
-    )  # fmt: skip
-    if n < 0:
-        return CosmicRays(n_max, 0, too_many=True)
-    n_rays = _finish(image, variance, mask, hits[:n], kept[:n], told.repair)
+    for fwhm_px in (config.sharpest_fwhm_arcsec / pixel_scale_arcsec, min_fwhm_px):
+        side, diagonal = star_contrast(fwhm_px, min_fwhm_px)
+        n = _search(
+            image, variance, mask, side, diagonal, per_photon, config.min_sigma, config.contrast_sigma,
+            config.grow_sigma, config.n_grow, hits, kept, _limits(side, diagonal, per_photon, config),
+        )  # fmt: skip
+        if n < 0:
+            return CosmicRays(n_max, 0, too_many=True)
+        if fwhm_px <= min_fwhm_px or not _has_hit_stars(image, variance, hits[:n], kept[:n]):
+            break
+        y, x = hits[:n].T
+        image[y, x] = kept[:n]
+        mask[y, x] &= ~CR
+    n_rays = _finish(image, variance, mask, hits[:n], kept[:n], config.repair)
     return CosmicRays(int(n), int(n_rays), too_many=False, places=hits[:n])

@@ -34,7 +34,6 @@ from payloads.quality.area_grid import EDGE_PX, N_AREAS, N_SIDE, SURE_SNR, Array
 from payloads.quality.astrometry import Solution, project
 from payloads.quality.cores import measure_cores, measure_halo
 from payloads.quality.measure import SIGMA_TO_FWHM, Quality
-from payloads.quality.streaks import find_streaks
 from payloads.quantiles import median
 from payloads.row_strips import RowStrips
 
@@ -138,12 +137,19 @@ class MeasuredImage:
 
 
 def measure_areas(
-    measured: MeasuredImage, *, solution: Solution | None, zero_point_mag: float | None, n_detectors: int
+    measured: MeasuredImage,
+    *,
+    streaked: NDArray[np.bool_],
+    solution: Solution | None,
+    zero_point_mag: float | None,
+    n_detectors: int,
 ) -> Columns:
     """Return the columns that the module's docstring lists.
 
     Parameters
     ----------
+    streaked
+        Binned map of the pixels that streaks cover.
     solution, zero_point_mag
         Match of the stars to a catalogue, and the CCD's zero point in its system; None without one.
     n_detectors
@@ -155,7 +161,7 @@ def measure_areas(
     widths = SIGMA_TO_FWHM * measured.scale_arcsec * quality.stars.sigma_px
     columns = {
         "usable": to_column(np.ones(N_AREAS) if mask is None else _means(mask[sampled, sampled] & UNUSABLE == 0)),
-        "streaked": to_column(_means(find_streaks(quality.sky))),
+        "streaked": to_column(_means(streaked)),
         "n_sources": to_column(np.bincount(of_sources[of_sources >= 0], minlength=N_AREAS)),
         "n_stars": to_column(np.bincount(of_stars[of_stars >= 0], minlength=N_AREAS)),
         "fwhm_arcsec": to_column(
@@ -208,7 +214,7 @@ def _brightest(measured: MeasuredImage, n: int) -> Columns:
     total_mag, core_mag, is_saturated = measured.magnitudes_at(places)
     listed = np.flatnonzero(~is_saturated)[:n]
     known = core_mag[listed][np.isfinite(core_mag[listed])]
-    if len(known) < area_grid.MIN_STARS:
+    if not len(known):
         return {}
     brightest = float(known.min()) + MARGIN_MAG if is_saturated.any() else math.nan
     is_cut = listed[-1] + 1 < len(measured.quality.sources)

@@ -1,24 +1,29 @@
 """Measure the image quality of one detector."""
 
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.quality.detect import SMOOTHING_VARIANCE
+from payloads.mask import CR
 from payloads.quality.kernels import MAD_TO_SIGMA
+from payloads.quality.morphology import Morphology, measure_morphology, merge_pieces
 from payloads.quality.photometry import Fluxes, measure_fluxes
 from payloads.quality.profile import StackedProfile, measure_profile
-from payloads.quality.sky import Sky, Sources, Workspace, choose_bin_factor, detect_sources, level_at, measure_sky
-from payloads.quality.stars import Stars, choose_candidates, mark_star_locus, measure_moments
+from payloads.quality.sky import Sky, Sources, Workspace, choose_bin_factor, detect_sources, measure_sky
+from payloads.quality.spikes import remove_spikes, repair_spikes
+from payloads.quality.star_search import StarSearch
+from payloads.quality.stars import UNDERSAMPLED_PX, Stars, measure_moments
 from payloads.quantiles import median
 from payloads.small_blocks import SmallBlocks
 
 SIGMA_TO_FWHM = math.sqrt(8.0 * math.log(2.0))
 """2.3548: ratio of a Gaussian's full width at half maximum to its sigma."""
-N_GUESS = 100
-"""Number of brightest sources whose median size is the initial value for the adaptive moments."""
+MAX_ELONGATION = 1.45
+"""Ratio of the stars' longer axis to their mean width above which the flux aperture grows with that axis."""
+MANY_SPIKES = 5.0
+"""Ratio of hot pixels to other sources above which undersampled sources are taken for groups of hot pixels."""
 
 
 @dataclass(frozen=True)
@@ -45,6 +50,10 @@ class Quality:
         Radius of the flux aperture.
     n_star_like
         Number of detected sources with the size of PSF stars, bright or faint.
+    morphology
+        Whether the bright sources are rings or trails.
+    repaired : ndarray of the image's shape, float32
+        The image without hot pixels and cosmic rays if the stars were measured on that, otherwise None.
     note
         Reason why there is no PSF, for users; empty if there is one.
     """
@@ -57,26 +66,13 @@ class Quality:
     aperture_px: float
     n_star_like: int
     note: str
+    morphology: Morphology = field(default_factory=Morphology)
+    repaired: NDArray[np.float32] | None = None
 
     @property
     def has_psf(self) -> bool:
-        """Whether there are enough stars for a PSF."""
+        """Whether at least one star gives a PSF."""
         return not self.note
-
-
-def _narrowed(width_px: float, factor: int) -> float:
-    """Return a detected source's width without what blocks and smoothing added to it."""
-    added = factor**2 * (SMOOTHING_VARIANCE + 1.0 / 12.0)
-    return math.sqrt(max(width_px**2 - added, 0.25 * width_px**2))
-
-
-def _select(stars: Stars, keep: NDArray[np.bool_]) -> Stars:
-    return Stars(
-        *(
-            getattr(stars, name)[keep]
-            for name in ("x", "y", "background", "peak", "ixx", "iyy", "ixy", "higher", "is_psf")
-        )
-    )
 
 
 def _count_star_like(sources: Sources, stars: Stars) -> int:
@@ -119,19 +115,19 @@ def measure_quality(
     Returns
     -------
     quality
-        Measured stars are in order of brightness. With fewer than three consistent ones there is no PSF, and ``note``
-        has the reason.
+        Measured stars are in order of brightness. Without any there is no PSF, and ``note`` has the reason.
 
     Notes
     -----
-    Only bright stars (S/N 50) are used if there are enough; otherwise the limit is lowered to 20 and 10.
+    Only bright stars (S/N 50) are used if there are enough; otherwise the limit is lowered to 20 and 10. If
+    there are still too few, hot pixels and cosmic rays are interpolated, so that the stars under them can be used.
     """
-    told = settings or Settings()
+    settings = settings or Settings()
     image = np.ascontiguousarray(image, dtype=np.float32)
     mask = None if mask is None else np.ascontiguousarray(mask, dtype=np.int32)
-    factor = told.bin_factor or choose_bin_factor(pixel_scale_arcsec, *image.shape)
+    factor = settings.bin_factor or choose_bin_factor(pixel_scale_arcsec, *image.shape)
     sky = measure_sky(image, mask, factor=factor, workspace=workspace, blocks=blocks)
-    sources = detect_sources(sky, threshold_sigma=told.detection_sigma, workspace=workspace)
+    sources = detect_sources(sky, threshold_sigma=settings.detection_sigma, workspace=workspace)
     none = np.zeros(0)
     nothing = measure_moments(image, mask, none, none, half_size_px=8, guess_sigma_px=1.0)
     no_flux = Fluxes(none, none, none)
@@ -139,45 +135,52 @@ def measure_quality(
         is_saturated = 2 * sky.n_saturated_px > image.size
         note = "no usable pixels: saturated" if is_saturated else "no usable pixels"
         return Quality(sky, sources, nothing, no_flux, None, 0.0, 0, note)
+    n_detected = len(sources)
+    sources = remove_spikes(sources, image, mask, sky)
+    has_many_spikes = n_detected - len(sources) > MANY_SPIKES * len(sources)
+    morphology = measure_morphology(image, mask, sky, sources)
     if len(sources) == 0:
-        return Quality(sky, sources, nothing, no_flux, None, 0.0, 0, "no sources detected")
-    lonely = np.flatnonzero(~sources.is_blended)[:N_GUESS]
-    guess = max(1.0, _narrowed(median(sources.sigma_px[lonely]), sky.factor)) if len(lonely) else 2.0
-    reach = _narrowed(median(sources.major_px[lonely]), sky.factor) if len(lonely) else 2.0
-    least = int(np.clip(round(3.2 / pixel_scale_arcsec), 8, 16))
-    half = int(np.clip(math.ceil(7.0 * reach), least, 48))
-    stars = nothing
-    for min_snr in told.snr_steps:
-        chosen = choose_candidates(
-            sources,
-            min_snr=min_snr,
-            pixel_noise=sky.noise or 0.0,
-            n_max=told.n_max_stars,
-            half_size_px=half,
-            shape=(strip_height or image.shape[0], image.shape[1]),
-        )
-        stars = measure_moments(
-            image,
-            mask,
-            sources.x[chosen],
-            sources.y[chosen],
-            half_size_px=half,
-            guess_sigma_px=guess,
-            level=level_at(sky, sources.x[chosen], sources.y[chosen]),
-            pixel_noise=sky.noise or 0.0,
-        )
-        stars.is_psf[:] = mark_star_locus(stars, min_snr=min_snr)
-        if np.count_nonzero(stars.is_psf) >= told.min_psf_stars:
-            break
-    n_psf = int(np.count_nonzero(stars.is_psf))
-    psf_stars = _select(stars, stars.is_psf)
-    sigma = median(psf_stars.sigma_px) if n_psf else guess
-    radius = min(told.aperture_fwhm * SIGMA_TO_FWHM * sigma, half - 1.0)
-    fluxes = measure_fluxes(image, stars, radius_px=radius, pixel_noise=sky.noise or 0.0, gain=gain)
-    if n_psf < 3:
-        return Quality(sky, sources, stars, fluxes, None, radius, 0, f"too few stars ({n_psf})")
+        return Quality(sky, sources, nothing, no_flux, None, 0.0, 0, "no sources detected", morphology)
+    sources = merge_pieces(sources, morphology, block_px=sky.factor)
+    search = StarSearch(
+        image,
+        mask,
+        sky,
+        sources,
+        shape=(strip_height or image.shape[0], image.shape[1]),
+        scale_arcsec=pixel_scale_arcsec,
+        snr_steps=settings.snr_steps,
+        min_psf_stars=settings.min_psf_stars,
+        n_max_stars=settings.n_max_stars,
+        min_sigma_px=UNDERSAMPLED_PX if has_many_spikes else 0.0,
+    )
+    stars, half = search.run(morphology)
+    noise, repaired = sky.noise or 0.0, None
+    # Strips with few stars are measured again as a whole image.
+    if np.count_nonzero(stars.is_psf) < settings.min_psf_stars and strip_height is None:
+        clean = repair_spikes(image, mask, level=sky.level, noise=noise)
+        clean_mask = None if mask is None else mask & ~np.int32(CR)
+        clean_stars, clean_half = replace(search, image=clean, mask=clean_mask).run(morphology)
+        if np.count_nonzero(clean_stars.is_psf) > np.count_nonzero(stars.is_psf):
+            stars, half, mask = clean_stars, clean_half, clean_mask
+            image = repaired = clean
+    is_undersampled = 0.0 < morphology.minor_px < UNDERSAMPLED_PX and not has_many_spikes
+    if is_undersampled and np.count_nonzero(stars.is_psf) < settings.min_psf_stars:
+        smooth_stars, smooth_half = search.smoothed().run(morphology)
+        if np.count_nonzero(smooth_stars.is_psf) > np.count_nonzero(stars.is_psf):
+            stars, half = smooth_stars, smooth_half
+    psf_stars = stars.select(stars.is_psf)
+    radius = half - 1.0
+    if len(psf_stars):
+        wanted = settings.aperture_fwhm * SIGMA_TO_FWHM * median(psf_stars.sigma_px)
+        elongation = median(psf_stars.major_px / psf_stars.sigma_px)
+        radius = min(wanted * max(1.0, elongation / MAX_ELONGATION), radius)
+    fluxes = measure_fluxes(image, stars, radius_px=radius, pixel_noise=noise, gain=gain)
+    if not len(psf_stars):
+        return Quality(sky, sources, stars, fluxes, None, radius, 0, "too few stars (0)", morphology)
     profile = measure_profile(image, mask, psf_stars, half_size_px=half)
-    return Quality(sky, sources, stars, fluxes, profile, radius, _count_star_like(sources, stars), "")
+    n_star_like = _count_star_like(sources, stars)
+    return Quality(sky, sources, stars, fluxes, profile, radius, n_star_like, "", morphology, repaired)
 
 
 def robust_scatter(values: NDArray[np.float64]) -> float:

@@ -3,9 +3,12 @@
 Such sources have no measurable star shapes, so the numbers of a normal image do not show the reason.
 """
 
+import math
+
 import numpy as np
 
 from payloads.measured import Metric
+from payloads.quality.morphology import Morphology
 from payloads.quality.sky import Sources
 from payloads.quantiles import median, medians
 
@@ -18,17 +21,27 @@ WIDTHS_APART = 1.3
 """Least distance relative to the length of the sources."""
 SAME_ARCSEC = 0.6
 """Size of the cells in which pairs of sources vote for a move, two at a time along each axis."""
+SAME_PX = 0.5
+"""Minimum size of those cells. With larger pixels, the cells and the searched distance grow in proportion."""
+CHANCE_SIGMA, CHANCE_VOTES = 5.0, 2.0
+"""Votes above the mean that the best cell gets by chance: in standard deviations, and as a constant."""
 
 
-def find_moves(sources: Sources, *, scale_arcsec: float) -> dict[str, Metric]:
+def find_moves(sources: Sources, *, scale_arcsec: float, morphology: Morphology | None = None) -> dict[str, Metric]:
     """Return how long the sources are, and how many have a companion at the same distance and direction.
+
+    Parameters
+    ----------
+    morphology
+        If the sources are trails, their length replaces that of the detected pieces. Pieces of rings and trails are not
+        doubles.
 
     Returns
     -------
     metrics
         ``source_length_arcsec`` and ``source_axis_ratio``: medians of the full length, as of an evenly lit line, and of its
         ratio to the width. ``double_part``: part of the bright sources with the same companion; ``double_distance_arcsec``.
-        None with too few sources, the distance also without any pair.
+        None with too few sources, the distance also without doubles.
     """
     names = ("source_length_arcsec", "source_axis_ratio", "double_part", "double_distance_arcsec")
     moves: dict[str, Metric] = dict.fromkeys(names)
@@ -39,26 +52,37 @@ def find_moves(sources: Sources, *, scale_arcsec: float) -> dict[str, Metric]:
     length_arcsec = median(major) * scale_arcsec * 12.0**0.5
     moves["source_length_arcsec"] = length_arcsec
     moves["source_axis_ratio"] = median((major / width) ** 2)
+    if morphology is not None and (morphology.is_trailed or morphology.is_defocused):
+        trails = morphology.trails
+        if trails.length_px and trails.width_px:
+            moves["source_length_arcsec"] = trails.length_px * scale_arcsec
+            moves["source_axis_ratio"] = math.hypot(trails.length_px / trails.width_px / math.sqrt(12.0), 1.0)
+        return moves | {"double_part": 0.0}
+    cell_arcsec = max(SAME_ARCSEC, SAME_PX * scale_arcsec)
+    reach_arcsec = MAX_APART_ARCSEC * cell_arcsec / SAME_ARCSEC
     # The fainter of two images may be below the brightest sources, so companions are sought among twice as many.
     x, y = sources.x[: 2 * n] * scale_arcsec, sources.y[: 2 * n] * scale_arcsec
     apart2 = (x[:n, None] - x) ** 2 + (y[:n, None] - y) ** 2
     # Wide and uneven images of single stars fall into pieces.
     least = max(MIN_APART_ARCSEC, WIDTHS_APART * length_arcsec)
-    is_pair = (apart2 > least**2) & (apart2 < MAX_APART_ARCSEC**2) & (np.arange(n)[:, None] < np.arange(len(x)))
+    is_pair = (apart2 > least**2) & (apart2 < reach_arcsec**2) & (np.arange(n)[:, None] < np.arange(len(x)))
     first, second = np.nonzero(is_pair)
     shifts = np.column_stack((x[second] - x[first], y[second] - y[first]))
     # In both directions, because of two equal images either may come first.
     side = 2 * round(MAX_APART_ARCSEC / SAME_ARCSEC) + 1
     shifts = np.concatenate((shifts, -shifts))
-    cells = np.rint(shifts / SAME_ARCSEC).astype(np.int64) + side // 2
+    cells = np.rint(shifts / cell_arcsec).astype(np.int64) + side // 2
     votes = np.bincount(cells @ (side, 1), minlength=side * side).reshape(side, side)
     votes = votes[:-1] + votes[1:]
     votes = votes[:, :-1] + votes[:, 1:]
     place = np.unravel_index(int(np.argmax(votes)), votes.shape)
     usual = float(votes.mean())
-    moves["double_part"] = float(min(2.0 * max(float(votes[place]) - usual, 0.0) / n, 1.0))
+    # In a cluster, close pairs are more frequent than distant ones, so chance is judged from the cells nearby.
+    nearby = float(votes[tuple(slice(max(int(at) - 8, 0), int(at) + 9) for at in place)].mean())
+    is_chance = votes[place] <= nearby + CHANCE_SIGMA * math.sqrt(nearby) + CHANCE_VOTES
+    moves["double_part"] = 0.0 if is_chance else min(2.0 * (float(votes[place]) - usual) / n, 1.0)
     # The cells give the move only to their own size; the pairs that voted for it give it exactly.
     voters = shifts[((cells >= place) & (cells <= np.add(place, 1))).all(axis=1)]
-    if len(voters):
+    if len(voters) and not is_chance:
         moves["double_distance_arcsec"] = float(np.hypot(*medians(voters.T)))
     return moves

@@ -17,9 +17,11 @@ from payloads.quality.kernels import MAD_TO_SIGMA
 from payloads.quality.measure import SIGMA_TO_FWHM, Quality, Settings, measure_quality
 from payloads.quality.mode import Mode, choose_mode
 from payloads.quality.moves import find_moves
-from payloads.quality.photometry import MAGNITUDE
+from payloads.quality.overview import make_overview, measure_extended_fraction
+from payloads.quality.photometry import MAGNITUDE, measure_half_flux_radius
 from payloads.quality.sky import Sky, Workspace, choose_bin_factor, measure_sky
 from payloads.quality.standard import band_of, standardise_fwhm
+from payloads.quality.streaks import find_streaks
 from payloads.quality.strips import why_all_rows
 from payloads.quality.zero_point import PACKAGED, load_reference_values
 
@@ -29,6 +31,8 @@ PSF_METRICS = (
     "psf_fwhm_direct_arcsec",
     "psf_fwhm_zenith_arcsec",
     "psf_sigma_px",
+    "psf_hfr_px",
+    "psf_hfr_arcsec",
     "psf_ixx_px2",
     "psf_iyy_px2",
     "psf_ixy_px2",
@@ -83,7 +87,7 @@ class ImageQuality:
 
     Writes the metrics ``quality_mode``, ``sky_level_e``, ``sky_noise_e``, ``sky_gradient_e``, ``n_saturated_px``,
     ``n_bad_px``, ``n_sources``, ``n_stars``, ``n_psf_stars``, ``star_count_ok``, ``quality_note`` and `PSF_METRICS`,
-    and the table ``stars``.
+    those of rings, trails, doubles and streaks, ``extended_fraction``, and the table ``stars``.
 
     Notes
     -----
@@ -179,7 +183,8 @@ class ImageQuality:
             blocks=frame.blocks,
             strip_height=strips.strip_height if strips else None,
         )
-        sky = quality.sky
+        sky, morphology = quality.sky, quality.morphology
+        image = image if quality.repaired is None else quality.repaired
         metrics: dict[str, Metric] = dict.fromkeys(PSF_METRICS)
         metrics |= _sky_metrics(sky.level, sky.noise, sky.gradient, gain)
         metrics |= {
@@ -205,13 +210,23 @@ class ImageQuality:
             stars["y"] = strips.to_detector(quality.stars.y).tolist()
             strips.scale_counts(metrics, ("n_saturated_px", "n_bad_px", "n_sources", "n_stars"))
         metrics |= self._calibrator.run(frame, quality, stars, gain=gain)
-        metrics |= find_moves(quality.sources, scale_arcsec=scale)
+        loss_mag = float(metrics["aperture_loss_mag"] or 0.0)
+        if quality.has_psf:
+            is_psf = quality.stars.is_psf
+            total_flux = quality.fluxes.flux[is_psf] / gain * math.exp(loss_mag / MAGNITUDE)
+            hfr_px = measure_half_flux_radius(image, quality.stars.select(is_psf), total_flux)
+            metrics |= {"psf_hfr_px": hfr_px, "psf_hfr_arcsec": None if hfr_px is None else hfr_px * scale}
+        metrics |= morphology.to_metrics(scale) | find_moves(quality.sources, scale_arcsec=scale, morphology=morphology)
+        overview = make_overview(sky, frame.mask)
+        streaks = find_streaks(overview, trail_angle_rad=morphology.trails.angle_rad)
+        metrics |= {"n_streaks": streaks.n, "extended_fraction": measure_extended_fraction(overview, sky)}
         frame.metrics.update(metrics)
         frame.tables["stars"] = stars
-        total_mag = np.array(stars["instrument_mag"], dtype=np.float64) - float(metrics["aperture_loss_mag"] or 0.0)
+        total_mag = np.array(stars["instrument_mag"], dtype=np.float64) - loss_mag
         zero_point = self._calibrator.zero_point
         frame.areas = measure_areas(
             MeasuredImage(image, frame.mask, quality, total_mag, gain=gain, scale_arcsec=scale, strips=strips),
+            streaked=streaks.covered,
             solution=self._calibrator.solution,
             zero_point_mag=None if zero_point is None else zero_point.zero_point_mag,
             n_detectors=len(frame.camera.detectors),

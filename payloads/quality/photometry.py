@@ -7,9 +7,14 @@ import sep
 from numpy.typing import NDArray
 
 from payloads.quality.stars import Stars
+from payloads.quantiles import median
 
 MAGNITUDE = 2.5 / np.log(10.0)
 """Magnitudes per unit of natural logarithm."""
+N_HFR_STARS = 12
+"""Number of brightest stars whose half-flux radius is measured."""
+HFR_RADII = np.array([0.7, 1.0, 1.2, 1.4, 1.7, 2.2, 3.0])
+"""Radii of the curve of growth in units of a star's width. A Gaussian has half of its flux within 1.18."""
 
 
 @dataclass(frozen=True)
@@ -56,3 +61,26 @@ def measure_fluxes(
     optimal = np.sqrt(signal + 4.0 * np.pi * stars.sigma_px**2 * noise**2)
     snr = np.where(optimal > 0.0, flux / np.maximum(optimal, 1e-30), 0.0)
     return Fluxes(flux, error, snr)
+
+
+def measure_half_flux_radius(image: NDArray[np.float32], stars: Stars, total_flux: NDArray[np.float64]) -> float | None:
+    """Return the median radius [px] that contains half of the flux of the brightest stars; None without any flux.
+
+    Parameters
+    ----------
+    image : ndarray of shape (height, width), float32
+        With its sky; C-contiguous, native byte order. Not modified.
+    stars
+        Brightest first.
+    total_flux : ndarray of shape (n,)
+        In the unit of the image, including the light outside the aperture.
+    """
+    used = np.flatnonzero(total_flux > 0.0)[:N_HFR_STARS]
+    if not len(used):
+        return None
+    radii = stars.sigma_px[used, None] * HFR_RADII
+    x, y = (np.repeat(position[used], len(HFR_RADII)) for position in (stars.x, stars.y))
+    sums = sep.sum_circle(image, x, y, radii.ravel(), subpix=0)[0].reshape(radii.shape)
+    growth = (sums - np.pi * radii**2 * stars.background[used, None]) / total_flux[used, None]
+    growth = np.maximum.accumulate(np.nan_to_num(growth), axis=1)
+    return median(np.array([np.interp(0.5, curve, radius) for curve, radius in zip(growth, radii, strict=True)]))

@@ -5,7 +5,7 @@ sixteenth (4x4) of the time. The purpose is the sky level and the positions of s
 """
 
 import math
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields
 
 import cv2
 import numpy as np
@@ -37,6 +37,10 @@ NOISY = 2.0
 """A tile with more than this multiple of the detector's noise has its own threshold, for example in a noisy amp."""
 STEEP_PART = 0.5
 """Largest change of the sky across a cell, as a fraction of the scatter. With more, cells half as wide are used."""
+MAX_LIGHT_IN_NOISE = 3.0
+"""Maximum ratio of a tile's scatter about the background to its noise from block to block. The rest is light."""
+N_STEP_SAMPLES = 4096
+"""Number of pixels that are searched for a clipped or coarsely digitised sky."""
 MIN_USABLE_FRACTION = 0.01
 """Least fraction of good pixels for a sky level."""
 NO_MASK: NDArray[np.int32] = np.zeros((0, 0), dtype=np.int32)
@@ -212,10 +216,11 @@ def measure_sky(
     # The scatter within the cells includes the slope of the sky.
     sparse = slice(None, None, max(1, math.isqrt(binned.size // N_BLOCK_SAMPLES)))
     about_level = clipped_scatter(binned[sparse, sparse][~not_sky[sparse, sparse]])
-    block_noise = min(noise_in_cells, about_level or math.inf)
+    least_noise = 0.5 * _digitisation_step(image, mask)
+    block_noise = max(min(noise_in_cells, about_level or math.inf), least_noise / math.sqrt(factor))
     return Sky(
         level=median(cells),
-        noise=clipped_scatter(work.samples[:n]),
+        noise=max(clipped_scatter(work.samples[:n]), least_noise),
         gradient=high - low,
         subtracted=binned,
         level_map=level_map,
@@ -227,6 +232,23 @@ def measure_sky(
         n_bad_px=n_bad,
         n_saturated_px=n_saturated,
     )
+
+
+def _digitisation_step(image: NDArray[np.float32], mask: NDArray[np.int32] | None) -> float:
+    """Return the step to the next higher value if most pixels have the same value, otherwise 0.
+
+    Such a sky is clipped or has too few bits. Its scatter is zero, but a single step is not a source.
+    """
+    sparse = slice(None, None, max(1, math.isqrt(image.size // N_STEP_SAMPLES)))
+    values = image[sparse, sparse]
+    values = np.sort(values if mask is None else values[mask[sparse, sparse] & NOT_DETECTABLE == 0], axis=None)
+    if not len(values):
+        return 0.0
+    middle = values[len(values) // 2]
+    if 2 * np.count_nonzero(values == middle) <= len(values):
+        return 0.0
+    higher = image[(image > middle) & np.isfinite(image)]
+    return float(higher.min() - middle) if len(higher) else 0.0
 
 
 def _local_noise(binned: NDArray[np.float32], unusable: NDArray[np.bool_], noise: float) -> NDArray[np.float32] | None:
@@ -244,7 +266,11 @@ def _local_noise(binned: NDArray[np.float32], unusable: NDArray[np.bool_], noise
     is_noisy = cv2.medianBlur((n_above > (side // 4) ** 2 // 2).astype(np.uint8), 3) > 0
     if not is_noisy.any():
         return None
-    ratio = cv2.medianBlur((np.median(values, axis=(1, 3)) * (MAD_TO_SIGMA / noise)).astype(np.float32), 3)
+    # A large donut or halo also lifts whole tiles, but it is smooth: it must not raise the threshold above itself.
+    left, right = (binned[seen[0], 2 + shift : columns * side : 4] for shift in (-1, 1))
+    roughness = np.abs(binned[seen] - 0.5 * (left + right)).reshape(values.shape) / math.sqrt(1.5)
+    scatter = np.minimum(np.median(values, axis=(1, 3)), MAX_LIGHT_IN_NOISE * np.median(roughness, axis=(1, 3)))
+    ratio = cv2.medianBlur(np.maximum(scatter * (MAD_TO_SIGMA / noise), 1.0).astype(np.float32), 3)
     ratio[~is_noisy] = 1.0
     # The edge of a noisy amp lies within a tile, which may have been counted as quiet.
     ratio = cv2.dilate(ratio, np.ones((3, 3), np.uint8))
@@ -288,6 +314,10 @@ class Sources:
 
     def __len__(self) -> int:
         return len(self.x)
+
+    def select(self, keep: NDArray[np.bool_] | NDArray[np.intp]) -> "Sources":
+        """Return the sources that a boolean array or an array of indices selects."""
+        return Sources(*(getattr(self, column.name)[keep] for column in fields(self)))
 
 
 def detect_sources(

@@ -5,7 +5,7 @@ Moments follow Hirata & Seljak (2003). They are measured on full-resolution stam
 """
 
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 
 import numpy as np
 from numpy.typing import NDArray
@@ -14,18 +14,29 @@ from payloads.mask import CR, EDGE, NOT_FOR_STATISTICS, SUSPECT
 from payloads.quality.adaptive import measure_stamps
 from payloads.quality.kernels import MAD_TO_SIGMA
 from payloads.quality.sky import NO_MASK, Sources
-from payloads.quantiles import medians
+from payloads.quantiles import medians, percentiles
 
 REJECT = NOT_FOR_STATISTICS | CR | EDGE | SUSPECT
 """Mask planes not allowed in a star's core. Near saturation, a star's profile is already too flat."""
 SNR_OF_WIDTHS = 50.0
-"""Signal-to-noise ratio for which the widths below are valid; moments scatter by about 2 / (S/N)."""
+"""Signal-to-noise ratio below which the widths of the locus grow in proportion; moments scatter by about 2 / (S/N)."""
 LOCUS_SIZE = 0.12
 """Half-width of the star locus in ln(size) in the search: the PSF varies less than this over one CCD."""
 LOCUS_E = 0.12
 """The same in e1 and e2: three times their noise at S/N 50."""
-N_LOCUS = 1000
+N_LOCUS = 100
 """Number of brightest stars among which the locus is searched."""
+MAX_DISTANCE = 2.2
+"""Maximum distance of a star from the locus in units of its half-width. Galaxies would widen it without end."""
+GALAXY_FRACTION, MIN_GALAXY_FIELD, GALAXY_DISTANCE = 0.3, 10, 1.8
+"""If this fraction of the sources is larger than a locus of at least this many, small galaxies blend into its upper side.
+It then ends this many half-widths above its lower edge."""
+MIN_NARROW_VOTES, MIN_NARROW_SIZE = 0.4, 0.5
+"""Minimum votes and size of a narrower locus, relative to the densest one, for it to be the stars among galaxies."""
+MIN_NARROW_SNR = 20.0
+"""Minimum signal-to-noise ratio of a source that can overrule a larger one."""
+UNDERSAMPLED_PX, UNDERSAMPLED_VOTE = 0.75, 0.3
+"""Sources with a smaller width have only this vote, because they may be groups of hot pixels or cosmic rays."""
 MIN_SCATTER = 0.02
 """Least scatter of the locus for clipping outliers, so that a noiseless image keeps its stars."""
 N_CLIP = 5.0
@@ -33,6 +44,8 @@ N_CLIP = 5.0
 OWN_WINGS = 0.02
 """Excess of a ring above the sky, as a fraction of the peak, that a star's own wings can cause: a Moffat profile of
 index 2.5 at two widths."""
+MIN_UNBLENDED = 30
+"""With fewer isolated candidates, those that touch only faint or distant sources are used too."""
 NEIGHBOUR_FLUX = 0.02
 """Largest relative brightness of a neighbour in the stamp; with more, the moments change by more than 1 %."""
 
@@ -72,6 +85,15 @@ class Stars:
 
     def __len__(self) -> int:
         return len(self.x)
+
+    def select(self, keep: NDArray[np.bool_]) -> "Stars":
+        """Return the stars that a boolean array selects."""
+        return Stars(*(getattr(self, column.name)[keep] for column in fields(self)))
+
+    @property
+    def major_px(self) -> NDArray[np.float64]:
+        """Standard deviation along the longer axis [px]."""
+        return np.sqrt(0.5 * (self.ixx + self.iyy) + np.hypot(0.5 * (self.ixx - self.iyy), self.ixy))
 
     @property
     def sigma_px(self) -> NDArray[np.float64]:
@@ -160,7 +182,7 @@ def choose_candidates(
         & (np.rint(sources.x) < width - half_size_px)
         & (np.rint(sources.y) % height < height - half_size_px)
     )
-    keep = inside & ~sources.is_blended & (snr >= min_snr)
+    keep = inside & (snr >= min_snr)
     # Sources are in order of flux, so the first of a pair is brighter, and only a neighbour of similar brightness
     # affects it.
     pairs = close_pairs(sources.x, sources.y, half_size_px)
@@ -168,7 +190,8 @@ def choose_candidates(
         brighter, fainter = pairs.min(axis=1), pairs.max(axis=1)
         keep[fainter] = False
         keep[brighter[sources.flux[fainter] > NEIGHBOUR_FLUX * sources.flux[brighter]]] = False
-    return np.flatnonzero(keep)[:n_max]
+    unblended = np.flatnonzero(keep & ~sources.is_blended)
+    return (unblended if len(unblended) >= MIN_UNBLENDED else np.flatnonzero(keep))[:n_max]
 
 
 def measure_moments(
@@ -240,13 +263,35 @@ def measure_moments(
     )
 
 
-def mark_star_locus(stars: Stars, *, min_snr: float = SNR_OF_WIDTHS) -> NDArray[np.bool_]:
+def estimate_snr(stars: Stars, pixel_noise: float) -> NDArray[np.float64]:
+    """Return the signal-to-noise ratio of Gaussians with the stars' peaks and sizes against the noise of the sky."""
+    height = np.maximum(stars.peak - pixel_noise, 0.0)  # the brightest pixel is raised by noise
+    return np.asarray(math.sqrt(math.pi) * stars.sigma_px * height / max(pixel_noise, 1e-30))
+
+
+def _find_locus(
+    points: NDArray[np.float64], scales: NDArray[np.float64], votes: NDArray[np.float64]
+) -> NDArray[np.float64]:
+    """Return the point at which the narrowest well-populated locus is densest; the arguments are by source."""
+    is_near = sum((along[:, None] - along) ** 2 for along in points.T) <= scales**2
+    density = np.asarray(is_near) @ votes * np.sqrt(1.0 / scales)
+    # Among equal places the brightest source counts: argmax takes the first, and sources are in order of brightness.
+    best = int(np.argmax(density))
+    size = points[:, 0]
+    is_rival = (density >= MIN_NARROW_VOTES * density[best]) & (scales <= SNR_OF_WIDTHS / MIN_NARROW_SNR)
+    is_rival &= size < size[best] - MAX_DISTANCE
+    if np.count_nonzero(np.asarray(is_near)[best]) > 2:
+        is_rival &= (size > size[best] + math.log(MIN_NARROW_SIZE) / LOCUS_SIZE) & (np.sum(is_near, axis=1) > 2)
+    return np.asarray(points[int(np.argmax(density * is_rival)) if is_rival.any() else best])
+
+
+def mark_star_locus(stars: Stars, *, pixel_noise: float = 0.0) -> NDArray[np.bool_]:
     """Distinguish stars from cosmic rays, galaxies and blends: all stars have the same size and shape.
 
     Parameters
     ----------
-    min_snr
-        Least signal-to-noise ratio of the sources. Below 50, the locus is proportionally wider.
+    pixel_noise
+        Noise of a sky pixel. Faint sources have less weight, and may be further from the locus.
 
     Returns
     -------
@@ -254,27 +299,29 @@ def mark_star_locus(stars: Stars, *, min_snr: float = SNR_OF_WIDTHS) -> NDArray[
 
     Notes
     -----
-    The locus is the densest place in (ln size, e1, e2). Any ellipticity is allowed, so that a trailed image keeps its
-    stars. Then outliers from its median are clipped at 5 robust standard deviations.
+    The locus is the densest place in (ln size, e1, e2), unless a clearly narrower one is nearly as dense. Any ellipticity
+    is allowed, so that a trailed image keeps its stars. Then outliers from its median are clipped at 5 robust standard
+    deviations, or at `MAX_DISTANCE` if that is less.
     """
-    n = len(stars)
-    if n < 3:
-        return np.ones(n, dtype=bool)
-    scale = max(1.0, SNR_OF_WIDTHS / min_snr)
-    widths = scale * np.array([LOCUS_SIZE, LOCUS_E, LOCUS_E])
-    points = np.column_stack((np.log(np.maximum(stars.sigma_px, 1e-3)), stars.e1, stars.e2)) / widths
-    bright = points[:N_LOCUS]
-    n_near = np.count_nonzero(sum((along[:, None] - along) ** 2 for along in bright.T) <= 1.0, axis=1)
-    # Among equal places the brightest source counts: argmax takes the first, and sources are in order of brightness.
-    densest = bright[int(np.argmax(n_near))]
-    keep = np.asarray(((points - densest) ** 2).sum(axis=1) <= 1.5**2, dtype=bool)
-    floor = scale * MIN_SCATTER / widths
+    if len(stars) < 2:
+        return np.ones(len(stars), dtype=bool)
+    sigma_px = stars.sigma_px
+    scales = np.clip(SNR_OF_WIDTHS / np.maximum(estimate_snr(stars, pixel_noise), 1.0), 1.0, 5.0)
+    widths = np.array([LOCUS_SIZE, LOCUS_E, LOCUS_E])
+    points = np.column_stack((np.log(np.maximum(sigma_px, 1e-3)), stars.e1, stars.e2)) / widths
+    votes = np.where(sigma_px < UNDERSAMPLED_PX, UNDERSAMPLED_VOTE, 1.0) / np.sqrt(scales)
+    densest = _find_locus(points[:N_LOCUS], scales[:N_LOCUS], votes[:N_LOCUS])
+    keep = np.asarray(((points - densest) ** 2).sum(axis=1) <= (1.5 * np.sqrt(scales)) ** 2, dtype=bool)
+    floor = scales[:, None] * (MIN_SCATTER / widths)
     for _ in range(3):
         centre = medians(points[keep].T)
         scatter = MAD_TO_SIGMA * medians(np.abs(points[keep] - centre).T)
-        near = np.abs(points - centre) <= N_CLIP * np.maximum(scatter, floor)
-        new = np.asarray(near.all(axis=1), dtype=bool)
+        limits = np.minimum(N_CLIP * np.maximum(scatter, floor), MAX_DISTANCE * np.sqrt(scales)[:, None])
+        new = np.asarray((np.abs(points - centre) <= limits).all(axis=1), dtype=bool)
         if not new.any() or (new == keep).all():
             break
         keep = new
+    size = points[:, 0]
+    if np.count_nonzero(keep) >= MIN_GALAXY_FIELD and np.mean(size > size[keep].max()) > GALAXY_FRACTION:
+        keep &= size <= percentiles(size[keep], 10.0)[0] + GALAXY_DISTANCE * np.sqrt(scales)
     return keep

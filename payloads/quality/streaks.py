@@ -1,59 +1,166 @@
-"""Find the long, straight streaks of aeroplanes, satellites and meteors."""
+"""Find the streaks of aircraft, satellites and meteors: long, straight, narrow and evenly bright lines.
+
+A Hough transform proposes lines, and the profiles along and across each line decide. Chains of stars and diffraction
+spikes are not even, galaxies and nebulae are not narrow, and bleed trails and bad columns follow the columns.
+"""
 
 import math
+from dataclasses import dataclass
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.quality.sky import Sky
+from payloads.quality.overview import Overview
+from payloads.quantiles import median, medians
 
-SEARCH_SIDE = 256
-"""Least side to which an image is binned for the search, which then takes a millisecond."""
-THRESHOLD_SIGMA = 3.0
-LEAST_CONTRAST = 0.05
-"""Least light of a streak as a part of the sky; without a flat, the steps between amps are smaller."""
-LEAST_PART, LEAST_PX = 0.4, 150
-"""Least length as a part of the CCD's shorter side, and in pixels: the spikes of stars are shorter."""
-RIM = 3
-"""Blocks along the edge that a streak must reach."""
-MOST_FILLED = 0.2
-"""Largest area of a streak as a part of its squared length. Galaxies and crowded fields fill more."""
+LINE_SIGMA = 2.5
+"""Threshold for the cells of a line, in units of their noise."""
+MIN_CONTRAST = 0.01
+"""Minimum height of a streak as a fraction of the sky, if it is as long as the detector; a shorter one needs more in
+proportion. Fringes and the structure of a flat field are weaker."""
+MIN_LENGTH_FRACTION, MIN_LENGTH_PX = 0.25, 150
+"""Minimum length as a fraction of the detector's shorter side, and in pixels."""
 ALONG_AXIS = 0.04
-"""Slope within which a line follows the CCD's axes, like bleeding stars, bad columns and the edges of amps."""
-ROW_CONTRAST = 0.5
-"""Light, as a part of the sky, from which a line along the rows is a streak all the same."""
+"""Slope within which a line follows the detector's axes, like bleed trails, bad columns and the edges of amplifiers."""
+ROW_CONTRAST, ROW_SIGMA = 0.5, 10.0
+"""Minimum height of a streak along the rows, as a fraction of the sky and in units of the noise."""
+MIN_PIECE, MIN_PIECE_ASPECT = 0.15, 6.0
+"""Minimum length of a piece of a streak relative to the minimum streak, and its squared length relative to its area."""
+MAX_LINES = 24
+"""Maximum number of proposed lines that are tested."""
+N_SEGMENTS = 12
+"""Number of segments of a line whose heights are compared."""
+EVEN = (0.45, 2.2)
+"""Range of a segment's height relative to the median. One segment may be below it, and two above because of stars."""
+HALF_WIDTHS = (3, 6, 12)
+"""Distances from a line [cells] at which its light must have ended; the smallest one that fits is used."""
+MIN_ASPECT = 10.0
+"""Minimum length of a streak relative to that distance."""
+MAX_SIDE_LIGHT = 0.25
+"""Maximum light at that distance above the light at twice the distance, relative to the height."""
+MAX_STEP = 0.5
+"""Maximum difference between the two sides of a line relative to its height. With more, it is the edge of something."""
+SPIKE_STAR, SPIKE_FADING = 30.0, 1.4
+"""A line is a diffraction spike if it points at a star that is this much brighter, and fades by this ratio away from it."""
 
 
-def find_streaks(sky: Sky) -> NDArray[np.bool_]:
-    """Return a binned map of the pixels that are covered by streaks which reach the image's edge; one block if none."""
-    if sky.level is None or sky.block_noise <= 0.0:
-        return np.zeros((1, 1), dtype=bool)
-    factor = max(min(sky.subtracted.shape) // SEARCH_SIDE, 1)
-    height, width = (side // factor for side in sky.subtracted.shape)
-    whole_blocks = sky.subtracted[: height * factor, : width * factor]
-    binned = cv2.resize(whole_blocks, (width, height), interpolation=cv2.INTER_AREA)
-    is_bright = binned > max(THRESHOLD_SIGMA * sky.block_noise / factor, LEAST_CONTRAST * sky.level)
-    labels = np.asarray(cv2.connectedComponents(is_bright.view(np.uint8))[1])
-    least = max(LEAST_PART * min(height, width), LEAST_PX / (factor * sky.factor))
-    # Few groups reach the edge and have enough blocks for the length. The sizes of all would take ten times as long.
-    rims = (labels[:RIM], labels[-RIM:], labels[:, :RIM], labels[:, -RIM:])
-    at_edge = np.unique(np.concatenate(rims, axis=None))
-    n_blocks = np.bincount(labels[is_bright], minlength=1)  # none for label 0, the sky
-    covered = np.zeros((1, 1), dtype=bool)
-    for label in at_edge[math.sqrt(2.0) * n_blocks[at_edge] > least]:
-        blocks = np.asarray(labels == label)
-        length = math.hypot(*cv2.boundingRect(blocks.view(np.uint8))[2:])
-        if length > least and n_blocks[label] < MOST_FILLED * length**2:
-            is_strong = float(np.median(binned[blocks])) > ROW_CONTRAST * sky.level
-            if _has_line(blocks, least=least, may_follow_rows=is_strong):
-                covered = covered | blocks
-    return covered
+@dataclass(frozen=True)
+class Streaks:
+    """The number of streaks, and a binned map of the pixels that they cover (a single cell if there is none)."""
+
+    n: int
+    covered: NDArray[np.bool_]
 
 
-def _has_line(blocks: NDArray[np.bool_], *, least: float, may_follow_rows: bool) -> bool:
-    lines = cv2.HoughLinesP(blocks.view(np.uint8), 1, np.pi / 360, round(least / 3), minLineLength=least, maxLineGap=3)
-    ends = np.zeros((0, 4)) if lines is None else np.asarray(lines).reshape(-1, 4)
-    across, up = np.abs(ends[:, 2:] - ends[:, :2]).T
-    is_streak = (across > ALONG_AXIS * up) & (may_follow_rows | (up > ALONG_AXIS * across))
-    return bool(2 * is_streak.sum() > len(ends))
+def _sample(plane: NDArray[np.float32], points: NDArray[np.complexfloating]) -> NDArray[np.float32]:
+    columns, rows = points.real.astype(np.float32), points.imag.astype(np.float32)
+    return np.asarray(cv2.remap(plane, columns, rows, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE), np.float32)
+
+
+def _propose_lines(is_bright: NDArray[np.uint8], min_length: float) -> list[tuple[complex, complex]]:
+    """Return the ends of straight runs of bright cells, longest first."""
+    n_groups, labels = cv2.connectedComponents(is_bright)
+    cells = np.flatnonzero(is_bright.view(np.bool_))
+    group = np.asarray(labels).ravel()[cells]
+    rows, columns = np.divmod(cells, is_bright.shape[1])
+    n, *sums = (np.bincount(group, values, n_groups) for values in (None, rows, columns, rows**2 + columns**2))
+    n = np.maximum(n, 1)
+    length2 = 12.0 * (sums[2] / n - (sums[0] / n) ** 2 - (sums[1] / n) ** 2)
+    # Leaving out the stars saves most of the transform's time. Noise may have broken a faint streak into pieces.
+    is_piece = (length2 > (MIN_PIECE * min_length) ** 2) & (length2 > MIN_PIECE_ASPECT * n)
+    if np.sqrt(length2[is_piece]).sum() < 0.5 * min_length:
+        return []
+    chosen = np.zeros_like(is_bright)
+    chosen.ravel()[cells[is_piece[group]]] = 1
+    gap = 0.15 * min_length
+    lines = cv2.HoughLinesP(chosen, 1, np.pi / 360, round(min_length / 2), minLineLength=min_length, maxLineGap=gap)
+    ends = [] if lines is None else np.asarray(lines).reshape(-1, 4).tolist()
+    return sorted(
+        ((complex(x0, y0), complex(x1, y1)) for x0, y0, x1, y1 in ends), key=lambda line: -abs(line[1] - line[0])
+    )
+
+
+def _measure_ridge(overview: Overview, start: complex, end: complex) -> tuple[int, NDArray[np.float32]] | None:
+    """Return the half width of a narrow, even line and the height of each of its segments; None for anything else."""
+    length = abs(end - start)
+    contrast = MIN_CONTRAST * max(1.0, min(overview.light.shape) / length)
+    reach = 2 * HALF_WIDTHS[-1]
+    along = np.linspace(start, end, N_SEGMENTS * math.ceil(length / N_SEGMENTS))
+    band = _sample(overview.light, along + 1j * (end - start) / length * np.arange(-reach, reach + 1)[:, None])
+    profiles = medians(band.reshape(len(band), N_SEGMENTS, -1))
+    for half in (half for half in HALF_WIDTHS if length > MIN_ASPECT * half):
+        core = slice(reach - half // 2, reach + half // 2 + 1)
+        sides = np.maximum(profiles[reach - half], profiles[reach + half])
+        heights = profiles[core].max(axis=0) - sides
+        height = median(heights)
+        beyond = np.maximum(profiles[reach - 2 * half], profiles[reach + 2 * half])
+        # The maximum over a wider core is raised more by noise.
+        if height < max((1.5 + 0.25 * half) * overview.noise, contrast * overview.level):
+            continue
+        step = abs(median(profiles[reach - half] - profiles[reach + half]))
+        is_narrow = median(sides - beyond) < MAX_SIDE_LIGHT * height and step < MAX_STEP * height
+        is_even = (
+            np.count_nonzero(heights < EVEN[0] * height) <= 1 and np.count_nonzero(heights > EVEN[1] * height) <= 2
+        )
+        is_unbroken = (
+            np.mean(band[core].max(axis=0) - np.repeat(sides, len(along) // N_SEGMENTS) > EVEN[0] * height) > 0.85
+        )
+        if is_narrow and is_even and is_unbroken:
+            return half, heights
+    return None
+
+
+def _is_artefact(overview: Overview, start: complex, end: complex, half: int, heights: NDArray[np.float32]) -> bool:
+    """Return whether a line is a bad row, a bias ramp, or the diffraction spike or bleed trail of a bright star."""
+    span, height = end - start, median(heights)
+    follows_rows = abs(span.imag) <= ALONG_AXIS * abs(span.real)
+    is_weak = height < max(ROW_CONTRAST * overview.level, ROW_SIGMA * overview.noise)
+    if follows_rows and (is_weak or half > HALF_WIDTHS[0] or overview.is_saturated_along(start, end)):
+        return True
+    fractions = np.linspace(-1.0, 2.0, 3 * math.ceil(abs(span)))
+    light = _sample(overview.light, (start + span * fractions)[None, :])[0]
+    if light.max() < SPIKE_STAR * height:
+        return False
+    distances = np.abs((np.arange(N_SEGMENTS) + 0.5) / N_SEGMENTS - fractions[np.argmax(light)])
+    near, _, far = np.split(heights[np.argsort(distances)], 3)
+    return median(near) > SPIKE_FADING * median(far)
+
+
+def find_streaks(overview: Overview | None, *, trail_angle_rad: float | None = None) -> Streaks:
+    """Find the streaks of an image.
+
+    Parameters
+    ----------
+    overview
+        The binned image; None if it has no sky.
+    trail_angle_rad
+        Direction of the stars' trails, if they are trailed. Lines in that direction are not streaks.
+    """
+    none = Streaks(0, np.zeros((1, 1), dtype=bool))
+    if overview is None:
+        return none
+    threshold = max(LINE_SIGMA * overview.noise, MIN_CONTRAST * overview.level)
+    narrow = overview.light - overview.diffuse
+    # The diffuse light follows the dips of the noise, so the rest is not zero on average.
+    is_bright = narrow > median(narrow[::8, ::8]) + threshold
+    min_length = max(MIN_LENGTH_FRACTION * min(is_bright.shape), MIN_LENGTH_PX / overview.cell_px)
+    lines = [
+        (start, end)
+        for start, end in _propose_lines(is_bright.view(np.uint8), min_length)
+        if abs((end - start).real) > ALONG_AXIS * abs((end - start).imag)
+        and (trail_angle_rad is None or abs(math.sin(float(np.angle(end - start)) - trail_angle_rad)) > 0.1)
+    ]
+    found: list[tuple[complex, complex, int]] = []
+    bands = np.zeros(is_bright.shape, dtype=np.uint8)
+    for start, end in lines[:MAX_LINES]:
+        ridge = _measure_ridge(overview, start, end)
+        if ridge is None or _is_artefact(overview, start, end, *ridge):
+            continue
+        cv2.line(bands, (round(start.real), round(start.imag)), (round(end.real), round(end.imag)), (1,), 2 * ridge[0])
+        if not any(
+            max(abs(((point - origin) / direction).imag) for point in (start, end)) < 2 * half
+            for origin, direction, half in found
+        ):
+            found.append((start, (end - start) / abs(end - start), ridge[0]))
+    return Streaks(len(found), is_bright & (bands > 0)) if found else none

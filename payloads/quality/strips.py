@@ -8,7 +8,7 @@ import numpy as np
 from payloads.measured import number_of
 from payloads.plugin import Frame
 from payloads.quality.sky import Sky
-from payloads.quality.streaks import ALONG_AXIS, THRESHOLD_SIGMA
+from payloads.quality.streaks import ALONG_AXIS
 
 LEAST_STARS, LEAST_STARS_OF_CAMERA = 10, 100
 """Least number of PSF stars on a CCD, and on all CCDs of its camera. Fifty do not show that a fifth of them is missing."""
@@ -20,6 +20,8 @@ MOST_UNEVEN = {"sky_e": 1.25, "fwhm_arcsec": 1.15, "core": 1.25, "spread": 1.12}
 """Largest ratio between two areas of a CCD. Strips show a shadow, a glow or a blur, but not its exact size."""
 MOST_MISSING = 0.03
 """Largest part of the catalogue's stars that may be missing."""
+THRESHOLD_SIGMA = 3.0
+"""Threshold for the blocks of a streak, in units of their noise."""
 STREAK_CONTRAST = 0.25
 """Least light of a streak as a part of the sky. Without a flat, the edges of amps look like pieces of fainter ones."""
 STREAK_AXIS_RATIO = 2.0

@@ -278,6 +278,18 @@ metrics:
   source_axis_ratio: {title: Length to width of sources, decimals: 1, description: "Length of the bright sources relative to their width."}
   double_part: {title: Doubles, decimals: 2, description: "Part of the bright sources with a companion at the same distance and direction."}
   double_distance_arcsec: {title: Distance of doubles, decimals: 1, description: "Distance of that companion."}
+  psf_hfr_px: {title: Half-flux radius in pixels, decimals: 2, description: "Radius of the circle that contains half of a star's flux."}
+  psf_hfr_arcsec: {title: Half-flux radius, decimals: 2, description: "Radius of the circle that contains half of a star's flux."}
+  ring_fraction: {title: Fraction of donuts, decimals: 2, description: "Fraction of the bright sources that are the rings or discs of defocused stars."}
+  n_rings: {title: Defocused stars, description: "Number of rings and discs among the 24 brightest unsaturated sources."}
+  ring_diameter_px: {title: Diameter of defocused stars, decimals: 1, description: "Outer diameter of the rings and discs at half maximum."}
+  trail_fraction: {title: Fraction of trails, decimals: 2, description: "Fraction of the bright sources that are trails with a common direction and length."}
+  n_trails: {title: Trails, description: "Number of trails among the 24 brightest unsaturated sources."}
+  trail_length_arcsec: {title: Trail length, decimals: 1, description: "Distance that the stars moved during the exposure."}
+  trail_angle_deg: {title: Trail direction, decimals: 0, description: "Direction of the trails on the detector, from +x towards +y."}
+  n_point_sources: {title: Untrailed sources, description: "Number of bright untrailed sources among trails, such as a tracked moving target."}
+  n_streaks: {title: Streaks, description: "Number of streaks of satellites, aircraft and meteors."}
+  extended_fraction: {title: Extended light, decimals: 2, description: "Fraction of the detector that a cluster, galaxy, nebula, halo or local glow covers."}
   psf_sigma_px: {title: PSF sigma, decimals: 2, consdb: {detector: psf_sigma, visit: psf_sigma}, description: "Width of the stars from their second moments."}
   psf_ixx_px2: {title: Ixx, decimals: 2, consdb: {detector: psf_ixx, visit: psf_ixx}, description: "Second moment of the stars along x."}
   psf_iyy_px2: {title: Iyy, decimals: 2, consdb: {detector: psf_iyy, visit: psf_iyy}, description: "Second moment of the stars along y."}

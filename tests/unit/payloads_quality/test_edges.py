@@ -61,11 +61,12 @@ def test_saturated_and_bad_pixels_are_counted():
 
 
 @pytest.mark.parametrize("n", [1, 2], ids=["one star", "two stars"])
-def test_too_few_stars_make_no_psf(n):
+def test_the_stars_that_exist_give_the_psf(n):
     light, *_ = make_field(galsim.Gaussian(fwhm=4.0), n=n, shape=SHAPE)
     frame = run(make_sky(SHAPE, stars=light))
-    assert frame.metrics["quality_note"] == f"too few stars ({n})"
-    assert frame.metrics["psf_fwhm_arcsec"] is None
+    assert frame.metrics["quality_note"] is None
+    assert frame.metrics["psf_fwhm_arcsec"] == pytest.approx(0.8, rel=0.05)
+    assert frame.metrics["n_psf_stars"] == n
     assert len(frame.tables["stars"]["x"]) == n
 
 

@@ -76,6 +76,6 @@ def test_what_needs_the_whole_image_gets_it(use):
 
 def test_a_ccd_of_a_mosaic_needs_fewer_stars_than_one_alone():
     raw, alone = make_raw(n_stars=300), with_detectors(CAMERA, (94,))
-    assert 10 <= look(raw).metrics["n_psf_stars"] < 25
+    assert 10 <= look(raw).metrics["n_psf_stars"] < 40
     assert look(raw).strips is not None
     assert look(raw, camera=alone).metrics["all_rows_note"] == "few stars"

@@ -1,0 +1,152 @@
+"""Decide from the brightest sources what the stars of an image look like: points of some size, rings or trails."""
+
+import math
+from dataclasses import dataclass, field, replace
+from itertools import chain, islice
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from payloads.measured import Metric
+from payloads.quality.footprints import Footprint, trace_footprints
+from payloads.quality.rings import MAX_AXIS_RATIO, RadialProfile, Rings, find_rings, measure_radial_profile
+from payloads.quality.sky import Sky, Sources, clipped_scatter, detect_sources
+from payloads.quality.stars import close_pairs
+from payloads.quality.trails import Trails, count_points, find_trails
+
+N_FOOTPRINTS = 24
+"""Maximum number of sources that are classified."""
+N_ORDINARY, SAME_SIZE = 4, 1.3
+"""If this number of the brightest sources are round, peaked and equal in size within this ratio, no more are traced."""
+MIN_SOURCES, COARSE_FACTOR = 3, 4
+"""With fewer sources, wide and faint ones are searched for in blocks that are larger by this factor. This number
+of faint rings is needed, because a flat field can imitate one."""
+MAJORITY = 0.5
+"""Fraction of the sources from which rings or trails describe the image."""
+MERGE_SIGMA = 2.0
+"""Distance in standard deviations of a star within which two detections cannot be separate stars."""
+
+
+@dataclass(frozen=True)
+class Morphology:
+    """The appearance of the bright sources.
+
+    Attributes
+    ----------
+    major_px, minor_px
+        Standard deviations of a typical bright source along its axes; 0 without one.
+    """
+
+    rings: Rings = field(default_factory=Rings)
+    trails: Trails = field(default_factory=Trails)
+    major_px: float = 0.0
+    minor_px: float = 0.0
+
+    @property
+    def is_defocused(self) -> bool:
+        """Whether most sources are rings."""
+        return (self.rings.fraction or 0.0) >= MAJORITY
+
+    @property
+    def is_trailed(self) -> bool:
+        """Whether most sources are trails."""
+        return (self.trails.fraction or 0.0) >= MAJORITY
+
+    def to_metrics(self, scale_arcsec: float) -> dict[str, Metric]:
+        """Return the metrics of rings and trails."""
+        rings, trails = self.rings, self.trails
+        return {
+            "ring_fraction": rings.fraction,
+            "n_rings": rings.n,
+            "ring_diameter_px": rings.diameter_px,
+            "trail_fraction": trails.fraction,
+            "n_trails": trails.n,
+            "trail_length_arcsec": None if trails.length_px is None else trails.length_px * scale_arcsec,
+            "trail_angle_deg": None if trails.angle_rad is None else math.degrees(trails.angle_rad),
+            "n_point_sources": trails.n_points,
+        }
+
+
+def _detect_wide_sources(sky: Sky) -> Sources:
+    """Detect sources that are below the threshold in every single block."""
+    height, width = (side // COARSE_FACTOR for side in sky.subtracted.shape)
+    whole = slice(height * COARSE_FACTOR), slice(width * COARSE_FACTOR)
+    light = cv2.medianBlur(np.where(sky.unusable, np.float32(0.0), sky.subtracted)[whole], 3)
+    binned = np.asarray(cv2.resize(light, (width, height), interpolation=cv2.INTER_AREA), dtype=np.float32)
+    noise = max(clipped_scatter(binned.ravel()), sky.block_noise / COARSE_FACTOR)
+    unusable, factor = np.zeros(binned.shape, dtype=bool), sky.factor * COARSE_FACTOR
+    coarse = replace(sky, subtracted=binned, unusable=unusable, block_noise=noise, noisy=None, factor=factor)
+    return detect_sources(coarse, threshold_sigma=3.0, min_blocks=3)
+
+
+def _are_ordinary(footprints: list[Footprint], profiles: list[RadialProfile]) -> bool:
+    sizes = [footprint.sigma_px for footprint in footprints]
+    is_round = all(profile.is_peaked and profile.axis_ratio < MAX_AXIS_RATIO for profile in profiles)
+    return is_round and max(sizes) < SAME_SIZE * min(sizes)
+
+
+def _classify(image: NDArray[np.float32], mask: NDArray[np.int32] | None, sky: Sky, sources: Sources) -> Morphology:
+    footprints: list[Footprint] = []
+    profiles: list[RadialProfile] = []
+    traced = trace_footprints(image, mask, sky, sources)
+    for footprint in islice(traced, N_FOOTPRINTS):
+        footprints.append(footprint)
+        if not footprint.is_cut:
+            profiles.append(measure_radial_profile(footprint))
+        if len(profiles) == N_ORDINARY and _are_ordinary(footprints, profiles):
+            break
+    rings, trails = find_rings(profiles), find_trails(footprints)
+    if trails.n:
+        trails = replace(trails, n_points=count_points(chain(footprints, traced), trails))
+    # Blends, galaxies and nebulae are larger than stars, so the typical source is below the middle.
+    whole = sorted((footprint for footprint in footprints if not footprint.is_cut), key=lambda found: found.sigma_px)
+    if not whole:
+        return Morphology(rings, trails)
+    typical = whole[2 * len(whole) // 5]
+    return Morphology(rings, trails, typical.major_px, typical.minor_px)
+
+
+def measure_morphology(
+    image: NDArray[np.float32], mask: NDArray[np.int32] | None, sky: Sky, sources: Sources
+) -> Morphology:
+    """Classify the brightest unsaturated sources of an image; ``sources`` must not include hot pixels."""
+    morphology = _classify(image, mask, sky, sources)
+    has_few = len(sources) < MIN_SOURCES or not morphology.major_px
+    if has_few and sky.block_noise > 0.0 and min(sky.subtracted.shape) >= 4 * COARSE_FACTOR:
+        wide = _classify(image, mask, sky, _detect_wide_sources(sky))
+        if (wide.is_defocused and wide.rings.n >= MIN_SOURCES) or wide.is_trailed:
+            return wide
+    return morphology
+
+
+def merge_pieces(sources: Sources, morphology: Morphology, *, block_px: int) -> Sources:
+    """Join the detections that noise has split one wide star, ring or trail into.
+
+    Returns
+    -------
+    sources
+        A joined source has the total flux, the common centroid, and the size of its brightest piece.
+    """
+    along = across = MERGE_SIGMA * morphology.minor_px
+    trails, angle = morphology.trails, 0.0
+    if morphology.is_defocused:
+        along = across = morphology.rings.diameter_px or across
+    elif morphology.is_trailed:
+        along, angle = trails.length_px or along, trails.angle_rad or 0.0
+        across = MERGE_SIGMA * (trails.width_px or morphology.minor_px)
+    if along < 2.0 * block_px or across <= 0.0 or len(sources) < 2:
+        return sources
+    turned = (sources.x + 1j * sources.y) * np.exp(-1j * angle)
+    pairs = np.sort(close_pairs(turned.imag / across, turned.real / along, 1.0), axis=1)
+    owner = np.arange(len(sources))
+    for brighter, fainter in sorted(pairs.tolist()):
+        if owner[brighter] == brighter and owner[fainter] == fainter:
+            owner[fainter] = brighter
+    weight = np.maximum(sources.flux, 1e-30)
+    flux, x, y = (np.bincount(owner, values, len(owner)) for values in (weight, weight * sources.x, weight * sources.y))
+    kept = np.flatnonzero(owner == np.arange(len(owner)))
+    kept = kept[np.argsort(-flux[kept], kind="stable")]
+    return replace(
+        sources.select(kept), x=x[kept] / flux[kept], y=y[kept] / flux[kept], flux=flux[kept].astype(np.float64)
+    )

@@ -1,0 +1,151 @@
+"""Recognise the donuts and discs of defocused stars in an image that should be in focus.
+
+Seeing gives a peaked profile whose wings are at least as wide as a Gaussian's. Defocus gives an image of the pupil: a
+sharp edge, and a hole if the telescope has a central obstruction. Coma makes one side brighter, so profiles are taken
+about the centre of the outline, not about the centroid.
+"""
+
+import math
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from payloads.quality.footprints import Footprint
+from payloads.quantiles import median
+
+RADII = np.linspace(0.0, 1.6, 33)
+"""Radii at which a profile is sampled, in units of the outline's radius."""
+DIRECTIONS = np.exp(2j * np.pi * np.arange(16) / 16)
+CORE, RIM = RADII < 0.18, (RADII > 0.32) & (RADII < 0.88)
+"""The radii of a donut's hole, and those of its bright rim."""
+MIN_DONUT_PX, MIN_DISC_PX = 5.5, 8.0
+"""Minimum diameters. In smaller sources the pixels, not the optics, set the profile."""
+MAX_AXIS_RATIO = 1.45
+"""Maximum axis ratio of the outline. A double star with a dip between its images has more than 1.6."""
+MIN_RIM_FRACTION, MAX_HOLE = 0.35, 0.6
+"""Minimum fraction of the directions in which the rim is brighter than the core, and maximum core relative to the peak."""
+MIN_FLATNESS, MAX_STAR_FLATNESS = 0.62, 0.55
+"""Limits of `RadialProfile.flatness` for a flat top and for an ordinary star."""
+MIN_SHARPNESS, MAX_CONCENTRATION = 0.785, 1.73
+"""Limits of `RadialProfile.sharpness` and `RadialProfile.concentration` for an edge that seeing cannot produce."""
+MIN_DISC_SIGMA = 25.0
+"""Minimum peak of a disc without a hole, in units of the noise. In fainter sources noise imitates a sharp edge."""
+CLEAR_SIGMA, MIN_CLEAR = 40.0, 3
+"""Fainter sources are ignored if at least this number of sources have this peak in units of the noise."""
+SAME_DIAMETER = 1.35
+"""Maximum ratio between a ring's diameter and the median."""
+
+
+@dataclass(frozen=True)
+class RadialProfile:
+    """The shape of a source about the centre of its outline.
+
+    Attributes
+    ----------
+    diameter_px, axis_ratio
+        Of the convex outline.
+    edge_diameter_px
+        Diameter at which the mean profile has fallen to half of its maximum.
+    rim_fraction
+        Fraction of the directions in which the rim is significantly brighter than the core.
+    core
+        Level of the core relative to the peak.
+    flatness
+        Radius at 70 % of the maximum over that at 20 %: 0.47 for a Gaussian, and 1 for a uniform disc.
+    sharpness
+        Radius at 20 % of the maximum over that at 5 %: 0.73 for a Gaussian, and less with wings.
+    concentration
+        Radius with 90 % of the flux over that with 50 %: 1.82 for a Gaussian, and 1.34 for a uniform disc.
+    """
+
+    diameter_px: float
+    edge_diameter_px: float
+    axis_ratio: float
+    rim_fraction: float
+    core: float
+    flatness: float
+    sharpness: float
+    concentration: float
+    peak_sigma: float
+
+    @property
+    def is_ring(self) -> bool:
+        """Whether it is a donut or a disc."""
+        is_flat = self.flatness >= MIN_FLATNESS
+        is_donut = is_flat and self.rim_fraction >= MIN_RIM_FRACTION and self.core < MAX_HOLE
+        is_sharp = self.sharpness >= MIN_SHARPNESS and self.concentration <= MAX_CONCENTRATION
+        is_disc = is_sharp and self.diameter_px >= MIN_DISC_PX and self.peak_sigma >= MIN_DISC_SIGMA
+        return self.axis_ratio <= MAX_AXIS_RATIO and self.diameter_px >= MIN_DONUT_PX and (is_donut or is_disc)
+
+    @property
+    def is_peaked(self) -> bool:
+        """Whether it is clearly neither a donut nor a disc."""
+        return self.flatness < MAX_STAR_FLATNESS and not self.is_ring
+
+
+def measure_radial_profile(footprint: Footprint) -> RadialProfile:
+    """Return the shape of a footprint."""
+    outline = np.zeros(footprint.inside.shape, dtype=np.uint8)
+    cv2.fillConvexPoly(outline, cv2.convexHull(cv2.findNonZero(footprint.inside.view(np.uint8))), (1,))
+    moments = cv2.moments(outline)
+    area = moments["m00"]
+    radius = math.sqrt(area / math.pi)
+    total = moments["mu20"] + moments["mu02"] + area / 6.0
+    difference = math.hypot(moments["mu20"] - moments["mu02"], 2.0 * moments["mu11"])
+    points = complex(moments["m10"], moments["m01"]) / area + radius * DIRECTIONS[:, None] * RADII
+    columns, rows = points.real.astype(np.float32), points.imag.astype(np.float32)
+    polar = np.asarray(cv2.remap(footprint.light, columns, rows, cv2.INTER_LINEAR), dtype=np.float64)
+    profile, core = polar.mean(axis=0), float(polar[:, CORE].mean())
+    falling = np.maximum.accumulate(profile[::-1])
+    faint, low, half, high = np.interp(falling[-1] * np.array([0.05, 0.2, 0.5, 0.7]), falling, RADII[::-1])
+    growth = np.maximum.accumulate(np.cumsum(profile * RADII))
+    inner, outer = np.interp(growth[-1] * np.array([0.5, 0.9]), growth, RADII)
+    return RadialProfile(
+        diameter_px=2.0 * radius * footprint.step,
+        edge_diameter_px=float(2.0 * half * radius * footprint.step),
+        axis_ratio=math.sqrt((total + difference) / (total - difference)),
+        rim_fraction=float(np.mean(polar[:, RIM].max(axis=1) > 1.1 * core + 2.0 * footprint.noise)),
+        core=core / footprint.peak,
+        flatness=float(high / max(low, RADII[1])),
+        sharpness=float(low / max(faint, RADII[1])),
+        concentration=float(outer / max(inner, RADII[1])),
+        peak_sigma=footprint.peak / max(footprint.noise, 1e-30),
+    )
+
+
+@dataclass(frozen=True)
+class Rings:
+    """The defocused stars of an image.
+
+    Attributes
+    ----------
+    fraction
+        Their fraction of the bright sources; None without any source.
+    diameter_px
+        Median outer diameter at half maximum; None without a ring.
+    """
+
+    n: int = 0
+    fraction: float | None = None
+    diameter_px: float | None = None
+
+
+def find_rings(profiles: list[RadialProfile]) -> Rings:
+    """Count the rings of a common diameter among the profiles of the brightest sources.
+
+    Defocus affects all stars. A ring beside much smaller, peaked stars is therefore a nebula, or a star that is saturated
+    below the camera's stated limit.
+    """
+    clear = [profile for profile in profiles if profile.peak_sigma >= CLEAR_SIGMA]
+    judged = clear if len(clear) >= MIN_CLEAR else profiles
+    if not judged:
+        return Rings()
+    diameters = np.array([profile.edge_diameter_px for profile in judged if profile.is_ring])
+    if len(diameters):
+        usual = np.sort(diameters)[len(diameters) // 2]
+        diameters = diameters[np.abs(np.log(diameters / usual)) < math.log(SAME_DIAMETER)]
+        n_sharp = sum(profile.is_peaked and SAME_DIAMETER**2 * profile.edge_diameter_px < usual for profile in profiles)
+        if n_sharp < len(diameters):
+            return Rings(len(diameters), len(diameters) / len(judged), median(diameters))
+    return Rings(fraction=0.0)

@@ -1,0 +1,92 @@
+"""Recognise hot pixels and cosmic rays that the ISR has not masked.
+
+Without a dark they outnumber the stars. The optics spread a star along both axes, but these are one pixel wide.
+"""
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from payloads.kernel import kernel
+from payloads.mask import CR
+from payloads.quality.sky import NO_MASK, Sky, Sources, level_at
+
+MIN_PEAK_SIGMA = 8.0
+"""Minimum height of a spike above the sky. In fainter sources, noise can hide the neighbours' light."""
+MAX_NEIGHBOUR_FRACTION = 0.1
+"""Maximum sum of two opposite neighbours relative to the peak. A star with a FWHM of one pixel has 0.125 or more."""
+NOISE_ALLOWANCE = 2.8
+"""Allowance for the noise of that sum, in units of a pixel's noise: two standard deviations."""
+MAX_WIDTH_BLOCKS = 1.1
+"""Maximum detected width of a spike along its shorter axis [blocks]. Smoothing alone gives 0.7."""
+EDGE_PX = 2.0
+"""Minimum distance of a source from the edge of the image."""
+NEIGHBOURS = np.array([[0, 1, 0], [1, 0, 1], [0, 1, 0]], dtype=np.uint8)
+
+
+@kernel(allocates=False)
+def mark_spikes(
+    image: NDArray[np.float32],
+    mask: NDArray[np.int32],
+    x_px: NDArray[np.float64],
+    y_px: NDArray[np.float64],
+    levels: NDArray[np.float64],
+    reach_px: int,
+    noise: float,
+    is_spike: NDArray[np.bool_],
+) -> None:
+    """Test whether the brightest pixel near each position is sharper than any star along a row or a column.
+
+    Parameters
+    ----------
+    mask : ndarray of the image's shape, or of shape (0, 0), int32
+    x_px, y_px, levels : ndarray of shape (n,)
+        Positions, and the sky level at each.
+    reach_px
+        Half side of the square that is searched for the brightest pixel.
+    noise
+        Noise of one sky pixel.
+    is_spike : ndarray of shape (n,), bool
+        Written.
+    """
+    height, width = image.shape
+    has_mask = mask.shape[0] > 0
+    for source in range(x_px.shape[0]):
+        column, row = int(x_px[source] + 0.5), int(y_px[source] + 0.5)
+        top, top_x, top_y = -np.inf, 0, 0
+        for y in range(max(1, row - reach_px), min(height - 1, row + reach_px + 1)):
+            for x in range(max(1, column - reach_px), min(width - 1, column + reach_px + 1)):
+                if image[y, x] > top:
+                    top, top_x, top_y = image[y, x], x, y
+        level = levels[source]
+        is_spike[source] = False
+        if top - level > MIN_PEAK_SIGMA * noise:
+            across = image[top_y, top_x - 1] + image[top_y, top_x + 1] - 2.0 * level
+            up = image[top_y - 1, top_x] + image[top_y + 1, top_x] - 2.0 * level
+            limit = MAX_NEIGHBOUR_FRACTION * (top - level) + NOISE_ALLOWANCE * noise
+            # A source whose brightest pixel is masked is what the ISR has left of a cosmic ray.
+            is_spike[source] = min(across, up) < limit or (has_mask and (mask[top_y, top_x] & CR) != 0)
+
+
+def remove_spikes(sources: Sources, image: NDArray[np.float32], mask: NDArray[np.int32] | None, sky: Sky) -> Sources:
+    """Return the sources that are neither hot pixels nor cosmic rays, nor bright rows or columns at the edge."""
+    narrow = np.flatnonzero(sources.sigma_px**2 < MAX_WIDTH_BLOCKS * sky.factor * sources.major_px)
+    x, y, is_spike = sources.x[narrow], sources.y[narrow], np.zeros(len(narrow), dtype=bool)
+    planes, reach_px = NO_MASK if mask is None else mask, max(2, sky.factor - 1)
+    mark_spikes(image, planes, x, y, level_at(sky, x, y), reach_px, float(sky.noise or 0.0), is_spike)
+    height, width = image.shape
+    keep = np.minimum.reduce((sources.x, sources.y, width - 1 - sources.x, height - 1 - sources.y)) > EDGE_PX
+    keep[narrow[is_spike]] = False
+    return sources.select(keep)
+
+
+def repair_spikes(
+    image: NDArray[np.float32], mask: NDArray[np.int32] | None, *, level: float, noise: float
+) -> NDArray[np.float32]:
+    """Return a copy of an image in which masked cosmic rays and single hot pixels have the median of their neighbours."""
+    smooth = cv2.medianBlur(image, 3)
+    beside = cv2.dilate(image, NEIGHBOURS) - np.float32(level)
+    is_spike = image - np.float32(level) > np.maximum(beside / MAX_NEIGHBOUR_FRACTION, MIN_PEAK_SIGMA * noise)
+    if mask is not None:
+        is_spike |= (mask & CR) != 0
+    return np.where(is_spike, smooth, image).astype(np.float32, copy=False)

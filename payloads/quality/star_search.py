@@ -1,0 +1,138 @@
+"""Search an image for its PSF stars, with stamps that fit their size."""
+
+import math
+from dataclasses import dataclass, replace
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from payloads.quality.detect import SMOOTHING, SMOOTHING_VARIANCE
+from payloads.quality.footprints import MIN_CONTRAST
+from payloads.quality.morphology import Morphology
+from payloads.quality.sky import Sky, Sources, level_at
+from payloads.quality.stars import Stars, choose_candidates, estimate_snr, mark_star_locus, measure_moments
+from payloads.quantiles import median
+
+N_GUESS = 100
+"""Number of brightest sources whose median size is the initial value for the adaptive moments."""
+STAMP_SIGMA, MIN_STAMP_SIGMA = 7.0, 5.2
+"""Preferred and minimum half side of a stamp in standard deviations of a star. The minimum holds the flux aperture."""
+WIDE_HALF_PX, MAX_HALF_PX = 48, 256
+"""Half side above which stamps have their minimum size and fewer stars are measured, and the maximum half side."""
+MAX_ROUNDS = 3
+"""Maximum number of stamp sizes that are tried."""
+MIN_SIGMA_PX = 0.3
+"""Minimum width of a star along its shorter axis. The size of a pixel alone gives 0.29."""
+MIN_AGREEING = 3
+"""Number of sources whose common shape shows that they are stars. Fewer must each look like a star."""
+LONE_MIN_SIGMA_PX, LONE_MAX_AXIS_RATIO, LONE_MIN_SNR = 0.6, 2.5, 15.0
+"""Minimum width, maximum axis ratio and minimum signal-to-noise ratio of such a source."""
+
+
+def _narrowed(width_px: float, factor: int) -> float:
+    """Return a detected source's width without what blocks and smoothing added to it."""
+    added = factor**2 * (SMOOTHING_VARIANCE + 1.0 / 12.0)
+    return math.sqrt(max(width_px**2 - added, 0.25 * width_px**2))
+
+
+@dataclass(frozen=True)
+class StarSearch:
+    """The search of one image.
+
+    Attributes
+    ----------
+    shape
+        Height and width of the image, or of each of its strips.
+    snr_steps
+        Minimum signal-to-noise ratios. The next is tried if fewer than ``min_psf_stars`` are found.
+    min_sigma_px
+        Minimum size of a star.
+    added_variance
+        What smoothing has added to the image's second moments [px^2]. It is subtracted from those of the stars.
+    """
+
+    image: NDArray[np.float32]
+    mask: NDArray[np.int32] | None
+    sky: Sky
+    sources: Sources
+    shape: tuple[int, int]
+    scale_arcsec: float
+    snr_steps: tuple[float, ...]
+    min_psf_stars: int
+    n_max_stars: int
+    min_sigma_px: float = MIN_SIGMA_PX
+    added_variance: float = 0.0
+
+    def run(self, morphology: Morphology) -> tuple[Stars, int]:
+        """Return the measured sources, with ``is_psf`` set, and the half side of their stamps.
+
+        Faint detections are smaller than the stars, because only their cores are above the threshold. So the first
+        stamps also fit the footprints of the bright sources, and they are resized until they fit the measured stars.
+        """
+        sources, factor = self.sources, self.sky.factor
+        lonely = np.flatnonzero(~sources.is_blended)[:N_GUESS]
+        sigma = max(1.0, _narrowed(median(sources.sigma_px[lonely]), factor)) if len(lonely) else 2.0
+        major = _narrowed(median(sources.major_px[lonely]), factor) if len(lonely) else 2.0
+        if MIN_STAMP_SIGMA * morphology.major_px > self._half_size(major):
+            major = morphology.major_px
+        traced = math.sqrt(morphology.major_px * morphology.minor_px)
+        sigma = traced if traced and not 0.7 < sigma / traced < 1.5 else sigma
+        if morphology.major_px:
+            major = min(major, 1.5 * morphology.major_px)
+        half = self._half_size(major)
+        stars = self._measure(half, sigma)
+        for _ in range(MAX_ROUNDS - 1):
+            if not stars.is_psf.any():
+                break
+            major = median(stars.major_px[stars.is_psf])
+            fitting = self._half_size(major)
+            if fitting == half or MIN_STAMP_SIGMA * major <= half <= 2 * fitting:
+                break
+            resized = self._measure(fitting, median(stars.sigma_px[stars.is_psf]))
+            if not resized.is_psf.any():
+                break
+            stars, half = resized, fitting
+        return stars, half
+
+    def smoothed(self) -> "StarSearch":
+        """Return the search of a smoothed copy. Adaptive moments collapse on stars that are about one pixel wide."""
+        image = np.asarray(cv2.sepFilter2D(self.image, cv2.CV_32F, SMOOTHING, SMOOTHING), dtype=np.float32)
+        return replace(self, image=image, added_variance=SMOOTHING_VARIANCE)
+
+    def _half_size(self, major_px: float) -> int:
+        smallest = int(np.clip(round(3.2 / self.scale_arcsec), 8, 16))
+        half = max(min(STAMP_SIGMA * major_px, WIDE_HALF_PX), MIN_STAMP_SIGMA * major_px)
+        return max(smallest, min(math.ceil(half), MAX_HALF_PX, min(self.shape) // 4))
+
+    def _measure(self, half: int, sigma_px: float) -> Stars:
+        sources, noise = self.sources, self.sky.noise or 0.0
+        n_max = max(self.min_psf_stars, round(self.n_max_stars * min(1.0, WIDE_HALF_PX / half) ** 2))
+        for min_snr in self.snr_steps:
+            chosen = choose_candidates(
+                sources, min_snr=min_snr, pixel_noise=noise, n_max=n_max, half_size_px=half, shape=self.shape
+            )
+            x, y = sources.x[chosen], sources.y[chosen]
+            level = level_at(self.sky, x, y)
+            stars = measure_moments(
+                self.image, self.mask, x, y, half_size_px=half, guess_sigma_px=sigma_px, level=level, pixel_noise=noise
+            )
+            if self.added_variance:
+                stars = replace(stars, ixx=stars.ixx - self.added_variance, iyy=stars.iyy - self.added_variance)
+                stars = stars.select((stars.ixx > 0.0) & (stars.sigma_px > 0.0))
+            stars = self._mark_psf_stars(stars)
+            if np.count_nonzero(stars.is_psf) >= self.min_psf_stars:
+                break
+        return stars
+
+    def _mark_psf_stars(self, stars: Stars) -> Stars:
+        noise, sigma, major = self.sky.noise or 0.0, stars.sigma_px, stars.major_px
+        is_possible = (sigma**2 / major >= MIN_SIGMA_PX) & (sigma >= self.min_sigma_px)
+        is_psf = is_possible.copy()
+        is_psf[is_possible] = mark_star_locus(stars.select(is_possible), pixel_noise=noise)
+        if np.count_nonzero(is_psf) < MIN_AGREEING:
+            is_possible &= (sigma**2 / major >= LONE_MIN_SIGMA_PX) & ((major / sigma) ** 2 <= LONE_MAX_AXIS_RATIO)
+            is_possible &= (estimate_snr(stars, noise) >= LONE_MIN_SNR) & (stars.peak > MIN_CONTRAST * stars.background)
+            is_psf = is_possible.copy()
+            is_psf[is_possible] = mark_star_locus(stars.select(is_possible), pixel_noise=noise)
+        return replace(stars, is_psf=is_psf)

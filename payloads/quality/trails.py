@@ -1,0 +1,110 @@
+"""Recognise stars that have moved during the exposure: their trails share one direction and one length."""
+
+import math
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+import numpy as np
+
+from payloads.quality.footprints import TRUNCATION, Footprint
+from payloads.quantiles import median
+
+MIN_AXIS_RATIO = 2.5
+"""Minimum length of a trail relative to its width. The ellipticity of the PSF describes shorter ones."""
+MIN_TRAILS, MIN_FRACTION = 3, 0.25
+"""Minimum number of trails, and minimum fraction of the sources. Galaxies and blends line up by chance in fewer."""
+SAME_ANGLE_RAD = math.radians(10.0)
+SAME_LENGTH = 1.3
+"""Maximum ratio between the lengths of two trails of one movement."""
+MIN_EVENNESS = 0.3
+"""Minimum brightness along the middle of a trail relative to its maximum. A double star has a deeper gap."""
+ALONG_COLUMNS_RAD = math.radians(2.0)
+"""Angle within which a line follows the columns, like a bad column."""
+MIN_WIDTH_PX = 0.6
+"""Minimum standard deviation across such a line, if it is a trail."""
+POINT_AXIS_RATIO, POINT_WIDTH = 1.5, (0.7, 1.5)
+"""Maximum axis ratio of an untrailed source, and the range of its width relative to that of the trails."""
+POINT_SIGMA = 15.0
+"""Minimum peak of an untrailed source in units of the noise. A fainter one may be a bright spot of a faint trail."""
+
+
+@dataclass(frozen=True)
+class Trails:
+    """The trailed stars of an image. Length, width, angle and ``n_points`` are None without trails.
+
+    Attributes
+    ----------
+    fraction
+        Their fraction of the bright sources; None without any source.
+    length_px
+        Distance that the stars moved. It is a lower limit if all trails leave the image.
+    width_px
+        Standard deviation across a trail.
+    angle_rad
+        Direction from +x towards +y, from 0 to pi.
+    n_points
+        Number of untrailed sources, such as a moving target that the telescope follows.
+    """
+
+    n: int = 0
+    fraction: float | None = None
+    length_px: float | None = None
+    width_px: float | None = None
+    angle_rad: float | None = None
+    n_points: int | None = None
+
+
+def _is_trail(footprint: Footprint) -> bool:
+    if footprint.axis_ratio < MIN_AXIS_RATIO:
+        return False
+    follows_columns = abs(footprint.angle_rad - 0.5 * math.pi) < ALONG_COLUMNS_RAD
+    if follows_columns and (footprint.is_cut or footprint.minor_px < MIN_WIDTH_PX):
+        return False
+    rows, columns = np.nonzero(footprint.inside)
+    along = columns * math.cos(footprint.angle_rad) + rows * math.sin(footprint.angle_rad)
+    along -= along.min()
+    n_bins = int(np.clip(along.max() / 1.5, 3, 12))
+    ridge = np.zeros(n_bins)
+    np.maximum.at(ridge, (along * n_bins / (along.max() + 1e-6)).astype(np.intp), footprint.light[rows, columns])
+    return bool(ridge[n_bins // 4 : n_bins - n_bins // 4].min() >= MIN_EVENNESS * ridge.max())
+
+
+def count_points(footprints: Iterable[Footprint], trails: Trails) -> int:
+    """Return how many footprints are round and as narrow as the trails."""
+    width_px = trails.width_px or math.inf
+    return sum(
+        point.axis_ratio < POINT_AXIS_RATIO
+        and POINT_WIDTH[0] < point.sigma_px / width_px < POINT_WIDTH[1]
+        and point.peak > POINT_SIGMA * point.noise
+        and not point.is_cut
+        for point in footprints
+    )
+
+
+def find_trails(footprints: list[Footprint]) -> Trails:
+    """Return the largest group of long footprints with a common direction and length; ``n_points`` is not counted."""
+    if not footprints:
+        return Trails()
+    long = [footprint for footprint in footprints if _is_trail(footprint)]
+    if len(long) < MIN_TRAILS:
+        return Trails(fraction=0.0)
+    # An even line of length L adds L^2 / 12 to the variance. The isophote hardly shortens it.
+    lengths = TRUNCATION * np.sqrt([12.0 * (trail.major_px**2 - trail.minor_px**2) for trail in long])
+    turns = np.exp(2j * np.array([trail.angle_rad for trail in long]))
+    is_cut = np.array([trail.is_cut for trail in long])
+    is_alike = np.abs(np.angle(turns[:, None] / turns)) < 2.0 * SAME_ANGLE_RAD
+    log_ratio = np.log(lengths / lengths[:, None])
+    is_alike &= (log_ratio < math.log(SAME_LENGTH)) & (is_cut | (log_ratio > -math.log(SAME_LENGTH)))
+    group = is_alike[np.argmax(is_alike.sum(axis=1))]
+    n = int(group.sum())
+    if n < max(MIN_TRAILS, MIN_FRACTION * len(footprints)):
+        return Trails(fraction=0.0)
+    whole = lengths[group & ~is_cut]
+    width_px = median(np.array([trail.minor_px for trail in long])[group])
+    return Trails(
+        n=n,
+        fraction=n / len(footprints),
+        length_px=median(whole) if len(whole) else float(lengths[group].max()),
+        width_px=width_px,
+        angle_rad=0.5 * float(np.angle(turns[group].sum())) % math.pi,
+    )
