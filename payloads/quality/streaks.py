@@ -142,8 +142,11 @@ def find_streaks(overview: Overview | None, *, trail_angle_rad: float | None = N
         return none
     threshold = max(LINE_SIGMA * overview.noise, MIN_CONTRAST * overview.level)
     narrow = overview.light - overview.diffuse
-    # The diffuse light follows the dips of the noise, so the rest is not zero on average.
-    is_bright = narrow > median(narrow[::8, ::8]) + threshold
+    # Bad columns and the edges of amplifiers, in either half of the detector, would only slow the search. Their levels
+    # also hold the offset that the diffuse light gets from following the dips of the noise.
+    for half_image in np.array_split(narrow, min(2, len(narrow))):
+        half_image -= medians(half_image[::4].T)
+    is_bright = narrow > threshold
     min_length = max(MIN_LENGTH_FRACTION * min(is_bright.shape), MIN_LENGTH_PX / overview.cell_px)
     lines = [
         (start, end)
