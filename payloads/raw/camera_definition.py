@@ -127,7 +127,7 @@ def _readout_line(files: Sequence[Sample], layout: Layout) -> str:
     """Return the line with the most frequent readout mode, preferably of the exposures of the sky."""
     of_sky = [structure for _, structure in files if image_type_in(structure).is_sky]
     modes = Counter(readout_in(Values(header_of(one))) for one in of_sky or [structure for _, structure in files])
-    of_detector = {"size", "origin", "gain", "offset"} if len(layout.detectors) > 1 else set()
+    of_detector = {"size", "origin", "section", "gain", "offset"} if len(layout.detectors) > 1 else set()
     usual = modes.most_common(1)[0][0].model_dump(mode="json", exclude_none=True, exclude=of_detector)
     return f"readout: {flow(usual)}  # the mode that this file describes"
 

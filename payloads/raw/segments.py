@@ -101,7 +101,7 @@ def _binned(nx: int, ny: int, amp: Amp) -> str:
     """Return a hint for the error message if an image seems to be binned."""
     for n in range(2, 9):
         if abs(amp.raw_width - n * nx) < n and abs(amp.raw_height - n * ny) < n:
-            return f" (binned {n} x {n}? describe it as a camera of its own)"
+            return f" (binned {n} x {n}? add `readout` to the definition, as `rapid camera new` does)"
     return ""
 
 

@@ -14,6 +14,7 @@ from payloads.focal_plane.mosaic import BINNING, draw_mosaic, mosaic_shape, pict
 from payloads.focal_plane.pyramid import draw_pyramid
 from payloads.focal_plane.stretch import choose_stretch
 from payloads.measured import number_of
+from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import NotFoundError
@@ -29,7 +30,8 @@ def add_mosaics(
 ) -> None:
     """Draw the binned images as they are; for sky exposures, also with the sky subtracted and on one flux scale."""
     begin, pool = time.perf_counter(), pool or ArrayPool()
-    camera, is_sky = load_camera(summary.camera), ImageType(summary.image_type).is_sky
+    camera = camera_in_mode(load_camera(summary.camera), summary.facts.readout_mode)
+    is_sky = ImageType(summary.image_type).is_sky
     # Pictures that will be replaced, or are mostly smooth sky, do not take the workers' time. Finer tiles come on request.
     is_in_part = (number_of(summary.metrics.get("measured_fraction")) or 1.0) < 1.0
     binning = picture_binning(camera, is_sketch=summary.is_in_hand or is_in_part)

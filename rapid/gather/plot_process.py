@@ -39,6 +39,7 @@ from payloads.guider.pictures import draw_guiding
 from payloads.kernel import watch_compilations
 from rapid.base.runtime.line_process import answer_lines
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.metrics import metric_catalogue
@@ -95,7 +96,7 @@ class PlotMaker:
         )
         if summary is None:
             raise NotFoundError("summary", f"{task.exposure} {task.pipeline} v{task.version}")
-        camera = load_camera(task.camera)
+        camera = camera_in_mode(load_camera(task.camera), summary.facts.readout_mode)
         results = [
             result
             for result in self._results.results(task.exposure, camera=task.camera, run=task.run, pipeline=task.pipeline)

@@ -20,6 +20,7 @@ from rapid.base.runtime.tasks import cancel, first_done, until
 from rapid.board.dispatch.board import AsyncBoard
 from rapid.board.dispatch.models import BatchKey, EventKind, GatherJob
 from rapid.board.dispatch.settings import GATHER_LEASE_MS
+from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.pipeline.models import base_of, is_build
@@ -280,7 +281,7 @@ class SummaryMaker:
     def _add_field(summary: ExposureSummary, found: Iterable[DetectorResult]) -> None:
         if not ImageType(summary.image_type).is_sky:
             return
-        camera = load_camera(summary.camera)
+        camera = camera_in_mode(load_camera(summary.camera), summary.facts.readout_mode)
         summary.metrics |= field_metrics(camera, {result.detector: result.metrics for result in found})
         summary.metrics |= moon_metrics(summary.info, camera)
         summary.metrics |= sky_brightness(summary.metrics, summary.info, pixel_scale_arcsec=camera.pixel_scale_arcsec)

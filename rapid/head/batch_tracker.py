@@ -13,6 +13,7 @@ from rapid.board.dispatch.board import AsyncBoard
 from rapid.board.dispatch.models import BatchKey, BatchSpec, Event, EventKind, PostReceipt, Priority
 from rapid.board.dispatch.redo import NotRedone, redo
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.calib_keys import calib_key
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.stores.exclusions.decide import Excluded, begin_utc, choose_excluded, merge_config
 from rapid.stores.exclusions.store import ExclusionStore
@@ -44,6 +45,10 @@ class StoredBatch:
     def physical_filter(self) -> str | None:
         """The filter of the exposure."""
         return self.summary.facts.physical_filter if self.summary else None
+
+    def calib_key(self, kind: str) -> str:
+        """Return the key of the calibs of a kind that fit the exposure."""
+        return calib_key(kind, self.summary.facts) if self.summary else ""
 
     def metrics_of(self, detectors: Container[int]) -> dict[int, dict[str, Scalar]]:
         """Return the numbers of those detectors that have a result."""

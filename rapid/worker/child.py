@@ -8,6 +8,7 @@ store writes each product completely or not at all, so a kill leaves no partial 
 
 from rapid.base.runtime.process_start import begin_start, end_start
 from rapid.definitions.calib_kinds import GAINS, calib_kind
+from rapid.definitions.exposure.calib_keys import calib_key
 
 if __name__ == "__main__":
     begin_start()
@@ -308,7 +309,7 @@ class ChildWorker:
             kind=pipeline.builds,
             camera=camera.name,
             detector=info.detector,
-            physical_filter=info.physical_filter if calib_kind(pipeline.builds).is_per_filter else None,
+            physical_filter=calib_key(pipeline.builds, info) or None,
             image=frame.image,
             variance=frame.variance,
             counts=frame.counts,

@@ -19,12 +19,13 @@ from typing import Any
 import rapid
 from payloads.plugin import Calibs, Frame, NoCalibs, Payload
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.formats import format_of
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.pipeline.models import Pipeline, PipelineBook, base_of
 from rapid.definitions.pipeline.store import choose_pipeline
-from rapid.errors import NotFoundError
+from rapid.errors import NotFoundError, PayloadError
 from rapid.stores.results.models import DetectorResult, Provenance, Scalar
 from rapid.worker.registry import make_payloads, resolved_hash
 
@@ -162,7 +163,7 @@ def make_frame(
     """
     facts = format_of(raw.uri, camera).read(raw.data, uri=raw.uri, camera=camera)
     info = facts.info
-    camera = camera or load_camera(info.camera)
+    camera = camera_in_mode(camera or load_camera(info.camera), info.readout_mode)
     detector = camera.detector(info.detector, physical_type=facts.ccd_type if camera.variants else None)
     if detector is None:
         raise NotFoundError("detector", info.detector, camera.name)
@@ -263,7 +264,7 @@ class PipelineRunner:
         input_sha256: dict[str, str] = {}
         frame.inputs = [
             self._input_loader(
-                loader, frame, exposure_id=exposure_id, checksums=input_sha256, excluded_for=excluded_for
+                loader, frame, camera=camera, exposure_id=exposure_id, checksums=input_sha256, excluded_for=excluded_for
             )
             for exposure_id, loader in inputs
         ]
@@ -335,6 +336,7 @@ class PipelineRunner:
         load: Callable[[], RawInput],
         build: Frame,
         *,
+        camera: Camera | None,
         exposure_id: int,
         checksums: dict[str, str],
         excluded_for: ExcludedFor | None,
@@ -344,13 +346,16 @@ class PipelineRunner:
         All inputs must get the same calibs. A calib may become valid in the middle of a sequence, for example from
         another build of that sequence, and would then treat its exposures differently.
         """
-        camera, calibs = build.camera, build.calibs
+        calibs = build.calibs
 
         def load_frame() -> Frame:
             raw = load()
             if str(exposure_id) not in checksums:  # a payload may load an input more than once
                 checksums[str(exposure_id)] = hashlib.sha256(raw.data).hexdigest()
             frame, info = make_frame(raw, camera=camera)
+            if info.readout_mode != build.info.readout_mode:
+                modes = [mode or "the default" for mode in (info.readout_mode, build.info.readout_mode)]
+                raise PayloadError(f"exposure {exposure_id} has the readout mode {modes[0]}, the newest one {modes[1]}")
             frame.calibs = calibs
             if excluded_for is not None:
                 frame.excluded_amps = excluded_for(info)

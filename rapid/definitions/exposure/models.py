@@ -83,6 +83,7 @@ _OPTIONAL_FIELDS = {
     "readout_mode",
     "pixel_scale_arcsec",
     "sensor_temperature_c",
+    "dark_temperature_c",
 }
 """Fields of `ExposureInfo` that are stored only if they differ from their default. Earlier releases do not know them."""
 
@@ -146,6 +147,9 @@ class ExposureInfo(FixedDocument):
         default=None, gt=0, description="Size of a pixel on the sky, if binning makes it differ from the camera's."
     )
     sensor_temperature_c: float | None = None
+    dark_temperature_c: float | None = Field(
+        default=None, description="Temperature by which its darks are chosen, if it differs from the camera's default."
+    )
 
     def to_stored(self) -> dict[str, Any]:
         """Return the ``info`` of a batch or summary: the exposure's values as JSON, without those of the detector."""

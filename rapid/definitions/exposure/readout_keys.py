@@ -3,12 +3,15 @@
 import re
 
 from rapid.definitions.camera.readout import Readout
+from rapid.definitions.camera.sections import parse_section
 from rapid.definitions.exposure.values import Values
 
 _X_BINNING_KEYS = ("XBINNING", "CCDXBIN", "DETXBIN", "BINX", "XBIN", "CCDBIN1", "COLBIN", "ESO DET WIN1 BINX")
 _Y_BINNING_KEYS = ("YBINNING", "CCDYBIN", "DETYBIN", "BINY", "YBIN", "CCDBIN2", "ROWBIN", "ESO DET WIN1 BINY")
 _TEMPERATURE_KEYS = ("CCD-TEMP", "CCDTEMP", "CCD_TEMP", "CCDATEMP", "DETTEMP", "CAMTEMP", "TEMPDET", "SET-TEMP")
 _MAX_BINNING = 64
+TEMPERATURE_STEP_C = 5.0
+"""A sensor that misses its set point by more than half of this step gets the nearest multiple as its temperature."""
 _MIN_KELVIN = 60.0
 """A sensor temperature above this number is in kelvin."""
 
@@ -32,14 +35,28 @@ def readout_in(values: Values) -> Readout:
     """
     width, height = (values.whole(f"ZNAXIS{axis}", f"NAXIS{axis}", low=1) for axis in (1, 2))
     x0, y0 = values.whole("XORGSUBF"), values.whole("YORGSUBF")
+    section = parse_section(values.text("DATASEC", "TRIMSEC"))
     return Readout(
         binning=binning_in(values),
         size=(width, height) if width and height else None,
         origin=None if x0 is None or y0 is None else (x0, y0),
+        section=section if section and 0 < section[0] < section[1] and 0 < section[2] < section[3] else None,
+        temperature_c=_cooled_to_c(values),
         gain=values.number("GAIN", "GAINRAW", "ISOSPEED", "EGAIN", low=0.0, high=1e7),
         offset=values.number("OFFSET", "BLKLEVEL", low=0.0, high=1e5),
         speed=values.text("READOUTM", "READMODE", "READ-SPD", "CONFMODE"),
     )
+
+
+def _cooled_to_c(values: Values) -> float | None:
+    """Return the temperature by which darks are matched; None for a sensor without a set point, which always drifts."""
+    set_point_c = values.number("SET-TEMP", "SET_TEMP", "SETTEMP", "CCDSTEMP", low=-150.0, high=_MIN_KELVIN)
+    actual_c = sensor_temperature_c(values)
+    if set_point_c is None:
+        return None
+    if actual_c is not None and abs(actual_c - set_point_c) > TEMPERATURE_STEP_C / 2:
+        return TEMPERATURE_STEP_C * round(actual_c / TEMPERATURE_STEP_C)
+    return float(round(set_point_c))
 
 
 def sensor_temperature_c(values: Values) -> float | None:

@@ -105,6 +105,7 @@ class StoredFacts:
     seeing_arcsec = _Fact(_number)
     pixel_scale_arcsec = _Fact(_number)
     sensor_temperature_c = _Fact(_number)
+    dark_temperature_c = _Fact(_number)
 
     @property
     def header_conflicts(self) -> tuple[HeaderConflict, ...]:

@@ -17,6 +17,7 @@ from pydantic import ValidationError
 
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout import Readout
+from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.exposure.common_keys import is_of_rubin, with_common_keys
 from rapid.definitions.exposure.corrections import corrected_latiss, corrected_lsstcam
 from rapid.definitions.exposure.cross_check import CheckedAirmass, Observation, check_airmass, site_in_header
@@ -200,6 +201,9 @@ class Translator:
         is_sky = image_type in {ImageType.SCIENCE, ImageType.ACQ}
         if is_sky and camera.headers.focus is not None and _FOCUS_TARGET.match(values.text("OBJECT") or ""):
             image_type = ImageType.FOCUS
+        changed = Readout() if is_of_rubin(camera) else readout_in(values).differences_from(camera.readout)
+        in_mode = camera_in_mode(camera, changed.name)
+        detector = in_mode.by_id[detector.id]
         exposure_time_s = self.exposure_time_s(values)
         physical_filter = self.physical_filter(values)
         end = values.moment("END")
@@ -228,7 +232,6 @@ class Translator:
             checked = _checked_airmass(values, observation, camera, is_real_sky=is_real_sky)
         if elevation_deg is None or "altitude" in checked.conflicts:
             elevation_deg = checked.altitude_deg
-        changed = readout_in(values).differences_from(camera.readout)
         return ExposureInfo(
             camera=camera.name,
             exposure_id=identity.exposure_id,
@@ -274,7 +277,8 @@ class Translator:
             header_conflicts=checked.conflicts,
             is_moving_target=image_type.is_sky and is_moving_target(values),
             readout_mode=changed.name,
-            pixel_scale_arcsec=_pixel_scale_arcsec(changed, camera),
+            pixel_scale_arcsec=in_mode.pixel_scale_arcsec if changed.binning else None,
+            dark_temperature_c=changed.temperature_c,
             sensor_temperature_c=None if is_of_rubin(camera) else sensor_temperature_c(values),
         )
 
@@ -349,13 +353,6 @@ def _checked_airmass(values: Values, observation: Observation, camera: Camera, *
     has_site = bool(camera.latitude_deg and camera.longitude_deg)
     site = Site(camera.latitude_deg, camera.longitude_deg) if has_site else site_in_header(values)
     return check_airmass(values, observation, site if is_real_sky else None)
-
-
-def _pixel_scale_arcsec(changed: Readout, camera: Camera) -> float | None:
-    """Return the pixel scale of an exposure whose binning differs from the camera's default."""
-    if changed.binning is None or camera.readout.binning is None:
-        return None
-    return camera.pixel_scale_arcsec * changed.binning[0] / camera.readout.binning[0]
 
 
 def joined_header(primary: Mapping[str, Any], segment: Mapping[str, Any]) -> dict[str, Any]:

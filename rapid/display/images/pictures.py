@@ -21,6 +21,7 @@ from payloads.focal_plane.mosaic import BINNING
 from payloads.quality.mirrored_tables import right_positions
 from rapid.base.runtime.recent import Recent
 from rapid.definitions.camera.models import Detector
+from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.display.archive import Archive
 from rapid.display.images.image_cache import CachedImage, ImageCache
 from rapid.display.images.models import Correction, ImageTask, SegmentArea
@@ -143,6 +144,8 @@ class Pictures:
 
     def detector(self, source: PictureSource) -> Detector:
         """Return a source's detector. On a test stand, the size of its bins tells the kind of CCD. Blocks."""
+        if mode := self.sources.readout_mode(source):
+            return camera_in_mode(self.camera, mode).by_id[source.detector]
         kinds = self._kinds_of(source.detector)
         if len(kinds) == 1 or (bins := self._bins(source)) is None:
             return kinds[0]

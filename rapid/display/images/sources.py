@@ -14,6 +14,7 @@ from rapid.base.http.fair_queue import without_turn
 from rapid.base.runtime.recent import Recent
 from rapid.board.campaign.plan import Listing
 from rapid.board.dispatch.models import BatchKey
+from rapid.definitions.camera.readout import Readout
 from rapid.definitions.exposure.common_keys import is_of_rubin
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.models import RawWcs
@@ -137,6 +138,13 @@ class PictureSources:
         if detector not in others or pipeline not in {None, others[detector].pipeline}:
             raise NotFoundError("result or raw of this detector", detector)
         return others[detector]
+
+    def readout_mode(self, source: PictureSource) -> str:
+        """Return the readout mode of a source's exposure; empty for the default, or before its first summary. Blocks."""
+        if self._camera.readout == Readout():
+            return ""
+        summary = self._results.latest_summary(self._camera.name, source.exposure, pipeline=source.pipeline)
+        return summary.facts.readout_mode if summary else ""
 
     def wcs(self, source: PictureSource) -> RawWcs | None:
         """Return the WCS in the header of a raw; None if it has none, or cannot be read now. Blocks."""

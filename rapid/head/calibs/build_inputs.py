@@ -13,13 +13,17 @@ from rapid.board.dispatch.models import BatchKey, BatchSpec
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.camera.models import Camera, Purpose
+from rapid.definitions.camera.readout import Readout
+from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.calib_keys import calib_key
+from rapid.definitions.exposure.stored_facts import StoredFacts
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.head.calibs.decide import CalibGroup
 from rapid.head.calibs.loose_sequences import SHORTEST_DARK
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from rapid.stores.exclusions.decide import begin_utc, choose_excluded
 from rapid.stores.exclusions.store import ExclusionStore
-from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary
+from rapid.stores.results.models import CalibRecord, DetectorResult, DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
 NOTHING_USABLE = "no usable input"
@@ -113,7 +117,7 @@ def find_late_calibs(results: ResultsStore, camera: Camera, key: BatchKey) -> di
     needed = _applied_in(key.pipeline)
     for built in results.results(key.exposure_id, camera=camera.name, run=key.run, pipeline=key.pipeline):
         for kind in needed:
-            for record in results.calibs(camera.name, kind=kind, detector=built.detector, at=built.begin, limit=1):
+            for record in _in_force_for(results, built, kind):
                 used = built.provenance.calibs.get(kind)
                 if used == record.calib_id or built.finished_at is None or record.created_at <= built.finished_at:
                     continue
@@ -129,11 +133,11 @@ def why_not_yet(results: ResultsStore, camera: Camera, group: CalibGroup) -> str
     """
     if group.kind not in {"dark", "flat"} or all(amp.has_overscan for amp in camera.detectors[0].amps):
         return None
-    newest = results.summary_versions(camera.name, group.members[-1])
-    begin = newest[0].facts.begin if newest else None
-    if results.calibs(camera.name, kind="bias", at=begin, limit=1):
+    facts = _facts_of(results, camera.name, group.members[-1])
+    key = calib_key("bias", facts)
+    if results.calibs(camera.name, kind="bias", physical_filter=key, at=facts.begin, limit=1):
         return None
-    return "it needs a bias, because the camera has no overscan: take three or more biases"
+    return f"it needs a bias, because the camera has no overscan: take three or more biases {key}".rstrip()
 
 
 def has_longer_dark(results: ResultsStore, camera: Camera, group: CalibGroup) -> bool:
@@ -145,18 +149,14 @@ def has_longer_dark(results: ResultsStore, camera: Camera, group: CalibGroup) ->
         summaries = results.summary_versions(camera.name, exposure)
         return max((one.facts.exposure_time_s or 0.0 for one in summaries), default=0.0)
 
-    in_force = results.calibs(camera.name, kind="dark", at=group.since, limit=1)
+    in_force = results.calibs(camera.name, kind="dark", physical_filter=group.calib_key, at=group.since, limit=1)
     return any(time_s(group.members[-1]) < SHORTEST_DARK * time_s(one.inputs[-1]) for one in in_force if one.inputs)
 
 
 def used_present_calibs(results: ResultsStore, built: DetectorResult) -> bool:
     """Whether an earlier build used the needed calibs that exist now. Withdrawn ones without a replacement are no reason."""
     needed = _applied_in(built.pipeline)
-    now = {
-        record.kind: record.calib_id
-        for kind in needed
-        for record in results.calibs(built.camera, kind=kind, detector=built.detector, at=built.begin, limit=1)
-    }
+    now = {record.kind: record.calib_id for kind in needed for record in _in_force_for(results, built, kind)}
     return now.items() <= built.provenance.calibs.items()
 
 
@@ -193,6 +193,20 @@ def why_unusable(members: tuple[int, ...], off: Mapping[int, str], *, needed: in
     if not has_newest:
         return f"{NOTHING_USABLE} in the newest exposure; {told or members[-1]}; build it from the others"[:300]
     return None
+
+
+def _facts_of(results: ResultsStore, camera: str, exposure: int) -> StoredFacts:
+    summaries = results.summary_versions(camera, exposure)
+    return summaries[0].facts if summaries else StoredFacts({})
+
+
+def _in_force_for(results: ResultsStore, built: DetectorResult, kind: str) -> list[CalibRecord]:
+    """Return the calib of a kind that a build would get now, if there is one."""
+    has_modes = load_camera(built.camera).readout != Readout()
+    key = calib_key(kind, _facts_of(results, built.camera, built.exposure)) if has_modes else ""
+    return results.calibs(
+        built.camera, kind=kind, detector=built.detector, physical_filter=key, at=built.begin, limit=1
+    )
 
 
 def _applied_in(pipeline: str) -> list[str]:

@@ -31,6 +31,8 @@ class CalibGroup:
         Whether every announced member of the sequence has a complete summary.
     kind
         Kind of the calib to build from it; its image type if empty.
+    calib_key
+        Key of the calib in the registry, for exposures without a group: see `rapid.definitions.exposure.calib_keys`.
     since
         Start of the session or of the observing day [TAI], for exposures without a group: the calib is valid from then
         on, so that it serves exposures that were taken earlier.
@@ -43,6 +45,7 @@ class CalibGroup:
     is_whole: bool
     kind: str = ""
     since: datetime | None = None
+    calib_key: str = ""
 
     def __post_init__(self) -> None:
         if not self.kind:

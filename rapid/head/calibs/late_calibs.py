@@ -14,8 +14,9 @@ from rapid.base.runtime.recent import Recent
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.board.dispatch.redo import NotRedone
 from rapid.board.requests.models import PROMPT
-from rapid.definitions.calib_kinds import calib_kind
+from rapid.definitions.exposure.calib_keys import calib_key
 from rapid.definitions.exposure.models import is_of_sky
+from rapid.definitions.exposure.stored_facts import StoredFacts
 from rapid.definitions.exposure.times import day_obs_of_exposure
 from rapid.definitions.pipeline.models import PipelineBook, base_of, is_build
 from rapid.head.batch_tracker import BatchTracker, StoredBatch
@@ -127,8 +128,9 @@ class LateCalibs:
             if result.begin is None:
                 continue
             in_force, _ = self._results.calibs_in_force(self._camera.name, result.detector, result.begin)
+            facts = stored.summary.facts if stored.summary else StoredFacts({"physical_filter": result.physical_filter})
             for kind in KINDS:
-                record = in_force.get((kind, (result.physical_filter or "") if calib_kind(kind).is_per_filter else ""))
+                record = in_force.get((kind, calib_key(kind, facts)))
                 if record is not None and self._is_late(record, result):
                     late.setdefault(result.detector, set()).add(record.calib_id)
         return late

@@ -1,7 +1,7 @@
 """Find calibration exposures that were taken one after the other, by programs that write no GROUPID.
 
-Pure. A session is a part of a night without an image of the sky and without a long pause. Its exposures of one type (and
-of one filter, for flats) are a sequence, in whichever order the types were taken. It is complete when nothing more is
+Pure. A session is a part of a night without an image of the sky and without a long pause. Its exposures of one type and
+readout mode (and of one filter, for flats) are a sequence, in whichever order the types were taken. It is complete when nothing more is
 expected: because another exposure has followed, or because the next one would have come.
 """
 
@@ -10,6 +10,7 @@ from datetime import UTC, datetime, timedelta
 
 from payloads.measured import number_of
 from rapid.definitions.calib_kinds import built_after
+from rapid.definitions.exposure.calib_keys import calib_key
 from rapid.definitions.exposure.models import ImageType
 from rapid.head.calibs.decide import CalibGroup
 from rapid.stores.results.models import ExposureSummary
@@ -55,28 +56,29 @@ def loose_groups(
     """
     taken = _in_order(summaries)
     groups: list[CalibGroup] = []
-    longest: dict[tuple[str, str | None], timedelta] = {}
+    longest: dict[tuple[str, str], timedelta] = {}
     for session in _sessions(taken):
         since = session[0].facts.begin
-        for (kind, physical_filter), of_kind in _by_kind(session).items():
+        for (kind, key, _), of_kind in _by_kind(session).items():
             members = _without_failed(_longest(of_kind) if kind == ImageType.DARK.value else of_kind)
             members = _of_one_level(members) if kind == ImageType.FLAT.value else members
             if len(members) < MIN_LOOSE:
                 continue
             # Darks for flats are often taken at dusk, and the long ones at dawn.
             length = _exposure_time(members[0]) if kind == ImageType.DARK.value else timedelta()
-            if length < SHORTEST_DARK * longest.get((kind, physical_filter), length):
+            if length < SHORTEST_DARK * longest.get((kind, key), length):
                 continue
-            is_for_night = (kind, physical_filter) not in longest or 0.9 * length > longest[kind, physical_filter]
+            is_for_night = (kind, key) not in longest or 0.9 * length > longest[kind, key]
             if is_for_night:
-                longest[kind, physical_filter] = length
-            n_earlier = sum((one.image_type, one.physical_filter) == (kind, physical_filter) for one in groups)
+                longest[kind, key] = length
+            n_earlier = sum((one.image_type, one.calib_key) == (kind, key) for one in groups)
             has_ended = all(one.exposure in given_up or one.has_ended for one in of_kind)
             groups.extend(
                 CalibGroup(
                     image_type=kind,
                     group_id="",
-                    physical_filter=physical_filter,
+                    physical_filter=members[0].facts.physical_filter if kind == ImageType.FLAT.value else None,
+                    calib_key=key,
                     members=tuple(one.exposure for one in members),
                     is_whole=has_ended and _is_over(of_kind, is_followed=of_kind[-1] is not taken[-1], now=now),
                     since=_start_of_day(since, night_turn, n_earlier) if is_for_night else since,
@@ -127,11 +129,12 @@ def _is_announced(summary: ExposureSummary) -> bool:
     return bool(summary.facts.group_id) and (summary.facts.group_size or 0) > 0
 
 
-def _by_kind(session: Iterable[ExposureSummary]) -> dict[tuple[str, str | None], list[ExposureSummary]]:
-    by_kind: dict[tuple[str, str | None], list[ExposureSummary]] = {}
-    for one in session:
-        physical_filter = one.facts.physical_filter if one.image_type == ImageType.FLAT.value else None
-        by_kind.setdefault((one.image_type, physical_filter), []).append(one)
+def _by_kind(session: Iterable[ExposureSummary]) -> dict[tuple[str, str, str], list[ExposureSummary]]:
+    """Return the exposures that can be combined, by image type, key of their calib and readout mode."""
+    by_kind: dict[tuple[str, str, str], list[ExposureSummary]] = {}
+    for summary in session:
+        kind = summary.image_type
+        by_kind.setdefault((kind, calib_key(kind, summary.facts), summary.facts.readout_mode), []).append(summary)
     return by_kind
 
 

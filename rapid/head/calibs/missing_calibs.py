@@ -3,6 +3,8 @@
 from datetime import datetime
 
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.calib_keys import calib_key
+from rapid.definitions.exposure.stored_facts import StoredFacts
 from rapid.head.calibs.build_inputs import why_not_yet
 from rapid.head.calibs.decide import CalibGroup
 from rapid.head.calibs.loose_sequences import MIN_LOOSE, loose_groups
@@ -36,16 +38,18 @@ def explain_missing(results: ResultsStore, camera: Camera, *, now: datetime) -> 
         return []
     summaries = results.summaries(camera.name, day_obs=nights[0][0], limit=None)
     groups = loose_groups(summaries, now=now)
-    filters = {one.facts.physical_filter: None for one in reversed(summaries) if one.image_type in {"flat", "science"}}
-    wanted: list[tuple[str, str | None]] = [("bias", None), ("dark", None), *(("flat", one) for one in filters)]
+    lit = [summary.facts for summary in reversed(summaries) if summary.image_type in {"flat", "science"}]
+    lit_or_default = lit or [StoredFacts({})]
+    wanted = {(kind, calib_key(kind, facts)): None for kind in ("bias", "dark") for facts in lit_or_default}
+    wanted |= {("flat", calib_key("flat", facts)): None for facts in lit}
     lines = []
-    for kind, physical_filter in wanted:
-        known = results.calibs(camera.name, kind=kind, physical_filter=physical_filter, state=None, limit=20)
+    for kind, key in wanted:
+        known = results.calibs(camera.name, kind=kind, physical_filter=key, state=None, limit=20)
         if any(one.state is CalibState.CERTIFIED for one in known):
             continue
-        own = [one for one in groups if (one.kind, one.physical_filter) == (kind, physical_filter)]
-        name = f"{kind} in {physical_filter}" if physical_filter else kind
-        alike = [one for one in summaries if kind != "flat" or one.facts.physical_filter == physical_filter]
+        own = [group for group in groups if (group.kind, group.calib_key) == (kind, key)]
+        name = f"{kind} in {key}" if key else kind
+        alike = [summary for summary in summaries if calib_key(kind, summary.facts) == key]
         lines.append(f"no {name}: {_why(results, camera, kind, alike, own, known)}")
     return lines
 

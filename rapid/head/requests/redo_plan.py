@@ -8,7 +8,6 @@ from dataclasses import dataclass, field
 
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.board.requests.selection import AffectedExposures
-from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.camera.models import Camera
 from rapid.errors import RapidError
 from rapid.head.batch_tracker import FollowedBatch, StoredBatch
@@ -171,7 +170,7 @@ def without_replacement(
         for kind, calib_id in stored.results[detector].provenance.calibs.items():
             if calib_id not in bad:
                 continue
-            wanted = (stored.physical_filter or "") if calib_kind(kind).is_per_filter else ""
+            wanted = stored.calib_key(kind)
             others = results.calibs(
                 camera.name, kind=kind, detector=detector, physical_filter=wanted, at=stored.begin, limit=1
             )

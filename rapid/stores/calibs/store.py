@@ -24,6 +24,7 @@ from payloads.plugin import CalibPlane
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.base.runtime.recent import Recent
 from rapid.definitions.calib_kinds import CALIB_KINDS
+from rapid.definitions.exposure.calib_keys import calib_key
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.errors import ConfigurationError, NotFoundError, StoreError
 from rapid.stores.calibs.file import CalibFacts, read_planes, read_table, write_calib
@@ -340,8 +341,7 @@ class CalibCache:
         if found is None or at < found.since or (found.until is not None and at >= found.until):
             found = InForce(at, *self._results.calibs_in_force(info.camera, info.detector, at))
             self._in_force[info.camera, info.detector] = found
-        wanted = (info.physical_filter or "") if kind in PER_FILTER else ""
-        record = found.records.get((kind, wanted))
+        record = found.records.get((kind, calib_key(kind, info)))
         return None if record is None else self._load(record)
 
     def _load(self, record: CalibRecord) -> CalibPlane:

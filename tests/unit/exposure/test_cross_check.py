@@ -6,6 +6,7 @@ from datetime import datetime
 import erfa
 import pytest
 
+from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.store import PACKAGED, load_camera
 from rapid.definitions.exposure.sky_position import Site
@@ -27,7 +28,9 @@ HEADER = {
 
 def stored(keys, **camera_fields):
     camera = load_camera(str(PACKAGED / "example" / "SmallCam.yaml")).model_copy(update=camera_fields)
-    camera = camera.model_copy(update={"detectors": camera.detectors[:1]})
+    camera = Camera(
+        **{name: getattr(camera, name) for name in Camera.model_fields} | {"detectors": camera.detectors[:1]}
+    )
     return StoredFacts(translate(HEADER | keys, camera=camera).to_stored())
 
 

@@ -43,6 +43,7 @@ INFO = ExposureInfo(
     seeing_arcsec=0.8,
     pixel_scale_arcsec=0.4,
     sensor_temperature_c=-20.0,
+    dark_temperature_c=-20.0,
 )
 
 

@@ -1,0 +1,159 @@
+"""Derive a camera's geometry in another readout mode from its definition, so that one definition serves all modes."""
+
+import contextlib
+import math
+import threading
+
+from rapid.base.runtime.recent import Recent
+from rapid.definitions.camera.definition import CcdType, Electronics
+from rapid.definitions.camera.models import Amp, Box, Camera, Detector
+from rapid.definitions.camera.readout import Readout
+from rapid.definitions.camera.sections import AmpSections, Section, parse_section
+
+MIN_OVERSCAN = 4
+"""Minimum number of rows or columns beside the image that count as an overscan."""
+
+_derived: Recent[tuple[int, str], tuple[Camera, Camera]] = Recent(32)
+"""Cameras by the identity of their definition, which the value keeps alive, and by mode."""
+_lock = threading.Lock()
+
+
+def camera_in_mode(camera: Camera, readout_mode: str) -> Camera:
+    """Return a camera with the pixel size and the detector geometry of a readout mode.
+
+    Gains and read noises count as guesses in any mode but the default. If the geometry cannot be derived, as for
+    rectangular binning, it stays that of the definition, and reading a raw then fails with the reason.
+
+    Parameters
+    ----------
+    readout_mode
+        As in `ExposureInfo.readout_mode`.
+    """
+    if not readout_mode:
+        return camera
+    with _lock:
+        return _derived.fetch((id(camera), readout_mode), lambda: (camera, _derive(camera, readout_mode)))[1]
+
+
+def _derive(camera: Camera, readout_mode: str) -> Camera:
+    mode, default = Readout.geometry_from_name(readout_mode), camera.readout
+    ratios = [new / old for new, old in zip(mode.binning or (), default.binning or (), strict=False)] or [1.0, 1.0]
+    detectors = camera.detectors
+    if mode != Readout() and ratios[0] == ratios[1]:
+        with contextlib.suppress(ValueError):
+            detectors = tuple(_detector_in_mode(detector, mode, default, ratios[0]) for detector in detectors)
+    detectors = tuple(
+        _changed(detector, amps=tuple(amp.model_copy(update={"is_guess": True}) for amp in detector.amps))
+        for detector in detectors
+    )
+    fields = {name: getattr(camera, name) for name in Camera.model_fields}
+    if camera.aim_point is not None:
+        aim, old = camera.aim_point, camera.by_id[camera.aim_point.detector]
+        new = next(detector for detector in detectors if detector.id == old.id)
+        x = ((aim.x - (old.width - 1) / 2) * old.pixel_mm + old.x_mm - new.x_mm) / new.pixel_mm + (new.width - 1) / 2
+        y = ((aim.y - (old.height - 1) / 2) * old.pixel_mm + old.y_mm - new.y_mm) / new.pixel_mm + (new.height - 1) / 2
+        fields["aim_point"] = aim.model_copy(update={"x": x, "y": y})
+    return Camera(**{**fields, "detectors": detectors, "variants": {}})
+
+
+def _changed(detector: Detector, **changes: object) -> Detector:
+    """Return a changed detector; ``model_copy`` would keep its cached properties."""
+    return Detector.model_validate({**{name: getattr(detector, name) for name in Detector.model_fields}, **changes})
+
+
+def _detector_in_mode(detector: Detector, mode: Readout, default: Readout, ratio: float) -> Detector:
+    """Return a detector in a mode whose pixels are ``ratio`` times as large; raise `ValueError` if that is not possible."""
+    first = detector.amps[0]
+    old_size = default.size or (first.raw_width, first.raw_height)
+    binned_size = (int(old_size[0] / ratio), int(old_size[1] / ratio))
+    size = mode.size or (binned_size if default.size is None else old_size)
+    is_whole = all(abs(new - old) <= 1 for new, old in zip(size, binned_size, strict=True))
+    if first.sections is not None and is_whole:
+        amps = _amps_of(
+            detector, {amp.name: _scaled_sections(amp.sections, ratio) for amp in detector.amps if amp.sections}
+        )
+    elif first.sections is not None and len(detector.amps) > 1:
+        raise ValueError("the amplifiers of a window cannot be placed")
+    elif first.sections is not None and mode.section is not None:
+        amps = _amps_of(detector, {first.name: _window_sections(first.sections, mode.section, size, ratio)})
+    else:
+        data = _data_box(first, mode.section, size, ratio)
+        amps = tuple(_amp_with(amp, data, size) for amp in detector.amps)
+    width, height = max(amp.trimmed.x1 for amp in amps), max(amp.trimmed.y1 for amp in amps)
+    pixel_mm, x_mm, y_mm = detector.pixel_mm * ratio, detector.x_mm, detector.y_mm
+    if default.origin is not None and not is_whole and len(amps) == 1:
+        x0, y0 = mode.origin or default.origin
+        x_mm += (x0 + width / 2) * pixel_mm - (default.origin[0] + detector.width / 2) * detector.pixel_mm
+        y_mm += (y0 + height / 2) * pixel_mm - (default.origin[1] + detector.height / 2) * detector.pixel_mm
+    return _changed(detector, amps=amps, width=width, height=height, pixel_mm=pixel_mm, x_mm=x_mm, y_mm=y_mm)
+
+
+def _data_box(amp: Amp, section: Section | None, size: tuple[int, int], ratio: float) -> Box:
+    """Return the imaging pixels of a segment: by the header's section, by the definition's, or else all pixels."""
+    if section is not None:
+        x1, x2, y1, y2 = section
+        data = Box(x0=x1 - 1, y0=y1 - 1, width=x2 - x1 + 1, height=y2 - y1 + 1)
+    else:
+        height = min(int(amp.data.height / ratio), size[1])
+        data = Box(x0=math.ceil(amp.data.x0 / ratio), y0=0, width=int(amp.data.width / ratio), height=height)
+    has_margin = section is not None or (amp.sections is None and (amp.has_overscan or amp.data.x0 > 0))
+    fits = data.x1 <= size[0] and data.y1 <= size[1]
+    return data if has_margin and fits else Box(x0=0, y0=0, width=size[0], height=size[1])
+
+
+def _amp_with(amp: Amp, data: Box, size: tuple[int, int]) -> Amp:
+    n_columns, n_rows = size[0] - data.x1, size[1] - data.y1
+    has_columns = amp.serial_overscan is not None and amp.sections is None and n_columns >= MIN_OVERSCAN
+    has_rows = amp.parallel_overscan is not None and amp.sections is None and n_rows >= MIN_OVERSCAN
+    column, row = amp.trimmed.x0 // amp.data.width, amp.trimmed.y0 // amp.data.height
+    return amp.model_copy(
+        update={
+            "sections": None,
+            "raw_width": size[0],
+            "raw_height": size[1],
+            "data": data,
+            "serial_overscan": Box(x0=data.x1, y0=data.y0, width=n_columns, height=data.height)
+            if has_columns
+            else None,
+            "parallel_overscan": Box(x0=data.x0, y0=data.y1, width=data.width, height=n_rows) if has_rows else None,
+            "trimmed": Box(x0=column * data.width, y0=row * data.height, width=data.width, height=data.height),
+        }
+    )
+
+
+def _scaled_sections(sections: AmpSections, ratio: float) -> AmpSections:
+    scaled = {name: _scaled(text, ratio) for name, text in sections.model_dump(exclude={"image"}).items() if text}
+    return AmpSections(image=sections.image, **scaled)
+
+
+def _window_sections(sections: AmpSections, data: Section, size: tuple[int, int], ratio: float) -> AmpSections:
+    """Return the sections of a window. Its overscan is at the same distance from the image as in the definition."""
+    whole, overscan = _scaled_sections(sections, ratio), None
+    if columns := whole.overscan_section:
+        side = 0 if columns[0] < whole.data_section[0] else 1
+        first, last = (column + data[side] - whole.data_section[side] for column in columns[:2])
+        overscan = f"[{first}:{last},{data[2]}:{data[3]}]" if first >= 1 and last <= size[0] else None
+    return AmpSections(image=sections.image, data="[{}:{},{}:{}]".format(*data), overscan=overscan)
+
+
+def _amps_of(detector: Detector, sections: dict[str, AmpSections]) -> tuple[Amp, ...]:
+    electronics = {
+        amp.name: Electronics(gain=amp.gain, read_noise=amp.read_noise, saturation_e=amp.saturation * amp.gain)
+        for amp in detector.amps
+    }
+    return CcdType.model_validate({"pixel_mm": detector.pixel_mm, "sections": sections}).make_amps(electronics)
+
+
+def _scaled(text: str, ratio: float) -> str:
+    """Return a section in larger pixels, without those that lie only partly inside it.
+
+    Examples
+    --------
+    >>> _scaled("[17:528,1:520]", 2), _scaled("[256:129,1:128]", 2)
+    ('[9:264,1:260]', '[128:65,1:64]')
+    """
+    section, ranges = parse_section(text) or (1, 1, 1, 1), []
+    for ends in (section[:2], section[2:]):
+        low, high = math.ceil((min(ends) - 1) / ratio) + 1, int(max(ends) / ratio)
+        ranges.append(f"{low}:{high}" if ends[0] <= ends[1] else f"{high}:{low}")
+    return f"[{','.join(ranges)}]"

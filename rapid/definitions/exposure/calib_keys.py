@@ -1,0 +1,40 @@
+"""Match calibs to exposures by filter, readout mode and sensor temperature.
+
+The registry keeps one series of calibs for each kind, detector and *key*. The key is stored in a calib's
+``physical_filter``: it is the filter of a flat, followed by the mode in brackets unless that is the camera's default.
+Earlier releases therefore never apply a calib of another mode.
+"""
+
+from zlib import crc32
+
+from rapid.definitions.calib_kinds import calib_kind
+from rapid.definitions.camera.readout import Readout
+from rapid.definitions.exposure.models import ExposureInfo
+from rapid.definitions.exposure.stored_facts import StoredFacts
+
+MAX_KEY = 64
+"""Length of the key's column."""
+
+_OF_GEOMETRY = {"flat", "defects"}
+"""Kinds that depend on the pixels that are read, but not on gain, offset or speed."""
+
+
+def calib_key(kind: str, exposure: ExposureInfo | StoredFacts) -> str:
+    """Return the key of the calibs of a kind that fit an exposure, and of those that are built from it.
+
+    Examples
+    --------
+    >>> binned = StoredFacts({"physical_filter": "R", "readout_mode": "bin2x2,gain200", "dark_temperature_c": -10})
+    >>> [calib_key(kind, binned) for kind in ("bias", "dark", "flat")]
+    ['[bin2x2,gain200]', '[bin2x2,gain200,-10C]', 'R [bin2x2]']
+    """
+    physical_filter = (exposure.physical_filter or "") if calib_kind(kind).is_per_filter else ""
+    mode = exposure.readout_mode
+    if mode and kind in _OF_GEOMETRY:
+        mode = Readout.geometry_from_name(mode).name
+    if kind == "dark" and exposure.dark_temperature_c is not None:
+        mode = f"{mode},{exposure.dark_temperature_c:g}C".removeprefix(",")
+    if not mode:
+        return physical_filter
+    key = f"{physical_filter} [{mode}]".lstrip()
+    return key if len(key) <= MAX_KEY else f"{key[: MAX_KEY - 10]}~{crc32(key.encode()):08x}]"

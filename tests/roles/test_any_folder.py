@@ -1,0 +1,95 @@
+"""`rapid up FOLDER` on a folder as observers have it: several readout modes, a fast series, and files of other programs."""
+
+import json
+import re
+import signal
+import subprocess
+import sys
+import threading
+from datetime import datetime, timedelta
+
+import httpx
+import numpy as np
+import pytest
+from astropy.io import fits
+
+from payloads.verdict.verdict import Judgement
+from rapid.stores.nightlog.store import NightLog
+from rapid.stores.results.store import open_results
+from tests.support.small_cameras import make_sky
+
+DUSK = datetime.fromisoformat("2026-11-21T01:00:00")
+HEADER = {"INSTRUME": "Small", "FILTER": "R", "XPIXSZ": 9.0, "FOCALLEN": 2000.0, "EGAIN": 1.0, "RDNOISE": 5.0}
+HEADER |= {"XBINNING": 1, "YBINNING": 1, "SITELAT": -30.0, "SITELONG": -70.0}
+BINNED = {"XBINNING": 2, "YBINNING": 2, "XPIXSZ": 18.0}
+
+
+def wait_until(is_so):
+    for _ in range(800):
+        if is_so():
+            return
+        threading.Event().wait(0.25)
+    raise AssertionError("the system never reached the expected state")
+
+
+def write(path, after_s, image_type, electrons, **keys):
+    counts = electrons + np.random.default_rng(round(10 * after_s)).normal(500, 5, electrons.shape)
+    begin = (DUSK + timedelta(seconds=after_s)).isoformat(timespec="milliseconds")
+    header = HEADER | {"IMAGETYP": image_type, "EXPTIME": 30.0 * (image_type == "LIGHT"), "DATE-OBS": begin} | keys
+    path.parent.mkdir(parents=True, exist_ok=True)
+    fits.PrimaryHDU(np.rint(counts).astype(np.uint16), fits.Header(header)).writeto(path)
+
+
+@pytest.mark.slow("starts all roles, and waits for the end of two series of biases")
+def test_a_mixed_folder_needs_no_set_up(tmp_path):
+    raws, log = tmp_path / "night", tmp_path / "up.log"
+    for number in range(4):
+        write(raws / f"bias_{number}.fits", number / 10, "BIAS", np.zeros((300, 400)))
+        write(raws / f"bias_binned_{number}.fits", 5 + number / 10, "BIAS", np.zeros((150, 200)), **BINNED)
+    sky = make_sky((300, 400), fwhm_px=5.0, n_stars=30)
+    write(raws / "light.fits", 600, "LIGHT", sky)
+    write(raws / "light_binned.fits", 700, "LIGHT", sky.reshape(150, 2, 200, 2).sum(axis=(1, 3)), **BINNED)
+    write(raws / "guider.fits", 650, "LIGHT", sky, INSTRUME="Guide")
+    write(raws / "calibrated/light.fits", 600, "LIGHT", sky / 2, CALSTAT="BDF")
+    rapid = [sys.executable, "-m", "rapid"]
+    with log.open("w") as output:
+        command = [*rapid, "up", "night", "--port", "0", "--workers", "1", "--redis", ""]
+        system = subprocess.Popen(command, cwd=tmp_path, stdout=output, stderr=subprocess.STDOUT)
+    try:
+        wait_until(lambda: "Ctrl-C" in log.read_text() or system.poll() is not None)
+        url = re.search(r"http://127\.0\.0\.1:\d+", log.read_text())[0]
+
+        def rows():
+            night = httpx.get(f"{url}/api/nights/20261120", timeout=60).json()
+            return {row["file_name"]: row for row in night.get("exposures", ())}
+
+        def sky_levels():
+            return [rows().get(name, {}).get("metrics", {}).get("sky_level_e_median") for name in lights]
+
+        lights = ("light.fits", "light_binned.fits")
+        # Each level is right only after the bias of its own mode has removed the offset.
+        wait_until(lambda: sky_levels() == pytest.approx([400, 1600], rel=0.03))
+        night, cluster = rows(), httpx.get(f"{url}/cluster", timeout=60).text
+        binned = httpx.get(f"{url}/api/exposures/{night[lights[1]]['exposure_id']}/picture", timeout=60).json()
+        listed = httpx.get(f"{url}/api/quarantine", timeout=60).json()
+    finally:
+        system.send_signal(signal.SIGINT)
+        system.wait(120)
+    assert len(night) == 10
+    widths = [night[name]["metrics"]["psf_fwhm_arcsec_median"] for name in lights]
+    assert widths[1] == pytest.approx(widths[0], rel=0.08)
+    assert binned["detectors"][0]["width"] == 200
+    assert listed["records"] == []
+    assert sorted(record["code"] for record in listed["other_files"]) == ["raw_processed_copy", "raw_wrong_camera"]
+    assert "Guessed values" in cluster
+
+    results = open_results(str(tmp_path / "rapid-data/results.sqlite"))
+    for name, grade in zip(lights, (Judgement.GOOD, Judgement.BAD), strict=True):
+        override = {"exposure_id": night[name]["exposure_id"], "verdict": grade}
+        NightLog(results.engine).write("Small", 20261120, author="Observer", now=DUSK, **override)
+    results.close()
+    command = [*rapid, "night", "keep", "--camera", "Small", "--link", "keepers", "--json"]
+    for _ in range(2):  # links that exist are no obstacle
+        done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True)
+    assert [exposure["files"] for exposure in json.loads(done.stdout)] == [[str(raws / "light.fits")]]
+    assert [link.readlink() for link in (tmp_path / "keepers").iterdir()] == [raws / "light.fits"]
