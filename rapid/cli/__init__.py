@@ -12,8 +12,8 @@ from rapid.cli.commands import RapidGroup
 from rapid.errors import RapidError
 
 BOARD_ADVICE = {
-    "ConnectionError": "No Redis answers there. `rapid up` prints the URL of its board: give it with --redis or RAPID_REDIS_URL",
-    "TimeoutError": "The board is silent: check that its server and machine run, and that --redis or RAPID_REDIS_URL names it",
+    "ConnectionError": "Redis is not reachable there. `rapid up` prints its URL on the line `board`: pass it with --redis or RAPID_REDIS_URL",
+    "TimeoutError": "Redis does not respond: check that its server and machine are running, and that --redis or RAPID_REDIS_URL names it",
 }
 """What to do, by the class of the board's error."""
 

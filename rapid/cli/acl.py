@@ -15,7 +15,8 @@ def acl(
         Path, typer.Option("--passwords", help="Folder with one password file per role; missing files are created.")
     ],
     cameras: Annotated[
-        list[str] | None, typer.Option("--camera", help="Camera whose board the users may access; may be repeated.")
+        list[str] | None,
+        typer.Option("--camera", help="Camera whose Redis keys the users may access; may be repeated."),
     ] = None,
     roles: Annotated[list[str] | None, typer.Option("--role", help="Only this role; may be repeated.")] = None,
 ) -> None:

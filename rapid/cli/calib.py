@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 calib_app = typer.Typer(help="Build, verify, certify and replace calibs.", no_args_is_help=True)
 
-By = Annotated[str, typer.Option(help="Author of the change; your user name if left out.")]
+By = Annotated[str, typer.Option(help="Author of the change; your user name by default.")]
 
 
 def _matching(stores: Stores, ids: list[str]) -> list[str]:
@@ -59,9 +59,9 @@ def verify(
     data: Data = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print as JSON, in cp_verify's layout.")] = False,
 ) -> None:
-    """Verify calibs again by today's thresholds, or show the verification of exposures. Example: rapid calib verify 2026112000012
+    """Verify calibs again with the current thresholds, or show the verification of exposures. Example: rapid calib verify 2026112000012
 
-    The thresholds are those for the calib's own day. Its state does not change. Exit status: 0 all pass, 1 not all pass.
+    The thresholds are those for the calib's own day. Its state does not change. Exit status: 0 if all pass, otherwise 1.
     """
     from rapid.board.requests.calibs import verify_calibs
 
@@ -124,7 +124,9 @@ def _exposure(
         what = f"under {pipeline}" if pipeline else f"it was processed by {', '.join(others)}"
         raise ConfigurationError("what", f"exposure {exposure} has no verification: {what}") from error
     chosen = results[0].pipeline
-    lines = [f"{exposure} {chosen}: {verdict.outcome.value}, {verdict.n_failed_amps} of {verdict.n_amps} amps failed"]
+    lines = [
+        f"{exposure} {chosen}: {verdict.outcome.value}, {verdict.n_failed_amps} of {verdict.n_amps} amplifiers failed"
+    ]
     for result in results:
         lines += _lines(Verification.from_stored(result.verification), every=every)
     return document, lines, verdict.outcome.is_success
@@ -133,7 +135,7 @@ def _exposure(
 def certify(
     ids: Annotated[list[str], typer.Argument(help="Calib ids; * stands for anything.")],
     override: Annotated[
-        bool, typer.Option("--override", help="Also calibs that did not pass; needs --reason.")
+        bool, typer.Option("--override", help="Also certify calibs that failed verification; needs --reason.")
     ] = False,
     reason: Annotated[str, typer.Option(help="Reason, for the history.")] = "",
     by: By = "",
@@ -191,7 +193,7 @@ def list_(
         str | None, typer.Option(help="Calibs that were certified at an earlier moment [UTC, ISO].")
     ] = None,
     limit: Annotated[
-        int, typer.Option(min=1, max=100_000, help="Longest list; the preferred calib comes first.")
+        int, typer.Option(min=1, max=100_000, help="Maximum number of rows; the preferred calib comes first.")
     ] = 200,
     camera: CameraName = None,
     data: Data = None,
@@ -295,7 +297,7 @@ def show(
         return
     verification = Verification.from_stored(record.verification)
     print(
-        f"  verification: {verification.outcome.value}, {len(verification.failing_amps)} of {len(verification.amps)} amps failed"
+        f"  verification: {verification.outcome.value}, {len(verification.failing_amps)} of {len(verification.amps)} amplifiers failed"
     )
     for line in _lines(verification, every=every):
         print(f"  {line}")

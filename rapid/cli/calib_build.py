@@ -35,20 +35,20 @@ def build(
         str | None, typer.Option(help="GROUPID of the exposures; also of those still to be taken.")
     ] = None,
     detectors: Annotated[
-        str | None, typer.Option(help="A pattern expression; all science detectors if left out.")
+        str | None, typer.Option(help="A pattern expression; all science detectors by default.")
     ] = None,
     config: Annotated[
         list[str] | None, typer.Option("--config", "-c", help="SETTING=VALUE of the build; may be repeated.")
     ] = None,
     wait: Annotated[bool, typer.Option("--wait/--no-wait", help="Wait for the result.")] = True,
-    timeout: Annotated[float, typer.Option(min=0.001, help="Longest wait [s].")] = DEADLINE_S,
+    timeout: Annotated[float, typer.Option(min=0.001, help="Timeout [s].")] = DEADLINE_S,
     camera: CameraName = None,
     redis: Redis = None,
     as_json: AsJson = False,
 ) -> None:
     """Build and verify a calib. Example: rapid calib build bias -e 2026112000001-2026112000020
 
-    A calib that passes is certified, another one is stored as rejected. Exit status: 0 certified, 1 not certified, 3 not finished.
+    A calib that passes is certified; one that fails is stored as rejected. Exit status: 0 certified, 1 not certified, 3 not finished.
     """
     from rapid.board.requests.models import Combine, RequestState
     from rapid.cli.request import read_config

@@ -26,20 +26,29 @@ MAX_SHOWN = 40
 WEEK_S = 7 * 86_400.0
 """Longest time for a request: campaigns wait for the work of the nights."""
 
-campaign_app = typer.Typer(help="Process nights again as backlog; existing results stay.", no_args_is_help=True)
+campaign_app = typer.Typer(help="Reprocess nights as backlog; existing results stay.", no_args_is_help=True)
 
 RunName = Annotated[str, typer.Argument(help="Name of the campaign, and of the run with its results.")]
 
 
 @campaign_app.command("start")
 @options_of(RequestSpec, "pipeline", "detectors", "label")
-@options_of(CampaignSelection, "where", "holes", "of", "exclude", exposures="--exposure -e", image_types="--image-type")
+@options_of(
+    CampaignSelection,
+    "where",
+    "of",
+    "exclude",
+    holes="--missing",
+    exposures="--exposure -e",
+    image_types="--image-type",
+)
 def start(
     run: RunName,
     night: Night,
     exclude_file: Annotated[
         Path | None, typer.Option(help="File with ids or ranges to leave out, one per line; # starts a comment.")
     ] = None,
+    holes_alias: Annotated[bool, typer.Option("--holes", hidden=True)] = False,
     config: Config = None,
     wait: Wait = False,
     timeout: Timeout = WEEK_S,
@@ -52,6 +61,7 @@ def start(
     from rapid.client import make_spec
 
     options["exclude"] = [*(options["exclude"] or []), *_read_ids(exclude_file)]
+    options["holes"] = holes_alias or options["holes"]
     options["label"] = options["label"] or f"campaign {run}"
     spec = make_spec(
         select={"campaign": {"nights": night, **given(CampaignSelection, options)}},
@@ -87,7 +97,7 @@ def resume(
 
 @campaign_app.command("status")
 def status(
-    run: Annotated[str, typer.Argument(help="Name of the campaign; all if left out.")] = "",
+    run: Annotated[str, typer.Argument(help="Name of the campaign; all by default.")] = "",
     camera: CameraName = None,
     redis: Redis = None,
     data: Data = None,

@@ -1,4 +1,4 @@
-"""`rapid campaign holes` and `compare`: missing results, and differences between two runs."""
+"""`rapid campaign missing` and `compare`: missing results, and differences between two runs."""
 
 from dataclasses import asdict
 from pathlib import Path
@@ -29,7 +29,7 @@ def holes_report(
     data: Data = None,
     as_json: AsJson = False,
 ) -> None:
-    """List missing results with their reasons; status 1 if there are any. Example: rapid campaign holes 20261120 --raws /data/raws"""
+    """List missing results with their reasons; status 1 if there are any. Example: rapid campaign missing 20261120 --raws /data/raws"""
     from rapid.board.campaign.holes import find_holes
     from rapid.board.campaign.listings import open_listing
     from rapid.board.campaign.records import read_nights
@@ -55,14 +55,14 @@ def compare(
     before: Annotated[str, typer.Argument(help="Earlier run: prompt, or a campaign.")],
     after: Annotated[str, typer.Argument(help="Later run.")],
     night: Annotated[
-        list[str] | None, typer.Option("--night", "-n", help="Night or range; the nights of the campaign if left out.")
+        list[str] | None, typer.Option("--night", "-n", help="Night or range; the nights of the campaign by default.")
     ] = None,
     tolerances: Annotated[
-        Path | None, typer.Option(help="Allowed differences, YAML, as for `rapid replay check`; 0.1 % if left out.")
+        Path | None, typer.Option(help="Allowed differences, YAML, as for `rapid replay check`; 0.1 % by default.")
     ] = None,
     rel: Annotated[
         float | None,
-        typer.Option(min=0.0, help="Allowed difference, as a fraction of the earlier value; 0.001 if left out."),
+        typer.Option(min=0.0, help="Allowed difference, as a fraction of the earlier value; 0.001 by default."),
     ] = None,
     html: Annotated[Path | None, typer.Option(help="Also write the report as an HTML page.")] = None,
     camera: CameraName = None,
@@ -98,7 +98,7 @@ def compare(
     else:
         print(render_text(report).replace("the replay", f"run {after}", 1))
         if verdicts:
-            print(f"\nverdicts: the same word on {len(verdicts) - len(other)} of {len(verdicts)} exposures")
+            print(f"\nverdicts: the same grade for {len(verdicts) - len(other)} of {len(verdicts)} exposures")
         for pair in other:
             print(f"{pair.exposure_id}\n  {before}: {pair.before}\n  {after}: {pair.after}")
     if not report.is_good:
@@ -124,5 +124,6 @@ def _holes_text(report: "HolesReport") -> str:
 
 def add_reports(campaign_app: typer.Typer) -> None:
     """Add the commands."""
-    campaign_app.command("holes")(holes_report)
+    campaign_app.command("missing")(holes_report)
+    campaign_app.command("holes", hidden=True)(holes_report)
     campaign_app.command("compare")(compare)

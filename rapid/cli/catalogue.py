@@ -30,7 +30,7 @@ def make(
     mag: Annotated[list[str], typer.Option(help="BAND=COLUMN of magnitudes; may be repeated.")],
     ra: Annotated[str, typer.Option(help="Column of the right ascension, ICRS [deg].")] = "ra",
     dec: Annotated[str, typer.Option(help="Column of the declination, ICRS [deg].")] = "dec",
-    name: Annotated[str | None, typer.Option(help="Name of the catalogue; the table's name if left out.")] = None,
+    name: Annotated[str | None, typer.Option(help="Name of the catalogue; the table's name by default.")] = None,
 ) -> None:
     """Cut a table of stars with AB magnitudes into the tiles that payload `quality` reads.
 
@@ -109,7 +109,7 @@ def show(
     ra: Annotated[float | None, typer.Option(help="Show stars around this position [deg].")] = None,
     dec: Annotated[float | None, typer.Option(help="Show stars around this position [deg].")] = None,
     radius: Annotated[float, typer.Option(min=0.0, max=10.0, help="Radius [deg].")] = 0.05,
-    band: Annotated[str | None, typer.Option(help="Band; the catalogue's first if left out.")] = None,
+    band: Annotated[str | None, typer.Option(help="Band; the catalogue's first by default.")] = None,
     as_json: AsJson = False,
 ) -> None:
     """Show a catalogue, and its stars around a position. Example: rapid catalogue show /data/monster --ra 60 --dec -30"""

@@ -14,9 +14,9 @@ from rapid.cli.output import print_json
 from rapid.cli.stores import Stores
 from rapid.errors import ConfigurationError, RapidError
 
-Namespace = Annotated[str, typer.Option(help="Namespace of the pods; the pod's own or the kubeconfig's if left out.")]
+Namespace = Annotated[str, typer.Option(help="Namespace of the pods; the pod's own or the kubeconfig's by default.")]
 Context = Annotated[str, typer.Option(help="Context of the kubeconfig.")]
-Timeout = Annotated[float, typer.Option(help="Longest wait [s].", min=1)]
+Timeout = Annotated[float, typer.Option(help="Timeout [s].", min=1)]
 
 cluster_app = typer.Typer(help="Manage the roles as pods on Kubernetes.", no_args_is_help=True)
 
@@ -48,11 +48,11 @@ def status(
     context: Context = "",
     as_json: AsJson = False,
 ) -> None:
-    """Show groups, pods, and their workers as the board knows them.
+    """Show groups, pods, and the state of their workers.
 
     Example: rapid cluster status --camera LSSTCam --redis redis://rapid-valkey:6379/0
 
-    Exit status 1 if a pod is not ready, the board does not hear a worker, or a detector has no worker.
+    Exit status 1 if a pod is not ready, a worker sends no heartbeat, or a detector has no worker.
     """
     from rapid.definitions.patterns.pattern import parse_pattern
     from rapid.system.cluster.status import join_status
@@ -99,12 +99,14 @@ def _status_text(found: Any, names: dict[int, str]) -> list[str]:
             f"{row.pod.name:32} {row.pod.phase:9} {ready:5} {row.pod.restarts:>8}  {state:8} {heard:>6}  {rest}".rstrip()
         )
     if found.strangers:
-        lines.append(f"workers on the board without a pod here: {', '.join(found.strangers)}")
+        lines.append(f"registered workers without a pod here: {', '.join(found.strangers)}")
     if found.unowned:
         lines.append(f"detectors without a worker: {', '.join(names.get(n, str(n)) for n in found.unowned)}")
     if found.board_error:
-        lines.append(f"the board did not answer: {found.board_error}")
-        lines.append(f"from a desk: kubectl -n {found.namespace} port-forward service/rapid-valkey 6379, and --redis")
+        lines.append(f"Redis did not respond: {found.board_error}")
+        lines.append(
+            f"from outside the cluster: kubectl -n {found.namespace} port-forward service/rapid-valkey 6379, and --redis"
+        )
     return lines
 
 
@@ -143,7 +145,7 @@ def restart(
     context: Context = "",
     timeout: Timeout = 1800.0,
 ) -> None:
-    """Replace a group's pods, a few at a time; each first finishes its job or gives it back.
+    """Replace a group's pods, a few at a time; each first finishes or releases its job.
 
     Example: rapid cluster restart science
     """
@@ -164,7 +166,7 @@ def drain(
     context: Context = "",
     timeout: Timeout = 300.0,
 ) -> None:
-    """Evict pods, as their disruption budgets allow; each first finishes its job or gives it back.
+    """Evict pods, as their disruption budgets allow; each first finishes or releases its job.
 
     Example: rapid cluster drain --node summit-node-7
 
@@ -193,7 +195,7 @@ def rollout(
     camera: CameraName = None,
     redis: Redis = None,
     exposures: Annotated[int, typer.Option(min=0, help="Number of exposures to compare; 0 for no comparison.")] = 5,
-    watch: Annotated[float, typer.Option(min=1, help="Longest wait for these exposures [s].")] = 900.0,
+    watch: Annotated[float, typer.Option(min=1, help="Timeout for these exposures [s].")] = 900.0,
     namespace: Namespace = "",
     context: Context = "",
     timeout: Timeout = 1800.0,
@@ -247,12 +249,12 @@ def rollout(
 
 @cluster_app.command()
 def elastic(
-    policy: Annotated[Path | None, typer.Option(help="YAML list of size policies; a built-in one if left out.")] = None,
+    policy: Annotated[Path | None, typer.Option(help="YAML list of size policies; a built-in one by default.")] = None,
     camera: CameraName = None,
     redis: Redis = None,
     interval: Annotated[float, typer.Option(min=1, help="Time between two decisions [s].")] = 15.0,
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Explain the decisions, but change nothing.")] = False,
-    once: Annotated[bool, typer.Option("--once", help="Make one decision, then end.")] = False,
+    once: Annotated[bool, typer.Option("--once", help="Make one decision, then exit.")] = False,
     namespace: Namespace = "",
     context: Context = "",
 ) -> None:
@@ -260,7 +262,7 @@ def elastic(
 
     Example: rapid cluster elastic --dry-run --once
 
-    Prints the reason for each decision. Changes nothing while the board or the Kubernetes API does not answer.
+    Prints the reason for each decision. Changes nothing while Redis or the Kubernetes API is unreachable.
     """
     from rapid.system.elastic import default_policies, read_policies, run_elastic
 
@@ -297,12 +299,12 @@ def plan(
         typer.Option(
             min=0.1,
             max=86_400,
-            help="Longest time to the summary for 99 % of the exposures [s]; half the cadence if left out.",
+            help="Maximum time to the summary for 99 % of the exposures [s]; half the cadence by default.",
         ),
     ] = None,
     workers: Annotated[
         int | None,
-        typer.Option(min=1, max=10_000, help="Number of workers; the smallest sufficient number if left out."),
+        typer.Option(min=1, max=10_000, help="Number of workers; the smallest sufficient number by default."),
     ] = None,
     node_cores: Annotated[int, typer.Option(min=1, help="Cores of a node.")] = 32,
     node_memory: Annotated[float, typer.Option(min=1, help="Memory of a node [GB].")] = 128.0,
@@ -311,7 +313,7 @@ def plan(
         typer.Option(min=0, max=86_400, help="Time from the failure of a node until its pods work elsewhere [s]."),
     ] = 340.0,
     measured: Annotated[
-        str, typer.Option(help="Results store to read the costs of jobs from; built-in ones if left out.")
+        str, typer.Option(help="Results store to read the costs of jobs from; built-in ones by default.")
     ] = "",
     pipeline: Annotated[str, typer.Option(help="Pipeline to plan for.")] = "quicklook",
     as_json: AsJson = False,

@@ -1,6 +1,6 @@
 """The commands of `rapid`, and where each is defined. A module is loaded when its command is used.
 
-A new command needs a line here.
+A new command needs a line in `COMMANDS`, and its name in `SECTIONS`.
 """
 
 import sys
@@ -27,19 +27,19 @@ COMMANDS = {
     "judge": CommandEntry("Grade the exposures in files or folders.", "rapid.cli.judge:judge"),
     "demo": CommandEntry("Play a simulated night through the whole system and watch it.", "replay.commands.demo:demo"),
     "process": CommandEntry("Run a pipeline on raws and print the results.", "rapid.cli.process:process"),
-    "status": CommandEntry("Show the newest verdict, or where a picture is.", "rapid.cli.status:status"),
+    "status": CommandEntry("Show the newest verdict and what needs attention.", "rapid.cli.status:status"),
     "alerts": CommandEntry("Show alerts, try rules for them, send a test.", "rapid.cli.alerts:alerts_app"),
     "jobs": CommandEntry("List and retry failed jobs.", "rapid.cli.jobs:jobs_app"),
     "night": CommandEntry("Print the report and the log of a night.", "rapid.cli.night:night_app"),
     "control": CommandEntry("Show and change how the next exposures are processed.", "rapid.cli.control:control_app"),
     "exclude": CommandEntry("Exclude bad detectors, amps and exposures.", "rapid.cli.exclude:exclude_app"),
     "request": CommandEntry("Request work on chosen exposures.", "rapid.cli.request:request_app"),
-    "campaign": CommandEntry("Process whole nights again.", "rapid.cli.campaign:campaign_app"),
+    "campaign": CommandEntry("Reprocess whole nights.", "rapid.cli.campaign:campaign_app"),
     "visit": CommandEntry("Announce exposures, so that workers load calibs early.", "rapid.cli.visit:visit"),
     "calib": CommandEntry("Build, verify, certify and replace calibs.", "rapid.cli.calib:calib_app"),
     "catalogue": CommandEntry("Make reference catalogues, for zero points.", "rapid.cli.catalogue:app"),
     "template": CommandEntry("Make sky templates, for difference images.", "rapid.cli.template:app"),
-    "sinks": CommandEntry("Show metrics on their way to InfluxDB and Sasquatch.", "rapid.cli.sinks:sinks_app"),
+    "sinks": CommandEntry("Show and retry deliveries to other systems.", "rapid.cli.sinks:sinks_app"),
     "replay": CommandEntry("Simulate, record, play and compare nights.", "replay.cli:replay_app"),
     "camera": CommandEntry("Show a camera, or describe a new one.", "rapid.cli.facts:camera"),
     "pipeline": CommandEntry("Show a pipeline, its payloads and their settings.", "rapid.cli.facts:pipeline"),
@@ -48,14 +48,22 @@ COMMANDS = {
     "acl": CommandEntry("Print an ACL file for Redis or Valkey.", "rapid.cli.acl:acl"),
     "warm-up": CommandEntry("Compile all kernels before the first use.", "rapid.cli.warm_up:warm_up"),
     "cluster": CommandEntry("Manage the roles as pods on Kubernetes.", "rapid.cli.cluster:cluster_app"),
-    "head": CommandEntry("Run a head: find raws and post their jobs.", "rapid.cli.roles:head"),
+    "head": CommandEntry("Run a head: find raws and enqueue their jobs.", "rapid.cli.roles:head"),
     "worker": CommandEntry("Run a worker: process jobs.", "rapid.cli.roles:worker"),
     "gather": CommandEntry("Run a gather: make focal-plane summaries.", "rapid.cli.roles:gather"),
     "display": CommandEntry("Run the display: the web pages.", "rapid.cli.roles:display"),
     "publish": CommandEntry("Publish results to RubinTV, ConsDB and others.", "rapid.cli.publish:publish"),
     "ingest": CommandEntry("Ingest raws into a Butler repository.", "rapid.cli.ingest:ingest"),
 }
-"""In the order of `rapid --help`: commands for people first, roles last."""
+
+SECTIONS = {
+    "Observing": ("up", "judge", "demo", "status", "alerts", "night", "camera"),
+    "Calibration": ("calib", "exclude", "catalogue", "template"),
+    "Processing": ("process", "request", "campaign", "control", "jobs", "pipeline", "patterns", "visit"),
+    "Operations": ("config", "cluster", "sinks", "replay", "acl", "warm-up"),
+    "Roles": ("head", "worker", "gather", "display", "publish", "ingest"),
+}
+"""The commands under each heading of `rapid --help`."""
 
 
 class WrappingGroup(TyperGroup):
@@ -68,8 +76,15 @@ class WrappingGroup(TyperGroup):
     def format_commands(self, ctx: Any, formatter: Any) -> None:
         """Write the list of commands that ``--help`` shows."""
         del ctx
-        with formatter.section("Commands"):
-            formatter.write_dl([(name, self.summary_of(name)) for name in self.commands])
+        sections = {heading: names for heading, names in self.list_sections().items() if names}
+        width = max((len(name) for names in sections.values() for name in names), default=0)
+        for heading, names in sections.items():
+            with formatter.section(heading):
+                formatter.write_dl([(name.ljust(width), self.summary_of(name)) for name in names])
+
+    def list_sections(self) -> dict[str, list[str]]:
+        """Return the names of the commands under each heading. Former spellings are hidden."""
+        return {"Commands": [name for name, command in self.commands.items() if not command.hidden]}
 
 
 def add_command(app: typer.Typer, name: str) -> None:
@@ -126,6 +141,12 @@ class RapidGroup(WrappingGroup):
     def __init__(self, *, commands: Any = None, **others: Any) -> None:
         super().__init__(commands={}, **others)
         self.commands = CommandsByName(commands or {})
+
+    def list_sections(self) -> dict[str, list[str]]:
+        """Return the names of the commands under each heading; those that other programs add come last."""
+        sections = {heading: [name for name in names if name in self.commands] for heading, names in SECTIONS.items()}
+        listed = {name for names in SECTIONS.values() for name in names}
+        return sections | {"Other commands": [name for name in self.commands if name not in listed]}
 
     def summary_of(self, name: str) -> str:
         """Return a command's line in `COMMANDS`."""

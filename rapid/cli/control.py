@@ -182,7 +182,7 @@ def set_(
         list[str] | None,
         typer.Argument(help="FIELD=VALUE, dotted; an empty VALUE sets the default. guaranteed+=ID adds an exposure."),
     ] = None,
-    reason: Annotated[str, typer.Option("--reason", "-m", help="Why, for the audit log.")] = "",
+    reason: Annotated[str, typer.Option("--reason", "-m", help="Reason, for the audit log.")] = "",
     file: Annotated[Path | None, typer.Option("--file", "-f", help="YAML or JSON with fields to change.")] = None,
     if_version: Annotated[
         int | None, typer.Option(min=0, help="Refuse the change if the state has another version.")
@@ -245,7 +245,7 @@ def _change(
 
 @control_app.command("history")
 def history(
-    limit: Annotated[int, typer.Option(min=1, max=500, help="How many, newest first.")] = 20,
+    limit: Annotated[int, typer.Option(min=1, max=500, help="Maximum number of changes, newest first.")] = 20,
     camera: CameraName = None,
     redis: Redis = None,
     as_json: AsJson = False,

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from rapid.stores.exclusions.models import Exclusion
 
 exclude_app = typer.Typer(
-    help="Exclude bad detectors, amps and exposures. They never count as missing.", no_args_is_help=True
+    help="Exclude bad detectors, amplifiers and exposures. They never count as missing.", no_args_is_help=True
 )
 
 
@@ -58,21 +58,21 @@ def next_exposure(stores: Stores) -> datetime:
 @exclude_app.command("add")
 def add(
     targets: Annotated[
-        list[str], typer.Argument(help="Detectors (R22_S11 or 94), amps (R22_S11/C00), or whole rafts (R22).")
+        list[str], typer.Argument(help="Detectors (R22_S11 or 94), amplifiers (R22_S11/C00), or whole rafts (R22).")
     ],
     reason: Annotated[str, typer.Option(help="Reason; shown with the detector.")],
     valid_from: Annotated[
-        str, typer.Option("--from", help="Start: a time or observing day (20261120); the next exposure if left out.")
+        str, typer.Option("--from", help="Start: a time or observing day (20261120); the next exposure by default.")
     ] = "",
     valid_to: Annotated[
-        str, typer.Option("--to", help="End: a time, or the last observing day; no end if left out.")
+        str, typer.Option("--to", help="End: a time, or the last observing day; no end by default.")
     ] = "",
     camera: CameraName = None,
     redis: Redis = None,
     data: Data = None,
     as_json: AsJson = False,
 ) -> None:
-    """Exclude detectors or amps. Example: rapid exclude add R22_S11 R01_S00/C07 --reason 'noisy'"""
+    """Exclude detectors or amplifiers. Example: rapid exclude add R22_S11 R01_S00/C07 --reason 'noisy'"""
     from rapid.stores.exclusions.decide import parse_bound, parse_targets
     from rapid.stores.exclusions.store import ExclusionStore
 
@@ -93,9 +93,7 @@ def add(
 @exclude_app.command("end")
 def end(
     which: Annotated[list[str], typer.Argument(help="Numbers from `rapid exclude list`, or names: R22_S11.")],
-    at: Annotated[
-        str, typer.Option(help="End: a time, or the last observing day; the next exposure if left out.")
-    ] = "",
+    at: Annotated[str, typer.Option(help="End: a time, or the last observing day; the next exposure by default.")] = "",
     undo: Annotated[bool, typer.Option("--undo", help="Remove the exclusion for all times: it was a mistake.")] = False,
     reason: Annotated[str, typer.Option(help="Reason, for the history.")] = "",
     camera: CameraName = None,

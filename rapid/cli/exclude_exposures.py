@@ -23,10 +23,10 @@ MAX_SHOWN = 60
 Reason = Annotated[str, typer.Option(help="Reason; shown with the exposure.")]
 FirstDay = Annotated[
     int | None,
-    typer.Option("--from", parser=read_day, metavar="DAY", help="First observing day (20261120); today's if left out."),
+    typer.Option("--from", parser=read_day, metavar="DAY", help="First observing day (20261120); today's by default."),
 ]
 LastDay = Annotated[
-    int | None, typer.Option("--to", parser=read_day, metavar="DAY", help="Last observing day; no end if left out.")
+    int | None, typer.Option("--to", parser=read_day, metavar="DAY", help="Last observing day; no end by default.")
 ]
 
 rule_app = typer.Typer(help="Exclude exposures from builds by rules on metrics.", no_args_is_help=True)
@@ -82,7 +82,7 @@ def exposure(
         )
         unknown = known.why_unknown(named, now=stores.now)
         if unknown is not None:
-            raise ConfigurationError("exposures", f"{unknown} (--force excludes it all the same)")
+            raise ConfigurationError("exposures", f"{unknown} (--force excludes it anyway)")
     made = BadExposureStore(stores.results.engine).exclude(
         stores.camera.name,
         listed,

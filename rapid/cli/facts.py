@@ -19,7 +19,7 @@ def camera(
     name: Annotated[
         str,
         typer.Argument(
-            help="Name, alias, or path of a YAML file; 'new' describes one from raws. Lists all cameras if left out."
+            help="Name, alias, or path of a YAML file; 'new' describes one from raws. Lists all cameras by default."
         ),
     ] = "",
     as_json: Annotated[bool, typer.Option("--json", help="Print the whole definition as JSON.")] = False,
@@ -27,7 +27,7 @@ def camera(
     raws: Annotated[list[Path] | None, typer.Argument(help="After 'new': raws of the new camera.")] = None,
     new_name: Annotated[str, typer.Option("--name", help="After 'new': its name; default: from INSTRUME.")] = "",
 ) -> None:
-    """Show a camera: its detectors and amps. Example: rapid camera LSSTCam --plot focal_plane.png
+    """Show a camera: its detectors and amplifiers. Example: rapid camera LSSTCam --plot focal_plane.png
 
     Describe a new camera from the headers of its raws: rapid camera new night/*.fits
     """
@@ -77,7 +77,7 @@ def _describe_new(name: str, raws: list[Path], new_name: str) -> None:
 
 
 def pipeline(
-    name: Annotated[str, typer.Argument(help="Name of a pipeline; lists all if left out.")] = "",
+    name: Annotated[str, typer.Argument(help="Name of a pipeline; lists all by default.")] = "",
     as_json: AsJson = False,
 ) -> None:
     """Show a pipeline: its payloads and their settings. Example: rapid pipeline quicklook"""

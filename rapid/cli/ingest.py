@@ -83,11 +83,12 @@ def status(camera: CameraName = None, redis: Redis = None) -> None:
         raise typer.Exit(1)
 
 
-@ingest.command()
+@ingest.command("failed")
+@ingest.command("aside", hidden=True)
 def aside(camera: CameraName = None, redis: Redis = None, json_: AsJson = False) -> None:
     """List files that could not be ingested, and why.
 
-    Example: rapid ingest aside --camera LSSTCam
+    Example: rapid ingest failed --camera LSSTCam
     """
     from rapid.ingest.store import get_set_aside
 
@@ -104,7 +105,7 @@ def aside(camera: CameraName = None, redis: Redis = None, json_: AsJson = False)
 @ingest.command()
 def retry(
     uris: Annotated[list[str] | None, typer.Argument(help="Files to retry.")] = None,
-    all_: Annotated[bool, typer.Option("--all", help="All files in the list of `rapid ingest aside`.")] = False,
+    all_: Annotated[bool, typer.Option("--all", help="All files in the list of `rapid ingest failed`.")] = False,
     camera: CameraName = None,
     redis: Redis = None,
 ) -> None:
@@ -134,9 +135,9 @@ def wait(
         int, typer.Argument(parser=read_exposure, metavar="EXPOSURE", help="Exposure, e.g. 2026112000123.")
     ],
     detectors: Annotated[
-        str | None, typer.Option(help="Detectors to wait for, as a pattern or a list; any one if left out.")
+        str | None, typer.Option(help="Detectors to wait for, as a pattern or a list; any one by default.")
     ] = None,
-    timeout_s: Annotated[float, typer.Option(min=0, help="Longest wait [s].")] = 60.0,
+    timeout_s: Annotated[float, typer.Option(min=0, help="Timeout [s].")] = 60.0,
     camera: CameraName = None,
     redis: Redis = None,
 ) -> None:

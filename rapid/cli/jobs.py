@@ -17,7 +17,7 @@ def failed(
     camera: CameraName = None,
     redis: Redis = None,
     as_json: AsJson = False,
-    limit: Annotated[int, typer.Option(min=1, help="Longest list.")] = 50,
+    limit: Annotated[int, typer.Option(min=1, help="Maximum number of rows.")] = 50,
 ) -> None:
     """List failed jobs, newest first."""
     with open_board(camera, redis) as board:

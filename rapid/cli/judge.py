@@ -31,7 +31,7 @@ def judge(
     as_csv: Annotated[bool, typer.Option("--csv", help="Print CSV.")] = False,
     as_json: Annotated[bool, typer.Option("--json", help="Print JSON, with the whole verdicts.")] = False,
     keep: Annotated[
-        bool, typer.Option("--keep", help="Print only the files worth keeping: those of exposures that are not Bad.")
+        bool, typer.Option("--keep", help="Print only the files worth keeping: the Good and the Usable ones.")
     ] = False,
     null: Annotated[
         bool, typer.Option("--null", "-0", help="As --keep, but end each file name with NUL, for xargs -0.")

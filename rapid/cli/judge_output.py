@@ -29,6 +29,8 @@ COLUMNS = (
 ERROR, SKIPPED = "error", "skipped"
 """The ``grade`` of a file that cannot be judged, and of a second copy of an exposure."""
 
+KEPT_GRADES = (Judgement.GOOD, Judgement.USABLE)
+
 Row = dict[str, Any]
 
 
@@ -192,7 +194,7 @@ class JsonOutput(Output):
 
 
 class KeepOutput(Output):
-    """Prints the exact names of the files whose exposures are not Bad, each followed by a terminator."""
+    """Prints the exact names of the files whose exposures are Good or Usable, each followed by a terminator."""
 
     def __init__(self, *, terminator: bytes, sky_only: bool) -> None:
         super().__init__(sky_only=sky_only)
@@ -205,10 +207,9 @@ class KeepOutput(Output):
         return super().has_errors or self._has_unlisted_name
 
     def _print(self, row: Row) -> None:
-        if row["error"]:
-            print_note(f"{row['file']}: {row['cause']}")
-            return
-        for name in row["files"] if row["grade"] != Judgement.BAD.value else ():
+        if row["grade"] not in {*KEPT_GRADES, Judgement.BAD}:
+            print_note(f"{row['file']} is not listed ({_grade_title(row['grade'])}): {row['cause']}")
+        for name in row["files"] if row["grade"] in KEPT_GRADES else ():
             if self._terminator in os.fsencode(name):
                 self._has_unlisted_name = True
                 print_note(f"{name} is worth keeping, but its name contains a line break; use --null")

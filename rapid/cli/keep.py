@@ -28,7 +28,7 @@ class Grade(StrEnum):
 
 def keep(
     day_obs: Annotated[
-        int | None, typer.Argument(parser=read_day, metavar="DAY_OBS", help="Observing day; the newest if left out.")
+        int | None, typer.Argument(parser=read_day, metavar="DAY_OBS", help="Observing day; the newest by default.")
     ] = None,
     grades: Annotated[
         list[Grade] | None, typer.Option("--grade", help="Grade to keep; may be repeated. Default: good and usable.")

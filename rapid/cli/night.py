@@ -95,7 +95,7 @@ def log(
 @night_app.command("verdicts")
 def verdicts(
     day_obs: Annotated[
-        int | None, typer.Argument(parser=read_day, metavar="DAY_OBS", help="Observing day; all nights if left out.")
+        int | None, typer.Argument(parser=read_day, metavar="DAY_OBS", help="Observing day; all nights by default.")
     ] = None,
     accepted: Annotated[
         bool, typer.Option("--accepted", help="Also list verdicts that observers agreed with.")
@@ -107,7 +107,7 @@ def verdicts(
     camera: CameraName = None,
     data: Data = None,
 ) -> None:
-    """Print the verdicts that observers corrected: who, when, why. Example: rapid night verdicts --csv > verdicts.csv"""
+    """Print the observer overrides with author, time and reason. Example: rapid night verdicts --csv > verdicts.csv"""
     from rapid.stores.nightlog.corrections import observer_verdicts, verdicts_as_csv
 
     with Stores(camera, data=data) as stores:

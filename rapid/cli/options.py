@@ -13,7 +13,7 @@ def path(text: str) -> Path:
     return Path(text)
 
 
-Redis = Annotated[str | None, typer.Option("--redis", help="URL of the board's Redis or Valkey [RAPID_REDIS_URL].")]
+Redis = Annotated[str | None, typer.Option("--redis", help="URL of the Redis or Valkey server [RAPID_REDIS_URL].")]
 CameraName = Annotated[str | None, typer.Option("--camera", help="Camera [RAPID_CAMERA].")]
 Data = Annotated[Path | None, typer.Option(parser=path, help="Folder of results, products, calibs [RAPID_DATA].")]
 Raws = Annotated[str | None, typer.Option("--raws", help="Where raws arrive: a directory or s3:// [RAPID_RAWS].")]
@@ -21,11 +21,11 @@ Host = Annotated[
     str | None, typer.Option("--host", help="Address of the display; 0.0.0.0 for other computers [RAPID_HOST].")
 ]
 Port = Annotated[int | None, typer.Option("--port", help="Port of the display, 0 for a free one [RAPID_PORT].")]
-Name = Annotated[str | None, typer.Option("--name", help="Name of this process on the board [RAPID_NAME].")]
+Name = Annotated[str | None, typer.Option("--name", help="Unique name of this process [RAPID_NAME].")]
 MetricsPort = Annotated[int | None, typer.Option(help="Port of /metrics, /healthz, /readyz [RAPID_METRICS_PORT].")]
 AsJson = Annotated[bool, typer.Option("--json", help="Print as JSON.")]
-Timeout = Annotated[float, typer.Option("--timeout", min=0.001, help="Longest wait [s].")]
-Wait = Annotated[bool, typer.Option("--wait", help="Wait for the end.")]
+Timeout = Annotated[float, typer.Option("--timeout", min=0.001, help="Timeout [s].")]
+Wait = Annotated[bool, typer.Option("--wait", help="Wait until it has finished.")]
 
 
 def read_day(text: int | str) -> int:

@@ -16,7 +16,7 @@ def patterns(
     expression: Annotated[
         list[str] | None,
         typer.Argument(
-            help="A name, or an expression such as 'ccd_checkerboard & e2v | R22'; lists all names if left out."
+            help="A name, or an expression such as 'ccd_checkerboard & e2v | R22'; lists all names by default."
         ),
     ] = None,
     camera: Annotated[

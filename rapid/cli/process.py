@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 def process(
     files: Annotated[list[Path], typer.Argument(help="Raws: FITS files, also compressed ones.")],
     pipeline: Annotated[
-        str | None, typer.Option("--pipeline", "-p", help="Pipeline; chosen by image type if left out.")
+        str | None, typer.Option("--pipeline", "-p", help="Pipeline; chosen by image type by default.")
     ] = None,
     as_json: Annotated[
         bool,
@@ -31,8 +31,9 @@ def process(
     write_images: Annotated[
         Path | None, typer.Option(help="Write the images as FITS, and files of the payloads, to this folder.")
     ] = None,
-    camera: Annotated[str | None, typer.Option(help="Camera of the raws; any if left out.")] = None,
+    camera: Annotated[str | None, typer.Option(help="Camera of the raws; any by default.")] = None,
     calibs: Annotated[Path | None, typer.Option(help="Data folder of `rapid up` with certified calibs.")] = None,
+    verbose: Annotated[bool, typer.Option("--verbose", "-v", help="Print all numbers, with their names.")] = False,
 ) -> None:
     """Run a pipeline on raws and print the results.
 
@@ -72,7 +73,7 @@ def process(
 
             _report({"file": uri, "error": describe_error(error)}, as_json=as_json)
             continue
-        _report({"file": uri, **run.result.model_dump(mode="json")}, as_json=as_json)
+        _report({"file": uri, **run.result.model_dump(mode="json")}, as_json=as_json, verbose=verbose)
     if failed:
         raise typer.Exit(1)
 
@@ -163,19 +164,16 @@ def read_file(path: Path) -> bytes:
         raise StoreError(f"{path} cannot be read: {error.strerror}") from error
 
 
-def _report(document: dict[str, Any], *, as_json: bool) -> None:
+def _report(document: dict[str, Any], *, as_json: bool, verbose: bool = False) -> None:
     if as_json or not sys.stdout.isatty():
         print_json(document)
         return
     if "error" in document:
         print(f"{document['file']}: {document['error']['message']}  [{document['error']['code']}]")
         return
-    print(
-        f"{document['exposure']} {document['detector_name']} {document['image_type']} {document['pipeline']} "
-        f"({document['timings']['total_s']:.2f} s): {', '.join(document['provenance']['applied'])}"
-    )
-    for name, value in sorted(document["metrics"].items()):
-        print(f"    {name:36} {value:.6g}" if isinstance(value, float) else f"    {name:36} {value}")
+    from rapid.cli.process_table import format_result
+
+    print(format_result(document, verbose=verbose))
 
 
 def calibs_of(data: Path) -> Any:

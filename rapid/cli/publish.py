@@ -31,11 +31,13 @@ def publish(
         typer.Option(
             parser=read_day,
             metavar="DAY",
-            help="Publish this past night to RubinTV's bucket, then end; needs no board.",
+            help="Publish this past night to RubinTV's bucket, then exit; needs no Redis.",
         ),
     ] = None,
-    timeout_s: Annotated[float, typer.Option(min=1, help="With --night: longest time [s].")] = 600.0,
-    status: Annotated[bool, typer.Option("--status", help="Print the state of publishing, as JSON, then end.")] = False,
+    timeout_s: Annotated[float, typer.Option(min=1, help="With --night: timeout [s].")] = 600.0,
+    status: Annotated[
+        bool, typer.Option("--status", help="Print the state of publishing, as JSON, then exit.")
+    ] = False,
 ) -> None:
     """Publish results to RubinTV, ConsDB and metric sinks, until stopped.
 
@@ -58,7 +60,9 @@ def publish(
     if status:
         publish_status = asyncio.run(read_status(settings))
         if publish_status is None:
-            print(f"rapid: no publish role has told how it stands: none runs for {settings.camera}", file=sys.stderr)
+            print(
+                f"rapid: no publish role has reported its state: none is running for {settings.camera}", file=sys.stderr
+            )
             raise typer.Exit(1)
         print_json(publish_status)
         return

@@ -42,7 +42,9 @@ def open_client(camera: str | None, redis: str | None) -> "Iterator[RapidClient]
 
 
 @request_app.command("submit")
-@options_of(RequestSpec, "analysis", "pipeline", "detectors", "combine", "priority", "when_whole", "on_missing")
+@options_of(
+    RequestSpec, "analysis", "pipeline", "detectors", "combine", "priority", "on_missing", when_whole="--when-complete"
+)
 @options_of(
     RequestSpec,
     "guaranteed",
@@ -63,17 +65,19 @@ def submit(
     next_n: Annotated[int | None, typer.Option("--next", help="The next N exposures.")] = None,
     image_type: Annotated[str | None, typer.Option(help="With --next or --group: only this image type.")] = None,
     count: Annotated[
-        int | None, typer.Option("--count", help="With --group: number of exposures; MAXINDEX if left out.")
+        int | None, typer.Option("--count", help="With --group: number of exposures; MAXINDEX by default.")
     ] = None,
     sequence: Annotated[
         int | None, typer.Option(help="All exposures of the sequence that this one belongs to.")
     ] = None,
     begin: Annotated[
-        str | None, typer.Option("--from", help="With --analysis: 2026-11-21T03:00 (UTC), or 2h ago; 30m if left out.")
+        str | None, typer.Option("--from", help="With --analysis: 2026-11-21T03:00 (UTC), or 2h ago; 30m by default.")
     ] = None,
-    end: Annotated[str | None, typer.Option("--to", help="With --analysis: the end; now if left out.")] = None,
+    end: Annotated[str | None, typer.Option("--to", help="With --analysis: the end; now by default.")] = None,
     config: Config = None,
-    anew: Annotated[bool, typer.Option("--anew", help="Process again instead of using existing results.")] = False,
+    reprocess: Annotated[bool, typer.Option("--reprocess", help="Do not reuse existing results.")] = False,
+    anew: Annotated[bool, typer.Option("--anew", hidden=True)] = False,
+    when_whole_alias: Annotated[bool, typer.Option("--when-whole", hidden=True)] = False,
     wait: Wait = False,
     timeout: Timeout = 3600.0,
     camera: CameraName = None,
@@ -88,13 +92,15 @@ def submit(
 
     Process a group when it is complete, or report after two minutes what is missing:
 
-    rapid request submit --group 2026-11-20T23:12:01.123 --when-whole --arrival-timeout 120 --wait
+    rapid request submit --group 2026-11-20T23:12:01.123 --when-complete --arrival-timeout 120 --wait
     """
     from rapid.board.requests.reading import read_json
     from rapid.client import make_spec
     from rapid.errors import BadRequestError
 
-    fields = given(RequestSpec, options) | given(Selection, options) | ({"reuse": False} if anew else {})
+    fields = given(RequestSpec, options) | given(Selection, options) | ({"reuse": False} if reprocess or anew else {})
+    if when_whole_alias:
+        fields["when_whole"] = True
     if sequence is not None:
         fields["sequence"] = sequence
     if begin or end:
@@ -140,7 +146,7 @@ def wait(
 def list_requests(
     refused: Annotated[bool, typer.Option("--refused", help="Only refused requests, with the reason.")] = False,
     state: Annotated[str | None, typer.Option(help="Only this state: running, done, ...")] = None,
-    limit: Annotated[int, typer.Option(min=1, max=5000, help="Longest list.")] = 30,
+    limit: Annotated[int, typer.Option(min=1, max=5000, help="Maximum number of rows.")] = 30,
     camera: CameraName = None,
     redis: Redis = None,
     as_json: AsJson = False,

@@ -43,7 +43,7 @@ def head(
     name: Name = None,
     metrics_port: MetricsPort = None,
 ) -> None:
-    """Run a head: find raws and post their jobs. A second head stands by."""
+    """Run a head: find raws and enqueue their jobs. A second head stands by."""
     run_role("run:run_head", raws=raws, camera=camera, redis_url=redis, data=data, name=name, metrics_port=metrics_port)
 
 
@@ -53,7 +53,7 @@ def worker(
     data: Data = None,
     name: Name = None,
     pools: Annotated[str | None, typer.Option(help="Pools whose jobs it takes, by preference [RAPID_POOLS].")] = None,
-    pinned: Annotated[str | None, typer.Option(help="Detectors that it owns [RAPID_PINNED].")] = None,
+    pinned: Annotated[str | None, typer.Option(help="Detectors that are pinned to it [RAPID_PINNED].")] = None,
     metrics_port: MetricsPort = None,
 ) -> None:
     """Run a worker: process jobs."""

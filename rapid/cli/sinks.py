@@ -14,7 +14,7 @@ from rapid.errors import ConfigurationError, NotFoundError
 if TYPE_CHECKING:
     from rapid.stores.results.changes import Changes, DueSummary
 
-sinks_app = typer.Typer(help="Show results on their way to other systems.", no_args_is_help=True)
+sinks_app = typer.Typer(help="Show the outbox: results that wait for delivery to other systems.", no_args_is_help=True)
 
 
 @contextmanager
@@ -66,14 +66,15 @@ def _contents(stores: Stores, camera: str, due: "DueSummary") -> dict[str, int |
     return {"n_documents": len(documents), "file": str(path_of(place)) if place.startswith("file:") else place}
 
 
-@sinks_app.command("dead")
+@sinks_app.command("failed")
+@sinks_app.command("dead", hidden=True)
 def dead(
-    sink: Annotated[str, typer.Argument(help="consdb, influx, sasquatch or butler; all if left out.")] = "",
+    sink: Annotated[str, typer.Argument(help="consdb, influx, sasquatch or butler; all by default.")] = "",
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 50,
     data: Data = None,
     as_json: AsJson = False,
 ) -> None:
-    """Show results that another system refused, newest first. Example: rapid sinks dead influx"""
+    """List results that another system refused, newest first. Example: rapid sinks failed influx"""
     with _ledger(data, sink) as (ledger, places), Stores(None, data=data) as stores:
         rows = [
             {
@@ -95,7 +96,7 @@ def retry(
     data: Data = None,
     as_json: AsJson = False,
 ) -> None:
-    """Send given-up results again; the publish role sends them within 10 s. Example: rapid sinks retry influx"""
+    """Send failed results again; the publish role sends them within 10 s. Example: rapid sinks retry influx"""
     with _ledger(data, sink) as (ledger, places):
         n_revived = sum(ledger.try_again(*place) for _, place in places)
     print_json({"sink": sink, "n_revived": n_revived}) if as_json else print(f"waiting again: {n_revived}")
@@ -104,7 +105,7 @@ def retry(
 @sinks_app.command("export")
 def export(
     exposure: Annotated[int, typer.Argument(parser=read_exposure, metavar="EXPOSURE", help="Exposure id.")],
-    pipeline: Annotated[str, typer.Option(help="Only this pipeline's.")] = "",
+    pipeline: Annotated[str, typer.Option(help="Only the metrics of this pipeline.")] = "",
     camera: CameraName = None,
     data: Data = None,
 ) -> None:

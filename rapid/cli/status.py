@@ -1,14 +1,19 @@
-"""`rapid status`: the board at a glance, or the whereabouts of one picture."""
+"""`rapid status`: the newest verdict and what needs attention, or the progress of one exposure."""
 
 import time
+from functools import lru_cache
 from typing import Annotated, Any
 
 import typer
 
 from rapid.base.text.plain_text import terminal
+from rapid.cli.firing_alerts import describe_firing_alerts
 from rapid.cli.options import AsJson, CameraName, Data, Redis
 from rapid.cli.output import print_json, print_list
 from rapid.cli.stores import Stores, open_board
+
+REFRESH_S = 2.0
+"""Interval at which --watch updates its output if nothing happens."""
 
 
 def _detector_names(camera: str | None) -> dict[int, str]:
@@ -51,7 +56,7 @@ def _newest_facts(board: Any) -> dict[str, Any]:
 
 def _newest_text(newest: dict[str, Any], camera: str | None) -> list[str]:
     if not newest:
-        return []
+        return ["no exposure has arrived yet"]
     counts = ", ".join(f"{count} {state}" for state, count in newest["detectors"].items())
     counts += f"; {newest['rows_note']}" if newest["rows_note"] else ""
     lines = [f"newest exposure {newest['exposure_id']} ({newest['image_type']}, {newest['pipeline']}): {counts}"]
@@ -64,10 +69,22 @@ def _newest_text(newest: dict[str, Any], camera: str | None) -> list[str]:
     lines += [f"  excluded {' '.join(these)}: {why}" for why, these in by_reason.items()]
     for detector, amps in newest["excluded_amps"].items():
         lines += [f"  excluded {detector}/{amp}: {why}" for amp, why in amps.items()]
-    return [*lines, ""]
+    return lines
 
 
-def _status_text(status: Any, newest: list[str]) -> str:
+def _attention_text(problems: list[str], alerts: list[str] | None) -> list[str]:
+    """Return what needs attention; ``alerts`` is None if there is no results store to read them from."""
+    lines = [*problems, *(alerts or ())]
+    lines = ["Needs attention:", *(f"  {line}" for line in lines)] if lines else ["Nothing needs attention."]
+    return (
+        lines
+        if alerts is not None
+        else [*lines, "Alerts were not checked: --data names the results store's directory."]
+    )
+
+
+def _internals_text(status: Any) -> list[str]:
+    """Return the state of the job queue and the workers."""
     lines = [
         (
             f"mode {status.mode.value}   leader {status.leader or '(none)'}   running {status.running}   "
@@ -75,7 +92,6 @@ def _status_text(status: Any, newest: list[str]) -> str:
             f"failed jobs {status.dead_letters}"
         ),
         "",
-        *newest,
         f"{'pool':14}{'current':>9}{'backlog':>9}{'idle workers':>14}",
     ]
     lines += [f"{q.pool:14}{q.current:>9}{q.backlog:>9}{q.parked:>14}" for q in status.queues]
@@ -86,11 +102,11 @@ def _status_text(status: Any, newest: list[str]) -> str:
     ]
     if status.counters:
         lines += ["", "  ".join(f"{name} {value}" for name, value in sorted(status.counters.items()))]
-    return "\n".join(lines)
+    return lines
 
 
 def _obstacles(board: Any) -> list[str]:
-    """Return what keeps pictures from their verdicts: silent stores, a missing head, waiting jobs, quarantined raws."""
+    """Return what delays verdicts: unreachable stores, a missing head, waiting jobs, quarantined raws."""
     from rapid.board.dispatch.silent_stores import read_silent_stores
     from rapid.board.dispatch.waiting import (
         N_SHOWN,
@@ -103,7 +119,7 @@ def _obstacles(board: Any) -> list[str]:
 
     now = board.status()
     lines = [f"{store.name} not reachable: {store.text}" for store in board.ask(read_silent_stores)]
-    lines += [] if now.leader else [f"{NO_HEAD}. This is the board of {board.instrument}; --camera names another"]
+    lines += [] if now.leader else [f"{NO_HEAD}. This is the job queue of {board.instrument}; --camera names another"]
     lines += [NO_GATHER] if board.ask(count_overdue_summaries, now) else []
     lines += [f"jobs wait: {reason}" for reason in board.ask(why_jobs_wait, now)]
     if now.dead_letters:
@@ -118,24 +134,38 @@ def _obstacles(board: Any) -> list[str]:
 
 
 def status(
-    picture: Annotated[str, typer.Argument(help="A raw's file or an exposure id: show where this picture is.")] = "",
+    picture: Annotated[
+        str, typer.Argument(metavar="[FILE_OR_EXPOSURE]", help="Show the progress of this raw or exposure id.")
+    ] = "",
     camera: CameraName = None,
     redis: Redis = None,
     data: Data = None,
     as_json: AsJson = False,
     watch: Annotated[bool, typer.Option("--watch", help="Update the output after each change, until Ctrl-C.")] = False,
+    verbose: Annotated[bool, typer.Option("--verbose", "-v", help="Also show queues, workers and counters.")] = False,
 ) -> None:
-    """Show the board: newest exposure, queues, workers, totals. Example: rapid status --camera LSSTCam --watch"""
+    """Show the newest verdict and anything that needs attention. Example: rapid status --camera LSSTCam --watch"""
     if picture:
         from rapid.cli.whereabouts import find_picture
 
         with Stores(camera, redis_url=redis, data=data) as stores:
             print_list(find_picture(picture, stores), str, as_json=as_json, nothing="")
         return
+    from rapid.system.settings import make_settings
+
     with open_board(camera, redis, data) as board:
 
+        @lru_cache(maxsize=1)
+        def read_alerts(_period: float) -> list[str] | None:
+            return describe_firing_alerts(
+                make_settings(camera=camera, redis_url=redis, data=data).results, board.instrument
+            )
+
         def shown() -> str:
-            return _status_text(board.status(), [*_obstacles(board), *_newest_text(_newest_facts(board), camera)])
+            alerts = read_alerts(time.monotonic() // REFRESH_S)  # events come many times a second
+            sections = [_newest_text(_newest_facts(board), camera), _attention_text(_obstacles(board), alerts)]
+            sections += [_internals_text(board.status())] if verbose else []
+            return "\n\n".join("\n".join(section) for section in sections)
 
         if not watch:
             if as_json:
@@ -151,7 +181,7 @@ def status(
         with Live(Text(shown()), console=Console(file=terminal()), auto_refresh=False) as live:
             while True:
                 try:
-                    events = board.events(last, timeout_s=2.0)
+                    events = board.events(last, timeout_s=REFRESH_S)
                 except KeyboardInterrupt:
                     return
                 last = events[-1].event_id if events else last

@@ -38,14 +38,17 @@ def build(
         list[str], typer.Option("--exposure", "-e", help="Exposure id or range FIRST-LAST; may be repeated.")
     ],
     templates: Templates = None,
-    band: Annotated[str | None, typer.Option(help="Only this band; all bands if left out.")] = None,
-    detectors: Annotated[str | None, typer.Option(help="Pattern expression; all detectors if left out.")] = None,
+    band: Annotated[str | None, typer.Option(help="Only this band; all bands by default.")] = None,
+    detectors: Annotated[str | None, typer.Option(help="Pattern expression; all detectors by default.")] = None,
     run: Annotated[str, typer.Option(help="Run whose results are used.")] = "prompt",
-    min_exposures: Annotated[int, typer.Option(min=1, max=50, help="Fewest exposures for a template.")] = 3,
+    min_exposures: Annotated[int, typer.Option(min=1, max=50, help="Minimum number of exposures for a template.")] = 3,
     max_exposures: Annotated[
-        int, typer.Option(min=1, max=50, help="Most exposures for a template; those with the best seeing are used.")
+        int,
+        typer.Option(
+            min=1, max=50, help="Maximum number of exposures for a template; those with the best seeing are used."
+        ),
     ] = 20,
-    max_fwhm: Annotated[float | None, typer.Option(min=0.1, help="Largest FWHM [arcsec].")] = None,
+    max_fwhm: Annotated[float | None, typer.Option(min=0.1, help="Maximum FWHM [arcsec].")] = None,
     scale: Annotated[float | None, typer.Option(min=0.02, max=10, help="Pixel size in a new folder [arcsec].")] = None,
     camera: CameraName = None,
     data: Data = None,

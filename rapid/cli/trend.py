@@ -88,15 +88,15 @@ def _history_lines(histories: "list[SeriesHistory]") -> list[str]:
 
 
 def trend(
-    metric: Annotated[str, typer.Argument(help="Name of the number, e.g. mean_e; lists all if left out.")] = "",
+    metric: Annotated[str, typer.Argument(help="Name of the metric, e.g. mean_e; lists all by default.")] = "",
     detector: Annotated[str, typer.Option("--detector", "-d", help="Detector, R22_S11 or 94.")] = "",
-    amp: Annotated[str | None, typer.Option(help="Only this amp, e.g. C00.")] = None,
+    amp: Annotated[str | None, typer.Option(help="Only this amplifier, e.g. C00.")] = None,
     image_type: Annotated[str | None, typer.Option(help="Only bias, dark or flat.")] = None,
     condition: Annotated[str | None, typer.Option(help="Only this filter and exposure time, e.g. 'r_57 4 s'.")] = None,
     pipeline: Annotated[str | None, typer.Option(help="Only this pipeline, e.g. build_bias for masters.")] = None,
     since: Annotated[str, typer.Option(help="First day: 20261120, 2026-11-20, or 90d, 6m, 1y ago.")] = "",
     until: Annotated[str, typer.Option(help="Last day, in the same forms.")] = "",
-    as_map: Annotated[bool, typer.Option("--map", help="Show the drift of every amp of the camera.")] = False,
+    as_map: Annotated[bool, typer.Option("--map", help="Show the drift of every amplifier of the camera.")] = False,
     show: Annotated[
         str,
         typer.Option(
@@ -115,7 +115,7 @@ def trend(
     data: Data = None,
     as_json: AsJson = False,
 ) -> None:
-    """Show a number of the calibrations over months, with new calibs, exclusions and alarms.
+    """Show the trend of a calibration metric over months, with new calibs, exclusions and alarms.
 
     Example: rapid calib trend stdev_e --detector R22_S11 --amp C00 --since 6m --plot noise.png
 

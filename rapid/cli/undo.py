@@ -117,7 +117,7 @@ def redo(
     calib_id: Annotated[str, typer.Argument(help="Id of the bad calib; * stands for anything.")] = "",
     exposure: Exposure = None,
     replacement: Annotated[
-        str, typer.Option("--with", help="Calib to use instead, * as above; the next best certified one if left out.")
+        str, typer.Option("--with", help="Calib to use instead, * as above; the next best certified one by default.")
     ] = "",
     wait: Wait = False,
     timeout: Timeout = 3600.0,
@@ -125,7 +125,7 @@ def redo(
     redis: Redis = None,
     as_json: AsJson = False,
 ) -> None:
-    """Make the affected calibs and results again, as backlog. Example: rapid calib redo 'LSSTCam-*-flat-r_57-20261120T200100-v1' --wait"""
+    """Rebuild the affected calibs and reprocess the affected results, as backlog. Example: rapid calib redo 'LSSTCam-*-flat-r_57-20261120T200100-v1' --wait"""
     from rapid.board.requests.models import RequestState
     from rapid.board.requests.store import record_facts
     from rapid.cli.request import end_of, open_client

@@ -30,7 +30,8 @@ def up(
         typer.Option(min=0, help="Workers only for wavefronts; by default 1 if the camera has such sensors."),
     ] = None,
     max_workers: Annotated[
-        int | None, typer.Option(min=1, help="Most workers that the display can set; twice the cores by default.")
+        int | None,
+        typer.Option(min=1, help="Maximum number of workers that the display can set; twice the cores by default."),
     ] = None,
     port: Port = None,
     host: Host = None,

@@ -44,7 +44,7 @@ def find_picture(picture: str, stores: Stores) -> list[str]:
             return [f"quarantined {raw.uri}: {raw.reason}"]  # the exposure's verdict is that on another file
     lines = list(_exposure_lines(state.header.info.exposure_id, stores))
     if stores.settings.raws and not (path.is_relative_to(raws) or path.resolve().is_relative_to(raws.resolve())):
-        lines.insert(0, f"{path.name} is outside of the watched place, {stores.settings.raws}")
+        lines.insert(0, f"{path.name} is outside the watched folder, {stores.settings.raws}")
     return lines
 
 
@@ -73,7 +73,7 @@ def _exposure_lines(exposure_id: int, stores: Stores) -> Iterator[str]:
     for pipeline, detectors in progress.items():
         yield f"exposure {exposure_id} ({pipeline}): {_count_states(detectors)}"
     if not progress:
-        yield f"exposure {exposure_id} has no results, and is not among the recent ones on the board"
+        yield f"exposure {exposure_id} has no results, and is not in the job queue"
     yield from reasons
 
 

@@ -12,7 +12,7 @@ def incident(
     subject: Annotated[
         str,
         typer.Argument(
-            help="Job id of a dead letter (`rapid jobs`), its batch, or an exposure id.", show_default=False
+            help="Id of a failed job (`rapid jobs failed`), its batch, or an exposure id.", show_default=False
         ),
     ],
     out: Annotated[Path, typer.Option(help="Folder or .zip to write.")],

@@ -48,7 +48,8 @@ def play(
     speed: Annotated[str, typer.Option(help="1 for real cadence, 10 for ten times as fast, max.")] = "1",
     step: Annotated[bool, typer.Option("--step", help="Stop before every event; '.' or `ctl step` continue.")] = False,
     redis: Annotated[
-        str | None, typer.Option(help="Board that gets control changes and requests; its clock runs with the night.")
+        str | None,
+        typer.Option(help="URL of the Redis that gets control changes and requests; its clock runs with the night."),
     ] = None,
     data: Annotated[Path | None, typer.Option(help="Data folder of that system, for exclusions.")] = None,
     notify: Annotated[
@@ -67,7 +68,7 @@ def play(
     threads: Annotated[int, typer.Option(min=1, help="Raws rendered at a time.")] = 1,
     plain: Annotated[bool, typer.Option("--plain", help="Write uncompressed segments.")] = False,
     faults: Annotated[Path | None, typer.Option(help="Additional faults, YAML; see docs/replay.md.")] = None,
-    control: Annotated[Path, typer.Option(help="Socket that `rapid replay ctl` speaks to.")] = CONTROL,
+    control: Annotated[Path, typer.Option(help="Socket for `rapid replay ctl`.")] = CONTROL,
 ) -> None:
     """Play a recorded night. Example: rapid replay play night.zip --to raws --redis redis://127.0.0.1 --speed 10"""
     from replay.playing.clock import NightClock

@@ -27,7 +27,7 @@ def record(
         typer.Option(parser=read_day, metavar="DAY", help="Record this past day (20261120) from the stores."),
     ] = None,
     camera: Annotated[str | None, typer.Option(help="Name or file of the camera.")] = None,
-    redis: Annotated[str | None, typer.Option(help="Redis URL of the board; follows its events.")] = None,
+    redis: Annotated[str | None, typer.Option(help="URL of the system's Redis, whose events are recorded.")] = None,
     data: Annotated[Path | None, typer.Option(help="The system's data folder: its results store.")] = None,
     results: Annotated[str | None, typer.Option(help="URL of the results store, if it is elsewhere.")] = None,
     raws: Annotated[str | None, typer.Option(help="Where raws arrive: a directory or s3://bucket/prefix.")] = None,
@@ -43,7 +43,7 @@ def record(
     pixels: Annotated[
         PixelKind, typer.Option(help="How pixels are kept; seed: not kept, but simulated in a replay.")
     ] = PixelKind.SEED,
-    binning: Annotated[int, typer.Option(min=2, max=64, help="Of binned pixels.")] = 8,
+    binning: Annotated[int, typer.Option(min=2, max=64, help="Binning factor, with --pixels binned.")] = 8,
     no_results: Annotated[bool, typer.Option("--no-results", help="Leave results out.")] = False,
     title: Annotated[str, typer.Option(help="Title of the recording.")] = "",
     overwrite: Annotated[bool, typer.Option("--overwrite", help="Replace an existing recording.")] = False,

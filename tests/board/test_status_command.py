@@ -11,6 +11,8 @@ from rapid.board.dispatch.board import Board
 from rapid.board.dispatch.models import BatchKey, BatchSpec, EventKind, WorkerSpec
 from rapid.cli import app
 from rapid.errors import NotFoundError
+from rapid.stores.alerts.models import Trouble
+from rapid.stores.alerts.store import AlertStore
 from rapid.stores.results.models import QuarantineRecord
 from rapid.stores.results.store import open_results
 from rapid.system.camera_definitions import keep_definition, post_definition
@@ -41,14 +43,14 @@ def test_commands_find_a_camera_that_only_the_roles_have_as_a_file(valkey, tmp_p
     assert "HomeCam" in str(asked("HomeCan", "data").exception)
 
 
-def status(url, camera):
-    return CliRunner().invoke(app, ["status", "--camera", camera, "--redis", url])
+def status(url, camera, *options):
+    return CliRunner().invoke(app, ["status", "--camera", camera, "--redis", url, *options])
 
 
 def test_a_camera_that_only_the_roles_have_as_a_file_is_found_by_its_board(valkey):
     with Board(valkey.url, "HutCam") as board:
         board.lead("head-1", ttl_ms=60_000)
-        shown = status(valkey.url, "HutCam")
+        shown = status(valkey.url, "HutCam", "--verbose")
     assert shown.exit_code == 0
     assert "leader head-1" in shown.output
     assert isinstance(status(valkey.url, "HutCan").exception, NotFoundError)
@@ -74,7 +76,22 @@ def test_the_verdict_shown_is_that_on_the_newest_exposure_while_old_raws_are_pro
         for number in range(1500):
             told(2026101000001 + number, "1.9″ long ago")
         shown = status(valkey.url, "TestCam205").output
-    assert "verdict on 2026112000005: Bad: 1.6″ tonight" in shown
+    first, *_, attention = shown.split("\n\n")
+    assert first.startswith("verdict on 2026112000005: Bad")
+    assert "1.6″ tonight" in first
+    assert attention.startswith("Needs attention:\n  no head is running")
+    assert "leader" not in shown
+
+
+def test_a_firing_alert_needs_attention_and_otherwise_nothing_does(valkey, tmp_path):
+    with Board(valkey.url, "LATISS") as board, closing(open_results(str(tmp_path / "results.sqlite"))) as results:
+        board.lead("head-1", ttl_ms=60_000)
+        assert "Alerts were not checked" in status(valkey.url, "LATISS", "--data", str(tmp_path / "none")).output
+        assert status(valkey.url, "LATISS", "--data", str(tmp_path)).output.endswith("Nothing needs attention.\n")
+        trouble = Trouble(key="wind", rule="wind", severity="serious", text="The wind is\n14 m/s.")
+        AlertStore(results.engine).reconcile("LATISS", [trouble], now=datetime.now(UTC))
+        shown = status(valkey.url, "LATISS", "--data", str(tmp_path)).output
+    assert shown.endswith("Needs attention:\n  alert 1 (serious): The wind is 14 m/s.\n")
 
 
 def test_quarantined_raws_are_counted_and_replaced_ones_are_left_out(valkey):
@@ -87,7 +104,7 @@ def test_quarantined_raws_are_counted_and_replaced_ones_are_left_out(valkey):
         shown = status(valkey.url, "TestCam205").output
     assert re.findall(r"quarantined /raws/(\d)", shown) == list("65432")
     assert "and 2 more quarantined files" in shown
-    assert "This is the board of TestCam205" in shown
+    assert "This is the job queue of TestCam205" in shown
 
 
 def test_a_readable_file_in_quarantine_does_not_get_the_verdict_on_its_twin(valkey, tmp_path, monkeypatch):

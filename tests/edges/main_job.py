@@ -30,4 +30,4 @@ def test_raws_become_a_verdict_and_a_mosaic(tmp_path, cold_start):
         assert summary["verdict"]["judgement"] in {"good", "usable"}, summary["verdict"]
         for path in ("", "openapi.json", f"exposure/{EXPOSURE}", f"products/{summary['products']['mosaic']}"):
             assert web.get(path, follow_redirects=True).status_code == 200, path
-        assert "finished 2" in system.rapid("status")
+        assert "finished 2" in system.rapid("status", "--verbose")

@@ -39,7 +39,7 @@ spec:
         severity: warning
       annotations:
         summary: Summaries are ready later than a minute after the first raw.
-        description: Check the queues with rapid status. Add workers (rapid cluster scale), or enable load shedding.
+        description: Check the queues with rapid status -v. Add workers (rapid cluster scale), or enable load shedding.
     - alert: RapidBacklogGrows
       expr: max(sum by (pod) (rapid_queue_jobs{class="backlog"})) > 2000 and deriv(sum(rapid_queue_jobs{class="backlog"})[30m:1m]) > 0
       for: 30m

@@ -24,7 +24,7 @@ alerts:
     for: 5m
     severity: warning
     summary: Summaries are ready later than a minute after the first raw.
-    what_to_do: Check the queues with rapid status. Add workers (rapid cluster scale), or enable load shedding.
+    what_to_do: Check the queues with rapid status -v. Add workers (rapid cluster scale), or enable load shedding.
   - name: RapidBacklogGrows
     expression: 'max(sum by (pod) (rapid_queue_jobs{class="backlog"})) > 2000 and deriv(sum(rapid_queue_jobs{class="backlog"})[30m:1m]) > 0'
     for: 30m

@@ -1,0 +1,48 @@
+"""Read the firing alerts for `rapid status`, which must answer even if the results store does not."""
+
+import contextlib
+import queue
+import threading
+from datetime import UTC, datetime
+from pathlib import Path
+
+from rapid.base.text.plain_text import one_line
+from rapid.errors import RapidError
+
+TIMEOUT_S = 10.0
+
+
+def describe_firing_alerts(results_url: str, camera: str) -> list[str] | None:
+    """Return a line for each firing alert, or for the reason why they cannot be read; None without a results store."""
+    response: queue.SimpleQueue[list[str] | None] = queue.SimpleQueue()
+
+    def read() -> None:
+        try:
+            response.put(_read_alerts(results_url, camera))
+        except (RapidError, OSError) as error:
+            response.put([f"alerts cannot be read: {one_line(error)}"])
+
+    # A daemon thread, because a call to an unresponsive disk cannot be interrupted.
+    threading.Thread(target=read, name="alerts", daemon=True).start()
+    try:
+        return response.get(timeout=TIMEOUT_S)
+    except queue.Empty:
+        return [f"alerts cannot be read: the results store did not respond within {TIMEOUT_S:g} s"]
+
+
+def _read_alerts(results_url: str, camera: str) -> list[str] | None:
+    if "://" not in results_url and not Path(results_url).exists():
+        return None
+    from rapid.stores.alerts.store import AlertStore
+    from rapid.stores.results.store import open_results
+
+    with contextlib.closing(open_results(results_url)) as results:
+        alerts = AlertStore(results.engine).shown(camera, now=datetime.now(UTC))
+    return [
+        one_line(
+            f"alert {alert.id} ({alert.trouble.severity.value}): {alert.trouble.text}"
+            + (f" (acknowledged by {alert.seen_by})" if alert.seen_by else "")
+        )
+        for alert in alerts
+        if alert.is_open
+    ]

@@ -1,0 +1,54 @@
+"""Format the result of `rapid process` as a table of titled numbers with units."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from rapid.base.text.plain_text import one_line
+from rapid.definitions.metrics import describe, metric_catalogue
+from rapid.definitions.pipeline.store import packaged_book
+
+ALSO_SHOWN = ("psf_hfr_arcsec", "n_stars")
+"""Metrics that belong to a short table although no page gives them a prominent place."""
+
+
+def _is_key_metric(name: str) -> bool:
+    metric = metric_catalogue().get(name)
+    return name in ALSO_SHOWN or (metric is not None and bool(metric.column or metric.tile or metric.report))
+
+
+def _format_value(name: str, value: object) -> str:
+    if not isinstance(value, float):
+        return one_line(value)
+    decimals = describe(name).decimals or 0
+    is_rounded_away = 0 < abs(value) < 10**-decimals
+    return f"{value:.2g}" if is_rounded_away else f"{value:.{decimals}f}"
+
+
+def format_result(document: Mapping[str, Any], *, verbose: bool) -> str:
+    """Return the heading and the measured numbers of one raw's result.
+
+    The short form has the numbers that the display and the reports show prominently. It has all numbers for a site's own
+    pipeline, and if none of them is prominent. The verbose form has all numbers with their names.
+    """
+    order = {name: index for index, name in enumerate(metric_catalogue())}
+    metrics = {name: value for name, value in document["metrics"].items() if value is not None}
+    names = sorted(metrics, key=lambda name: order.get(name, len(order)))
+    if not verbose and any(pipeline.name == document["pipeline"] for pipeline in packaged_book().pipelines):
+        names = list(filter(_is_key_metric, names)) or names
+    rows = [(describe(name), _format_value(name, metrics[name]), name) for name in names]
+    width = max((len(metric.title) for metric, _, _ in rows), default=0)
+    lines = [
+        one_line(document["file"]),
+        (
+            f"  Exposure {document['exposure']}, CCD {document['detector_name']}, {document['image_type']}; "
+            f"pipeline {document['pipeline']} took {document['timings']['total_s']:.2f} s"
+        ),
+        f"  Applied: {', '.join(document['provenance']['applied']) or 'nothing'}",
+        *(
+            f"  {metric.title:{width}}  {value:>10} {metric.symbol:8} {name if verbose else ''}".rstrip()
+            for metric, value, name in rows
+        ),
+    ]
+    if len(names) < len(metrics):
+        lines.append(f"  --verbose shows {len(metrics) - len(names)} more numbers.")
+    return "\n".join(lines)
