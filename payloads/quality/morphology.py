@@ -19,9 +19,10 @@ N_FOOTPRINTS = 24
 """Maximum number of sources that are classified."""
 N_ORDINARY, SAME_SIZE = 4, 1.3
 """If this number of the brightest sources are round, peaked and equal in size within this ratio, no more are traced."""
-MIN_SOURCES, COARSE_FACTOR = 3, 4
-"""With fewer sources, wide and faint ones are searched for in blocks that are larger by this factor. This number
-of faint rings is needed, because a flat field can imitate one."""
+MIN_SOURCES, COARSE_FACTOR = 12, 4
+"""With fewer sources, wide and faint ones are searched for in blocks that are larger by this factor."""
+MIN_FAINT_RINGS = 3
+"""Minimum number of rings that only this search finds. The structure of a flat field can imitate one."""
 MAJORITY = 0.5
 """Fraction of the sources from which rings or trails describe the image."""
 MERGE_SIGMA = 2.0
@@ -112,10 +113,11 @@ def measure_morphology(
 ) -> Morphology:
     """Classify the brightest unsaturated sources of an image; ``sources`` must not include hot pixels."""
     morphology = _classify(image, mask, sky, sources)
-    has_few = len(sources) < MIN_SOURCES or not morphology.major_px
+    is_decided = morphology.is_defocused or morphology.is_trailed
+    has_few = not is_decided and (len(sources) < MIN_SOURCES or not morphology.major_px)
     if has_few and sky.block_noise > 0.0 and min(sky.subtracted.shape) >= 4 * COARSE_FACTOR:
         wide = _classify(image, mask, sky, _detect_wide_sources(sky))
-        if (wide.is_defocused and wide.rings.n >= MIN_SOURCES) or wide.is_trailed:
+        if (wide.is_defocused and wide.rings.n >= MIN_FAINT_RINGS) or wide.is_trailed:
             return wide
     return morphology
 

@@ -15,6 +15,8 @@ MIN_SIDE = 256
 """Minimum side to which an image is binned. The searches then take about a millisecond."""
 DIFFUSE_CELLS = 15
 """Side of the square that light must fill to count as diffuse."""
+MAX_GAIN = 2.0
+"""Maximum ratio of the sky level to its variance that is taken for light. The rest is a bias level."""
 GRID_SIDE = 24
 """Number of points along each side at which extended light is measured."""
 MIN_EXCESS = 0.05
@@ -35,7 +37,7 @@ class Overview:
     diffuse : ndarray of the same shape, float32
         The part of ``light`` that remains without stars and narrow lines.
     level, noise
-        The sky level, and the noise of a cell.
+        The sky level without a bias that was left in the image, and the noise of a cell.
     mask
         The mask planes at full resolution.
     """
@@ -72,7 +74,8 @@ def make_overview(sky: Sky, mask: NDArray[np.int32] | None) -> Overview | None:
     np.subtract.at(light.ravel(), rows // factor * width + columns // factor, whole_blocks[rows, columns] / factor**2)
     square = np.ones((DIFFUSE_CELLS, DIFFUSE_CELLS), dtype=np.uint8)
     diffuse = np.asarray(cv2.morphologyEx(cv2.blur(light, (3, 3)), cv2.MORPH_OPEN, square), dtype=np.float32)
-    return Overview(light, diffuse, factor * sky.factor, sky.level, sky.block_noise / factor, mask)
+    level = min(sky.level, MAX_GAIN * (sky.noise or math.inf) ** 2)
+    return Overview(light, diffuse, factor * sky.factor, level, sky.block_noise / factor, mask)
 
 
 def measure_extended_fraction(overview: Overview | None, sky: Sky) -> float | None:
@@ -86,7 +89,7 @@ def measure_extended_fraction(overview: Overview | None, sky: Sky) -> float | No
     size = (GRID_SIDE, GRID_SIDE)
     background = cv2.resize(sky.level_map, size) + cv2.resize(overview.diffuse, size, interpolation=cv2.INTER_NEAREST)
     values = np.asarray(background, dtype=np.float64).ravel()
-    threshold = max(sky.noise or 0.0, MIN_EXCESS * overview.level)
+    threshold = max(sky.noise or 0.0, MIN_EXCESS * (sky.level or 0.0))
     if not math.isfinite(threshold + values.sum()):
         return None
     excess = values - median(values)

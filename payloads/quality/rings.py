@@ -33,6 +33,8 @@ MIN_DISC_SIGMA = 25.0
 """Minimum peak of a disc without a hole, in units of the noise. In fainter sources noise imitates a sharp edge."""
 CLEAR_SIGMA, MIN_CLEAR = 40.0, 3
 """Fainter sources are ignored if at least this number of sources have this peak in units of the noise."""
+BLEND_DIAMETER = 1.15
+"""Outline, relative to that of the rings, from which a source is a blend."""
 SAME_DIAMETER = 1.35
 """Maximum ratio between a ring's diameter and the median."""
 
@@ -121,7 +123,7 @@ class Rings:
     Attributes
     ----------
     fraction
-        Their fraction of the bright sources; None without any source.
+        Their fraction of the bright sources that are not blends; None without any source.
     diameter_px
         Median outer diameter at half maximum; None without a ring.
     """
@@ -147,5 +149,9 @@ def find_rings(profiles: list[RadialProfile]) -> Rings:
         diameters = diameters[np.abs(np.log(diameters / usual)) < math.log(SAME_DIAMETER)]
         n_sharp = sum(profile.is_peaked and SAME_DIAMETER**2 * profile.edge_diameter_px < usual for profile in profiles)
         if n_sharp < len(diameters):
-            return Rings(len(diameters), len(diameters) / len(judged), median(diameters))
+            largest = BLEND_DIAMETER * median(np.array([profile.diameter_px for profile in judged if profile.is_ring]))
+            n_others = sum(not profile.is_ring and profile.diameter_px < largest for profile in judged)
+            # Larger sources are overlapping rings if there are several rings, but say nothing about a single one.
+            n_judged = len(diameters) + n_others if len(diameters) >= MIN_CLEAR else len(judged)
+            return Rings(len(diameters), len(diameters) / n_judged, median(diameters))
     return Rings(fraction=0.0)

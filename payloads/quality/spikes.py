@@ -72,7 +72,7 @@ def remove_spikes(sources: Sources, image: NDArray[np.float32], mask: NDArray[np
     """Return the sources that are neither hot pixels nor cosmic rays, nor bright rows or columns at the edge."""
     narrow = np.flatnonzero(sources.sigma_px**2 < MAX_WIDTH_BLOCKS * sky.factor * sources.major_px)
     x, y, is_spike = sources.x[narrow], sources.y[narrow], np.zeros(len(narrow), dtype=bool)
-    planes, reach_px = NO_MASK if mask is None else mask, max(2, sky.factor - 1)
+    planes, reach_px = NO_MASK if mask is None else mask, max(2, sky.factor // 2)
     mark_spikes(image, planes, x, y, level_at(sky, x, y), reach_px, float(sky.noise or 0.0), is_spike)
     height, width = image.shape
     keep = np.minimum.reduce((sources.x, sources.y, width - 1 - sources.x, height - 1 - sources.y)) > EDGE_PX

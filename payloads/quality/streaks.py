@@ -69,6 +69,7 @@ def _propose_lines(is_bright: NDArray[np.uint8], min_length: float) -> list[tupl
     length2 = 12.0 * (sums[2] / n - (sums[0] / n) ** 2 - (sums[1] / n) ** 2)
     # Leaving out the stars saves most of the transform's time. Noise may have broken a faint streak into pieces.
     is_piece = (length2 > (MIN_PIECE * min_length) ** 2) & (length2 > MIN_PIECE_ASPECT * n)
+    is_piece |= length2 > min_length**2  # a streak that crosses a cluster or a halo
     if np.sqrt(length2[is_piece]).sum() < 0.5 * min_length:
         return []
     chosen = np.zeros_like(is_bright)

@@ -35,7 +35,7 @@ class Trails:
     Attributes
     ----------
     fraction
-        Their fraction of the bright sources; None without any source.
+        Their fraction of the bright sources that are not blends; None without any source.
     length_px
         Distance that the stars moved. It is a lower limit if all trails leave the image.
     width_px
@@ -97,13 +97,16 @@ def find_trails(footprints: list[Footprint]) -> Trails:
     is_alike &= (log_ratio < math.log(SAME_LENGTH)) & (is_cut | (log_ratio > -math.log(SAME_LENGTH)))
     group = is_alike[np.argmax(is_alike.sum(axis=1))]
     n = int(group.sum())
+    # Other sources that are at least as long are overlapping trails or galaxies, which are no evidence against trails.
+    shortest = min(trail.major_px for trail, is_member in zip(long, group, strict=True) if is_member)
+    n_judged = n + sum(footprint.major_px < shortest for footprint in footprints)
     if n < max(MIN_TRAILS, MIN_FRACTION * len(footprints)):
         return Trails(fraction=0.0)
     whole = lengths[group & ~is_cut]
     width_px = median(np.array([trail.minor_px for trail in long])[group])
     return Trails(
         n=n,
-        fraction=n / len(footprints),
+        fraction=n / n_judged,
         length_px=median(whole) if len(whole) else float(lengths[group].max()),
         width_px=width_px,
         angle_rad=0.5 * float(np.angle(turns[group].sum())) % math.pi,

@@ -276,7 +276,7 @@ metrics:
   n_psf_stars: {title: PSF stars, consdb: {detector: n_psf_star, visit: n_psf_star, visit_total: n_psf_star}, description: "Stars that the PSF was measured on."}
   source_length_arcsec: {title: Length of sources, decimals: 1, description: "Length of the bright sources; that of the trails if the telescope does not track."}
   source_axis_ratio: {title: Length to width of sources, decimals: 1, description: "Length of the bright sources relative to their width."}
-  double_part: {title: Doubles, decimals: 2, description: "Part of the bright sources with a companion at the same distance and direction."}
+  double_part: {title: Doubles, decimals: 2, description: "Fraction of the bright sources with a companion at the same distance and direction; 0 if chance explains it."}
   double_distance_arcsec: {title: Distance of doubles, decimals: 1, description: "Distance of that companion."}
   psf_hfr_px: {title: Half-flux radius in pixels, decimals: 2, description: "Radius of the circle that contains half of a star's flux."}
   psf_hfr_arcsec: {title: Half-flux radius, decimals: 2, description: "Radius of the circle that contains half of a star's flux."}

@@ -240,3 +240,22 @@ def test_hits_beside_those_of_an_earlier_search_are_counted_alone():
     assert (found.n_pixels, found.n_rays) == (1, 1)
     before[150, 100] |= CR
     np.testing.assert_array_equal(mask, before)
+
+
+@pytest.mark.parametrize(
+    ("fwhm_px", "scale_arcsec"),
+    [(1.05, 5.0), (1.8, 0.2), (2.8, 0.1)],
+    ids=["undersampled", "wrong pixel scale", "better seeing than expected"],
+)
+def test_sharp_stars_are_not_flagged_but_hot_pixels_beside_them_are(fwhm_px, scale_arcsec):
+    rows, columns = np.mgrid[:200, :200]
+    squared = (rows % 40 - 20) ** 2 + (columns % 40 - 20) ** 2
+    light = 100.0 + 5e4 * np.exp(-4 * np.log(2) * squared / fwhm_px**2)
+    light[5::40, 5] += 2e4
+    image = np.random.default_rng(1).poisson(light).astype(np.float32)
+    before, mask = image.copy(), np.zeros(image.shape, np.int32)
+    find_cosmic_rays(
+        image, image.copy(), mask, pixel_scale_arcsec=scale_arcsec, config=CosmicRayConfig(max_fraction=0.2)
+    )
+    assert np.argwhere(mask).tolist() == [[row, 5] for row in range(5, 200, 40)]
+    np.testing.assert_array_equal(image, before)

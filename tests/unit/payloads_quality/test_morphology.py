@@ -242,6 +242,16 @@ def test_streaks_are_counted_and_mapped(lines, n):
     assert fwhm_px(frame.metrics) == pytest.approx(4.0, rel=0.05)
 
 
+def test_a_streak_is_found_where_it_crosses_a_cluster():
+    assert measure(crowd(1500, spread=45) + line((0, 130), (600, 520), 800))["n_streaks"] == 1
+
+
+def test_overlapping_rings_do_not_lower_the_fraction():
+    rings = field(donut(20), PEAKS)
+    pairs = rings * (X < 350)
+    assert measure(rings + np.roll(pairs, 16, axis=0))["ring_fraction"] > 0.8
+
+
 def spiked_star():
     spikes = line((0, 0), (600, 600), 1.0) + line((0, 600), (600, 0), 1.0)
     return add(spikes * 3e4 / (1 + np.hypot(X - 300, Y - 300) / 15) ** 1.5, 3e7 * moffat(4.0, half=80), 300, 300)
