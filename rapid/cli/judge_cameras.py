@@ -7,7 +7,7 @@ from pathlib import Path
 from rapid.cli.judge_setups import group_by_setup, read_setup
 from rapid.cli.new_camera import find_raws, infer_camera
 from rapid.definitions.camera.models import Camera
-from rapid.errors import NotFoundError, RapidError
+from rapid.errors import RapidError, RefusedError
 from rapid.system.camera import adopt_camera
 from rapid.system.standalone.exposures import FileExposure, FileProblem, read_exposures
 
@@ -47,13 +47,13 @@ def sort_by_camera(
 
     Raises
     ------
-    NotFoundError
+    RefusedError
         Raised if the folders have no file with a raw's name.
     """
     given = adopt_camera(camera) if camera else None
     raws = list(dict.fromkeys(find_raws(paths, given)))
     if not raws:
-        raise NotFoundError("FITS file in", ", ".join(map(str, paths)))
+        raise RefusedError(f"there is no FITS file in {', '.join(map(str, paths))}")
     problems: list[FileProblem] = []
     cameras = [CameraFiles(given, paths=raws)] if given else _infer_cameras(raws, folder, problems)
     for files in cameras:

@@ -15,7 +15,7 @@ from payloads.verdict.verdict import Judgement
 from rapid.base.text.plain_text import one_line, safe_cell, terminal
 from rapid.cli.judge_cameras import CameraFiles
 from rapid.cli.output import print_json
-from rapid.system.standalone.exposures import DUPLICATE, FileProblem
+from rapid.system.standalone.exposures import FileProblem
 from rapid.system.standalone.judge import JudgedExposure
 
 FWHM_PER_SIGMA = 2.0 * math.sqrt(2.0 * math.log(2.0))
@@ -27,7 +27,7 @@ COLUMNS = (
 """Columns of the CSV output, and the first fields of the JSON output."""
 
 ERROR, SKIPPED = "error", "skipped"
-"""The ``grade`` of a file that cannot be judged, and of a second copy of an exposure."""
+"""The ``grade`` of a file that cannot be judged, and of a copy or a stack."""
 
 KEPT_GRADES = (Judgement.GOOD, Judgement.USABLE)
 
@@ -79,7 +79,7 @@ def describe_problem(problem: FileProblem) -> Row:
     message = _printable(problem.message)
     return dict.fromkeys(COLUMNS) | {
         "file": _printable(problem.path),
-        "grade": SKIPPED if problem.code == DUPLICATE else ERROR,
+        "grade": ERROR if problem.is_error else SKIPPED,
         "cause": message,
         "action": "",
         "n_files": 1,

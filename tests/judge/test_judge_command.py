@@ -190,6 +190,19 @@ def test_each_bad_file_fails_alone_and_each_telescope_has_its_own_scale(tmp_path
     assert scales == pytest.approx({"a/good.fits": 1, "b/short_focus.fits": 2, "a/other_camera.fit": 1 / 3}, rel=0.01)
 
 
+def test_a_fast_series_is_judged_frame_by_frame_and_processed_files_are_skipped(tmp_path):
+    folder = tmp_path / "raws"
+    for number in range(3):
+        cards = SKY | {"EXPTIME": 0.2, "DATE-OBS": f"2026-11-20T22:00:00.{3 * number}"}
+        raw = write_raw(folder / f"frame{9 + number}.fits", number, make_sky(SHAPE), **cards)
+    pixels, header = fits.getdata(raw, header=True)
+    fits.writeto(folder / "a_cal.fits", pixels - np.float32(1000), fits.Header(dict(header, CALSTAT="B")))
+    write_raw(folder / "stack.fits", 90, make_sky(SHAPE), **SKY, STACKCNT=3)
+    rows = judge_as_json(folder, ".")
+    assert [name for name, row in rows.items() if row["grade"] == "skipped"] == ["a_cal.fits", "stack.fits"]
+    assert [name for name, row in rows.items() if row["verdict"]] == ["frame9.fits", "frame10.fits", "frame11.fits"]
+
+
 def test_the_files_of_a_mosaic_are_one_exposure_and_a_damaged_one_counts_against_it(tmp_path):
     folder = tmp_path / "raws"
     blocks = [{"kind": "science", "n": 2, "physical_filter": "r_57"}]

@@ -9,14 +9,17 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.times import order_taken
-from rapid.errors import NotFoundError, RapidError, WrongCameraError
+from rapid.errors import NotFoundError, ProcessedCopyError, RapidError, RawError, StackError, WrongCameraError
 from rapid.outside.arrival.arrival_filter import ArrivalFilter, expected_sensors, quarantined
 from rapid.outside.arrival.decide import FileKind, kind_of
-from rapid.outside.arrival.inspect_file import content_of, inspect_file
+from rapid.outside.arrival.exposure_numbers import ExposureNumbers
+from rapid.outside.arrival.inspect_file import Look, content_of, inspect_file
 from rapid.outside.arrival.models import RawArrived, RawHeader, RawQuarantined
 
 DUPLICATE = "duplicate"
-"""Code of a file whose exposure is judged from another file. That is not an error."""
+"""Code of a file whose exposure is judged from another file."""
+
+EARLIEST = datetime.min  # noqa: DTZ901 - TAI has no time zone
 
 
 @dataclass(frozen=True)
@@ -26,6 +29,11 @@ class FileProblem:
     path: Path
     code: str
     message: str
+
+    @property
+    def is_error(self) -> bool:
+        """Whether something is wrong. Copies, processed copies and stacks are intact, and only skipped."""
+        return self.code not in {DUPLICATE, ProcessedCopyError.code, StackError.code}
 
     @classmethod
     def from_error(cls, path: Path, error: RapidError) -> "FileProblem":
@@ -69,37 +77,35 @@ class FileExposure:
     def time_order(self) -> tuple[int, datetime, int]:
         """A key that sorts exposures in the order in which they were taken."""
         info = self.info
-        return info.day_obs, info.begin or datetime.min, order_taken(info.exposure_id)  # noqa: DTZ901 - TAI has no zone
+        return info.day_obs, info.begin or EARLIEST, order_taken(info.exposure_id)
 
 
 def read_exposures(paths: Iterable[Path], camera: Camera) -> tuple[list[FileExposure], list[FileProblem]]:
     """Return the exposures of some files in time order, and a problem for every file that belongs to none of them."""
     by_uri = {str(path.absolute()): path for path in paths}
+    files = {uri: inspect_file(uri, kind=FileKind.RAW, camera=camera) for uri in by_uri}
+    problems = [
+        FileProblem.from_error(path, NotFoundError("file", path)) for uri, path in by_uri.items() if not files[uri]
+    ]
     exposures: dict[int, FileExposure] = {}
     identities: dict[str, ExposureInfo] = {}
     refusals: dict[str, RawQuarantined] = {}
-    problems: list[FileProblem] = []
-    arrivals = ArrivalFilter()
-    for uri, path in by_uri.items():
-        file = inspect_file(uri, kind=FileKind.RAW, camera=camera)
-        if file is None:
-            problems.append(FileProblem.from_error(path, NotFoundError("file", path)))
-        elif file.header is None or file.problem is not None:
-            assert file.problem is not None  # noqa: S101 - a raw has a header or a problem
-            refusals[uri] = quarantined(uri, file.problem, file.stamp.size_bytes)
-        elif (info := file.header.info).detector not in camera.by_id:
-            refusals[uri] = quarantined(
-                uri, WrongCameraError(f"{camera.name} has no detector {info.detector_name}"), None
-            )
-        else:
-            identities[uri] = info
-            for arrival in arrivals.admit_all(file.header, content_of(uri, file.stamp, file.ends)):
-                if isinstance(arrival, RawQuarantined):
-                    refusals[split_uri(arrival.uri)[0]] = arrival
-                elif isinstance(arrival, RawArrived) and (raw := arrival.header) is not None:
-                    exposure = exposures.setdefault(arrival.exposure_id, FileExposure(camera))
-                    exposure.raws[arrival.detector, arrival.is_guider] = raw
-                    exposure.paths[raw.uri] = path
+    numbers, arrivals = ExposureNumbers(camera), ArrivalFilter()
+    # In time order, because the exposures of a fast series are numbered as they arrive.
+    for uri, file in sorted(((uri, file) for uri, file in files.items() if file), key=lambda item: _begin(item[1])):
+        try:
+            header = numbers.assign(_checked_header(file, camera))
+        except RawError as error:
+            refusals[uri] = quarantined(uri, error, file.stamp.size_bytes)
+            continue
+        identities[uri] = header.info
+        for arrival in arrivals.admit_all(header, content_of(header.uri, file.stamp, file.ends)):
+            if isinstance(arrival, RawQuarantined):
+                refusals[split_uri(arrival.uri)[0]] = arrival
+            elif isinstance(arrival, RawArrived) and (raw := arrival.header) is not None:
+                exposure = exposures.setdefault(arrival.exposure_id, FileExposure(camera))
+                exposure.raws[arrival.detector, arrival.is_guider] = raw
+                exposure.paths[raw.uri] = by_uri[uri]
     used = {path for exposure in exposures.values() for path in exposure.files}
     for uri, path in by_uri.items():
         if path in used:
@@ -111,6 +117,19 @@ def read_exposures(paths: Iterable[Path], camera: Camera) -> tuple[list[FileExpo
             problems.append(_duplicate(path, identities[uri], exposures[identities[uri].exposure_id]))
     _read_announcements({path.parent for path in used}, exposures, camera)
     return sorted(exposures.values(), key=lambda exposure: exposure.time_order), problems
+
+
+def _begin(file: Look) -> datetime:
+    return (file.header and file.header.info.begin) or EARLIEST
+
+
+def _checked_header(file: Look, camera: Camera) -> RawHeader:
+    """Return the header of a raw; raise `RawError` if the raw cannot be used."""
+    if file.problem is not None or file.header is None:
+        raise file.problem or RawError("the file has no header")
+    if file.header.info.detector not in camera.by_id:
+        raise WrongCameraError(f"{camera.name} has no detector {file.header.info.detector_name}")
+    return file.header
 
 
 def _duplicate(path: Path, info: ExposureInfo, exposure: FileExposure) -> FileProblem:
