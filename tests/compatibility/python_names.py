@@ -12,6 +12,8 @@ from types import ModuleType
 from typing import Any
 
 PACKAGES = ("rapid", "payloads", "replay")
+SUPPLIED = ("Span",)
+"""Protocols that the project implements and users only call. A new member breaks no user's code; a lost one does."""
 
 
 def list_documented_modules(page: str) -> Iterator[str]:
@@ -99,7 +101,7 @@ def describe_class(name: str, kind: type) -> Iterator[str]:
         attributes |= set_in_init(base)
     if attributes:
         yield f"{name} has {' '.join(sorted(attributes))}"
-    if duties:
+    if duties and name not in SUPPLIED:
         yield f"{name} needs {' '.join(sorted(duties))}"
 
 
