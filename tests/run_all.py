@@ -68,6 +68,7 @@ def install_servers() -> None:
     wanted = {
         "chromium-headless-shell fonts-dejavu-core": shutil.which("chromium-headless-shell"),
         "influxdb": shutil.which("influxd"),
+        "prometheus-alertmanager": shutil.which("prometheus-alertmanager"),
         "faketime": shutil.which("faketime"),
         "bindfs": shutil.which("bindfs"),
         "postgresql": has_postgres(),

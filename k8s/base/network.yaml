@@ -17,7 +17,8 @@ spec:
         - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: kube-system}}
           podSelector: {matchLabels: {k8s-app: kube-dns}}
       ports: [{protocol: UDP, port: 53}, {protocol: TCP, port: 53}]
-    # Redis or Valkey; PostgreSQL; S3 by TLS, or on the ports that Ceph and MinIO use; Kafka and its schema registry.
+    # Redis or Valkey; PostgreSQL; S3 by TLS, or on the ports that Ceph and MinIO use; Kafka and its schema registry;
+    # Alertmanager (9093); a web proxy (3128).
     - ports:
         - {protocol: TCP, port: 6379}
         - {protocol: TCP, port: 5432}
@@ -27,6 +28,7 @@ spec:
         - {protocol: TCP, port: 9092}
         - {protocol: TCP, port: 9093}
         - {protocol: TCP, port: 8081}
+        - {protocol: TCP, port: 3128}
 ---
 # An InfluxDB: metrics go out to one, the mount's telemetry comes from one. ConsDB and Sasquatch's REST proxy in the same cluster, by plain HTTP:
 # a policy sees the port of the pod behind a Service, which for http://consdb/consdb is 8080 and not 80.

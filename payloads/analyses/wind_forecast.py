@@ -10,7 +10,11 @@ from payloads.analyses import Report, Span
 from rapid.definitions.telemetry import SeriesName
 from rapid.errors import PayloadError
 
-WIND = SeriesName(measurement="lsst.sal.ESS.airFlow", field="speed")
+WIND = SeriesName(measurement="lsst.sal.ESS.airFlow", field="speed", where={"salIndex": 301})
+"""The Rubin Observatory's weather tower. Sensors inside the domes write the same measurement."""
+
+PEAKS = {"speed": "maxSpeed"}
+"""The field with the peak of each sample, by the field with its average."""
 
 MIN_MINUTES = 5
 """Fewest minutes with samples for a trend."""
@@ -20,14 +24,21 @@ def wind_forecast(span: Span, *, ahead_minutes: Annotated[float, Field(gt=0, le=
     """Return speed, strongest gust and trend of the wind; raises `PayloadError` without samples."""
     series = span.series or WIND
     time_s, speed = span.telemetry(series.measurement, series.field, **series.where)
+    if not len(speed) and span.series is None:  # another site numbers its sensors differently
+        series = WIND.model_copy(update={"where": {}})
+        time_s, speed = span.telemetry(series.measurement, series.field)
     if not len(speed):
         raise PayloadError(f"{series.measurement} has no sample of {series.field} in this time")
     minutes = (time_s - (span.end - span.begin).total_seconds()) / 60.0
     # Fit the means of minutes: the samples of one gust are not independent.
     _, minute_of, n_samples = np.unique(np.floor(minutes - minutes[-1] - 1e-9), return_inverse=True, return_counts=True)
     middles, means = (np.bincount(minute_of, values) / n_samples for values in (minutes, speed))
-    numbers = {"speed_m_per_s": means[-1], "gust_m_per_s": speed.max()}
-    text = f"The wind is {means[-1]:.1f} m/s, with gusts up to {speed.max():.1f} m/s."
+    peaks = (
+        span.telemetry(series.measurement, PEAKS[series.field], **series.where)[1] if series.field in PEAKS else speed
+    )
+    gust = peaks.max(initial=speed.max())
+    numbers = {"speed_m_per_s": means[-1], "gust_m_per_s": gust}
+    text = f"The wind is {means[-1]:.1f} m/s, with gusts up to {gust:.1f} m/s."
 
     figure = Figure(figsize=(9, 3.5), layout="constrained")
     axes = figure.add_subplot(xlabel=f"minutes from {span.end:%Y-%m-%d %H:%M} UTC", ylabel="wind [m/s]")

@@ -1,25 +1,33 @@
-"""`rapid alerts`: show alerts, check rules and try them on past nights, and send a test message."""
+"""`rapid alerts`: show, acknowledge and silence alerts, check rules and try them on past nights, and send a test message."""
 
-from datetime import UTC, datetime
+import re
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from rapid.base.text.known_names import nearest
 from rapid.base.text.plain_text import one_line
 from rapid.cli.options import AsJson, CameraName, Data, Redis, path, read_day
 from rapid.cli.output import print_json
 from rapid.cli.stores import Stores, whoami
-from rapid.errors import ConfigurationError, RapidError
+from rapid.errors import BadRequestError, ConfigurationError, RapidError
+
+if TYPE_CHECKING:
+    from rapid.stores.alerts.models import Silence
+    from rapid.stores.alerts.rules import AlertRule
+    from rapid.system.settings import RoleSettings
 
 N_SHOWN = 10
 """Calls of a rule that `try` prints for a night."""
 
-alerts_app = typer.Typer(help="Show alerts, try rules for them, and send a test message.", no_args_is_help=True)
+alerts_app = typer.Typer(help="Show, acknowledge and silence alerts; try rules and receivers.", no_args_is_help=True)
 
 RulesFile = Annotated[
-    Path | None, typer.Option("--rules", parser=path, help="File with rules and addresses [RAPID_ALERTS].")
+    Path | None, typer.Option("--rules", parser=path, help="File with rules and receivers [RAPID_ALERTS].")
 ]
+AlertNumber = Annotated[int, typer.Argument(min=1, max=2**53, help="Number of the alert.")]
 
 
 @alerts_app.command("list")
@@ -31,7 +39,7 @@ def list_alerts(
     data: Data = None,
     as_json: AsJson = False,
 ) -> None:
-    """List the present alerts, or those of a night. Example: rapid alerts list 20261120"""
+    """List the firing alerts, or those of a night. Example: rapid alerts list 20261120"""
     from rapid.stores.alerts.store import AlertStore
 
     with Stores(camera, data=data) as stores:
@@ -45,32 +53,121 @@ def list_alerts(
         print_json(alerts)
         return
     for alert in alerts:
-        when = f"{alert.begun_at:%m-%d %H:%M} " + (f"to {alert.over_at:%H:%M}" if alert.over_at else "open    ")
-        seen_by = f" (seen by {alert.seen_by})" if alert.seen_by else ""
-        print(f"{alert.id:5}  {when}  {alert.trouble.severity:8}  {one_line(alert.trouble.text + seen_by)}")
+        when = f"{alert.begun_at:%m-%d %H:%M} " + (f"to {alert.over_at:%H:%M}" if alert.over_at else "firing  ")
+        notes = f" (acknowledged by {alert.seen_by})" if alert.seen_by else ""
+        notes += f" (silenced by {alert.silence.by}: {alert.silence.reason})" if alert.silence else ""
+        print(f"{alert.id:5}  {when}  {alert.trouble.severity:8}  {one_line(alert.trouble.text + notes)}")
     if not alerts:
         print("no alerts")
 
 
-@alerts_app.command("seen")
-def seen(
-    number: Annotated[int, typer.Argument(min=1, max=2**53, help="Number of the alert.")],
+@alerts_app.command("acknowledge")
+@alerts_app.command("seen", hidden=True)
+def acknowledge(
+    number: AlertNumber,
     camera: CameraName = None,
     data: Data = None,
     redis: Redis = None,
 ) -> None:
-    """Say that you have seen an alert. Example: rapid alerts seen 12"""
+    """Say that you are dealing with an alert. Example: rapid alerts acknowledge 12"""
     from rapid.stores.alerts.store import AlertStore
 
     with Stores(camera, data=data, redis_url=redis) as stores:
         alert = AlertStore(stores.results.engine).see(stores.camera.name, number, by=whoami(), now=datetime.now(UTC))
         stores.notify("log_changed", **alert.to_event("seen"))
-    print(f"alert {alert.id}: seen by {one_line(alert.seen_by)}")
+    print(f"alert {alert.id}: acknowledged by {one_line(alert.seen_by)}")
+
+
+@alerts_app.command("silence")
+def silence(
+    target: Annotated[str, typer.Argument(metavar="ALERT", help="Number of an alert, name of a rule, or `all`.")],
+    duration: Annotated[str, typer.Option("--for", help="Duration, such as 30m, 2h or 1d.")],
+    reason: Annotated[str, typer.Option(help="The reason, which the pages show.")],
+    rules: RulesFile = None,
+    camera: CameraName = None,
+    data: Data = None,
+    redis: Redis = None,
+) -> None:
+    """Stop notifications for a time. Example: rapid alerts silence 12 --for 2h --reason repair"""
+    from rapid.stores.alerts.silences import SilenceStore
+    from rapid.stores.alerts.store import AlertStore
+    from rapid.system.alerts import read_alerts
+
+    length = _read_duration(duration)
+    with Stores(camera, data=data, redis_url=redis, alerts=rules) as stores:
+        if re.fullmatch(r"[0-9]{1,15}", target):
+            matches = AlertStore(stores.results.engine).get(stores.camera.name, int(target)).trouble.key
+        else:
+            # Rules that share an alert are silenced together.
+            groups = {rule.name: rule.trouble or rule.name for rule in read_alerts(stores.settings).alerts}
+            groups |= {group: group for group in groups.values()} | {"all": "*"}
+            if target not in groups:
+                raise BadRequestError("alert", f"must be a number, a rule or `all`{nearest(target, groups)}")
+            matches = groups[target]
+        added = SilenceStore(stores.results.engine).add(
+            stores.camera.name, matches, duration=length, by=whoami(), reason=reason, now=stores.now
+        )
+        stores.notify("log_changed", **added.to_event())
+    print(_describe_silence(added))
+
+
+def _read_duration(text: str) -> timedelta:
+    match = re.fullmatch(r"\s*(\d{1,6}(?:\.\d+)?) ?(s|m|min|h|d)\s*", text.lower())
+    if match is None:
+        raise BadRequestError("--for", "must be a number with a unit, such as 30m, 1.5h or 1d")
+    return timedelta(seconds=float(match[1]) * {"s": 1, "m": 60, "h": 3600, "d": 86_400}[match[2][0]])
+
+
+def _describe_silence(entry: "Silence") -> str:
+    what = "all alerts" if entry.matches == "*" else entry.matches
+    return one_line(f"silence {entry.id}: {what} until {entry.ends_at:%Y-%m-%d %H:%M} UTC ({entry.by}: {entry.reason})")
+
+
+@alerts_app.command("silences")
+def list_silences(camera: CameraName = None, data: Data = None, as_json: AsJson = False) -> None:
+    """List the active silences. Example: rapid alerts silences"""
+    from rapid.stores.alerts.silences import SilenceStore
+
+    with Stores(camera, data=data) as stores:
+        active = SilenceStore(stores.results.engine).list_since(stores.camera.name, stores.now)
+    if as_json:
+        print_json(active)
+    else:
+        print("\n".join(map(_describe_silence, active)) or "no silences")
+
+
+@alerts_app.command("unsilence")
+def unsilence(
+    number: Annotated[int, typer.Argument(min=1, max=2**53, help="Number of the silence.")],
+    camera: CameraName = None,
+    data: Data = None,
+    redis: Redis = None,
+) -> None:
+    """End a silence early. Example: rapid alerts unsilence 3"""
+    from rapid.stores.alerts.silences import SilenceStore
+
+    with Stores(camera, data=data, redis_url=redis) as stores:
+        ended = SilenceStore(stores.results.engine).expire(stores.camera.name, number, now=stores.now)
+        stores.notify("log_changed", **ended.to_event())
+    print(f"silence {ended.id} has ended")
+
+
+def _find_mixture(rule: "AlertRule", settings: "RoleSettings", begin: datetime, end: datetime) -> str:
+    """Return the end of a sentence if a rule's telemetry mixes sensors in a time span, or if that cannot be checked."""
+    from rapid.definitions.telemetry import describe_mixture
+    from rapid.outside.telemetry.influx import open_telemetry
+
+    if rule.telemetry is None or not settings.telemetry:
+        return ""
+    try:
+        return describe_mixture(open_telemetry(settings.telemetry, read_s=60).list_sensors(rule.telemetry, begin, end))
+    except RapidError as error:
+        return f"could not be checked for mixed sensors: {error.message}"
 
 
 @alerts_app.command("check")
 def check(rules: RulesFile = None) -> None:
-    """Check the file, and list all rules and addresses. Example: rapid alerts check --rules alerts.yaml"""
+    """Check the file, and list all rules and receivers. Example: rapid alerts check --rules alerts.yaml"""
     from rapid.system.alerts import read_alerts
     from rapid.system.settings import make_settings
 
@@ -80,9 +177,12 @@ def check(rules: RulesFile = None) -> None:
         unset = [name for name in ("telemetry", "kafka") if getattr(rule, name) and not getattr(settings, name)]
         notes = [f"needs RAPID_{name.upper()}" for name in unset]
         notes += [f"{name} is not a listed metric: try the rule on a night" for name in rule.unlisted_names]
+        now = datetime.now(UTC)
+        notes += filter(None, [one_line(_find_mixture(rule, settings, now - timedelta(hours=1), now))])
         print(f"{rule.name:24} {rule.alert:8}  {one_line(rule.quantity)}", *(f" ({note})" for note in notes))
-    for receiver in file.tell:
-        print(f"to {receiver.name}: {receiver.least} and worse")
+    for receiver in file.receivers:
+        delay = f", if not acknowledged within {receiver.escalate_after_s:g} s" if receiver.escalate_after_s else ""
+        print(f"to {receiver.name}: {receiver.threshold} and worse{delay}")
 
 
 @alerts_app.command("try")
@@ -96,6 +196,7 @@ def try_on_nights(
     """Show when the rules would have called on past nights. Example: rapid alerts try 20261120 --rules alerts.yaml"""
     from rapid.outside.telemetry.influx import open_telemetry
     from rapid.stores.alerts.past import try_rules
+    from rapid.stores.alerts.store import start_of_day
     from rapid.system.alerts import read_alerts
     from rapid.system.settings import make_settings
 
@@ -114,6 +215,10 @@ def try_on_nights(
             )
             for night in dict.fromkeys(nights)
         }
+    for night, rule in ((night, rule) for night in by_night for rule in all_rules):
+        start = start_of_day(stores.camera, int(night))
+        if not by_night[night][rule.name].not_tried:
+            by_night[night][rule.name].warning = _find_mixture(rule, settings, start, start + timedelta(days=1))
     if as_json:
         print_json(
             {
@@ -129,6 +234,8 @@ def try_on_nights(
                 print(f"{rule.name} would have called {len(calls)} time{'s' * (len(calls) != 1)} on {night}")
             elif rule.system is None:
                 print(f"{rule.name} cannot be tried on {night}: {one_line(not_tried)}")
+            if warning := trials[rule.name].warning:
+                print(f"    Warning: it {one_line(warning)}")
             for call in calls[:N_SHOWN]:
                 print(f"    {call.at:%H:%M:%S} UTC  {one_line(call.text)}")
             for rise in trials[rule.name].rises[:N_SHOWN]:
@@ -137,29 +244,42 @@ def try_on_nights(
 
 @alerts_app.command("test")
 def send_test(rules: RulesFile = None, camera: CameraName = None) -> None:
-    """Send a test alert to each address. Example: rapid alerts test --rules alerts.yaml"""
+    """Send a test alert to each receiver. Example: rapid alerts test --rules alerts.yaml"""
     from rapid.definitions.camera.store import camera_name
-    from rapid.publish.alerts.channels import OVER, Channel
+    from rapid.publish.alerts.compose import Composer
+    from rapid.publish.alerts.decide import OVER, Notification
+    from rapid.publish.alerts.sender import send_safely
+    from rapid.stores.alerts.messages import Status
     from rapid.stores.alerts.models import Alert, Severity, Trouble
     from rapid.system.alerts import display_url, read_alerts
     from rapid.system.settings import make_settings
 
     settings = make_settings(camera=camera, alerts=rules)
-    receivers = read_alerts(settings).tell
+    receivers = read_alerts(settings).receivers
     if not receivers:
-        raise ConfigurationError("alerts", "there is no address: write `tell:` into a file, and name it with --rules")
+        raise ConfigurationError(
+            "alerts", "there is no receiver: write `receivers:` into a file, and name it with --rules"
+        )
     trouble = Trouble(
         key="test", rule="test", severity=Severity.WARNING, text=f"This is a test by {whoami()}. Nothing is wrong."
     )
     alert = Alert(id=0, camera=camera_name(settings.camera), trouble=trouble, begun_at=datetime.now(UTC))
-    n_failed = 0
+    composer, n_failed = Composer(display_url(settings)), 0
+    steps = [
+        (Notification(Status.TRIGGER, trouble.severity), None),
+        (Notification(Status.RESOLVE, OVER), trouble.severity),
+    ]
     for receiver in receivers:
+        failures: dict[str, str] = {}
         try:
             # A pager would keep the alert open without its end; people need only one message.
-            for state in (trouble.severity, OVER) if receiver.webhook or receiver.watcher else (trouble.severity,):
-                Channel(receiver, display_url(settings)).send(alert, state)
-            print(f"{receiver.name}: sent")
+            for notification, sent in steps if receiver.keeps_incidents else steps[:1]:
+                message = composer.compose(alert, notification, receiver_key=receiver.key, sent=sent)
+                refused = send_safely(receiver, message, receiver.recipients)
+                failures |= {f" to {recipient}": reason for recipient, reason in refused.items()}
         except RapidError as error:
-            n_failed += 1
-            print(one_line(f"{receiver.name}: NOT sent: {error.message}"))
+            failures[""] = error.message
+        n_failed += len(failures)
+        for outcome in [f"NOT sent{to}: {reason}" for to, reason in failures.items()] or ["sent"]:
+            print(one_line(f"{receiver.name}: {outcome}"))
     raise typer.Exit(1 if n_failed else 0)

@@ -7,12 +7,13 @@ import typer
 
 from rapid.base.text.plain_text import one_line
 from rapid.cli.keep import keep
+from rapid.cli.night_state import night_state_app
 from rapid.cli.options import AsJson, CameraName, Data, read_day
 from rapid.cli.output import print_json, print_list
 from rapid.cli.stores import Stores
 
-night_app = typer.Typer(help="Print the report and the log of a night, and list its good raws.", no_args_is_help=True)
-
+night_app = typer.Typer(help="Pause or end the night; print its report, log and good raws.", no_args_is_help=True)
+night_app.add_typer(night_state_app)
 night_app.command("keep")(keep)
 
 DayObs = Annotated[int, typer.Argument(parser=read_day, metavar="DAY_OBS", help="Observing day: 20261120, 2026-11-20.")]

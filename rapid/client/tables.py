@@ -12,7 +12,6 @@ Tables are astropy tables with units; missing values are masked, never 0. `as_fr
 import json
 import urllib.error
 import urllib.parse
-import urllib.request
 from collections.abc import Iterable, Mapping
 from http.client import HTTPException
 from typing import Any
@@ -22,6 +21,7 @@ from astropy.table import Table
 from payloads.tables import as_frame as as_frame
 from payloads.tables import make_table as make_table
 from payloads.tables import table_of_rows, with_units
+from rapid.base.http.site_network import open_url
 from rapid.base.text.plain_text import without_login
 from rapid.definitions.metrics import MetricTable
 from rapid.errors import ConfigurationError, NotFoundError, RapidError, StoreError
@@ -82,9 +82,8 @@ class RapidData:
         """
         given = {name: value for name, value in query.items() if value is not None}
         address = f"{self._url}{urllib.parse.quote(path)}" + (f"?{urllib.parse.urlencode(given)}" if given else "")
-        request = urllib.request.Request(address, headers={"Accept": "application/json"})  # noqa: S310 - http, checked
         try:
-            with urllib.request.urlopen(request, timeout=self._timeout_s) as answer:  # noqa: S310 - http, checked
+            with open_url(address, {"Accept": "application/json"}, timeout_s=self._timeout_s) as answer:
                 return json.load(answer)
         except urllib.error.HTTPError as error:
             with error:

@@ -24,3 +24,18 @@ class SeriesStatistic(SeriesName):
     last_s: float = Field(default=60.0, gt=0, le=86_400, description="Age of the oldest sample that counts [s].")
     take: Literal["mean", "median", "min", "max", "spread", "stddev", "sum", "last"] = "mean"
     every_s: float = Field(default=60.0, ge=1, le=86_400, description="Time between two queries [s].")
+
+
+def describe_mixture(sensors: dict[str, list[str]]) -> str:
+    """Return the end of a sentence about a series that mixes sensors, given the values that tell them apart.
+
+    Examples
+    --------
+    >>> describe_mixture({"salIndex": ["204", "301"]}), describe_mixture({})
+    ('mixes 2 sensors (salIndex 204, 301). Select one, as in `where: {salIndex: 204}`.', '')
+    """
+    if not sensors:
+        return ""
+    name, values = max(sensors.items(), key=lambda item: len(item[1]))
+    shown = ", ".join(values[:6]) + ", …" * (len(values) > 6)
+    return f"mixes {len(values)} sensors ({name} {shown}). Select one, as in `where: {{{name}: {values[0]}}}`."

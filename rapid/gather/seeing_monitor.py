@@ -6,13 +6,14 @@ background, so that no summary waits for it.
 
 import threading
 import urllib.error
-import urllib.request
 from datetime import datetime, timedelta
 from pathlib import Path
 
 import structlog
 
 from payloads.quality.seeing_text import values_in
+from rapid.base.http.site_network import open_url
+from rapid.base.text.plain_text import without_login
 from rapid.definitions.exposure.times import utc_of_tai
 from rapid.errors import ConfigurationError
 from rapid.stores.products.store import ProductsStore
@@ -73,15 +74,19 @@ class SeeingMonitor:
             values = sorted(values_in(self._text()))
         except (OSError, urllib.error.URLError, ValueError) as error:
             if not self._has_failed:
-                log.warning("seeing monitor does not answer", source=self._source.partition("?")[0], reason=str(error))
+                log.warning(
+                    "seeing monitor does not answer",
+                    source=without_login(self._source.partition("?")[0]),
+                    reason=str(error),
+                )
             self._has_failed = True
             return
         self._values, self._has_failed = values, False
 
     def _text(self) -> str:
         if self._is_web:
-            request = urllib.request.Request(self._source, headers={"Accept": "text/csv, text/plain, */*;q=0.1"})  # noqa: S310 - http, checked above
-            with urllib.request.urlopen(request, timeout=TIMEOUT_S) as answer:  # noqa: S310 - as above
+            accepted = {"Accept": "text/csv, text/plain, */*;q=0.1"}
+            with open_url(self._source, accepted, timeout_s=TIMEOUT_S) as answer:
                 return str(answer.read(MAX_BYTES).decode("utf-8", "replace"))
         with Path(self._source).open("rb") as file:
             size = file.seek(0, 2)

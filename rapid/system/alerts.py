@@ -3,6 +3,7 @@
 import os
 import socket
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -24,7 +25,7 @@ COMPILE_S = 600.0
 
 
 def read_alerts(settings: RoleSettings) -> AlertFile:
-    """Return all rules and addresses; raises `ConfigurationError` if they or their sources are not valid."""
+    """Return all rules and receivers; raises `ConfigurationError` if they or their sources are not valid."""
     if settings.telemetry:
         read_table(TelemetryConfig, settings.telemetry, field="telemetry")
     bands = settings.tolerances.items()
@@ -62,13 +63,20 @@ def display_url(settings: RoleSettings) -> str:
 def make_alert_senders(
     settings: RoleSettings, results: "ResultsStore", *, camera: str, may_send: Callable[[], bool]
 ) -> "list[AlertSender]":
-    """Return a sender for each address."""
-    from rapid.publish.alerts.channels import Channel, SeriesChannel
+    """Return a sender for each receiver."""
+    from rapid.publish.alerts.compose import Composer
     from rapid.publish.alerts.sender import AlertSender
+    from rapid.publish.alerts.series import SeriesSender, SeriesWebhook
     from rapid.stores.alerts.store import AlertStore
+    from rapid.stores.products.store import open_products
 
-    url, store, receivers = display_url(settings), AlertStore(results.engine), read_alerts(settings).tell
-    channels = {f"alerts_{n}_{receiver.kind}": Channel(receiver, url) for n, receiver in enumerate(receivers, 1)}
+    store, receivers = AlertStore(results.engine), read_alerts(settings).receivers
+    composer = Composer(display_url(settings), results, partial(open_products, settings.products))
+    senders = [
+        AlertSender(f"alerts_{n}_{receiver.kind}", receiver, store, composer, camera=camera, may_send=may_send)
+        for n, receiver in enumerate(receivers, 1)
+    ]
     if settings.publish_webhook:
-        channels["webhook"] = SeriesChannel(settings.publish_webhook, url, results)
-    return [AlertSender(name, channel, store, camera=camera, may_send=may_send) for name, channel in channels.items()]
+        webhook = SeriesWebhook.model_construct(webhook=settings.publish_webhook, read_summary=composer.read_summary)
+        senders.append(SeriesSender("webhook", webhook, store, composer, camera=camera, may_send=may_send))
+    return senders

@@ -9,6 +9,9 @@ from payloads.verdict.verdict import TO_COME, Judgement, NotMeasured, Verdict
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.alerts.site_file import load_alerts
 from rapid.stores.results.store import open_results
+from rapid.system.alerts import make_alert_senders
+from rapid.system.settings import make_settings
+from tests.alerts.services import serve_web
 from tests.support.influx import serve_influx
 from tests.support.records import make_summary
 
@@ -80,3 +83,30 @@ def influx(tmp_path_factory):
     with serve_influx(tmp_path_factory.mktemp("influx")) as server:
         server.query("CREATE DATABASE efd")
         yield server
+
+
+@pytest.fixture
+def web():
+    with serve_web() as server:
+        yield server
+
+
+@pytest.fixture
+def start_publisher(results, tmp_path):
+    """Return a function that starts the senders of some receivers. Its result sends all that is due."""
+
+    def start(receivers: str, **others):
+        (tmp_path / "receivers.yaml").write_text(f"receivers: [{receivers}]")
+        site = {"alerts": tmp_path / "receivers.yaml", "publish_display_url": "https://summit.example/"}
+        settings = make_settings(data=tmp_path, **site | others)
+        senders = make_alert_senders(settings, results, camera=CAMERA.name, may_send=lambda: True)
+
+        def send(now: datetime | None = None):
+            for sender in senders:
+                while sender.send_next(now or datetime.now(UTC)):
+                    pass
+
+        send.senders, send.settings = senders, settings
+        return send
+
+    return start

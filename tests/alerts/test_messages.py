@@ -1,126 +1,81 @@
-"""Every address gets each message about an alert once."""
+"""Every receiver gets each message about an alert once, and the message is complete."""
 
 import asyncio
-import email
-import email.policy
-import json
-import socketserver
-import threading
-from collections.abc import Iterator
-from datetime import UTC, datetime
-from http.server import BaseHTTPRequestHandler, HTTPServer
+import io
+from datetime import UTC, datetime, timedelta
 from queue import Queue
 
 import pytest
+from PIL import Image
 
 from rapid.base.runtime.tasks import running
 from rapid.errors import StoreError
 from rapid.stores.alerts.models import Severity, Trouble
+from rapid.stores.alerts.silences import SilenceStore
 from rapid.stores.alerts.store import AlertStore
-from rapid.system.alerts import make_alert_senders
-from rapid.system.settings import make_settings
-from tests.alerts.conftest import judged
+from rapid.stores.products.store import open_products
+from tests.alerts.conftest import judged, make_verdict
+from tests.alerts.services import serve_mail, serve_web
+from tests.alerts.site import Site
 
 BAD = Trouble(
     key="exposures", rule="bad_exposure", severity="warning", text="Bad: 1.6″ <!here>", exposure_id=2025112000003
 )
 LAST = Trouble(key="last", rule="poor_exposures", severity="critical", text="The last one.")
-"""Messages come in order, so a repetition would come before this one."""
-
-
-@pytest.fixture
-def web() -> Iterator[tuple[str, Queue, list[int]]]:
-    """A server that answers with the statuses it is given, then 200."""
-    heard: Queue = Queue()
-    statuses: list[int] = []
-
-    class Handler(BaseHTTPRequestHandler):
-        def do_POST(self) -> None:
-            body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-            status = statuses.pop(0) if statuses else 200
-            self.send_response(status)
-            self.end_headers()
-            heard.put(body if status == 200 else status)
-
-        def log_message(self, *_: object) -> None:
-            """Say nothing."""
-
-    with HTTPServer(("127.0.0.1", 0), Handler) as server:
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        yield f"http://127.0.0.1:{server.server_port}/", heard, statuses
-        server.shutdown()
-
-
-@pytest.fixture
-def mail() -> Iterator[tuple[str, Queue]]:
-    """A mail server that keeps what it gets, and then fails to say goodbye."""
-    got: Queue = Queue()
-
-    class Handler(socketserver.StreamRequestHandler):
-        def handle(self) -> None:
-            self.wfile.write(b"220 here\r\n")
-            while line := self.rfile.readline():
-                if line.upper().startswith(b"DATA"):
-                    self.wfile.write(b"354 go on\r\n")
-                    text = b""
-                    while not text.endswith(b"\r\n.\r\n"):
-                        text += self.rfile.readline()
-                    got.put(text.decode())
-                self.wfile.write(b"421 bye\r\n" if line.upper().startswith(b"QUIT") else b"250 ok\r\n")
-
-    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Handler) as server:
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        yield f"127.0.0.1:{server.server_address[1]}", got
-        server.shutdown()
-
-
-@pytest.fixture
-def publish(results, tmp_path):
-    """Return a function that starts a publisher, and stops it after a number of messages."""
-
-    async def run(tell: str, heard: Queue, n: int, **others) -> list:
-        (tmp_path / "alerts.yaml").write_text(f"tell: [{tell}]")
-        settings = make_settings(
-            alerts=tmp_path / "alerts.yaml", publish_display_url="http://summit.example/", **others
-        )
-        senders = make_alert_senders(settings, results, camera="LSSTCam", may_send=lambda: True)
-        async with running(*(sender.catch_up() for sender in senders)):
-            return [await asyncio.to_thread(heard.get, timeout=60) for _ in range(n)]
-
-    return run
 
 
 def set_troubles(results, *troubles: Trouble) -> None:
     AlertStore(results.engine).reconcile("LSSTCam", troubles, now=datetime.now(UTC))
 
 
-async def test_start_and_end_come_once_through_outages_and_restarts(results, web, publish):
-    url, heard, statuses = web
-    tell = f"{{webhook: '{url}'}}"
-    set_troubles(results, LAST)  # over before the address was added
+def list_statuses(web) -> list[tuple[int, str]]:
+    return [(document["alert_id"], document["status"]) for document in web.documents]
+
+
+@pytest.fixture
+def site(results, read):
+    return Site(results, read("").alerts)
+
+
+def connect(site: Site, send) -> None:
+    site.after_change = lambda: send(site.now)
+    send(site.now)
+
+
+async def test_a_running_sender_repeats_a_message_until_it_is_delivered(results, start_publisher):
+    heard, statuses = Queue(), [200, 503]
+
+    def answer(request):
+        heard.put(request.headers["Idempotency-Key"])
+        return statuses.pop(), ""
+
     set_troubles(results, BAD)
-    statuses.append(503)
-    assert await publish(tell, heard, 2) == [
-        503,
-        {
-            "text": "LSSTCam, warning: Bad: 1.6″ <!here>",
-            "url": "http://summit.example/alerts/2",
-            "alert_id": 2,
-            "status": "trigger",
-            "severity": "warning",
-            "camera": "LSSTCam",
-            "rule": "bad_exposure",
-            "exposure_id": 2025112000003,
-        },
-    ]
+    with serve_web(answer) as web:
+        (sender,) = start_publisher(f"{{webhook: '{web.url}'}}").senders
+        async with running(sender.catch_up()):
+            first, second = [await asyncio.to_thread(heard.get, timeout=60) for _ in range(2)]
+    assert (first, sender.status.n_sent) == (second, 1)
+
+
+def test_start_and_end_come_once_through_restarts(results, web, start_publisher):
+    set_troubles(results, LAST)  # over before the receiver was added
+    set_troubles(results, BAD)
+    start_publisher(f"{{webhook: '{web.url}'}}")()
+    assert web.documents[0].items() >= {
+        ("text", "LSSTCam, warning: Bad: 1.6″ <!here>"),
+        ("url", "https://summit.example/alerts/2"),
+        ("severity", "warning"),
+        ("camera", "LSSTCam"),
+        ("rule", "bad_exposure"),
+        ("exposure_id", 2025112000003),
+    }
     for troubles in ([], [BAD], [LAST]):  # while no publisher runs
         set_troubles(results, *troubles)
-    messages = [(body["alert_id"], body["status"]) for body in await publish(tell, heard, 4)]
-    assert messages == [(2, "resolve"), (3, "trigger"), (3, "resolve"), (4, "trigger")]
+    start_publisher(f"{{webhook: '{web.url}'}}")()
+    assert list_statuses(web) == [(2, "trigger"), (2, "resolve"), (3, "trigger"), (3, "resolve"), (4, "trigger")]
 
 
-async def test_a_message_is_not_repeated_if_it_is_refused_or_its_record_fails(results, web, publish, monkeypatch):
-    url, heard, statuses = web
+def test_a_message_is_not_repeated_if_it_is_refused_or_its_record_fails(results, web, start_publisher, monkeypatch):
     record, failures = AlertStore.record_delivery, [StoreError("away")]
 
     def record_or_fail(store, alert_id, *others, **named):
@@ -129,52 +84,100 @@ async def test_a_message_is_not_repeated_if_it_is_refused_or_its_record_fails(re
         record(store, alert_id, *others, **named)
 
     monkeypatch.setattr(AlertStore, "record_delivery", record_or_fail)
-    statuses.append(400)
+    web.answers.append((400, ""))
     set_troubles(results, BAD.model_copy(update={"key": "refused"}), BAD, LAST)
-    refused, *messages = await publish(f"{{webhook: '{url}'}}", heard, 3)
-    assert (refused, [body["alert_id"] for body in messages], failures) == (400, [2, 3], [])
+    send = start_publisher(f"{{webhook: '{web.url}'}}")
+    with pytest.raises(StoreError, match="away"):
+        send()
+    send()
+    assert (list_statuses(web), send.senders[0].status.n_dead) == ([(n, "trigger") for n in (1, 2, 3)], 1)
 
 
-async def test_a_pager_can_learn_who_has_seen_an_alert_and_gets_the_advice_only_once(results, web, publish):
-    url, heard, _ = web
-    tell = f"{{webhook: '{url}', acknowledge: true}}"
-    set_troubles(results, BAD)
+def test_a_receiver_can_learn_of_an_acknowledgement_and_gets_the_action_only_once(results, web, start_publisher):
+    send = start_publisher(f"{{webhook: '{web.url}', acknowledge: true}}")
+    set_troubles(results, BAD.model_copy(update={"text": "Wind. Close the dome.", "action": "Close the dome."}))
     AlertStore(results.engine).see("LSSTCam", 1, by="ann", now=datetime.now(UTC))
-    messages = await publish(tell, heard, 2)
+    send()
     set_troubles(results)
-    messages += await publish(tell, heard, 1)
-    assert [body["status"] for body in messages] == ["trigger", "acknowledge", "resolve"]
-    assert [BAD.text in body["text"] for body in messages] == [True, False, False]
-    assert messages[1]["text"].endswith("was seen by ann.")
+    send()
+    assert [status for _, status in list_statuses(web)] == ["trigger", "acknowledge", "resolve"]
+    assert ["Close the dome" in str(document) for document in web.documents] == [True, False, False]
+    assert web.documents[1]["text"].endswith("was acknowledged by ann.")
 
 
-async def test_two_chats_on_one_server_and_the_watcher_each_get_their_form(results, web, publish):
-    url, heard, _ = web
-    set_troubles(results, BAD, LAST)
-    messages = await publish(
-        f"{{slack: '{url}a'}}, {{slack: '{url}b'}}, {{watcher: '{url}', least: serious}}", heard, 5
+def test_the_final_verdict_follows_the_provisional_one_with_numbers_link_and_picture(site, start_publisher):
+    with serve_mail() as mailbox:
+        send = start_publisher(f"{{email: ann@example.org, smtp: '{mailbox.address}'}}")
+        Image.new("L", (3000, 1500)).save(mosaic := io.BytesIO(), "JPEG")
+        open_products(send.settings.products).put("LSSTCam/mosaic.jpg", mosaic.getvalue())
+        connect(site, send)
+        site.expose(make_verdict("b", is_provisional=True))
+        site.expose(make_verdict("b", "focus"), is_again=True, products={"mosaic": "LSSTCam/mosaic.jpg"})
+        site.observe("F")
+    provisional, final = mailbox.read("ann@example.org")
+    assert (final["Subject"], final["References"]) == (
+        "[LSSTCam, warning, final verdict] Reason focus",
+        provisional["References"],
     )
-    assert messages.count({"text": "LSSTCam, warning: Bad: 1.6″ &lt;!here&gt; http://summit.example/alerts/1"}) == 2
-    assert [(body["name"], body["severity"]) for body in messages if "name" in body] == [("Rapid.LSSTCam.last", 4)]
+    cause, action, numbers, link = final.get_body().get_content().replace("\r", "").strip().split("\n\n")
+    assert ("Reason focus." in cause, "Action" in cause, action) == (True, False, "Action: Action focus.")
+    assert ("2025112000001" in numbers, "0.80″" in numbers, link) == (True, True, "https://summit.example/alerts/1")
+    (picture,) = (part for part in final.walk() if part.get_content_type() == "image/jpeg")
+    assert Image.open(io.BytesIO(picture.get_content())).size == (1024, 512)
 
 
-async def test_a_mail_has_the_sentence_and_the_link(results, mail, publish):
-    smtp, mails = mail
+def test_a_relapse_notifies_again_only_if_it_is_serious_and_only_once(site, web, start_publisher):
+    connect(site, start_publisher(f"{{webhook: '{web.url}'}}"))
+    site.observe("T...T....T...")
+    assert list_statuses(web) == [(1, "trigger"), (1, "resolve")]
+    site.observe("TTT....TTT....TTT" + "." * 32)
+    assert list_statuses(web)[2:] == [(1, "trigger"), (1, "resolve")]
+    assert len({request.headers["Idempotency-Key"] for request in web.requests}) == 4
+
+
+def test_a_silence_holds_back_triggers_until_it_ends(site, web, start_publisher):
+    connect(site, start_publisher(f"{{webhook: '{web.url}'}}"))
+    silences = SilenceStore(site.results.engine)
+    silences.add("LSSTCam", "exposures", duration=timedelta(minutes=8), by="ann", reason="Tests", now=site.now)
+    site.observe("T...CCC")
+    assert web.requests == []
+    site.observe("C")
+    assert [(document["alert_id"], document["severity"]) for document in web.documents] == [(2, "serious")]
+
+
+@pytest.mark.parametrize(
+    ("frames", "is_acknowledged", "n_sent"), [("CCC", False, 1), ("CCC", True, 0), ("C", False, 0)]
+)
+def test_only_an_unacknowledged_serious_alert_escalates(site, web, start_publisher, frames, is_acknowledged, n_sent):
+    send = start_publisher(f"{{webhook: '{web.url}', escalate_after_s: 300}}")
+    connect(site, send)
+    site.observe(frames)
+    send(site.now + timedelta(seconds=299))
+    assert web.requests == []
+    if is_acknowledged:
+        site.store.see("LSSTCam", 1, by="ann", now=site.now)
+    send(site.now + timedelta(seconds=300))
+    site.observe("...")
+    assert list_statuses(web) == [(1, "trigger"), (1, "resolve")] * n_sent
+
+
+def test_two_chats_on_one_server_and_the_watcher_each_get_their_form(results, web, start_publisher):
     set_troubles(results, BAD, LAST)
-    texts = await publish(f"{{email: [ann@example.org, bob@example.org], smtp: '{smtp}'}}", mails, 2)
-    first, last = (email.message_from_string(text, policy=email.policy.default) for text in texts)
-    assert (first["To"], first["Subject"]) == ("ann@example.org, bob@example.org", f"LSSTCam, warning: {BAD.text}")
-    assert "http://summit.example/alerts/2" in last.get_content()
+    start_publisher(f"{{slack: '{web.url}a'}}, {{slack: '{web.url}b'}}, {{watcher: '{web.url}', least: serious}}")()
+    text = "LSSTCam, warning: Bad: 1.6″ &lt;!here&gt; https://summit.example/alerts/1"
+    assert web.documents.count({"text": text}) == 2
+    assert [(body["name"], body["severity"]) for body in web.documents if "name" in body] == [("Rapid.LSSTCam.last", 4)]
 
 
-async def test_the_webhook_of_the_settings_gets_only_series_of_poor_exposures(results, web, publish):
-    url, heard, _ = web
+def test_the_webhook_of_the_settings_gets_only_series_of_poor_exposures(results, web, start_publisher):
     results.put_summary(judged(3, "b"))
-    for n in (3, 23):
+    send = start_publisher("", publish_webhook=web.url)
+    for n in (3, 22, 23):
         exposures = tuple(range(2025112000001, 2025112000001 + n))
         series = BAD.model_copy(update={"rule": "poor_exposures", "severity": Severity.SERIOUS, "exposures": exposures})
         set_troubles(results, BAD.model_copy(update={"key": "another"}), series)
-        (body,) = await publish("", heard, 1, publish_webhook=url)
-        assert (body["text"], body["exposures"], body["verdict"]["judgement"]) == (BAD.text, list(exposures), "bad")
-    set_troubles(results, LAST)
-    assert (await publish("", heard, 1, publish_webhook=url))[0]["text"] == LAST.text
+        send()
+    assert [(body["text"], len(body["exposures"]), body["verdict"]["judgement"]) for body in web.documents] == [
+        (BAD.text, 3, "bad"),
+        (BAD.text, 23, "bad"),
+    ]

@@ -78,7 +78,7 @@ async def test_one_alert_outlives_its_head_and_calls_again_when_it_gets_worse(ni
             await night.expose(seq_num, "g")
         over = await night.hear("poor_exposures", "resolve")
     assert first.id in [alert.id for alert in night.store.of_night(CAMERA, 20251120)]
-    assert first.id in [alert.id for alert in night.store.shown(CAMERA.name, now=over.over_at)]
+    assert night.store.shown(CAMERA.name, now=over.over_at) == []
 
 
 async def test_a_new_head_finds_the_newest_exposure_after_the_numbers_have_started_again(night):

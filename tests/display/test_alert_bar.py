@@ -78,4 +78,4 @@ def test_a_new_alert_is_spoken_and_notified_once(open_page, stage: Stage, serve)
         expect(page.locator("#alerts")).to_contain_text("Other words.")
     assert Axe().run(page).response["violations"] == []
     tell(stage)
-    expect(page.locator("#alerts .text")).to_have_text("The alert “poor exposures” has ended.")
+    expect(page.locator("#alerts")).to_be_hidden()

@@ -1,4 +1,4 @@
-"""HTTP calls with a time limit, and the meaning of their answers."""
+"""HTTP requests with a timeout, and the meaning of their responses. They use the site's proxy and authorities."""
 
 import json
 import time
@@ -8,6 +8,7 @@ from typing import Any
 
 import urllib3
 
+from rapid.base.http.site_network import find_proxy, make_ssl_context, split_login
 from rapid.base.text.plain_text import without_login
 
 CONNECT_S = 5.0
@@ -21,7 +22,7 @@ MAX_WAIT_S = 600.0
 
 MAX_REPORTED = 300
 
-LATER = frozenset({401, 403, 404, 408, 425, 429})
+LATER = frozenset({401, 403, 404, 407, 408, 425, 429})
 """Further errors after which the same data may be accepted later, like after 5xx. The cause is, for example, an expired
 token or a missing database, not the data."""
 
@@ -68,21 +69,38 @@ class Caller:
     """Calls one server, over connections that stay open."""
 
     def __init__(self, *, connect_s: float = CONNECT_S, read_s: float = READ_S) -> None:
-        timeout = urllib3.Timeout(connect=connect_s, read=read_s)
-        self._http = urllib3.PoolManager(maxsize=2, timeout=timeout, retries=False)
+        self._timeout = urllib3.Timeout(connect=connect_s, read=read_s)
+        self._pools: dict[tuple[str | None, bool], urllib3.PoolManager] = {}
+
+    def _choose_pool(self, url: str) -> urllib3.PoolManager:
+        proxy = find_proxy(url)
+        # Loading the authorities takes tens of milliseconds, which plain HTTP can do without.
+        uses_tls = any(address.lower().startswith("https:") for address in (url, proxy or ""))
+        if (proxy, uses_tls) not in self._pools:
+            options: dict[str, Any] = {"maxsize": 2, "timeout": self._timeout, "retries": False}
+            options |= {"ssl_context": make_ssl_context()} if uses_tls else {}
+            if proxy is None:
+                self._pools[proxy, uses_tls] = urllib3.PoolManager(**options)
+            else:
+                address, login = split_login(proxy, "Proxy-Authorization")
+                self._pools[proxy, uses_tls] = urllib3.ProxyManager(
+                    address, proxy_headers=login, proxy_ssl_context=options.get("ssl_context"), **options
+                )
+        return self._pools[proxy, uses_tls]
 
     def post(self, url: str, body: bytes, headers: Mapping[str, str]) -> Answer:
         """Post once. An unavailable server also gives an `Answer`."""
         return self.ask("POST", url, body, headers)
 
     def ask(self, method: str, url: str, body: bytes | None = None, headers: Mapping[str, str] | None = None) -> Answer:
-        """Call once, with any method."""
+        """Call once, with any method. A login in the URL is sent as basic authentication, unless a header has one."""
         try:
-            response = self._http.request(
-                method, url, body=body, headers=headers, redirect=False, preload_content=False
+            url, login = split_login(url)
+            response = self._choose_pool(url).request(
+                method, url, body=body, headers={**login, **(headers or {})}, redirect=False, preload_content=False
             )
             text = read_answer(response).decode(errors="replace")
-        except (urllib3.exceptions.HTTPError, OSError) as error:
+        except (urllib3.exceptions.HTTPError, OSError, ValueError) as error:
             return Answer(0, f"{type(error).__name__}: {error}")
         if 300 <= response.status < 400:
             text = redirect_text(response)

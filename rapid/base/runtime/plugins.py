@@ -17,6 +17,7 @@ DEFINITIONS = "rapid.definitions"
 PAYLOADS = "rapid.payloads"
 FORMATS = "rapid.formats"
 ANALYSES = "rapid.analyses"
+ALERT_CHANNELS = "rapid.alert_channels"
 DESTINATIONS = "rapid.destinations"
 GATHER_STEPS = "rapid.gather_steps"
 

@@ -1,23 +1,29 @@
 """Read the values of rules from the telemetry archive and from Kafka. Sources that fail are reported, never fatal."""
 
 import asyncio
+import contextlib
+import time
 from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Any
 
 from rapid.definitions.pipeline.models import is_met
-from rapid.definitions.telemetry import SeriesStatistic
+from rapid.definitions.telemetry import SeriesStatistic, describe_mixture
 from rapid.errors import ConfigurationError, RapidError
 from rapid.outside.kafka.models import KafkaConfig, Record, Taken
 from rapid.outside.kafka.relay import Relay
 from rapid.outside.kafka.subscription import Subscription
 from rapid.outside.kafka.values import Decoder
+from rapid.stores.alerts.models import Reading
 from rapid.stores.alerts.rules import AlertRule
 from rapid.stores.results.models import Scalar
 
 MAX_RECORD_AGE_S = 600.0
 """Older records are skipped: a new consumer group starts with the oldest record of a topic."""
+
+SENSORS_EVERY_S = 600.0
+"""Time between two checks of whether a rule mixes sensors [s]."""
 
 
 class OutsideValues:
@@ -46,6 +52,15 @@ class OutsideValues:
         self._kafka = kafka
         self._relay: Relay | None = None
         self._faults: dict[str, str] = {}
+        self._sensors: dict[str, dict[str, list[str]]] = {}
+
+    def read_mixed_sensors(self, now: datetime) -> dict[str, Reading]:
+        """Return the number of sensors of each rule that mixes several."""
+        return {
+            name: Reading(at=now, value=max(map(len, sensors.values())), detail=describe_mixture(sensors)[:400])
+            for name, sensors in self._sensors.items()
+            if sensors
+        }
 
     @property
     def faults(self) -> dict[str, str]:
@@ -58,7 +73,12 @@ class OutsideValues:
         return [*(self._poll(*pair) for pair in self._series), *([self._listen()] if self._topics else [])]
 
     async def _poll(self, rule: AlertRule, series: SeriesStatistic) -> None:
+        check_sensors_s = time.monotonic()
         while True:
+            if time.monotonic() >= check_sensors_s:
+                check_sensors_s = time.monotonic() + SENSORS_EVERY_S
+                with contextlib.suppress(RapidError):  # the query of the value reports an outage
+                    self._sensors[rule.name] = await asyncio.to_thread(self._list_sensors, series)
             try:
                 value = await asyncio.to_thread(self._query, series)
             except RapidError as error:
@@ -66,6 +86,13 @@ class OutsideValues:
             else:
                 await self._pass_on(rule, value, missing=f"{series.measurement} has no new sample of {series.field}")
             await asyncio.sleep(series.every_s)
+
+    def _list_sensors(self, series: SeriesStatistic) -> dict[str, list[str]]:
+        from rapid.outside.telemetry.influx import open_telemetry  # as in `_query`
+
+        now = datetime.now(UTC)
+        span = timedelta(seconds=max(series.last_s, SENSORS_EVERY_S))
+        return open_telemetry(self._telemetry).list_sensors(series, now - span, now)
 
     def _query(self, series: SeriesStatistic) -> Scalar:
         from rapid.outside.telemetry.influx import open_telemetry  # a head otherwise does without numpy

@@ -266,6 +266,7 @@ class AlertWatch:
                 self._monitor.engine.set_system(SystemValue.N_MISSING_EXPOSURES, {"": missing})
                 faults = [f"{rule}: {reason}" for rule, reason in sorted(self._outside.faults.items())]
                 self._set(SystemValue.N_RULES_WITHOUT_DATA, len(faults), "; ".join(faults)[:400])
+                self._monitor.engine.set_system(SystemValue.N_MIXED_SENSORS, self._outside.read_mixed_sensors(now))
                 alarms = await asyncio.to_thread(read_trend_alarms, self._results, self._camera.name, now)
                 self._monitor.engine.set_system(SystemValue.N_TREND_ALARMS, alarms)
             await self._decide()
@@ -302,8 +303,9 @@ class AlertWatch:
             )
             self._stored, self._severities = troubles, after
             for alert in changed:
-                is_news = before.get(alert.trouble.key) != after.get(alert.trouble.key)
-                data = alert.to_event(alert.status if is_news else "update")
+                is_news = now in {alert.begun_at, alert.raised_at, alert.over_at}
+                is_final = before.get(alert.trouble.key) != after.get(alert.trouble.key)
+                data = alert.to_event(alert.status if is_news else "final" if is_final else "update")
                 if is_news:
                     log.warning("alert", **data)
                 await self._start_analysis(alert)

@@ -28,7 +28,7 @@ from rapid.board.requests.answers import AnalysisAnswer
 from rapid.board.requests.errors import fault_of
 from rapid.board.requests.models import SERIES, RequestFault
 from rapid.definitions.exposure.times import day_obs_at, utc_of_tai
-from rapid.definitions.telemetry import SeriesName
+from rapid.definitions.telemetry import SeriesName, describe_mixture
 from rapid.errors import BadRequestError, PayloadError, RapidError
 from rapid.head.requests.analysis_messages import FAILED, AnalysisOrder
 from rapid.outside.telemetry.influx import TelemetryError, TelemetryReader, open_telemetry
@@ -53,6 +53,8 @@ class StoredSpan:
         self._order = order
         self.begin, self.end = order.time
         self.series = SeriesName.model_validate(order.config[SERIES]) if SERIES in order.config else None
+        self.warnings: dict[str, str] = {}
+        """A sentence about each measurement of which the analysis has read several sensors as one."""
 
     @cached_property
     def _reader(self) -> TelemetryReader:
@@ -83,6 +85,10 @@ class StoredSpan:
     ) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
         """Return times [s] and values of a series."""
         time_s, values = self._reader.samples(measurement, [field], self.begin, self.end, where=where)
+        if len(values):
+            series = SeriesName(measurement=measurement, field=field, where=where)
+            if mixture := describe_mixture(self._reader.list_sensors(series, self.begin, self.end)):
+                self.warnings[measurement] = f"Warning: {measurement} {mixture}"
         return time_s, values
 
     def mount(self, first_s: float, last_s: float) -> dict[str, AxisSamples]:
@@ -115,7 +121,8 @@ class StoredSpan:
 def run_analysis(order: AnalysisOrder) -> AnalysisAnswer:
     """Run an analysis and store its files."""
     analysis = load_analysis(order.analysis)
-    report: object = analysis(StoredSpan(order), **_checked_settings(analysis, order))
+    span = StoredSpan(order)
+    report: object = analysis(span, **_checked_settings(analysis, order))
     if not isinstance(report, Report):
         raise PayloadError(f"must return a payloads.analyses.Report, not {type(report).__name__}")
     products = open_products(order.site.products)
@@ -129,7 +136,8 @@ def run_analysis(order: AnalysisOrder) -> AnalysisAnswer:
     for name, columns in report.tables.items():
         products.put(tables[name], _to_csv(columns), content_type="text/csv")
     numbers = {name: finite(np.asarray(value).tolist()) for name, value in report.numbers.items()}
-    return AnalysisAnswer(text=report.text[:MAX_TEXT], numbers=numbers, plots=plots, tables=tables)
+    text = " ".join((*span.warnings.values(), report.text))
+    return AnalysisAnswer(text=text[:MAX_TEXT], numbers=numbers, plots=plots, tables=tables)
 
 
 def _checked_settings(analysis: Callable[..., Report], order: AnalysisOrder) -> dict[str, Any]:

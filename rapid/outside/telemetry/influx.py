@@ -16,7 +16,7 @@ from rapid.base.http.http_call import Caller
 from rapid.base.text.plain_text import without_login
 from rapid.config import read_table
 from rapid.definitions.exposure.times import leap_seconds
-from rapid.definitions.telemetry import SeriesStatistic, Where
+from rapid.definitions.telemetry import SeriesName, SeriesStatistic, Where
 from rapid.errors import RapidError, Retry
 from rapid.outside.telemetry.axis_rows import axis_fields, axis_samples
 from rapid.outside.telemetry.models import AxisSeries, HexapodSeries, TelemetryConfig, TimeScale
@@ -31,6 +31,9 @@ MAX_SAMPLES = 2_000_000
 MARGIN_S = 0.5
 """Time that is read before and after a span, so that the demand can be interpolated at its ends [s]."""
 
+SENSOR_FIELDS = ("salIndex", "sensorName")
+"""The fields that identify a sensor in the Rubin Observatory's archive, which has no tags."""
+
 N_STATEMENTS = 200
 """Statistics in one query."""
 
@@ -44,6 +47,7 @@ class TelemetryError(RapidError):
 
 class _SeriesAnswer(BaseModel):
     values: list[Annotated[list[Scalar], Field(min_length=2)]] = []
+    tags: dict[str, str] = {}
     partial: bool = False
     """Whether the server's ``max-row-limit`` may have cut the rows."""
 
@@ -115,6 +119,18 @@ class TelemetryReader:
             for result in self._ask(statements[first : first + N_STATEMENTS])
         ]
 
+    def list_sensors(self, series: SeriesName, begin: datetime, end: datetime) -> dict[str, list[str]]:
+        """Return the tags and `SENSOR_FIELDS` that have several values among the samples of a series, with these values."""
+        first, last = (stored_ns(moment, self.config.time_scale) for moment in (begin, end))
+        columns = [f"count({_quoted(series.field)})", *(f"distinct({_quoted(name)})" for name in SENSOR_FIELDS)]
+        counts, *others = (_select(column, series.measurement, first, last, series.where) for column in columns)
+        by_tags, *by_fields = self._ask_for_all_series([f"{counts} GROUP BY *", *others])
+        pairs = {pair for part in by_tags for pair in part.tags.items()}
+        for name, parts in zip(SENSOR_FIELDS, by_fields, strict=True):
+            pairs |= {(name, str(row[1])) for part in parts for row in part.values}
+        values = {name: sorted(value for other, value in pairs if other == name) for name, _ in sorted(pairs)}
+        return {name: listed for name, listed in values.items() if len(listed) > 1}
+
     def positions(self, axis: AxisSeries, begin: datetime, end: datetime) -> AxisSamples:
         """Return the samples of an axis of the mount."""
         # A row of several samples is written after the last of them.
@@ -146,6 +162,9 @@ class TelemetryReader:
 
     def _ask(self, statements: Sequence[str]) -> list[_SeriesAnswer]:
         """Return the rows of each statement."""
+        return [parts[0] if parts else _SeriesAnswer() for parts in self._ask_for_all_series(statements)]
+
+    def _ask_for_all_series(self, statements: Sequence[str]) -> list[list[_SeriesAnswer]]:
         config, server = self.config, without_login(self.config.url)
         fields = {"db": config.database, "q": "; ".join(statements), "epoch": "ns"}
         headers = {"Content-Type": "application/x-www-form-urlencoded"}
@@ -167,7 +186,7 @@ class TelemetryReader:
             raise TelemetryError(f"{server}: {answer.status}: {(problem or 'refused')[:200]}")
         if len(parsed.results) != len(statements):
             raise TelemetryError(f"{server} gave an answer that does not fit the query")
-        return [result.series[0] if result.series else _SeriesAnswer() for result in parsed.results]
+        return [result.series for result in parsed.results]
 
 
 def open_telemetry(setting: Mapping[str, Any], *, read_s: float | None = None) -> TelemetryReader:

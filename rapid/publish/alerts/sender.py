@@ -1,13 +1,16 @@
-"""Send each address the messages about alerts that it has not got.
+"""Send each receiver the notifications that it has not got.
 
-Deliveries are recorded beside the alerts, so they continue after an outage or a restart. Each address has its own task:
-one that does not answer delays no other.
+Deliveries are recorded beside the alerts, so they continue after an outage or a restart. Each receiver has its own task,
+so one that does not answer delays no other. Within a receiver, a refused recipient delays no other either.
 """
 
 import asyncio
+import hashlib
 import threading
-from collections.abc import Callable
-from datetime import UTC, datetime
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from datetime import UTC, datetime, timedelta
+from functools import partial
 
 import structlog
 
@@ -16,22 +19,50 @@ from rapid.base.runtime.pause import wait_for_event
 from rapid.base.runtime.tasks import cancel
 from rapid.board.publishing.status import DestinationStatus
 from rapid.errors import RefusedError, StoreError
-from rapid.publish.alerts.channels import Channel
+from rapid.publish.alerts.compose import Composer
+from rapid.publish.alerts.decide import Notification, find_due, read_severity
 from rapid.publish.threads import in_thread
+from rapid.stores.alerts.messages import Message, Status
+from rapid.stores.alerts.models import Alert
+from rapid.stores.alerts.receivers import Receiver
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.results.models import ExposureSummary
 
 log = structlog.get_logger()
 
 CHECK_S = 15.0
-"""Time between two searches without an event, and longest pause in an outage [s]."""
+"""Time between two searches without an event, and maximum backoff in an outage [s]."""
 
 FINISH_S = 5.0
-"""How long a stop waits for the answer to a message, which would otherwise be sent again [s]."""
+"""Time for which a shutdown waits for the answer to a message, which would otherwise be sent again [s]."""
+
+FIRST_RETRY, MAX_RETRY = timedelta(seconds=30), timedelta(minutes=15)
+"""The backoff for a refused recipient. Greylisting usually ends after one to five minutes."""
+
+
+@dataclass
+class _Due:
+    """A notification, and the recipients that need it next."""
+
+    alert: Alert
+    notification: Notification
+    sent: str | None
+    has_own_states: bool
+    """Whether the recipients' states of this alert are recorded separately."""
+    recipients: list[str] = field(default_factory=list)
+
+
+@dataclass(frozen=True)
+class _Refusal:
+    """Why a recipient did not get a message, and when to try again."""
+
+    reason: str
+    backoff: timedelta
+    retry_at: datetime
 
 
 class AlertSender:
-    """Sends a camera's alerts to one address.
+    """Sends a camera's alerts to one receiver.
 
     Parameters
     ----------
@@ -42,18 +73,28 @@ class AlertSender:
     """
 
     def __init__(
-        self, name: str, channel: Channel, store: AlertStore, *, camera: str, may_send: Callable[[], bool]
+        self,
+        name: str,
+        receiver: Receiver,
+        store: AlertStore,
+        composer: Composer,
+        *,
+        camera: str,
+        may_send: Callable[[], bool],
     ) -> None:
         self.name = name
         self.status = DestinationStatus(name=name)
-        self._channel = channel
-        self._destination = f"{camera} {channel.key}"
+        self._receiver = receiver
+        self._composer = composer
+        self._destination = f"{camera} {receiver.key}"
         self._store = store
         self._camera = camera
         self._may_send = may_send
         self._news = asyncio.Event()
         self._sending = threading.Lock()
-        self._unrecorded: tuple[int, str] | None = None
+        self._unrecorded: list[Callable[[], None]] = []
+        self._refusals: dict[tuple[int, str], _Refusal] = {}
+        self._sent_at: dict[int, datetime] = {}
 
     def put(self, summary: ExposureSummary) -> None:
         """Do nothing: the head finds the alerts."""
@@ -68,10 +109,10 @@ class AlertSender:
 
     async def catch_up(self) -> None:
         """Send until cancelled."""
-        outage = Outage(f"alerts cannot be sent to {self._channel.name}", longest_s=CHECK_S)
+        outage = Outage(f"alerts cannot be sent to {self._receiver.name}", longest_s=CHECK_S)
         while True:
             self._news.clear()
-            sending = asyncio.create_task(in_thread(self._send_next))
+            sending = asyncio.create_task(in_thread(partial(self.send_next, datetime.now(UTC))))
             try:
                 has_sent = await asyncio.shield(sending)
             except asyncio.CancelledError:
@@ -79,42 +120,125 @@ class AlertSender:
                 await cancel(sending)
                 raise
             except StoreError as error:
-                self._report(is_up=False, error=error.message, down_since=self.status.down_since or datetime.now(UTC))
+                self._report_down(error.message)
                 await outage.pause(error)
                 await asyncio.sleep(error.facts.get("wait_s") or 0.0)
                 continue
             outage.over()
-            self._report(is_up=True, down_since=None)
+            if not self._refusals:
+                self._report(is_up=True, down_since=None)
             if not has_sent:
                 await wait_for_event(self._news, CHECK_S)
 
-    def _send_next(self) -> bool:
-        """Send the oldest missing message; return whether there was one."""
+    def send_next(self, now: datetime) -> bool:
+        """Send the oldest message that is due; return whether there was one. Raises `StoreError` in an outage."""
         with self._sending:  # a thread of an earlier lead may still wait for its answer
             self._record()
-            deliveries = self._store.deliveries(self._camera, self._destination, now=datetime.now(UTC))
-            missing = [(alert, state) for alert, sent in deliveries for state in self._channel.missing(alert, sent)]
-            self._report(n_waiting=len(missing), n_behind=len(missing))
-            if not missing or not self._may_send():
+            deliveries = self._store.deliveries(self._camera, self._destination, now=now)
+            due = self._list_due(deliveries, now)
+            self._report(n_waiting=len(due) + len(self._refusals), n_behind=len(due) + len(self._refusals))
+            if not self._may_send():
                 return False
-            alert, state = missing[0]
-            try:
-                self._channel.send(alert, state)
-            except RefusedError as error:
-                log.error("alert refused", receiver=self._channel.name, alert=alert.id, error=error.message)
-                self._report(error=error.message, n_dead=self.status.n_dead + 1)
-            else:
-                self._report(error=None, n_sent=self.status.n_sent + 1, last_sent=datetime.now(UTC))
-            self._unrecorded = alert.id, state
+            if not due:
+                return self._remind(deliveries, now)
+            self._deliver(due[0], now)
             self._record()
             return True
 
+    def _find_due(self, alert: Alert, sent: str | None, now: datetime) -> list[Notification]:
+        return find_due(alert, sent, self._receiver, now=now)
+
+    def _list_due(self, deliveries: Sequence[tuple[Alert, str | None]], now: datetime) -> list[_Due]:
+        """Return the next notification of each alert and recipient, except those that wait after a refusal."""
+        recipients = self._receiver.recipients
+        own = self._store.recipient_states(self._destination, [alert.id for alert, _ in deliveries])
+        due: dict[tuple[int, Notification], _Due] = {}
+        refusals = {}
+        for alert, shared in deliveries:
+            states = own.get(alert.id, {})
+            for recipient in recipients:
+                sent = states.get(_digest(recipient), shared)
+                for notification in self._find_due(alert, sent, now)[:1]:
+                    if refusal := self._refusals.get((alert.id, recipient)):
+                        refusals[alert.id, recipient] = refusal
+                    if refusal is None or refusal.retry_at <= now:
+                        entry = _Due(alert, notification, sent, has_own_states=bool(states))
+                        due.setdefault((alert.id, notification), entry).recipients.append(recipient)
+        self._refusals = refusals
+        return list(due.values())
+
+    def _compose(self, alert: Alert, notification: Notification, sent: str | None) -> Message:
+        if alert.trouble.limits:  # lists of alerts have no readings
+            readings = self._store.get(self._camera, alert.id).trouble.readings
+            alert = alert.model_copy(update={"trouble": alert.trouble.model_copy(update={"readings": readings})})
+        return self._composer.compose(alert, notification, receiver_key=self._receiver.key, sent=sent)
+
+    def _deliver(self, due: _Due, now: datetime) -> None:
+        alert, message = due.alert, self._compose(due.alert, due.notification, due.sent)
+        try:
+            refused = send_safely(self._receiver, message, due.recipients)
+        except RefusedError as error:
+            refused = {}
+            log.error("alert refused", receiver=self._receiver.name, alert=alert.id, error=error.message)
+            self._report(error=error.message, n_dead=self.status.n_dead + 1)
+        else:
+            self._note_refusals(alert.id, due.recipients, refused, now)
+            if not self._refusals:
+                self._report(error=None, n_sent=self.status.n_sent + 1, last_sent=now)
+        self._sent_at[alert.id] = now
+        done = [recipient for recipient in due.recipients if recipient not in refused]
+        is_shared = not due.has_own_states and len(done) == len(self._receiver.recipients)
+        destinations = [self._destination] if is_shared else [f"{self._destination} {_digest(name)}" for name in done]
+        record, state = self._store.record_delivery, due.notification.state
+        self._unrecorded += [partial(record, alert.id, destination, state, now=now) for destination in destinations]
+
+    def _note_refusals(self, alert_id: int, tried: Sequence[str], refused: dict[str, str], now: datetime) -> None:
+        for recipient in tried:
+            last = self._refusals.pop((alert_id, recipient), None)
+            if recipient in refused:
+                backoff = min(2 * last.backoff, MAX_RETRY) if last else FIRST_RETRY
+                self._refusals[alert_id, recipient] = _Refusal(refused[recipient], backoff, now + backoff)
+                log.error("alert not delivered", alert=alert_id, recipient=recipient, error=refused[recipient])
+                self._report_down(f"{recipient}: {refused[recipient]}")
+
+    def _remind(self, deliveries: Sequence[tuple[Alert, str | None]], now: datetime) -> bool:
+        """Repeat one firing alert to a service that would otherwise forget it; return whether there was one."""
+        self._sent_at = {alert.id: self._sent_at[alert.id] for alert, _ in deliveries if alert.id in self._sent_at}
+        for alert, sent in deliveries if (repeat_s := self._receiver.repeat_s) else ():
+            last, severity = self._sent_at.get(alert.id), read_severity(sent)
+            if severity and alert.is_open and (last is None or (now - last).total_seconds() >= (repeat_s or 0.0)):
+                known = alert.model_copy(update={"trouble": alert.trouble.model_copy(update={"severity": severity})})
+                self._sent_at[alert.id] = now
+                message = self._compose(known, Notification(Status.TRIGGER, severity), sent)
+                try:
+                    send_safely(self._receiver, message, self._receiver.recipients)
+                except RefusedError as error:
+                    self._report(error=error.message)
+                return True
+        return False
+
     def _record(self) -> None:
         """Record the last delivery. It is remembered through an outage of the store, so that it is not repeated."""
-        if self._unrecorded is not None:
-            alert_id, state = self._unrecorded
-            self._store.record_delivery(alert_id, self._destination, state, now=datetime.now(UTC))
-            self._unrecorded = None
+        while self._unrecorded:
+            self._unrecorded[0]()
+            del self._unrecorded[0]
+
+    def _report_down(self, error: str) -> None:
+        self._report(is_up=False, error=error, down_since=self.status.down_since or datetime.now(UTC))
 
     def _report(self, **changes: object) -> None:
         self.status = self.status.model_copy(update=changes)
+
+
+def send_safely(receiver: Receiver, message: Message, recipients: Sequence[str]) -> dict[str, str]:
+    """Call `Receiver.send_to`. Any unexpected error becomes a `StoreError`, so that a plugin cannot stop the publisher."""
+    try:
+        return dict(receiver.send_to(message, recipients))
+    except (StoreError, RefusedError):
+        raise
+    except Exception as error:
+        raise StoreError(f"the channel {receiver.kind} has failed: {type(error).__name__}: {error}") from error
+
+
+def _digest(recipient: str) -> str:
+    return hashlib.sha256(recipient.encode()).hexdigest()[:16]

@@ -95,8 +95,32 @@ class Trouble(FixedDocument):
         return self.key.partition(": ")[0]
 
 
+class Silence(FixedDocument):
+    """A period in which some alerts notify nobody."""
+
+    id: int
+    matches: str = Field(description="The key of a problem, the name of a rule, or ``*`` for all alerts.")
+    by: str
+    reason: str
+    starts_at: datetime = Field(description="UTC.")
+    ends_at: datetime = Field(description="UTC.")
+
+    def covers(self, trouble: Trouble, moment: datetime) -> bool:
+        """Return whether it applies to a problem at a moment."""
+        return self.starts_at <= moment < self.ends_at and self.matches in {
+            "*",
+            trouble.key,
+            trouble.group,
+            trouble.rule,
+        }
+
+    def to_event(self) -> dict[str, Any]:
+        """Return the data of its event. The key ``alert`` makes pages and publishers of all releases look again."""
+        return {"what": "silence", ALERT: None, "status": "silence", "silence": self.id}
+
+
 class Alert(FixedDocument):
-    """A trouble from its start to its end, and who has seen it."""
+    """One episode of a problem, and who has acknowledged it."""
 
     id: int
     camera: str
@@ -105,12 +129,13 @@ class Alert(FixedDocument):
     day_obs: int | None = Field(default=None, description="The night that was observed or replayed at its start.")
     request_id: str | None = Field(default=None, description="The request of its analysis.")
     over_at: datetime | None = Field(default=None, description="UTC; None while the trouble lasts.")
-    seen_by: str = Field(default="", description="Name of the first person who has seen it.")
+    seen_by: str = Field(default="", description="Name of the first person who has acknowledged it.")
     seen_at: datetime | None = Field(default=None, description="UTC.")
     resolution: Resolution | None = Field(default=None, description="Why it has stopped firing.")
     reopened_at: datetime | None = Field(default=None, description="UTC; when it fired again in the same episode.")
     raised_at: datetime | None = Field(default=None, description="UTC; when its severity last rose.")
     first_key: str = Field(default="", description="Its key before the final verdict named the cause, if it differs.")
+    silence: Silence | None = Field(default=None, description="The silence that covers it. It is not stored with it.")
 
     @property
     def is_open(self) -> bool:
@@ -137,7 +162,7 @@ class Alert(FixedDocument):
         return self.continued(trouble, now=now).model_copy(update=changes)
 
     def to_event(self, status: str) -> dict[str, Any]:
-        """Return the data of the board's event: ``trigger``, ``update``, ``seen`` or ``resolve``."""
+        """Return the data of the board's event: ``trigger``, ``update``, ``final``, ``seen`` or ``resolve``."""
         return {
             "what": ALERT,
             ALERT: self.id,

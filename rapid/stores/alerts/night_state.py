@@ -2,6 +2,7 @@
 
 from datetime import datetime
 from enum import StrEnum
+from typing import Any
 
 import sqlalchemy as sa
 from pydantic import Field
@@ -34,7 +35,7 @@ class NightStateChange(FixedDocument):
     by: str = Field(default="", description="Who set it; empty if an exposure resumed the night.")
     at: datetime | None = Field(default=None, description="UTC; null if the state was never set.")
 
-    def to_event(self) -> dict[str, object]:
+    def to_event(self) -> dict[str, Any]:
         """Return the data of its event. The key ``alert`` makes pages and publishers of all releases look again."""
         return {"what": NIGHT_STATE, "alert": None, "status": NIGHT_STATE, "state": self.state.value}
 

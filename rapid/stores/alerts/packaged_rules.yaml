@@ -128,3 +128,9 @@
   when: {min: 1}
   for_s: 120
   sentence: "Some alert rules get no data. {detail}."
+
+- name: mixed_sensors
+  system: n_mixed_sensors
+  when: {min: 2}
+  alert: none  # it is listed; a maximum over several sensors may be intended
+  sentence: "The rule {subject} {detail}"

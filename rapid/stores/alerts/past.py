@@ -42,6 +42,7 @@ class Trial(Document):
 
     calls: list[Call] = Field(default_factory=list, description="The alerts that it would have raised.")
     rises: list[Call] = Field(default_factory=list, description="When it would have made a firing alert more severe.")
+    warning: str = Field(default="", description="Set if the rule's telemetry mixes several sensors.")
     not_tried: str = Field(default="", description="The reason, if the rule had no values.")
 
 

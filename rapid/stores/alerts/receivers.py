@@ -1,20 +1,39 @@
-"""The addresses that get messages about alerts."""
+"""Receivers: the destinations of notifications.
+
+Each kind of receiver is a *channel*: a subclass of `Receiver` that is named in `PACKAGED`, or that another package
+registers in the entry point group ``rapid.alert_channels``. A channel is imported when a site's file first uses it.
+"""
 
 import hashlib
-import re
-from typing import Self
+from collections.abc import Mapping, Sequence
+from pkgutil import resolve_name
+from typing import Annotated, Any, ClassVar
 from urllib.parse import urlsplit
 
-from pydantic import Field, field_validator, model_validator
+from pydantic import AfterValidator, AliasChoices, Field, PrivateAttr
 
+from rapid.base.runtime.plugins import ALERT_CHANNELS, entries_of, load_entry
+from rapid.base.text.known_names import misspelt
 from rapid.documents import FixedDocument
+from rapid.stores.alerts.messages import Message
 from rapid.stores.alerts.models import Severity
 
-KINDS = ("slack", "email", "webhook", "watcher")
-_MAILBOX = r"[!#-+\--9=?A-Z^-~]+@[A-Za-z0-9.-]+"
+PACKAGED = {
+    "alertmanager": "rapid.publish.alerts.channels.alertmanager:Alertmanager",
+    "apprise": "rapid.publish.alerts.channels.apprise_services:AppriseService",
+    "email": "rapid.publish.alerts.channels.mail:Mail",
+    "pagerduty": "rapid.publish.alerts.channels.pagerduty:PagerDuty",
+    "slack": "rapid.publish.alerts.channels.slack:Slack",
+    "squadcast": "rapid.publish.alerts.channels.squadcast:Squadcast",
+    "watcher": "rapid.publish.alerts.channels.watcher:Watcher",
+    "webhook": "rapid.publish.alerts.channels.webhook:Webhook",
+}
+
+ENCODING_HINT = "in a login, write / as %2F, # as %23, ? as %3F and @ as %40"
 
 
-def _has_server(address: str, *schemes: str) -> bool:
+def has_server(address: str, *schemes: str) -> bool:
+    """Return whether an address is a URL of one of some schemes, with a valid host and port."""
     try:
         parts = urlsplit(address)
         return parts.scheme in schemes and bool(parts.hostname) and parts.port != 0 and " " not in address
@@ -22,63 +41,110 @@ def _has_server(address: str, *schemes: str) -> bool:
         return False
 
 
+def _check_web_address(address: str) -> str:
+    if not has_server(address, "http", "https"):
+        raise ValueError("must be an address like https://host/path" + (f"; {ENCODING_HINT}" if "@" in address else ""))
+    return address
+
+
+WebAddress = Annotated[str, AfterValidator(_check_web_address)]
+
+
 class Receiver(FixedDocument):
-    """An address of one of the `KINDS`."""
+    """The base class of channels.
 
-    slack: str | None = Field(default=None, description="Incoming webhook of Slack or Mattermost.")
-    webhook: str | None = Field(default=None, description="Gets JSON: text, url, alert_id, status, severity.")
-    watcher: str | None = Field(default=None, description="Gets JSON with the fields of the summit Watcher's alarms.")
-    email: str | None = Field(default=None, description="Mail addresses, separated by commas.")
-    smtp: str = Field(default="smtp://localhost", description="HOST:PORT, or smtp[s]://USER:PASSWORD@HOST:PORT.")
-    sender: str = Field(default="rapid@localhost", description="Sender of the mails.")
-    acknowledge: bool = Field(default=False, description="Also send who has seen an open alert.")
-    least: Severity = Field(default=Severity.WARNING, description="Only alerts that are at least this urgent.")
+    A channel has a field with its registered name, which holds the address, any further fields for its options, and
+    the method `send`.
+    """
 
-    @field_validator("slack", "webhook", "watcher")
-    @classmethod
-    def _is_web_address(cls, address: str | None) -> str | None:
-        if address is not None and not _has_server(address, "http", "https"):
-            raise ValueError("must be an address like https://host/path")
-        return address
+    can_update: ClassVar[bool] = True
+    """False if a second message would open a second incident. The channel then waits for the final verdict."""
 
-    @field_validator("email", "sender", mode="before")
-    @classmethod
-    def _are_mailboxes(cls, given: object) -> str:
-        addresses = [str(part).strip() for part in (given if isinstance(given, list) else str(given).split(","))]
-        if not all(re.fullmatch(_MAILBOX, address) for address in addresses):
-            raise ValueError("must be an address like observers@example.org")
-        return ", ".join(addresses)
+    keeps_incidents: ClassVar[bool] = False
+    """Whether the service keeps an alert open until it is resolved, so that a test alert must be resolved too."""
 
-    @field_validator("smtp")
-    @classmethod
-    def _is_mail_server(cls, server: str) -> str:
-        url = server if "://" in server else f"smtp://{server}"
-        if not _has_server(url, "smtp", "smtps"):
-            raise ValueError("must be HOST:PORT, or an address with smtp:// or smtps://")
-        return url
+    repeat_s: ClassVar[float | None] = None
+    """The interval at which the service must be reminded of a firing alert, in seconds."""
 
-    @model_validator(mode="after")
-    def _has_one_address(self) -> Self:
-        if sum(bool(getattr(self, kind)) for kind in KINDS) != 1:
-            raise ValueError(f"needs exactly one of {', '.join(KINDS)}")
-        return self
+    min_severity: Severity | None = Field(
+        default=None,
+        validation_alias=AliasChoices("min_severity", "least"),
+        description="Only alerts of at least this severity; by default warning, or serious for an escalation.",
+    )
+    acknowledge: bool = Field(default=False, description="Also report that somebody has acknowledged an alert.")
+    escalate_after_s: float | None = Field(
+        default=None, gt=0, le=86_400, description="Only alerts that nobody has acknowledged within this time [s]."
+    )
+    _kind: str = PrivateAttr(default="")
+
+    def send(self, message: Message) -> None:
+        """Deliver a message, within a timeout.
+
+        Raises
+        ------
+        StoreError
+            Raised if it was not delivered, and should be tried again.
+        RefusedError
+            Raised if the service will never accept this message.
+        """
+        raise NotImplementedError
+
+    @property
+    def recipients(self) -> tuple[str, ...]:
+        """The parts of its address for which a delivery can fail separately."""
+        return ("",)
+
+    def send_to(self, message: Message, recipients: Sequence[str]) -> Mapping[str, str]:  # noqa: ARG002 - for subclasses
+        """Deliver a message to some `recipients`; return the reason for each one that was refused. Raises as `send`."""
+        self.send(message)
+        return {}
 
     @property
     def kind(self) -> str:
-        """The kind of its address."""
-        return next(kind for kind in KINDS if getattr(self, kind))
+        """The registered name of its channel."""
+        return self._kind
 
     @property
     def address(self) -> str:
-        """The address; that of a chat is a secret."""
+        """The address, which may be a secret."""
         return str(getattr(self, self.kind))
 
     @property
     def name(self) -> str:
         """A name without secrets."""
-        return f"{self.kind} {self.email or urlsplit(self.address).hostname}"
+        is_web = has_server(self.address, "http", "https")
+        return f"{self.kind} {urlsplit(self.address).hostname}" if is_web else self.kind
 
     @property
     def key(self) -> str:
-        """Its key in the record of deliveries; two channels on one server differ."""
+        """Its key in the record of deliveries; two addresses on one server differ."""
         return f"{self.kind}-{hashlib.sha256(self.address.encode()).hexdigest()[:16]}"
+
+    @property
+    def threshold(self) -> Severity:
+        """The minimum severity that applies."""
+        return self.min_severity or (Severity.SERIOUS if self.escalate_after_s else Severity.WARNING)
+
+
+def channel_names() -> list[str]:
+    """Return the names of all installed channels."""
+    return sorted({*PACKAGED, *entries_of(ALERT_CHANNELS)})
+
+
+def read_receiver(entry: Any) -> Receiver:
+    """Return the receiver that an entry of a site's file describes; raises `ValueError` if it is not valid."""
+    if isinstance(entry, Receiver):
+        return entry
+    names = channel_names()
+    fields = {key: value for key, value in entry.items() if value is not None} if isinstance(entry, dict) else {}
+    kinds = [name for name in names if name in fields]
+    if len(kinds) != 1:
+        near = "" if kinds else next(filter(None, (misspelt(str(key), names) for key in fields)), "")
+        raise ValueError(f"needs exactly one of {', '.join(names)}" + (f"; did you mean {near}?" if near else ""))
+    kind = kinds[0]
+    channel = load_entry(ALERT_CHANNELS, kind) if kind in entries_of(ALERT_CHANNELS) else resolve_name(PACKAGED[kind])
+    if not (isinstance(channel, type) and issubclass(channel, Receiver) and kind in channel.model_fields):
+        raise ValueError(f"the channel {kind} must be a subclass of {__name__}.Receiver with a field `{kind}`")
+    receiver = channel.model_validate(fields)
+    receiver._kind = kind
+    return receiver

@@ -48,6 +48,7 @@ class SystemValue(StrEnum):
     DISK_FREE_PERCENT = "disk_free_percent"
     N_TREND_ALARMS = "n_trend_alarms"
     EVICTION_POLICY = "eviction_policy"
+    N_MIXED_SENSORS = "n_mixed_sensors"
     N_RULES_WITHOUT_DATA = "n_rules_without_data"
 
 

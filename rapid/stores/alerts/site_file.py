@@ -1,27 +1,29 @@
-"""Read a site's file of rules and addresses, and merge it with the packaged rules."""
+"""Read a site's file of rules and receivers, and merge it with the packaged rules."""
 
 from collections.abc import Iterable
 from pathlib import Path
-from typing import Any
+from typing import Annotated, Any
 
-from pydantic import AliasChoices, Field, ValidationError, ValidationInfo, field_validator
+from pydantic import AliasChoices, BeforeValidator, Field, ValidationError, ValidationInfo, field_validator
 
 from rapid.base.text.known_names import misspelt, nearest
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.wrong_values import line_of, refusal_of
 from rapid.documents import FixedDocument
 from rapid.errors import ConfigurationError
-from rapid.stores.alerts.receivers import Receiver
+from rapid.stores.alerts.receivers import Receiver, read_receiver
 from rapid.stores.alerts.rules import SOURCES, AlertRule, sort_by_dependency
 
 PACKAGED = Path(__file__).with_name("packaged_rules.yaml")
 
 
 class AlertFile(FixedDocument):
-    """Rules and addresses."""
+    """Rules and receivers."""
 
     alerts: tuple[AlertRule, ...] = ()
-    receivers: tuple[Receiver, ...] = Field(default=(), validation_alias=AliasChoices("receivers", "tell"))
+    receivers: tuple[Annotated[Receiver, BeforeValidator(read_receiver)], ...] = Field(
+        default=(), validation_alias=AliasChoices("receivers", "tell")
+    )
     max_exposure_age_s: float | None = Field(
         default=3600.0, gt=0, description="Exposures that arrive later than this notify nobody [s]; null for no limit."
     )
@@ -50,7 +52,7 @@ def _with_packaged_fields(entry: Any, packaged: dict[str, AlertRule]) -> Any:
 
 
 def load_alerts(file: Path | None, *, tolerances: Iterable[AlertRule] = ()) -> AlertFile:
-    """Return all rules, the site's own last, and the site's addresses.
+    """Return all rules, the site's own last, and the site's receivers.
 
     Raises
     ------

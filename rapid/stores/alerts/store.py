@@ -1,7 +1,7 @@
-"""Alerts in the results store. A trouble has one open alert, whoever finds it."""
+"""Alerts in the results store. A problem has one firing alert, whoever finds it."""
 
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -11,6 +11,7 @@ from rapid.base.text.json_text import finite
 from rapid.definitions.camera.models import Camera
 from rapid.errors import BadRequestError, NotFoundError
 from rapid.stores.alerts.models import Alert, Resolution, Severity, Trouble
+from rapid.stores.alerts.silences import SilenceStore, with_silence
 from rapid.stores.results.alert_schema import alert as alerts
 from rapid.stores.results.alert_schema import alert_delivery
 from rapid.stores.results.sql import SqlStore, add_row, naive, text_of
@@ -18,7 +19,7 @@ from rapid.stores.results.sql import SqlStore, add_row, naive, text_of
 ALERT_LOCK = 0x616C657274
 
 NEWS = timedelta(days=1)
-"""For this time after its end, an alert is shown until somebody has seen it, and sent to addresses that have missed it."""
+"""For this time after its end, an alert is still sent to receivers that have missed it."""
 
 MAX_LISTED = 2000
 
@@ -77,7 +78,8 @@ class AlertStore(SqlStore):
     def get(self, camera: str, alert_id: int) -> Alert:
         """Return one alert with its readings; raises `NotFoundError` if the camera has none of that number."""
         with self._begin() as connection:
-            return _get(connection, camera, alert_id)
+            alert = _get(connection, camera, alert_id)
+        return self._add_silences(camera, [alert], datetime.now(UTC))[0]
 
     def latest(self, camera: str, *, since: datetime) -> list[Alert]:
         """Return the last alert of each trouble that was open since a time, with its readings."""
@@ -92,18 +94,26 @@ class AlertStore(SqlStore):
         except (ValueError, OverflowError):
             return []  # not a date
         older = [] if before is None else [_A.id < before]
-        return self._list(_select(camera.name, sa.or_(_A.day_obs == day_obs, was_open), *older))
+        listed = self._list(_select(camera.name, sa.or_(_A.day_obs == day_obs, was_open), *older))
+        return self._add_silences(camera.name, listed, datetime.now(UTC))
 
     def shown(self, camera: str, *, now: datetime) -> list[Alert]:
-        """Return the alerts for the bar of every page: open ones, and recent ones that nobody has seen."""
-        recent = self._list(_select(camera, _open_since(now - NEWS)))
-        loud = (alert for alert in recent if alert.trouble.severity is not Severity.NONE)
-        return [alert for alert in loud if alert.is_open or not alert.seen_by]
+        """Return the alerts for the bar of every page: the firing ones, except those that are only listed."""
+        firing = [
+            alert for alert in self._list(_select(camera, _IS_OPEN)) if alert.trouble.severity is not Severity.NONE
+        ]
+        return self._add_silences(camera, firing, now)
+
+    def _add_silences(self, camera: str, listed: list[Alert], now: datetime) -> list[Alert]:
+        if not listed:
+            return []
+        known = SilenceStore(self.engine).list_since(camera, min(alert.over_at or now for alert in listed))
+        return [with_silence(alert, known, now=now) for alert in listed]
 
     def see(self, camera: str, alert_id: int, *, by: str, now: datetime) -> Alert:
-        """Record who has seen an alert; the first person stays."""
+        """Record who has acknowledged an alert; the first person stays."""
         if not by.strip():
-            raise BadRequestError("by", "must say who has seen it")
+            raise BadRequestError("by", "must say who has acknowledged it")
         return self._set_once(camera, alert_id, seen_by=by[:200], seen_at=now)
 
     def link_analysis(self, camera: str, alert_id: int, request_id: str) -> Alert:
@@ -128,7 +138,17 @@ class AlertStore(SqlStore):
         since = max(first_use[0].sent_at.replace(tzinfo=UTC), now - NEWS) if first_use else now
         sent = sa.select(_D.state).where(_D.alert == _A.id, _D.destination == destination).scalar_subquery()
         rows = self._fetch(_select(camera, _open_since(since)).add_columns(sent.label("sent")))
-        return sorted(((_alert_of(row), row.sent) for row in rows), key=lambda pair: pair[0].id)
+        listed = self._add_silences(camera, [_alert_of(row) for row in rows], now)
+        return sorted(zip(listed, (row.sent for row in rows), strict=True), key=lambda pair: pair[0].id)
+
+    def recipient_states(self, destination: str, alert_ids: Sequence[int]) -> dict[int, dict[str, str]]:
+        """Return, by alert, the states that are recorded for single recipients as ``DESTINATION RECIPIENT``."""
+        states: dict[int, dict[str, str]] = {}
+        if alert_ids:
+            is_own = _D.destination.startswith(f"{destination} ", autoescape=True)
+            for row in self._fetch(sa.select(alert_delivery).where(_D.alert >= min(alert_ids), is_own)):
+                states.setdefault(row.alert, {})[row.destination.rpartition(" ")[2]] = row.state
+        return states
 
     def record_delivery(self, alert_id: int, destination: str, state: str, *, now: datetime) -> None:
         """Record that an address has got a state of an alert."""
@@ -170,7 +190,7 @@ def _replace(connection: sa.Connection, alert: Alert) -> Alert:
 
 
 def _row(alert: Alert) -> dict[str, Any]:
-    document = finite(alert.model_dump(mode="json", exclude={"id"}))
+    document = finite(alert.model_dump(mode="json", exclude={"id", "silence"}))
     return {
         "camera": alert.camera,
         "trouble": alert.trouble.key,

@@ -1,0 +1,67 @@
+"""`rapid night pause`, `end`, `resume` and `state`: say whether exposures are expected."""
+
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from rapid.base.text.plain_text import one_line
+from rapid.cli.options import AsJson, CameraName, Data, Redis
+from rapid.cli.output import print_json
+from rapid.cli.stores import Stores, whoami
+from rapid.errors import BadRequestError
+
+if TYPE_CHECKING:
+    from rapid.stores.alerts.night_state import NightStateChange
+
+night_state_app = typer.Typer()
+
+Reason = Annotated[str, typer.Option(help="The reason, which the pages show.")]
+
+
+@night_state_app.command("pause")
+def pause(reason: Reason = "", camera: CameraName = None, data: Data = None, redis: Redis = None) -> None:
+    """Pause the night, so that missing images raise no alert. Example: rapid night pause --reason humidity"""
+    _set_state("paused", reason, Stores(camera, data=data, redis_url=redis))
+
+
+@night_state_app.command("end")
+def end(reason: Reason = "", camera: CameraName = None, data: Data = None, redis: Redis = None) -> None:
+    """End the night, and close its alerts about exposures. Example: rapid night end"""
+    _set_state("ended", reason, Stores(camera, data=data, redis_url=redis))
+
+
+@night_state_app.command("resume")
+def resume(camera: CameraName = None, data: Data = None, redis: Redis = None) -> None:
+    """Expect exposures again; the next exposure of the sky does the same. Example: rapid night resume"""
+    _set_state("observing", "", Stores(camera, data=data, redis_url=redis))
+
+
+@night_state_app.command("state")
+def show_state(camera: CameraName = None, data: Data = None, as_json: AsJson = False) -> None:
+    """Show whether the night is observing, paused or ended. Example: rapid night state"""
+    from rapid.stores.alerts.night_state import NightStateStore
+
+    with Stores(camera, data=data) as stores:
+        change = NightStateStore(stores.results.engine).current(stores.camera.name)
+    if as_json:
+        print_json(change)
+    else:
+        print(_describe(change))
+
+
+def _set_state(state: str, reason: str, stores: Stores) -> None:
+    from rapid.stores.alerts.night_state import MAX_REASON, NightState, NightStateChange, NightStateStore
+
+    if len(reason) > MAX_REASON:
+        raise BadRequestError("reason", f"must have at most {MAX_REASON} characters")
+    change = NightStateChange(state=NightState(state), reason=reason, by=whoami(), at=stores.now)
+    with stores:
+        NightStateStore(stores.results.engine).put(stores.camera.name, change)
+        stores.notify("log_changed", **change.to_event())
+    print(_describe(change))
+
+
+def _describe(change: "NightStateChange") -> str:
+    since = f" since {change.at:%Y-%m-%d %H:%M} UTC" if change.at else ""
+    by = f" ({change.by})" if change.by else ""
+    return one_line(f"{change.state.capitalize()}{since}{by}. {change.reason}".strip())

@@ -1,0 +1,85 @@
+"""Set the state of the night, and acknowledge or silence alerts, from a script.
+
+A script that closes the dome says so in two lines::
+
+    alerts = AlertClient("http://localhost:8000", token=token)
+    alerts.pause_night("Humidity above 90 %")
+"""
+
+import getpass
+import json
+from typing import Any
+from urllib.parse import quote, urlsplit
+
+from rapid.base.http.http_call import Caller
+from rapid.base.text.plain_text import without_login
+from rapid.errors import ConfigurationError, RefusedError, StoreError
+
+
+class AlertClient:
+    """Calls the display. Its methods return the JSON documents of the API.
+
+    They raise `StoreError` if the display does not answer, and `RefusedError` with the reason if it refuses.
+
+    Parameters
+    ----------
+    url
+        Address of the display.
+    token
+        The display's token, which every change needs.
+    by
+        The name that is recorded with a change; by default the user's.
+    """
+
+    def __init__(self, url: str, *, token: str = "", by: str | None = None, timeout_s: float = 30.0) -> None:
+        if urlsplit(url).scheme not in {"http", "https"}:
+            raise ConfigurationError("url", f"{without_login(url)!r} is not an address of a display: http://host:port")
+        self._url = url.rstrip("/")
+        self._caller = Caller(read_s=timeout_s)
+        self._headers = {"Content-Type": "application/json", "X-Rapid-User": f"UTF-8''{quote(by or _find_user())}"}
+        self._headers |= {"Authorization": f"Bearer {token}"} if token else {}
+
+    def night_state(self) -> dict[str, Any]:
+        """Return the state of the night: ``state``, ``reason``, ``by`` and ``at``."""
+        return self._call("GET", "night-state")
+
+    def pause_night(self, reason: str = "") -> dict[str, Any]:
+        """Say that observing is interrupted. The next exposure of the sky resumes it."""
+        return self._call("PUT", "night-state", state="paused", reason=reason)
+
+    def end_night(self, reason: str = "") -> dict[str, Any]:
+        """Say that observing has ended."""
+        return self._call("PUT", "night-state", state="ended", reason=reason)
+
+    def resume_night(self) -> dict[str, Any]:
+        """Say that exposures are expected again."""
+        return self._call("PUT", "night-state", state="observing")
+
+    def firing(self) -> list[dict[str, Any]]:
+        """Return the firing alerts, newest first."""
+        return list(self._call("GET", "alerts")["alerts"])
+
+    def acknowledge(self, alert_id: int) -> dict[str, Any]:
+        """Record that you are dealing with an alert, and return it."""
+        return self._call("POST", f"alerts/{alert_id:d}/acknowledge")
+
+    def silence(self, alert_id: int, *, duration_s: float, reason: str) -> dict[str, Any]:
+        """Silence an alert and its recurrences for a time, and return the silence."""
+        return self._call("POST", f"alerts/{alert_id:d}/silence", duration_s=duration_s, reason=reason)
+
+    def _call(self, method: str, path: str, **fields: object) -> dict[str, Any]:
+        body = json.dumps(fields).encode() if fields else None
+        answer = self._caller.ask(method, f"{self._url}/api/{path}", body, self._headers)
+        document = answer.json()
+        if answer.is_ok and isinstance(document, dict):
+            return document
+        if 400 <= answer.status < 500 and isinstance(document, dict) and isinstance(document.get("error"), dict):
+            raise RefusedError(str(document["error"].get("message")), status=answer.status)
+        raise StoreError(f"display at {without_login(self._url)}: {answer.why}")
+
+
+def _find_user() -> str:
+    try:
+        return getpass.getuser()
+    except (OSError, KeyError):
+        return "script"

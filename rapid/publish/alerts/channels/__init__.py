@@ -1,0 +1,1 @@
+"""The packaged channels, one in each module. `rapid.stores.alerts.receivers.PACKAGED` lists them."""

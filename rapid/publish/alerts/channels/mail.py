@@ -1,0 +1,127 @@
+"""Mail by SMTP."""
+
+import contextlib
+import re
+import smtplib
+import ssl
+from collections.abc import Mapping, Sequence
+from email.message import EmailMessage
+from email.utils import formatdate
+from urllib.parse import unquote, urlsplit
+
+from pydantic import Field, field_validator
+
+from rapid.base.http.site_network import make_ssl_context
+from rapid.errors import RefusedError, StoreError
+from rapid.stores.alerts.messages import Message
+from rapid.stores.alerts.receivers import ENCODING_HINT, Receiver, has_server
+
+TIMEOUT_S = 30.0
+
+TLS_PORT = 465
+"""The port that starts with TLS (RFC 8314)."""
+
+TOO_LARGE = 552
+"""The only refusal that concerns the message itself. Senders, logins and recipients can be repaired."""
+
+_MAILBOX = re.compile(r"[!#-+\--9=?A-Z^-~]+@[A-Za-z0-9.-]+")
+
+
+class Mail(Receiver):
+    """One or more mailboxes. A message is sent again to those that the server has refused."""
+
+    email: str = Field(description="Mail addresses, as a list or separated by commas.")
+    smtp: str = Field(
+        default="smtp://localhost", repr=False, description="HOST:PORT, or smtp[s]://USER:PASSWORD@HOST:PORT."
+    )
+    sender: str | None = Field(default=None, description="By default the login if it is a mail address.")
+
+    @field_validator("email", "sender", mode="before")
+    @classmethod
+    def _are_mailboxes(cls, given: object) -> str:
+        addresses = [str(part).strip() for part in (given if isinstance(given, list) else str(given).split(","))]
+        if not all(_MAILBOX.fullmatch(address) for address in addresses):
+            raise ValueError("must be an address like observers@example.org")
+        return ", ".join(addresses)
+
+    @field_validator("smtp")
+    @classmethod
+    def _is_mail_server(cls, server: str) -> str:
+        url = server if "://" in server else f"smtp://{server}"
+        if not has_server(url, "smtp", "smtps") or url.count("@") != urlsplit(url).netloc.count("@"):
+            hint = f"; {ENCODING_HINT}" if "@" in url else ""
+            raise ValueError(f"must be HOST:PORT, or an address with smtp:// or smtps://{hint}")
+        return url.replace("smtp:", "smtps:", 1) if urlsplit(url).port == TLS_PORT and url.startswith("smtp:") else url
+
+    @property
+    def name(self) -> str:
+        """The mailboxes."""
+        return f"email {self.email}"
+
+    @property
+    def recipients(self) -> tuple[str, ...]:
+        """The mailboxes."""
+        return tuple(dict.fromkeys(self.email.split(", ")))
+
+    @property
+    def _from_address(self) -> str:
+        login = unquote(urlsplit(self.smtp).username or "")
+        return self.sender or (login if _MAILBOX.fullmatch(login) else "rapid@localhost")
+
+    def send_to(self, message: Message, recipients: Sequence[str]) -> Mapping[str, str]:
+        """Send one mail to some mailboxes; return the server's reply for each one that it has refused."""
+        mail, host = self._write(message), urlsplit(self.smtp).hostname
+        try:
+            with contextlib.closing(self._connect()) as connection:
+                self._secure_and_log_in(connection)
+                refused = connection.send_message(mail, self._from_address, list(recipients))
+                with contextlib.suppress(OSError):  # the mail was accepted, and must not be sent again
+                    connection.quit()
+        except smtplib.SMTPRecipientsRefused as error:
+            # After a 421 the server has closed the connection, so the recipients that it had accepted get nothing either.
+            refused = dict.fromkeys(recipients, (421, b"the server has closed the connection")) | error.recipients
+        except smtplib.SMTPDataError as error:
+            if error.smtp_code == TOO_LARGE:
+                raise RefusedError(f"mail server {host}: {error}") from error
+            reason = _describe_reply(error.smtp_code, error.smtp_error)
+            return dict.fromkeys(
+                recipients, f"{reason} (if {host} refuses the sender {self._from_address}, set `sender`)"
+            )
+        except (OSError, UnicodeError) as error:
+            raise StoreError(f"mail server {host}: {error}") from error
+        return {recipient: _describe_reply(*reply) for recipient, reply in refused.items()}
+
+    def _write(self, message: Message) -> EmailMessage:
+        mail, domain = EmailMessage(), self._from_address.rpartition("@")[2]
+        mail["From"], mail["To"], mail["Date"] = self._from_address, self.email, formatdate(usegmt=True)
+        mail["Message-ID"], mail["References"] = f"<{message.id}@{domain}>", f"<{message.incident_id}@{domain}>"
+        mail["Subject"], mail["Auto-Submitted"] = message.subject, "auto-generated"
+        mail.set_content(f"{message.body}\n", cte="quoted-printable")
+        if picture := message.read_picture():
+            name = f"{message.alert.trouble.exposure_id}.jpg"
+            mail.add_attachment(picture, maintype="image", subtype="jpeg", filename=name, disposition="inline")
+        return mail
+
+    def _connect(self) -> smtplib.SMTP:
+        server = urlsplit(self.smtp)
+        host, port = server.hostname or "", server.port or 0
+        if server.scheme == "smtps":
+            return smtplib.SMTP_SSL(host, port, timeout=TIMEOUT_S, context=make_ssl_context())
+        return smtplib.SMTP(host, port, timeout=TIMEOUT_S)
+
+    def _secure_and_log_in(self, connection: smtplib.SMTP) -> None:
+        server = urlsplit(self.smtp)
+        connection.ehlo_or_helo_if_needed()
+        if server.scheme != "smtps" and server.username:
+            connection.starttls(context=make_ssl_context())
+        elif server.scheme != "smtps" and connection.has_extn("starttls"):
+            # Opportunistic TLS (RFC 7435): local relays often have self-signed certificates, and no password is at stake.
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+            connection.starttls(context=context)
+        if server.username:
+            connection.login(unquote(server.username), unquote(server.password or ""))
+
+
+def _describe_reply(code: int, text: bytes | str) -> str:
+    return f"{code} {text.decode(errors='replace') if isinstance(text, bytes) else text}"[:300]

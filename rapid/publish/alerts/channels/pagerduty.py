@@ -1,0 +1,51 @@
+"""PagerDuty's Events API v2."""
+
+from typing import Any, ClassVar
+
+from pydantic import Field
+
+from rapid.publish.alerts.channels.web import WebReceiver
+from rapid.stores.alerts.messages import Message
+from rapid.stores.alerts.models import Severity
+from rapid.stores.alerts.receivers import WebAddress
+
+SEVERITIES = {Severity.WARNING: "warning", Severity.SERIOUS: "error", Severity.CRITICAL: "critical"}
+MAX_SUMMARY = 1024
+
+
+class PagerDuty(WebReceiver):
+    """A service of PagerDuty. All events of an alert have one ``dedup_key``, so they concern one incident."""
+
+    keeps_incidents: ClassVar[bool] = True
+    can_update: ClassVar[bool] = False  # a later trigger is only added to the incident's log
+
+    pagerduty: str = Field(min_length=1, repr=False, description="The integration key (routing key).")
+    url: WebAddress = "https://events.pagerduty.com/v2/enqueue"
+    acknowledge: bool = True
+
+    def model_post_init(self, context: Any) -> None:
+        """Check the key, without showing it."""
+        super().model_post_init(context)
+        if not self.pagerduty.replace("-", "").replace("_", "").isalnum():
+            raise ValueError("`pagerduty` must be the integration key; another endpoint goes into `url`")
+
+    def send(self, message: Message) -> None:
+        """Post a trigger, acknowledge or resolve event."""
+        event: dict[str, Any] = {
+            "routing_key": self.pagerduty,
+            "dedup_key": message.incident_id,
+            "event_action": "trigger" if message.status.is_firing else message.status.value,
+        }
+        if message.status.is_firing:
+            event["payload"] = {
+                "summary": f"{message.subject}. {message.action}".strip()[:MAX_SUMMARY],
+                "source": message.alert.camera,
+                "severity": SEVERITIES[message.severity],
+                "timestamp": message.alert.begun_at.isoformat(),
+                "class": message.alert.trouble.rule,
+                "custom_details": {"Cause": message.cause, "Action": message.action, **message.numbers},
+            }
+            event["links"] = [{"href": message.url, "text": "Open the alert"}] if message.url else []
+            if message.picture_url.startswith("https://"):  # PagerDuty accepts no other scheme
+                event["images"] = [{"src": message.picture_url, "href": message.url, "alt": "The exposure"}]
+        self.post(self.url, event, message)

@@ -1,0 +1,32 @@
+"""The incoming webhooks of Slack and Mattermost."""
+
+import html
+from typing import Any
+
+from pydantic import Field
+
+from rapid.publish.alerts.channels.web import WebReceiver
+from rapid.stores.alerts.messages import Message
+from rapid.stores.alerts.receivers import WebAddress
+
+
+class Slack(WebReceiver):
+    """A chat channel."""
+
+    slack: WebAddress = Field(repr=False)
+
+    def send(self, message: Message) -> None:
+        """Post the text, with numbers and picture as an attachment, which both services understand."""
+        document: dict[str, Any] = {"text": f"{_escape(message.text)} {message.url}".strip()}
+        if message.numbers:
+            fields = [
+                {"title": title, "value": _escape(value), "short": True} for title, value in message.numbers.items()
+            ]
+            attachment = {"fallback": _escape(message.subject), "title": _escape(message.subject), "fields": fields}
+            document["attachments"] = [attachment | ({"image_url": message.picture_url} if message.picture_url else {})]
+        self.post(self.slack, document, message)
+
+
+def _escape(text: str) -> str:
+    """Return a text in which ``<!channel>`` and links stay text."""
+    return html.escape(text, quote=False)

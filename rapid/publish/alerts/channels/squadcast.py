@@ -1,0 +1,41 @@
+"""Squadcast's Incident Webhook."""
+
+from typing import ClassVar
+
+from pydantic import Field
+
+from rapid.publish.alerts.channels.web import WebReceiver
+from rapid.stores.alerts.messages import Message
+from rapid.stores.alerts.models import Severity
+from rapid.stores.alerts.receivers import WebAddress
+
+PRIORITIES = {Severity.WARNING: "P3", Severity.SERIOUS: "P2", Severity.CRITICAL: "P1"}
+
+MAX_DESCRIPTION = 2000
+"""Maximum length of a description. Even if every character is escaped, the body stays below the limit of 30 kB."""
+
+
+class Squadcast(WebReceiver):
+    """A service of Squadcast.
+
+    The webhook can only trigger and resolve. An acknowledgement therefore resolves the incident, which stops its
+    escalation; the Rubin Observatory's Watcher de-escalates its alarms in the same way.
+    """
+
+    keeps_incidents: ClassVar[bool] = True
+    can_update: ClassVar[bool] = False
+
+    squadcast: WebAddress = Field(repr=False, description="The webhook's URL, which contains its key.")
+    acknowledge: bool = True
+
+    def send(self, message: Message) -> None:
+        """Trigger an incident, or resolve all incidents of the alert."""
+        document = {
+            "status": "trigger" if message.status.is_firing else "resolve",
+            "event_id": message.incident_id,
+            "message": message.subject,
+            "description": message.body[:MAX_DESCRIPTION],
+            "priority": PRIORITIES.get(message.severity, "P5"),
+            "tags": {"camera": message.alert.camera, "rule": message.alert.trouble.rule, "severity": message.severity},
+        }
+        self.post(self.squadcast, document, message)

@@ -1,0 +1,29 @@
+"""A site's bridge to the Watcher of the Rubin Observatory, which has no HTTP input of its own."""
+
+from typing import ClassVar
+
+from pydantic import Field
+
+from rapid.publish.alerts.channels.web import WebReceiver
+from rapid.stores.alerts.messages import Message, Status
+from rapid.stores.alerts.receivers import WebAddress
+
+
+class Watcher(WebReceiver):
+    """A bridge that takes the fields of the Watcher's alarms as JSON."""
+
+    keeps_incidents: ClassVar[bool] = True
+
+    watcher: WebAddress = Field(repr=False)
+
+    def send(self, message: Message) -> None:
+        """Post the alarm's name, severity and reason."""
+        alert = message.alert
+        document = {
+            "name": f"Rapid.{alert.camera}.{alert.first_key or alert.trouble.key}",
+            # The Watcher's AlarmSeverity counts from 1, which means no alarm.
+            "severity": 1 if message.status is Status.RESOLVE else 1 + message.severity.rank,
+            "reason": message.sentence,
+            "url": message.url,
+        }
+        self.post(self.watcher, document, message)

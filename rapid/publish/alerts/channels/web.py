@@ -1,0 +1,48 @@
+"""The base class of channels that deliver by HTTP."""
+
+import json
+import re
+from typing import Annotated, Any
+
+from pydantic import Field
+
+from rapid.base.http.http_call import Answer, Caller
+from rapid.errors import RefusedError, StoreError
+from rapid.stores.alerts.messages import Message
+from rapid.stores.alerts.receivers import Receiver
+
+_HTML = re.compile(r"<(!doctype html|html|head|body|form|script|meta|title|h1|p|div)[\s>]", re.IGNORECASE)
+
+HeaderName = Annotated[str, Field(pattern=r"^[A-Za-z0-9_-]+$")]
+
+
+class WebReceiver(Receiver):
+    """A receiver that is called by HTTP, with the site's proxy and certificate authorities."""
+
+    headers: dict[HeaderName, str] = Field(default_factory=dict, repr=False, description="Further HTTP headers.")
+    accept_html: bool = Field(default=False, description="The service itself answers with a web page.")
+
+    def model_post_init(self, context: Any) -> None:
+        """Check the headers, without showing their values, which are often secrets."""
+        super().model_post_init(context)
+        for name, value in self.headers.items():
+            if not (value.isascii() and value.isprintable()):
+                raise ValueError(f"the header {name} must be one line of ASCII text")
+
+    def post(self, url: str, document: Any, message: Message) -> Answer:
+        """Post a document as JSON; raises as `Receiver.send`."""
+        return self.request("POST", url, json.dumps(document).encode(), message)
+
+    def request(self, method: str, url: str, body: bytes | None, message: Message) -> Answer:
+        """Make one request, and return the answer if it confirms the delivery; raises as `Receiver.send`."""
+        defaults = {"Content-Type": "application/json", "Idempotency-Key": message.id}
+        headers = {name.title(): value for name, value in (*defaults.items(), *self.headers.items())}
+        answer = Caller().ask(method, url, body, headers)
+        if not answer.is_ok:
+            raise (StoreError if answer.is_for_later else RefusedError)(answer.why, wait_s=answer.wait_s)
+        if answer.is_page and _HTML.search(answer.text) and not self.accept_html:
+            raise StoreError(
+                "the answer is a web page, probably the login page of a proxy. If the service itself answers like "
+                "that, set `accept_html: true`."
+            )
+        return answer

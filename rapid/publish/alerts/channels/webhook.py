@@ -1,0 +1,99 @@
+"""A generic webhook: a JSON document, or a body that the site writes as a template."""
+
+import json
+from collections.abc import Callable
+from string import Template
+from typing import Any, ClassVar
+
+from pydantic import Field, JsonValue, field_validator
+
+from rapid.base.text.known_names import known_name
+from rapid.publish.alerts.channels.web import WebReceiver
+from rapid.stores.alerts.messages import Message
+from rapid.stores.alerts.receivers import WebAddress
+
+FIELDS: dict[str, Callable[[Message], Any]] = {
+    "text": lambda message: message.text,
+    "url": lambda message: message.url,
+    "alert_id": lambda message: message.alert.id,
+    "status": lambda message: message.status.value,
+    "severity": lambda message: message.severity.value,
+    "camera": lambda message: message.alert.camera,
+    "rule": lambda message: message.alert.trouble.rule,
+    "exposure_id": lambda message: message.alert.trouble.exposure_id,
+    "incident_id": lambda message: message.incident_id,
+    "subject": lambda message: message.subject,
+    "cause": lambda message: message.cause,
+    "action": lambda message: message.action,
+    "numbers": lambda message: dict(message.numbers),
+    "body": lambda message: message.body,
+    "picture_url": lambda message: message.picture_url,
+}
+"""The fields of the default document, which are also the placeholders of a template."""
+
+
+class Webhook(WebReceiver):
+    """A service that takes a POST."""
+
+    keeps_incidents: ClassVar[bool] = True
+
+    webhook: WebAddress = Field(repr=False)
+    template: JsonValue = Field(
+        default=None, repr=False, description="A mapping or list to send as JSON, or a text; $name inserts a field."
+    )
+
+    @field_validator("template")
+    @classmethod
+    def _has_known_placeholders(cls, template: JsonValue) -> JsonValue:
+        def check(text: str) -> str:
+            if not Template(text).is_valid():
+                raise ValueError("has a $ without a name; write $$ for the sign itself")
+            if "{{" in text:
+                raise ValueError("has {{ }}; write a placeholder as $subject or ${subject}")
+            for name in Template(text).get_identifiers():
+                known_name(name, list(FIELDS), what="placeholder")
+            return text
+
+        if isinstance(template, str) and template.lstrip().startswith(('{"', "{ ", "{\n", "[{")):
+            try:
+                template = json.loads(template)  # so that the inserted texts are escaped
+            except ValueError:
+                raise ValueError(
+                    'is not valid JSON; put each placeholder in quotes, as in {"id": "$alert_id"}'
+                ) from None
+        _map_texts(template, check)
+        return template
+
+    def make_document(self, message: Message) -> dict[str, Any]:
+        """Return the fields of the message."""
+        return {name: read(message) for name, read in FIELDS.items()}
+
+    def send(self, message: Message) -> None:
+        """Post the document, or the filled template."""
+        fields = self.make_document(message)
+        if isinstance(self.template, str):
+            headers = {"Content-Type": "text/plain; charset=utf-8"} | self.headers
+            body = Template(self.template).substitute(fields).encode()
+            self.model_copy(update={"headers": headers}).request("POST", self.webhook, body, message)
+        else:
+            document = fields if self.template is None else _map_texts(self.template, lambda text: _fill(text, fields))
+            self.post(self.webhook, document, message)
+
+
+def _fill(text: str, fields: dict[str, Any]) -> Any:
+    """Return a text with its placeholders filled. A placeholder that stands alone keeps the type of its field.
+
+    Examples
+    --------
+    >>> _fill("$alert_id", {"alert_id": 7}), _fill("rapid-${alert_id}", {"alert_id": 7})
+    (7, 'rapid-7')
+    """
+    return fields[text[1:]] if text.startswith("$") and text[1:] in fields else Template(text).substitute(fields)
+
+
+def _map_texts(node: JsonValue, convert: Callable[[str], Any]) -> Any:
+    if isinstance(node, dict):
+        return {key: _map_texts(value, convert) for key, value in node.items()}
+    if isinstance(node, list):
+        return [_map_texts(value, convert) for value in node]
+    return convert(node) if isinstance(node, str) else node

@@ -1,0 +1,163 @@
+"""Write the message about an alert: subject, cause, action, key numbers, link and picture."""
+
+import hashlib
+import io
+import re
+from collections.abc import Callable
+from functools import partial
+from urllib.parse import quote
+
+import structlog
+
+from payloads.measured import number_of
+from rapid.definitions.metrics import describe
+from rapid.errors import RapidError
+from rapid.publish.alerts.decide import Notification, read_severity
+from rapid.stores.alerts.messages import Message, Status
+from rapid.stores.alerts.models import Alert, Resolution
+from rapid.stores.nightlog.night import main_summaries
+from rapid.stores.products.store import ProductsStore
+from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.store import ResultsStore
+
+log = structlog.get_logger()
+
+MAX_TITLE = 50
+"""Maximum length of the problem in a subject: a phone shows about 75 characters in all."""
+
+PICTURE_PX = 1024
+"""Maximum side of an attached picture, which keeps it at a few hundred kilobytes."""
+
+KEY_METRICS = ("psf_fwhm_arcsec", "psf_e", "transparency", "sky_level_e")
+
+ENDINGS = {
+    Resolution.CORRECTED: "is withdrawn: a later verdict on the exposure does not confirm it.",
+    Resolution.EXPIRED: "is closed because no new values have come. The problem may still exist.",
+    Resolution.NOT_OBSERVING: "is closed because observing has stopped.",
+}
+
+
+class Composer:
+    """Writes messages.
+
+    Parameters
+    ----------
+    display_url
+        Address of the display, for links; empty for none.
+    results, open_products
+        The sources of numbers and pictures. Without them, a message has only the alert's own text.
+    """
+
+    def __init__(
+        self,
+        display_url: str,
+        results: ResultsStore | None = None,
+        open_products: Callable[[], ProductsStore] | None = None,
+    ) -> None:
+        self._display_url = display_url.rstrip("/")
+        self._results = results
+        self._open_products = open_products
+
+    def compose(self, alert: Alert, notification: Notification, *, receiver_key: str, sent: str | None) -> Message:
+        """Return the message for a notification, given the last state that the receiver has got."""
+        trouble, status = alert.trouble, notification.status
+        summary = self.read_summary(alert)
+        verdict = summary.verdict if summary and trouble.quantity == "verdict" else None
+        action = trouble.action or (verdict.advice if verdict and verdict.advice in trouble.text else "")
+        cause = _remove_action(trouble.text, action)
+        title = _shorten(verdict.reason if verdict and verdict.reason and summary and summary.is_sky else cause)
+        sentence, state = trouble.text, f"{trouble.severity}{', final verdict' * (status is Status.UPDATE)}"
+        if not status.is_firing:
+            state = "resolved" if status is Status.RESOLVE else "acknowledged"
+            sentence = cause = _describe_news(alert, status, title)
+            action, summary = "", None
+        picture = summary.products.get("mosaic", "") if summary else ""
+        incident = f"{alert.camera} {alert.id} {alert.begun_at.isoformat()}"
+        repetition = f" {alert.reopened_at.isoformat()}" if alert.reopened_at else ""
+        return Message(
+            alert=alert,
+            status=status,
+            id=_digest(f"{receiver_key} {incident} {notification.state}{repetition}"),
+            incident_id=_digest(incident),
+            subject=f"[{alert.camera}, {state}] {title}",
+            sentence=sentence,
+            cause=cause,
+            action=action,
+            numbers=_list_numbers(alert, summary) if status.is_firing else {},
+            url=f"{self._display_url}/alerts/{alert.id or ''}".rstrip("/") if self._display_url else "",
+            picture_url=f"{self._display_url}/products/{quote(picture)}" if picture and self._display_url else "",
+            read_picture=partial(self._read_picture, picture),
+            previous_severity=read_severity(sent),
+        )
+
+    def read_summary(self, alert: Alert) -> ExposureSummary | None:
+        """Return the newest summary with a verdict of the alert's exposure, if there is one."""
+        if self._results is None or alert.trouble.exposure_id is None:
+            return None
+        versions = self._results.summary_versions(alert.camera, alert.trouble.exposure_id)
+        judged = main_summaries(
+            summary for summary in reversed(versions) if summary.run == "prompt" and summary.verdict
+        )
+        return judged[0] if judged else None
+
+    def _read_picture(self, key: str) -> bytes | None:
+        from PIL import Image  # only channels that carry a picture need it
+
+        if not key or self._open_products is None:
+            return None
+        try:
+            with Image.open(io.BytesIO(self._open_products().get(key))) as picture:
+                picture.thumbnail((PICTURE_PX, PICTURE_PX))
+                picture.save(small := io.BytesIO(), "JPEG", quality=80)
+        except (RapidError, OSError) as error:  # the message matters more than its picture
+            log.warning("alert is sent without its picture", key=key, error=str(error))
+            return None
+        return small.getvalue()
+
+
+def _digest(text: str) -> str:
+    return hashlib.sha256(text.encode()).hexdigest()[:32]
+
+
+def _remove_action(text: str, action: str) -> str:
+    before, _, after = text.partition(action) if action else (text, "", "")
+    return " ".join(f"{before.rstrip().removesuffix('Action:')} {after}".split())
+
+
+def _shorten(text: str) -> str:
+    """Return the first sentence of a text, or its first clause if the sentence is too long for a subject.
+
+    Examples
+    --------
+    >>> _shorten("Out of focus since 05:53 UTC: FWHM 1.65″ (limit 1.10″), 1.3″ of it from defocus. Move.")
+    'Out of focus since 05:53 UTC'
+    """
+    title = re.split(r"\.(?:\s|$)", " ".join(text.split()))[0]
+    if len(title) > MAX_TITLE:
+        title = re.split(r"[:,;] | \(", re.sub(r"^\d+: ", "", title))[0]
+    title = title[:1].upper() + title[1:]
+    return title if len(title) <= MAX_TITLE else f"{title[: MAX_TITLE - 1].rstrip()}…"
+
+
+def _describe_news(alert: Alert, status: Status, title: str) -> str:
+    start = f"Alert {alert.id} of {alert.begun_at:%H:%M} UTC ({title})"
+    if status is Status.ACKNOWLEDGE:
+        return f"{start} was acknowledged by {alert.seen_by}."
+    return f"{start} {ENDINGS.get(alert.resolution or Resolution.RECOVERED, 'is resolved.')}"
+
+
+def _list_numbers(alert: Alert, summary: ExposureSummary | None) -> dict[str, str]:
+    numbers = {}
+    if alert.trouble.limits and alert.trouble.readings and isinstance(alert.trouble.readings[-1].value, float):
+        limits = " and ".join(f"{limit:g}" for limit in alert.trouble.limits)
+        numbers[alert.trouble.quantity] = f"{alert.trouble.readings[-1].value:.4g} (limit {limits})"
+    if summary is None:
+        return numbers
+    facts = summary.facts
+    about = (facts.object_name, facts.physical_filter, facts.exposure_time_s and f"{facts.exposure_time_s:g} s")
+    numbers["Exposure"] = ", ".join(str(part) for part in (summary.exposure, *about) if part)
+    for name in KEY_METRICS:
+        if (value := number_of(summary.metrics.get(f"{name}_median", summary.metrics.get(name)))) is not None:
+            metric = describe(name)
+            numbers[metric.title] = f"{value:.{metric.decimals or 0}f} {metric.symbol}".strip().replace(" ″", "″")
+    return numbers | ({"Airmass": f"{facts.airmass:.2f}"} if facts.airmass else {})

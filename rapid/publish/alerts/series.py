@@ -1,0 +1,50 @@
+"""The webhook of ``RAPID_PUBLISH_WEBHOOK``, whose scripts take every message for a series of poor exposures."""
+
+from collections.abc import Callable
+from datetime import datetime
+from typing import Any
+
+from pydantic import SkipValidation
+
+from rapid.publish.alerts.channels.webhook import Webhook
+from rapid.publish.alerts.decide import Notification
+from rapid.publish.alerts.sender import AlertSender
+from rapid.stores.alerts.messages import Message, Status
+from rapid.stores.alerts.models import Alert, Severity
+from rapid.stores.results.models import ExposureSummary
+
+RULE = "poor_exposures"
+N_FIRST, N_MORE = 3, 20
+"""The lengths of a series at which a message is due: 3, 23, 43 and so on."""
+
+
+class SeriesWebhook(Webhook):
+    """A webhook that also gets the exposures of the series, and the verdict on the last one."""
+
+    read_summary: SkipValidation[Callable[[Alert], ExposureSummary | None]]
+
+    @property
+    def kind(self) -> str:
+        """The name of its channel."""
+        return "webhook"
+
+    @property
+    def key(self) -> str:
+        """Its key, which differs from that of the same address among the receivers."""
+        return f"series-{super().key}"
+
+    def make_document(self, message: Message) -> dict[str, Any]:
+        """Return the fields of the message."""
+        trouble, summary = message.alert.trouble, self.read_summary(message.alert)
+        verdict = summary.model_dump(mode="json", include={"verdict"}) if summary else {"verdict": None}
+        return super().make_document(message) | {"text": trouble.text, "exposures": trouble.exposures, **verdict}
+
+
+class SeriesSender(AlertSender):
+    """Sends a message when a series reaches one of the lengths; the state is the number of that message."""
+
+    def _find_due(self, alert: Alert, sent: str | None, now: datetime) -> list[Notification]:  # noqa: ARG002 - overrides
+        trouble = alert.trouble
+        number = max(len(trouble.exposures) - N_FIRST, 0) // N_MORE
+        is_wanted = trouble.rule == RULE and trouble.severity is not Severity.NONE and not alert.silence
+        return [Notification(Status.TRIGGER, str(number))] if is_wanted and number > int(sent or -1) else []

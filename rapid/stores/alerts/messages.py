@@ -1,0 +1,83 @@
+"""A notification about an alert, in a form from which every channel builds its own."""
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from enum import StrEnum
+
+from rapid.stores.alerts.models import Alert, Severity
+
+
+class Status(StrEnum):
+    """The occasion of a message."""
+
+    TRIGGER = "trigger"
+    """The alert has started to fire, or has become more severe."""
+
+    UPDATE = "update"
+    """The final verdict follows the provisional one that triggered the alert."""
+
+    ACKNOWLEDGE = "acknowledge"
+    RESOLVE = "resolve"
+
+    @property
+    def is_firing(self) -> bool:
+        """Whether the message describes the problem."""
+        return self in {Status.TRIGGER, Status.UPDATE}
+
+
+@dataclass(frozen=True)
+class Message:
+    """One notification. All texts are plain text.
+
+    Attributes
+    ----------
+    id
+        The same in every attempt to deliver this message, so that a service can drop a repetition.
+    incident_id
+        The same in all messages about this alert.
+    subject
+        One short line: camera, severity and problem.
+    sentence
+        The problem with its action, or the news about it.
+    cause, action
+        The same in two parts. Only a firing alert has an action, so that nobody follows it twice.
+    numbers
+        The key numbers with their units, by title.
+    url, picture_url
+        The alert's page and the exposure's picture on the display; empty if there is none.
+    read_picture
+        Returns the exposure's picture as a JPEG file, or None.
+    previous_severity
+        The severity in the last message to this receiver; None if this is the first one.
+    """
+
+    alert: Alert
+    status: Status
+    id: str
+    incident_id: str
+    subject: str
+    sentence: str
+    cause: str
+    action: str = ""
+    numbers: Mapping[str, str] = field(default_factory=dict)
+    url: str = ""
+    picture_url: str = ""
+    read_picture: Callable[[], bytes | None] = lambda: None
+    previous_severity: Severity | None = None
+
+    @property
+    def severity(self) -> Severity:
+        """The alert's severity."""
+        return self.alert.trouble.severity
+
+    @property
+    def text(self) -> str:
+        """Camera, state and `sentence` in one line."""
+        state = {Status.RESOLVE: "resolved", Status.ACKNOWLEDGE: "acknowledged"}.get(self.status, self.severity)
+        return f"{self.alert.camera}, {state}: {self.sentence}"
+
+    @property
+    def body(self) -> str:
+        """Cause, action, numbers and link, as paragraphs."""
+        numbers = "\n".join(f"{title}: {value}" for title, value in self.numbers.items())
+        return "\n\n".join(filter(None, (self.cause, self.action and f"Action: {self.action}", numbers, self.url)))

@@ -1,0 +1,55 @@
+"""Silences: periods in which some alerts notify nobody."""
+
+from collections.abc import Iterable
+from datetime import datetime, timedelta
+
+import sqlalchemy as sa
+
+from rapid.errors import BadRequestError
+from rapid.stores.alerts.models import Alert, Silence
+from rapid.stores.results.alert_schema import alert_silence as silences
+from rapid.stores.results.sql import SqlStore, add_row, naive, record_of, row_of
+
+MAX_DURATION = timedelta(days=31)
+"""A rule that is unwanted for longer should be switched off in the site's file."""
+
+MAX_REASON = 500
+
+
+class SilenceStore(SqlStore):
+    """The silences of all cameras."""
+
+    def add(self, camera: str, matches: str, *, duration: timedelta, by: str, reason: str, now: datetime) -> Silence:
+        """Start a silence; raises `BadRequestError` without a name or a reason, or for an impossible duration."""
+        for field, text in (("by", by), ("reason", reason)):
+            if not 0 < len(text.strip()) <= MAX_REASON:
+                raise BadRequestError(field, f"must have 1 to {MAX_REASON} characters")
+        if not timedelta(0) < duration <= MAX_DURATION:
+            raise BadRequestError("duration", f"must be above 0 and at most {MAX_DURATION.days} days")
+        silence = Silence(
+            id=0, matches=matches, by=by[:200], reason=reason.strip(), starts_at=now, ends_at=now + duration
+        )
+        row = row_of(silences, silence, camera=camera)
+        del row["id"]
+        with self._begin("cannot write a silence") as connection:
+            return silence.model_copy(update={"id": add_row(connection, silences, row)})
+
+    def expire(self, camera: str, silence_id: int, *, now: datetime) -> Silence:
+        """End a silence early; raises `NotFoundError` if the camera has none of that number."""
+        silence = record_of(Silence, self._find(silences, camera, silence_id, what="silence"))
+        ends_at = min(silence.ends_at, now)
+        with self._begin("cannot write a silence") as connection:
+            connection.execute(silences.update().where(silences.c.id == silence_id).values(ends_at=naive(ends_at)))
+        return silence.model_copy(update={"ends_at": ends_at})
+
+    def list_since(self, camera: str, moment: datetime) -> list[Silence]:
+        """Return the silences that end after a moment, the last to end first."""
+        statement = sa.select(silences).where(silences.c.camera == camera, silences.c.ends_at > naive(moment))
+        return [record_of(Silence, row) for row in self._fetch(statement.order_by(silences.c.ends_at.desc()))]
+
+
+def with_silence(alert: Alert, known: Iterable[Silence], *, now: datetime) -> Alert:
+    """Return an alert with the silence that covers it now, or that covered it when it was resolved."""
+    moment = alert.over_at or now
+    silence = next((silence for silence in known if silence.covers(alert.trouble, moment)), None)
+    return alert.model_copy(update={"silence": silence})
