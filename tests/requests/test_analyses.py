@@ -164,3 +164,18 @@ async def test_cancelling_ends_the_process(stage, lead):
 def test_a_wrong_request_names_its_field(fields, message):
     with pytest.raises(BadRequestError, match=message):
         make_spec(**{"analysis": "mount_jitter", **fields})
+
+
+async def test_the_wind_is_that_of_the_tower_and_a_mixture_of_sensors_is_named(stage, lead, influx):
+    await lead(url=influx.url)
+    begin = BEGIN + timedelta(days=2)
+    write_series(influx, f"{WIND},salIndex=301", begin, [10, 20], speed=14.0, maxSpeed=21.0)
+    write_series(influx, f"{WIND},salIndex=204", begin, [11, 21], speed=1.0, maxSpeed=2.0)
+    texts = []
+    for config in ({}, {"series": {"measurement": WIND, "field": "speed"}}):
+        request = await stage.client.request(
+            analysis="wind_forecast", time=(begin, begin + timedelta(minutes=1)), config=config
+        )
+        texts.append((await request.wait(WAIT_S)).analysis.text)
+    assert texts[0].startswith("The wind is 14.0 m/s, with gusts up to 21.0 m/s.")
+    assert "mixes 2 sensors (salIndex 204, 301)" in texts[1]

@@ -125,7 +125,7 @@ class TelemetryReader:
         columns = [f"count({_quoted(series.field)})", *(f"distinct({_quoted(name)})" for name in SENSOR_FIELDS)]
         counts, *others = (_select(column, series.measurement, first, last, series.where) for column in columns)
         by_tags, *by_fields = self._ask_for_all_series([f"{counts} GROUP BY *", *others])
-        pairs = {pair for part in by_tags for pair in part.tags.items()}
+        pairs = {pair for part in by_tags for pair in part.tags.items() if pair[1]}
         for name, parts in zip(SENSOR_FIELDS, by_fields, strict=True):
             pairs |= {(name, str(row[1])) for part in parts for row in part.values}
         values = {name: sorted(value for other, value in pairs if other == name) for name, _ in sorted(pairs)}
