@@ -70,6 +70,7 @@ def install_servers() -> None:
         "influxdb": shutil.which("influxd"),
         "prometheus-alertmanager": shutil.which("prometheus-alertmanager"),
         "faketime": shutil.which("faketime"),
+        "astrometry.net astrometry-data-tycho2-10-19": shutil.which("solve-field"),
         "bindfs": shutil.which("bindfs"),
         "postgresql": has_postgres(),
         "pgbouncer": shutil.which("pgbouncer", path=f"{os.environ.get('PATH', '')}:/usr/sbin"),

@@ -1,7 +1,8 @@
 """Convert between detector pixels and the sky: the camera's geometry, rotated and shifted to fit the measured stars.
 
 The star table of payload `quality` has every star's pixel and sky position, from the match to a reference catalogue or,
-without one, from the header. Both are affine maps of the field angles, so a few stars determine the map exactly.
+without one, from the header. Both are affine maps of the field angles, so a few stars determine the map exactly. Only a
+raw's own WCS may add a polynomial distortion.
 """
 
 import math
@@ -13,7 +14,18 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
 from payloads.difference.tiles import Tile, tiles_of
-from payloads.quality.astrometry import Match, Pointing, fit_to_wcs, pixels_to_field_angle, project, unproject
+from payloads.quality.astrometry import (
+    Match,
+    Pointing,
+    distortion_of_wcs,
+    field_angles,
+    fit_to_wcs,
+    pixels_to_field_angle,
+    project,
+    unproject,
+)
+from payloads.quality.distortion import Distortion, fit_distortion
+from payloads.quality.mirrored_tables import BY_WCS
 from rapid.definitions.camera.geometry import focal_plane_to_detector
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.exposure.models import RawWcs
@@ -39,6 +51,8 @@ class SkyMap:
     matrix : ndarray of shape (2, 2), arcsec per degree
     offset_arcsec : ndarray of shape (2,)
         Plane coordinates (to the east, to the north) = matrix @ field angle + offset.
+    distortion
+        Offsets of the field angles [deg], if the raw's WCS has a distortion that the camera's definition lacks.
     """
 
     camera: Camera
@@ -47,11 +61,12 @@ class SkyMap:
     centre_dec_deg: float
     matrix: NDArray[np.float64]
     offset_arcsec: NDArray[np.float64]
+    distortion: Distortion | None = None
 
     def to_plane(self, x_px: ArrayLike, y_px: ArrayLike) -> NDArray[np.float64]:
         """Return tangent-plane coordinates of pixels, shape (n, 2), arcsec."""
-        angles = pixels_to_field_angle(self.camera, self.detector, np.ravel(x_px), np.ravel(y_px))
-        return np.asarray(np.column_stack(angles) @ self.matrix.T + self.offset_arcsec)
+        angles = field_angles(self.camera, self.detector, x_px, y_px, self.distortion)
+        return np.asarray(angles @ self.matrix.T + self.offset_arcsec)
 
     def to_sky(self, x_px: ArrayLike, y_px: ArrayLike) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
         """Return right ascension and declination of pixels [deg], arrays of shape (n,)."""
@@ -62,8 +77,12 @@ class SkyMap:
         """Return the pixels of positions, arrays of shape (n,); they may be outside the detector."""
         points = project(ra_deg, dec_deg, centre_ra_deg=self.centre_ra_deg, centre_dec_deg=self.centre_dec_deg)
         angles = (points - self.offset_arcsec) @ np.linalg.inv(self.matrix).T
-        x_mm, y_mm = _to_focal_plane(self.camera, angles[:, 0], angles[:, 1])
-        return focal_plane_to_detector(self.detector, x_mm, y_mm)
+        pixels = focal_plane_to_detector(self.detector, *_to_focal_plane(self.camera, *angles.T))
+        if self.distortion is not None and self.distortion.detector.id == self.detector.id:
+            for _ in range(N_NEWTON):
+                undistorted = angles - self.distortion.at(*pixels)
+                pixels = focal_plane_to_detector(self.detector, *_to_focal_plane(self.camera, *undistorted.T))
+        return pixels
 
     def moved(self, match: Match) -> "SkyMap":
         """Return the map corrected by a match of its plane coordinates to better ones."""
@@ -128,11 +147,14 @@ def sky_map_of(
     solution, _, rank, singular = np.linalg.lstsq(scaled, points, rcond=None)
     if rank < 3 or singular[-1] < 1e-3 * singular[0]:
         raise PayloadError("the stars with a sky position are on a line")
-    rms = float(np.sqrt(np.mean((scaled @ solution - points) ** 2)))
+    matrix, residuals, distortion = solution[:2].T / spread, points - scaled @ solution, None
+    if BY_WCS in table:
+        distortion = fit_distortion(detector, x, y, residuals @ np.linalg.inv(matrix).T, unit_arcsec=3600.0)
+        residuals = residuals if distortion is None else residuals - distortion.at(x, y) @ matrix.T
+    rms = float(np.sqrt(np.mean(residuals**2)))
     if not rms <= MAX_RMS_ARCSEC:
         raise PayloadError(f"the stars' positions differ by {rms:.2f} arcsec from the camera's geometry")
-    matrix = solution[:2].T / spread
-    return SkyMap(camera, detector, ra_deg, dec_deg, matrix, solution[2] - matrix @ middle)
+    return SkyMap(camera, detector, ra_deg, dec_deg, matrix, solution[2] - matrix @ middle, distortion)
 
 
 def sky_map_of_pointing(camera: Camera, detector: Detector, pointing: Pointing) -> SkyMap:
@@ -142,8 +164,9 @@ def sky_map_of_pointing(camera: Camera, detector: Detector, pointing: Pointing) 
 
 
 def sky_map_of_wcs(camera: Camera, detector: Detector, wcs: RawWcs) -> SkyMap:
-    """Return the sky map that fits the WCS of a raw best."""
-    return SkyMap(camera, detector, *wcs.boresight_deg, *fit_to_wcs(camera, detector, wcs))
+    """Return the sky map of a raw's WCS."""
+    affine = fit_to_wcs(camera, detector, wcs)
+    return SkyMap(camera, detector, *wcs.boresight_deg, *affine, distortion_of_wcs(camera, detector, wcs))
 
 
 def tiles_below(sky_map: SkyMap, *, margin_px: float = 0.0) -> list[Tile]:

@@ -1,6 +1,6 @@
 """Find the sky positions of one CCD's stars, from the header's pointing corrected by a match to a catalogue.
 
-This is a quick match, not a full plate solution. Boresight and rotator angle in the header, with the camera's geometry
+This is a quick match; `payloads.quality.plate_solving` finds a pointing where the header has none that fits. Boresight and rotator angle in the header, with the camera's geometry
 and distortion, give the sky position of every pixel within the pointing error. All pairs of stars vote for an offset,
 and a shift, rotation and scale are fitted to the matched pairs. An accuracy of half a pixel is enough to identify the
 stars and to measure the pointing error.
@@ -15,6 +15,7 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
 from payloads.quality.catalogue import CatalogueStars
+from payloads.quality.distortion import Distortion, fit_distortion
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.definitions.camera.geometry import detector_to_focal_plane, focal_plane_to_field_angle
 from rapid.definitions.camera.models import Camera, Detector
@@ -105,6 +106,25 @@ def unproject(points: Points, *, centre_ra_deg: float, centre_dec_deg: float) ->
 def pixels_to_field_angle(camera: Camera, detector: Detector, x_px: ArrayLike, y_px: ArrayLike) -> tuple[Points, ...]:
     """Return the field angles [deg] of pixels, along the focal plane's axes."""
     return focal_plane_to_field_angle(camera, *detector_to_focal_plane(detector, x_px, y_px))
+
+
+def field_angles(
+    camera: Camera, detector: Detector, x_px: ArrayLike, y_px: ArrayLike, distortion: Distortion | None = None
+) -> Points:
+    """Return the field angles of pixels [deg], shape (n, 2), with the distortion of the detector if it is known."""
+    angles = np.column_stack(pixels_to_field_angle(camera, detector, np.ravel(x_px), np.ravel(y_px)))
+    if distortion is None or distortion.detector.id != detector.id:
+        return angles
+    return np.asarray(angles + distortion.at(x_px, y_px))
+
+
+def distortion_of_wcs(camera: Camera, detector: Detector, wcs: RawWcs) -> Distortion | None:
+    """Return the offsets of the field angles [deg] with which the map of `fit_to_wcs` is exact; None if it is without."""
+    x, y, ra, dec = np.array(wcs.points).T
+    matrix, offset = fit_to_wcs(camera, detector, wcs)
+    points = project(ra, dec, centre_ra_deg=wcs.boresight_deg[0], centre_dec_deg=wcs.boresight_deg[1])
+    offsets = (points - offset) @ np.linalg.pinv(matrix).T - field_angles(camera, detector, x, y)
+    return fit_distortion(detector, x, y, offsets, unit_arcsec=3600.0) if np.isfinite(offsets).all() else None
 
 
 def fit_to_wcs(camera: Camera, detector: Detector, wcs: RawWcs) -> tuple[Points, Points]:
@@ -302,6 +322,7 @@ def solve(
     stars_around: Callable[[float, float, float], CatalogueStars],
     *,
     radius_arcsec: float = 60.0,
+    distortion: Distortion | None = None,
 ) -> Solution | None:
     """Find the stars of a CCD in a catalogue.
 
@@ -320,20 +341,59 @@ def solve(
         None if the stars cannot be matched. The header's orientation is tried first, then mirrored and rotated ones,
         because such errors have occurred in headers.
     """
-    centre = {"centre_ra_deg": pointing.ra_deg, "centre_dec_deg": pointing.dec_deg}
-    angles = pixels_to_field_angle(camera, detector, x_px, y_px)
-    middle = pixels_to_field_angle(camera, detector, (detector.width - 1) / 2, (detector.height - 1) / 2)
-    half_mm = 0.5 * detector.pixel_mm * math.hypot(detector.width, detector.height)
-    reach_deg = (1.02 * half_mm * camera.plate_scale_arcsec_per_mm + radius_arcsec) / 3600.0
+    angles = field_angles(camera, detector, x_px, y_px, distortion)
     for oriented, turned in orientations(pointing):
-        ra_deg, dec_deg = unproject(oriented.to_plane(*middle), **centre)
-        catalogue = stars_around(float(ra_deg[0]), float(dec_deg[0]), reach_deg)
-        points = oriented.to_plane(*angles)
-        known = project(catalogue.ra_deg, catalogue.dec_deg, **centre)
-        match = match_points(points, known, radius_arcsec=radius_arcsec)
-        if match is None and not turned:  # clouds or frost may leave few stars, which need exact positions
-            match = match_points(points, known, radius_arcsec=radius_arcsec, cell_arcsec=MATCH_RADIUS_ARCSEC[-1])
-        if match is not None:
-            ra_deg, dec_deg = unproject(match.apply(points), **centre)
-            return Solution(ra_deg, dec_deg, catalogue, match, oriented, turned)
+        solution = match_at(
+            camera, detector, oriented, angles, stars_around, radius_arcsec=radius_arcsec, is_likely=not turned
+        )
+        if solution is not None:
+            return replace(solution, turned=turned)
     return None
+
+
+def match_at(
+    camera: Camera,
+    detector: Detector,
+    pointing: Pointing,
+    angles_deg: Points,
+    stars_around: Callable[[float, float, float], CatalogueStars],
+    *,
+    radius_arcsec: float,
+    scale: float = 1.0,
+    is_likely: bool = True,
+) -> Solution | None:
+    """Match stars to a catalogue at one orientation; see `solve`.
+
+    Parameters
+    ----------
+    angles_deg : ndarray of shape (n, 2)
+        Field angles of the stars, brightest first.
+    scale
+        True pixel scale over that of the camera's definition.
+    is_likely
+        Whether the orientation is worth a second attempt that needs fewer stars.
+    """
+    centre = {"centre_ra_deg": pointing.ra_deg, "centre_dec_deg": pointing.dec_deg}
+    middle = pixels_to_field_angle(camera, detector, (detector.width - 1) / 2, (detector.height - 1) / 2)
+    pixel_arcsec = detector.pixel_mm * camera.plate_scale_arcsec_per_mm
+    unit = max(1.0, pixel_arcsec)  # the tolerances are for pixels of at most an arcsecond
+    reach_deg = (0.51 * scale * pixel_arcsec * math.hypot(detector.width, detector.height) + radius_arcsec) / 3600.0
+    ra_deg, dec_deg = unproject(pointing.to_plane(*middle), **centre)
+    catalogue = stars_around(float(ra_deg[0]), float(dec_deg[0]), reach_deg)
+    points, known = pointing.to_plane(*angles_deg.T), project(catalogue.ra_deg, catalogue.dec_deg, **centre) / unit
+    scaled, radius = points * scale / unit, max(radius_arcsec / unit, min(radius_arcsec, 20 * VOTE_RADIUS_ARCSEC))
+    match = match_points(scaled, known, radius_arcsec=radius)
+    if match is None and is_likely:  # clouds or frost may leave few stars, which need exact positions
+        match = match_points(scaled, known, radius_arcsec=radius, cell_arcsec=MATCH_RADIUS_ARCSEC[-1])
+    if match is None:
+        return None
+    origin = match.origin * unit / scale
+    match = replace(
+        match,
+        origin=origin,
+        shift_arcsec=match.shift_arcsec * unit + origin * (scale - 1.0),
+        scale=match.scale * scale,
+        rms_arcsec=match.rms_arcsec * unit,
+    )
+    ra_deg, dec_deg = unproject(match.apply(points), **centre)
+    return Solution(ra_deg, dec_deg, catalogue, match, pointing, "")

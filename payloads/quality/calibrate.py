@@ -1,6 +1,7 @@
 """Add sky positions and magnitudes to the measured stars, if they match a reference catalogue."""
 
 import math
+import os
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
@@ -9,12 +10,31 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.plugin import Frame, Metric
-from payloads.quality.astrometry import Pointing, Solution, fit_to_wcs, pixels_to_field_angle, solve, unproject
-from payloads.quality.catalogue import CatalogueStars, ReferenceCatalogue
+from payloads.quality.astrometry import (
+    Pointing,
+    Points,
+    Solution,
+    distortion_of_wcs,
+    field_angles,
+    fit_to_wcs,
+    pixels_to_field_angle,
+    solve,
+    unproject,
+)
+from payloads.quality.catalogue import (
+    FACTS,
+    GAIA_BANDS,
+    CatalogueFacts,
+    CatalogueStars,
+    ReferenceCatalogue,
+    separation_deg,
+)
+from payloads.quality.distortion import Distortion
 from payloads.quality.measure import Quality
 from payloads.quality.mirrored_tables import BY_WCS
 from payloads.quality.photometry import MAGNITUDE
-from payloads.quality.standard import band_of
+from payloads.quality.plate_solving import PlateSolver, StarsAround
+from payloads.quality.standard import photometric_band, wavelength_nm_of
 from payloads.quality.zero_point import (
     BandValues,
     ReferenceValues,
@@ -25,6 +45,8 @@ from payloads.quality.zero_point import (
     transparency_of,
 )
 from rapid.definitions.camera.models import Parity
+from rapid.definitions.exposure.common_keys import is_of_rubin
+from rapid.definitions.sky_folder import GAIA_FOLDER, SKY_FOLDER_VARIABLE
 from rapid.errors import ConfigurationError, StoreError
 
 CALIBRATION_METRICS = (
@@ -45,6 +67,8 @@ CALIBRATION_METRICS = (
     "calibration_note",
 )
 """Metrics in every result of a sky image; None if not measured."""
+
+_OFFSETS = ("pointing_offset_ra_arcsec", "pointing_offset_dec_arcsec")
 
 
 def pointing_of(frame: Frame) -> Pointing | None:
@@ -69,7 +93,7 @@ def learn_stars(
     Parameters
     ----------
     frames
-        Frames after payload ``quality``. Those without position, band, airmass or exposure time are ignored.
+        Frames after payload ``quality``. Those without position, airmass or exposure time are ignored.
     values
         Extinction per airmass; default: the values of the package.
 
@@ -90,9 +114,9 @@ def learn_stars(
     parity: Parity = 1
     for frame in frames:
         info, stars = frame.info, frame.tables.get("stars", {})
-        band = band_of(info.band, info.physical_filter)
+        band = photometric_band(info.band, info.physical_filter)
         loss = frame.metrics.get("aperture_loss_mag")
-        if band is None or info.airmass is None or not info.exposure_time_s or not isinstance(loss, float):
+        if info.airmass is None or not info.exposure_time_s or not isinstance(loss, float):
             continue
         clear = known.of(info.camera, band, info.day_obs)
         below = (clear.extinction_mag if clear else 0.0) * (info.airmass - 1.0)
@@ -119,6 +143,35 @@ FIELD_RADIUS_DEG = 1.8
 """Field radius of the widest camera [deg]: the corners of LSSTCam's science rafts are at 1.75 degrees."""
 
 
+def _band_in(facts: CatalogueFacts, frame: Frame) -> str | None:
+    """Return the catalogue's band for a frame's filter; None if it has none. Of Gaia's bands, the nearest stands in."""
+    info = frame.info
+    names = (info.physical_filter, photometric_band(info.band, info.physical_filter))
+    band = next((name for name in names if name in facts.bands), None)
+    if band is not None or facts.bands != GAIA_BANDS:
+        return band
+    wavelength_nm = wavelength_nm_of(info.band, info.physical_filter) or 620.0
+    return GAIA_BANDS[1 if wavelength_nm < 560.0 else 2 if wavelength_nm > 700.0 else 0]
+
+
+def _note_on(solution: Solution, frame: Frame) -> str | None:
+    """Return what a solution has found to be wrong in the header or in the camera's definition."""
+    if solution.pointing.parity != frame.camera.parity:
+        return f"stars are mirrored: parity of camera {frame.camera.name} is {solution.pointing.parity}"
+    if abs(solution.match.scale - 1.0) > 0.02:
+        return f"the pixel scale is {solution.match.scale * frame.camera.pixel_scale_arcsec:.4g} arcsec"
+    return f"header orientation was {solution.turned}" if solution.turned else None
+
+
+def _offset_arcsec(header: Pointing, ra_deg: Points, dec_deg: Points) -> Points:
+    """Return the way from the header's pointing to a position, to the east and to the north, for any distance."""
+    ra, dec, dec0 = math.radians(ra_deg[0] - header.ra_deg), math.radians(dec_deg[0]), math.radians(header.dec_deg)
+    east = math.cos(dec) * math.sin(ra)
+    bearing = math.atan2(east, math.cos(dec0) * math.sin(dec) - math.sin(dec0) * math.cos(dec) * math.cos(ra))
+    distance_deg = float(separation_deg(header.ra_deg, header.dec_deg, ra_deg, dec_deg)[0])
+    return 3600.0 * distance_deg * np.array([math.sin(bearing), math.cos(bearing)])
+
+
 class StarCalibrator:
     """Matches stars to a catalogue.
 
@@ -131,17 +184,37 @@ class StarCalibrator:
         Clear-sky values of the instruments.
     max_pointing_error_arcsec
         Largest error of the header's pointing.
+    use_astrometry_net
+        Whether ``solve-field`` is called, if it is installed, for small telescopes' images without a match.
     """
 
-    def __init__(self, catalogue: Path | None, values: ReferenceValues, *, max_pointing_error_arcsec: float) -> None:
-        self._directory = catalogue
+    def __init__(
+        self,
+        catalogue: Path | None,
+        values: ReferenceValues,
+        *,
+        max_pointing_error_arcsec: float,
+        use_astrometry_net: bool = False,
+    ) -> None:
+        self._sky_folder = Path(folder) if (folder := os.environ.get(SKY_FOLDER_VARIABLE)) else None
+        self._given_directory = catalogue
+        self._solver = PlateSolver(
+            self._sky_folder, use_astrometry_net=use_astrometry_net, max_pointing_error_arcsec=max_pointing_error_arcsec
+        )
         self._catalogue: ReferenceCatalogue | None = None
         self._values = values
         self._radius_arcsec = max_pointing_error_arcsec
         self.solution: Solution | None = None
-        """Match of the last frame; None without one."""
+        """Match of the last frame to the catalogue, in the filter's band; None without one."""
         self.zero_point: ZeroPoint | None = None
         """Zero point of the last frame as fitted; None without one."""
+
+    @property
+    def _directory(self) -> Path | None:
+        """The site's catalogue, or else the cache of Gaia stars once it exists."""
+        if self._given_directory is not None or self._sky_folder is None:
+            return self._given_directory
+        return self._sky_folder / GAIA_FOLDER if (self._sky_folder / GAIA_FOLDER / FACTS).is_file() else None
 
     def preload(self, sky: tuple[float, float], bands: frozenset[str]) -> None:
         """Read the catalogue's tiles for a field before its first exposure.
@@ -178,70 +251,110 @@ class StarCalibrator:
         if n == 0 or not quality.has_psf:
             return metrics
         metrics["aperture_loss_mag"] = loss = aperture_loss_mag(quality)
-        if pointing is None:
-            metrics["calibration_note"] = "the header has no pointing" if self._directory else None
-            return metrics
-        angles = pixels_to_field_angle(frame.camera, frame.detector, stars["x"], stars["y"])
-        ra, dec = unproject(pointing.to_plane(*angles), centre_ra_deg=pointing.ra_deg, centre_dec_deg=pointing.dec_deg)
-        band = band_of(frame.info.band, frame.info.physical_filter)
-        solution, note, metrics["n_catalogue_stars"] = self._solve(frame, pointing, band, stars)
-        self.solution = solution
-        metrics["calibration_note"] = note
+        x_px, y_px = np.asarray(stars["x"], np.float64), np.asarray(stars["y"], np.float64)
+        wcs = frame.info.wcs
+        distortion = distortion_of_wcs(frame.camera, frame.detector, wcs) if wcs else None
+        solution, band = self._solve(frame, pointing, x_px, y_px, distortion, metrics)
+        self.solution = solution if solution and band and np.isfinite(solution.catalogue.mag).any() else None
+        angles = field_angles(frame.camera, frame.detector, x_px, y_px, distortion)
         if solution is not None:
             ra, dec = solution.ra_deg, solution.dec_deg
-            metrics |= self._astrometry(frame, solution)
-            metrics |= self._photometry(frame, quality, solution, stars, loss, band, gain)
-        elif (wcs := frame.info.wcs) is not None:
+            solved = metrics if "solved_ra_deg" in metrics else {}
+            metrics |= self._astrometry(frame, solution) | {name: solved[name] for name in _OFFSETS if solved}
+            if band is not None:
+                metrics |= self._photometry(frame, quality, solution, stars, loss, band, gain)
+        elif wcs is not None:
             matrix, offset = fit_to_wcs(frame.camera, frame.detector, wcs)
-            points = np.column_stack(angles) @ matrix.T + offset
+            points = angles @ matrix.T + offset
             ra, dec = unproject(points, centre_ra_deg=wcs.boresight_deg[0], centre_dec_deg=wcs.boresight_deg[1])
+        elif pointing is not None:
+            points = pointing.to_plane(*angles.T)
+            ra, dec = unproject(points, centre_ra_deg=pointing.ra_deg, centre_dec_deg=pointing.dec_deg)
+        else:
+            return metrics
+        if wcs is not None or "solved_ra_deg" in metrics:
             stars[BY_WCS] = [True] * n
         stars["ra_deg"], stars["dec_deg"] = ra.tolist(), dec.tolist()
         return metrics
 
-    def _solve(
-        self, frame: Frame, pointing: Pointing, band: str | None, stars: dict[str, list[Any]]
-    ) -> tuple[Solution | None, str | None, int | None]:
-        """Return the match, a note on its failure or oddities, and the number of catalogue stars in the field."""
-        if self._directory is None:
-            return None, None, None
+    def _open_catalogue(self, frame: Frame) -> tuple[ReferenceCatalogue | None, str | None]:
+        """Return the catalogue, or a note on why the configured one cannot be used."""
+        if (directory := self._directory) is None:
+            return None, None
         try:
-            catalogue = self._catalogue = self._catalogue or ReferenceCatalogue(self._directory)
+            catalogue = self._catalogue = self._catalogue or ReferenceCatalogue(directory)
         except ConfigurationError as error:
-            return None, error.message, None
+            return None, error.message
         if catalogue.facts.is_mirrored_for(frame.camera):
-            return None, f"catalogue {catalogue.facts.name} has a mirrored sky: learn it again", None
-        if band not in catalogue.facts.bands:
-            return None, f"catalogue {catalogue.facts.name} has no band {band or 'of this filter'}", None
-        seen: list[int] = []
+            return None, f"catalogue {catalogue.facts.name} has a mirrored sky: learn it again"
+        return catalogue, None
 
-        def stars_around(ra_deg: float, dec_deg: float, radius_deg: float) -> CatalogueStars:
-            reference_stars = catalogue.stars_around(ra_deg, dec_deg, radius_deg, str(band))
-            seen.append(len(reference_stars))
-            return reference_stars
+    def _solve(
+        self,
+        frame: Frame,
+        pointing: Pointing | None,
+        x_px: Points,
+        y_px: Points,
+        distortion: Distortion | None,
+        metrics: dict[str, Metric],
+    ) -> tuple[Solution | None, str | None]:
+        """Return the match, and the catalogue's band for the zero point if it has one; add notes and counts to metrics."""
+        camera, detector = frame.camera, frame.detector
+        catalogue, metrics["calibration_note"] = self._open_catalogue(frame)
+        band = _band_in(catalogue.facts, frame) if catalogue else None
+        counts: list[int] = []
+        stars_around: StarsAround | None = None
+        if catalogue is not None:
 
+            def stars_around(ra_deg: float, dec_deg: float, radius_deg: float) -> CatalogueStars:
+                # Positions need no band of the filter's own.
+                stars = catalogue.stars_around(ra_deg, dec_deg, radius_deg, band or catalogue.facts.bands[0])
+                counts.append(len(stars))
+                return stars
+
+        solution = None
         try:
-            solution = solve(
-                frame.camera,
-                frame.detector,
-                pointing,
-                stars["x"],
-                stars["y"],
-                stars_around,
-                radius_arcsec=self._radius_arcsec,
-            )
+            if pointing is not None and stars_around is not None:
+                options: dict[str, Any] = {"radius_arcsec": self._radius_arcsec, "distortion": distortion}
+                solution = solve(camera, detector, pointing, x_px, y_px, stars_around, **options)
+            n_in_field = max(counts, default=None)
+            is_small_camera = len(camera.detectors) == 1 and not is_of_rubin(camera)
+            if solution is None and is_small_camera:
+                solution = self._solver.solve(frame, pointing, x_px, y_px, stars_around, distortion)
+                metrics |= {} if solution is None else self._solved_position(solution, pointing)
         except StoreError as error:
-            # The widths are useful without a zero point; the note names the tile.
-            return None, error.message, None
-        n_seen = max(seen, default=0)
-        if solution is None:
+            metrics["calibration_note"] = error.message  # it names the tile; the widths are useful without a zero point
+            return None, None
+        if catalogue is not None:
             name = catalogue.facts.name
-            why = f"stars could not be matched to catalogue {name}" if n_seen else f"catalogue {name} has no stars here"
-            return None, why, n_seen
-        if solution.pointing.parity != frame.camera.parity:
-            note = f"stars are mirrored: parity of camera {frame.camera.name} is {solution.pointing.parity}"
-            return solution, note, n_seen
-        return solution, f"header orientation was {solution.turned}" if solution.turned else None, n_seen
+            metrics["n_catalogue_stars"] = counts[-1] if counts and "solved_ra_deg" in metrics else n_in_field
+            if solution is None and pointing is None:
+                metrics["calibration_note"] = "the header has no pointing"
+            elif not any(counts):
+                metrics["calibration_note"] = f"catalogue {name} has no stars here"
+            elif solution is None:
+                metrics["calibration_note"] = f"stars could not be matched to catalogue {name}"
+            elif band is None:
+                own = photometric_band(frame.info.band, frame.info.physical_filter)
+                metrics["calibration_note"] = f"catalogue {name} has no band {own}, so there is no zero point"
+        if solution is not None:
+            metrics["calibration_note"] = metrics["calibration_note"] or _note_on(solution, frame)
+        return solution, band
+
+    @staticmethod
+    def _solved_position(solution: Solution, header: Pointing | None) -> dict[str, Metric]:
+        """Return the position and angle that the plate solver has found, and the offset from the header's pointing."""
+        pointing = solution.pointing
+        boresight = solution.match.apply(np.zeros((1, 2)))
+        ra_deg, dec_deg = unproject(boresight, centre_ra_deg=pointing.ra_deg, centre_dec_deg=pointing.dec_deg)
+        east, north = (None, None) if header is None else _offset_arcsec(header, ra_deg, dec_deg).tolist()
+        return {
+            "solved_ra_deg": float(ra_deg[0]),
+            "solved_dec_deg": float(dec_deg[0]),
+            "solved_angle_deg": (pointing.angle_deg - solution.match.rotation_deg) % 360.0,
+            "pointing_offset_ra_arcsec": east,
+            "pointing_offset_dec_arcsec": north,
+        }
 
     @staticmethod
     def _astrometry(frame: Frame, solution: Solution) -> dict[str, Metric]:
@@ -281,6 +394,9 @@ class StarCalibrator:
         self.zero_point = zero_point_fit
         if zero_point_fit is None:
             return {}
+        if band in GAIA_BANDS:  # it only stands in for the filter, whose clear-sky values do not apply
+            report = self._report(zero_point_fit, None, frame, quality, gain=gain, is_relative=False)
+            return report | {"zero_point_system": str(band).replace("_", " ")}
         clear = self._values.of(info.camera, band, info.day_obs)
         is_relative = catalogue.facts.system == "instrument"
         return self._report(zero_point_fit, clear, frame, quality, gain=gain, is_relative=is_relative)

@@ -17,6 +17,7 @@ from datetime import date
 from itertools import pairwise
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal
+from urllib.parse import quote
 
 import numpy as np
 import yaml
@@ -44,6 +45,7 @@ MAX_TILE_BYTES = 256 * 1024**2
 N_CACHED = 64
 """Tiles kept in memory: four fields with nine tiles each. A tile has between a few kB and a few MB."""
 FACTS = "catalogue.yaml"
+GAIA_BANDS = ("Gaia_G", "Gaia_BP", "Gaia_RP")
 LEARNT = re.compile(r"\d+ raws, first ")
 """Start of the source of a catalogue that `rapid catalogue learn` made."""
 
@@ -75,6 +77,17 @@ class CatalogueStars:
 
     def __len__(self) -> int:
         return len(self.ra_deg)
+
+
+def _column_of(band: str) -> str:
+    """Return the name of a band's column. FITS allows only ASCII there.
+
+    Examples
+    --------
+    >>> _column_of("r"), _column_of("Hα 7nm")
+    ('mag_r', 'mag_H%CE%B1%207nm')
+    """
+    return f"mag_{quote(band, safe='')}"
 
 
 def tiles_of_zone(zone: int) -> int:
@@ -161,7 +174,7 @@ class ReferenceCatalogue:
         self._tiles: Recent[tuple[int, int], tables.Table | None] = Recent(N_CACHED)
 
     def stars_around(self, ra_deg: float, dec_deg: float, radius_deg: float, band: str) -> CatalogueStars:
-        """Return the stars with a magnitude within a circle; missing tiles have none.
+        """Return the stars with a magnitude within a circle; missing tiles have none, and are looked for again.
 
         Raises
         ------
@@ -171,18 +184,23 @@ class ReferenceCatalogue:
         ras, decs, mags = [np.zeros(0)], [np.zeros(0)], [np.zeros(0)]
         for zone, tile in tiles_around(ra_deg, dec_deg, radius_deg):
             table = self._tile(zone, tile)
-            if table is None or f"mag_{band}" not in table.colnames:
+            names = () if table is None else table.colnames
+            column = next((name for name in (_column_of(band), f"mag_{band}") if name in names), None)
+            if table is None or column is None:
                 continue
             ras.append(np.asarray(table["ra_deg"], dtype=np.float64))
             decs.append(np.asarray(table["dec_deg"], dtype=np.float64))
-            mags.append(np.ma.filled(np.ma.asarray(table[f"mag_{band}"], dtype=np.float64), np.nan))
+            mags.append(np.ma.filled(np.ma.asarray(table[column], dtype=np.float64), np.nan))
         ra, dec, mag = np.concatenate(ras), np.concatenate(decs), np.concatenate(mags)
         near = np.isfinite(mag) & (separation_deg(ra_deg, dec_deg, ra, dec) <= radius_deg)
         order = np.flatnonzero(near)[np.argsort(mag[near], kind="stable")]
         return CatalogueStars(ra[order], dec[order], mag[order])
 
     def _tile(self, zone: int, tile: int) -> "tables.Table | None":
-        return self._tiles.fetch((zone, tile), lambda: self._read(zone, tile))
+        table = self._tiles.fetch((zone, tile), lambda: self._read(zone, tile))
+        if table is None:
+            self._tiles.pop((zone, tile), None)  # it may be fetched later
+        return table
 
     def _read(self, zone: int, tile: int) -> "tables.Table | None":
         for ending, form in ((".fits", "fits"), (".ecsv", "ascii.ecsv")):
@@ -255,13 +273,44 @@ def write_catalogue(
     edges = [0, *(np.flatnonzero(np.diff(key[order])) + 1).tolist(), len(key)] if len(key) else []
     for first, last in pairwise(edges):
         rows = order[first:last]
-        table = tables.Table({"ra_deg": np.mod(ra[rows], 360.0), "dec_deg": dec[rows]})
-        for band, values in columns.items():
-            table[f"mag_{band}"] = values[rows].astype(np.float32)
-        table.write(directory / "tiles" / f"{tile_name(int(zones[rows[0]]), int(tiles[rows[0]]))}.fits")
-    # Earlier releases know no parity, and assume the default.
-    document = facts.model_dump(mode="json", exclude=None if parity == -1 else {"parity"})
-    text = yaml.safe_dump(document, sort_keys=False)
-    # Write this file last, because a directory without it is not a catalogue.
-    (directory / FACTS).write_text(text, encoding="utf-8")
+        of_tile = {band: values[rows] for band, values in columns.items()}
+        write_tile(directory, int(zones[rows[0]]), int(tiles[rows[0]]), ra[rows], dec[rows], of_tile)
+    write_facts(directory, facts)  # last, because a directory without this file is not a catalogue
     return max(len(edges) - 1, 0)
+
+
+def _tile_path(directory: Path, zone: int, tile: int) -> Path:
+    return directory / "tiles" / f"{tile_name(zone, tile)}.fits"
+
+
+def has_tile(directory: Path, zone: int, tile: int) -> bool:
+    """Return whether `write_tile` has written a tile."""
+    return _tile_path(directory, zone, tile).is_file()
+
+
+def write_tile(
+    directory: Path,
+    zone: int,
+    tile: int,
+    ra_deg: NDArray[np.float64],
+    dec_deg: NDArray[np.float64],
+    magnitudes: Mapping[str, NDArray[np.float64]],
+) -> None:
+    """Write one tile. Readers never see a part of it."""
+    table = tables.Table({"ra_deg": np.mod(ra_deg, 360.0), "dec_deg": dec_deg})
+    for band, values in magnitudes.items():
+        table[_column_of(band)] = values.astype(np.float32)
+    path = _tile_path(directory, zone, tile)
+    path.parent.mkdir(parents=True, exist_ok=True)
+    part = path.with_name(f".{path.stem}.part")
+    table.write(part, format="fits", overwrite=True)
+    part.replace(path)
+
+
+def write_facts(directory: Path, facts: CatalogueFacts) -> None:
+    """Write ``catalogue.yaml``."""
+    # Earlier releases know no parity, and assume the default.
+    document = facts.model_dump(mode="json", exclude=None if facts.parity == -1 else {"parity"})
+    part = directory / f".{FACTS}.part"
+    part.write_text(yaml.safe_dump(document, sort_keys=False), encoding="utf-8")
+    part.replace(directory / FACTS)

@@ -79,6 +79,9 @@ class QualityConfig(PayloadConfig):
     max_pointing_error_arcsec: float = Field(
         default=60.0, gt=0, le=600, description="Largest error of the header's pointing."
     )
+    use_astrometry_net: bool = Field(
+        default=True, description="Whether astrometry.net, if it is installed, solves images that match no catalogue."
+    )
     donut: DonutSettings = Field(default=DonutSettings(), description="Used when stars are donuts.")
 
 
@@ -118,6 +121,7 @@ class ImageQuality:
             config.reference_catalogue,
             load_reference_values(config.reference_values or PACKAGED),
             max_pointing_error_arcsec=config.max_pointing_error_arcsec,
+            use_astrometry_net=config.use_astrometry_net,
         )
 
     def preload(self, sky: tuple[float, float], bands: frozenset[str]) -> None:

@@ -46,6 +46,17 @@ def band_of(band: str | None, physical_filter: str | None) -> str | None:
     return match.group(1) if match else None
 
 
+def photometric_band(band: str | None, physical_filter: str | None) -> str:
+    """Return the name under which an exposure's magnitudes are kept: its band, otherwise its filter, or white for none.
+
+    Examples
+    --------
+    >>> photometric_band("r", "r_57"), photometric_band(None, "R"), photometric_band("white", "Clear")
+    ('r', 'R', 'white')
+    """
+    return band_of(band, physical_filter) or band or physical_filter or "white"
+
+
 def wavelength_nm_of(band: str | None, physical_filter: str | None) -> float | None:
     """Return the wavelength of a band, or else the one that a filter's name tells; None if it tells none, or several."""
     if band in EFFECTIVE_WAVELENGTH_NM:

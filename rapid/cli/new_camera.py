@@ -83,7 +83,7 @@ def find_raws(paths: Iterable[Path], camera: Camera | None = None, *, skipped: I
             here = Path(folder)
             below[:] = sorted(name for name in below if name[0] != "." and (here / name).resolve() not in left_out)
             if "results.sqlite" in names:
-                below[:] = [name for name in below if name not in {"calibs", "products"}]
+                below[:] = [name for name in below if name not in {"calibs", "products", "sky"}]
             raws += [here / name for name in sorted(names) if kind_of(name, camera) is FileKind.RAW]
     return raws
 

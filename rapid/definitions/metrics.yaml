@@ -314,6 +314,9 @@ metrics:
   astrometry_rms_arcsec: {title: Astrometry scatter, description: "Scatter of the stars about their catalogue places."}
   pointing_offset_ra_arcsec: {title: "Pointing offset, RA", decimals: 1, around: 0, description: "Where the telescope pointed less where it said, on the sky."}
   pointing_offset_dec_arcsec: {title: "Pointing offset, Dec", decimals: 1, around: 0, description: "Where the telescope pointed less where it said."}
+  solved_ra_deg: {title: Solved RA, decimals: 5, description: "Right ascension of the boresight, if the header's pointing or angle had to be solved for."}
+  solved_dec_deg: {title: Solved Dec, decimals: 5, description: "Declination of the boresight in that solution."}
+  solved_angle_deg: {title: Solved angle, decimals: 2, description: "Position angle of the camera's +y axis in that solution, from north through east."}
   pointing_rotation_deg: {title: Pointing rotation, around: 0, description: "Rotation of the field less what the header says."}
 
   # Focus and wavefront

@@ -9,6 +9,7 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import structlog
 
@@ -33,6 +34,7 @@ from rapid.head.decide import Waits
 from rapid.head.exposures import Exposures, PostedMemory
 from rapid.head.failures import FailureRecorder
 from rapid.head.fan_out import LONGEST_PAUSE_S, FanOut
+from rapid.head.gaia_fields import GaiaFields
 from rapid.head.lost_results import LostResults
 from rapid.head.metrics import HeadMetrics
 from rapid.head.moved_raws import MovedRaws, RawsByExposure
@@ -41,6 +43,9 @@ from rapid.head.requests.analysis_messages import AnalysisSettings
 from rapid.head.requests.cluster_orders import ClusterOrderRunner
 from rapid.head.requests.request_server import RequestServer
 from rapid.stores.results.store import ResultsStore
+
+if TYPE_CHECKING:
+    from rapid.outside.gaia.cache import GaiaCache
 
 log = structlog.get_logger()
 
@@ -73,6 +78,8 @@ class Head:
         Record of posted raws, if the source uses it too.
     alerts
         Rules for alerts; the packaged ones by default.
+    gaia
+        Cache into which the Gaia stars of observed fields are fetched; None fetches nothing.
     """
 
     def __init__(
@@ -97,6 +104,7 @@ class Head:
         memory: PostedMemory | None = None,
         alerts: AlertSettings | None = None,
         metrics: HeadMetrics | None = None,
+        gaia: "GaiaCache | None" = None,
     ) -> None:
         self._id = head_id
         self._leadership = Leadership(board, head_id, of="head", ttl_s=lead_ttl_s)
@@ -107,6 +115,7 @@ class Head:
         self._book = book
         self._batch_wait_s = batch_wait_s
         self._build_calibs = build_calibs
+        self._gaia = gaia
         self._thresholds = thresholds
         self._listing = listing
         self._analyses = analyses
@@ -214,6 +223,8 @@ class Head:
         }
         if isinstance(self._listing, RawsByExposure):
             parts["moved raws"] = MovedRaws(self._camera, self._board, self._listing).run
+        if self._gaia is not None:
+            parts["Gaia stars"] = GaiaFields(self._camera, self._board, self._results, self._gaia).run
         if self._build_calibs:
             parts["calibs"] = CalibBuilder(batches, self._book).run
         tasks: dict[str, asyncio.Task[None]] = {

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from rapid.outside.arrival.exposure_numbers import PostedNight
     from rapid.outside.arrival.models import IsDone
     from rapid.outside.arrival.source import RawSource
+    from rapid.outside.gaia.cache import GaiaCache
 
 
 def stop_on_signals() -> asyncio.Event:
@@ -134,6 +135,15 @@ def _open_source(settings: RoleSettings, camera: "Camera", is_done: "IsDone", po
     return ButlerSource(settings.raws, camera, board, run=settings.ingest_run or f"{camera.name}/raw/all")
 
 
+def _gaia_cache(settings: RoleSettings) -> "GaiaCache | None":
+    if not settings.gaia_url:
+        return None
+    from rapid.definitions.sky_folder import GAIA_FOLDER
+    from rapid.outside.gaia.cache import GaiaCache
+
+    return GaiaCache(settings.sky_folder / GAIA_FOLDER, settings.gaia_url)
+
+
 def access_of(settings: RoleSettings) -> "Access":
     """Return the users who may make changes over HTTP; raises as `Access`."""
     from rapid.base.http.access import Access, AccessSettings
@@ -207,6 +217,7 @@ async def run_head(
                 round(settings.deadline_s * 1000),
             ),
             build_calibs=settings.build_calibs,
+            gaia=_gaia_cache(settings),
             thresholds=checked_thresholds(settings),
             listing=open_listing(settings.raws, camera, ingest_run=settings.ingest_run),
             analyses=AnalysisSettings(
@@ -255,6 +266,7 @@ async def run_worker(settings: RoleSettings, stop: asyncio.Event | None = None) 
         products_url=settings.products,
         calibs_path=Path(settings.calibs),
         thresholds=checked_thresholds(settings),
+        sky_folder=settings.sky_folder.absolute(),
         templates=settings.templates.absolute() if settings.templates else None,
         camera=camera.name,
         warm=list(warm_pipelines(default_book(), camera=camera.name, pools=spec.pools)),

@@ -29,6 +29,7 @@ from rapid.config import (
 )
 from rapid.definitions.camera.names import is_packaged
 from rapid.definitions.exposure.spellings import parse_day
+from rapid.definitions.sky_folder import SKY_FOLDER
 from rapid.display.settings import DisplayOptions
 from rapid.errors import ConfigurationError
 from rapid.system.running_system import running_settings
@@ -55,6 +56,11 @@ class RoleSettings(Settings, DisplayOptions):
     results_url: str = Field(default="", description="Results store; SQLite below `data` if empty.")
     products_url: str = Field(default="", description="Products store; a folder below `data` if empty.")
     calibs_path: Path | None = Field(default=None, description="Certified calibs; a folder below `data` if empty.")
+    gaia_url: str = Field(
+        default="",
+        pattern=r"^(https?://\S+)?$",
+        description="TAP service from which the head fetches Gaia stars of observed fields; none if empty.",
+    )
     templates: Path | None = Field(
         default=None, description="Templates for the payload difference, if its pipeline names no others."
     )
@@ -321,8 +327,13 @@ class RoleSettings(Settings, DisplayOptions):
     @property
     def own_folders(self) -> tuple[Path, ...]:
         """Folders with FITS files that the system writes, which are not raws."""
-        places = (self.products, self.calibs, self.templates, self.butler, self.publish_butler)
+        places = (self.products, self.calibs, self.templates, self.sky_folder, self.butler, self.publish_butler)
         return tuple(Path(str(place).removeprefix("file://")) for place in places if place)
+
+    @property
+    def sky_folder(self) -> Path:
+        """Folder of Gaia stars and camera orientations."""
+        return self.data / SKY_FOLDER
 
     @property
     def sinks_folder(self) -> Path:

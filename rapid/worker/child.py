@@ -40,6 +40,7 @@ from rapid.definitions.exposure.fits_cards import header as write_header
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.pipeline.models import Pipeline, base_of
 from rapid.definitions.pipeline.store import load_pipeline
+from rapid.definitions.sky_folder import SKY_FOLDER_VARIABLE
 from rapid.errors import NotFoundError, PayloadError, PayloadRetryError, RapidError, Retry, StoreError
 from rapid.outside.arrival.source import read_raw
 from rapid.stores.calibs.store import CalibCache, CalibStore, FrameCalibs, PinnedCalibs
@@ -138,6 +139,8 @@ class ChildWorker:
     """Runs jobs; the stores stay open from job to job."""
 
     def __init__(self, settings: ChildSettings) -> None:
+        if settings.sky_folder is not None:
+            os.environ[SKY_FOLDER_VARIABLE] = str(settings.sky_folder)
         if settings.templates is not None:
             # Payloads do not read our settings, only the environment. A variable that is set already has precedence.
             os.environ["RAPID_TEMPLATES"] = str(settings.templates)

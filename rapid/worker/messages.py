@@ -27,6 +27,7 @@ class ChildSettings(Document):
     products_url: str
     calibs_path: Path
     thresholds: Path | None = Field(default=None, description="A site's own thresholds of the verification.")
+    sky_folder: Path | None = Field(default=None, description="Folder of Gaia stars and camera orientations.")
     templates: Path | None = Field(default=None, description="Templates that images are subtracted from.")
     camera: str | None = Field(default=None, description="Camera whose definition to load before the first job.")
     warm: list[str] = Field(default_factory=list, description="Pipelines whose payloads to load before the first job.")

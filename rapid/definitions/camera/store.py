@@ -4,6 +4,7 @@
 (`rapid.base.runtime.plugins`), then ours.
 """
 
+import contextlib
 import csv
 import os
 from functools import lru_cache
@@ -220,6 +221,18 @@ def guesses_of(name_or_path: str) -> tuple[Path, list[Guess]]:
     """Return the file of a camera's definition, and the values in it that are marked as guesses."""
     path = _path_of(name_or_path, os.environ.get("RAPID_CAMERA_PATH", ""))
     return path, [] if path.parent == PACKAGED else find_guesses(read_text(path))
+
+
+def site_filters() -> list[str] | None:
+    """Return the filters that the site's own cameras list; None if the site has defined no camera."""
+    filters: list[str] | None = None
+    for path in _definition_files().values():
+        with contextlib.suppress(ConfigurationError):  # loading that camera reports it
+            document = {} if path.parent == PACKAGED else _read_yaml(path)
+            if "ccd_types" in document or "filters" in document:
+                listed = document.get("filters")
+                filters = [*(filters or ()), *map(str, listed if isinstance(listed, list) else ())]
+    return filters
 
 
 def list_cameras() -> list[str]:

@@ -12,6 +12,7 @@ from typing import Any
 
 from rapid.definitions.camera.headers import AngleKey, HeaderKey, TimeKey, WordKey
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.equinoxes import Equinox
 from rapid.definitions.exposure.naming import RawName
 from rapid.definitions.exposure.times import day_obs_of_date
 from rapid.definitions.exposure.values import Values, from_iso, from_mjd
@@ -122,6 +123,9 @@ def with_common_keys(header: Mapping[str, Any], camera: Camera, name: RawName | 
         for target, others in _OTHER_KEYS.items():
             if target not in changes and values.text(*_USUAL_KEYS[target]) is None and (word := values.text(*others)):
                 changes[target] = word
+        slots = [values.text(f"FILTER{number}") for number in (1, 2, 3)]
+        if "FILTER" not in changes and (word := values.text("FILTER")) is not None and word in slots:
+            changes |= {"FILTER1": None, "FILTER2": None}  # FILTER sums up the wheels
         changes |= _running_number(Values({**header, **changes}), keys.seq_num is not None)
     if keys.preset == "decam" and keys.physical_filter is None and (word := values.text("FILTER")) is not None:
         changes["FILTER"] = word.split()[0]  # "g DECam SDSS c0001 4720.0 1520.0"
@@ -238,7 +242,7 @@ def find_pointing(values: Values) -> tuple[float | None, float | None]:
 
 
 def _pointing(values: Values, ra: AngleKey | None, dec: HeaderKey | None) -> dict[str, Any]:
-    """Return the pointing of the telescope from the first pair of keys that has one."""
+    """Return the pointing of the telescope from the first pair of keys that has one, in ICRS."""
     given = zip(ra.keys, dec.keys, strict=True) if ra and dec else _POINTINGS
     pointing: dict[str, Any] = {name: None for pair in _POINTINGS for name in pair}
     for ra_key, dec_key in given:
@@ -248,5 +252,6 @@ def _pointing(values: Values, ra: AngleKey | None, dec: HeaderKey | None) -> dic
             continue
         if ra and ra.unit == "hour" and values.number(ra_key) is not None:
             ra_deg *= 15.0
+        ra_deg, dec_deg = Equinox.of(values).to_icrs(ra_deg, dec_deg)
         return {**pointing, "RASTART": ra_deg, "DECSTART": dec_deg}
     return pointing

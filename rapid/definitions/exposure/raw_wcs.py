@@ -11,11 +11,13 @@ from itertools import product
 
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.camera.sections import parse_section
+from rapid.definitions.exposure.equinoxes import Equinox, tilted
 from rapid.definitions.exposure.models import RawWcs
 from rapid.definitions.exposure.values import Values
 
-WCS_KEY = re.compile(r"(CTYPE|CRVAL|CRPIX|CDELT|CROTA|CD\d_|PC\d_|PV\d_|[AB]_\d_)\d+")
-N_GRID = 7
+WCS_KEY = re.compile(r"(CTYPE|CRVAL|CRPIX|CDELT|CROTA|CD\d_|PC\d_|CD00\d00|PC00\d00|PV\d_|[AB]_\d_)\d+")
+N_NEWTON = 8
+N_GRID = 9
 """Sampled pixels per side of a detector."""
 MAX_SCALE_RATIO = 4.0
 """A WCS whose pixels are this much larger or smaller than the camera's is a placeholder, such as CDELT = 1."""
@@ -56,7 +58,7 @@ def read_wcs(values: Values, camera: Camera, detector: Detector) -> RawWcs | Non
             boresight_deg=wcs.to_sky(origin.real + right / 2, origin.imag + top / 2, is_distorted=False),
             points=tuple((x, y, *wcs.to_sky(x, y, is_distorted=True)) for x, y in grid),
         )
-    except (ValueError, OverflowError):  # pixels beyond the edge of the projection
+    except (ValueError, OverflowError, ZeroDivisionError):  # pixels beyond the edge of the projection
         return None
 
 
@@ -78,8 +80,8 @@ class _HeaderWcs:
         self._sip = [[(a, p, q) for p, q in powers if is_sip and (a := values.number(f"{n}_{p}_{q}"))] for n in "AB"]
         is_tpv = self._kinds[0][5:] == "TPV" or (self._kinds[0][5:] == "TAN" and values.has("PV1_5"))  # as of SCAMP
         self._tpv = [self._tpv_terms(axis) for axis in (1, 2)] if is_tpv else None
-        is_icrs = values.text("RADESYS", "RADECSYS") == "ICRS"
-        self._equinox = 2000.0 if is_icrs else values.number("EQUINOX", low=1800.0, high=2200.0) or 2000.0
+        self._zpn = [values.number(f"PV2_{n}") or 0.0 for n in range(21)] if self._kinds[0][5:8] == "ZPN" else None
+        self._equinox = Equinox.of(values)
 
     def _tpv_terms(self, axis: int) -> list[tuple[float, int, int, int]]:
         given = (self._values.number(f"PV{axis}_{n}") for n in range(len(_TPV_POWERS)))
@@ -92,7 +94,7 @@ class _HeaderWcs:
         ratio = 3600 * math.sqrt(abs(a * d - b * c)) / pixel_arcsec
         return (
             [kind[:4] for kind in self._kinds][:: self._order] == ["RA--", "DEC-"]
-            and self._kinds[0][5:8] in _PROJECTIONS
+            and self._kinds[0][5:8] in {*_PROJECTIONS, "ZPN"}
             and None not in [self._values.number(key) for key in ("CRVAL1", "CRVAL2", "CRPIX1", "CRPIX2")]
             and abs(self._dec_deg) <= 90
             and (self._ra_deg, self._dec_deg) != (0.0, 0.0)
@@ -116,28 +118,21 @@ class _HeaderWcs:
             ]
         east, north = (math.radians(value) for value in plane[:: self._order])
         pole_deg = values.number("LONPOLE")
-        bearing = math.atan2(east, north) + math.radians(0.0 if pole_deg is None else pole_deg - 180.0)
-        away = _PROJECTIONS[self._kinds[0][5:8]](math.hypot(east, north))
-        ra, dec = _tilted(math.pi - bearing, math.pi / 2 - away, math.radians(90 - self._dec_deg))
-        return _of_2000(ra + math.radians(self._ra_deg), dec, self._equinox)
+        if pole_deg is None:
+            pole_deg = 0.0 if self._dec_deg == 90.0 else 180.0
+        bearing, radius = math.atan2(east, north) + math.radians(pole_deg - 180.0), math.hypot(east, north)
+        away = _zpn_angle(radius, self._zpn) if self._zpn else _PROJECTIONS[self._kinds[0][5:8]](radius)
+        ra, dec = tilted(math.pi - bearing, math.pi / 2 - away, math.radians(90 - self._dec_deg))
+        return self._equinox.to_icrs((math.degrees(ra) + self._ra_deg) % 360.0, math.degrees(dec))
 
 
-def _tilted(longitude: float, latitude: float, tilt: float) -> tuple[float, float]:
-    """Return a direction after its sphere's pole has been tilted towards longitude 0 [rad]."""
-    x, y, z = math.cos(latitude) * math.cos(longitude), math.cos(latitude) * math.sin(longitude), math.sin(latitude)
-    x, z = x * math.cos(tilt) + z * math.sin(tilt), z * math.cos(tilt) - x * math.sin(tilt)
-    return math.atan2(y, x), math.atan2(z, math.hypot(x, y))
-
-
-def _of_2000(ra: float, dec: float, equinox: float) -> tuple[float, float]:
-    """Return a position [rad] at the equinox of 2000 [deg], by the precession of IAU 1976; B1950 within 2 arcsec."""
-    t = (equinox - 2000.0) / 100
-    zeta, z, theta = (
-        math.radians((a * t + b * t**2) / 3600)
-        for a, b in ((2306.2181, 0.30188), (2306.2181, 1.09468), (2004.3109, -0.42665))
-    )
-    ra, dec = _tilted(ra - z, dec, theta)
-    return math.degrees(ra - zeta) % 360.0, math.degrees(dec)
+def _zpn_angle(radius: float, coefficients: list[float]) -> float:
+    """Return the angle at which the polynomial of the projection ZPN has a radius [rad], by Newton's method."""
+    angle = radius
+    for _ in range(N_NEWTON):
+        slope = sum(power * factor * angle ** (power - 1) for power, factor in enumerate(coefficients) if power)
+        angle -= (sum(factor * angle**power for power, factor in enumerate(coefficients)) - radius) / slope
+    return angle
 
 
 def angle_from_wcs(values: Values, detector: Detector, parity: int) -> float | None:
@@ -165,7 +160,10 @@ def angle_from_wcs(values: Values, detector: Detector, parity: int) -> float | N
 def _matrix(values: Values) -> list[list[float]]:
     """Return the matrix from pixels to the sky, from any of its three spellings."""
     axes = (1, 2)
-    cd, pc = ({(i, j): values.number(f"{name}{i}_{j}") for i in axes for j in axes} for name in ("CD", "PC"))
+    cd, pc = (
+        {(i, j): values.number(f"{name}{i}_{j}", f"{name}00{i}00{j}") for i in axes for j in axes}
+        for name in ("CD", "PC")
+    )
     if any(cd.values()):
         return [[cd[i, j] or 0.0 for j in axes] for i in axes]
     if any(pc.values()):

@@ -25,6 +25,9 @@ TYPING_ERROR = 0.8
 BANDS = ("u", "g", "r", "i", "z", "y", "white")
 """All that `rapid.definitions.exposure.translate.band_of` returns."""
 
+USUAL_FILTERS = ("U", "B", "V", "R", "I", "Rc", "Ic", "J", "H", "K", "Ks", "L", "G", "Ha", "OIII", "SII")
+"""Names that are accepted for a site's own camera even if its definition does not list them yet."""
+
 
 def _day_number(given: Any) -> Any:
     return parse_day(given.isoformat()[:10] if isinstance(given, date) else given) if _is_day(given) else given
@@ -45,6 +48,24 @@ def _metric(name: str) -> str:
     from rapid.definitions.metrics import check_metric  # a script's client does without it, and without YAML
 
     return check_metric(name)
+
+
+def _band(name: str) -> str:
+    """Return a band, or a filter of the site's own cameras. Case matters for them: R is not r."""
+    if name.strip() in BANDS:
+        return name.strip()
+    from rapid.definitions.camera.store import site_filters
+
+    filters = site_filters()
+    if filters is not None and name.strip() in filters:
+        return name.strip()
+    if filters is not None and name.strip().lower() not in map(str.lower, filters) and name.strip() in USUAL_FILTERS:
+        return name.strip()
+    try:
+        return known_name(name, [*BANDS, *(filters or ())], what="band")
+    except ValueError as error:
+        advice = "" if filters is None else "; a new filter must be listed under `filters` in its camera's definition"
+        raise ValueError(f"{error}{advice}") from None
 
 
 def _camera(name: str) -> str:
@@ -68,7 +89,9 @@ CameraName = Annotated[str, AfterValidator(_camera)]
 """A camera; perhaps of another telescope, because several may share a file."""
 
 ImageTypeName = Annotated[str, AfterValidator(lambda name: known_name(name, IMAGE_TYPES, what="image type"))]
-BandName = Annotated[str, AfterValidator(lambda name: known_name(name, BANDS, what="band"))]
+BandName = Annotated[str, AfterValidator(_band)]
+"""A band, or the name of any other filter."""
+
 MetricPattern = Annotated[str, AfterValidator(_metric)]
 """A metric, or several with * and ?."""
 

@@ -88,7 +88,7 @@ REQUIREMENT_KEYS = {
 }
 """Header keys with the observer's limits for the exposure."""
 
-_BAND = re.compile(r"(?:SDSS|sdss|LSST_)?([ugrizy])['ps]?(?:[_~. ].*)?")
+_BAND = re.compile(r"(?:(?i:SDSS|Sloan|LSST)[ _.-]?)?([ugrizy])['ps]?(?:[_~. ].*)?")
 _WHITE = re.compile(r"(?:empty|ef|ph|white|clear).*", re.IGNORECASE)
 _EMPTY_SLOT = re.compile(r"empty_?\d*", re.IGNORECASE)
 

@@ -161,7 +161,13 @@ class Pictures:
 
     def header_map(self, view: ExposureView, source: PictureSource) -> tuple[SkyMap | None, bool]:
         """Return a detector's map by its WCS or the pointing, and whether they give the camera's angle. Blocks."""
-        wcs = self.sources.wcs(source)
+        wcs, metrics = self.sources.wcs(source), source.metrics
+        if "solved_ra_deg" in metrics:
+            centre = {"ra_deg": metrics["solved_ra_deg"], "dec_deg": metrics["solved_dec_deg"]}
+            solved = header_map(
+                self.camera, self.detector(source), centre | {"rotator_angle_deg": metrics["solved_angle_deg"]}, None
+            )
+            return solved and fitted_to_stars(solved, self.stars(source)), True
         found = header_map(self.camera, self.detector(source), view.info, wcs)
         return found, wcs is not None or view.info.get("rotator_angle_deg") is not None
 

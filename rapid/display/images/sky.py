@@ -9,12 +9,14 @@ from pydantic import Field
 
 from payloads.difference.sky_map import SkyMap, sky_map_of, sky_map_of_pointing, sky_map_of_wcs
 from payloads.quality.astrometry import Pointing, project, unproject
+from payloads.quality.distortion import fit_distortion
+from rapid.definitions.camera.geometry import focal_plane_to_detector
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.exposure.models import RawWcs
 from rapid.documents import FixedDocument
 from rapid.errors import PayloadError
 
-N_GRID = 5
+N_GRID = 9
 """Pixels per side to which the plane is fitted."""
 
 
@@ -31,6 +33,9 @@ class SkyPlane(FixedDocument):
     y0: float
     east: tuple[float, float] = Field(description="Arcsec to the east for a pixel in x, and in y.")
     north: tuple[float, float] = Field(description="Arcsec to the north for a pixel in x, and in y.")
+    distortion: tuple[tuple[int, int, float, float], ...] = Field(
+        default=(), description="Terms (p, q, east, north) that add (x / x0 - 1)^p (y / y0 - 1)^q times their arcsec."
+    )
 
 
 def header_map(camera: Camera, detector: Detector, info: Mapping[str, Any], wcs: RawWcs | None) -> SkyMap | None:
@@ -59,7 +64,9 @@ def aim_deg(sky_map: SkyMap) -> tuple[float, float]:
     An offset needs both ends from the same map: an error of the pointing then moves them alike.
     """
     aim = sky_map.camera.aim_point
-    if aim is None:
+    if aim is None and sky_map.distortion is not None and len(sky_map.camera.detectors) == 1:
+        ra, dec = sky_map.to_sky(*focal_plane_to_detector(sky_map.detector, 0.0, 0.0))
+    elif aim is None:
         centre = {"centre_ra_deg": sky_map.centre_ra_deg, "centre_dec_deg": sky_map.centre_dec_deg}
         ra, dec = unproject(sky_map.offset_arcsec[np.newaxis], **centre)
     else:
@@ -77,7 +84,11 @@ def sky_plane(exact: SkyMap) -> SkyPlane:
     centre = {"centre_ra_deg": float(ra[middle]), "centre_dec_deg": float(dec[middle])}
     plane = project(ra, dec, **centre)
     slopes = np.linalg.lstsq(np.column_stack((x - x0, y - y0)), plane, rcond=None)[0]
+    residuals = plane - np.column_stack((x - x0, y - y0)) @ slopes
+    distortion = exact.distortion and fit_distortion(detector, x, y, residuals, unit_arcsec=1.0)
+    terms = zip(distortion.powers.tolist(), distortion.coefficients.tolist(), strict=True) if distortion else ()
     return SkyPlane(
+        distortion=tuple((*powers, *factors) for powers, factors in terms),
         ra_deg=centre["centre_ra_deg"],
         dec_deg=centre["centre_dec_deg"],
         x0=x0,

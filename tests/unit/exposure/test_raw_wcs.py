@@ -64,7 +64,13 @@ def named(projection):
         (named("TPV") | {"PV1_0": 1e-3, "PV1_1": 1.02, "PV1_5": 0.1, "PV2_1": 0.99, "PV2_4": 0.2, "PV2_11": 1.0}, 1e-4),
         ({"RADESYS": "FK5", "EQUINOX": 2026.9}, 0.05),
         ({"RADESYS": "ICRS", "EQUINOX": 2026.9}, 1e-4),
-        ({"EQUINOX": 1950.0}, 2.0),
+        ({"EQUINOX": 1950.0}, 0.1),
+        ({"EQUINOX": 1975.0}, 0.1),
+        ({"EPOCH": 1950.0}, 0.1),
+        ({"RADESYS": "FK4"}, 0.1),
+        ({"RADESYS": "FK5", "EQUINOX": 1950.0}, 0.1),
+        ({"CRVAL2": 90.0}, 1e-4),
+        (named("ZPN") | {"PV2_1": 1.0, "PV2_3": 220.0, "CRPIX1": 2e4}, 1e-3),
     ],
 )
 def test_pixels_are_where_astropy_says(cards, arcsec, is_flipped):
@@ -75,6 +81,15 @@ def test_pixels_are_where_astropy_says(cards, arcsec, is_flipped):
     u, v = (amp.trimmed.x1 - 1 - x, amp.trimmed.y1 - 1 - y) if is_flipped else (x - amp.trimmed.x0, y - amp.trimmed.y0)
     theirs = WCS(fits.Header(WHOLE | cards), fix=False).pixel_to_world(u + amp.data.x0, v + amp.data.y0)
     assert SkyCoord(ra, dec, unit="deg").separation(theirs.icrs).arcsec.max() < arcsec
+
+
+def test_the_old_spelling_of_the_rotation_is_read():
+    camera = load_camera("LATISS")
+    scaled = {key: value for key, value in WHOLE.items() if key[:2] != "CD"} | {"CDELT1": -3e-5, "CDELT2": 3e-5}
+    turn = {(1, 1): 0.6, (1, 2): -0.8, (2, 1): 0.8, (2, 2): 0.6}
+    old, new = ({key.format(*axes): value for axes, value in turn.items()} for key in ("PC00{}00{}", "PC{}_{}"))
+    unturned, *turned = (read_wcs(Values(scaled | keys), camera, camera.detectors[0]) for keys in ({}, old, new))
+    assert turned[0] == turned[1] != unturned
 
 
 @pytest.mark.parametrize(

@@ -130,7 +130,7 @@ def test_wrong_stars_and_variable_ones_do_not_move_the_zero_point(tmp_path, fiel
     ("facts", "note"),
     [
         pytest.param({"physical_filter": "g_6"}, "no band g", id="another band"),
-        pytest.param({"physical_filter": "empty"}, "no band of this filter", id="no filter"),
+        pytest.param({"physical_filter": "empty"}, "has no band empty", id="no filter"),
         pytest.param({"ra_deg": None}, "header has no pointing", id="no pointing"),
         pytest.param({"ra_deg": 200.0}, "no stars here", id="elsewhere"),
         pytest.param({"ra_deg": 60.1}, "could not be matched", id="six arcminutes off"),

@@ -19,15 +19,26 @@ function positionAt([ra0, dec0], eastArcsec, northArcsec) {
   return [(ra0 + Math.atan2(east, depth) / RAD + 360) % 360, Math.atan2(sin + north * cos, Math.hypot(east, depth)) / RAD];
 }
 
-export function skyOf({ ra_deg: ra, dec_deg: dec, x0, y0, east, north }, x, y) {
-  return positionAt([ra, dec], east[0] * (x - x0) + east[1] * (y - y0), north[0] * (x - x0) + north[1] * (y - y0));
+/** Arcsec to the east and north that the distortion of a raw's WCS adds at a pixel; constant outside the CCD. */
+function distortionAt({ x0, y0, distortion = [] }, x, y) {
+  const [u, v] = [x / x0 - 1, y / y0 - 1].map((value) => Math.max(-1.1, Math.min(1.1, value)));
+  return distortion.reduce(([east, north], [p, q, a, b]) => [east + a * u ** p * v ** q, north + b * u ** p * v ** q], [0, 0]);
+}
+
+export function skyOf(plane, x, y) {
+  const { ra_deg: ra, dec_deg: dec, x0, y0, east, north } = plane;
+  const [moreEast, moreNorth] = distortionAt(plane, x, y);
+  return positionAt([ra, dec], east[0] * (x - x0) + east[1] * (y - y0) + moreEast, north[0] * (x - x0) + north[1] * (y - y0) + moreNorth);
 }
 
 /** The inverse of `skyOf`. */
 export function pixelOf(plane, position) {
   const [east, north] = offsetOf([plane.ra_deg, plane.dec_deg], position);
   const [[a, b], [c, d]] = [plane.east, plane.north];
-  return [plane.x0 + (d * east - b * north) / (a * d - b * c), plane.y0 + (a * north - c * east) / (a * d - b * c)];
+  const without = ([e, n]) => [plane.x0 + (d * (east - e) - b * (north - n)) / (a * d - b * c), plane.y0 + (a * (north - n) - c * (east - e)) / (a * d - b * c)];
+  let pixel = without([0, 0]);
+  for (let round = 0; round < 4 && plane.distortion?.length; round++) pixel = without(distortionAt(plane, ...pixel));
+  return pixel;
 }
 
 /** One arcsec to the east and to the north of a pixel, as vectors in the frame that a matrix leads to. */

@@ -1,0 +1,108 @@
+"""Identify stars with astrometry.net's ``solve-field``, if it is installed. It gets our star list, and no pixels.
+
+It is called as a program and uses only the index files on this machine.
+"""
+
+import contextlib
+import os
+import shutil
+import signal
+import subprocess
+import tempfile
+from dataclasses import dataclass
+from pathlib import Path
+
+import numpy as np
+
+from payloads.quality.astrometry import Points
+from rapid.definitions.camera.models import Detector
+
+PROGRAM = "solve-field"
+MIN_STARS = 10
+MAX_STARS = 100
+CPU_LIMIT_S = 2
+TIMEOUT_S = 15.0
+SCALE_RANGE = 1.15
+"""The true pixel scale is searched within this factor of the camera's."""
+MAX_SKIPPED = 32
+"""Maximum number of frames that are skipped after failures. The number doubles with each failure in a row."""
+
+
+@dataclass(frozen=True)
+class IdentifiedStars:
+    """Pixel positions of stars, and the sky positions of their index stars; arrays of shape (n,)."""
+
+    x_px: Points
+    y_px: Points
+    ra_deg: Points
+    dec_deg: Points
+
+
+class AstrometryNet:
+    """Runs the solver. Without index files for the size of the field it always fails, so failures make it pause."""
+
+    def __init__(self) -> None:
+        self._n_failures = 0
+        self._n_to_skip = 0
+
+    def identify(
+        self, x_px: Points, y_px: Points, detector: Detector, *, pixel_arcsec: float
+    ) -> IdentifiedStars | None:
+        """Return the stars that it finds anywhere on the sky; None if it fails, pauses or is not installed.
+
+        Parameters
+        ----------
+        x_px, y_px : ndarray of shape (n,)
+            Stars, brightest first.
+        """
+        program = shutil.which(PROGRAM)
+        if program is None or len(x_px) < MIN_STARS:
+            return None
+        if self._n_to_skip:
+            self._n_to_skip -= 1
+            return None
+        with tempfile.TemporaryDirectory(prefix="rapid-solve-") as folder:
+            stars = _solve(program, Path(folder), x_px[:MAX_STARS], y_px[:MAX_STARS], detector, pixel_arcsec)
+        self._n_failures = self._n_failures + 1 if stars is None else 0
+        self._n_to_skip = min(2 ** min(self._n_failures, 8) // 2, MAX_SKIPPED + 1) - 1 if stars is None else 0
+        return stars
+
+
+def _solve(
+    program: str, folder: Path, x_px: Points, y_px: Points, detector: Detector, pixel_arcsec: float
+) -> IdentifiedStars | None:
+    from astropy.io import fits
+
+    # Its pixels count from 1.
+    columns = [fits.Column(name, "D", array=pixels + 1.0) for name, pixels in (("X", x_px), ("Y", y_px))]
+    fits.BinTableHDU.from_columns(columns).writeto(folder / "stars.xyls")
+    options = {
+        "--width": detector.width,
+        "--height": detector.height,
+        "--scale-units": "arcsecperpix",
+        "--scale-low": pixel_arcsec / SCALE_RANGE,
+        "--scale-high": pixel_arcsec * SCALE_RANGE,
+        "--cpulimit": CPU_LIMIT_S,
+        "--depth": 40,
+        "--uniformize": 0,
+        "--temp-dir": folder,
+    }
+    flags = ["--no-plots", "--no-remove-lines", "--no-tweak"]
+    command = [program, *flags, *(str(word) for option in options.items() for word in option), "stars.xyls"]
+    quiet = subprocess.DEVNULL
+    try:
+        # Its own process group, because it starts further programs.
+        with subprocess.Popen(command, cwd=folder, stdin=quiet, stdout=quiet, stderr=quiet, process_group=0) as solver:  # noqa: S603 - only numbers are passed
+            try:
+                solver.wait(TIMEOUT_S)
+            except subprocess.TimeoutExpired:
+                with contextlib.suppress(ProcessLookupError):
+                    os.killpg(solver.pid, signal.SIGKILL)
+                return None
+        if not (folder / "stars.solved").exists():
+            return None
+        pairs = fits.getdata(folder / "stars.corr", 1, memmap=False)
+    except OSError:
+        return None
+    x, y, ra, dec = (np.array(pairs[name], np.float64) for name in ("field_x", "field_y", "index_ra", "index_dec"))
+    return IdentifiedStars(x - 1.0, y - 1.0, ra, dec)

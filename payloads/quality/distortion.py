@@ -1,0 +1,69 @@
+"""The part of a WCS that no affine map of the camera's geometry describes, such as SIP or TPV terms, as a polynomial."""
+
+from dataclasses import dataclass
+
+import numpy as np
+from numpy.typing import ArrayLike, NDArray
+
+from rapid.definitions.camera.models import Detector
+
+TOLERANCE_ARCSEC = 0.01
+"""Maximum residual that is left. A map whose residuals are all smaller has no distortion."""
+MAX_DEGREE = 7
+POINTS_PER_TERM = 1.5
+"""Minimum number of points for each term of the polynomial."""
+REACH = 1.1
+"""Beyond this many half widths from the detector's centre, the polynomial is held constant, because it diverges."""
+
+
+@dataclass(frozen=True)
+class Distortion:
+    """Offsets on one detector, as a polynomial of the pixel position scaled to the range from -1 to 1.
+
+    Attributes
+    ----------
+    powers : ndarray of shape (n_terms, 2)
+        Powers of x and y.
+    coefficients : ndarray of shape (n_terms, 2)
+        For the two components of the offset.
+    """
+
+    detector: Detector
+    powers: NDArray[np.int64]
+    coefficients: NDArray[np.float64]
+
+    def at(self, x_px: ArrayLike, y_px: ArrayLike) -> NDArray[np.float64]:
+        """Return the offsets at pixels, shape (n, 2)."""
+        return np.asarray(_terms(self.detector, x_px, y_px, self.powers) @ self.coefficients)
+
+
+def _terms(detector: Detector, x_px: ArrayLike, y_px: ArrayLike, powers: NDArray[np.int64]) -> NDArray[np.float64]:
+    u, v = (
+        np.clip(2 * np.ravel(np.asarray(pixels, np.float64)) / max(size - 1, 1) - 1, -REACH, REACH)[:, None]
+        for pixels, size in ((x_px, detector.width), (y_px, detector.height))
+    )
+    return np.asarray(u ** powers[:, 0] * v ** powers[:, 1])
+
+
+def fit_distortion(
+    detector: Detector, x_px: ArrayLike, y_px: ArrayLike, offsets: NDArray[np.float64], *, unit_arcsec: float
+) -> Distortion | None:
+    """Return the polynomial of the lowest degree that gives exact offsets; None if they are negligible or too few.
+
+    Parameters
+    ----------
+    offsets : ndarray of shape (n, 2)
+    unit_arcsec
+        Size of the offsets' unit on the sky.
+    """
+    distortion, residuals = None, offsets
+    for degree in range(2, MAX_DEGREE + 1):
+        powers = np.array([(p, q) for p in range(degree + 1) for q in range(degree + 1 - p)])
+        if np.abs(residuals).max() * unit_arcsec < TOLERANCE_ARCSEC or POINTS_PER_TERM * len(powers) > len(offsets):
+            break
+        terms = _terms(detector, x_px, y_px, powers)
+        distortion = Distortion(
+            detector, powers, np.asarray(np.linalg.lstsq(terms, offsets, rcond=None)[0], np.float64)
+        )
+        residuals = offsets - terms @ distortion.coefficients
+    return distortion

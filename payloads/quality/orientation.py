@@ -1,0 +1,180 @@
+"""Find a camera's rotation and parity by matching triangles of stars, and remember them.
+
+Triangles have the same shape at any rotation and scale, so neither the header's angle nor an exact focal length is needed.
+"""
+
+import contextlib
+import json
+import math
+import os
+from dataclasses import dataclass
+from itertools import combinations
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import numpy as np
+from numpy.typing import NDArray
+
+from payloads.quality.astrometry import MAX_CHANCE, MIN_MATCHES, Pointing, Points, project, unproject
+from rapid.base.runtime.lazy_modules import lazy_module
+
+if TYPE_CHECKING:
+    from scipy import spatial, special
+else:
+    spatial, special = lazy_module("scipy.spatial"), lazy_module("scipy.special")
+
+N_TRIANGLE_STARS = 16
+N_TRIANGLE_REFERENCES = 80
+"""Numbers of the brightest stars that form triangles. The reference stars cover several times the area of the image."""
+N_CHECKED_STARS = 40
+N_CHECKED_REFERENCES = 600
+"""Numbers of the brightest stars with which a candidate solution is checked."""
+MAX_CANDIDATES = 2000
+MAX_SCALE_ERROR = 0.08
+"""Maximum relative error of the camera's pixel scale."""
+
+Pairs = tuple[NDArray[np.intp], NDArray[np.intp]]
+
+
+def _as_complex(points: Points) -> NDArray[np.complex128]:
+    return np.asarray(points[:, 0] + 1j * points[:, 1], dtype=np.complex128)
+
+
+def _triangles(points: NDArray[np.complex128]) -> tuple[NDArray[np.intp], NDArray[np.float64]]:
+    """Return the corners of all triangles and the lengths of the opposite sides, both of shape (n, 3), longest first."""
+    corners = np.array(list(combinations(range(len(points)), 3)), dtype=np.intp)
+    sides = np.abs(points[np.roll(corners, 1, axis=1)] - points[np.roll(corners, 2, axis=1)])
+    order = np.argsort(-sides, axis=1)
+    return np.take_along_axis(corners, order, axis=1), np.take_along_axis(sides, order, axis=1)
+
+
+def match_triangles(points: Points, references: Points, *, tolerance_arcsec: float) -> Pairs | None:
+    """Return the indices of the points and of their reference stars, at any shift, rotation and parity.
+
+    Parameters
+    ----------
+    points, references : ndarray of shape (n, 2), (m, 2), arcsec
+        Brightest first.
+    tolerance_arcsec
+        Maximum distance between a star and its reference.
+
+    Returns
+    -------
+    pairs
+        None unless chance is excluded.
+    """
+    if min(len(points), len(references)) <= MIN_MATCHES:
+        return None
+    stars, known = _as_complex(points[:N_CHECKED_STARS]), _as_complex(references[:N_CHECKED_REFERENCES])
+    corners, sides = _triangles(stars[:N_TRIANGLE_STARS])
+    known_corners, known_sides = _triangles(known[:N_TRIANGLE_REFERENCES])
+    is_large = sides[:, 2] > 10 * tolerance_arcsec
+    corners, sides = corners[is_large], sides[is_large]
+    with np.errstate(invalid="ignore"):  # a catalogue may list a star three times
+        known_shapes = np.nan_to_num(known_sides[:, 1:] / known_sides[:, :1])
+    near = spatial.cKDTree(known_shapes).query_ball_point(sides[:, 1:] / sides[:, :1], tolerance_arcsec / sides[:, 0])
+    first = np.repeat(np.arange(len(near)), [len(indices) for indices in near])
+    second = np.array([index for indices in near for index in indices], dtype=np.intp)
+    has_scale = np.abs(known_sides[second, 0] / sides[first, 0] - 1) < MAX_SCALE_ERROR
+    here, there = corners[first[has_scale]], known_corners[second[has_scale]]
+    brightest = np.argsort(here.max(axis=1) * there.max(axis=1), kind="stable")[:MAX_CANDIDATES]
+    if not len(brightest):
+        return None
+    moved = _transformed(stars, stars[here[brightest]], known[there[brightest]])
+    tree = spatial.cKDTree(references[:N_CHECKED_REFERENCES])
+    distance, nearest = (
+        np.asarray(result)
+        for result in tree.query(np.stack((moved.real, moved.imag), axis=-1), distance_upper_bound=tolerance_arcsec)
+    )
+    best = int(np.argmax(np.isfinite(distance).sum(axis=1)))
+    matched = np.flatnonzero(np.isfinite(distance[best]))
+    # The three corners match by construction. The density is that around the match, which may lie in a cluster.
+    radius = float(np.abs(moved[best] - moved[best].mean()).max())
+    n_around = np.count_nonzero(np.abs(known - moved[best].mean()) <= radius)
+    expected = len(stars) * n_around * (tolerance_arcsec / radius) ** 2
+    n_distinct = len(set(nearest[best, matched].tolist()))
+    if n_distinct <= MIN_MATCHES or special.pdtrc(n_distinct - 4, expected) * len(brightest) > MAX_CHANCE:
+        return None
+    return matched, np.asarray(nearest[best, matched], dtype=np.intp)
+
+
+def _transformed(
+    stars: NDArray[np.complex128], here: NDArray[np.complex128], there: NDArray[np.complex128]
+) -> NDArray[np.complex128]:
+    """Return the stars, shape (n_candidates, n_stars), under each similarity that takes one triangle to the other."""
+    areas = [
+        ((corners[:, 1] - corners[:, 0]).conj() * (corners[:, 2] - corners[:, 0])).imag for corners in (here, there)
+    ]
+    is_mirrored = (areas[0] * areas[1] < 0)[:, None]
+    here, moved = np.where(is_mirrored, here.conj(), here), np.where(is_mirrored, stars.conj(), stars)
+    origin, target = here.mean(axis=1, keepdims=True), there.mean(axis=1, keepdims=True)
+    factor = ((there - target) * (here - origin).conj()).sum(axis=1) / (np.abs(here - origin) ** 2).sum(axis=1)
+    return np.asarray((moved - origin) * factor[:, None] + target)
+
+
+def pointing_of_pairs(angles_deg: Points, ra_deg: Points, dec_deg: Points) -> tuple[Pointing, float]:
+    """Return the pointing that takes field angles, shape (n, 2), to sky positions, and the true over the assumed scale."""
+    centre = {"centre_ra_deg": float(ra_deg[0]), "centre_dec_deg": float(dec_deg[0])}
+    for _ in range(3):  # the tangent point moves to the boresight
+        plane = _as_complex(project(ra_deg, dec_deg, **centre))
+        fits = []
+        for parity in (1, -1):
+            design = np.column_stack((3600.0 * angles_deg @ (parity, 1j), np.ones(len(plane))))
+            solution = np.linalg.lstsq(design, plane, rcond=None)[0]
+            fits.append(
+                (float(np.abs(design @ solution - plane).sum()), parity, complex(solution[0]), complex(solution[1]))
+            )
+        _, parity, factor, boresight = min(fits, key=lambda fit: fit[0])
+        ra, dec = unproject(np.array([[boresight.real, boresight.imag]]), **centre)
+        centre = {"centre_ra_deg": float(ra[0]), "centre_dec_deg": float(dec[0])}
+    angle_deg = -math.degrees(math.atan2(factor.imag, factor.real)) % 360.0
+    return Pointing(centre["centre_ra_deg"], centre["centre_dec_deg"], angle_deg, parity), abs(factor)
+
+
+@dataclass(frozen=True)
+class Orientation:
+    """How a camera lies on the sky.
+
+    Attributes
+    ----------
+    turn_deg
+        Its position angle less the one in the header, which is 0 if the header has none.
+    scale
+        Its true pixel scale over that of its definition.
+    """
+
+    turn_deg: float
+    parity: int
+    scale: float
+
+
+class OrientationMemory:
+    """The last orientation of each camera. With a folder, other workers and later starts know it too."""
+
+    def __init__(self, folder: Path | None) -> None:
+        self._folder = folder
+        self._known: dict[str, Orientation] = {}
+
+    def get(self, camera: str) -> Orientation | None:
+        """Return a camera's orientation; None if none was found yet."""
+        if self._folder is not None:
+            with contextlib.suppress(OSError, ValueError, TypeError, KeyError):  # it is found again
+                stored = json.loads(self._path(self._folder, camera).read_text(encoding="utf-8"))
+                turn_deg, parity, scale = float(stored["turn_deg"]), stored["parity"], float(stored["scale"])
+                if math.isfinite(turn_deg) and parity in {1, -1} and 0.5 < scale < 2.0:
+                    return Orientation(turn_deg, parity, scale)
+        return self._known.get(camera)
+
+    def put(self, camera: str, orientation: Orientation) -> None:
+        """Remember a camera's orientation."""
+        self._known[camera] = orientation
+        if self._folder is not None:
+            with contextlib.suppress(OSError):  # this process still knows it
+                self._folder.mkdir(parents=True, exist_ok=True)
+                part = self._folder / f".{camera}.{os.getpid()}.part"
+                part.write_text(json.dumps(vars(orientation)), encoding="utf-8")
+                part.replace(self._path(self._folder, camera))
+
+    @staticmethod
+    def _path(folder: Path, camera: str) -> Path:
+        return folder / f"orientation-{camera}.json"

@@ -1,0 +1,109 @@
+"""Solve a small telescope's image when its header's angle or pointing is missing or wrong.
+
+The steps are tried in order of cost: the orientation that was found last, a search for the orientation in the catalogue,
+and astrometry.net. Each gives a pointing, from which `payloads.quality.astrometry.solve` makes the final match.
+"""
+
+import math
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+
+from payloads.plugin import Frame
+from payloads.quality.astrometry import (
+    Pointing,
+    Points,
+    Solution,
+    field_angles,
+    match_at,
+    project,
+)
+from payloads.quality.astrometry_net import AstrometryNet
+from payloads.quality.catalogue import CatalogueStars
+from payloads.quality.distortion import Distortion
+from payloads.quality.orientation import Orientation, OrientationMemory, match_triangles, pointing_of_pairs
+
+StarsAround = Callable[[float, float, float], CatalogueStars]
+
+SEARCHED_RADII = 1.5
+"""The catalogue is searched within this many radii of the field, which allows a pointing error of about one radius."""
+TOLERANCE_PX = 3.0
+"""Maximum distance between a star and its reference in that search, before scale and distortion are fitted."""
+
+
+class PlateSolver:
+    """Solves the images of cameras with one detector.
+
+    Parameters
+    ----------
+    folder
+        Where orientations are remembered; None keeps them only in this process.
+    """
+
+    def __init__(self, folder: Path | None, *, use_astrometry_net: bool, max_pointing_error_arcsec: float) -> None:
+        self._memory = OrientationMemory(folder)
+        self._astrometry_net = AstrometryNet() if use_astrometry_net else None
+        self._radius_arcsec = max_pointing_error_arcsec
+
+    def solve(
+        self,
+        frame: Frame,
+        header: Pointing | None,
+        x_px: Points,
+        y_px: Points,
+        stars_around: StarsAround | None,
+        distortion: Distortion | None,
+    ) -> Solution | None:
+        """Return the solution of an image; None if no step finds one.
+
+        Parameters
+        ----------
+        header
+            The pointing in the header; None if there is none.
+        x_px, y_px : ndarray of shape (n,)
+            Stars, brightest first.
+        stars_around
+            Returns the catalogue's stars around a position, within a radius [deg]; None without a catalogue.
+        """
+        camera, detector = frame.camera, frame.detector
+        angles = field_angles(camera, detector, x_px, y_px, distortion)
+
+        def match(pointing: Pointing, scale: float, stars: StarsAround) -> Solution | None:
+            return match_at(camera, detector, pointing, angles, stars, radius_arcsec=self._radius_arcsec, scale=scale)
+
+        solution = None
+        if header is not None and stars_around is not None:
+            candidates = self._from_catalogue(frame, header, angles, stars_around)
+            solution = next(filter(None, (match(*candidate, stars_around) for candidate in candidates)), None)
+        is_solved_before = frame.info.wcs is not None and ("A_ORDER" in frame.header or "PLTSOLVD" in frame.header)
+        if solution is None and self._astrometry_net is not None and not is_solved_before:
+            known = self._astrometry_net.identify(x_px, y_px, detector, pixel_arcsec=camera.pixel_scale_arcsec)
+            if known is not None:
+                of_known = field_angles(camera, detector, known.x_px, known.y_px, distortion)
+                pointing, scale = pointing_of_pairs(of_known, known.ra_deg, known.dec_deg)
+                index = CatalogueStars(known.ra_deg, known.dec_deg, np.full(len(known.ra_deg), np.nan))
+                solution = match(pointing, scale, stars_around) if stars_around else None
+                solution = solution or match(pointing, scale, lambda *_: index)
+        if solution is not None:
+            turn_deg = solution.pointing.angle_deg - solution.match.rotation_deg - (frame.info.rotator_angle_deg or 0.0)
+            self._memory.put(camera.name, Orientation(turn_deg % 360.0, solution.pointing.parity, solution.match.scale))
+        return solution
+
+    def _from_catalogue(
+        self, frame: Frame, header: Pointing, angles: Points, stars_around: StarsAround
+    ) -> Iterator[tuple[Pointing, float]]:
+        """Yield possible pointings with their scales: the last orientation, its meridian flip, and a new search."""
+        camera, detector = frame.camera, frame.detector
+        if (last := self._memory.get(camera.name)) is not None:
+            for flip_deg in (0.0, 180.0):
+                angle_deg = (header.angle_deg + last.turn_deg + flip_deg) % 360.0
+                yield replace(header, angle_deg=angle_deg, parity=last.parity), last.scale
+        field_arcsec = math.hypot(detector.width, detector.height) / 2 * camera.pixel_scale_arcsec
+        radius_deg = (SEARCHED_RADII * field_arcsec + self._radius_arcsec) / 3600.0
+        catalogue = stars_around(header.ra_deg, header.dec_deg, radius_deg)
+        known = project(catalogue.ra_deg, catalogue.dec_deg, centre_ra_deg=header.ra_deg, centre_dec_deg=header.dec_deg)
+        tolerance_arcsec = max(TOLERANCE_PX * camera.pixel_scale_arcsec, 1.5)
+        if (pairs := match_triangles(3600.0 * angles, known, tolerance_arcsec=tolerance_arcsec)) is not None:
+            yield pointing_of_pairs(angles[pairs[0]], catalogue.ra_deg[pairs[1]], catalogue.dec_deg[pairs[1]])

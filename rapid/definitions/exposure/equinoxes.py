@@ -1,0 +1,84 @@
+"""Convert the equatorial coordinates of a header to ICRS, by the conventions of the FITS standard 4.0, section 8.1.
+
+FK5 at J2000 counts as ICRS; the two differ by less than 0.03 arcsec.
+"""
+
+import math
+import re
+from dataclasses import dataclass
+
+from rapid.definitions.exposure.values import Values
+
+FIRST_FK5_YEAR = 1984.0
+"""Without RADESYS, an earlier equinox is Besselian (FK4)."""
+
+
+@dataclass(frozen=True)
+class Equinox:
+    """The reference frame of a header's coordinates."""
+
+    year: float = 2000.0
+    is_fk4: bool = False
+
+    @classmethod
+    def of(cls, values: Values) -> "Equinox":
+        """Return the frame that RADESYS and EQUINOX give. EPOCH is the old name of EQUINOX.
+
+        Examples
+        --------
+        >>> [Equinox.of(Values(keys)).year for keys in ({"EPOCH": "B1950"}, {"RADESYS": "FK4"}, {"EQUINOX": 0})]
+        [1950.0, 1950.0, 2000.0]
+        """
+        system = (values.text("RADESYS", "RADECSYS") or "").upper()
+        if system == "ICRS":
+            return cls()
+        matches = (re.fullmatch(r"[JB]?((?:18|19|20|21)\d\d(?:\.\d*)?)", values.text(key) or "") for key in _YEAR_KEYS)
+        year = next((float(match[1]) for match in matches if match), 1950.0 if system.startswith("FK4") else 2000.0)
+        return cls(year, system.startswith("FK4") or (system != "FK5" and year < FIRST_FK5_YEAR))
+
+    def to_icrs(self, ra_deg: float, dec_deg: float) -> tuple[float, float]:
+        """Return a position in this frame as right ascension and declination in ICRS [deg]."""
+        if self == Equinox():
+            return ra_deg, dec_deg
+        ra, dec = math.radians(ra_deg), math.radians(dec_deg)
+        if self.is_fk4:
+            import erfa  # it loads numpy, which the head needs only for these rare headers
+
+            ra, dec = erfa.fk45z(*_precessed(ra, dec, _newcomb_angles(self.year)), 1950.0)
+        else:
+            ra, dec = _precessed(ra, dec, _iau_1976_angles(self.year))
+        return math.degrees(ra) % 360.0, math.degrees(dec)
+
+
+_YEAR_KEYS = ("EQUINOX", "EPOCH")
+
+
+def _iau_1976_angles(year: float) -> tuple[float, float, float]:
+    """Return the angles zeta, z and theta of the precession from J2000 to an equinox [arcsec]."""
+    t = (year - 2000.0) / 100
+    return (
+        t * (2306.2181 + t * (0.30188 + t * 0.017998)),
+        t * (2306.2181 + t * (1.09468 + t * 0.018203)),
+        t * (2004.3109 - t * (0.42665 + t * 0.041833)),
+    )
+
+
+def _newcomb_angles(year: float) -> tuple[float, float, float]:
+    """Return the same angles from B1950 to a Besselian equinox [arcsec]."""
+    t = (year - 1950.0) / 100
+    zeta = t * (2304.948 + t * (0.302 + t * 0.018))
+    return zeta, zeta + 0.791 * t**2, t * (2004.255 - t * (0.426 + t * 0.042))
+
+
+def _precessed(ra: float, dec: float, angles_arcsec: tuple[float, float, float]) -> tuple[float, float]:
+    """Return a position [rad] after the precession by these angles is undone."""
+    zeta, z, theta = (math.radians(angle / 3600) for angle in angles_arcsec)
+    ra, dec = tilted(ra - z, dec, theta)
+    return ra - zeta, dec
+
+
+def tilted(longitude: float, latitude: float, tilt: float) -> tuple[float, float]:
+    """Return a direction after its sphere's pole has been tilted towards longitude 0 [rad]."""
+    x, y, z = math.cos(latitude) * math.cos(longitude), math.cos(latitude) * math.sin(longitude), math.sin(latitude)
+    x, z = x * math.cos(tilt) + z * math.sin(tilt), z * math.cos(tilt) - x * math.sin(tilt)
+    return math.atan2(y, x), math.atan2(z, math.hypot(x, y))

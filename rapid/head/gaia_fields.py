@@ -1,0 +1,76 @@
+"""Fetch the Gaia stars of each observed field after its first verdict, so that no exposure waits for the network."""
+
+import asyncio
+import math
+import time
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING
+
+import structlog
+
+from payloads.measured import number_of
+from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.models import BatchKey, EventKind
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.models import is_of_sky
+from rapid.errors import StoreError
+from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.store import ResultsStore
+
+if TYPE_CHECKING:
+    from rapid.outside.gaia.cache import GaiaCache
+
+log = structlog.get_logger()
+
+MARGIN_DEG = 0.1
+"""Added to the radius of the field, for dithers and pointing errors."""
+MAX_RADIUS_DEG = 3.0
+"""Of a wider field, only the centre is fetched."""
+PAUSE_S = 300.0
+"""Time after a failure during which the service is not called."""
+
+
+class GaiaFields:
+    """Fills the cache of Gaia stars, as long as its head leads."""
+
+    def __init__(self, camera: Camera, board: AsyncBoard, results: ResultsStore, cache: "GaiaCache") -> None:
+        self._camera = camera
+        self._board = board
+        self._results = results
+        self._cache = cache
+        self._paused_until_s = 0.0
+        radius_mm = max(
+            math.hypot(detector.x_mm, detector.y_mm) + math.hypot(*detector.focal_plane_size_mm) / 2
+            for detector in camera.detectors
+        )
+        self._radius_deg = min(radius_mm * camera.plate_scale_arcsec_per_mm / 3600 + MARGIN_DEG, MAX_RADIUS_DEG)
+
+    async def run(self) -> None:
+        """Fetch the missing tiles after each summary of the sky, until cancelled."""
+        async with self._board.feed.follow(lambda event: event.kind is EventKind.SUMMARY_READY) as follower:
+            while True:
+                for event in reversed(await follower.read()):
+                    if event.batch_id is None or not is_of_sky(str(event.data.get("image_type")), {}):
+                        continue
+                    key = BatchKey.parse(event.batch_id)
+                    summary = await asyncio.to_thread(
+                        self._results.latest_summary, self._camera.name, key.exposure_id, pipeline=key.pipeline
+                    )
+                    if summary is not None:
+                        await self.fetch_field(summary)
+
+    async def fetch_field(self, summary: ExposureSummary) -> None:
+        """Fetch the missing tiles of an exposure's field: at its solved position, or else at that of its header."""
+        ra_deg, dec_deg = (number_of(summary.metrics.get(f"solved_{axis}_deg_median")) for axis in ("ra", "dec"))
+        if ra_deg is None or dec_deg is None:
+            ra_deg, dec_deg = summary.facts.ra_deg, summary.facts.dec_deg
+        if ra_deg is None or dec_deg is None or time.monotonic() < self._paused_until_s:
+            return
+        for zone, tile in await asyncio.to_thread(self._cache.missing_tiles, ra_deg, dec_deg, self._radius_deg):
+            try:
+                n_stars = await asyncio.to_thread(self._cache.fetch, zone, tile, today=datetime.now(UTC).date())
+            except StoreError as error:
+                log.warning("Gaia stars cannot be fetched", error=error.message, pause_s=PAUSE_S)
+                self._paused_until_s = time.monotonic() + PAUSE_S
+                return
+            log.info("Gaia stars fetched", zone=zone, tile=tile, n_stars=n_stars)

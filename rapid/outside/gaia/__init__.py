@@ -1,0 +1,1 @@
+"""Reference stars from the Gaia archive."""

@@ -1,0 +1,108 @@
+"""Fetch the Gaia DR3 stars of a field from a TAP service, and keep them as tiles of a reference catalogue.
+
+Nothing calls this unless a site names the service. The protocol is the synchronous query of IVOA TAP, as the Gaia archive
+documents it at https://gea.esac.esa.int/archive-help/commandline/.
+"""
+
+import csv
+import io
+import math
+from datetime import date
+from pathlib import Path
+from urllib.parse import urlencode
+
+import numpy as np
+from numpy.typing import NDArray
+
+from payloads.quality.catalogue import (
+    GAIA_BANDS,
+    CatalogueFacts,
+    has_tile,
+    separation_deg,
+    tile_of,
+    tiles_around,
+    tiles_of_zone,
+    write_facts,
+    write_tile,
+)
+from rapid.base.http.http_call import Caller
+from rapid.base.text.plain_text import one_line, without_login
+from rapid.errors import StoreError
+
+FAINTEST_G_MAG = 18.0
+MAX_STARS = 20_000
+"""Maximum number of stars per query, brightest first."""
+EPOCH_YEAR = 2016.0
+READ_TIMEOUT_S = 90.0
+
+AB_LESS_VEGA_MAG = {"phot_g_mean_mag": 0.1137, "phot_bp_mean_mag": 0.0154, "phot_rp_mean_mag": 0.3561}
+"""Differences of the published zero points of Gaia EDR3, in the order of `GAIA_BANDS`."""
+COLUMNS = ("ra", "dec", "pmra", "pmdec", *AB_LESS_VEGA_MAG)
+
+
+class GaiaCache:
+    """A folder of Gaia stars. Each tile is fetched once.
+
+    Parameters
+    ----------
+    url
+        Address of the TAP service, without ``/sync``.
+    """
+
+    def __init__(self, folder: Path, url: str) -> None:
+        self._folder = folder
+        self._url = url.rstrip("/").removesuffix("/sync") + "/sync"
+        self._caller = Caller(read_s=READ_TIMEOUT_S)
+
+    def missing_tiles(self, ra_deg: float, dec_deg: float, radius_deg: float) -> list[tuple[int, int]]:
+        """Return the zone and number of the tiles of a field that are not fetched yet."""
+        return [place for place in tiles_around(ra_deg, dec_deg, radius_deg) if not has_tile(self._folder, *place)]
+
+    def fetch(self, zone: int, tile: int, *, today: date) -> int:
+        """Fetch and store one tile, with the positions moved to today; return its number of stars.
+
+        Raises
+        ------
+        StoreError
+            Raised if the service fails or the folder cannot be written. Nothing is stored then.
+        """
+        width_deg = 360.0 / tiles_of_zone(zone)
+        ra_deg, dec_deg = (tile + 0.5) * width_deg, zone + 0.5
+        radius_deg = 1.01 * float(separation_deg(ra_deg, dec_deg, [tile * width_deg] * 2, [zone, zone + 1]).max())
+        stars = self._query(
+            f"SELECT TOP {MAX_STARS} {', '.join(COLUMNS)} FROM gaiadr3.gaia_source "  # noqa: S608 - only numbers are inserted
+            f"WHERE 1 = CONTAINS(POINT('ICRS', ra, dec), CIRCLE('ICRS', {ra_deg:.5f}, {dec_deg:.5f}, {radius_deg:.5f})) "
+            f"AND phot_g_mean_mag < {FAINTEST_G_MAG} ORDER BY phot_g_mean_mag"
+        )
+        zones, tiles = tile_of(stars[:, 0], stars[:, 1]) if len(stars) else (np.zeros(0), np.zeros(0))
+        ra, dec, pm_ra, pm_dec, *vega = stars[(zones == zone) & (tiles == tile)].T
+        years = today.year + today.timetuple().tm_yday / 365.25 - EPOCH_YEAR
+        ra = ra + np.nan_to_num(pm_ra) * years / 3.6e6 / np.cos(np.radians(dec))  # pmra includes cos(dec)
+        dec = np.clip(dec + np.nan_to_num(pm_dec) * years / 3.6e6, -90.0, 90.0)
+        offsets = AB_LESS_VEGA_MAG.values()
+        magnitudes = {band: mag + offset for band, mag, offset in zip(GAIA_BANDS, vega, offsets, strict=True)}
+        facts = CatalogueFacts(name="Gaia DR3", system="AB", bands=GAIA_BANDS, made_on=today, source="ESA/Gaia/DPAC")
+        try:
+            write_tile(self._folder, zone, tile, ra, dec, magnitudes)
+            write_facts(self._folder, facts)
+        except OSError as error:
+            raise StoreError(f"Gaia stars cannot be stored in {self._folder}: {error.strerror}") from error
+        return len(ra)
+
+    def _query(self, adql: str) -> NDArray[np.float64]:
+        """Return the rows of a query, shape (n, len(COLUMNS)), with NaN for empty cells."""
+        form = urlencode({"REQUEST": "doQuery", "LANG": "ADQL", "FORMAT": "csv", "QUERY": adql}).encode()
+        answer = self._caller.post(self._url, form, {"Content-Type": "application/x-www-form-urlencoded"})
+        rows = csv.DictReader(io.StringIO(answer.text))
+        try:
+            # A failed query may also be answered with status 200 and a VOTable.
+            if answer.is_ok and set(COLUMNS) <= set(rows.fieldnames or ()):
+                table = np.array(
+                    [[float(row[name]) if row[name] != "" else math.nan for name in COLUMNS] for row in rows]
+                )
+                table = table.reshape(-1, len(COLUMNS))
+                return np.asarray(table[np.isfinite(table[:, :2]).all(axis=1)])
+        except (TypeError, ValueError, csv.Error):
+            pass  # a table that was cut off
+        reason = one_line(answer.text[:200])
+        raise StoreError(f"{without_login(self._url)} gave no table of stars (status {answer.status}): {reason}")

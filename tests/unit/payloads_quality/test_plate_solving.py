@@ -1,0 +1,242 @@
+"""A small telescope's stars get their positions in any filter, at any rotation, and without a usable pointing."""
+
+import re
+import shutil
+import subprocess
+from datetime import date
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from threading import Thread
+from urllib.parse import parse_qs
+
+import numpy as np
+import pytest
+from astropy.coordinates import FK5, SkyCoord
+from astropy.io import fits
+from astropy.wcs import WCS
+
+from payloads.difference.sky_map import sky_map_of, sky_map_of_wcs
+from payloads.quality.catalogue import ReferenceCatalogue, write_catalogue
+from rapid.cli.new_camera import infer_camera
+from rapid.definitions.pipeline.models import Pipeline
+from rapid.definitions.sky_folder import GAIA_FOLDER, SKY_FOLDER_VARIABLE
+from rapid.errors import StoreError
+from rapid.head.gaia_fields import GaiaFields
+from rapid.outside.gaia.cache import GaiaCache
+from rapid.stores.results.models import ExposureSummary
+from rapid.worker.run import PipelineRunner, RawInput
+
+RA_DEG, DEC_DEG, SHAPE, TODAY = 100.3, 20.4, (500, 700), date(2026, 11, 20)
+ZERO_POINT_MAG = 20.0
+TYCHO_INDEX = Path("/usr/share/astrometry/index-tycho2-10.littleendian.fits")
+
+_rng = np.random.default_rng(3)
+STARS = RA_DEG + _rng.uniform(-0.6, 0.6, 800), DEC_DEG + _rng.uniform(-0.6, 0.6, 800), _rng.uniform(7.5, 11.5, 800)
+
+
+def make_wcs(pixel_arcsec=2.0, angle_deg=0.0, *, is_mirrored=False, **cards):
+    cos, sin, x = np.cos(np.radians(angle_deg)), np.sin(np.radians(angle_deg)), -1 if is_mirrored else 1
+    matrix = pixel_arcsec / 3600 * np.array([[x * cos, sin], [-x * sin, cos]])
+    header = {"CTYPE1": "RA---TAN", "CTYPE2": "DEC--TAN", "CRVAL1": RA_DEG, "CRVAL2": DEC_DEG}
+    header |= {"CRPIX1": 350.5, "CRPIX2": 250.5} | {f"CD{i + 1}_{j + 1}": matrix[i, j] for i, j in np.ndindex(2, 2)}
+    return header | cards
+
+
+class Telescope:
+    """Takes images of a star list through a true WCS, and measures them with a camera that is inferred from the first."""
+
+    def __init__(self, folder, **config):
+        self.folder, self.camera, self.runner = folder, None, PipelineRunner()
+        steps = [{"payload": "isr"}, {"payload": "quality", "config": {"use_astrometry_net": False} | config}]
+        self.pipeline = Pipeline(name="quicklook", version="1", description="For a test.", steps=steps)
+
+    def take(self, true_wcs, stars=STARS, **keys):
+        self.wcs = WCS(fits.Header(true_wcs), fix=False)
+        image, (grid_y, grid_x) = np.full(SHAPE, 300.0), np.mgrid[-7:8, -7:8]
+        for x, y, mag in zip(*self.wcs.all_world2pix(stars[0], stars[1], 0, quiet=True), stars[2], strict=True):
+            if 8 < x < SHAPE[1] - 8 and 8 < y < SHAPE[0] - 8:
+                star = np.exp(-((grid_x + int(x) - x) ** 2 + (grid_y + int(y) - y) ** 2) / (2 * 1.3**2))
+                flux_e = 3.0 * 10 ** (0.4 * (ZERO_POINT_MAG - mag))
+                image[int(y) - 7 : int(y) + 8, int(x) - 7 : int(x) + 8] += flux_e * star / star.sum()
+        header = {"INSTRUME": "Wide", "IMAGETYP": "LIGHT", "EXPTIME": 3.0, "DATE-OBS": "2026-11-21T03:00:00"}
+        header |= {"FILTER": "L", "EGAIN": 1.0, "SECPIX": 2.0, "XPIXSZ": 9.0, "RA": RA_DEG, "DEC": DEC_DEG} | keys
+        path = self.folder / "light.fits"
+        pixels = np.random.default_rng(1).poisson(image).clip(0, 65535).astype(np.uint16)
+        cards = {key: value for key, value in header.items() if value is not None}
+        fits.PrimaryHDU(pixels, fits.Header(cards)).writeto(path, overwrite=True)
+        self.camera = self.camera or infer_camera([path], self.folder / "cameras").camera
+        self.frame = self.runner.run(
+            RawInput(str(path), path.read_bytes()), pipeline=self.pipeline, camera=self.camera
+        ).frame
+        return self.frame.metrics
+
+    def error_arcsec(self):
+        """Return the largest difference between the stars' positions and those of the true WCS at their pixels."""
+        stars = self.frame.tables["stars"]
+        true = self.wcs.pixel_to_world(stars["x"], stars["y"]).icrs
+        return SkyCoord(stars["ra_deg"], stars["dec_deg"], unit="deg").separation(true).arcsec.max()
+
+
+@pytest.fixture
+def telescope(tmp_path, monkeypatch):
+    monkeypatch.setenv(SKY_FOLDER_VARIABLE, str(tmp_path / "sky"))
+    bands = dict.fromkeys(("L", "Hα 7nm"), STARS[2]) | {"r": STARS[2] + 1.0}
+    write_catalogue(tmp_path / "stars", *STARS[:2], bands, name="made", system="AB", made_on=TODAY)
+    return Telescope(tmp_path, reference_catalogue=str(tmp_path / "stars"))
+
+
+@pytest.mark.parametrize(("name", "zero_point_mag"), [("L", 20.0), ("Sloan r", 21.0), ("R", None)])
+def test_positions_need_no_band_and_a_zero_point_needs_the_right_one(telescope, name, zero_point_mag):
+    metrics = telescope.take(make_wcs(), FILTER=name, RA=RA_DEG + 0.005)
+    assert telescope.error_arcsec() < 0.3
+    assert metrics["zero_point_mag"] == pytest.approx(zero_point_mag, abs=0.03)
+    assert ("has no band R" in str(metrics["calibration_note"])) is (zero_point_mag is None)
+
+
+@pytest.mark.parametrize(
+    ("pixel_arcsec", "angle_deg", "is_mirrored", "north_arcsec"),
+    [(2.0, 3.0, False, 0.0), (2.0, 217.0, True, 0.0), (2.0, 0.0, False, 180.0), (2.1, 37.0, False, -500.0)],
+    ids=["turned a little", "turned and mirrored", "pointing 3 arcmin off", "wrong focal length"],
+)
+def test_the_match_finds_rotation_parity_and_pointing(telescope, pixel_arcsec, angle_deg, is_mirrored, north_arcsec):
+    metrics = telescope.take(
+        make_wcs(pixel_arcsec, angle_deg, is_mirrored=is_mirrored), DEC=DEC_DEG - north_arcsec / 3600
+    )
+    assert telescope.error_arcsec() < 0.3
+    assert (metrics["solved_angle_deg"] - angle_deg + 180) % 360 == pytest.approx(180, abs=0.02)
+    assert metrics["pointing_offset_dec_arcsec"] == pytest.approx(north_arcsec, abs=0.3)
+    assert metrics["zero_point_mag"] == pytest.approx(ZERO_POINT_MAG, abs=0.03)
+
+
+def test_another_worker_remembers_the_orientation_after_a_meridian_flip(telescope, tmp_path, monkeypatch):
+    telescope.take(make_wcs(angle_deg=37.0, is_mirrored=True))
+    other = Telescope(tmp_path, reference_catalogue=str(tmp_path / "stars"))
+    monkeypatch.setattr("payloads.quality.plate_solving.match_triangles", lambda *_, **__: pytest.fail("it searched"))
+    assert other.take(make_wcs(angle_deg=217.0, is_mirrored=True))["solved_angle_deg"] == pytest.approx(217, abs=0.02)
+
+
+def test_other_stars_match_nothing(telescope):
+    for seed in range(3):
+        metrics = telescope.take(make_wcs(), (np.random.default_rng(seed).permutation(STARS[0]), *STARS[1:]))
+        assert (metrics["n_astrometry_stars"], metrics["zero_point_mag"]) == (None, None)
+
+
+def test_a_pointing_of_the_date_is_precessed(tmp_path):
+    of_date, telescope = SkyCoord(RA_DEG, DEC_DEG, unit="deg").transform_to(FK5(equinox="J2026.9")), Telescope(tmp_path)
+    telescope.take(make_wcs(), RA=of_date.ra.deg, DEC=of_date.dec.deg, EQUINOX=2026.9)
+    assert telescope.error_arcsec() < 0.1
+
+
+@pytest.mark.parametrize(
+    "cards",
+    [
+        {"CTYPE1": "RA---TAN-SIP", "CTYPE2": "DEC--TAN-SIP", "A_ORDER": 3, "B_ORDER": 3, "A_3_0": 1e-7, "B_1_1": 2e-5},
+        {"CTYPE1": "RA---TPV", "CTYPE2": "DEC--TPV", "PV1_1": 1.0, "PV2_1": 1.0, "PV1_7": 0.3, "PV2_5": 0.04},
+    ],
+    ids=["SIP", "TPV"],
+)
+def test_stars_and_sky_maps_follow_the_distortion_of_the_header(tmp_path, cards):
+    telescope, header = Telescope(tmp_path), make_wcs(angle_deg=20.0, **cards)
+    telescope.take(header, **header)
+    frame, (x, y) = telescope.frame, np.array([[0.0, 699.0, 20.0, 350.0], [0.0, 499.0, 480.0, 250.0]])
+    assert telescope.error_arcsec() < 0.1
+    of_stars = sky_map_of(frame.camera, frame.detector, ra_deg=RA_DEG, dec_deg=DEC_DEG, stars=frame.tables["stars"])
+    for sky_map in (sky_map_of_wcs(frame.camera, frame.detector, frame.info.wcs), of_stars):
+        ours = SkyCoord(*sky_map.to_sky(x, y), unit="deg")
+        assert ours.separation(telescope.wcs.pixel_to_world(x, y)).arcsec.max() < 0.1
+        np.testing.assert_allclose(sky_map.to_px(ours.ra.deg, ours.dec.deg), (x, y), atol=0.01)
+
+
+@pytest.mark.skipif(
+    not (shutil.which("solve-field") and TYCHO_INDEX.exists()), reason="needs Debian's astrometry.net and Tycho-2 index"
+)
+@pytest.mark.parametrize("pointing", [{"RA": None, "DEC": None}, {"DEC": DEC_DEG - 30.0}], ids=["missing", "wrong"])
+def test_astrometry_net_solves_the_star_list(tmp_path, pointing):
+    cone = ["-r", str(RA_DEG), "-d", str(DEC_DEG), "-R", "2.5", "-T", "-o", tmp_path / "tycho.fits", TYCHO_INDEX]
+    subprocess.run(["query-starkd", *cone], check=True, capture_output=True)
+    tycho = fits.getdata(tmp_path / "tycho.fits", memmap=False)
+    telescope = Telescope(tmp_path, use_astrometry_net=True)
+    stars = tycho["RA"], tycho["DEC"], np.maximum(tycho["MAG_VT"] + 1.0, 7.5)
+    metrics = telescope.take(make_wcs(20.0, 37.0, is_mirrored=True), stars, SECPIX=20.0, **pointing)
+    assert (metrics["solved_ra_deg"], metrics["solved_dec_deg"]) == pytest.approx((RA_DEG, DEC_DEG), abs=1e-3)
+    assert telescope.error_arcsec() < 3.0
+    assert metrics["pointing_offset_dec_arcsec"] == pytest.approx(pointing["DEC"] and 30 * 3600, abs=5.0)
+
+
+class TapService(BaseHTTPRequestHandler):
+    """The synchronous endpoint of a TAP service, after the Gaia archive's page on command-line access and TAP 1.1."""
+
+    def do_POST(self):
+        form = parse_qs(self.rfile.read(int(self.headers["Content-Length"])).decode())
+        self.server.n_calls += 1
+        query = re.fullmatch(
+            r"SELECT TOP (\d+) (.+) FROM gaiadr3\.gaia_source WHERE 1 = CONTAINS\(POINT\('ICRS', ra, dec\), "
+            r"CIRCLE\('ICRS', (.+), (.+), (.+)\)\) AND phot_g_mean_mag < .+ ORDER BY phot_g_mean_mag",
+            form["QUERY"][0],
+        )
+        is_valid = (self.path, form["REQUEST"], form["LANG"]) == ("/tap/sync", ["doQuery"], ["ADQL"])
+        status, text = self.server.failure or (400, '<VOTABLE><INFO name="QUERY_STATUS" value="ERROR"/></VOTABLE>')
+        if query and is_valid and form["FORMAT"] == ["csv"] and not self.server.failure:
+            centre = SkyCoord(float(query[3]), float(query[4]), unit="deg")
+            near = centre.separation(SkyCoord(*STARS[:2], unit="deg")).deg < float(query[5])
+            columns = query[2].split(", ")
+            rows = [
+                # They move north by 100 mas a year, and the archive gives them at 2016. Unknown values are empty.
+                {"ra": ra, "dec": dec - 1.089 / 3600, "pmdec": 100.0, "phot_g_mean_mag": mag - 0.1137}
+                for ra, dec, mag in np.column_stack(STARS)[near]
+            ]
+            lines = [",".join(str(row.get(name, "")) for name in columns) for row in rows]
+            status, text = 200, "\n".join([",".join(columns), *lines]) + "\n"
+        self.send_response(status)
+        self.send_header("Content-Length", str(len(text)))
+        self.end_headers()
+        self.wfile.write(text.encode())
+
+    def log_message(self, *_):
+        pass
+
+
+@pytest.fixture
+def tap():
+    with ThreadingHTTPServer(("127.0.0.1", 0), TapService) as server:
+        server.n_calls, server.failure, server.url = 0, None, f"http://127.0.0.1:{server.server_port}/tap"
+        Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        yield server
+        server.shutdown()
+
+
+async def test_gaia_stars_are_fetched_once_and_serve_the_next_exposure(tmp_path, monkeypatch, tap):
+    monkeypatch.setenv(SKY_FOLDER_VARIABLE, str(tmp_path / "sky"))
+    telescope = Telescope(tmp_path)
+    assert telescope.take(make_wcs(angle_deg=12.0))["n_astrometry_stars"] is None
+    fields = GaiaFields(telescope.camera, None, None, GaiaCache(tmp_path / "sky" / GAIA_FOLDER, tap.url))
+    summary = ExposureSummary.model_construct(metrics={}, info=telescope.frame.info.to_stored())
+    await fields.fetch_field(summary)
+    n_calls = tap.n_calls
+    await fields.fetch_field(summary)
+    assert tap.n_calls == n_calls > 0
+    metrics = telescope.take(make_wcs(angle_deg=12.0))
+    assert (metrics["zero_point_system"], metrics["zero_point_mag"]) == ("Gaia G", pytest.approx(20.0, abs=0.03))
+
+
+def test_proper_motions_move_the_stars_to_the_day_of_the_fetch(tmp_path, tap):
+    cache = GaiaCache(tmp_path, tap.url)
+    for place in cache.missing_tiles(STARS[0][0], STARS[1][0], 0.001):
+        cache.fetch(*place, today=TODAY)
+    assert len(ReferenceCatalogue(tmp_path).stars_around(STARS[0][0], STARS[1][0], 0.01 / 3600, "Gaia_G")) == 1
+
+
+@pytest.mark.parametrize(
+    "failure",
+    [
+        (503, "maintenance"),
+        (200, "<VOTABLE/>"),
+        (200, "ra,dec,pmra,pmdec,phot_g_mean_mag,phot_bp_mean_mag,phot_rp_mean_mag\n1,2"),
+    ],
+    ids=["unavailable", "an error as a VOTable", "cut off"],
+)
+def test_a_failed_query_stores_nothing(tmp_path, tap, failure):
+    tap.failure, cache = failure, GaiaCache(tmp_path / "gaia", tap.url)
+    with pytest.raises(StoreError, match="gave no table of stars"):
+        cache.fetch(20, 94, today=TODAY)
+    assert not (tmp_path / "gaia").exists()
