@@ -44,22 +44,22 @@ class Equinox:
         if self.is_fk4:
             import erfa  # it loads numpy, which the head needs only for these rare headers
 
-            ra, dec = erfa.fk45z(*_precessed(ra, dec, _newcomb_angles(self.year)), 1950.0)
+            ra, dec = erfa.fk45z(*_precessed(ra, dec, _newcomb_angles(self.year)), self.year)
         else:
-            ra, dec = _precessed(ra, dec, _iau_1976_angles(self.year))
+            ra, dec = _precessed(ra, dec, _iau_2006_angles(self.year))
         return math.degrees(ra) % 360.0, math.degrees(dec)
 
 
 _YEAR_KEYS = ("EQUINOX", "EPOCH")
 
 
-def _iau_1976_angles(year: float) -> tuple[float, float, float]:
-    """Return the angles zeta, z and theta of the precession from J2000 to an equinox [arcsec]."""
+def _iau_2006_angles(year: float) -> tuple[float, float, float]:
+    """Return the angles zeta, z and theta of the precession from J2000 to an equinox [arcsec] (Capitaine et al. 2003)."""
     t = (year - 2000.0) / 100
     return (
-        t * (2306.2181 + t * (0.30188 + t * 0.017998)),
-        t * (2306.2181 + t * (1.09468 + t * 0.018203)),
-        t * (2004.3109 - t * (0.42665 + t * 0.041833)),
+        2.650545 + t * (2306.083227 + t * (0.2988499 + t * 0.01801828)),
+        -2.650545 + t * (2306.077181 + t * (1.0927348 + t * 0.01826837)),
+        t * (2004.191903 - t * (0.4294934 + t * 0.04182264)),
     )
 
 
