@@ -11,7 +11,8 @@ For each of the 4 x 4 areas of `payloads.quality.area_grid`:
 For the brightest unsaturated sources, with which other exposures of the field are compared:
 
 * ``star_x``, ``star_y`` [px];
-* ``star_mag``, ``star_core_mag``: instrumental magnitudes from all light and from the core; equal for the CCD's usual star;
+* ``star_mag``, ``star_core_mag``: instrumental magnitudes from all light and from the core; equal for the CCD's usual star.
+  ``star_mag`` is None for sources that are not stars;
 * ``star_range_mag``: two magnitudes between which the list is complete.
 
 ``halo`` has the light around bright stars, relative to their cores, and its error.
@@ -51,6 +52,8 @@ MARGIN_MAG = 0.5
 """Distance from the ends of a list within which a star may be left out of it by chance."""
 STAR_SPREAD = (0.9, 1.15)
 """Spread of a star relative to the usual one: hot pixels have less, galaxies and pieces of streaks more."""
+RESOLVED, N_NEIGHBOURS = 1.25, 6
+"""A source is a galaxy or a blend if it is this much wider than the PSF and than the narrowest of this many neighbours."""
 MASK_STEP = 8
 """Step between the pixels whose mask is read."""
 SKY_SIDE = 8 * N_SIDE
@@ -209,10 +212,23 @@ def _halo(measured: MeasuredImage) -> list[float | None]:
     return to_column(np.array(halo))
 
 
+def _is_resolved(measured: MeasuredImage, places: Array) -> NDArray[np.bool_]:
+    """Return which sources are wider than their neighbours. The aperture holds a part of them that depends on the seeing.
+
+    Neighbours are used instead of the PSF, so that the stars in a blurred part of the detector remain stars.
+    """
+    stars = measured.quality.stars
+    nearest = area_grid.squared_distances(places, measured.stars).argsort(axis=1)[:, : N_NEIGHBOURS + 1]
+    sigma_px = stars.sigma_px[nearest]
+    local = np.maximum(sigma_px.min(axis=1), measured.sigma_px)
+    return np.asarray(~stars.is_psf[nearest[:, 0]] & (sigma_px[:, 0] > RESOLVED * local))
+
+
 def _brightest(measured: MeasuredImage, n: int) -> Columns:
     places = measured.sources[: 3 * n]
     total_mag, core_mag, is_saturated = measured.magnitudes_at(places)
     listed = np.flatnonzero(~is_saturated)[:n]
+    total_mag[listed[_is_resolved(measured, places[listed])]] = np.nan
     known = core_mag[listed][np.isfinite(core_mag[listed])]
     if not len(known):
         return {}

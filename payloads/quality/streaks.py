@@ -29,6 +29,8 @@ MIN_PIECE, MIN_PIECE_ASPECT = 0.15, 6.0
 """Minimum length of a piece of a streak relative to the minimum streak, and its squared length relative to its area."""
 MAX_LINES = 24
 """Maximum number of proposed lines that are tested."""
+MAX_SAMPLES = 30_000
+"""Maximum number of points along a line; OpenCV cannot interpolate at many more."""
 N_SEGMENTS = 12
 """Number of segments of a line whose heights are compared."""
 EVEN = (0.45, 2.2)
@@ -119,7 +121,7 @@ def _is_artefact(overview: Overview, start: complex, end: complex, half: int, he
     is_weak = height < max(ROW_CONTRAST * overview.level, ROW_SIGMA * overview.noise)
     if follows_rows and (is_weak or half > HALF_WIDTHS[0] or overview.is_saturated_along(start, end)):
         return True
-    fractions = np.linspace(-1.0, 2.0, 3 * math.ceil(abs(span)))
+    fractions = np.linspace(-1.0, 2.0, min(3 * math.ceil(abs(span)), MAX_SAMPLES))
     light = _sample(overview.light, (start + span * fractions)[None, :])[0]
     if light.max() < SPIKE_STAR * height:
         return False

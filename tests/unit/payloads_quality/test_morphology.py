@@ -133,6 +133,12 @@ def test_galaxies_that_outnumber_the_stars_do_not_set_the_width():
     assert fwhm_px(measure(light)) == pytest.approx(3.0, rel=0.05)
 
 
+def test_a_galaxy_has_no_magnitude_in_the_list_of_stars():
+    areas = run(make_sky((SIDE, SIDE), stars=add(STARS.copy(), 1e6 * moffat(7.0), 300, 300))).areas
+    assert (areas["star_x"][0], areas["star_mag"][0]) == (pytest.approx(300, abs=1), None)
+    assert None not in areas["star_mag"][1:10]
+
+
 def test_one_star_beside_a_ring_nebula_gives_the_width_and_no_defocus():
     light = add(add(np.zeros((SIDE, SIDE)), 3e6 * donut(30, seeing=4.0), 300, 300), 4e4 * moffat(4.0), 100, 450)
     metrics = measure(light)
