@@ -1,36 +1,49 @@
-"""The demonstration: a simulated night through the whole system, as `rapid up` runs it.
+"""The demo: a simulated night through the whole system, as `rapid up` runs it.
 
-Head, workers, gather and display are separate processes with an embedded Valkey. This process plays the camera and
-reports the progress.
+Head, workers, gather and display are separate processes with an embedded Valkey. This process plays the camera and the
+observer, prints each verdict, and checks the verdicts against the simulated truth.
 """
 
 import asyncio
 import contextlib
 import os
+import secrets
 import shutil
 import signal
 import sys
 import threading
+import time
 from collections.abc import Callable
+from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 
+from pydantic import SecretStr
 from rich.console import Console
 from rich.live import Live
 from rich.table import Table
+from rich.text import Text
 
+from payloads.measured import number_of
+from payloads.verdict.verdict import Judgement, Verdict
 from rapid.base.text.plain_text import terminal
+from rapid.board.control.store import AsyncControlStore
 from rapid.board.dispatch.board import AsyncBoard
-from rapid.board.dispatch.models import BoardStatus
+from rapid.board.dispatch.models import BoardStatus, EventKind
 from rapid.definitions.pipeline.models import is_build
+from rapid.definitions.pipeline.store import default_book
 from rapid.errors import ConfigurationError, StoreError
 from rapid.head.calibs.decide import MIN_TO_BUILD
+from rapid.stores.alerts.night_state import NightState, NightStateChange, NightStateStore
+from rapid.stores.nightlog.page import render_report
+from rapid.stores.nightlog.report import night_report
 from rapid.stores.results.models import ExposureSummary
-from rapid.stores.results.store import open_results
+from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.camera import adopt_camera
 from rapid.system.preparation import Preparation
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
+from replay.demo_truth import correct_focus, expect_verdicts, find_mismatches
 from replay.playing.progress import ExposureProgress, NightProgress
 from replay.simulated.night import NightSimulator, directory_sink
 from replay.simulated.plan import NightPlan, PlannedExposure, load_plan
@@ -47,6 +60,18 @@ MAX_OPEN = 3
 
 STALL_S = 180.0
 """A demo in which nothing finishes for this long has failed."""
+
+STORY_INTERVAL_S = 4.5
+"""Minimum time between two exposures of the story, so that each verdict can be read."""
+
+BINNED_CAMERA = "# LSSTComCam with its CCDs binned 2 x 2.\nname: LSSTComCam\nbase: LSSTComCam\nscale_down: 2\n"
+
+GRADE_STYLES = {
+    Judgement.GOOD: "bold green",
+    Judgement.USABLE: "bold yellow",
+    Judgement.BAD: "bold red",
+    Judgement.CANNOT_TELL: "bold",
+}
 
 
 def prepare_folder(folder: Path) -> None:
@@ -65,42 +90,26 @@ def prepare_folder(folder: Path) -> None:
     (folder / MARKER).touch()
 
 
-def progress_table(
-    progress: NightProgress, plan: NightPlan | None, url: str, queued: int, preparing: str = ""
-) -> Table:
-    """Return the live view of the night.
+def progress_table(progress: NightProgress, preparing: str = "") -> Table:
+    """Return the lines below the verdicts that show the progress of the night.
 
     Parameters
     ----------
-    plan
-        The night being played; its camera and day head the table.
-    url
-        The display's address; empty until it listens.
     preparing
         Preparation of the workers; empty when they are ready.
     """
-    elapsed = max(progress.elapsed_s(), 1e-3)
     table = Table.grid(padding=(0, 2))
-    table.add_row("display", f"{url}  shows each exposure as it comes" if url else "starts")
-    if plan is not None:
-        table.add_row("camera", f"{plan.camera}, night of {plan.day_obs}")
     if preparing:
-        table.add_row("workers", preparing)
-    table.add_row("exposures", f"{progress.n_complete} of {len(progress.exposures)} complete, {progress.n_open} open")
-    done, total = progress.n_finished, progress.n_detectors
-    bar = "█" * (40 * done // max(total, 1))
-    table.add_row("detectors", f"{bar:<40} {done} of {total}")
-    table.add_row("queue", f"{queued} waiting, {progress.n_delivered} raws delivered")
-    table.add_row("rate", f"{done / elapsed:.2f} detectors/s, {elapsed:.0f} s")
+        table.add_row("Workers", preparing)
+    bar = "█" * (30 * progress.n_finished // max(progress.n_detectors, 1))
+    counts = f"{progress.n_complete} of {len(progress.exposures)} exposures, {progress.elapsed_s():.0f} s"
+    table.add_row("Night", f"{bar:░<30} {counts}")
     if progress.builds:
         names = ", ".join(
             f"{batch.split('.')[-1].removeprefix('build_')} {'✓' if is_done else '…'}"
             for batch, is_done in progress.builds.items()
         )
-        table.add_row("calibs", names)
-    current = next((e for e in reversed(progress.exposures.values()) if e.n_delivered), None)
-    if current:
-        table.add_row("newest", f"{current.label}: {current.n_finished} of {current.n_detectors} detectors")
+        table.add_row("Calibs", names)
     return table
 
 
@@ -108,72 +117,65 @@ def _number(value: object, digits: int = 2) -> str:
     return f"{value:.{digits}f}" if isinstance(value, int | float) and not isinstance(value, bool) else "—"
 
 
-def summary_table(exposures: list[PlannedExposure], summaries: dict[int, ExposureSummary]) -> Table:
-    """Return the table that ends a demo."""
-    table = Table(title="The night", title_justify="left")
-    for name in (
-        "seq_num",
-        "type",
-        "filter",
-        "detectors",
-        "complete",
-        "version",
-        "FWHM [″]",
-        "e",
-        "sky [e⁻]",
-        "stars",
-        "level [e⁻]",
-    ):
-        table.add_column(name, justify="left" if name in {"type", "filter"} else "right")
-    for exposure in exposures:
-        summary = summaries.get(exposure.exposure_id)
-        if summary is None:
-            table.add_row(
-                str(exposure.seq_num), exposure.image_type.value, exposure.physical_filter or "", "none", "NO"
-            )
-            continue
-        metrics = summary.metrics
-        table.add_row(
-            str(exposure.seq_num),
-            exposure.image_type.value,
-            exposure.physical_filter or "",
-            f"{summary.n_finished}/{summary.n_expected}",
-            "yes" if summary.is_complete else "NO",
-            str(summary.version),
-            _number(metrics.get("psf_fwhm_arcsec_median")),
-            _number(metrics.get("psf_e_median"), 3),
-            _number(metrics.get("sky_level_e_median"), 0),
-            _number(metrics.get("n_stars_total"), 0),
-            _number(metrics.get("image_median_electron_median"), 1),
-        )
-    return table
+def verdict_lines(summary: ExposureSummary) -> Table:
+    """Return an exposure's grade in colour, its reason, and the action on a line of its own."""
+    lines = Table.grid(padding=(0, 2))
+    for width in (6, 11):
+        lines.add_column(width=width)
+    verdict = summary.verdict
+    if verdict is None:
+        lines.add_row(f"{summary.seq_num:06d}", "NOT JUDGED", Text(summary.image_type))
+        return lines
+    fwhm = number_of(summary.metrics.get("psf_fwhm_arcsec_median"))
+    reason = verdict.reason or (summary.image_type if fwhm is None else f"FWHM {fwhm:.2f}″.")
+    unchecked = f" Not checked: {', '.join(verdict.unchecked)}." if verdict.unchecked else ""
+    grade = Text(verdict.judgement.word.upper(), style=GRADE_STYLES[verdict.judgement])
+    lines.add_row(f"{summary.seq_num:06d}", grade, Text(f"{reason[:1].upper()}{reason[1:]}{unchecked}"))
+    if verdict.advice:
+        lines.add_row("", "", Text(f"Action: {verdict.advice}", style="bold"))
+    return lines
 
 
-def may_expose(progress: NightProgress, *, needs_calibs: int) -> bool:
+def may_expose(progress: NightProgress, *, needs_calibs: int, max_open: int = MAX_OPEN) -> bool:
     """Whether the camera may take the next exposure.
 
     Parameters
     ----------
     needs_calibs
         Calib builds that must end first: those of the sequences taken so far.
+    max_open
+        Maximum number of exposures in processing.
     """
     if not progress.n_complete:
         return not progress.n_open  # the first picture stays the newest until it is complete
-    return progress.n_built >= needs_calibs and progress.n_open < MAX_OPEN
+    return progress.n_built >= needs_calibs and progress.n_open < max_open
 
 
 class Demo:
-    """One demonstration."""
+    """One run of the demo.
 
-    def __init__(self, plan: NightPlan, folder: Path, *, n_workers: int, port: int, console: Console) -> None:
+    Parameters
+    ----------
+    is_story
+        Whether the plan is the packaged story. Its camera waits for each verdict, and its observer corrects the focus.
+    """
+
+    def __init__(
+        self, plan: NightPlan, folder: Path, *, n_workers: int, port: int, console: Console, is_story: bool = False
+    ) -> None:
         self.plan = plan
         camera = adopt_camera(plan.camera)
         self.folder = folder
         self.console = console
-        self.settings = make_settings(
+        self.is_story = is_story
+        settings = make_settings(
             camera=camera.name, raws=str((folder / "raws").absolute()), data=folder / "data", port=port
         )
-        self.supervisor = Supervisor(self.settings, n_workers=n_workers)
+        self._token = "" if settings.token else secrets.token_urlsafe(12)
+        changes = {"token": settings.token or SecretStr(self._token)}
+        # The story has no donuts, so it saves the memory of a wavefront worker.
+        self.settings = settings.model_copy(update=changes | ({"pools": "science,build"} if is_story else {}))
+        self.supervisor = Supervisor(self.settings, n_workers=n_workers, pool_workers={} if is_story else None)
         self.simulator = NightSimulator(
             plan,
             directory_sink(folder / "raws"),
@@ -192,6 +194,7 @@ class Demo:
         )
         self.preparation = Preparation(sum(name.startswith("worker-") for name in self.supervisor.role_names))
         self._url = ""
+        self._summaries: dict[int, ExposureSummary] = {}
         self._preparing = "start"
         self._changed = threading.Condition()
         self._stop = threading.Event()
@@ -204,27 +207,48 @@ class Demo:
     def _feed(self) -> None:
         """Play the camera, at most a few exposures ahead of the system."""
         sequences: set[str] = set()
+        previous: PlannedExposure | None = None
+        drift_um = move_um = next_s = 0.0
         for exposure in self.simulator.exposures:
             needs_calibs = len(sequences) if exposure.sees_sky else 0
-            self._wait_until(partial(may_expose, self.progress, needs_calibs=needs_calibs))
+            max_open = 1 if self.is_story else MAX_OPEN
+            self._wait_until(partial(may_expose, self.progress, needs_calibs=needs_calibs, max_open=max_open))
             if exposure.image_type.is_calibration and exposure.group_size >= MIN_TO_BUILD:
                 sequences.add(exposure.group_id)
-            for _ in self.simulator.take(exposure):
+            if self.is_story and exposure.sees_sky:
+                self._stop.wait(max(next_s - time.monotonic(), 0.0))
+                next_s = time.monotonic() + STORY_INTERVAL_S
+                if previous is not None and previous.causes.focus_offset_um and not exposure.causes.focus_offset_um:
+                    drift_um += previous.causes.focus_offset_um
+                    move_um += self._move_hexapod(previous)
+            previous = exposure
+            for _ in self.simulator.take(correct_focus(exposure, drift_um=drift_um, move_um=move_um)):
                 if self._stop.is_set():
                     return
                 with self._changed:
                     self.progress.delivered(exposure.exposure_id)
 
+    def _move_hexapod(self, defocused: PlannedExposure) -> float:
+        """Play the observer: return the move that cancels the measured focus offset [µm]."""
+        self._wait_until(lambda: defocused.exposure_id in self._summaries)
+        summary = self._summaries.get(defocused.exposure_id)
+        offset_um = number_of(summary.metrics.get("star_focus_offset_um")) if summary is not None else None
+        if offset_um is None:
+            self.console.print("No focus offset was measured, so the observer cannot correct the focus.", style="cyan")
+            return 0.0
+        move = f"{-offset_um:+.0f}".replace("-", "−")
+        self.console.print(f"{'':21}The observer moves the hexapod by {move} µm.", style="cyan")
+        return -offset_um
+
     def _wait_until(self, condition: Callable[[], bool]) -> None:
         with self._changed:
             self._changed.wait_for(lambda: self._stop.is_set() or condition(), timeout=STALL_S)
 
-    async def _follow(self, board: AsyncBoard, live: Live | None) -> bool:
+    async def _follow(self, board: AsyncBoard, results: ResultsStore, live: Live | None) -> bool:
         """Take in events until every exposure is complete; False if nothing happens for too long."""
         last = "0"
         loop = asyncio.get_running_loop()
         moved_at = loop.time()
-        queued = 0
         while True:
             with contextlib.suppress(StoreError):
                 events = await board.events(last, timeout_s=1.0)
@@ -232,16 +256,12 @@ class Demo:
                     last, moved_at = events[-1].event_id, loop.time()
                 with self._changed:
                     for event in events:
-                        before = self.progress.n_complete
                         self.progress.add_event(event)
-                        if live is None and self.progress.n_complete != before:
-                            self._print_line(event.exposure_id)
+                    self._print_new_verdicts(results)
                     self._changed.notify_all()
-                status = await board.status()
-                queued = sum(queue.current + queue.backlog for queue in status.queues)
-                self._show_preparation(status, is_shown=live is not None)
+                self._show_preparation(await board.status(), is_shown=live is not None)
             if live is not None:
-                live.update(progress_table(self.progress, None, self._url, queued, self._preparing), refresh=True)
+                live.update(progress_table(self.progress, self._preparing), refresh=True)
             if self.progress.n_complete == len(self.progress.exposures) and self.progress.builds_ended:
                 return self.progress.builds_complete
             if self._stop.is_set() or loop.time() - moved_at > STALL_S:
@@ -252,37 +272,55 @@ class Demo:
         if is_shown:
             self._preparing = self._preparing and self.preparation.words(status)
         elif news := self.preparation.news(status):
-            self.console.print(f"workers  {news}")
+            self.console.print(f"Workers: {news}")
 
-    def _wait_for_url(self, *, is_shown: bool) -> None:
-        """Wait until the display listens, and say where."""
+    def _link(self, path: str = "") -> str:
+        """Return the URL of a page. The demo's own token is in the fragment, which browsers do not send."""
+        return f"{self._url}{path}{f'#token={self._token}' if self._token else ''}"
+
+    def _wait_for_url(self) -> None:
+        """Wait until the display listens, and print its URL."""
         self._url = self.supervisor.wait_for_display(self._stop)
-        if self._url and not is_shown:
-            self.console.print(f"display  {self._url}  shows each exposure as it comes")
+        if self._url:
+            self.console.print(f"\nOpen the display: {self._link()}\n", style="bold", soft_wrap=True)
 
-    def _print_line(self, exposure_id: int | None) -> None:
-        exposure = self.progress.exposures.get(exposure_id or 0)
-        if exposure is not None:
-            self.console.print(
-                f"{self.progress.elapsed_s():6.1f} s  {exposure.label:16} complete "
-                f"({self.progress.n_complete} of {len(self.progress.exposures)}; "
-                f"{self.progress.n_finished} detectors done)"
-            )
+    def _print_new_verdicts(self, results: ResultsStore) -> None:
+        for exposure in self.progress.exposures.values():
+            if exposure.is_complete and exposure.exposure_id not in self._summaries:
+                pipeline = min(exposure.batches, key=lambda name: name.startswith(WAVEFRONT))
+                summary = results.latest_summary(self.simulator.camera.name, exposure.exposure_id, pipeline=pipeline)
+                if summary is not None:
+                    self._summaries[exposure.exposure_id] = summary
+                    self.console.print(verdict_lines(summary))
+
+    async def _end_night(self, board: AsyncBoard, results: ResultsStore) -> None:
+        """End the night as an observer does, so that nobody is alerted to the lack of images."""
+        change = NightStateChange(state=NightState.ENDED, by="demo", at=datetime.now(UTC))
+        with contextlib.suppress(StoreError):  # the demo then reports why it is incomplete
+            NightStateStore(results.engine).put(self.simulator.camera.name, change)
+            await board.publish(EventKind.LOG_CHANGED, data=change.to_event())
 
     async def _play(self) -> bool:
         board = AsyncBoard(self.supervisor.redis_url, self.simulator.camera.name)
+        results = open_results(self.settings.results)
+        # The simulated camera waits for the system, so there is no reason to leave CCDs out.
+        control = AsyncControlStore(board.connection, self.simulator.camera, default_book())
+        await control.change({"shedding": {"enabled": False}}, by="demo", door="cli", reason="The camera waits.")
         feeder = threading.Thread(target=self._feed, name="camera", daemon=True)
         feeder.start()
         loop = asyncio.get_running_loop()
         for number in (signal.SIGINT, signal.SIGTERM):
             loop.add_signal_handler(number, self._interrupt)
         is_shown = self.console.is_terminal
-        display = asyncio.create_task(asyncio.to_thread(self._wait_for_url, is_shown=is_shown))
+        display = asyncio.create_task(asyncio.to_thread(self._wait_for_url))
         # A display that does not start ends the demonstration, with the reason.
         display.add_done_callback(lambda done: self._stop.set() if done.exception() else None)
+        progress = Live(console=self.console, auto_refresh=False, transient=True)
         try:
-            with Live(console=self.console, auto_refresh=False) if is_shown else contextlib.nullcontext() as live:
-                return await self._follow(board, live)
+            with progress if is_shown else contextlib.nullcontext() as live:
+                is_whole = await self._follow(board, results, live)
+            await self._end_night(board, results)
+            return is_whole
         finally:
             self._stop.set()
             await display
@@ -290,11 +328,12 @@ class Demo:
                 self._changed.notify_all()
             feeder.join(timeout=30)
             await board.close()
+            results.close()
             for number in (signal.SIGINT, signal.SIGTERM):
                 loop.remove_signal_handler(number)
 
     def run(self, *, leave: bool) -> bool:
-        """Play the night; return whether every exposure reached a complete summary.
+        """Play the night; return whether every exposure is complete and every verdict matches the truth.
 
         Parameters
         ----------
@@ -304,43 +343,60 @@ class Demo:
         try:
             n_detectors = len(self.simulator.exposures[0].detectors)
             self.console.print(
-                f"A night of {self.plan.camera}: {len(self.simulator.exposures)} exposures of {n_detectors} CCDs, written to "
-                f"{self.folder}.\nThe first picture comes when the system has started, in half a minute or so; "
-                "the first time on a machine it compiles its kernels before."
+                f"Simulating {len(self.simulator.exposures)} exposures of {self.simulator.camera.name} "
+                f"({n_detectors} CCD{'' if n_detectors == 1 else 's'}) in {self.folder}.",
+                markup=False,
             )
             self.supervisor.start()
             is_whole = asyncio.run(self._play())
-            self._show_end()
+            verdicts = self._show_end()
+            is_true = self._is_interrupted or self._check_truth(verdicts)
             if not leave and not self._is_interrupted:
-                self.console.print(f"\nThe display stays at {self._url} until Ctrl-C.")
+                report = f"{self._url}night/{self.plan.day_obs}/report"
+                self.console.print(f"\nThe night is over. Its report: {report}", style="bold", soft_wrap=True)
+                self.console.print(f"The display stays at {self._link()} until you press Ctrl-C.", soft_wrap=True)
                 ended = threading.Event()
                 for number in (signal.SIGINT, signal.SIGTERM):
                     signal.signal(number, lambda *_: ended.set())
                 ended.wait()
-            return is_whole
+            return is_whole and is_true
         finally:
             self.simulator.close()
             self.supervisor.stop()
 
-    def _show_end(self) -> None:
+    def _check_truth(self, verdicts: dict[int, Verdict | None]) -> bool:
+        expected = expect_verdicts(self.simulator.exposures, include_clear=self.is_story)
+        mismatches = find_mismatches(expected, verdicts)
+        for mismatch in mismatches:
+            self.console.print(mismatch, style="red")
+        if expected:
+            self.console.print(
+                f"{len(expected) - len(mismatches)} of {len(expected)} verdicts match the simulated truth."
+            )
+        return not mismatches
+
+    def _show_end(self) -> dict[int, Verdict | None]:
+        """Print the results of the night, write its report, and return the verdicts by exposure id."""
         results = open_results(self.settings.results)
         summaries = results.summaries(self.simulator.camera.name, day_obs=self.plan.day_obs, limit=10_000)
+        report = render_report(night_report(self.simulator.camera, results, self.plan.day_obs))
+        (self.folder / "report.html").write_text(report, encoding="utf-8")
         results.close()
         by_exposure = {
             s.exposure: s for s in summaries if not is_build(s.pipeline) and not s.pipeline.startswith(WAVEFRONT)
         }
-        self.console.print(summary_table(self.simulator.exposures, by_exposure))
+        self.console.print()
         sweeps = [s for s in by_exposure.values() if s.metrics.get("best_focus_mm") is not None]
         if sweeps:
             newest = max(sweeps, key=lambda s: s.exposure)
             self.console.print(
-                f"best focus {_number(newest.metrics['best_focus_mm'], 4)} ± "
+                f"Best focus: {_number(newest.metrics['best_focus_mm'], 4)} ± "
                 f"{_number(newest.metrics.get('best_focus_error_mm'), 4)} mm (truth {self.plan.best_focus_mm:.4f} mm)"
             )
         for summary in summaries:
             if summary.pipeline.startswith(WAVEFRONT) and "wavefront_z4_um" in summary.metrics:
                 self.console.print(
-                    f"wavefront of {summary.metrics['wavefront_n_pairs']} pairs of donuts: aberrations "
+                    f"Wavefront of {summary.metrics['wavefront_n_pairs']} pairs of donuts: aberrations "
                     f"{_number(summary.metrics['wavefront_field_fwhm_arcsec'])}″, focus "
                     f"{_number(summary.metrics['wavefront_focus_offset_um'], 1)} ± "
                     f"{_number(summary.metrics['wavefront_focus_offset_error_um'], 1)} µm"
@@ -350,20 +406,34 @@ class Demo:
             for e in self.progress.exposures.values()
             if e.complete_s is not None and e.delivered_s is not None
         ]
-        elapsed = self.progress.elapsed_s()
         self.console.print(
-            f"{self.progress.n_complete} of {len(self.progress.exposures)} exposures complete, "
-            f"{self.progress.n_finished} detectors in {elapsed:.0f} s ({self.progress.n_finished / elapsed:.2f} /s), "
-            f"median {sorted(latencies)[len(latencies) // 2]:.1f} s from last raw to summary"
+            f"{self.progress.n_complete} of {len(self.progress.exposures)} exposures were processed in "
+            f"{self.progress.elapsed_s():.0f} s. The median time from the last raw to the verdict was "
+            f"{sorted(latencies)[len(latencies) // 2]:.1f} s."
             if latencies
-            else "no exposure was completed"
+            else "No exposure was processed."
         )
+        self.console.print(f"A copy of the night report is in {self.folder / 'report.html'}.", markup=False)
+        return {exposure_id: summary.verdict for exposure_id, summary in by_exposure.items()}
 
 
-def run_demo(*, plan_path: Path | None, folder: Path, workers: int, port: int, leave: bool) -> bool:
-    """Run the demonstration; return whether every exposure reached a complete summary."""
-    prepare_folder(folder)
+def write_binned_camera(folder: Path) -> Path:
+    """Write the definition of the story's camera into a folder, and return its path."""
+    path = folder / "cameras" / "LSSTComCam.yaml"
+    path.parent.mkdir(exist_ok=True)
+    path.write_text(BINNED_CAMERA, encoding="utf-8")
+    return path
+
+
+def run_demo(
+    *, plan_path: Path | None, folder: Path, workers: int, port: int, leave: bool, full_size: bool = False
+) -> bool:
+    """Run the demo; return whether every exposure is complete and every verdict matches the truth."""
     plan = load_plan(plan_path or NIGHTS / "demo.yaml")
+    prepare_folder(folder)
+    if plan_path is None and not full_size:
+        plan = plan.model_copy(update={"camera": str(write_binned_camera(folder))})
     # Logs have long lines; a terminal has its own width.
-    console = Console(file=terminal(), width=None if sys.stdout.isatty() else 120)
-    return Demo(plan, folder, n_workers=workers, port=port, console=console).run(leave=leave)
+    console = Console(file=terminal(), width=None if sys.stdout.isatty() else 120, highlight=False)
+    demo = Demo(plan, folder, n_workers=workers, port=port, console=console, is_story=plan_path is None)
+    return demo.run(leave=leave)

@@ -9,17 +9,22 @@ import typer
 
 def demo(
     leave: Annotated[
-        bool, typer.Option("--exit", help="End after the night; status 0 only if every exposure is complete.")
+        bool,
+        typer.Option(
+            "--exit",
+            help="Exit after the night, with status 1 if an exposure is incomplete or a verdict contradicts the truth.",
+        ),
     ] = False,
     plan: Annotated[Path | None, typer.Option(help="Plan of the night, YAML.")] = None,
     folder: Annotated[Path, typer.Option(help="Folder for all files; emptied first.")] = Path("demo-night"),
-    workers: Annotated[int, typer.Option(min=1, help="Workers; one per core by default.")] = os.cpu_count() or 2,
+    workers: Annotated[int, typer.Option(min=1, help="Number of workers.")] = min(os.cpu_count() or 2, 4),
     port: Annotated[int, typer.Option(help="Port of the display; 0 for a free one.")] = 0,
+    full_size: Annotated[bool, typer.Option("--full-size", help="Do not bin the CCDs of the story.")] = False,
 ) -> None:
     """Play a simulated night through the whole system and watch it."""
     # These imports take seconds.
-    print("Starting a simulated night: the camera, and all processes of an installation.", flush=True)
+    print("Starting the simulated camera and all processes of an installation.", flush=True)
     from replay.demo import run_demo
 
-    if not run_demo(plan_path=plan, folder=folder, workers=workers, port=port, leave=leave):
+    if not run_demo(plan_path=plan, folder=folder, workers=workers, port=port, leave=leave, full_size=full_size):
         raise typer.Exit(1)

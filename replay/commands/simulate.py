@@ -13,7 +13,7 @@ from replay.commands.arguments import read_day
 
 def simulate(
     plan: Annotated[
-        Path | None, typer.Argument(help="Plan of the night, YAML; the packaged demo night if nothing is given.")
+        Path | None, typer.Argument(help="Plan of the night, YAML; by default a night with every kind of exposure.")
     ] = None,
     out: Annotated[Path | None, typer.Option(help="Folder for raws/ and truth/.")] = None,
     recording: Annotated[
@@ -50,7 +50,7 @@ def simulate(
     if camera is not None:
         night = _plan_of(camera, exposures, physical_filter, seeing, calibs, day_obs, stars, cadence)
     else:
-        night = load_plan(given or NIGHTS / "demo.yaml")
+        night = load_plan(given or NIGHTS / "every_kind.yaml")
     if seed is not None:
         night = make_plan(night.model_dump() | {"seed": seed})
     if recording is not None:

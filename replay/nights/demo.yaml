@@ -1,22 +1,17 @@
-# The demonstration: a short night of a 9-CCD LSSTComCam at full detector size.
+# The demo's story: a clear sky, a passing cloud, a loss of focus, its correction, and a clear sky again.
+# `rapid demo` bins the nine CCDs 2 x 2 unless it is given --full-size.
 camera: LSSTComCam
-day_obs: 20261120
+day_obs: 20260614
 seed: 2026
-cadence_s: 34
+cadence_s: 60
 stars_per_detector: 400
-best_focus_mm: 0.030
 blocks:
-  # At once something to look at, with what every detector knows of itself; the calibs come next.
-  # Two exposures are enough for a calib.
-  - {kind: science, n: 1, physical_filter: r_03, seeing_arcsec: 0.88, field: FIRST_LIGHT, ra_deg: 52.0}
-  - {kind: bias, n: 2}
-  - {kind: dark, n: 2, exposure_time_s: 30}
-  - {kind: flat, n: 2, physical_filter: r_03, level_e: 20000}
-  - {kind: science, n: 2, physical_filter: r_03, seeing_arcsec: 0.82, field: DEEP_F12}
-  # The donuts' wavefronts take longest. They are computed beside the following exposures.
-  - {kind: donut_pair, physical_filter: r_03, seeing_arcsec: 0.85}
-  - kind: focus_sweep
-    positions_mm: [-0.050, -0.010, 0.030, 0.070, 0.110]
-    physical_filter: r_03
-    seeing_arcsec: 0.85
-  - {kind: science, n: 1, physical_filter: r_03, seeing_arcsec: 0.74, field: DEEP_F12, transparency: 0.9}
+  - {kind: flat, n: 2, physical_filter: r_03, level_e: 30000}
+  # The first exposures of the sky establish the baselines of the telescope.
+  - &clear {kind: science, n: 6, physical_filter: r_03, seeing_arcsec: 0.80, sky_e_s: 20, field: DEEP_F12, ra_deg: 222.0, dec_deg: -36.0}
+  - {<<: *clear, n: 1, transparency: 0.42, causes: {cloud_patchiness: 1.0}}
+  - {<<: *clear, n: 2, transparency: 0.32, causes: {cloud_patchiness: 1.0}}
+  - {<<: *clear, n: 2}
+  - {<<: *clear, n: 2, causes: {focus_offset_um: 130}}
+  # Here the demo moves the hexapod by the offset that it has measured. Any error of that offset remains in the images.
+  - {<<: *clear, n: 3}

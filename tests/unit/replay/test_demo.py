@@ -1,9 +1,13 @@
-"""When the camera of the demonstration takes its next exposure."""
+"""When the demo's camera takes its next exposure, and how its verdicts are checked against the truth."""
 
 import pytest
 
-from replay.demo import MAX_OPEN, may_expose
+from payloads.verdict.models import Cause, CauseKind, Evidence
+from payloads.verdict.verdict import Judgement, Verdict
+from replay.demo import MAX_OPEN, NIGHTS, may_expose
+from replay.demo_truth import CLEAR, CLOUD, DEFOCUS, correct_focus, expect_verdicts, find_mismatches
 from replay.playing.progress import ExposureProgress, NightProgress
+from replay.simulated.plan import load_plan
 
 
 def night(*, n_complete: int, n_open: int, n_built: int = 0, n_building: int = 0) -> NightProgress:
@@ -31,3 +35,39 @@ def night(*, n_complete: int, n_open: int, n_built: int = 0, n_building: int = 0
 )
 def test_the_next_exposure_waits_for(facts, needs_calibs, may):
     assert may_expose(night(**facts), needs_calibs=needs_calibs) is may
+
+
+def bad(kind: CauseKind) -> Verdict:
+    return Verdict(judgement=Judgement.BAD, causes=(Cause(kind=kind, text="", evidence=(Evidence(what="", value=1),)),))
+
+
+def test_every_exposure_of_the_story_is_checked():
+    exposures = load_plan(NIGHTS / "demo.yaml").exposures()
+    expected = expect_verdicts(exposures, include_clear=True)
+    assert list(expected.values()) == [CLEAR] * 6 + [CLOUD] * 3 + [CLEAR] * 2 + [DEFOCUS] * 2 + [CLEAR] * 3
+
+
+def test_a_fault_is_not_expected_to_be_found_without_a_baseline():
+    exposures = load_plan(NIGHTS / "demo.yaml").exposures()
+    assert expect_verdicts(exposures[6:11], include_clear=False) == {}
+
+
+@pytest.mark.parametrize(
+    ("expectation", "verdict", "n_mismatches"),
+    [
+        (CLOUD, bad(CauseKind.PATCHY_CLOUDS), 0),
+        (CLOUD, bad(CauseKind.FOCUS), 1),
+        (DEFOCUS, Verdict(judgement=Judgement.GOOD), 1),
+        (CLEAR, Verdict(judgement=Judgement.GOOD), 0),
+        (CLEAR, bad(CauseKind.CLOUDS), 1),
+        (CLEAR, None, 1),
+    ],
+)
+def test_grade_and_cause_must_match_the_truth(expectation, verdict, n_mismatches):
+    assert len(find_mismatches({2026061400007: expectation}, {2026061400007: verdict})) == n_mismatches
+
+
+def test_the_error_of_a_focus_correction_remains_in_the_image():
+    planned = load_plan(NIGHTS / "demo.yaml").exposures()[-1]
+    taken = correct_focus(planned, drift_um=130.0, move_um=-100.0)
+    assert taken.focus_z_mm - taken.best_focus_mm == pytest.approx(0.030)

@@ -22,8 +22,8 @@ def test_packaged_nights_are_valid(path: Path):
     assert all(later.begin > earlier.begin for earlier, later in itertools.pairwise(exposures))
 
 
-def test_the_demo_night_begins_with_a_picture_of_the_sky_and_has_every_kind():
-    kinds = [e.image_type for e in load_plan(NIGHTS / "demo.yaml").exposures()]
+def test_the_default_night_begins_with_a_picture_of_the_sky_and_has_every_kind():
+    kinds = [e.image_type for e in load_plan(NIGHTS / "every_kind.yaml").exposures()]
     assert kinds[:2] == [ImageType.SCIENCE, ImageType.BIAS]
     assert {ImageType.DARK, ImageType.FLAT, ImageType.SCIENCE, ImageType.FOCUS, ImageType.CWFS} <= set(kinds)
 
