@@ -11,7 +11,7 @@ LOADED := rapid.system.run, rapid.head.role, rapid.gather.role, rapid.gather.plo
           rapid.display.app, astropy.coordinates, astropy.wcs, scipy.optimize, galsim, danish
 
 .DEFAULT_GOAL := help
-.PHONY: image-check help install demo test edges stack-test cluster-test coverage lint bench bench-focal-plane chaos mutants lock clean
+.PHONY: image-check help install demo screenshots test edges stack-test cluster-test coverage lint bench bench-focal-plane chaos mutants lock clean
 
 help: ## Show the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 14
@@ -31,6 +31,9 @@ $(STAMP): requirements-bootstrap.lock requirements-test.lock pyproject.toml
 
 demo: install ## Play a simulated night through the whole system (ARGS=--exit to end by itself)
 	@$(BIN)/rapid demo $(ARGS)
+
+screenshots: install ## Take the screenshots of the README and the manual again
+	@$(BIN)/python docs/images/make.py $(ARGS)
 
 test: install ## Everything: lint, types, architecture, unit, integration, browser
 	@PATH="$(CURDIR)/$(BIN):$$PATH" $(BIN)/python tests/run_all.py $(ARGS)

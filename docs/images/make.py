@@ -1,81 +1,113 @@
-"""Take the manual's pictures of the display's pages, from displays that run.
+"""Take all screenshots of the display for the README and the manual: ``make screenshots``.
 
-    rapid demo --port 8080
-    python docs/images/make.py http://localhost:8080 night focus calibrations requests control cluster
-
-*Now* and *Exposure* show the night that `lsstcam_night.py` prepares:
-
-    python docs/images/make.py http://localhost:8081 now exposure
+The script plays two nights with ``rapid demo``: the demo's story, and a night with calibrations, donuts and a focus
+sweep. This takes about four minutes and 3 GB of temporary disk space.
 """
 
 import argparse
 import re
+import signal
+import subprocess
 import sys
-from datetime import datetime, timedelta
-from functools import partial
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
-from playwright.sync_api import Route
+import httpx
+import yaml
+from playwright.sync_api import Browser
 
 HERE = Path(__file__).parent
 sys.path.insert(0, str(HERE.parents[1]))
 
+from replay.demo import NIGHTS, write_binned_camera  # noqa: E402 - found by the line above
 from tests.support.browser import open_browser  # noqa: E402 - found by the line above
 
-PAGES = {
-    "now": ("/", 1080),
-    "night": ("/night", 720),
-    "exposure": ("/exposure/{newest}", 1400),
-    "focus": ("/focus", 1000),
-    "calibrations": ("/calibrations", 1000),
-    "requests": ("/requests", 720),
-    "control": ("/control", 900),
-    "cluster": ("/cluster", 1000),
-}
-"""By picture, the page and the height of the window [px]."""
-WIDTH_PX = 1600
-AGE_S = 12
-HOLD_CLOCK = """
-delete window.SharedWorker;  // each page then has an event stream of its own
-const listen = EventSource.prototype.addEventListener;
-EventSource.prototype.addEventListener = function (kind, ...rest) {
-  if (kind !== "heartbeat") listen.call(this, kind, ...rest);
-};
-"""
-"""Heartbeats tell the page the server's time, which is not that of the picture."""
-SETTLE_MS = 4000
-"""Until tiles are loaded and numbers have faded in."""
+LAPTOP = (1366, 768)
+SETTLE_MS = 2500
+"""Time in which tiles are loaded and numbers fade in."""
+TIMEOUT_S = 120
 
 
-def answer_as_then(route: Route, *, moment: datetime) -> None:
-    """Answer with the page, its server's time set back."""
-    answer = route.fetch()
-    text = re.sub(r'"server_time":"[^"]*"', f'"server_time":"{moment.isoformat()}"', answer.text())
-    route.fulfill(response=answer, body=text)
+@contextmanager
+def play_night(folder: Path, *options: str) -> Iterator[httpx.Client]:
+    """Play a night to its end, and yield a signed-in client of its display."""
+    command = [sys.executable, "-m", "rapid", "demo", "--folder", str(folder), "--workers", "2", *options]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as demo:  # noqa: S603 - our own command
+        try:
+            for line in demo.stdout or ():
+                print(line, end="")
+                if link := re.search(r"The display stays at (\S+)/#token=(\S+)", line):
+                    headers = {"Authorization": f"Bearer {link[2]}", "X-Rapid-User": "observer"}
+                    with httpx.Client(base_url=link[1], headers=headers, timeout=TIMEOUT_S) as client:
+                        yield client
+                    return
+            sys.exit("The demo ended before its display could be photographed.")
+        finally:
+            demo.send_signal(signal.SIGINT)
+
+
+def take(browser: Browser, client: httpx.Client, path: str, target: Path, size: tuple[int, int] = LAPTOP) -> None:
+    """Save a screenshot of a page, once it has loaded everything."""
+    page = browser.new_page(viewport={"width": size[0], "height": size[1]})
+    page.goto(str(client.base_url.join(path)))
+    page.wait_for_timeout(SETTLE_MS)
+    page.wait_for_function("() => !document.querySelector('[aria-busy=true]')", timeout=1000 * TIMEOUT_S)
+    page.wait_for_timeout(SETTLE_MS)
+    page.screenshot(path=target, timeout=1000 * TIMEOUT_S)
+    page.close()
+
+
+def read_exposures(client: httpx.Client) -> list[dict]:
+    """Return the rows of the night, newest first."""
+    return client.get(f"/api/nights/{client.get('/api/now').json()['day_obs']}").json()["exposures"]
+
+
+def take_story(browser: Browser, folder: Path, into: Path) -> None:
+    """Take the pictures of the observer's pages."""
+    with play_night(folder / "story") as client:
+        rows = read_exposures(client)
+        defocused = next(row["exposure_id"] for row in rows if row["headline"]["cause"] == "focus")
+        cloudy = next(row["exposure_id"] for row in rows if "clouds" in (row["headline"]["cause"] or ""))
+        client.post("/api/log", json={"exposure_id": cloudy, "text": "Cirrus from the west."}).raise_for_status()
+        take(browser, client, f"/?exposure={defocused}", into / "now.png", (1600, 900))
+        take(browser, client, f"/?exposure={cloudy}", into / "now_cloud.png")
+        take(browser, client, "/night", into / "night.png")
+        take(browser, client, f"/exposure/{defocused}#view=0,0,1&split=1&blink=13", into / "exposure.png")
+        take(browser, client, "/handover", into / "handover.png", (1366, 600))
+        take(browser, client, "/control", into / "control.png")
+        take(browser, client, "/cluster", into / "cluster.png")
+
+
+def take_other_pages(browser: Browser, folder: Path, into: Path) -> None:
+    """Take the pictures of the pages that need calibrations, donuts and a focus sweep."""
+    plan = yaml.safe_load((NIGHTS / "every_kind.yaml").read_text(encoding="utf-8"))
+    plan_path = folder / "plan.yaml"
+    plan_path.write_text(yaml.safe_dump(plan | {"camera": str(write_binned_camera(folder))}), encoding="utf-8")
+    with play_night(folder / "every_kind", "--plan", str(plan_path)) as client:
+        sweep = sorted(row["exposure_id"] for row in read_exposures(client) if row["image_type"] == "focus")
+        for request in (
+            {"select": {"exposures": sweep}, "combine": "focus_sweep", "label": "Best focus"},
+            {"select": {"next": {"n": 2}}, "label": "Check the next two exposures"},
+        ):
+            client.post("/api/requests", json=request).raise_for_status()
+        take(browser, client, "/focus", into / "focus.png", (1366, 900))
+        take(browser, client, "/calibrations", into / "calibrations.png", (1366, 900))
+        take(browser, client, "/requests", into / "requests.png", (1366, 600))
 
 
 def main() -> None:
-    """Take the pictures that are asked for."""
+    """Take the pictures of one night or of both."""
+    nights = {"story": take_story, "other": take_other_pages}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("url", help="of a display")
-    parser.add_argument("pictures", nargs="+", choices=PAGES, metavar="picture", help=", ".join(PAGES))
-    parser.add_argument("--into", type=Path, default=HERE, help="folder (docs/images)")
+    parser.add_argument("--only", choices=nights, help="play only this night")
+    parser.add_argument("--into", type=Path, default=HERE, help="folder for the pictures (default: docs/images)")
     options = parser.parse_args()
-    base = options.url.rstrip("/")
     with open_browser() as browser:
-        newest = browser.new_page().request.get(f"{base}/api/now").json()["exposure"]["row"]
-        # A picture is of the moment at which the newest exposure was there, whenever it is taken.
-        moment = datetime.fromisoformat(newest["first_seen"]) + timedelta(seconds=AGE_S)
-        for name in options.pictures:
-            path, height = PAGES[name]
-            page = browser.new_page(viewport={"width": WIDTH_PX, "height": height})
-            page.add_init_script(HOLD_CLOCK)
-            page.clock.set_fixed_time(moment)
-            page.route(re.compile(f"^{re.escape(base)}/[^/]*$"), partial(answer_as_then, moment=moment))
-            page.goto(base + path.format(newest=newest["exposure_id"]))
-            page.wait_for_timeout(SETTLE_MS)
-            page.screenshot(path=options.into / f"{name}.png", timeout=120_000)
-            page.close()
+        for name in [options.only] if options.only else nights:
+            with tempfile.TemporaryDirectory() as folder:
+                nights[name](browser, Path(folder), options.into)
 
 
 if __name__ == "__main__":
