@@ -8,8 +8,7 @@ from typing import Any
 from payloads.measured import number_of
 from payloads.night.exposures import NightExposure, begin_utc, filter_of, seconds_of
 from payloads.night.models import Count, Series, SeriesPoint, Spread
-from payloads.night.totals import Night
-from rapid.definitions.exposure.models import ImageType
+from payloads.night.totals import OUT_OF_FOCUS, Night
 from rapid.definitions.metrics import MetricFacts, metric_catalogue, summary_name, symbol_of
 
 
@@ -91,7 +90,7 @@ def _series(night: Night[NightExposure], name: str, facts: MetricFacts) -> Serie
     points = [
         _point(summary, at, value)
         for summary, value in night.course_of(name)
-        if summary.is_sky and summary.image_type != ImageType.CWFS.value and (at := begin_utc(summary)) is not None
+        if summary.is_sky and summary.image_type not in OUT_OF_FOCUS and (at := begin_utc(summary)) is not None
     ]
     return Series(**_names(name, facts), points=points)
 

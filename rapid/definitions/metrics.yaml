@@ -68,8 +68,8 @@ metrics:
     column: true
     range: [0.5, 2.0]
     map: fwhm_map
-    tile: {id: seeing, title: Star width, needs: stars}
-    report: {title: Width of stars (FWHM), plot: Image-quality/seeing, is_plotted: true}
+    tile: {id: seeing, title: FWHM, needs: stars}
+    report: {title: FWHM, plot: Image-quality/seeing, is_plotted: true}
     rubintv:
       image_quality: {name: PSF FWHM, image_types: [science, acq, engtest, focus]}
       auxtel: {name: PSF-FWHM}
@@ -80,7 +80,7 @@ metrics:
     description: "What the full width at half maximum would be at zenith and 500 nm."
     range: [0.5, 2.0]
     tile: {id: seeing, title: zenith, is_note: true}
-    report: {title: "Width of stars at zenith, 500 nm"}
+    report: {title: "FWHM at zenith, 500 nm"}
     consdb: {detector: seeing_zenith_500nm, visit: seeing_zenith_500nm}
   psf_e:
     title: Ellipticity
@@ -92,9 +92,9 @@ metrics:
     tile: {id: ellipticity, needs: stars}
     report: {plot: Image-quality/ellipticity, is_plotted: true}
     rubintv: {image_quality: {name: PSF e, digits: 3}}
-  psf_e_scatter: {decimals: 3, tile: {id: ellipticity, title: spread, is_note: true}}
+  psf_e_scatter: {decimals: 3, tile: {id: ellipticity, title: scatter, is_note: true}}
   defocus_residual_um:
-    title: Defocus against command
+    title: Residual defocus
     decimals: 0
     around: 0
     description: "Distance from focus, from donuts, less what was commanded."
@@ -132,8 +132,9 @@ metrics:
     title: Transparency
     decimals: 2
     description: "Part of the light that comes through, of what the nominal zero point promises; without a catalogue, of the clearest earlier exposure of the field."
+    column: true
     range: [0.5, 1.1]
-    tile: {id: transparency, needs: a reference catalogue of stars}
+    tile: {id: transparency, needs: a catalogue or an earlier exposure}
     report: {plot: Sky/transparency, is_plotted: true, better: larger}
     rubintv: {image_quality: {name: Transparency, digits: 3, band: {ok_above: 0.8, bad_below: 0.5}}}
   zero_point_mag:
@@ -177,14 +178,14 @@ metrics:
     tile: {id: sky, is_note: true}
     report: {better: larger}
   moon_separation_deg:
-    title: Distance of the moon
+    title: Moon separation
     decimals: 0
     description: "Angle from the field to the moon."
     of_exposure: true
     tile: {id: sky, title: moon, is_note: true}
-  moon_illuminated_fraction: {title: Moon's lit part, decimals: 2, of_exposure: true, description: "Part of the moon's disc that is lit."}
-  moon_altitude_deg: {title: Height of the moon, decimals: 0, of_exposure: true, description: "Angle of the moon above the horizon."}
-  sun_altitude_deg: {title: Height of the sun, decimals: 0, of_exposure: true, description: "Angle of the sun above the horizon; below -18 it is night."}
+  moon_illuminated_fraction: {title: Moon illumination, decimals: 2, of_exposure: true, description: "Part of the moon's disc that is lit."}
+  moon_altitude_deg: {title: Moon altitude, decimals: 0, of_exposure: true, description: "Angle of the moon above the horizon."}
+  sun_altitude_deg: {title: Sun altitude, decimals: 0, of_exposure: true, description: "Angle of the sun above the horizon; below -18 it is night."}
   n_stars: {title: Stars, description: "Stars found."}
   n_stars_median: {title: "Stars, a CCD"}
   n_stars_total: {title: Stars, column: true, rubintv: {image_quality: {name: Stars, digits: 6}}}
@@ -202,13 +203,13 @@ metrics:
     rubintv: {wavefront: {name: Donut diameter (px)}}
   psf_e1: {title: e1, unit: "", decimals: 3, around: 0, range: [-0.1, 0.1], description: "Ellipticity of the stars along the axes."}
   psf_e2: {title: e2, unit: "", decimals: 3, around: 0, range: [-0.1, 0.1], description: "Ellipticity of the stars along the diagonals."}
-  psf_fwhm_direct_arcsec: {title: FWHM at half maximum, decimals: 2, description: "Full width at half maximum, from the profile itself."}
+  psf_fwhm_direct_arcsec: {title: FWHM (profile), decimals: 2, description: "Full width at half maximum, from the profile itself."}
   psf_fwhm_scatter_arcsec: {title: FWHM scatter, decimals: 3, description: "Scatter of the stars' widths within a detector."}
-  n_saturated_px: {title: Saturated pixels, description: "Pixels at full well or at the converter's end."}
+  n_saturated_px: {title: Saturated pixels in the measured image, description: "Pixels at full well or at the converter's end."}
 
   # Bias, dark and flat
   mean_e: {title: Level, decimals: 1, column: true, tile: {id: level, page: calibration}, rubintv: {calibration: {name: Level (e), digits: 6}}, description: "Mean of the pixels, without bad ones and cosmic rays; of a detector the median amp."}
-  mean_e_scatter: {tile: {id: level, page: calibration, title: spread, is_note: true}}
+  mean_e_scatter: {tile: {id: level, page: calibration, title: scatter, is_note: true}}
   stdev_e: {title: Pixel scatter, decimals: 2, tile: {id: scatter, page: calibration}, description: "Robust scatter of the pixels; of a detector the median amp."}
   read_noise_median_electron: {title: Read noise, decimals: 2, column: true, tile: {id: read_noise, page: calibration}, report: {plot: Camera/read_noise}, rubintv: {calibration: {name: Read noise (e)}}, description: "Scatter of the overscan, the median of a detector's amps."}
   read_noise_max_electron: {title: "Read noise, worst amp", decimals: 2, tile: {id: read_noise, page: calibration, title: worst amp, is_note: true}, description: "Scatter of the overscan of a detector's noisiest amp."}
@@ -225,7 +226,7 @@ metrics:
   noise_over_nominal: {title: Noise over nominal, decimals: 2, around: 1, description: "Scatter of a bias over the read noise that the camera's definition has."}
   noise_over_nominal_min: {title: "Noise over nominal, quietest amp", decimals: 2, around: 1, description: "Scatter of a bias over the nominal read noise, of the quietest amp."}
   noise_over_nominal_max: {title: "Noise over nominal, noisiest amp", decimals: 2, around: 1, description: "Scatter of a bias over the nominal read noise, of the noisiest amp."}
-  hot_px_fraction: {title: Hot pixels of all, decimals: 5, description: "Hot pixels as a part of those that were looked at."}
+  hot_px_fraction: {title: Hot pixel fraction, decimals: 5, description: "Hot pixels as a part of those that were looked at."}
   flat_level_e: {title: Flat level, decimals: 0, description: "Mean level of a flat, of the median amp."}
   flat_amp_scatter: {title: "Flat, amp to amp", decimals: 4, description: "Scatter of the amps' levels in a flat, as a part of their mean."}
   flat_noise_over_expected: {title: Flat noise over expected, decimals: 2, around: 1, description: "Noise of a flat over that of its light and the read-out."}
@@ -259,10 +260,10 @@ metrics:
   image_stdev_*: {title: Image scatter, decimals: 2, description: "Scatter of all pixels."}
   image_max_*: {title: Image maximum, decimals: 0, description: "Largest pixel."}
   n_suspect: {title: Suspect pixels, description: "Pixels above the level to which an amp is linear."}
-  n_bad_px: {title: Bad pixels, description: "Pixels that the calibs or the camera's definition call bad."}
+  n_bad_px: {title: Masked pixels in the measured image, description: "Pixels that the calibs or the camera's definition call bad."}
   n_calibs: {title: Calibs used, description: "Calibs that were applied."}
   measured_fraction: {title: Rows measured, decimals: 2, description: "Fraction of the rows that was measured, if not all. Counts are estimates for the whole CCD."}
-  all_rows_note: {title: Why all rows, description: "Why a part of the rows was not enough."}
+  all_rows_note: {title: Reason for all rows, description: "Why a part of the rows was not enough."}
   n_excluded_amps: {title: Amps excluded, description: "Amps that were switched off."}
   n_cosmic_rays: {title: Cosmic rays, description: "Cosmic rays found."}
   n_cosmic_ray_px: {title: Cosmic-ray pixels, description: "Pixels hit by cosmic rays."}
@@ -275,7 +276,7 @@ metrics:
   n_sources: {title: Sources, description: "Sources found."}
   n_psf_stars: {title: PSF stars, consdb: {detector: n_psf_star, visit: n_psf_star, visit_total: n_psf_star}, description: "Stars that the PSF was measured on."}
   source_length_arcsec: {title: Length of sources, decimals: 1, description: "Length of the bright sources; that of the trails if the telescope does not track."}
-  source_axis_ratio: {title: Length to width of sources, decimals: 1, description: "Length of the bright sources relative to their width."}
+  source_axis_ratio: {title: Axis ratio of sources, decimals: 1, description: "Length of the bright sources relative to their width."}
   double_part: {title: Doubles, decimals: 2, description: "Fraction of the bright sources with a companion at the same distance and direction; 0 if chance explains it."}
   double_distance_arcsec: {title: Distance of doubles, decimals: 1, description: "Distance of that companion."}
   psf_hfr_px: {title: Half-flux radius in pixels, decimals: 2, description: "Radius of the circle that contains half of a star's flux."}
@@ -306,7 +307,7 @@ metrics:
   sky_gradient_e: {title: Sky gradient, decimals: 1, description: "Change of the sky's level across the detector."}
   ee*_radius_arcsec: {title: "Radius of *% of the light", decimals: 2, description: "Radius that holds so much of a star's light."}
   ee80_radius_scatter_arcsec: {title: "Radius of 80% of the light, scatter", decimals: 3, description: "Scatter of that radius over the stars."}
-  n_ee_stars: {title: Stars with a light curve of growth, description: "Stars that encircled energy was measured on."}
+  n_ee_stars: {title: Stars with a curve of growth, description: "Stars that encircled energy was measured on."}
   aperture_loss_mag: {title: Aperture loss, description: "Light of a star outside the aperture."}
   n_zero_point_stars: {title: Zero point stars, description: "Catalogue stars that the zero point is made of."}
   n_astrometry_stars: {title: Astrometry stars, description: "Catalogue stars that the astrometry is made of."}
@@ -480,7 +481,7 @@ metrics:
   n_hot: {title: Hot defects, description: "Defective pixels that are hot."}
   n_cold: {title: Cold defects, description: "Defective pixels that are cold."}
   n_bad_columns: {title: Bad columns, description: "Columns that are defective as a whole."}
-  defect_fraction: {title: Defects of all, decimals: 5, description: "Defective pixels as a part of all."}
+  defect_fraction: {title: Defect fraction, decimals: 5, description: "Defective pixels as a part of all."}
   unmasked_outlier_fraction: {title: Nearly defects, decimals: 5, description: "Pixels that are odd and were not called defects, as a part of all."}
 
   # PipelineTasks

@@ -60,10 +60,13 @@ from rapid.display.campaigns.compare import RunComparer
 from rapid.display.campaigns.routes import CampaignRoutes, campaign_routes
 from rapid.display.cluster.routes import cluster_routes
 from rapid.display.drawing import drawing_routes
+from rapid.display.evidence.routes import evidence_routes
 from rapid.display.exclusions import exclusion_routes
 from rapid.display.files import products_routes
 from rapid.display.focus.routes import focus_routes
+from rapid.display.handover import handover_routes
 from rapid.display.hub import Hub
+from rapid.display.images.detector_routes import detector_routes
 from rapid.display.images.image_cache import ImageCache
 from rapid.display.images.pictures import Pictures
 from rapid.display.images.place_routes import place_routes
@@ -252,6 +255,8 @@ def create_app(
     app.include_router(api_routes(settings, archive, reader, hub, nightlog))
     app.include_router(image_routes(pictures))
     app.include_router(viewer_routes(pictures, witness))
+    app.include_router(detector_routes(pictures))
+    app.include_router(evidence_routes(pictures, reader, results))
     app.include_router(place_routes(access, pictures, reader))
     app.include_router(products_routes(products))
     app.include_router(camera_routes(served))
@@ -297,6 +302,7 @@ def create_app(
     app.include_router(
         report_routes(reader, results, products, settings.run), dependencies=[Depends(reading_addresses(archive))]
     )
+    app.include_router(handover_routes(settings, archive, reader, results, control))
     app.include_router(cluster_routes(access, OperationsStore(results.engine), reader, hub))
     app.include_router(watch_page_routes(settings, archive))
     app.include_router(exclusion_routes(access, ExclusionStore(results.engine), reader))

@@ -7,6 +7,8 @@ from datetime import UTC, datetime
 from typing import Any
 
 from payloads.night.rollup import NightRollup
+from payloads.night.totals import cause_in_words
+from payloads.verdict.models import CauseKind
 from payloads.verdict.verdict import Judgement
 from rapid.base.runtime.recent import Recent
 from rapid.board.dispatch.models import BatchKey
@@ -37,6 +39,7 @@ from rapid.display.shared_answers import SharedAnswers
 from rapid.display.summaries import summaries_of_night
 from rapid.display.timeline import Timeline, make_timeline
 from rapid.display.tracks import UNREADABLE
+from rapid.display.twilight import find_sun_crossings
 from rapid.errors import NotFoundError, StoreError
 from rapid.stores.nightlog.rollup import roll_up
 from rapid.stores.products.naming import night_key
@@ -104,6 +107,7 @@ class Archive:
             is_live=is_live,
             previous=max((other for other in known if other < day_obs), default=None),
             next=min((other for other in known if other > day_obs), default=None),
+            twilight=list(find_sun_crossings(day_obs, self.camera.latitude_deg, self.camera.longitude_deg)),
             exposures=await _rows_of(live) if is_live else await self._past_rows(day_obs),
         )
 
@@ -372,5 +376,6 @@ def camera_view(camera: Camera, settings: DisplaySettings) -> CameraView:
         units=unit_endings(),
         columns=first_columns(),
         tiles=tiles_with(settings.tolerances),
+        cause_titles={kind.value: cause_in_words(kind.value) for kind in CauseKind},
         image_viewer=settings.image_viewer,
     )

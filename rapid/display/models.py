@@ -10,7 +10,7 @@ from typing import Any
 
 from pydantic import Field
 
-from payloads.verdict.verdict import Verdict
+from payloads.verdict.verdict import Judgement, Verdict
 from rapid.display.headline import Headline, Mark
 from rapid.documents import Document
 from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary, QuarantineRecord, Scalar
@@ -51,6 +51,15 @@ class MissingDetector(Document):
     reason: str | None = None
 
 
+class CheckedValue(Document):
+    """A value that a verdict compared with a limit. All three numbers have the same unit."""
+
+    value: float | None
+    limit: float
+    baseline: float | None = Field(description="The usual value; null if it is unknown.")
+    judgement: Judgement
+
+
 class ExposureRow(Document):
     """One exposure in the night's table."""
 
@@ -72,6 +81,7 @@ class ExposureRow(Document):
     airmass: float | None = None
     azimuth_deg: float | None = None
     elevation_deg: float | None = None
+    focus_z_mm: float | None = Field(default=None, description="Focus position in the header [mm].")
     zenith_deg: float | None = Field(
         default=None, description="Direction of the zenith in the focal plane, clockwise from +y; null if unknown."
     )
@@ -79,6 +89,7 @@ class ExposureRow(Document):
         default=Headline(mark=Mark.NOT_JUDGED, word="Not judged"),
         description="Its headline: the verdict, or the reason for its absence.",
     )
+    checks: dict[str, CheckedValue] = Field(default_factory=dict, description="Checks of the verdict, by requirement.")
     state: ExposureState
     pipeline: str = Field(description="Pipeline of the numbers.")
     pipelines: list[str] = Field(description="All requested pipelines.")
@@ -88,6 +99,7 @@ class ExposureRow(Document):
     n_expected: int
     n_excluded: int = 0
     n_later: int = Field(default=0, description="Detectors left for later: outside the pattern, or at high load.")
+    pattern: str | None = Field(default=None, description="CCD pattern under which it was processed.")
     rows_note: str = Field(default="", description="How much was measured and why, if not all rows of the CCDs were.")
     missing: list[MissingDetector] = Field(default_factory=list, description="Without a result after the gather.")
     not_read_out: list[str] = Field(default_factory=list, description="CCDs that were not read out; not expected.")
@@ -175,6 +187,14 @@ class NightCount(Document):
     n_exposures: int
 
 
+class SunCrossing(Document):
+    """The times at which the sun crosses an altitude, UTC."""
+
+    altitude_deg: float
+    dusk: datetime
+    dawn: datetime
+
+
 class NightView(Document):
     """A night's exposures, newest first."""
 
@@ -183,6 +203,7 @@ class NightView(Document):
     is_live: bool = Field(description="Whether this is the running night.")
     previous: int | None = None
     next: int | None = None
+    twilight: list[SunCrossing] = Field(default_factory=list, description="Empty if the site is unknown.")
     exposures: list[ExposureRow]
 
 
@@ -327,6 +348,7 @@ class CameraView(Document):
     units: dict[str, str] = Field(default_factory=dict, description="Units of unlisted numbers, by the end of a name.")
     columns: list[str] = Field(default_factory=list, description="Default columns of a night's table.")
     tiles: dict[str, list[TileView]] = Field(description="Tiles for the sky and for calibrations.")
+    cause_titles: dict[str, str] = Field(default_factory=dict, description="Titles of the kinds of causes.")
     image_viewer: str = Field(
         default="", description="Address of an exposure in the site's image viewer; see the settings."
     )

@@ -45,6 +45,8 @@ _ENVIRONMENT = Environment(
     trim_blocks=True,
     lstrip_blocks=True,
 )
+_NEW_PAGE_SCRIPTS = FilePath(__file__).parent / "static" / "js" / "pages"
+_ENVIRONMENT.globals["page_scripts"] = frozenset(path.stem for path in _NEW_PAGE_SCRIPTS.glob("*.js"))
 _ENVIRONMENT.globals["leap_seconds"] = lambda: leap_seconds(datetime.now(UTC))
 
 
@@ -107,7 +109,12 @@ def wants_page(request: Request) -> bool:
 def render_page(template: str, settings: DisplaySettings, *, status: int = 200, **data: Any) -> HTMLResponse:
     """Render a template as a page that caches must not keep."""
     text = _ENVIRONMENT.get_template(template).render(
-        title=settings.title, base=settings.base_path, now_address=settings.now_address, address=page_address(), **data
+        title=settings.title,
+        base=settings.base_path,
+        now_address=settings.now_address,
+        address=page_address(),
+        has_other_cameras=settings.has_other_cameras,
+        **data,
     )
     return HTMLResponse(text, status_code=status, headers={"Cache-Control": "no-store"})
 
@@ -119,7 +126,8 @@ def error_page(settings: DisplaySettings, *, status: int, message: str) -> Respo
     )
 
 
-def _router(archive: Archive) -> APIRouter:
+def page_router(archive: Archive) -> APIRouter:
+    """Return an empty router for pages, which checks the parameters of their addresses."""
     return APIRouter(
         include_in_schema=False, default_response_class=HTMLResponse, dependencies=[Depends(reading_addresses(archive))]
     )
@@ -154,7 +162,7 @@ def _pipelines() -> list[str]:
     return [name for name in book.names if (pipeline := book.get(name)) and pipeline.builds is None]
 
 
-class _Pages:
+class Pages:
     """Renders pages with the data that all of them need."""
 
     def __init__(self, settings: DisplaySettings, archive: Archive) -> None:
@@ -192,6 +200,7 @@ class _Pages:
             camera=self._archive.camera.name,
             day_obs=day_obs,
             day=shown_day(day_obs),
+            is_single_ccd=len(self._archive.camera.detectors) == 1,
             boot=boot_data(
                 camera=self._archive.camera_view,
                 day_obs=day_obs,
@@ -206,8 +215,8 @@ class _Pages:
 
 def page_routes(settings: DisplaySettings, archive: Archive) -> APIRouter:
     """Return the pages' routes."""
-    router = _router(archive)
-    page = _Pages(settings, archive)
+    router = page_router(archive)
+    page = Pages(settings, archive)
 
     n_guesses = len(guesses_of(settings.camera)[1])
 
@@ -240,11 +249,16 @@ def page_routes(settings: DisplaySettings, archive: Archive) -> APIRouter:
             return redirect
         nights = await archive.nights()
         if not nights:
-            message = "There is no night yet, because there are no exposures."
+            message = "No exposure has arrived yet. The table of the night appears with the first one."
             return render_page(
                 "error.html", settings, message=message, camera=archive.camera.name, page="night", day_obs=None
             )
         return RedirectResponse(f"{settings.base_path}/night/{nights[0].day_obs}{_query_of(request)}", status_code=307)
+
+    @router.get("/report")
+    async def newest_report() -> Response:
+        day_obs = archive.now().day_obs or archive.camera.day_obs_at(datetime.now(UTC))
+        return RedirectResponse(f"{settings.base_path}/night/{day_obs}/report", status_code=307)
 
     @router.get("/night/{day_obs}")
     async def night(day: AskedDay) -> Response:
@@ -283,8 +297,8 @@ def page_routes(settings: DisplaySettings, archive: Archive) -> APIRouter:
 
 def watch_page_routes(settings: DisplaySettings, archive: Archive) -> APIRouter:
     """Return the routes of the other pages: focus, calibrations, cluster, campaigns, night log."""
-    router = _router(archive)
-    page = _Pages(settings, archive)
+    router = page_router(archive)
+    page = Pages(settings, archive)
     camera_file, guesses = guesses_of(settings.camera)
     key = archive.camera.headers.focus
     focuser = key and {"unit": key.unit_name, "mm": key.unit_mm}
@@ -334,8 +348,8 @@ def alert_page_routes(
     settings: DisplaySettings, archive: Archive, read: Callable[[int], Awaitable[Alert]]
 ) -> APIRouter:
     """Return the routes of the lists of alerts, and of their reports."""
-    router = _router(archive)
-    page = _Pages(settings, archive)
+    router = page_router(archive)
+    page = Pages(settings, archive)
 
     @router.get("/alerts")
     async def alerts() -> Response:

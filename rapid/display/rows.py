@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from payloads.focal_plane.sky_angles import zenith_of
+from payloads.measured import number_of
 from payloads.verdict.models import CauseKind
 from payloads.verdict.verdict import Require
 from rapid.board.dispatch.replies import WAITS
@@ -23,7 +24,7 @@ from rapid.display.headline import (
     missing_sentences,
     not_read_out,
 )
-from rapid.display.models import ExposureRow, ExposureState, MissingDetector
+from rapid.display.models import CheckedValue, ExposureRow, ExposureState, MissingDetector
 from rapid.display.tracks import Batch, Track
 from rapid.stores.results.models import DetectorState, ExposureSummary, Scalar
 
@@ -94,7 +95,9 @@ def make_row(
         azimuth_deg=facts.azimuth_deg,
         elevation_deg=facts.elevation_deg,
         zenith_deg=zenith_of(info, camera) if camera is not None else None,
+        focus_z_mm=number_of(info.get("focus_z_mm")),
         headline=headline,
+        checks=_checked_values(summary),
         state=state,
         pipeline=main.pipeline,
         pipelines=sorted(track.batches),
@@ -104,6 +107,7 @@ def make_row(
         n_expected=n_expected,
         n_excluded=n_excluded,
         n_later=states.count(DetectorState.SUPERSEDED),
+        pattern=main.control.get("pattern"),
         rows_note=rows_in_words(summary_metrics.get("measured_fraction"), main.control),
         not_read_out=unread,
         missing=missing,
@@ -117,6 +121,16 @@ def make_row(
         first_seen=track.first_seen,
         updated=track.updated,
     )
+
+
+def _checked_values(summary: ExposureSummary | None) -> dict[str, CheckedValue]:
+    checks = summary.verdict.checks if summary is not None and summary.verdict is not None else ()
+    return {
+        check.requirement: CheckedValue(
+            value=check.value, limit=check.limit, baseline=check.baseline, judgement=check.judgement
+        )
+        for check in checks
+    }
 
 
 def _took_s(track: Track) -> float | None:

@@ -216,6 +216,12 @@ class DisplaySettings(DisplayOptions):
     requirements: Path | None = Field(default=None, description="A site's own requirements on exposures (YAML).")
 
     @property
+    def has_other_cameras(self) -> bool:
+        """Whether the site has further cameras. Those of a common display are served below their names."""
+        is_further_camera = self.base_path.endswith(f"/{self.camera}")
+        return is_further_camera or bool(self.other_displays) or any(name != self.camera for name in self.cameras)
+
+    @property
     def now_address(self) -> str:
         """Address of *Now*. On a display of several cameras, the first page shows all of them."""
         has_others = any(name != self.camera for name in self.cameras)

@@ -29,6 +29,7 @@ PAGES = {
     "cluster": "/cluster",
     "cameras": "/cameras",
     "log": f"/log/{DAY_OBS}",
+    "handover": f"/handover/{DAY_OBS}",
     "requests": "/requests",
     "campaigns": "/campaigns",
     "control": "/control",

@@ -44,7 +44,7 @@ def test_an_alert_comes_to_every_page_and_is_seen_by_name(open_page, stage: Stag
     page.get_by_role("button", name="Seen").click()
     page.locator("#token-name").fill("Ann")
     page.locator("#token").fill(TOKEN)
-    page.get_by_role("button", name="Go on").click()
+    page.get_by_role("button", name="Continue").click()
     expect(bar).to_contain_text("seen by Ann")
     bar.get_by_role("link", name="Report").click()
     expect(page.locator("#sentence")).to_contain_text("3 exposures in a row are not good")

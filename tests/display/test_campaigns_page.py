@@ -223,8 +223,8 @@ def open_campaigns(open_page, url) -> Callable[..., Page]:
             page.locator("#enter-token").click()
             page.locator("#token-name").fill("ann")
             page.locator("#token").fill(token)
-            page.get_by_role("button", name="Go on").click()
-            expect(page.locator("#who")).to_contain_text("changes as ann")
+            page.get_by_role("button", name="Continue").click()
+            expect(page.locator("#who")).to_contain_text("signed in as ann")
         return page
 
     return make

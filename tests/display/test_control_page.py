@@ -49,7 +49,7 @@ def give_token(page, token=TOKEN):
     page.locator("#enter-token").click()
     page.locator("#token-name").fill("ann")
     page.locator("#token").fill(token)
-    page.get_by_role("button", name="Go on").click()
+    page.get_by_role("button", name="Continue").click()
 
 
 def plane_says(page, text: str) -> None:
@@ -96,12 +96,13 @@ def test_the_page_shows_what_is_in_force_and_who_made_it_so(open_control, contro
 
 def test_a_change_is_previewed_applied_with_the_token_and_read_back(open_control, control):
     page = open_control()
-    expect(page.locator("#who")).to_contain_text("changes as ann (token)")
+    expect(page.locator("#who")).to_contain_text("signed in as ann (token)")
     page.locator("#f-pattern").fill("ccd_checkerboard")
     plane_says(page, "5 selected|4 selected")
     page.locator("#phases button").nth(1).click()
-    expect(page.locator("#plane-note")).to_contain_text("of 9 science detectors")
+    expect(page.locator("#plane-note")).to_contain_text("of 9 science CCDs")
     field(page, "worker_mode").locator("label", has_text="preempting").click()
+    page.get_by_text("Pipelines by image type").click()
     field(page, "pipelines.science").locator("select").select_option("donut")
     page.locator("summary", has_text="Timeouts").click()
     field(page, "timeouts.gather_s").locator("input").fill("8")
@@ -127,15 +128,15 @@ def test_the_token_is_asked_for_when_it_is_needed_and_kept_for_the_tab(open_cont
     page.locator("#f-pattern").fill("minimal")
     page.locator("#apply").click()
     page.locator("#token").fill("a-wrong-token-it-is")
-    page.get_by_role("button", name="Go on").click()
+    page.get_by_role("button", name="Continue").click()
     expect(page.locator("#token-error")).to_have_text("wrong token")
     page.locator("#token").fill(TOKEN)
-    page.get_by_role("button", name="Go on").click()
+    page.get_by_role("button", name="Continue").click()
     expect(page.locator("#form-note")).to_contain_text("In force")
     assert control.read().state.pattern == "minimal"
     page.reload()
-    expect(page.locator("#who")).to_contain_text("changes as token")
-    page.get_by_role("button", name="Forget").click()
+    expect(page.locator("#who")).to_contain_text("signed in as token")
+    page.get_by_role("button", name="Sign out").click()
     expect(page.locator("#who")).to_contain_text("read only")
 
 
@@ -303,17 +304,17 @@ def test_a_detector_is_switched_off_by_a_click_with_a_reason_and_on_again(open_c
     (made,) = exclusions.history(stage.camera.name)
     assert (made.name, made.author) == ("R22_S11", "ann (token)")
     page.set_viewport_size({"width": 1200, "height": 800})
-    button = row.get_by_role("button", name="Switch on")
+    button = row.get_by_role("button", name="Include")
     expect(button).to_be_visible()
     assert page.evaluate(  # in one step, because the table may be drawn again at any time
         """() => {
-          const one = [...document.querySelectorAll("#off button")].find((each) => each.textContent.includes("Switch on"));
+          const one = [...document.querySelectorAll("#off button")].find((each) => each.textContent.includes("Include"));
           return one.getBoundingClientRect().right <= one.closest(".panel").getBoundingClientRect().right;
         }"""
     ), "the button is cut off"
     button.click()
     page.locator("#end-reason").fill("board replaced")
-    page.get_by_role("dialog").get_by_role("button", name="Switch on").click()
+    page.get_by_role("dialog").get_by_role("button", name="Include").click()
     plane_says(page, "0 excluded")
     (ended,) = exclusions.history(stage.camera.name)
     assert (ended.ended_by, ended.end_reason) == ("ann (token)", "board replaced")
@@ -360,7 +361,7 @@ def test_several_detectors_or_one_amp_are_switched_off(open_control, exclusions,
     expect(page.locator("#off tbody tr")).to_have_count(3)
     assert {one.name for one in exclusions.history(stage.camera.name)} == {"R22_S00", "R22_S01", "R22_S22/C05"}
     centre(page, stage, "R22_S22")
-    expect(page.locator(".tip")).to_contain_text("amp C05 excluded: dead (ann (token))")
+    expect(page.locator(".tip")).to_contain_text("amplifier C05 excluded: dead (ann (token))")
 
 
 def test_what_another_switches_off_shows_without_reload(open_control, url):

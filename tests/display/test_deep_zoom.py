@@ -201,7 +201,7 @@ def test_plots_appear_on_an_open_page(exposure, address, open_page, summary):
     assert sorted(rows["detector"]) == sorted(exposure.raws)
     assert rows["psf_fwhm_arcsec"].unit == "arcsec"
     plot = page.locator("#whiskers")
-    expect(page.locator("#psf-note")).to_contain_text("shape of the stars")
+    expect(page.locator("#psf-note")).to_contain_text("PSF ellipticity")
     page.locator("#frames button[data-frame=altaz]").click()
     expect(page.locator("#frames button[data-frame=altaz]")).to_have_attribute("aria-pressed", "true")
     assert "alt-az" in plot.get_attribute("aria-label")

@@ -39,7 +39,7 @@ def test_an_exposure_with_excluded_detectors_is_complete_everywhere(open_page, s
     pipeline = now.locator("#pipeline")
     expect(pipeline).to_contain_text("8/8")
     expect(pipeline).to_contain_text("processed")
-    expect(pipeline).to_contain_text("1 detector and 1 amp excluded")
+    expect(pipeline).to_contain_text("1 CCD and 1 amplifier excluded")
     name = pipeline.locator(".missing a", has_text="R22_S22")
     expect(name).to_have_attribute("title", f"excluded: {WHY}")
     expect(name).to_have_attribute("data-state", "excluded")
@@ -47,10 +47,10 @@ def test_an_exposure_with_excluded_detectors_is_complete_everywhere(open_page, s
     expect(now.locator("#plane")).to_have_attribute("aria-label", re.compile("1 excluded"))
 
     night = open_page(f"{url}/night/{DAY_OBS}")
-    expect(night.locator("#table tbody tr").first).to_contain_text("processed, 1 detector and 1 amp excluded")
+    expect(night.locator("#table tbody tr").first).to_contain_text("processed, 1 CCD and 1 amplifier excluded")
 
     page = open_page(f"{url}/exposure/{EXPOSURE}")
-    expect(page.locator("#counts")).to_contain_text("processed, 1 detector and 1 amp excluded")
+    expect(page.locator("#counts")).to_contain_text("processed, 1 CCD and 1 amplifier excluded")
     expect(page.locator("#about")).to_contain_text(WHY)
     expect(page.locator("#about")).to_contain_text("R22_S11/C03")
     expect(page.locator("#about")).to_contain_text("dead (bob")

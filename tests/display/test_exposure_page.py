@@ -110,6 +110,7 @@ def test_an_unknown_exposure_is_a_page_with_a_way_back(open_page, url):
     expect(page.locator("#utc")).to_have_text(re.compile(r"\d\d:\d\d:\d\d"))
     page.keyboard.press("t")
     expect(page.locator("html")).to_have_attribute("data-theme", "light")
+    page.locator("#nav-system summary").click()
     page.locator("#help").click()
     expect(page.get_by_role("dialog", name="Keys")).to_be_visible()
 

@@ -36,7 +36,7 @@ def test_a_master_is_certified_then_withdrawn_and_what_it_touched_is_asked_for_a
     address = serve(stage.settings.model_copy(update={"token": SecretStr(TOKEN)}))
     with Desk(stage):
         page = open_page(f"{address}/calibrations", may_complain=True)  # of the 401 that asks for the token
-        page.get_by_role("button", name=re.compile("^Detectors of bias")).click()
+        page.get_by_role("button", name=re.compile("^CCDs of bias")).click()
         page.get_by_role("button", name=f"Certify {CALIB}").click()
         page.locator("#order-go").click()
         expect(page.locator("#order-reason")).to_be_visible()  # not without a reason
@@ -45,7 +45,7 @@ def test_a_master_is_certified_then_withdrawn_and_what_it_touched_is_asked_for_a
         page.locator("#order-go").click()
         page.locator("#token-name").fill("ann")
         page.locator("#token").fill(TOKEN)
-        page.get_by_role("button", name="Go on").click()
+        page.get_by_role("button", name="Continue").click()
         expect(page.locator("#masters tr.detail")).to_contain_text("certified, overridden")
         assert (state().state, state().is_overridden) == (CalibState.CERTIFIED, True)
 
@@ -85,7 +85,7 @@ def test_masters_are_ordered_about_together_and_a_wrong_order_says_what_is_wrong
     with Desk(stage):
         page = open_page(f"{address}/calibrations", may_complain=True)  # of what is refused below
         page.evaluate(f"sessionStorage.setItem('rapid.token', '{TOKEN}'); sessionStorage.setItem('rapid.name', 'ann')")
-        page.get_by_role("button", name=re.compile("^Detectors of dark")).click()
+        page.get_by_role("button", name=re.compile("^CCDs of dark")).click()
         page.get_by_role("button", name="Withdraw these dark calibs").click()
         page.locator("#order-reason").fill("   ")
         page.locator("#order-go").click()
@@ -126,7 +126,7 @@ def test_exposures_are_left_out_by_hand_and_by_a_rule_that_was_tried_first(open_
     page.locator("#order-exposures").fill("2020112000012-13")
     page.locator("#order-send").click()
     expect(page.locator("dialog .error")).to_contain_text("the nearest exposure is 2020112000003")
-    page.get_by_role("button", name="Leave out all the same").click()
+    page.get_by_role("button", name="Exclude anyway").click()
     expect(page.locator("#left-out")).to_contain_text("shutter stuck")
     expect(page.locator("#left-out a")).to_have_count(2)
 

@@ -23,7 +23,7 @@ def sequence_numbers(page) -> list[int]:
 
 def test_an_empty_night_says_so(open_page, url):
     page = open_page(f"{url}/night/20261119")
-    expect(page.locator("#empty")).to_have_text("Nothing has been taken this night")
+    expect(page.locator("#empty")).to_have_text("No exposure was taken in this night")
 
 
 def test_a_night_fills_live_newest_first(open_page, stage, url):
@@ -81,7 +81,7 @@ def test_a_column_is_sorted_by_its_head_both_ways(open_page, stage, serve):
     stage.put_night(17)
     page = open_page(f"{serve(stage.settings)}/night/{DAY_OBS}")
     expect(page.locator("#count")).to_have_text("17")
-    head = page.get_by_role("button", name=re.compile("^FWHM"))
+    head = page.locator("#table").get_by_role("button", name=re.compile("^FWHM"))
     by_fwhm = sorted(range(1, 18), key=lambda seq_num: seq_num % 17)
     head.first.click()
     expect(page.locator("#table tbody tr[data-id]").first).to_contain_text("16")
@@ -127,7 +127,7 @@ def test_a_time_copied_from_a_row_finds_it(open_page, stage, serve):
     stage.put_night(5)
     page = open_page(f"{serve(stage.settings)}/night/{DAY_OBS}")
     expect(page.locator("#count")).to_have_text("5")
-    page.get_by_label("Filter Begin").fill(page.locator("tr[data-id] td:nth-child(4)").nth(1).inner_text())
+    page.get_by_label("Filter UTC").fill(page.locator("tr[data-id] td:nth-child(3)").nth(1).inner_text())
     expect(page.locator("#count")).to_have_text("1 of 5")
     assert sequence_numbers(page) == [4]
 
@@ -150,6 +150,7 @@ def test_the_calendar_leads_to_other_nights(open_page, stage, serve):
     stage.put_night(3)
     page = open_page(f"{serve(stage.settings)}/night/{DAY_OBS}")
     expect(page.locator("#count")).to_have_text("3")
+    page.locator("#nights summary").click()
     page.locator("#calendar a[href='/night/20261117']").click()
     page.wait_for_url("**/night/20261117")
     expect(page.locator("#count")).to_have_text("2")

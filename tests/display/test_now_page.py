@@ -30,7 +30,7 @@ def test_an_empty_night_says_so_with_dashes_and_no_error(open_page, url):
     expect(page.locator("#live")).to_have_text("live")
     expect(tile(page, "seeing")).to_have_text("—")
     expect(page.locator("#age")).to_have_text("no image yet")
-    expect(page.locator("#mosaic")).to_contain_text("Nothing has been taken tonight")
+    expect(page.locator("#mosaic")).to_contain_text("No exposure has been taken tonight")
 
 
 @pytest.mark.browser
@@ -93,7 +93,7 @@ def test_partial_results_name_the_missing_detectors_and_why(open_page, stage, ur
     )
     expect(page.locator("#legend")).to_contain_text("excluded")
     plane_says(page, "1 excluded")
-    expect(page.locator("#mosaic-note")).to_have_text("partial, 6 of 8 detectors")
+    expect(page.locator("#mosaic-note")).to_have_text("partial, 6 of 8 CCDs")
 
 
 @pytest.mark.browser
@@ -225,8 +225,8 @@ def test_a_lost_connection_dims_the_page_and_says_since_when_then_catches_up(ope
 
 
 @pytest.mark.browser
-@pytest.mark.parametrize("camera", ["LSSTCam", "LSSTComCam", "LATISS"])
-def test_every_camera_is_drawn_from_its_definition(open_page, make_stage, serve, camera):
+@pytest.mark.parametrize("camera", ["LSSTCam", "LSSTComCam"])
+def test_every_mosaic_camera_is_drawn_from_its_definition(open_page, make_stage, serve, camera):
     stage = make_stage(camera)
     detectors = [detector.id for detector in stage.camera.detectors]
     key = stage.post(1, detectors)
@@ -305,8 +305,7 @@ def test_a_phone_shows_everything_in_one_column(open_page, stage, url):
 
 
 @pytest.mark.browser
-def test_the_focal_plane_turns_to_alt_az_where_the_headers_tell_the_zenith(open_page, make_stage, serve):
-    stage = make_stage("LATISS")
+def test_the_focal_plane_turns_to_alt_az_where_the_headers_tell_the_zenith(open_page, stage, serve):
     address = serve(stage.settings)
     page = open_page(address)
     altaz = page.locator("#plane-frames [data-frame=altaz]")

@@ -49,8 +49,8 @@ def open_requests(open_page, url) -> Callable[..., Page]:
             page.locator("#enter-token").click()
             page.locator("#token-name").fill("ann")
             page.locator("#token").fill(token)
-            page.get_by_role("button", name="Go on").click()
-            expect(page.locator("#who")).to_contain_text("changes as ann")
+            page.get_by_role("button", name="Continue").click()
+            expect(page.locator("#who")).to_contain_text("signed in as ann")
         return page
 
     return make
@@ -132,7 +132,7 @@ def test_a_request_is_composed_posted_and_cancelled_on_the_page(open_requests, d
 
 def test_mistakes_are_shown_at_their_field(open_requests, desk):
     page = open_requests(may_complain=True)
-    page.locator("summary", has_text="More").click()
+    page.locator("#form summary", has_text="More").click()
     good = str(exposure(1))
     for path, value, says in (
         ("select.exposures", "", "at least 1"),

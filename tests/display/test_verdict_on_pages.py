@@ -54,7 +54,7 @@ def test_a_verdict_appears_large_and_a_click_shows_what_speaks_for_it(open_page,
     page.keyboard.press("Escape")
     expect(dialog).to_have_count(0)
     stage.post(2)
-    expect(page.locator("#verdict-before")).to_contain_text("Before it, 000001: Bad: 1.6″")
+    expect(page.locator("#verdict-before")).to_contain_text("Previous, 000001: Bad: 1.6″")
 
 
 @pytest.mark.browser
@@ -221,6 +221,7 @@ def test_one_display_serves_several_cameras(open_page, stage, serve):
     expect(page.locator("#table tbody tr")).to_have_count(1)
     page.locator("#table tbody tr").first.click()
     expect(page).to_have_url(f"{url}/LATISS/exposure/2026112000007")
+    page.locator("#nav-system summary").click()
     page.locator("#nav-cameras").click()
     page.locator(f'section[aria-label="{stage.camera.name}"] a').click()
     expect(page).to_have_url(f"{url}/now")
@@ -251,7 +252,7 @@ def test_the_age_of_the_last_image_replaces_its_verdict_on_every_page_and_panel(
     page = open_page(f"{url}/?panel=verdict")
     expect(page.locator("#verdict")).to_have_attribute("data-mark", "late")
     expect(page.locator("#verdict .word")).to_have_text("No image for 3 min")
-    expect(page.locator("#verdict .reason")).to_contain_text("000012 was good")
+    expect(page.locator("#verdict .reason")).to_contain_text("000012, was good")
     expect(page.locator("header.strip")).to_contain_text("000012")
     for address in ("night/20261120", "control", "cluster", "?panel=mosaic"):
         page.goto(f"{url}/{address}")
@@ -272,7 +273,7 @@ def test_a_good_exposure_with_a_trouble_is_not_plain_green_in_any_list(open_page
     page = open_page(url)
     expect(page.locator("[data-tile=transparency] .value")).to_contain_text("0.83")
     page.keyboard.press("n")
-    expect(page.locator("td .mark")).to_have_text(["Good, but", "Good"])
+    expect(page.locator("td .mark")).to_have_text(["Good (with notes)", "Good"])
     expect(page.locator("#story .chapter")).to_contain_text("clouds, 1 exposure")
     page.get_by_role("button", name="Not good").click()
     expect(page.locator("td .mark")).to_have_count(1)
@@ -324,7 +325,7 @@ def test_the_first_ccd_gives_a_first_word_and_nothing_moves(open_page, stage, ur
     expect(page.locator("#mosaic img")).to_be_visible()
     assert places() == at_first
     stage.finish([0], metrics=stars)
-    expect(page.locator("#verdict .word")).to_have_text("Good so far")
+    expect(page.locator("#verdict .word")).to_have_text("Good (provisional)")
     expect(page.locator("#verdict .reason")).to_have_text("1 of 9 CCDs so far.")
     assert places() == at_first
     stage.finish(range(1, 9), metrics=stars)

@@ -14,6 +14,7 @@ import pytest
 from astropy.io import fits
 from astropy.modeling import fitting, models
 from astropy.stats import mad_std
+from astropy.visualization import ZScaleInterval
 from astropy.wcs import WCS
 from photutils.aperture import CircularAperture
 from photutils.psf import fit_fwhm
@@ -122,8 +123,8 @@ def test_a_click_measures_a_star_as_photutils_does_and_does_not_scroll(night, lo
     theirs = np.hypot(fit_fwhm(light, xypos=STAR, fit_shape=21)[0], 2.3548 / 12**0.5)
     assert card["FWHM, moments"][1] == pytest.approx(theirs, rel=0.005)
     assert card["at half peak"][1] == pytest.approx(2 * 4.5 * (2 ** (1 / 3.5) - 1) ** 0.5, rel=0.01)
-    assert card["light"][0] == pytest.approx(
-        CircularAperture(STAR, card["light"][1]).do_photometry(light)[0][0], rel=0.005
+    assert card["flux"][0] == pytest.approx(
+        CircularAperture(STAR, card["flux"][1]).do_photometry(light)[0][0], rel=0.005
     )
     assert card["peak"][1] == round(100 * (card["peak"][0] + sky.SKY_E) / 130_000)
     assert card["from slit"] == pytest.approx(true_offset(sky.SLIT, STAR), abs=0.07)
@@ -154,7 +155,7 @@ def test_a_star_of_the_table_comes_into_view_with_the_tables_numbers(night, addr
         assert card["R22_S11"] == pytest.approx([stars["x"][n], stars["y"][n]], abs=0.06)
         assert card["FWHM, moments"][0] == pytest.approx(stars["fwhm_arcsec"][n], abs=0.01)
         assert card["ellipticity"][0] == pytest.approx(np.hypot(stars["e1"][n], stars["e2"][n]), abs=0.002)
-        assert card["light"][0] == pytest.approx(stars["flux_e"][n], rel=0.005)
+        assert card["flux"][0] == pytest.approx(stars["flux_e"][n], rel=0.005)
         page.keyboard.press("Escape")
 
 
@@ -166,7 +167,7 @@ def test_box_line_and_cuts_agree_with_numpy_and_astropy(night, look):
     ):
         page.keyboard.press(key)
         theirs = fitting.TRFLSQFitter()(models.Gaussian1D(3e4, 30, 2), np.arange(61), cut - sky.SKY_E)
-        assert read_card(page, title)["FWHM"][1] == pytest.approx(theirs.fwhm, rel=0.005)
+        assert read_card(page, title)["FWHM, moments"][1] == pytest.approx(theirs.fwhm, rel=0.005)
     keep_screenshot(page, "cut")
     for key, title in (
         ("l", "Cut along row"),
@@ -239,7 +240,7 @@ def test_smoothing_is_scipys_also_at_edges_and_beside_missing_pixels(look, sigma
 
 def test_a_smoothed_picture_is_scipys_across_tiles_whatever_was_shown_before(night, look):
     page = look((511.5, 255.5), zoom=1, more="&levels=870,960&curve=linear&smooth=4&large=1", height=380)
-    page.get_by_text("more ▾").click()
+    page.get_by_text("more ▾", exact=True).click()
     for sigma, (x, y) in ((1, (512, 256)), (2, (512, 256)), (2, (512, 455))):
         page.get_by_role("combobox", name="Smooth").select_option(str(sigma))
         page.evaluate(f"location.hash += '&view={x - 512},{500 - y},1'")
@@ -320,7 +321,7 @@ def test_the_keys_stay_with_the_picture_from_one_exposure_to_the_next(look):
     page.keyboard.press("r")
     assert read_card(page, "Star")["R22_S11"] == pytest.approx(STAR, abs=0.06)
     view = page.url.partition("#")[2]
-    page.get_by_text("more ▾").click()
+    page.get_by_text("more ▾", exact=True).click()
     page.get_by_role("button", name="Older exposure").click()
     expect(page).to_have_url(re.compile(re.escape(f"{FIELD}#{view}")))
     settled(page)
@@ -380,7 +381,7 @@ def test_a_mark_reaches_a_waiting_script_and_other_pages(night, address, look):
             client.next_place(timeout_s=0.1)  # an earlier mark does not count
         waiting = pool.submit(client.next_place, FIELD, timeout_s=60)
         while not wait([waiting], timeout=0.3).done:
-            page.get_by_role("button", name="Give to the script", exact=True).click()
+            page.get_by_role("button", name="Send to script", exact=True).click()
         place = waiting.result()
     assert (place.x, place.y) == pytest.approx(STAR, abs=0.03)
     assert (place.ra_deg, place.dec_deg) == pytest.approx(sky.wcs_of(FIELD).wcs_pix2world([STAR], 0)[0], abs=3e-6)
@@ -448,7 +449,7 @@ def test_the_keyboard_alone_measures_and_both_themes_are_accessible(look):
     page.evaluate(axe_source())
     assert violations(page) == []
     page.keyboard.press("t")
-    page.get_by_text("more ▾").click()
+    page.get_by_text("more ▾", exact=True).click()
     keep_screenshot(page, "light")
     assert violations(page) == []
     page.keyboard.press("?")
@@ -513,3 +514,108 @@ def test_only_a_listed_site_embeds_the_page_and_hears_pointer_and_keys(night, ad
 def test_wrong_settings_are_refused(settings, words):
     with pytest.raises(ValueError, match=words):
         DisplayOptions(**settings)
+
+
+def test_blinking_matches_the_sky_level_of_a_darker_frame(look):
+    page = look((300, 120), more="&blink=1")  # the bias has no sky at all
+    own = colours_of(page)
+    page.keyboard.down("b")
+    expect(page.locator("#value")).to_have_text(re.compile(r"(?<![\d.])[−-]?\d{1,2}\.\d+ e⁻"))
+    other = colours_of(page)
+    assert not np.array_equal(other, own)
+    assert np.median(other) == pytest.approx(np.median(own), abs=12)
+
+
+def test_two_frames_stand_side_by_side_with_the_same_star_in_the_middle(look):
+    page = look((510, 514))
+    page.get_by_role("button", name="split", exact=True).click()
+    beside = page.locator("#mosaic .beside")
+    expect(beside).to_have_attribute("aria-label", re.compile(f"{BEFORE}, aligned on the sky by stars"))
+    settled(page)
+    shots = [Image.open(io.BytesIO(canvas.screenshot())).convert("L") for canvas in (page.locator(".pixels"), beside)]
+    left, right = (
+        np.asarray(shot, float)[shot.height // 2 - 60 :, shot.width // 2 - 60 :][:120, :120] for shot in shots
+    )
+    assert 0.9 < np.corrcoef(left.ravel(), right.ravel())[0, 1] < 0.999
+    assert "split=1" in page.url
+
+
+def test_zscale_gives_the_limits_of_astropy(look):
+    rng = np.random.default_rng(3)
+    values = np.sort(np.concatenate([rng.normal(900, 30, 940), 900 + 10 ** rng.uniform(2, 4.5, 60)]))
+    page = look(more="&curve=zscale")
+    limits = page.evaluate("async (v) => (await import('/static/js/viewer/zscale.js')).zscale(v)", values.tolist())
+    assert limits == pytest.approx(ZScaleInterval().get_limits(values), abs=1.0)
+    assert 700 < float(page.locator("#level-low").input_value()) < sky.SKY_E
+    assert sky.SKY_E < float(page.locator("#level-high").input_value()) < 1500
+
+
+def test_the_header_is_that_of_the_raw_and_can_be_searched(night, address, look):
+    answer = httpx.get(f"{address}{CCD}/header", timeout=60).json()
+    raw = night.stage.results.results(FIELD)[0].provenance.raw
+    with fits.open(raw, disable_image_compression=True) as hdus:
+        assert [hdu["cards"] for hdu in answer["hdus"]] == [[c.image.rstrip() for c in h.header.cards] for h in hdus]
+    page = look()
+    page.locator("#show-header").click()
+    expect(page.locator("dialog pre")).to_contain_text("INSTRUME")
+    page.get_by_label("Search the header").fill("rotpa")
+    expect(page.locator("dialog pre")).to_have_text(re.compile(r"^\[0\] ROTPA += +30\.0*\s*$"))
+
+
+def test_the_link_of_a_view_keeps_its_star(look, open_page):
+    page = look()
+    page.keyboard.press("r")
+    card = read_card(page, "Star")
+    expect(page).to_have_url(re.compile("star=94,"))
+    assert read_card(open_page(page.url), "Star")["FWHM, moments"] == card["FWHM, moments"]
+
+
+def load_regions(page, content: bytes):
+    page.locator("#region-file").set_input_files({"name": "a.reg", "mimeType": "text/plain", "buffer": content})
+
+
+@pytest.mark.parametrize("system", ["image", "fk5"])
+def test_a_region_is_drawn_where_ds9_would_draw_it(look, system):
+    position = sky.wcs_of(FIELD).pixel_to_world(*STAR).to_string("hmsdms", sep=":", precision=3).replace(" ", ",")
+    # The picture is turned by 30 degrees on the sky, so both boxes have their long side along x.
+    box = f"box({STAR[0] + 1},{STAR[1] + 1},20,10,0)" if system == "image" else f'box({position},4",2",30)'
+    page = look()
+    load_regions(page, f"# Region file format: DS9\r\n{system}\r\n{box} # color=red\r\nstar(1,2)\r\n".encode("utf-16"))
+    expect(page.locator("#mosaic .message")).to_contain_text("1 region loaded. Line 4: star is not a supported shape")
+    colours = colours_of(page)
+    rows, columns = np.nonzero(colours[..., 0] - colours[..., 1] > 100)
+    assert [columns.min(), columns.max(), rows.min(), rows.max()] == pytest.approx([20, 100, 40, 80], abs=2.5)
+
+
+def test_saved_regions_are_the_measured_stars_and_load_again(night, look):
+    page = look()
+    page.locator("#viewer-menu summary").click()
+    with page.expect_download() as download:
+        page.locator("#save-regions").click()
+    text = download.value.path().read_text()
+    centres = np.array(re.findall(r"circle\(([\d.]+),([\d.]+),", text), dtype=float)
+    assert np.hypot(*(centres - 1 - STAR).T).min() < 0.1
+    load_regions(page, text.encode())
+    expect(page.locator("#mosaic .message")).to_have_text(f"a.reg: {len(centres)} regions loaded.")
+
+
+def test_now_shows_one_ccd_as_a_large_sharp_image_with_stars_and_a_map(address, open_page):
+    page = open_page(f"{address}/?exposure={FIELD}", width=1366, height=768)
+    image = page.locator(f"#mosaic img[src*='{FIELD}/detectors']")
+    expect(image).to_have_js_property("naturalWidth", sky.WIDTH)
+    assert image.bounding_box()["height"] > 400
+    expect(page.locator("#plane")).to_be_hidden()
+    expect(page.locator("#fwhm-map canvas")).to_have_attribute("aria-label", re.compile(r"FWHM 0\.\d\d to [01]\.\d\d″"))
+    page.get_by_role("button", name="Stars", exact=True).click()
+    expect(page.locator(".stamps a").first).to_be_visible()
+    page.locator(".stamps a").first.click()
+    assert read_card(page, "Star")["FWHM, moments"][0] == pytest.approx(0.9, abs=0.2)
+
+
+def test_stamps_are_centred_on_stars_in_their_ninth_of_the_field(address):
+    stamps = httpx.get(f"{address}/api/exposures/{FIELD}/evidence/stamps", timeout=120).json()["stamps"]
+    assert len(stamps) >= 7
+    for stamp in stamps:
+        assert (stamp["column"], 2 - stamp["row"]) == (3 * stamp["x"] // sky.WIDTH, 3 * stamp["y"] // sky.HEIGHT)
+        pixels = np.array(stamp["pixels"])
+        assert pixels[len(pixels) // 2, len(pixels) // 2] > 200

@@ -119,7 +119,7 @@ def test_many_ccds_that_no_worker_has_taken_load_only_when_asked(make_stage, ser
     expect(settled(page).locator("#zoom-note")).to_contain_text("18 unprocessed CCDs: zoom in")
     assert tiles == []
     keep_screenshot(page, "no_worker")
-    page.get_by_text("more ▾").click()
+    page.get_by_text("more ▾", exact=True).click()
     page.get_by_role("button", name="All unprocessed CCDs").click()
     expect(page.locator("#zoom-note")).to_contain_text("and 17 more: not measured")
     assert len({url.partition("/values/")[0] for url in tiles}) == 18
@@ -130,7 +130,7 @@ def test_overscans_show_the_counts_of_the_file_and_pixels_keep_their_numbers(exp
     page = settled(open_page(f"{address}/exposure/{exposure.exposure_id}#view=-9,-20,8&correction=raw"))
     page.mouse.move(*middle_of(page))
     before, position = read_out(page), position_of(page)
-    page.get_by_text("more ▾").click()
+    page.get_by_text("more ▾", exact=True).click()
     page.get_by_role("combobox", name="Correction").select_option("raw with overscans")
     expect(page.locator("#zoom-note")).to_contain_text("raw with overscans")
     page.keyboard.press("Escape")

@@ -78,7 +78,7 @@ def go(open_page, address: str, **options) -> Page:
 def give_token(page: Page, token: str = TOKEN, *, name: str = "ann") -> None:
     page.locator("#token-name").fill(name)
     page.locator("#token").fill(token)
-    page.get_by_role("button", name="Go on").click()
+    page.get_by_role("button", name="Continue").click()
 
 
 # ---- focus ---------------------------------------------------------------------------------------
@@ -86,7 +86,7 @@ def give_token(page: Page, token: str = TOKEN, *, name: str = "ann") -> None:
 
 def test_the_focus_page_shows_the_stored_best_focus_and_zernikes(open_page, url):
     page = go(open_page, f"{url}/focus/{DAY_OBS}")
-    expect(page.locator("#sweep-facts")).to_contain_text("20.0 ± 1.5 µm")
+    expect(page.locator("#sweep-facts")).to_contain_text("0.0200 ± 0.0015 mm")
     expect(page.locator("#sweep-facts")).to_contain_text("0.70 ″")
     expect(page.locator("#sweep")).to_have_attribute("data-points", "5")
     expect(page.locator("#front-facts")).to_contain_text("5.3 ± 0.5 µm")
@@ -131,7 +131,7 @@ def test_failing_amps_are_named_and_what_was_not_measured_looks_different(open_p
 
 def test_another_exposure_and_test_can_be_chosen_by_address(open_page, url):
     page = go(open_page, f"{url}/calibrations?of={EXPOSURE + 11}:bias")
-    expect(page.locator("#failing")).to_contain_text("No amp fails.")
+    expect(page.locator("#failing")).to_contain_text("No amplifier fails.")
     page.locator("#test").select_option("MEAN")
     expect(page.locator("#plane")).to_have_attribute("aria-label", re.compile("9 pass"))
     page.keyboard.press("z")
@@ -232,7 +232,7 @@ def test_a_comment_is_seen_by_another_viewer_at_once(open_page, stage, url, log)
     writer.locator("#comment-text").fill("trail through R22_S11\n<b>bold</b>")
     writer.locator("#comment-seq").fill("2")
     writer.locator("#comment-flag").select_option("questionable")
-    writer.get_by_role("button", name="Write").click()
+    writer.get_by_role("button", name="Save").click()
     give_token(writer)
     entry = reader.locator("article")
     expect(entry).to_contain_text("<b>bold</b>")
@@ -240,10 +240,10 @@ def test_a_comment_is_seen_by_another_viewer_at_once(open_page, stage, url, log)
     expect(entry.locator(".flag")).to_have_text("questionable")
     (stored,) = log.entries(stage.camera.name, day_obs=DAY_OBS)
     assert (stored.exposure_id, stored.author) == (EXPOSURE + 2, "ann (token)")
-    writer.get_by_role("button", name="take back").click()
+    writer.get_by_role("button", name="Retract").click()
     expect(reader.locator("#entries")).to_contain_text("No entries for this night yet")
     reader.locator("#with-history").click()
-    expect(reader.locator("article")).to_contain_text("taken back by ann")
+    expect(reader.locator("article")).to_contain_text("retracted by ann")
 
 
 def test_an_entry_goes_to_the_night_for_which_it_was_written_although_a_new_one_begins(open_page, stage, url, log):
@@ -254,7 +254,7 @@ def test_an_entry_goes_to_the_night_for_which_it_was_written_although_a_new_one_
     expect(page.locator("#day")).to_have_text("2026-11-20")
     page.locator("#comment-flag").select_option("junk")
     page.locator("#comment-text").fill("shutter open")
-    page.get_by_role("button", name="Write").click()
+    page.get_by_role("button", name="Save").click()
     give_token(page)
     expect(page.locator("#day")).to_have_text("2026-11-21")
     assert [entry.exposure_id for entry in log.entries(stage.camera.name, day_obs=DAY_OBS)] == [EXPOSURE + 1]
@@ -269,7 +269,7 @@ def test_a_comment_stands_on_its_exposures_page(open_page, stage, url, log):
     comments.locator("summary").click()
     page.locator("#comment-text").fill("out of focus")
     page.locator("#comment-flag").select_option("junk")
-    page.get_by_role("button", name="Write").click()
+    page.get_by_role("button", name="Save").click()
     give_token(page, name="José Μαρία 100%")
     expect(comments.locator("article")).to_contain_text("out of focus")
     expect(comments.locator("article")).to_contain_text("junk")

@@ -22,6 +22,7 @@ class SubjectView(Document):
     outcome: str | None = Field(default=None, description="pass, warn, fail, not_measured; None: not verified.")
     n_failed_amps: int | None = None
     failures: list[str] = Field(default_factory=list, description='First failures, as "R22_S11 C00 NOISE".')
+    warnings: str = Field(default="", description='Tests that warn, with their counts: "NOISE 3".')
 
 
 class AmpTest(Document):

@@ -43,6 +43,7 @@ def subject_of(summary: ExposureSummary) -> SubjectView | None:
         outcome=str(outcome) if outcome else None,
         n_failed_amps=int(n_failed) if isinstance(n_failed, int | float) else None,
         failures=[part.strip() for part in named.split(",") if part.strip()],
+        warnings=str(summary.metrics.get("verify_warnings") or ""),
     )
 
 

@@ -6,6 +6,7 @@ from pathlib import Path
 from jinja2 import Environment, FileSystemLoader, StrictUndefined, select_autoescape
 
 from payloads.night.chart import chart
+from rapid.stores.nightlog.handover import Handover
 from rapid.stores.nightlog.report_models import NightReport
 
 DASH = "—"
@@ -19,6 +20,19 @@ def _percent(value: float | None) -> str:
     return DASH if value is None else f"{100 * value:.1f} %"
 
 
+def _duration(hours: float) -> str:
+    """Return a duration in seconds, minutes or hours.
+
+    Examples
+    --------
+    >>> _duration(0.01), _duration(0.03), _duration(2.5)
+    ('36 s', '2 min', '2.5 h')
+    """
+    if hours < 1 / 60:
+        return f"{3600 * hours:.0f} s"
+    return f"{60 * hours:.0f} min" if hours < 1.5 else f"{hours:.1f} h"
+
+
 _ENVIRONMENT = Environment(
     loader=FileSystemLoader(Path(__file__).parent / "templates"),
     autoescape=select_autoescape(default=True),
@@ -26,7 +40,21 @@ _ENVIRONMENT = Environment(
     trim_blocks=True,
     lstrip_blocks=True,
 )
-_ENVIRONMENT.filters |= {"number": _number, "percent": _percent}
+_ENVIRONMENT.filters |= {"number": _number, "percent": _percent, "duration": _duration}
+
+
+def render_handover(handover: Handover, *, link_to: str | None, next_pattern: str = "") -> str:
+    """Return a handover as a fragment of HTML.
+
+    Parameters
+    ----------
+    link_to
+        URL or path prefix of a display, without the last slash; None for no links.
+    next_pattern
+        The CCD pattern that is set for the next exposure; empty if it is unknown.
+    """
+    template = _ENVIRONMENT.get_template("handover.html")
+    return template.render(handover=handover, link_to=link_to, next_pattern=next_pattern)
 
 
 def render_report(
@@ -54,5 +82,11 @@ def render_report(
     day = str(report.day_obs)
     shown_day = f"{day[:4]}-{day[4:6]}-{day[6:]}"
     return _ENVIRONMENT.get_template("report.html").render(
-        report=report, charts=charts, day=shown_day, link_to=link_to, problems=problems, pictures=pictures or {}
+        handover_html=render_handover(report.handover, link_to=link_to or None),
+        report=report,
+        charts=charts,
+        day=shown_day,
+        link_to=link_to,
+        problems=problems,
+        pictures=pictures or {},
     )

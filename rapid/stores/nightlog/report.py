@@ -13,7 +13,9 @@ from rapid.definitions.exposure.read_out import detectors_not_read_out
 from rapid.definitions.exposure.times import as_utc, day_obs_at, day_obs_of_exposure
 from rapid.definitions.pipeline.models import is_build
 from rapid.stores.alerts.store import AlertStore
+from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.nightlog.corrections import observer_verdicts
+from rapid.stores.nightlog.handover import make_handover, measured_transparency, read_exclusions
 from rapid.stores.nightlog.models import flags_of, verdicts_of_observers
 from rapid.stores.nightlog.night import NOT_MISSING, Night, lean_summaries
 from rapid.stores.nightlog.night import main_summaries as main_summaries
@@ -33,7 +35,8 @@ def night_report(
     StoreError
         Raised if the results store does not answer.
     """
-    summaries = lean_summaries(results, camera.name, day_obs, run=run)
+    now = now or datetime.now(UTC)
+    summaries = [_with_transparency(summary) for summary in lean_summaries(results, camera.name, day_obs, run=run)]
     failures = results.failures(camera.name, day_obs=day_obs, limit=None)
     raws = [raw for raw in results.quarantined(camera.name, limit=None) if _night_of_raw(raw) == day_obs]
     comments = NightLog(results.engine).entries(camera.name, day_obs=day_obs)
@@ -46,10 +49,12 @@ def night_report(
     for spread in spreads:
         if spread.physical_filter is None and spread is not totals[spread.quantity]:
             spread.physical_filter = "no filter"
+    alerts = AlertStore(results.engine).of_night(camera, day_obs)[::-1]
+    exclusions = read_exclusions(ExclusionStore(results.engine), camera, day_obs, night.exposures, now=now)
     return NightReport(
         camera=camera.name,
         day_obs=day_obs,
-        made_at=now or datetime.now(UTC),
+        made_at=now,
         run=run,
         software_version=__version__,
         n_exposures=len(night.exposures),
@@ -61,7 +66,10 @@ def night_report(
         lost=night.lost,
         story=story_of(night),
         corrected=observer_verdicts(results, camera.name, day_obs=day_obs, run=run),
-        alerts=AlertStore(results.engine).of_night(camera, day_obs)[::-1],
+        alerts=alerts,
+        handover=make_handover(
+            camera, night.exposures, summaries, alerts=alerts, exclusions=exclusions, entries=comments
+        ),
         counts=counts_of(night.exposures),
         quality=spreads,
         series=courses_of(night.exposures, summaries),
@@ -76,6 +84,14 @@ def night_report(
         comments=comments,
         flags=flags_of(comments),
     )
+
+
+def _with_transparency(summary: ExposureSummary) -> ExposureSummary:
+    """Add the transparency that only the verdict knows, because there is no catalogue."""
+    transparency = measured_transparency(summary)
+    if transparency is None:
+        return summary
+    return summary.model_copy(update={"metrics": summary.metrics | {"transparency_median": transparency}})
 
 
 def is_sky(summary: ExposureSummary) -> bool:

@@ -8,6 +8,7 @@ from payloads.night.models import CalibVerdict, Count, Efficiency, LostTime, Par
 from payloads.night.story import Chapter
 from rapid.stores.alerts.models import Alert
 from rapid.stores.nightlog.corrections import ObserverVerdict
+from rapid.stores.nightlog.handover import Handover
 from rapid.stores.nightlog.models import Flag, LogEntry
 
 
@@ -51,6 +52,7 @@ class NightReport(Part):
     story: list[Chapter] = Field(default_factory=list, description="What was wrong when, in order of time.")
     corrected: list[ObserverVerdict] = Field(default_factory=list, description="Verdicts that observers corrected.")
     alerts: list[Alert] = Field(default_factory=list, description="In order of time.")
+    handover: Handover = Field(default_factory=Handover)
     counts: list[Count]
     quality: list[Spread]
     series: list[Series]

@@ -46,13 +46,13 @@ export function askForToken(complaint = "") {
     const token = el("input", { id: "token", type: "password", autocomplete: "off", required: true, "aria-describedby": "token-error" });
     const name = el("input", { id: "token-name", autocomplete: "name", maxlength: 64, value: kept(NAME), placeholder: "your name, for the log" });
     const dialog = el("dialog", { "aria-label": "Token", class: "form" },
-      el("h1", {}, "Who are you?"),
+      el("h1", {}, "Sign in"),
       el("p", { class: "dim" }, "Changes need this installation's token. It is kept until this tab is closed."),
       el("form", { method: "dialog", onsubmit: () => { dialog.dataset.given = "yes"; } },
         el("label", { for: "token-name" }, "Name"), name,
         el("label", { for: "token" }, "Token"), token,
         el("p", { class: "error", id: "token-error", role: "alert", hidden: !complaint }, complaint),
-        el("div", { class: "buttons" }, el("button", { class: "primary" }, "Go on"), el("button", { type: "button", onclick: () => dialog.close() }, "Cancel"))));
+        el("div", { class: "buttons" }, el("button", { class: "primary" }, "Continue"), el("button", { type: "button", onclick: () => dialog.close() }, "Cancel"))));
     dialog.addEventListener("close", () => {
       const given = dialog.dataset.given === "yes" && token.value.trim();
       if (given) {
@@ -82,10 +82,10 @@ export async function showWho() {
     facts = await getJSON("/api/access").catch(() => null);
   }
   if (!facts) return;
-  const enter = el("button", { type: "button", id: "enter-token", onclick: async () => { if (await askForToken()) await showWho(); } }, "Enter token");
+  const enter = el("button", { type: "button", id: "enter-token", onclick: async () => { if (await askForToken()) await showWho(); } }, "Sign in");
   if (facts.may_change) {
-    const forget = el("button", { type: "button", onclick: () => { keep(TOKEN, ""); showWho(); } }, "Forget");
-    box.replaceChildren(el("span", {}, "changes as ", el("b", {}, facts.principal)), known ? forget : "");
+    const forget = el("button", { type: "button", onclick: () => { keep(TOKEN, ""); showWho(); } }, "Sign out");
+    box.replaceChildren(el("span", {}, "signed in as ", el("b", {}, facts.principal)), known ? forget : "");
   } else if (facts.ways.includes("token")) {
     box.replaceChildren(el("span", { class: "dim" }, "read only"), enter);
   } else {

@@ -35,17 +35,19 @@ function remember() {
 
 function showSubjects() {
   const { subjects } = night;
+  const absent = ["bias", "dark", "flat"].filter((kind) => !subjects.some((subject) => subject.kind === kind));
   setText($("#n-subjects"), String(subjects.length));
+  setText($("#absent-kinds"), subjects.length && absent.length ? `No ${absent.join(" or ")} in this night` : "");
   for (const [id, other] of [["before", night.previous], ["after", night.next]]) {
     $(`#${id}`).hidden = !other;
     if (other) $(`#${id}`).href = below(`/calibrations?day=${other}`);
   }
   $("#subjects").replaceChildren(
-    el("thead", {}, el("tr", {}, ["Seq", "What", "UTC", "Done", "Outcome", "Failing"].map((text) => el("th", { scope: "col" }, text)))),
-    el("tbody", {}, subjects.length ? subjects.map((subject) => el("tr", { "data-key": keyOf(subject), "aria-selected": String(keyOf(subject) === chosen) },
+    el("thead", {}, el("tr", {}, ["Seq", "Kind", "UTC", "CCDs", "Outcome", "Reason"].map((text) => el("th", { scope: "col" }, text)))),
+    el("tbody", {}, subjects.length ? subjects.map((subject) => el("tr", { "data-key": keyOf(subject), "aria-selected": String(keyOf(subject) === chosen), style: "cursor:pointer", onclick: ({ target }) => target.closest("button") || choose(keyOf(subject)) },
       el("td", {}, el("button", { type: "button", class: "plain", "aria-label": `Show ${title(subject)} ${subject.seq_num}`, onclick: () => choose(keyOf(subject)) }, seq(subject.seq_num))),
       el("td", {}, title(subject)), el("td", {}, clock(taiMs(subject.begin))), el("td", {}, `${subject.n_finished}/${subject.n_expected}`), el("td", {}, word(subject.outcome)),
-      el("td", { title: subject.failures.join(", ") }, subject.n_failed_amps ? `${subject.n_failed_amps} amp${subject.n_failed_amps === 1 ? "" : "s"}: ${subject.failures.slice(0, 3).join(", ")}${subject.failures.length > 3 ? " …" : ""}` : ""))) : el("tr", {}, el("td", { colspan: 6, class: "dim" }, "No calibration exposure in this night"))));
+      el("td", { title: subject.failures.join(", ") }, subject.n_failed_amps ? `${subject.n_failed_amps} amplifier${subject.n_failed_amps === 1 ? "" : "s"}: ${subject.failures.slice(0, 3).join(", ")}${subject.failures.length > 3 ? " …" : ""}` : subject.warnings))) : el("tr", {}, el("td", { colspan: 6, class: "dim" }, "No calibration exposure in this night"))));
 }
 
 async function choose(key) {
@@ -88,7 +90,7 @@ function showLegend() {
   }
   $("#legend").replaceChildren(...[...counts].map(([outcome, n]) => el("span", { class: "outcome", "data-outcome": outcome }, `${outcome === "none" ? "not verified" : wordOf(outcome)} ${n}`)));
   const failing = matrix.detectors.flatMap((one) => one.failures.map((text) => `${one.name} ${text}`)).filter((text) => !plane.test || text.endsWith(` ${plane.test}`));
-  setText($("#failing"), failing.length ? `✕ ${failing.slice(0, 14).join(", ")}${failing.length > 14 ? ` and ${failing.length - 14} more` : ""}` : matrix.tests.length ? "No amp fails." : "This one was not verified.");
+  setText($("#failing"), failing.length ? `✕ ${failing.slice(0, 14).join(", ")}${failing.length > 14 ? ` and ${failing.length - 14} more` : ""}` : matrix.tests.length ? (matrix.subject.warnings ? `▲ No amplifier fails. Warnings, with their counts: ${matrix.subject.warnings}.` : "No amplifier fails.") : "This one was not verified.");
 }
 
 async function pickDetector(id) {
@@ -107,7 +109,7 @@ async function pickDetector(id) {
   try {
     found = await getJSON(`/api/calibrations/matrix/${exposure}/${pipeline}/${id}`);
   } catch (error) {
-    box.replaceChildren(el("header", {}, el("h2", {}, place?.name ?? `detector ${id}`), close), el("p", { class: "dim" }, error.status === 404 ? "This detector has no result here." : error.message));
+    box.replaceChildren(el("header", {}, el("h2", {}, place?.name ?? `detector ${id}`), close), el("p", { class: "dim" }, error.status === 404 ? "This CCD has no result here." : error.message));
     return;
   }
   if (id !== detector) return;
@@ -123,8 +125,8 @@ async function pickDetector(id) {
       el("tbody", {}, names.map((test) => {
         const any = found.tests.find((one) => one.test === test);
         return el("tr", {}, el("th", { scope: "row" }, any.unit ? `${test} [${any.unit}]` : test), el("td", { class: "dim", title: any.reason }, any.error && any.warn && any.error !== any.warn ? `${any.error}; warns outside ${any.warn}` : any.error ?? any.warn ?? ""), cell(at.get(` ${test}`)), amps.map((amp) => cell(at.get(`${amp} ${test}`))));
-      })))) : el("p", { class: "dim" }, "This detector was not verified."),
-    ...Object.entries(found.excluded).map(([amp, reason]) => el("p", { class: "dim" }, `${amp} is switched off: ${reason}`)));
+      })))) : el("p", { class: "dim" }, "This CCD was not verified."),
+    ...Object.entries(found.excluded).map(([amp, reason]) => el("p", { class: "dim" }, `${amp} is excluded: ${reason}`)));
 }
 
 const significant = (value) => {
@@ -159,7 +161,7 @@ function showMasters() {
       const open = opened.has(key);
       const line = el("tr", { "aria-selected": String(open) }, el("td", {}, one.kind), el("td", {}, one.physical_filter ?? DASH), el("td", {}, shownTai(one.valid_from)), el("td", {}, one.valid_to ? shownTai(one.valid_to) : "open"), el("td", {}, String(one.version)),
         el("td", {}, shownTime(one.created_at)), el("td", {}, String(one.n_inputs)), el("td", {}, one.is_in_force ? el("b", {}, `${counts(one.states)}, in force`) : counts(one.states)), el("td", {}, counts(one.outcomes)),
-        el("td", {}, el("button", { type: "button", "aria-expanded": String(open), "aria-label": `Detectors of ${key}`, onclick: () => { if (open) opened.delete(key); else opened.add(key); showMasters(); } }, open ? "close" : "detectors")));
+        el("td", {}, el("button", { type: "button", "aria-expanded": String(open), "aria-label": `CCDs of ${key}`, onclick: () => { if (open) opened.delete(key); else opened.add(key); showMasters(); } }, open ? "close" : "detectors")));
       return open ? [line, el("tr", { class: "detail" }, el("td", { colspan: 10 }, mastersOf(one)))] : [line];
     }) : el("tr", {}, el("td", { colspan: 10, class: "dim" }, "No calib has been built yet"))));
 }
@@ -174,7 +176,7 @@ function mastersOf(group) {
   const others = group.detectors.filter((one) => one.state !== "certified");
   return el("div", { class: "scroll", tabindex: 0 },
     el("p", { class: "buttons" }, all("verify", "Verify", group.detectors), all("certify", "Certify", others), all("reject", "Reject", inForce), all("withdraw", "Withdraw", inForce)),
-    el("table", { class: "grid" }, el("thead", {}, el("tr", {}, ["Detector", "State", "Verification", "Fails", "Calib", ""].map((text) => (text ? el("th", { scope: "col" }, text) : el("td"))))),
+    el("table", { class: "grid" }, el("thead", {}, el("tr", {}, ["CCD", "State", "Verification", "Fails", "Calib", ""].map((text) => (text ? el("th", { scope: "col" }, text) : el("td"))))),
     el("tbody", {}, group.detectors.map((one) => el("tr", {}, el("td", {}, one.name), el("td", {}, one.is_overridden ? `${one.state}, overridden` : one.state), el("td", {}, word(one.outcome)), el("td", { title: one.failures.join(", ") }, one.failures.slice(0, 6).join(", ")), el("td", { class: "mono" }, one.calib_id),
       el("td", {}, el("button", { type: "button", "aria-label": `Verify ${one.calib_id}`, onclick: () => orderAll("verify", group, [one]) }, "Verify…"), el("button", { type: "button", "aria-label": `What used ${one.calib_id}`, onclick: () => showAffected(one) }, "Used by…"),
         one.state === "certified" ? el("button", { type: "button", "aria-label": `Withdraw ${one.calib_id}`, onclick: () => setState(one, "withdrawn", `Withdraw ${one.calib_id}? It will no longer be used.`) }, "Withdraw…")
@@ -238,7 +240,7 @@ async function loadLeftOut() {
           await change("DELETE", `/api/${what === "rule" ? "exclusion-rules" : "exposure-exclusions"}/${one.id}?reason=${encodeURIComponent(reason)}`);
           await loadLeftOut();
         });
-      } }, "End…")))) : el("tr", {}, el("td", { colspan: 6, class: "dim" }, "No exposure is left out"))));
+      } }, "End…")))) : el("tr", {}, el("td", { colspan: 6, class: "dim" }, "No exposure is excluded"))));
 }
 
 /** The list in an answer, under any name. */

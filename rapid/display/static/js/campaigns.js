@@ -17,7 +17,7 @@ let campaigns = [];
 let chosen = new URLSearchParams(location.search).get("run");
 let detail = null; // the chosen campaign, with the missing detectors of its exposures
 const reports = new Reports(data);
-const counted = (n) => `${n} ${n === 1 ? "detector" : "detectors"}`;
+const counted = (n) => `${n} ${n === 1 ? "CCD" : "CCDs"}`;
 const isOver = (one) => FINAL.includes(one.state);
 const range = ({ first, last }, shown = String) => (first === last ? shown(first) : `${shown(first)} – ${shown(last)}`);
 
@@ -27,8 +27,8 @@ function words({ selection: select, pipeline, detectors }) {
   if (select.exposures.length) parts.push(`only ${select.exposures.slice(0, 3).map((one) => range(one)).join(", ")}${select.exposures.length > 3 ? " …" : ""}`);
   if (select.image_types.length) parts.push(select.image_types.join(", "));
   if (select.where) parts.push(`where ${select.where}`);
-  if (select.exclude.length) parts.push(`${select.exclude.length} left out`);
-  if (select.holes) parts.push(`holes of ${select.of}`);
+  if (select.exclude.length) parts.push(`${select.exclude.length} excluded`);
+  if (select.holes) parts.push(`missing results of ${select.of}`);
   if (pipeline) parts.push(pipeline);
   if (detectors) parts.push(`on ${Array.isArray(detectors) ? detectors.join(" ") : detectors}`);
   return parts.join(" · ");
@@ -49,11 +49,11 @@ function outcome({ error, answer }) {
   return `${answer.n_done} of ${answer.n_exposures} exposures complete, ${answer.n_results} results${answer.n_failed ? `, ${counted(answer.n_failed)} without one` : ""}`;
 }
 
-const HEADS = ["State", "Campaign", "Exposures", "Outcome", "Who", "Begun (UTC)"];
+const HEADS = ["State", "Campaign", "Exposures", "Outcome", "Author", "Started (UTC)"];
 
 function show() {
   const open = campaigns.filter((one) => !isOver(one));
-  setText($("#summary"), `${campaigns.length} campaigns, ${open.length} under way`);
+  setText($("#summary"), `${campaigns.length} campaigns, ${open.length} running`);
   const focused = document.activeElement?.closest?.("#campaigns tr")?.dataset.run;
   $("#campaigns").replaceChildren(
     el("thead", {}, el("tr", {}, HEADS.map((title) => el("th", { scope: "col" }, title)))),
@@ -89,7 +89,7 @@ function showChosen() {
         el("button", { type: "button", id: "show-compare", onclick: () => reports.compareWith(one.selection.of, one.run) }, "Compare"))),
     el("div", { class: "columns" },
       el("table", { class: "facts" },
-        line("exposures", `${one.progress.exposures_done} of ${one.progress.exposures_of ?? "?"} ended`), line("detectors", `${one.progress.done} of ${one.progress.of} so far`),
+        line("exposures", `${one.progress.exposures_done} of ${one.progress.exposures_of ?? "?"} ended`), line("CCDs", `${one.progress.done} of ${one.progress.of} so far`),
         one.answer ? line("results", `${one.answer.n_results}${one.answer.n_before ? ` (${one.answer.n_before} batches were done before)` : ""}`) : "",
         one.answer ? line("without a result", counted(one.answer.n_failed)) : "",
         one.deadline_ms && !isOver(one) ? line("until", `${new Date(one.deadline_ms).toISOString().slice(0, 16).replace("T", " ")} UTC`) : "",

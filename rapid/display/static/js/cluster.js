@@ -5,6 +5,7 @@ import { $, boot, el, getJSON, setText } from "./dom.js";
 import { clock, DASH, number, span, utcMs } from "./format.js";
 import { gently, startLive } from "./live.js";
 import { ask } from "./orders.js";
+import { latencyBar } from "./widgets/latency_bar.js";
 import { CONDITIONS, WorkPlane } from "./workplane.js";
 
 const data = boot();
@@ -47,9 +48,9 @@ function showOrders() {
   if (!$("#scaling").contains(document.activeElement)) showScaling();
   const words = { waiting: ["waiting", "waits"], done: ["done", "done"], failed: ["failed", "failed"], expired: ["expired", "not done"] };
   const what = { restart_workers: "restart workers", restart_worker: "restart worker", retry: "retry", discard: "discard", scale: "scale" };
-  fill("#orders", [["When UTC"], ["Order"], ["State"], ["By"], ["Outcome"]],
+  fill("#orders", [["When UTC"], ["Command"], ["State"], ["By"], ["Outcome"]],
     view.orders.map((one) => row(clock(utcMs(one.created_at)), `${what[one.kind]} ${one.target || (one.kind === "restart_workers" ? "of all pools" : "")}${one.value ? ` to ${one.value}` : ""}`, state(...words[one.state]), one.author, [one.outcome, one.reason && `(${one.reason})`].filter(Boolean).join(" "))),
-    "No order yet");
+    "No command yet");
 }
 
 function showScaling() {
@@ -77,8 +78,8 @@ function showCounts() {
   $("#counts").replaceChildren(
     count("Workers", view.workers.length, CONDITIONS.filter(by).map((name) => `${by(name)} ${name}`).join(", ") || "nothing will be processed", by("missing") || !view.workers.length ? "bad" : null),
     count("Running", view.running, "jobs"), count("Queued", total("current"), "of the newest exposure"), count("Backlog", total("backlog"), "of older ones"),
-    count("To be tried again", view.delayed, "jobs that failed once"), count("Summaries", view.gathers_running, `being made, ${view.gathers_due} to come`), count("Failed", view.n_dead_letters, "jobs that failed for good", view.n_dead_letters ? "warn" : null),
-    count("Mode", view.mode, "of the workers"), count("Head", view.leader ? "running" : "none", view.leader ? view.leader : "new images are not processed", view.leader ? null : "bad"), count("Viewers", view.viewers));
+    count("To be retried", view.delayed, "jobs that failed once"), count("Summaries", view.gathers_running, `being made, ${view.gathers_due} to come`), count("Failed", view.n_dead_letters, "after all attempts", view.n_dead_letters ? "warn" : null),
+    count("Mode", view.mode, "of the workers"), count("Head", view.leader ? "running" : "none", view.leader ? `leader: ${view.leader}` : "new images are not processed", view.leader ? null : "bad"), count("Viewers", view.viewers));
   setText($("#as-of"), `as of ${clock(utcMs(view.as_of))} UTC`);
 }
 
@@ -90,13 +91,13 @@ function showPlane() {
   const counts = CONDITIONS.map((name) => [name, cells.filter((cell) => cell.state === name).length]).filter(([, n]) => n);
   $("#legend").replaceChildren(...counts.map(([name, n]) => el("span", {}, el("i", { "data-state": name }), `${name} ${n}`)), el("span", {}, el("i", { class: "nobody" }), "no worker on it now"));
   const pinned = view.workers.filter((worker) => worker.pinned.length).length;
-  setText($("#plane-note"), pinned ? `${pinned} workers are pinned to detectors` : "every worker takes any CCD");
+  setText($("#plane-note"), pinned ? `${pinned} workers are pinned to CCDs` : "every worker takes any CCD");
 }
 
 function showWorkers() {
   setText($("#n-workers"), String(view.workers.length));
   const busy = (worker) => worker.jobs.map((job) => job.job_id).join(" ") || DASH;
-  fill("#workers", [["Worker"], ["State"], ["Job"], ["For", "num"], ["Pinned to"], ["Pools"], ["Host"], ["Memory [MB]", "num"], ["Last heard", "num"], [""]],
+  fill("#workers", [["Worker"], ["State"], ["Job"], ["For", "num"], ["Pinned to"], ["Pools"], ["Host"], ["Memory [MB]", "num"], ["Last heartbeat", "num"], [""]],
     view.workers.map((worker) => ({
       "data-worker": worker.worker_id,
       cells: [worker.worker_id, state(worker.condition, worker.condition === "free" ? "waits for a job" : worker.condition), busy(worker), worker.since_s === null ? DASH : `${number(worker.since_s, 1)} s`,
@@ -111,13 +112,13 @@ function showLetters() {
     view.dead_letters.map((letter) => row(clock(utcMs(letter.at)),
       el("a", { href: `/exposure/${letter.exposure_id}${letter.detector === null ? "" : `?detector=${letter.detector}`}` }, letter.job_id), `${letter.message} (${letter.code})`, String(letter.attempts),
       el("span", {}, el("button", { type: "button", "aria-label": `Retry ${letter.job_id}`, onclick: () => order({ kind: "retry", target: letter.job_id }, `Queue ${letter.job_id} again?`) }, "Retry…"),
-        el("button", { type: "button", "aria-label": `Discard ${letter.job_id}`, onclick: () => order({ kind: "discard", target: letter.job_id }, `Discard ${letter.job_id} for good?`) }, "Discard…")))), "No job has failed");
+        el("button", { type: "button", "aria-label": `Discard ${letter.job_id}`, onclick: () => order({ kind: "discard", target: letter.job_id }, `Discard ${letter.job_id} permanently?`) }, "Discard…")))), "No job has failed");
 }
 
 function showRest() {
   fill("#queues", [["Pool"], ["Current", "num"], ["Backlog", "num"], ["Free workers", "num"]], view.queues.map((queue) => row(queue.pool, String(queue.current), String(queue.backlog), String(queue.free_workers))), "No queue yet");
   const step = { wait: "waiting for a worker", run: "one CCD", total: "from arrival to summary" };
-  fill("#latencies", [["Pipeline"], ["What"], ["n", "num"], ["Median [s]", "num"], ["99 % [s]", "num"], ["Longest [s]", "num"]], view.latencies.map((one) => row(one.name, step[one.step], String(one.n), number(one.p50_s, 2), number(one.p99_s, 2), number(one.max_s, 2))), "No job yet");
+  fill("#latencies", [["Pipeline"], ["Step"], ["n", "num"], ["Median [s]", "num"], ["99 % [s]", "num"], ["Maximum [s]", "num"], ["Median and 99 %"]], view.latencies.map((one) => row(one.name, step[one.step], String(one.n), number(one.p50_s, 2), number(one.p99_s, 2), number(one.max_s, 2), latencyBar(one, view.latencies))), "No job yet");
 }
 
 function showPublish() {
@@ -160,7 +161,7 @@ async function loadFailures() {
   $("#failures").replaceChildren(...(failures.length ? failures.map((failure) => el("details", {},
     el("summary", {}, el("span", { class: "state", "data-state": "failed" }, failure.job_id), ` ${failure.message} `, el("span", { class: "dim" }, failure.code)),
     failure.exposure_id ? el("a", { href: `/exposure/${failure.exposure_id}${failure.detector === null ? "" : `?detector=${failure.detector}`}` }, "its exposure") : "",
-    el("pre", { tabindex: 0 }, failure.traceback ?? "no traceback was kept"))) : [el("p", { class: "dim" }, "No job has failed for good.")]));
+    el("pre", { tabindex: 0 }, failure.traceback ?? "no traceback was kept"))) : [el("p", { class: "dim" }, "No job has failed.")]));
 }
 
 async function loadQuarantine() {

@@ -1,6 +1,6 @@
 // The columns of a night's table: first facts of the exposure, then all metrics.
 
-import { clock, DASH, excludedWords, number, seq, stateWord, taiMs, wordOf } from "./format.js";
+import { clock, DASH, excludedWords, number, seq, stateWord, taiMs } from "./format.js";
 
 const plain = (key, title, { unit = "", decimals = null, value = (row) => row[key], text = null, found = null } = {}) => ({
   found, key, title, unit, isNumber: decimals !== null, isMetric: false, value, text: text ?? ((found) => (decimals === null ? (found ?? DASH) : number(found, decimals))),
@@ -8,9 +8,11 @@ const plain = (key, title, { unit = "", decimals = null, value = (row) => row[ke
 
 const utcOf = ({ begin }) => (begin ? new Date(taiMs(begin)).toISOString() : null);
 
+const wordOf = ({ grade, qualifier }) => (qualifier ? `${grade} (${qualifier})` : grade);
+
 const FACTS = [
   plain("seq_num", "Seq", { decimals: 0, text: (value) => seq(value) }),
-  plain("begin", "Begin", { unit: "UTC", found: utcOf, text: (value) => clock(taiMs(value)) }),
+  plain("begin", "UTC", { found: utcOf, text: (value) => clock(taiMs(value)) }),
   plain("image_type", "Type"),
   plain("physical_filter", "Filter"),
   plain("object_name", "Object"),
@@ -21,22 +23,22 @@ const FACTS = [
   plain("azimuth_deg", "Azimuth", { unit: "°", decimals: 1 }),
   plain("elevation_deg", "Elevation", { unit: "°", decimals: 1 }),
   plain("verdict", "Verdict", { value: (row) => wordOf(row.headline).toLowerCase(), text: (value, row) => wordOf(row.headline) }),
-  plain("reason", "Why", { value: (row) => row.headline.reason || null }),
+  plain("reason", "Reason", { value: (row) => row.headline.reason || null }),
   plain("state", "Processing", { found: (row) => `${row.state} ${stateWord(row)}`, text: (value, row) => [row.state === "complete" ? stateWord(row) : `${stateWord(row)} ${row.n_finished}/${row.n_expected}`, excludedWords(row)].filter(Boolean).join(", ") }),
   plain("flag", "Flag"), // from the night log, like the next one; the page adds them to the rows
-  plain("observed", "Observers"),
+  plain("observed", "Observer override"),
   plain("n_finished", "CCDs", { decimals: 0 }),
   plain("n_failed", "Failed", { decimals: 0 }),
   plain("n_excluded", "Excluded", { decimals: 0 }),
   plain("n_later", "Left for later", { decimals: 0 }),
-  plain("n_excluded_amps", "Excluded amps", { decimals: 0 }),
+  plain("n_excluded_amps", "Excluded amplifiers", { decimals: 0 }),
   plain("pipeline", "Pipeline"),
   plain("version", "Version", { decimals: 0, text: (value) => (value ? String(value) : DASH) }),
   plain("took_s", "Took", { unit: "s", decimals: 1 }),
 ];
 
-const FACTS_AT_FIRST = ["seq_num", "verdict", "reason", "begin", "image_type", "physical_filter", "object_name"];
-const FACTS_AFTER_METRICS = ["state", "flag", "observed", "exposure_time_s", "airmass", "took_s", "file_name"];
+const FACTS_AT_FIRST = ["seq_num", "verdict", "begin", "image_type", "physical_filter", "object_name"];
+const FACTS_AFTER_METRICS = ["reason", "state", "flag", "observed", "exposure_time_s", "airmass", "took_s", "file_name"];
 
 /** The columns of a file for one of the table: `begin` is TAI there, as everywhere in the data, so what the page shows stands beside it. */
 export const inFile = (column) => (column.key === "begin" ? [column, { key: "begin_utc", value: utcOf }] : [column]);

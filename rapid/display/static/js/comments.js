@@ -5,26 +5,26 @@ import { $, el, getJSON, setText } from "./dom.js";
 import { clock, seq, utcMs } from "./format.js";
 
 const FLAGS = ["", "questionable", "junk", "none"];
-const WORDS = { "": "no flag", none: "take the flag away", questionable: "questionable", junk: "junk" };
+const WORDS = { "": "no flag", none: "remove the flag", questionable: "questionable", junk: "junk" };
 
 /** One entry of the list; `onGone` is called after its withdrawal. */
 export function entryOf(entry, { withExposure = true } = {}) {
   const where = entry.exposure_id ? el("a", { href: `/exposure/${entry.exposure_id}` }, `seq ${seq(entry.seq_num)}`) : el("span", {}, "the night");
   const gone = entry.retracted_at !== null;
   const error = el("p", { class: "error", role: "alert", hidden: true });
-  const back = el("button", { type: "button", class: "plain push", "aria-label": `Take back what ${entry.author} wrote`, onclick: async () => {
+  const back = el("button", { type: "button", class: "plain push", "aria-label": `Retract the entry of ${entry.author}`, onclick: async () => {
     try {
       await change("DELETE", `/api/log/${entry.id}`);
     } catch (problem) {
       error.hidden = false;
       setText(error, problem.message);
     }
-  } }, "take back");
+  } }, "Retract");
   return el("article", { class: "entry", "data-id": entry.id, "data-gone": gone },
     el("header", {}, el("b", {}, entry.author), el("span", { class: "dim" }, `${clock(utcMs(entry.created_at))} UTC`), withExposure ? where : null,
-      entry.flag ? el("span", { class: "flag", "data-flag": entry.flag }, entry.flag === "none" ? "flag taken away" : entry.flag) : null,
-      entry.verdict ? el("span", { class: "mark", "data-mark": entry.verdict }, entry.verdict === entry.judged ? "verdict confirmed" : `corrected to ${entry.verdict}`) : null,
-      gone ? el("span", { class: "dim" }, `taken back by ${entry.retracted_by}`) : back),
+      entry.flag ? el("span", { class: "flag", "data-flag": entry.flag }, entry.flag === "none" ? "flag removed" : entry.flag) : null,
+      entry.verdict ? el("span", { class: "mark", "data-mark": entry.verdict }, entry.verdict === entry.judged ? "verdict confirmed" : `overridden as ${entry.verdict}`) : null,
+      gone ? el("span", { class: "dim" }, `retracted by ${entry.retracted_by}`) : back),
     entry.text ? el("p", {}, entry.text) : null, error);
 }
 
@@ -37,7 +37,7 @@ export function commentForm({ about, dayObs }) {
   const form = el("form", { class: "comment-form", novalidate: true },
     el("div", { "data-field": "text" }, text, el("p", { class: "error", role: "alert", hidden: true })),
     el("div", { class: "row" }, about ? null : el("label", { for: "comment-seq" }, "On exposure"), about ? null : el("span", { "data-field": "exposure_id" }, number, el("p", { class: "error", role: "alert", hidden: true })),
-      el("span", { "data-field": "flag" }, flag, el("p", { class: "error", role: "alert", hidden: true })), el("button", { class: "primary" }, "Write")), rest);
+      el("span", { "data-field": "flag" }, flag, el("p", { class: "error", role: "alert", hidden: true })), el("button", { class: "primary" }, "Save")), rest);
   form.addEventListener("submit", async (event) => {
     event.preventDefault();
     clearErrors(form);

@@ -48,7 +48,7 @@ function describe() {
   const n = science.filter((place) => plane.selected.has(place.id)).length;
   const off = science.filter((place) => plane.selected.has(place.id) && plane.off.has(place.id)).length;
   const others = plane.selected.size - n;
-  setText($("#plane-note"), [`${n} of ${science.length} science detectors`, others && `${others} others`, off && `${off} of them excluded`].filter(Boolean).join(", "));
+  setText($("#plane-note"), [`${n} of ${science.length} science CCDs`, others && `${others} others`, off && `${off} of them excluded`].filter(Boolean).join(", "));
 }
 
 // ---- the pattern, as the server understands it ---------------------------------------------------
@@ -82,7 +82,7 @@ function showPhases() {
   const buttons = n > 1 ? [...Array(Math.min(n, 12)).keys()].map((phase) => el("button", {
     type: "button", "aria-pressed": String(phase === preview.phase), onclick: () => showPattern(preview.text, phase),
   }, String(phase))) : [];
-  const label = n > 1 ? el("span", { class: "dim" }, "phase") : el("span", { class: "dim" }, "the same detectors with every exposure");
+  const label = n > 1 ? el("span", { class: "dim" }, "phase") : el("span", { class: "dim" }, "the same CCDs with every exposure");
   const group = el("div", { class: "segments", role: "group", "aria-label": "Phase", id: "phases" }, buttons);
   const hint = n > 1 && form.value("visit_mode") === "constant" ? el("span", { class: "dim" }, "phase 0 alone: the visit mode is constant") : null;
   $("#tools-preview").replaceChildren(label, ...(n > 1 ? [group] : []), ...(hint ? [hint] : []));
@@ -99,7 +99,7 @@ function painted() {
   for (const button of [$("#save"), $("#save-use")]) button.disabled = !drawn.size;
   clearTimeout(inWords);
   if (!drawn.size) {
-    setText($("#expression"), "click or drag over detectors to draw");
+    setText($("#expression"), "click or drag over CCDs to draw");
     return;
   }
   inWords = setTimeout(async () => {
@@ -193,7 +193,7 @@ async function showLog() {
   }
   setText($("#n-log"), entries.length ? `${entries.length} ${entries.length === 1 ? "change" : "changes"}` : "");
   $("#log").replaceChildren(
-    el("thead", {}, el("tr", {}, ["Version", "When (UTC)", "Who", "Door", "What", "Why"].map((title, at) => el("th", { class: at ? "" : "num" }, title)))),
+    el("thead", {}, el("tr", {}, ["Version", "When (UTC)", "Author", "Source", "Change", "Reason"].map((title, at) => el("th", { class: at ? "" : "num" }, title)))),
     el("tbody", {}, entries.length ? entries.map((entry) => el("tr", {},
       el("td", { class: "num" }, String(entry.version)),
       el("td", {}, `${new Date(entry.changed_ms).toISOString().slice(5, 10)} ${clock(entry.changed_ms)}`),

@@ -3,6 +3,7 @@
 import { clearErrors, showError } from "./access.js";
 import { $, el, setText } from "./dom.js";
 import { DASH } from "./format.js";
+import { expandExposureNumbers } from "./shared/exposure_numbers.js";
 
 const BY_RULES = "";
 
@@ -86,17 +87,17 @@ export class ControlForm {
     const wait = (key) => ({ placeholder: waits?.[key] ? String(waits[key]) : "as set up", note: "s" });
     this.saved = el("div", { class: "saved", id: "saved" });
     this.diff = el("ul", { class: "diff", id: "diff", "aria-live": "polite" });
-    this.reason = el("input", { id: "reason", maxlength: 1000, placeholder: "why, for the log", "aria-label": "Reason", autocomplete: "off" });
+    this.reason = el("input", { id: "reason", maxlength: 1000, placeholder: "reason, for the audit log", "aria-label": "Reason", autocomplete: "off" });
     this.button = el("button", { class: "primary", id: "apply", disabled: true }, "Apply");
     this.discard = el("button", { type: "button", id: "discard", disabled: true, onclick: () => this.reset() }, "Discard");
     this.note = el("p", { class: "note", id: "form-note", role: "status" });
     this.rest = el("p", { class: "error", id: "form-error", role: "alert", hidden: true });
     this.root.replaceChildren(
       this.add("pattern", "Pattern", pattern, { read: () => pattern.value.trim() }),
-      el("datalist", { id: "pattern-names" }), this.saved,
+      el("datalist", { id: "pattern-names" }), el("div", { class: "saved", id: "common-patterns", role: "group", "aria-label": "Common patterns" }), this.saved,
       this.choice("visit_mode", "Visit mode", visits),
       this.choice("worker_mode", "Worker mode", modes),
-      el("details", { open: innerWidth > 680 }, el("summary", {}, "Pipelines by image type"),
+      el("details", {}, el("summary", {}, "Pipelines by image type"),
         el("div", { class: "fields" }, types.map((type) => this.pipeline(`pipelines.${type}`, type, pipelines)), this.pipeline("wavefront_pipeline", "corner sensors", pipelines))),
       el("details", {}, el("summary", {}, "Timeouts"),
         el("div", { class: "fields" }, this.number("timeouts.gather_s", "gather", wait("gather_s")), this.number("timeouts.regather_s", "re-gather", wait("regather_s")), this.number("timeouts.deadline_s", "deadline", wait("deadline_s")))),
@@ -106,13 +107,13 @@ export class ControlForm {
           this.number("shedding.cadence_s", "cadence", { placeholder: "measured", note: "s" }),
           this.number("shedding.step_down_at", "fewer CCDs above", { note: "of the cadence" }),
           this.number("shedding.step_up_at", "all CCDs again below", { note: "of the cadence" }),
-          this.number("shedding.calm_exposures", "for so many exposures")),
+          this.number("shedding.calm_exposures", "for this many exposures")),
         this.add("shedding.ladder", "patterns to fall back to, in order", ladder, { read: () => list(ladder.value), write: (value) => { ladder.value = (value ?? []).join(", "); } })),
-      el("details", {}, el("summary", {}, "Guaranteed exposures, witness detector"),
-        this.text("guaranteed", "exposure ids", { read: idList, write: (value) => (value ?? []).join(" "), placeholder: "2026112000012 2026112000013" }),
+      el("details", {}, el("summary", {}, "Guaranteed exposures, witness CCD"),
+        this.text("guaranteed", "exposure ids", { read: (text) => idList(expandExposureNumbers(text, this.facts.day_obs)), write: (value) => (value ?? []).join(" "), placeholder: "12 13, or 2026112000012" }),
         el("div", { class: "fields" },
           this.text("guaranteed_header", "header key", { class: "short", maxlength: 8 }),
-          this.number("witness_detector", "witness detector", { placeholder: String(this.facts.camera.witness_detector) }))),
+          this.number("witness_detector", "witness CCD", { placeholder: String(this.facts.camera.witness_detector) }))),
       el("div", { class: "review" }, this.diff, el("div", { class: "buttons" }, this.reason, this.button, this.discard), this.rest, this.note));
   }
 
@@ -185,20 +186,23 @@ export class ControlForm {
   offerPatterns(patterns) {
     this.patterns = patterns;
     $("#pattern-names").replaceChildren(...patterns.filter((one) => !one.needs_arguments && one.sizes)
-      .map((one) => el("option", { value: one.name }, `${one.description}, ${one.sizes.join(" or ")} detectors`)),
+      .map((one) => el("option", { value: one.name }, `${one.description}, ${one.sizes.join(" or ")} CCDs`)),
       ...patterns.filter((one) => one.needs_arguments).map((one) => el("option", { value: one.usage }, one.description)));
+    $("#common-patterns").replaceChildren(...patterns.filter((one) => !one.needs_arguments && one.sizes?.some(Boolean)).map((one) => el("span", { class: "chip" },
+      el("button", { type: "button", title: one.description, onclick: () => this.usePattern(one.name) }, one.name, el("span", { class: "dim" }, ` ${one.sizes.join("/")}`)))));
+  }
+
+  usePattern(name) {
+    this.fields.get("pattern").write(name);
+    this.onPattern(name);
+    this.review();
   }
 
   showSaved() {
     const names = Object.keys(this.state.patterns ?? {});
-    const use = (name) => {
-      this.fields.get("pattern").write(name);
-      this.onPattern(name);
-      this.review();
-    };
     this.saved.hidden = !names.length;
     this.saved.replaceChildren(el("span", { class: "dim" }, "saved"), ...names.map((name) => el("span", { class: "chip" },
-      el("button", { type: "button", title: this.state.patterns[name], onclick: () => use(name) }, name),
+      el("button", { type: "button", title: this.state.patterns[name], onclick: () => this.usePattern(name) }, name),
       el("button", { type: "button", "aria-label": `Forget ${name}`, title: `Forget ${name}`, onclick: () => this.onForget(name) }, "✕"))));
   }
 

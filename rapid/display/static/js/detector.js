@@ -6,6 +6,8 @@ import { clock, number } from "./format.js";
 import { quantityOf } from "./quantities.js";
 import { productUrl } from "./picture.js";
 
+const RESOURCES = { max_rss_mb: "peak memory [MB]", read_bytes: "read [bytes]", written_bytes: "written [bytes]" };
+
 /** Fill a box with all data of a detector; returns whether there are any. */
 export async function showDetector(box, camera, exposureId, detector, close, viewer = null) {
   const place = camera.detectors.find((one) => one.id === detector);
@@ -17,7 +19,7 @@ export async function showDetector(box, camera, exposureId, detector, close, vie
   try {
     found = await getJSON(`/api/exposures/${exposureId}/detectors/${detector}`);
   } catch (error) {
-    box.replaceChildren(head(), el("p", {}, error.status === 404 ? "This detector was not requested in this exposure." : error.message));
+    box.replaceChildren(head(), el("p", {}, error.status === 404 ? "This CCD was not requested in this exposure." : error.message));
     return false;
   }
   if (box.dataset.detector !== String(detector)) return false; // another one was opened meanwhile
@@ -48,12 +50,12 @@ function table(title, entries) {
 
 function resultOf(result, camera) {
   const { provenance } = result;
-  const metrics = Object.entries(result.metrics).map(([key, value]) => {
+  const metrics = Object.entries(result.metrics).filter(([, value]) => value !== null).map(([key, value]) => {
     const quantity = quantityOf(key, camera);
     return [el("span", { title: key }, quantity.title), `${number(value, typeof value === "number" && Number.isInteger(value) ? 0 : Math.max(quantity.decimals, 3))} ${quantity.unit}`];
   });
-  const seconds = Object.entries(result.timings).map(([step, value]) => [step.replace(/_s$/, ""), `${number(value, 3)} s`]);
-  const resources = Object.entries(result.resources).map(([name, value]) => [name, number(value, 0)]);
+  const seconds = Object.entries(result.timings).map(([step, value]) => [step.replace(/_s$/, "").replaceAll("_", " "), `${number(value, 3)} s`]);
+  const resources = Object.entries(result.resources).map(([name, value]) => [RESOURCES[name] ?? name.replaceAll("_", " "), number(value, 0)]);
   const history = [
     ["pipeline", `${provenance.pipeline} ${provenance.pipeline_version}`],
     ["applied", provenance.applied.join(", ") || "—"],
@@ -79,6 +81,6 @@ function ampsOf(result, camera) {
   const keys = [...new Set(names.flatMap((name) => Object.keys(result.amps[name])))];
   const quantities = keys.map((key) => quantityOf(key, camera));
   return el("div", { class: "scroll", tabindex: 0 }, el("table", { class: "grid", id: "amps" },
-    el("thead", {}, el("tr", {}, el("th", {}, "Amp"), quantities.map(({ title, unit }) => el("th", { class: "num" }, unit ? `${title} [${unit}]` : title)))),
+    el("thead", {}, el("tr", {}, el("th", {}, "Amplifier"), quantities.map(({ title, unit }) => el("th", { class: "num" }, unit ? `${title} [${unit}]` : title)))),
     el("tbody", {}, names.map((name) => el("tr", {}, el("td", {}, name), quantities.map(({ key, decimals }) => el("td", { class: "num" }, number(result.amps[name][key], decimals))))))));
 }

@@ -23,12 +23,12 @@ export class ExclusionPanel {
     const root = $("#exclude-form");
     this.who = el("div", { class: "chosen", id: "chosen", "aria-live": "polite" });
     this.amp = el("select", { id: "x-amp" });
-    this.reason = el("input", { id: "x-reason", maxlength: 500, placeholder: "reason, shown with the detector", autocomplete: "off" });
+    this.reason = el("input", { id: "x-reason", maxlength: 500, placeholder: "reason, shown with the CCD", autocomplete: "off" });
     this.from = el("input", { id: "x-from", class: "date", placeholder: "next exposure", autocomplete: "off" });
     this.to = el("input", { id: "x-to", class: "date", placeholder: "open", autocomplete: "off" });
     const field = (name, title, input) => el("div", { class: "field", "data-field": name }, el("label", { for: input.id }, title), input, el("p", { class: "error", role: "alert", hidden: true }));
     this.rest = el("p", { class: "error", id: "x-error", role: "alert", hidden: true });
-    this.button = el("button", { class: "primary", id: "x-apply" }, "Switch off");
+    this.button = el("button", { class: "primary", id: "x-apply" }, "Exclude");
     root.replaceChildren(
       el("div", { "data-field": "targets" }, this.who, el("p", { class: "error", role: "alert", hidden: true })),
       el("div", { class: "fields" }, this.ampField = field("amp", "part", this.amp), field("valid_from", "from (UTC or night)", this.from), field("valid_to", "to (UTC or night)", this.to)),
@@ -70,14 +70,14 @@ export class ExclusionPanel {
     this.who.replaceChildren(...(names.length
       ? [el("b", {}, names.slice(0, 12).join(" ") + (names.length > 12 ? ` and ${names.length - 12} more` : "")),
         ...off.map((one) => el("div", {}, el("span", { class: "state", "data-state": "excluded" }, `${nameOf(one)}: ${one.reason} (${one.author})`)))]
-      : [el("span", { class: "dim" }, "Click detectors to exclude them, or an excluded one to include it again.")]));
+      : [el("span", { class: "dim" }, "Click CCDs to exclude them, or an excluded one to include it again.")]));
     const [only] = names.length === 1 ? [...this.chosen] : [];
     const amps = only === undefined ? [] : this.camera.amps?.[only] ?? [];
-    this.amp.replaceChildren(el("option", { value: "" }, "whole detector"), ...amps.map((name) => el("option", { value: name }, `amp ${name}`)));
+    this.amp.replaceChildren(el("option", { value: "" }, "whole CCD"), ...amps.map((name) => el("option", { value: name }, `amplifier ${name}`)));
     this.ampField.hidden = !amps.length;
     const whole = off.filter((one) => one.amp === null);
     this.button.disabled = !names.length || whole.length === names.length;
-    this.button.title = this.button.disabled && names.length ? "It is already switched off" : "";
+    this.button.title = this.button.disabled && names.length ? "It is already excluded" : "";
   }
 
   async switchOff() {
@@ -88,7 +88,7 @@ export class ExclusionPanel {
     if (this.from.value.trim()) body.valid_from = this.from.value.trim();
     if (this.to.value.trim()) body.valid_to = this.to.value.trim();
     if (!body.reason.trim()) {
-      showError(this.form, { field: "reason", message: "give a reason; it is shown with the detector" }, this.rest);
+      showError(this.form, { field: "reason", message: "give a reason; it is shown with the CCD" }, this.rest);
       return;
     }
     try {
@@ -106,8 +106,8 @@ export class ExclusionPanel {
     const reason = el("input", { id: "end-reason", maxlength: 500, autocomplete: "off" });
     const undo = el("input", { type: "checkbox", id: "end-undo" });
     const error = el("p", { class: "error", role: "alert", hidden: true });
-    const dialog = el("dialog", { "aria-label": `Switch ${nameOf(one)} on again`, class: "form" },
-      el("h1", {}, `Switch ${nameOf(one)} on again?`), el("p", {}, `${one.reason} (${one.author}, since ${minute(one.valid_from)} UTC)`),
+    const dialog = el("dialog", { "aria-label": `Include ${nameOf(one)} again`, class: "form" },
+      el("h1", {}, `Include ${nameOf(one)} again?`), el("p", {}, `${one.reason} (${one.author}, since ${minute(one.valid_from)} UTC)`),
       el("form", { onsubmit: async (event) => {
         event.preventDefault();
         try {
@@ -119,9 +119,9 @@ export class ExclusionPanel {
           error.hidden = false;
         }
       } },
-      el("label", { for: "end-reason" }, "Why (for the history)"), reason,
+      el("label", { for: "end-reason" }, "Reason (for the history)"), reason,
       el("label", { class: "check" }, undo, " it was a mistake: undo it for all exposures"), error,
-      el("div", { class: "buttons" }, el("button", { class: "primary" }, "Switch on"), el("button", { type: "button", onclick: () => dialog.close() }, "Cancel"))));
+      el("div", { class: "buttons" }, el("button", { class: "primary" }, "Include"), el("button", { type: "button", onclick: () => dialog.close() }, "Cancel"))));
     dialog.addEventListener("close", () => dialog.remove());
     document.body.append(dialog);
     dialog.showModal();
@@ -149,13 +149,13 @@ export class ExclusionPanel {
   table() {
     const active = this.list.filter((one) => one.is_active).length;
     setText($("#n-off"), active ? String(active) : "");
-    const heads = ["What", "Why", "Who", "From (UTC)", "To (UTC)", ""];
+    const heads = ["Component", "Reason", "Author", "From (UTC)", "To (UTC)", ""];
     const body = this.shown.map((one) => el("tr", { class: one.is_active ? "" : "dim" },
       el("td", {}, el("span", one.is_active ? { class: "state", "data-state": "excluded" } : {}, nameOf(one))),
       el("td", { title: one.reason, class: "wrap" }, one.reason, one.end_reason ? el("div", { class: "dim" }, `ended: ${one.end_reason}`) : null),
       el("td", {}, one.author, one.ended_by ? el("div", { class: "dim" }, `${one.valid_to <= one.valid_from ? "undone" : "ended"} by ${one.ended_by}`) : null),
       el("td", {}, minute(one.valid_from)), el("td", {}, one.valid_to ? minute(one.valid_to) : "open"),
-      el("td", {}, one.ended_by || (!one.is_active && Date.parse(one.valid_to) < Date.now()) ? "" : el("button", { type: "button", onclick: () => this.switchOn(one) }, one.is_active ? "Switch on" : "Cancel"))));
+      el("td", {}, one.ended_by || (!one.is_active && Date.parse(one.valid_to) < Date.now()) ? "" : el("button", { type: "button", onclick: () => this.switchOn(one) }, one.is_active ? "Include" : "Cancel"))));
     $("#off").replaceChildren(el("thead", {}, el("tr", {}, heads.map((title) => (title ? el("th", { scope: "col" }, title) : el("td"))))),
       el("tbody", {}, body.length ? body : el("tr", {}, el("td", { colspan: heads.length, class: "dim" }, this.withHistory ? "Nothing was ever excluded." : "Nothing is excluded."))));
   }

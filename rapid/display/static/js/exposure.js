@@ -5,7 +5,7 @@ import { mountComments } from "./comments.js";
 import { showDetector } from "./detector.js";
 import { drawFailures } from "./failures.js";
 import { FocalPlane } from "./focalplane.js";
-import { clock, excludedWords, number, seq, stateWord, taiMs } from "./format.js";
+import { clock, excludedWords, number, stateWord, taiMs } from "./format.js";
 import { mountObserver, showObserver } from "./observer.js";
 import { quantityOf } from "./quantities.js";
 import { drawLegend, MetricMenu } from "./metrics.js";
@@ -16,6 +16,9 @@ import { showPlots } from "./plots.js";
 import { PsfPanel } from "./psfpanel.js";
 import { startReprocess } from "./reprocess.js";
 import { ScaleBar } from "./scale.js";
+import { withOverride } from "./shared/override.js";
+import { makeActions } from "./widgets/verdict_actions.js";
+import { stateOf } from "./tiles.js";
 import { startShell } from "./shell.js";
 import { LiveStream, showSources } from "./stream.js";
 import { summaryNumbers } from "./summarynumbers.js";
@@ -45,14 +48,14 @@ const gantt = new Gantt($("#gantt"), { onPick: open });
 
 function showOverview() {
   const { row } = view;
-  showVerdict(row.headline);
+  showVerdict(withOverride(row.headline, observed[id]));
   showObserver(row, observed);
-  const count = (title, value, unit, why) => el("div", {}, el("h2", {}, title), el("b", {}, value, unit && el("small", {}, ` ${unit}`)), why && el("span", { class: "dim" }, why));
+  const count = (title, value, unit, why, state) => el("div", { title: why, "data-state": state }, el("h2", {}, title), el("b", {}, value, unit && el("small", {}, ` ${unit}`)));
   const tiles = camera.tiles[row.is_sky ? "sky" : "calibration"];
   const numbers = tiles.map((tile) => [tile, tile.keys.map((key) => row.metrics[key]).find((value) => typeof value === "number")])
     .filter(([tile, value]) => !tile.is_optional || value !== undefined)
     .map(([tile, value]) => count(tile.title, `${number(value, tile.decimals)}`, value === undefined ? "" : tile.unit,
-      value === undefined && row.version ? (tile.needs ? `needs ${tile.needs}` : "not measured") : ""));
+      value === undefined && row.version ? (tile.needs ? `needs ${tile.needs}` : "not measured") : "", stateOf(tile, value ?? null, row.headline)?.state));
   const state = el("div", {}, el("h2", {}, "CCDs"), el("b", { class: "state", "data-state": row.state }, `${row.n_finished}/${row.n_expected + row.not_read_out.length}`),
     el("span", { class: "dim" }, [stateWord(row), row.version ? "" : "no summary yet", excludedWords(row)].filter(Boolean).join(", ")));
   $("#counts").replaceChildren(state, ...numbers);
@@ -62,10 +65,11 @@ function showOverview() {
 async function showEvidence() {
   const found = await getJSON(`/api/exposures/${id}/verdict`);
   $("#evidence").replaceChildren(...evidence(found, { isFolded: true }));
-  if (!isEvidenceChosen) $("#evidence").hidden = !found.verdict || found.headline.mark === "good";
+  if (!isEvidenceChosen) $("#evidence").hidden = !found.verdict || (found.headline.mark === "good" && camera.detectors.length > 1);
+  $("#verdict-actions").replaceChildren(...makeActions(await getJSON(`/api/exposures/${id}/evidence`), view.row));
 }
 let isEvidenceChosen = false;
-$("#verdict-why").addEventListener("click", () => {
+for (const button of [$("#verdict-why"), $("#verdict-details")]) button.addEventListener("click", () => {
   isEvidenceChosen = true;
   $("#evidence").hidden = !$("#evidence").hidden;
 });
@@ -118,7 +122,7 @@ function showTable() {
       sort = { key, down: sort.key === key ? !sort.down : false };
       showTable();
     } }, title));
-  $("#detectors thead").replaceChildren(el("tr", {}, head("detector", "No.", true), head("name", "Detector"), head("state", "State"),
+  $("#detectors thead").replaceChildren(el("tr", {}, head("detector", "No.", true), head("name", "CCD"), head("state", "State"),
     shown.map((quantity) => head(quantity.key, quantity.unit ? `${quantity.title} [${quantity.unit}]` : quantity.title, true)), el("th", {}, "Reason")));
   $("#detectors tbody").replaceChildren(...cells.map((cell) => el("tr", { "data-href": `?detector=${cell.detector}`, "data-detector": cell.detector, "aria-selected": String(cell.detector === opened) },
     el("td", { class: "num" }, String(cell.detector)), el("td", {}, el("a", { href: `?detector=${cell.detector}` }, cell.name)),
@@ -226,7 +230,7 @@ $("#gantt-whole").addEventListener("click", () => {
 });
 const loadComments = mountComments($("#comments"), id, (verdicts) => {
   observed = verdicts;
-  showObserver(view.row, observed);
+  showOverview();
 });
 mountObserver(() => view.row);
 let due = 0;
@@ -287,11 +291,10 @@ $("#detectors tbody").addEventListener("click", (event) => {
   event.preventDefault();
   open(Number(row.dataset.detector));
 });
-document.title = `${seq(view.row.seq_num)} · ${document.title}`;
 showAll();
 const hasView = location.hash.includes("=");
-// The evidence stands above the picture, so its height must be known first.
-showEvidence().catch(() => {}).then(() => hasView && viewer.panel.scrollIntoView({ block: "nearest" }));
+showEvidence().catch(() => {});
+if (hasView) viewer.panel.scrollIntoView({ block: "nearest" });
 showFailures().catch(() => {});
 showAbout().catch(() => {});
 showGantt().catch((error) => setText($("#gantt-note"), error.message));

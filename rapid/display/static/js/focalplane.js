@@ -81,7 +81,7 @@ export class FocalPlane {
     const values = this.colours?.values ?? [];
     const counts = {};
     for (const cell of this.cells.values()) counts[cell.state] = (counts[cell.state] ?? 0) + 1;
-    const states = Object.entries(counts).map(([state, count]) => `${count} ${state}`).join(", ") || "no detectors";
+    const states = Object.entries(counts).map(([state, count]) => `${count} ${state}`).join(", ") || "no CCDs";
     const what = this.quantity && values.length ? `; ${this.quantity.title} of ${values.length}` : "";
     const turned = this.zenith === null ? "" : ", azimuth to the right and altitude up";
     this.canvas.setAttribute("aria-label", `Focal plane of ${this.camera.name}${turned}: ${states}${what}`);

@@ -16,7 +16,7 @@ let [sweepAt, frontAt] = [new URLSearchParams(location.search).get("sweep"), Num
 // A focuser has absolute positions in its own unit; a hexapod has offsets from its command.
 const { unit, mm: unitMm } = data.focuser ?? { unit: "mm", mm: 1 };
 const positionAxis = { title: "Focus position", unit, decimals: unit === "mm" ? 3 : 0 };
-const bestAxis = data.focuser ? { ...positionAxis, title: "Best focus" } : { title: "Best focus against command", unit: "µm", decimals: 1 };
+const bestAxis = data.focuser ? { ...positionAxis, title: "Best focus" } : { title: "Best focus position", unit: "µm", decimals: 1 };
 const asPosition = (mm) => mm && mm / unitMm;
 const asBest = (um) => um && (data.focuser ? um / 1000 / unitMm : um);
 
@@ -52,7 +52,7 @@ function showSweep() {
     $("#sweep-facts").replaceChildren();
     return;
   }
-  const points = sweep.points.map((point) => ({ ...point, x: asPosition(point.z_mm), pick: point.exposure_id, title: `Seq ${seq(point.seq_num)}`, tip: [`${point.n_finished} of ${point.n_expected} detectors`, ...(point.fwhm_arcsec !== null && sweep.curve.length && !point.is_used ? ["outlier, not used in the fit"] : [])] }));
+  const points = sweep.points.map((point) => ({ ...point, x: asPosition(point.z_mm), pick: point.exposure_id, title: `Seq ${seq(point.seq_num)}`, tip: [`${point.n_finished} of ${point.n_expected} CCDs`, ...(point.fwhm_arcsec !== null && sweep.curve.length && !point.is_used ? ["outlier, not used in the fit"] : [])] }));
   const best = asPosition(sweep.best_focus_mm);
   const [bestUm, errorUm] = [sweep.best_focus_mm, sweep.best_focus_error_mm].map((mm) => mm && 1000 * mm);
   sweepPlot.show({
@@ -71,7 +71,7 @@ function showSweep() {
   const astigmatism = sweep.astigmatism;
   const slope = (at) => (astigmatism ? withError(astigmatism.slope_arcsec2_per_mm[at], astigmatism.slope_error_arcsec2_per_mm[at], 3, "″²/mm") : DASH);
   $("#sweep-facts").replaceChildren(
-    fact("Best focus", withError(asBest(bestUm), asBest(errorUm), bestAxis.decimals, bestAxis.unit), sweep.is_outside_sweep ? "▲ outside the sweep: trust only its direction" : sweep.note ?? (data.focuser ? "position of the focuser" : "against command"), sweep.is_outside_sweep ? "warn" : null),
+    fact("Best focus", data.focuser ? withError(asBest(bestUm), asBest(errorUm), bestAxis.decimals, bestAxis.unit) : withError(sweep.best_focus_mm, sweep.best_focus_error_mm, 4, "mm"), sweep.is_outside_sweep ? "▲ outside the sweep: trust only its direction" : sweep.note ?? (data.focuser ? "position of the focuser" : "commanded focus position"), sweep.is_outside_sweep ? "warn" : null),
     fact("Best FWHM", withError(sweep.best_fwhm_arcsec, null, 2, "″"), `${sweep.points.length} exposures`),
     fact("Astigmatism 0/90°", slope(0), "change of the stars' direction through focus"),
     fact("Astigmatism 45°", slope(1), "change of the stars' direction through focus"));
@@ -132,7 +132,7 @@ async function showWavefront() {
 function showSites(front) {
   const shown = front.noll.map((j, k) => [j, k]).filter(([j]) => j <= 11);
   $("#sites").replaceChildren(
-    el("thead", {}, el("tr", {}, el("th", { scope: "col" }, "Place"), el("th", { scope: "col", class: "num" }, "Field [°]"), shown.map(([j]) => el("th", { scope: "col", class: "num" }, `Z${j} [µm]`)), ["Adds [″]", "Seeing [″]", "χ²/dof", "Pairs"].map((title) => el("th", { scope: "col", class: "num" }, title)))),
+    el("thead", {}, el("tr", {}, el("th", { scope: "col" }, "Position"), el("th", { scope: "col", class: "num" }, "Field [°]"), shown.map(([j]) => el("th", { scope: "col", class: "num" }, `Z${j} [µm]`)), ["Adds [″]", "Seeing [″]", "χ²/dof", "Pairs"].map((title) => el("th", { scope: "col", class: "num" }, title)))),
     el("tbody", {},
       el("tr", { class: "first" }, el("th", { scope: "row" }, "Global fit"), el("td", { class: "num" }, "0, 0"), shown.map(([, k]) => el("td", { class: "num" }, withError(front.zernikes_um[k], front.errors_um[k], 3, ""))), el("td", { class: "num" }, number(front.aberration_fwhm_arcsec, 2)), el("td"), el("td"), el("td", { class: "num" }, number(front.n_pairs, 0))),
       front.sites.map((site) => el("tr", {}, el("th", { scope: "row" }, site.name), el("td", { class: "num" }, `${number(site.x_deg, 2)}, ${number(site.y_deg, 2)}`), shown.map(([, k]) => el("td", { class: "num" }, withError(site.zernikes_um[k], site.errors_um[k], 3, ""))),

@@ -50,20 +50,17 @@ export function seq(seqNum) {
 /** A short text on detectors that are excluded, left for later or measured in part; empty if there are none. */
 export function excludedWords({ n_excluded: detectors, n_excluded_amps: amps, n_later: later, rows_note: rows }) {
   const count = (n, word) => (n ? `${n} ${word}${n === 1 ? "" : "s"}` : "");
-  const off = amps ? `${[count(detectors, "detector"), count(amps, "amp")].filter(Boolean).join(" and ")} excluded` : detectors ? `${detectors} excluded` : "";
+  const off = amps ? `${[count(detectors, "CCD"), count(amps, "amplifier")].filter(Boolean).join(" and ")} excluded` : detectors ? `${detectors} excluded` : "";
   return [rows, off, later ? `${later} left for later` : ""].filter(Boolean).join(", ");
 }
 
-const STATE_WORDS = { complete: "processed", partial: "processed in part", failed: "no result", running: "in work", waiting: "waiting" };
+const STATE_WORDS = { complete: "processed", partial: "processed in part", failed: "no result", running: "processing", waiting: "waiting" };
 
 /** The progress of an exposure in words. "Processed" does not mean "good". */
 export const stateWord = ({ state }) => STATE_WORDS[state] ?? state;
 
 /** The sign of a headline in a list: plain green is only for a good exposure with nothing to add. */
 export const markOf = ({ mark, is_plain }) => (mark === "good" && !is_plain ? "good_but" : mark);
-
-/** The word of a headline in a list, where its reason may not be seen. */
-export const wordOf = ({ word, reason }) => (word.startsWith("Good") && reason && !word.endsWith("so far") ? "Good, but" : word);
 
 /** The first of several metrics that has been measured. */
 export function firstOf(metrics, keys) {

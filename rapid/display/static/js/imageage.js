@@ -26,14 +26,17 @@ export function tooOld(image, nowMs) {
 }
 
 /** The same for this page's newest image. */
-export const lastTooOld = (nowMs) => tooOld(last, nowMs);
+export const lastTooOld = (nowMs) => (isObserving() ? tooOld(last, nowMs) : null);
+
+/** No image is expected while the night is paused, or after its end. */
+const isObserving = () => (document.body.dataset.nightState ?? "observing") === "observing";
 
 /** Show the age in the page's head; called every second. Pages hear of a change of minute by the event "imageage". */
 export function showAge(nowMs) {
   const node = $("#age");
   if (!node) return;
   const old = lastTooOld(nowMs);
-  node.dataset.age = last ? ageOf(last, nowMs).state : "none";
+  node.dataset.age = last && isObserving() ? ageOf(last, nowMs).state : "none";
   const now = old ? `${old.word}, ${old.was}` : "";
   if (!old) setText(node, last ? `last image ${span(nowMs - utcMs(last.at))} ago` : "no image yet");
   else if (node.textContent !== now) node.replaceChildren(el("b", {}, old.word), `, ${old.was}`);

@@ -1,12 +1,14 @@
 // Requests about masters: build, verify, certify, reject, withdraw, and make results again that used a bad one.
 
 import { change } from "./access.js";
-import { el, getJSON, go, setText } from "./dom.js";
+import { boot, el, getJSON, go, setText } from "./dom.js";
 import { ask } from "./orders.js";
+import { expandExposureNumbers } from "./shared/exposure_numbers.js";
 
 /** Image types of the sequences that are not named after one. */
 const TYPES = { ramp: ["flat"], darks_and_flats: ["dark", "flat"] };
 const follow = (answer) => go(`/requests?id=${encodeURIComponent(answer.request.request_id)}`);
+const withIds = (text) => expandExposureNumbers(text, Number(new URLSearchParams(location.search).get("day")) || boot().day_obs);
 const items = (text) => text.split(/[,;\s]+/).filter(Boolean).map((item) => (/^\d+$/.test(item) ? Number(item) : item));
 
 /** Show a form in a dialog. `send` gets the fields' texts by name, and the dialog shows its errors. */
@@ -43,7 +45,7 @@ const text = (attributes = {}) => el("input", { autocomplete: "off", spellcheck:
 /** Ask for the kind of master and its exposures. Suggests the night's exposures of its type. */
 export function askBuild(subjects, sequences, kind = "bias") {
   const select = el("select", {}, Object.keys(sequences).map((name) => el("option", { value: name, selected: name === kind }, name)));
-  const exposures = text({ placeholder: "2026112000001-2026112000020" });
+  const exposures = text({ placeholder: "1-20, or 2026112000001" });
   const suggest = () => {
     const sequence = sequences[select.value];
     const ids = subjects.filter((one) => !one.is_master && (TYPES[sequence] ?? [sequence]).includes(one.kind)).map((one) => one.exposure_id).sort((a, b) => a - b);
@@ -58,10 +60,10 @@ export function askBuild(subjects, sequences, kind = "bias") {
   suggest();
   form("Build a calib", [
     ["kind", "Kind", select], ["exposures", "Exposures: ids and ranges", exposures], ["group", "or all of a GROUPID", text()],
-    ["detectors", "Detectors", text({ placeholder: "a pattern; all science detectors" })],
+    ["detectors", "CCDs", text({ placeholder: "a pattern; default: all science CCDs" })],
   ], "Build and verify", async (given) => {
     if (!given.exposures === !given.group) throw new Error("Give either exposures or a GROUPID.");
-    const spec = { select: given.group ? { group: { group_id: given.group } } : { exposures: items(given.exposures) }, combine: `build_${given.kind}`, label: `build ${given.kind}` };
+    const spec = { select: given.group ? { group: { group_id: given.group } } : { exposures: items(withIds(given.exposures)) }, combine: `build_${given.kind}`, label: `build ${given.kind}` };
     if (given.detectors) spec.detectors = given.detectors;
     follow(await change("POST", "/api/requests", spec));
   });
@@ -90,7 +92,7 @@ export function tellAffected(found, source, { others = [] } = {}) {
   const calibs = found.built.length;
   const isNone = !found.n_results && !calibs;
   const instead = el("select", {}, el("option", { value: "" }, "the calibration in use then"), ...others.map((one) => el("option", { value: one }, one)));
-  form(`${found.n_results} results of ${found.n_exposures} exposures used it`, others.length && !isNone ? [["instead", "In its place", instead]] : [], isNone ? "Close" : `Do ${found.n_results} results again`, async (given) => {
+  form(`${found.n_results} results of ${found.n_exposures} exposures used it`, others.length && !isNone ? [["instead", "Replacement", instead]] : [], isNone ? "Close" : `Do ${found.n_results} results again`, async (given) => {
     if (isNone) {
       document.querySelector("dialog[open]")?.close();
       return;
@@ -105,18 +107,18 @@ export function tellAffected(found, source, { others = [] } = {}) {
 /** Ask for exposures to exclude from builds. */
 export function askLeaveOut(done) {
   let refused = "";
-  const dialog = form("Leave exposures out of builds", [
-    ["exposures", "Exposures: ids and ranges", text({ required: true, placeholder: "2026112000012-2026112000015" })],
-    ["detectors", "Detectors", text({ placeholder: "R22_S11 94; every one if left out" })], ["reason", "Reason", text({ required: true, maxlength: 500 })],
-  ], "Leave out", async (given) => {
-    const body = { exposures: given.exposures.split(/[,;\s]+/).filter(Boolean), detectors: items(given.detectors), reason: given.reason };
+  const dialog = form("Exclude exposures from calibs", [
+    ["exposures", "Exposures: ids and ranges", text({ required: true, placeholder: "12-15, or 2026112000012" })],
+    ["detectors", "CCDs", text({ placeholder: "R22_S11 94; default: all" })], ["reason", "Reason", text({ required: true, maxlength: 500 })],
+  ], "Exclude", async (given) => {
+    const body = { exposures: withIds(given.exposures).split(/[,;\s]+/).filter(Boolean), detectors: items(given.detectors), reason: given.reason };
     const key = JSON.stringify(body);
     try {
       await change("POST", "/api/exposure-exclusions", { ...body, force: key === refused });
     } catch (error) {
       if (error.code !== "unknown_exposure") throw error;
       refused = key;
-      setText(dialog.querySelector("#order-send"), "Leave out all the same");
+      setText(dialog.querySelector("#order-send"), "Exclude anyway");
       throw new Error(error.message.replace(/ \(to insist.*\)$/, ""));
     }
     document.querySelector("dialog[open]")?.close();
@@ -127,7 +129,7 @@ export function askLeaveOut(done) {
 /** Ask for a rule on metrics, and show its matches before it is made. */
 export function askRule(dayObs, done) {
   let tried = "";
-  const dialog = form("Leave out by a rule", [
+  const dialog = form("Exclude by a rule", [
     ["expression", "Rule", text({ required: true, placeholder: "bias_mean_e > 5 and detector in R22" })],
     ["first", "From observing day", text({ required: true, inputmode: "numeric", value: dayObs ?? "" })], ["reason", "Reason", text({ required: true, maxlength: 500 })],
   ], "Try it", async (given, note) => {

@@ -18,9 +18,10 @@ export class MetricMenu {
     const keys = [...listed, ...others];
     if (keys.join() !== this.keys.join()) {
       this.keys = keys;
-      this.select.replaceChildren(...keys.map((key) => {
-        const { title, unit } = quantityOf(key, this.camera);
-        return el("option", { value: key }, unit ? `${title} [${unit}]` : title);
+      const labels = keys.map((key) => quantityOf(key, this.camera)).map(({ title, unit }) => (unit ? `${title} [${unit}]` : title));
+      this.select.replaceChildren(...keys.map((key, at) => {
+        const isAmbiguous = labels.indexOf(labels[at]) !== labels.lastIndexOf(labels[at]);
+        return el("option", { value: key }, isAmbiguous ? `${labels[at]} (${key})` : labels[at]);
       }));
     }
     this.select.disabled = !keys.length;
@@ -45,7 +46,7 @@ export class MetricMenu {
 
 const STATES = ["finished", "running", "queued", "waiting", "failed", "quarantined", "superseded", "excluded"];
 
-const WORDS = { finished: "processed", queued: "waiting", waiting: "not here yet", quarantined: "file cannot be read", superseded: "left for later" };
+const WORDS = { finished: "processed", queued: "waiting", waiting: "not arrived", quarantined: "file cannot be read", superseded: "left for later" };
 
 /** @param key the number that colours the cells; finished detectors without it are shown separately. */
 export function drawLegend(box, cells, key = null) {

@@ -10,17 +10,22 @@ import { DASH, markOf } from "./format.js";
 import { partsOf, quantityOf } from "./quantities.js";
 import { gently } from "./live.js";
 import { MoviePlayer } from "./movie.js";
+import { withOverride } from "./shared/override.js";
+import { NightTimeline } from "./widgets/night_timeline.js";
 import { startShell } from "./shell.js";
 import { showStory } from "./story.js";
 import { LiveStream, showSources } from "./stream.js";
 
 const ROW_PX = 29;
 const MARGIN = 12;
-const NOT_GOOD = "but|usable|bad|cannot tell|not processed";
+const NOT_GOOD = "notes|usable|bad|cannot tell|not processed";
 const data = boot();
 const query = new URLSearchParams(location.search);
 const memory = `rapid.columns.${data.camera.name}`;
 const atFirst = chosenAtFirst(data.camera);
+
+const timeline = new NightTimeline($("#night-timeline"), data.camera, (id) => go(`/exposure/${id}`));
+const LIMITED_BY = { psf_fwhm_arcsec_median: "image_quality", psf_e_median: "ellipticity", transparency_median: "transparency", sky_level_e_median: "sky" };
 
 let rows = new Map();
 let flags = {}; // flags from the night log, by exposure id
@@ -120,7 +125,7 @@ function arrange({ keep = false } = {}) {
   $("#not-good").setAttribute("aria-pressed", String(filters.get("verdict") === NOT_GOOD));
   const empty = $("#empty");
   empty.hidden = shown.length > 0;
-  setText(empty, rows.size ? "No exposure passes the filters" : "Nothing has been taken this night");
+  setText(empty, rows.size ? "No exposure passes the filters" : "No exposure was taken in this night");
   remember();
   if (!keep || coloured.size) drawn = new Map();
   paint();
@@ -190,7 +195,7 @@ function cellOf(column, row) {
   const value = column.value(row);
   const text = column.text(value, row);
   if (column.key === "reason" && !row.headline.reason) return el("td");
-  if (column.key === "verdict") return el("td", { title: row.headline.advice || null }, el("span", { class: "mark", "data-mark": markOf(row.headline) }, text));
+  if (column.key === "verdict") return el("td", { title: [row.headline.word, row.headline.reason, row.headline.advice].filter(Boolean).join("\n") }, el("span", { class: "mark", "data-mark": markOf(row.headline) }, text));
   if (column.key === "viewer") return el("td", {}, el("a", { href: viewerAddress(row), target: "_blank", rel: "noopener" }, "open ↗"));
   if (column.key === "state") {
     const why = row.missing.map((one) => `${one.name}: ${one.state}${one.reason ? `, ${one.reason}` : ""}`).join("\n");
@@ -202,7 +207,7 @@ function cellOf(column, row) {
   const scale = scales.get(column.key);
   const style = scale && typeof value === "number" ? `background:${scale.colour(value)};color:${scale.ink(value)}` : null;
   const dim = text === DASH || (row.is_provisional && column.isMetric);
-  return el("td", { class: `${column.isNumber ? "num" : ""} ${dim ? "dim" : ""}`, style, title: typeof value === "number" ? String(value) : text }, text);
+  return el("td", { class: `${column.isNumber ? "num" : ""} ${dim ? "dim" : ""}`, "data-judgement": scale ? null : row.checks[LIMITED_BY[column.key]]?.judgement, style, title: typeof value === "number" ? String(value) : text }, text);
 }
 
 // ---- columns --------------------------------------------------------------------------------------
@@ -261,7 +266,8 @@ const page = () => Math.max(1, Math.floor($("#scroll").clientHeight / ROW_PX) - 
 
 function learn(list) {
   for (const row of list) {
-    rows.set(row.exposure_id, { ...row, flag: flags[row.exposure_id] ?? null, observed: observed[row.exposure_id] ?? null });
+    const computed = row.computed ?? row.headline;
+    rows.set(row.exposure_id, { ...row, computed, headline: withOverride(computed, observed[row.exposure_id]), flag: flags[row.exposure_id] ?? null, observed: observed[row.exposure_id] ?? null });
     drawn.delete(row.exposure_id);
   }
   const found = columnsOf(rows.values(), (key) => quantityOf(key, data.camera), data.camera);
@@ -272,6 +278,7 @@ function learn(list) {
     if (!$("#table thead").contains(document.activeElement)) drawHead();
   }
   arrange({ keep });
+  timeline.show([...rows.values()]);
 }
 
 let asked = 0;
@@ -282,6 +289,7 @@ async function loadFlags() {
   const log = await getJSON(`/api/log/${data.day_obs}`);
   if (mine !== asked) return;
   ({ flags, verdicts: observed } = log);
+  timeline.annotate({ notes: log.entries });
   learn([...rows.values()]);
 }
 
@@ -289,6 +297,7 @@ async function load() {
   const night = await getJSON(`/api/nights/${data.day_obs}`);
   rows = new Map();
   learn(night.exposures);
+  timeline.annotate({ twilight: night.twilight });
   if (stream) stream.resumeAfter(night.as_of);
   loadFlags().catch(failFlags);
   story();

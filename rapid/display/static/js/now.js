@@ -1,6 +1,6 @@
 // The page that is open all night: the newest exposure, unless the user stepped back.
 
-import { StripCharts, sparkline, whenOf } from "./charts.js";
+import { sparkline, whenOf } from "./charts.js";
 import { $, below, boot, el, getJSON, go, hideTip, paintable, setText, theme } from "./dom.js";
 import { FocalPlane } from "./focalplane.js";
 import { DASH, day, excludedWords, firstOf, number, seq, stateWord } from "./format.js";
@@ -13,9 +13,12 @@ import { PlaneFrame } from "./planeframe.js";
 import { ScaleBar } from "./scale.js";
 import { startShell } from "./shell.js";
 import { LiveStream, showHeld, showSources } from "./stream.js";
-import { Timeline } from "./timeline.js";
 import { explainTile, showTile } from "./tiles.js";
 import { explainVerdict, insteadOf, showBefore, showVerdict } from "./verdict.js";
+import { withOverride } from "./shared/override.js";
+import { EvidencePanel } from "./widgets/evidence_panel.js";
+import { NightTimeline } from "./widgets/night_timeline.js";
+import { isSweep } from "./widgets/timeline_data.js";
 
 const TREND_MS = 30 * 60_000;
 const LONG_S = 120; // a later change comes from a late CCD or repeated work, and is not the processing time
@@ -50,9 +53,10 @@ const frame = new PlaneFrame($("#plane-frames"), plane, {
 });
 const picture = new Picture($("#mosaic"));
 linkPictureAndPlane(picture, plane);
-const timeline = new Timeline($("#timeline"), { onPick: hold });
+const timeline = new NightTimeline($("#night-timeline"), camera, hold);
+const evidence = new EvidencePanel(camera);
+const isSingleCcd = camera.detectors.length === 1;
 const tilesOf = (row) => camera.tiles[row && !row.is_sky ? "calibration" : "sky"];
-const charts = new StripCharts($("#charts"), [], { onPick: hold });
 let tiles = [];
 
 const NOW = document.documentElement.dataset.now;
@@ -90,17 +94,22 @@ function showHeader() {
   $("#nav-night").href = $("#day").href;
   setText($("#seq"), row ? seq(row.seq_num) : "——");
   $("#seq").href = row ? below(`/exposure/${row.exposure_id}`) : NOW;
-  const facts = row ? [el("b", {}, row.image_type.toUpperCase()), row.physical_filter, row.object_name && `“${row.object_name}”`] : [];
-  $("#facts").replaceChildren(...facts.filter(Boolean).map((fact) => (fact instanceof Node ? fact : el("span", {}, fact))));
+  for (const name of ["focus", "log", "handover"]) if (row) $(`#nav-${name}`).href = below(`/${name}/${row.day_obs}`);
+  if (row) $("#nav-report").href = below(`/night/${row.day_obs}/report`);
+  const facts = row ? [row.physical_filter, row.object_name, row.exposure_time_s !== null && `${Number(row.exposure_time_s.toPrecision(4))} s`] : [];
+  $("#facts").replaceChildren(row ? el("b", {}, row.image_type.toUpperCase()) : "", " ", facts.filter(Boolean).join(" · "));
+  $("#facts").title = $("#facts").textContent;
+  $(".crumbs").classList.toggle("no-exposure", !row);
   showHeld(!follows);
 }
 
 function showJudgement() {
-  const said = shown?.row.headline ?? headline;
+  const said = shown ? withOverride(shown.row.headline, observed[shown.row.exposure_id]) : headline;
   const old = follows && stream && shown ? lastTooOld(Date.now() + stream.offsetMs) : null;
-  showVerdict(old ? insteadOf(said, shown.row, old) : said, problem);
+  showVerdict(old ? insteadOf(said, shown.row, old) : said, problem, shown?.row);
   showBefore(order, old ? null : shown?.row);
   showObserver(shown?.row, observed);
+  evidence.show(shown);
 }
 
 function showTiles() {
@@ -115,7 +124,7 @@ function showTiles() {
   }
   const row = shown?.row;
   boxes.forEach((box, at) => {
-    box.hidden = tiles[at].is_optional && !isMeasured(tiles[at]);
+    box.hidden = (tiles[at].is_optional || (isSingleCcd && tiles[at].id === "focus")) && !isMeasured(tiles[at]);
     showTile(box, tiles[at], row);
   });
   $("#tiles").style.setProperty("--n-tiles", boxes.filter((box) => !box.hidden).length);
@@ -142,6 +151,7 @@ function showPipeline(row) {
   const box = $("#pipeline");
   const unread = row?.not_read_out ?? [];
   const wanted = row ? row.n_expected + unread.length : 0;
+  box.hidden = isSingleCcd; // the verdict already says if its only CCD has no result
   setText($(".value span", box), row ? `${row.n_finished}/${wanted}` : DASH);
   const took = row?.took_s > 0 && row.took_s < LONG_S ? `in ${number(row.took_s, 1)} s` : "";
   const state = row ? el("span", { class: "state", "data-state": unread.length && row.state === "complete" ? "partial" : row.state }, stateWord(row)) : "";
@@ -160,12 +170,13 @@ function showPipeline(row) {
   if (missing.length > 24) names.push(el("span", {}, `and ${missing.length - 24} more`));
   if (unread.length) names.unshift(el("span", {}, `${unread.length} not read out`));
   names.push(...excludedNames(row));
+  if (row?.pattern && row.pattern !== "all") names.unshift(el("a", { href: "/control", title: row.pattern }, `pattern ${row.pattern.slice(0, 24)}`));
   $(".missing", box).replaceChildren(...names);
 }
 
 const paintTrends = paintable($("#tiles canvas"), () => {
   const last = shown ? whenOf(shown.row) : NaN;
-  const near = order.filter((row) => Math.abs(last - whenOf(row)) <= TREND_MS && whenOf(row) <= last);
+  const near = order.filter((row) => !isSweep(row) && Math.abs(last - whenOf(row)) <= TREND_MS && whenOf(row) <= last);
   const colour = theme().accent;
   document.querySelectorAll("#tiles [data-tile]").forEach((box, at) => {
     const points = near.map((row) => ({ t: whenOf(row), v: firstOf(row.metrics, tiles[at].keys) })).filter(({ v }) => v !== null);
@@ -174,9 +185,7 @@ const paintTrends = paintable($("#tiles canvas"), () => {
 });
 
 function showNight() {
-  charts.tiles = tiles;
-  charts.show(order, shown?.row.exposure_id);
-  timeline.show(order, shown?.row.exposure_id);
+  timeline.show(order.map((row) => ({ ...row, headline: withOverride(row.headline, observed[row.exposure_id]) })), shown?.row ?? null);
   showBefore(order, shown?.row);
   setText($("#night-note"), order.length ? `${order.length} exposure${order.length === 1 ? "" : "s"}` : "");
   paintTrends();
@@ -188,14 +197,16 @@ function showMosaic() {
   const name = kind === "mosaic_calibrated" && hasBoth ? kind : mosaicOf(products);
   const row = shown?.row;
   const url = name ? productUrl(products[name]) : null;
+  // The mosaic is binned 8 x 8, which is too coarse for a single CCD.
+  const sharpUrl = isSingleCcd && name === "mosaic" && products.mosaic_tiles ? below(`/api/exposures/${row.exposure_id}/detectors/${camera.detectors[0].id}/preview.jpg`) : null;
   // The last picture stays until the new one is there.
   const isComing = row && !url && !row.version && picture.url;
-  if (!isComing) picture.show(url, { empty: row?.version ? "There is no picture of this exposure" : row ? "The picture comes when the CCDs are processed" : "Nothing has been taken tonight", alt: name ? `Mosaic of exposure ${row.exposure_id}` : "", keep: true });
+  if (!isComing) picture.show(url, { empty: row?.version ? "There is no picture of this exposure" : row ? "The picture comes when the CCDs are processed" : "No exposure has been taken tonight", alt: name ? `Mosaic of exposure ${row.exposure_id}` : "", keep: true, sharpUrl });
   document.querySelectorAll("#kinds button").forEach((button) => {
     button.disabled = button.dataset.kind === "mosaic_calibrated" && !hasBoth;
     button.setAttribute("aria-pressed", String(button.dataset.kind === (name ?? "mosaic")));
   });
-  const partial = row && name && row.n_summarised < row.n_expected ? `partial, ${row.n_summarised} of ${row.n_expected} detectors` : "";
+  const partial = row && name && row.n_summarised < row.n_expected ? `partial, ${row.n_summarised} of ${row.n_expected} CCDs` : "";
   if (url) pictured = row.seq_num;
   setText($("#mosaic-note"), isComing ? `still ${seq(pictured)}` : partial);
   $("#mosaic-open").hidden = !url;
@@ -230,7 +241,10 @@ function take(updates) {
   for (const update of updates) {
     const { row } = update;
     newestNight = Math.max(newestNight, row.day_obs);
-    if (follows && row.day_obs > dayObs) changeNight(row.day_obs);
+    if (follows && row.day_obs > dayObs) {
+      changeNight(row.day_obs);
+      getJSON(`/api/nights/${dayObs}`).then(({ twilight }) => timeline.annotate({ twilight, notes: [] }), failNight);
+    }
     learn(row);
     if (row.day_obs !== dayObs) continue;
     if (shown && row.exposure_id === shown.row.exposure_id) merge(update);
@@ -297,7 +311,7 @@ async function step(exposureId) {
     history.replaceState(null, "", addressOf(follows ? null : exposureId));
     showAll();
   } catch (error) {
-    setText($("#plane-note"), error.message);
+    setText($("#night-note"), error.message);
   }
 }
 
@@ -320,8 +334,11 @@ function live() {
 }
 
 async function loadObserved() {
-  if (dayObs) observed = (await getJSON(`/api/log/${dayObs}`)).verdicts;
-  showObserver(shown?.row, observed);
+  const log = await getJSON(`/api/log/${dayObs}`);
+  observed = log.verdicts;
+  timeline.annotate({ notes: log.entries });
+  showJudgement();
+  showNight();
 }
 
 async function loadNight() {
@@ -330,6 +347,7 @@ async function loadNight() {
   const night = await getJSON(`/api/nights/${dayObs}`);
   if (night.day_obs !== dayObs) return;
   night.exposures.forEach(learn);
+  timeline.annotate({ twilight: night.twilight });
   if (shown && rows.has(shown.row.exposure_id) && !shown.row.version) rows.set(shown.row.exposure_id, shown.row);
   sortRows();
   showNight();
@@ -348,7 +366,7 @@ async function reload() {
     showAll();
     stream.resumeAfter(now.as_of);
   } catch (error) {
-    setText($("#plane-note"), error.message);
+    setText($("#night-note"), error.message);
     setTimeout(() => reload(), 2000);
   }
 }
@@ -388,7 +406,7 @@ startShell({
 $("#live").addEventListener("click", live);
 mountObserver(() => shown?.row);
 document.addEventListener("imageage", showJudgement);
-$("#verdict-why").addEventListener("click", () => explainVerdict(shown?.row, shown?.row.headline ?? headline));
+for (const button of [$("#verdict-why"), $("#verdict-details")]) button.addEventListener("click", () => explainVerdict(shown?.row, shown?.row.headline ?? headline));
 $("#fit-colours").addEventListener("click", () => {
   plane.fits = !plane.fits;
   $("#fit-colours").setAttribute("aria-pressed", String(plane.fits));

@@ -10,8 +10,8 @@ function askWhy(entry) {
   const text = el("input", { id: "why-text", maxlength: 4000, placeholder: "satellite trail, clouds at the edge, …" });
   const error = el("p", { class: "error", role: "alert", hidden: true });
   const dialog = el("dialog", { class: "form", "aria-label": "Why" },
-    el("h1", {}, `Corrected to ${WORDS[entry.verdict]}`),
-    el("form", {}, el("label", { for: "why-text" }, "Why? This helps to tune the limits."), text, error,
+    el("h1", {}, `Overridden as ${WORDS[entry.verdict]}`),
+    el("form", {}, el("label", { for: "why-text" }, "Reason (it helps to tune the limits)"), text, error,
       el("div", { class: "buttons" }, el("button", { class: "primary" }, "Save"), el("button", { type: "button", onclick: () => dialog.close() }, "No reason"))));
   $("form", dialog).addEventListener("submit", async (event) => {
     event.preventDefault();
@@ -51,6 +51,6 @@ export function showObserver(row, verdicts) {
   const box = $("#observer");
   const own = verdicts[row?.exposure_id];
   box.classList.toggle("unused", !row?.version || !row.is_sky);
-  setText($("span", box), own ? (own === row.headline.mark ? "Confirmed" : `Corrected: ${WORDS[own] ?? own}`) : "Right?");
+  setText($("span", box), own ? (own === row.headline.mark ? "Confirmed" : `Override: ${WORDS[own] ?? own}`) : "Agree?");
   for (const button of box.querySelectorAll("button")) button.setAttribute("aria-pressed", String(button.dataset.mark === own));
 }

@@ -6,7 +6,7 @@ import { el } from "./dom.js";
 export function ask(question, { needed = false } = {}) {
   return new Promise((resolve) => {
     const reason = el("input", { id: "order-reason", maxlength: 500, autocomplete: "off", required: needed });
-    const dialog = el("dialog", { class: "form", "aria-label": "Order" },
+    const dialog = el("dialog", { class: "form", "aria-label": "Confirm" },
       el("h1", {}, question),
       el("form", { method: "dialog", onsubmit: () => { dialog.dataset.given = "yes"; } },
         el("label", { for: "order-reason" }, "Reason, for the log"), reason,

@@ -136,7 +136,7 @@ export class PaintPlane extends FocalPlane {
     const lines = [el("div", {}, el("b", {}, place.name), ` ${place.id} `, el("span", { class: "dim" }, `${place.physical_type} ${place.purpose.toLowerCase()}`))];
     if (off) lines.push(el("div", { class: "state", "data-state": "excluded" }, "excluded"), el("div", {}, `${off.reason} (${off.author})`));
     else lines.push(el("div", {}, this.selected.has(place.id) ? "● in the pattern" : "○ not in the pattern"));
-    for (const one of this.ampsOff.get(place.id) ?? []) lines.push(el("div", {}, `amp ${one.amp} excluded: ${one.reason} (${one.author})`));
+    for (const one of this.ampsOff.get(place.id) ?? []) lines.push(el("div", {}, `amplifier ${one.amp} excluded: ${one.reason} (${one.author})`));
     return lines;
   }
 

@@ -23,7 +23,7 @@ export class Picture {
   }
 
   /** Show the picture at an address, or the reason for its absence. */
-  show(url, { empty = "No picture yet", alt = "mosaic", keep = false } = {}) {
+  show(url, { empty = "No picture yet", alt = "mosaic", keep = false, sharpUrl = null } = {}) {
     this.note.textContent = empty;
     if (url === this.url) return;
     this.url = url;
@@ -44,6 +44,7 @@ export class Picture {
       this.note.hidden = true;
       if (stay) this.apply();
       else this.home();
+      if (sharpUrl) this.sharpen(next, sharpUrl);
     });
     next.addEventListener("error", () => {
       if (this.url !== url) return;
@@ -53,6 +54,17 @@ export class Picture {
       this.note.hidden = false;
     });
     next.src = url;
+  }
+
+  /** Replace an image by a finer version of it, once that has loaded. If it fails, the coarse one stays. */
+  sharpen(coarse, url) {
+    const fine = el("img", { alt: coarse.alt, draggable: "false", src: url });
+    fine.addEventListener("load", () => {
+      if (this.image !== coarse) return;
+      coarse.replaceWith(fine);
+      this.image = fine;
+      this.home();
+    });
   }
 
   home() {

@@ -35,6 +35,6 @@ export class PsfPanel {
       button.setAttribute("aria-pressed", String((button.dataset.frame === "altaz") === this.isAltaz));
     });
     this.plot.show(this.map, this.isAltaz);
-    setText($("#psf-note"), `shape of the stars at ${this.map.whiskers.length} places: a longer line is a longer star`);
+    setText($("#psf-note"), `PSF ellipticity at ${this.map.whiskers.length} positions`);
   }
 }

@@ -15,7 +15,7 @@ export function startReprocess(button, panel, { id, pipeline, names, opened }) {
   button.addEventListener("click", () => {
     panel.hidden = !panel.hidden;
     const one = opened();
-    setText(what, one === null ? `all detectors, ${pipeline()}` : `${names(one)} alone, ${pipeline()}`);
+    setText(what, one === null ? `all CCDs, ${pipeline()}` : `${names(one)} alone, ${pipeline()}`);
     if (!panel.hidden) label.focus();
   });
   form.addEventListener("submit", async (event) => {

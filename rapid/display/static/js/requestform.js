@@ -2,6 +2,7 @@
 
 import { change, clearErrors, showError } from "./access.js";
 import { $, el, setText } from "./dom.js";
+import { expandExposureNumbers } from "./shared/exposure_numbers.js";
 
 const WAYS = [["exposures", "exposures"], ["group", "group"], ["next", "next"], ["sequence", "sequence"], ["time", "analysis"]];
 const OF_ANY_REQUEST = /^(select|analysis|label|deadline_s|client_key|config)/;
@@ -35,9 +36,9 @@ export class RequestForm {
     const { image_types: types, pipelines, combines, priorities, analyses, day_obs: dayObs } = this.facts;
     const text = (attributes) => el("input", { autocomplete: "off", spellcheck: "false", ...attributes });
     const way = el("div", { class: "segments", role: "radiogroup", "aria-label": "Which exposures" }, WAYS.map(([value, title], at) => el("label", {}, el("input", { type: "radio", name: "way", value, checked: !at }), el("span", {}, title))));
-    const example = `${dayObs ?? 20261120}00012-${dayObs ?? 20261120}00020`;
+    const example = dayObs ? `20-24, or ${dayObs}00020` : "2026112000012-2026112000020";
     this.ways = {
-      exposures: this.field("select.exposures", "ids, ranges", text({ placeholder: example })),
+      exposures: this.field("select.exposures", "exposures", text({ placeholder: example })),
       group: el("div", {}, this.field("select.group.group_id", "GROUPID", text({})), this.field("select.group.n", "how many", text({ class: "short", inputmode: "numeric", placeholder: "MAXINDEX" }))),
       next: el("div", {}, this.field("select.next.n", "how many", text({ class: "short", inputmode: "numeric", value: "1" })), this.field("select.next.image_type", "of type", el("select", {}, this.options("any", types)))),
       sequence: this.field("select.sequence.of", "any exposure of it", text({ inputmode: "numeric" })),
@@ -54,15 +55,15 @@ export class RequestForm {
       ...Object.values(this.ways),
       this.field("combine", "combine into", el("select", {}, this.options("nothing", combines))),
       this.field("pipeline", "pipeline", el("select", {}, this.options("automatic: by image type", pipelines))),
-      this.field("detectors", "detectors", text({ placeholder: "a pattern; all science detectors" })),
+      this.field("detectors", "CCDs", text({ placeholder: "a pattern; default: all science CCDs" })),
       this.field("label", "label", text({ maxlength: 200, placeholder: "a note, shown in the list" })),
       el("details", {}, el("summary", {}, "More"),
         this.field("priority", "priority", el("select", {}, priorities.map((name) => el("option", { value: name, selected: name === "normal" }, name)))),
-        this.field("deadline_s", "give up after", text({ class: "short", inputmode: "decimal", placeholder: "3600" }), "s"),
+        this.field("deadline_s", "timeout", text({ class: "short", inputmode: "decimal", placeholder: "3600" }), "s"),
         this.field("when_whole", "begin when complete", el("input", { type: "checkbox" }), "not before all exposures and their raws have arrived"),
         this.field("arrival_s", "wait for them", text({ class: "short", inputmode: "decimal", placeholder: "to the end" }), "s, then"),
         this.field("on_missing", "if some are missing", el("select", {}, [["answer", "report what is missing"], ["process", "process the others"]].map(([value, title]) => el("option", { value }, title)))),
-        this.field("guaranteed", "every detector", el("input", { type: "checkbox" }), "whatever the pattern"),
+        this.field("guaranteed", "every CCD", el("input", { type: "checkbox" }), "whatever the pattern"),
         this.field("reuse", "reuse results", el("input", { type: "checkbox", checked: true }), "of the night's own processing"),
         this.field("client_key", "client key", text({ maxlength: 128, placeholder: "the same key returns the same request" })),
         this.field("requirements", "requirements", text({ placeholder: "image_quality=0.8 sky=4" }), "for the verdict, instead of the site's"),
@@ -76,8 +77,7 @@ export class RequestForm {
     return $("input[name=way]:checked", this.root).value;
   }
 
-  number(path) {
-    const value = this.inputs.get(path).value.trim();
+  number(path, value = this.inputs.get(path).value.trim()) {
     return value === "" ? undefined : /^-?\d+(\.\d+)?$/.test(value) ? Number(value) : value;
   }
 
@@ -86,10 +86,10 @@ export class RequestForm {
     const value = (path) => this.inputs.get(path).value.trim();
     const way = this.way();
     const select = {
-      exposures: () => ({ exposures: value("select.exposures").split(/[,;\s]+/).filter(Boolean).map((item) => (/^\d+$/.test(item) ? Number(item) : item)) }),
+      exposures: () => ({ exposures: expandExposureNumbers(value("select.exposures"), this.facts.day_obs).split(/[,;\s]+/).filter(Boolean).map((item) => (/^\d+$/.test(item) ? Number(item) : item)) }),
       group: () => ({ group: { group_id: value("select.group.group_id"), n: this.number("select.group.n") } }),
       next: () => ({ next: { n: this.number("select.next.n"), image_type: value("select.next.image_type") || undefined } }),
-      sequence: () => ({ sequence: { of: this.number("select.sequence.of") } }),
+      sequence: () => ({ sequence: { of: this.number("select.sequence.of", expandExposureNumbers(value("select.sequence.of"), this.facts.day_obs)) } }),
       time: () => ({ time: [value("select.time.0"), value("select.time.1")] }),
     }[way]();
     const spec = { version: 1, select };
@@ -136,7 +136,7 @@ export class RequestForm {
     button.disabled = true;
     try {
       const { request } = await change("POST", "/api/requests", this.spec());
-      setText(this.note, request.state === "posted" ? "Sent. It starts when the head takes it." : `${request.state}: ${request.request_id}`);
+      setText(this.note, request.state === "posted" ? "Sent. It starts when the head takes it." : `The request is ${request.state}. Its progress is in the list.`);
       this.onSent(request);
     } catch (error) {
       showError(this.root, error, this.rest);

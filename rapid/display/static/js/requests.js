@@ -33,7 +33,7 @@ function isRun(ids) {
 function shortId(id) {
   // For another night, the number alone would mean another exposure.
   const day_ = Math.floor(id / 100_000);
-  return `${day_ === data.day_obs ? "" : `${day(day_)} `}${seq(id % 100_000)}`;
+  return `${!day_ || day_ === data.day_obs ? "" : `${day(day_)} `}${seq(id % 100_000)}`;
 }
 
 /** The contents of a request, in a few words. */
@@ -49,7 +49,7 @@ function words(spec) {
     parts.push([...ranges, ...singles].join(", ") + (ids.length > 6 && !isRun(ids) ? ` and ${ids.length - 6} more` : ""));
   } else if (select.group) parts.push(`group ${select.group.group_id}`);
   else if (select.next) parts.push(`next ${select.next.n} ${select.next.image_type ?? "exposures"}`);
-  else if (select.campaign) parts.push(`campaign ${spec.run}: ${select.campaign.nights.map((one) => (one.first === one.last ? one.first : `${one.first}–${one.last}`)).join(", ")}${select.campaign.where ? ` where ${select.campaign.where}` : ""}${select.campaign.holes ? `, holes of ${select.campaign.of}` : ""}`);
+  else if (select.campaign) parts.push(`campaign ${spec.run}: ${select.campaign.nights.map((one) => (one.first === one.last ? one.first : `${one.first}–${one.last}`)).join(", ")}${select.campaign.where ? ` where ${select.campaign.where}` : ""}${select.campaign.holes ? `, missing results of ${select.campaign.of}` : ""}`);
   else if (select.sequence) parts.push(`sequence of ${shortId(select.sequence.of)}`);
   else if (select.time) parts.push(analysisTitle(spec));
   else parts.push(Object.keys(select).find((kind) => select[kind]));
@@ -96,8 +96,8 @@ function headline(answer) {
   if (answer.focus?.focuser_unit) parts.push(`best focus ${Math.round(answer.focus.best_focus_position)} ${answer.focus.focuser_unit}`);
   else if (answer.focus) parts.push(`best focus ${number(answer.focus.best_focus_mm, 3)} ± ${number(answer.focus.best_focus_error_mm, 3)} mm`);
   if (answer.donut_pair) parts.push(Object.entries(answer.donut_pair).filter(([, value]) => typeof value === "number").slice(0, 2).map(([key, value]) => quantityText(key, value)).join(", "));
-  if (answer.calib) parts.push(answer.calib.passed ? `● ${answer.calib.kind} passed, ${answer.calib.n_amps} amps` : `✕ ${answer.calib.kind} failed: ${Object.keys(answer.calib.failing_amps).length} detectors`);
-  if (answer.campaign) parts.push(`${answer.campaign.n_done} of ${answer.campaign.n_exposures} exposures, ${answer.campaign.n_failed} detectors without a result`);
+  if (answer.calib) parts.push(answer.calib.passed ? `● ${answer.calib.kind} passed, ${answer.calib.n_amps} amplifiers` : `✕ ${answer.calib.kind} failed: ${Object.keys(answer.calib.failing_amps).length} CCDs`);
+  if (answer.campaign) parts.push(`${answer.campaign.n_done} of ${answer.campaign.n_exposures} exposures, ${answer.campaign.n_failed} CCDs without a result`);
   if (!parts.length) parts.push(`${answer.exposures.length} ${answer.exposures.length === 1 ? "exposure" : "exposures"}, ${answer.is_complete ? "complete" : "partial"}`);
   const judged = answer.exposures.map((one) => one.verdict).filter(Boolean);
   if (judged.length === 1) parts.push([WORDS[judged[0].judgement], judged[0].reason].filter(Boolean).join(": "));
@@ -113,7 +113,7 @@ function quantityText(key, value) {
 
 // ---- the list --------------------------------------------------------------------------------------
 
-const HEADS = ["State", "What", "Progress", "Outcome", "Who", "When (UTC)", ""];
+const HEADS = ["State", "Request", "Progress", "Outcome", "Author", "Time (UTC)", ""];
 
 function wanted() {
   if (filter === "refused") return [...refused.values()];
@@ -126,7 +126,7 @@ function row(record) {
   const isOpen = opened === id;
   const line = el("tr", { "data-id": id, "aria-selected": isOpen ? "true" : null },
     el("td", {}, el("button", { type: "button", class: "plain", "aria-expanded": String(isOpen), onclick: () => open(isOpen ? null : id) }, el("span", { class: "state", "data-state": SIGN[record.state] }, record.state))),
-    el("td", { class: "wrap" }, spec?.label ? el("b", {}, spec.label) : null, el("div", { class: spec?.label ? "dim" : "" }, words(spec))),
+    el("td", { class: "wrap" }, spec?.label ? el("b", {}, spec.label) : null, el("div", { class: spec?.label ? "dim" : "" }, !spec && record.state === "posted" ? "waiting for the head" : words(spec))),
     el("td", {}, bar(record)),
     el("td", { class: "wrap" }, outcome(record)),
     el("td", {}, record.asked_by || DASH, el("div", { class: "dim" }, record.source)),
@@ -159,7 +159,7 @@ function details(record) {
   const parts = [
     record.spec?.analysis ? analysisReport(record) : null,
     facts("Request", [["id", el("a", { href: `/api/requests/${record.request_id}` }, record.request_id)], ["run", record.run || DASH], ["client key", record.spec?.client_key ?? DASH], ["priority", record.spec?.priority ?? DASH], ...times]),
-    record.error ? facts("Why", [["code", record.error.code], ...(record.error.field ? [["field", record.error.field]] : []), ["reason", record.error.message]]) : null,
+    record.error ? facts("Error", [["code", record.error.code], ...(record.error.field ? [["field", record.error.field]] : []), ["reason", record.error.message]]) : null,
   ];
   if (answer) {
     if (answer.focus) parts.push(facts("Focus sweep", Object.entries(answer.focus).map(([key, value]) => [key.replaceAll("_", " "), scalar(value)])));
@@ -181,14 +181,14 @@ function didNotCome({ missing, lacking }) {
   if (lacking?.indices.length) lines.push(["CURINDEX", lacking.indices.join(", ")]);
   if (!missing.length && !lacking?.indices.length && lacking?.n_exposures) lines.push(["exposures", String(lacking.n_exposures)]);
   for (const [id, names] of Object.entries(lacking?.raws ?? {}).slice(0, 20)) lines.push([`raws of ${shortId(Number(id))}`, names.slice(0, 40).join(" ")]);
-  return facts("Did not come", lines);
+  return facts("Not received", lines);
 }
 
 function calib(found) {
   const failing = Object.entries(found.failing_amps);
   return facts(`Calib ${found.kind}`, [
     ["verdict", el("span", { class: "state", "data-state": found.passed ? "complete" : "failed" }, found.passed ? "passed" : "failed")],
-    ["amps tested", String(found.n_amps)],
+    ["amplifiers tested", String(found.n_amps)],
     ...failing.slice(0, 30).map(([detector, amps]) => [detector, amps.join(" ")]),
     ...found.failures.slice(0, 12).map((test) => [`${test.detector}/${test.amp}`, test.message]),
     ...Object.entries(found.not_tested).slice(0, 12).map(([detector, why]) => [detector, `not tested: ${why}`]),
@@ -198,7 +198,7 @@ function calib(found) {
 
 function exposures(list) {
   const keys = ["psf_fwhm_arcsec_median", "sky_level_e_median", "n_stars_median", "read_noise_median_electron_median"].filter((key) => list.some((one) => typeof one.metrics[key] === "number"));
-  const head = ["Exposure", "Pipeline", "Detectors", "Verdict", ...keys.map((key) => { const { title, unit } = quantityOf(key, camera); return unit ? `${title} [${unit}]` : title; }), "Not finished", "Products"];
+  const head = ["Exposure", "Pipeline", "CCDs", "Verdict", ...keys.map((key) => { const { title, unit } = quantityOf(key, camera); return unit ? `${title} [${unit}]` : title; }), "Not finished", "Products"];
   return el("div", { class: "span scroll" }, el("h2", {}, "Results"), el("table", { class: "grid" },
     el("thead", {}, el("tr", {}, head.map((title, at) => el("th", { scope: "col", class: keys[at - 4] ? "num" : null }, title)))),
     el("tbody", {}, list.map((one) => el("tr", {},

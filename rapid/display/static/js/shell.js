@@ -5,12 +5,16 @@ import { startAlertBar } from "./alertbar.js";
 import { $, el, setText } from "./dom.js";
 import { clock } from "./format.js";
 import { showAge } from "./imageage.js";
+import { takeTokenFromLink } from "./shared/link_token.js";
+import { closeMenusOnDemand } from "./widgets/menus.js";
+
+takeTokenFromLink();
 
 const KEYS = [
   ["←  →", "older, newer exposure"],
   ["L", "live: follow the newest exposure"],
   ["M", "next metric on the focal plane (Shift: previous)"],
-  ["D", "step through detectors on the focal plane: arrows, Enter opens"],
+  ["D", "step through the CCDs on the focal plane: arrows, Enter opens"],
   ["E", "this exposure's own page"],
   ["N", "the night's table"],
   ["F", "focus and wavefront"],
@@ -45,6 +49,7 @@ function needs(target, key) {
 
 export function startShell({ keys = {}, offset = () => 0, help: more = [], pictureHelp = null } = {}) {
   fillScreen();
+  closeMenusOnDemand();
   startAlertBar();
   const help = () => showHelp([...more, ...KEYS], pictureHelp);
   $("#theme")?.addEventListener("click", toggleTheme);
@@ -101,7 +106,7 @@ function showHelp(keys, pictureKeys) {
   const dialog = el("dialog", { "aria-label": "Keys" },
     el("h1", {}, "Keys"),
     pictureKeys ? el("div", { class: "key-lists" }, titled("Over the picture", pictureKeys), titled("Elsewhere", keys)) : table(keys),
-    el("p", { class: "dim" }, "Verdicts: ● good, ▲ usable, ✕ bad, ○ cannot tell. Every view has its own address: copy it from the browser."),
+    el("p", { class: "dim" }, "Verdicts: ● good, ◎ good with a qualifier, ▲ usable, ✕ bad, ○ cannot tell. Every view has its own address: copy it from the browser."),
     el("form", { method: "dialog" }, el("button", {}, "Close")));
   dialog.addEventListener("close", () => dialog.remove());
   document.body.append(dialog);

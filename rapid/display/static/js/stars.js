@@ -10,6 +10,11 @@ const FIRST = ["x", "y", "ra_deg", "dec_deg", "instrument_mag", "snr", "fwhm_arc
 const DECIMALS = { x: 1, y: 1, instrument_mag: 3, snr: 0, fwhm_arcsec: 2, e1: 3, e2: 3, peak_e: 0, background_e: 1, flux_e: 0 };
 const SKY = { ra_deg: { title: "RA", text: raText }, dec_deg: { title: "Dec", text: decText } };
 
+const TITLES = {
+  x: { title: "x", unit: "px" }, y: { title: "y", unit: "px" }, instrument_mag: { title: "Instrumental magnitude" }, snr: { title: "S/N" },
+  fwhm_arcsec: { title: "FWHM", unit: "″" }, e1: { title: "e1" }, e2: { title: "e2" }, is_psf_star: { title: "PSF star" },
+};
+
 function stepOrPick(event) {
   const row = event.currentTarget;
   const act = { Enter: () => row.click(), ArrowDown: () => row.nextSibling?.focus(), ArrowUp: () => row.previousSibling?.focus() }[event.key];
@@ -24,7 +29,7 @@ export function showStars(stars, camera, onPick) {
   const body = el("tbody");
   const head = el("thead");
   const title = (key) => {
-    const { title: words, unit } = SKY[key] ?? quantityOf(key, camera);
+    const { title: words, unit } = SKY[key] ?? TITLES[key] ?? quantityOf(key, camera);
     return unit ? `${words} [${unit}]` : words;
   };
   const value = (key, at) => stars[key][at];

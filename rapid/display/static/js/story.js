@@ -1,15 +1,15 @@
 // The night as a story: a card for every time in which something was wrong, with small pictures.
 
 import { below, el, getJSON } from "./dom.js";
-import { seq, utcMs } from "./format.js";
+import { seq, span, utcMs } from "./format.js";
 
 const minute = (iso) => (iso ? new Date(utcMs(iso)).toISOString().slice(11, 16) : "");
 
 function chapter(one, onPick) {
   const n = one.exposures.length;
-  const time = one.begin ? `${minute(one.begin)}–${minute(one.end)} ` : "";
+  const time = one.begin ? `${[...new Set([minute(one.begin), minute(one.end)])].join("–")} ` : "";
   const text = one.text.charAt(0).toLowerCase() + one.text.slice(1);
-  const lost = one.hours >= 0.01 ? `, ${one.hours.toFixed(2)} h lost` : "";
+  const lost = one.hours ? `, ${span(one.hours * 3_600_000)} lost` : "";
   return el("article", { class: "chapter" },
     el("button", { class: "plain", title: "Show these exposures in the table", onclick: () => onPick(one.first, one.last) },
       el("b", { class: "mark", "data-mark": one.n_bad ? "bad" : one.n_usable ? "usable" : "good_but" }, `${time}${text}`), `, ${n} exposure${n === 1 ? "" : "s"}${lost}`),

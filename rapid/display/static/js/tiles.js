@@ -9,7 +9,7 @@ const REQUIREMENTS = { seeing: "image_quality", ellipticity: "ellipticity", tran
 const SIGNS = { usable: "▲", bad: "✕" };
 
 /** Whether a number is within a site's own tolerance, or else within the verdict's limit; null if neither says more. */
-function stateOf(tile, value, headline) {
+export function stateOf(tile, value, headline) {
   if (value === null) return null;
   if (tile.low !== null || tile.high !== null) {
     const out = (tile.low !== null && value < tile.low) || (tile.high !== null && value > tile.high);
@@ -33,7 +33,7 @@ export function showTile(box, tile, row) {
   setText(unit, value === null ? "" : tile.unit);
   unit.dataset.unit = tile.unit;
   const note = $(".note", box);
-  const notes = tile.notes.filter((quantity) => typeof row?.metrics?.[quantity.key] === "number")
+  const notes = tile.notes.filter((quantity) => typeof row?.metrics?.[quantity.key] === "number" && (row.n_expected > 1 || !quantity.key.endsWith("_scatter")))
     .map((quantity) => `${quantity.title} ${number(row.metrics[quantity.key], quantity.decimals)}${quantity.unit && ` ${quantity.unit}`}`);
   box.toggleAttribute("data-empty", value === null);
   const judged = stateOf(tile, value, row?.headline);
@@ -41,11 +41,13 @@ export function showTile(box, tile, row) {
     if (judged) node.dataset.state = judged.state;
     else delete node.dataset.state;
   }
-  if (judged) notes.unshift(judged.text);
-  if (value === null) notes.unshift(!row ? "from the first exposure on" : !(row.version || row.n_finished) ? "not processed yet" : tile.needs ? `needs ${tile.needs}` : "not measured");
+  if (judged?.state === "ok") notes.unshift(judged.text);
+  else if (judged) notes.splice(0, notes.length, judged.text);
+  if (value === null) notes.unshift(!row ? "no exposure yet" : !(row.version || row.n_finished) ? "not processed yet" : tile.needs ? `needs ${tile.needs}` : "not measured");
   if (value !== null && row.is_provisional) notes.push(`of ${row.n_finished} so far`);
-  if (value !== null && tile.id === "seeing" && row?.airmass) notes.push(`airmass ${number(row.airmass, 2)}`);
+  if (value !== null && tile.id === "seeing" && row?.airmass && !judged) notes.push(`airmass ${number(row.airmass, 2)}`);
   setText(note, notes.join(" · "));
+  note.title = note.textContent;
 }
 
 /** The verdict's limit for a tile, with its reason. */

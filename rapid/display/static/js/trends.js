@@ -75,7 +75,7 @@ function draw(found) {
   const hue = colours();
   const amps = [...new Set(found.series.flatMap((one) => Object.keys(one.amps)))].sort();
   const select = $("#trend-amp");
-  select.replaceChildren(el("option", { value: "" }, "all amps"), ...amps.filter(Boolean).map((amp) => el("option", { value: amp }, amp)));
+  select.replaceChildren(el("option", { value: "" }, "all amplifiers"), ...amps.filter(Boolean).map((amp) => el("option", { value: amp }, amp)));
   select.value = amps.includes(wanted.amp) ? wanted.amp : "";
   // Exposures without a time in the header are placed side by side in their order.
   const when = (one, at) => (one.times?.[at] ? taiMs(one.times[at]) : dayMs(one.days[at]) + (one.exposures[at] % 100_000) * 40_000);
@@ -89,7 +89,7 @@ function draw(found) {
       ...(found.calibs ?? []).map((calib) => ({ x: utcMs(calib.valid_from), label: `${calib.kind} v${calib.version}`, colour: hue.green, dashed: true })),
       ...alarms.map((alarm) => ({ x: dayMs(alarm.onset_day), wide: (alarm.onset_error_days ?? 0) * 86_400_000, label: `${alarm.kind} ${alarm.amp ?? ""}`, colour: hue.pink })),
     ],
-    empty: "Nothing measured for this detector",
+    empty: "Nothing measured for this CCD",
   });
   setText($("#trend-note"), `${found.series.reduce((sum, one) => sum + one.exposures.length, 0)} exposures, ${alarms.length} alarm${alarms.length === 1 ? "" : "s"}`);
   $("#trend-legend").replaceChildren(el("span", {}, el("i", { class: "bar", style: `--hue: ${hue.green}` }), "new calibration in use"), el("span", {}, el("i", { class: "bar", style: `--hue: ${hue.pink}` }), "alarm: when it began"));

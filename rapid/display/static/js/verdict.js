@@ -5,31 +5,33 @@ import { markOf, number, seq } from "./format.js";
 
 export const JUDGED = new Set(["good", "usable", "bad", "cannot_tell"]);
 
-/** What is behind the judgement stands below it, small: "Good as far as measured". */
-function showWord(node, word) {
+const SIGNS = { good: "●", good_but: "◎", usable: "▲", bad: "✕", late: "▲", in_work: "◐" };
+const PAGE_TITLE = document.title;
+
+/** The qualifier stands below the grade, small: "Good (provisional)". */
+function showWord(node, { word, grade, qualifier }) {
   if (node.dataset.word === word) return;
   node.dataset.word = word;
-  const [, judgement, rest] = /^(Good|Usable|Bad)( .+)$/.exec(word) ?? [null, word, ""];
-  node.replaceChildren(judgement, ...(rest ? [el("small", {}, rest)] : []));
+  node.replaceChildren(grade, ...(qualifier ? [el("small", {}, ` (${qualifier})`)] : []));
 }
 
 /** The headline for an exposure that was the last one for too long. */
 export function insteadOf(said, row, { mark, word }) {
-  const verb = JUDGED.has(said.mark) ? "was" : "is";
-  const reason = `${seq(row.seq_num)} ${verb} ${said.word.toLowerCase()}${said.reason ? `: ${said.reason}` : "."}`;
-  const advice = mark === "late" ? "If the camera is taking images, their files do not arrive: tell the support." : "";
-  return { ...said, mark, word, reason, advice, so_far: null, also: [], unchecked: [], missing: [] };
+  const reason = `The last exposure, ${seq(row.seq_num)}, ${JUDGED.has(said.mark) ? "was" : "is"} ${said.word.toLowerCase()}.`;
+  const advice = mark === "late" ? "If the camera is exposing, files are not arriving. Call support." : "";
+  return { ...said, mark, word, grade: word, qualifier: "", reason, advice, so_far: null, also: [], unchecked: [], missing: [] };
 }
 
-/** Paint the banner. `problem` is the reason why the next image would not be processed. */
-export function showVerdict(headline, problem = null) {
+/** Paint the banner and the tab's title. `problem` is the reason why the next image would not be processed. */
+export function showVerdict(headline, problem = null, row = null) {
   const box = $("#verdict");
   if (!box || !headline) return;
   box.dataset.mark = headline.mark;
   box.dataset.soFar = headline.so_far ?? "";
-  showWord($(".word", box), headline.word);
+  showWord($(".word", box), headline);
+  document.title = [`${SIGNS[markOf(headline)] ?? "○"} ${headline.word}`, row && seq(row.seq_num), PAGE_TITLE].filter(Boolean).join(" · ");
   box.dataset.plain = String(headline.is_plain);
-  setText($(".reason", box), headline.reason || (headline.mark === "good" ? box.dataset.ifGood : ""));
+  setText($(".reason", box), headline.reason || (headline.mark === "good" && !headline.unchecked.length ? box.dataset.ifGood : ""));
   setText($(".advice", box), headline.advice);
   const news = problem && !(headline.reason && problem.startsWith(headline.reason)) ? [problem] : [];
   const lines = [...news, ...headline.also, ...headline.unchecked, ...headline.missing];
@@ -48,7 +50,7 @@ function fit(box) {
   }
 }
 
-if ($("#verdict")) new ResizeObserver(([{ target }]) => fit(target)).observe($("#verdict"));
+for (const part of document.querySelectorAll("#verdict, #verdict-actions, #verdict-before")) new ResizeObserver(() => requestAnimationFrame(() => fit($("#verdict")))).observe(part);
 
 /** While an exposure is being processed, show the verdict on the previous one. */
 export function showBefore(rows, shown) {
@@ -57,8 +59,8 @@ export function showBefore(rows, shown) {
   const before = shown && !JUDGED.has(shown.headline.mark) ? rows.slice(0, Math.max(at, 0)).reverse().find((row) => JUDGED.has(row.headline.mark)) : null;
   if (!before) return box.replaceChildren();
   const { word, reason } = before.headline;
-  return box.replaceChildren(el("a", { href: `/exposure/${before.exposure_id}` }, `Before it, ${seq(before.seq_num)}:`), " ",
-    el("span", { class: "mark", "data-mark": markOf(before.headline) }, [word, reason].filter(Boolean).join(": ")));
+  return box.replaceChildren(el("a", { href: `/exposure/${before.exposure_id}` }, `Previous, ${seq(before.seq_num)}:`), " ",
+    el("span", { class: "mark", "data-mark": markOf(before.headline), title: reason }, [word, reason].filter(Boolean).join(": ")));
 }
 
 const digitsOf = (value) => (Math.abs(value) >= 100 || Number.isInteger(value) ? 0 : Math.abs(value) >= 10 ? 1 : 2);
@@ -71,13 +73,15 @@ function measured({ value, error, unit }) {
   return [number(value, digits), ...(error ? ["±", number(error, digits)] : []), unit].filter(Boolean).join("\u00a0");
 }
 
+/** The value of a check, with its unit. */
+export const checkedValue = ({ value, unit }) => (value === null ? "not measured" : `${number(value, Math.max(digitsOf(value), Math.abs(value) < 10 ? 2 : 0))}\u00a0${unit}`.trim());
 /** A requirement in words: "at most 1.1 ″". */
 export const limitOf = (check) => `${check.is_upper ? "at most" : "at least"} ${number(check.limit, digitsOf(check.limit))} ${check.unit}`.trim();
 const table = (rows, head) => el("table", { class: "evidence" }, head && el("tr", {}, head.map((word) => el("th", { scope: "col" }, word))), rows.map((row) => el("tr", {}, row.map((cell) => el("td", {}, cell)))));
 
 function causeOf(cause, meaning) {
   return el("section", {},
-    el("h3", {}, cause.text),
+    el("h2", { class: "subhead" }, cause.text),
     meaning && el("p", {}, meaning.meaning),
     meaning?.todo && el("p", { class: "todo" }, cause.advice || meaning.todo), // only for a missed requirement
     table(cause.evidence.map((one) => [one.what, measured(one)])),
@@ -90,17 +94,17 @@ export function evidence({ headline, verdict, explanations }, { isFolded = false
   if (!verdict) return [el("p", {}, headline.reason || "There is no verdict yet."), headline.advice && el("p", { class: "todo" }, headline.advice)].filter(Boolean);
   const checks = verdict.checks.map((check) => [
     el("span", { class: "mark", "data-mark": check.judgement, title: meaning.get(check.requirement)?.meaning }, check.title),
-    check.value === null ? "not measured" : measured({ value: check.value, unit: check.unit }), limitOf(check), check.source,
+    checkedValue(check), limitOf(check), check.source,
   ]);
-  const section = (title, lines, body) => (lines.length ? [el("section", {}, el("h3", {}, title), body)] : []);
+  const section = (title, lines, body) => (lines.length ? [el("section", {}, el("h2", { class: "subhead" }, title), body)] : []);
   const limits = [
-    ...section("Requirements", checks, table(checks, ["", "measured", "required", "why"])),
+    ...section("Requirements", checks, table(checks, ["Check", "Measured", "Limit", "Source of the limit"])),
     ...section("Not measured", verdict.not_measured, table(verdict.not_measured.map((one) => [one.what, one.why]))),
   ];
   return [
     ...verdict.causes.map((cause) => causeOf(cause, meaning.get(cause.kind))),
     ...section("Missing", headline.missing, headline.missing.map((line) => el("p", {}, line))),
-    ...(isFolded && limits.length ? [el("details", { open: !verdict.causes.length }, el("summary", {}, "All requirements, with what was measured"), limits)] : limits),
+    ...(isFolded && limits.length ? [el("details", { open: !verdict.causes.length }, el("summary", {}, "All checks and their limits"), limits)] : limits),
   ];
 }
 

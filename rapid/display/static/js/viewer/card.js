@@ -33,9 +33,9 @@ function placeRows(shown) {
   if (found) rows.push(["this pixel", valueWords(shown, found).filter(Boolean).join(", ")]);
   if (!spot?.ccd.sky) return rows;
   const sky = skyText(exposure.skyAt(spot));
-  if (!spot.ccd.is_angle_known) return [...rows, ["sky, assumed", sky], ["offset", "none: the header has no ROTPA or WCS"]];
+  if (!spot.ccd.is_angle_known) return [...rows, ["RA/Dec (assumed angle)", sky], ["offset", "none: the header has no ROTPA or WCS"]];
   const isMatched = exposure.facts(spot.ccd)?.metrics.n_astrometry_stars > 0;
-  return [...rows, [isMatched ? "sky, matched" : "sky, header", sky, sky.replace("−", "-")], offsetRow(`from ${exposure.picture.aim?.name ?? "boresight"}`, exposure.offsetAt(spot))];
+  return [...rows, [isMatched ? "RA/Dec (catalogue)" : "RA/Dec (header WCS)", sky, sky.replace("−", "-")], offsetRow(`from ${exposure.picture.aim?.name ?? "boresight"}`, exposure.offsetAt(spot))];
 }
 
 export class Card {
@@ -53,6 +53,7 @@ export class Card {
   close(shape = null) {
     this.keepFocus();
     this.turn += 1;
+    this.viewer.state.star = null;
     this.shape = shape;
     this.node.hidden = true;
     this.viewer.paint();
@@ -70,6 +71,8 @@ export class Card {
   async measure(kind, spot) {
     const turn = ++this.turn;
     Object.assign(this, { kind, spot });
+    const linked = kind === "star" && spot.layer.exposure.id === this.viewer.id && trimmedSpot(spot);
+    this.viewer.state.star = linked ? [spot.ccd.id, ...[linked.x, linked.y].map((value) => Number(value.toFixed(1)))] : null;
     const { exposure } = spot.layer;
     const show = (content) => turn === this.turn && this.show({ shape: spot, ...content });
     const waiting = setTimeout(() => show({ title: "Loading the pixels…", isPending: true, rows: listedStarRows(spot, this.viewer.viewport.zoom) }), PATIENCE_MS);
@@ -98,7 +101,7 @@ export class Card {
       el("div", { class: "figures" }, figures),
       el("dl", {}, [...rows, ...(end || isPending ? [] : placeRows(spot))].flatMap(([name, value, text]) => [el("dt", {}, name), el("dd", {}, el("span", {}, value), text ? copy("copy", text, `copy ${name}`) : null)])),
       el("footer", { hidden: Boolean(end) || isPending },
-        el("button", { disabled: place.x === null, title: "Mark this place and give it to a waiting script (X)", onclick: () => viewer.marks.give(spot) }, "Give to the script"),
+        el("button", { disabled: place.x === null, title: "Mark this position and send it to a waiting script (X)", onclick: () => viewer.marks.give(spot) }, "Send to script"),
         copy("dataId", dataIdOf(place)),
         Object.entries(copies).map(([name, template]) => fillIn(template, place) && copy(name, fillIn(template, place))),
         el("button", { onclick: () => viewer.onPick(spot.ccd.id) }, "Details"),

@@ -6,7 +6,7 @@ import { savePicture, tellOtherPrograms } from "./share.js";
 import { plainSpot, screenOf } from "./viewport.js";
 
 export const PICTURE_KEYS = [
-  ["R  A", "star: profile, FWHM, light (also a click)"],
+  ["R  A", "star: profile, FWHM, flux (also a click)"],
   ["L  C", "cut along the row, the column"],
   ["J  K", "the same with a Gaussian fit"],
   ["M  H", "box: numbers and histogram"],
@@ -14,7 +14,7 @@ export const PICTURE_KEYS = [
   ["D, D", "distance and cut between two places (also Alt + drag)"],
   ["W, W", "box between two corners (also Ctrl + drag)"],
   ["B", "held: blink; with Shift: keep blinking"],
-  ["X", "mark the place and give it to a waiting script"],
+  ["X", "mark the position and send it to a waiting script"],
   ["O  G", "north up; grid"],
   ["S", "save a PNG"],
   ["F", "fill the window"],

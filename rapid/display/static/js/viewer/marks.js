@@ -27,7 +27,7 @@ export class Marks {
   async give(shown) {
     const { viewer } = this;
     const spot = shown && trimmedSpot(shown);
-    if (shown && !spot) viewer.tell("Not marked: an overscan is no place on the sky.");
+    if (shown && !spot) viewer.tell("Not marked: an overscan has no sky position.");
     if (!spot) return;
     if (spot.layer.exposure.id !== viewer.id) {
       viewer.tell("Not marked: this is the other exposure, whose offsets are out of date. Stop blinking first.");

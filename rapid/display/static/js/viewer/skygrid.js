@@ -50,8 +50,8 @@ export function drawGrid(context, { ccd, layer, toScreen, toPixel }, arcsecPerPx
   context.clip();
   drawLines(context, lines.map(([, points]) => points), `${INK.accent}b0`, 0.75);
   for (const [text, points] of lines) {
-    const point = points.find((one) => isWithin(one, 36, 30));
-    if (point) drawLabel(context, text, point, { colour: INK.accent, size: 12 });
+    const point = points.find((one) => isWithin(one, 36, 30) && !(one[0] < 140 && one[1] > bottom - 145)); // the mask's legend is there
+    if (point) drawLabel(context, text, point, { colour: INK.accent, size: 12, hasPlate: true });
   }
   context.restore();
 }

@@ -58,7 +58,7 @@ export async function starCard(spot, { viewport }) {
   const pixels = await layer.around(centre, Math.max(Math.ceil(1.25 * star.radius), 6));
   return {
     title: isSaturated ? "Saturated star" : titleOf(star, field / arcsec),
-    warning: isSaturated ? `${masks.includes("INTRP") ? "Interpolated: width" : "Width"} and light are not reliable.` : star.isCrowded ? "Neighbours add to width and light." : masks.length ? `Masked pixels: ${masks.join(", ")}` : "",
+    warning: isSaturated ? `${masks.includes("INTRP") ? "Interpolated: FWHM" : "FWHM"} and flux are not reliable.` : star.isCrowded ? "Neighbours add to the FWHM and the flux." : masks.length ? `Masked pixels: ${masks.join(", ")}` : "",
     shape: { ...centre, radius: star.radius },
     figures: [
       stamp(pixels, { label: "The star's pixels", levels: [star.level - 2 * star.noise, star.level + star.peak], matrix: viewport.matrix.multiply(spot.matrix) }),
@@ -69,7 +69,7 @@ export async function starCard(spot, { viewport }) {
       ["at half peak", `${number(moffat.fwhm * arcsec)}″, ${number(moffat.fwhm)} px (Moffat fit)`],
       ["ellipticity", number(Math.hypot(star.e1, star.e2), 3)],
       ["peak", `${amount(star.peak)} ${unit}${isSaturated || layer.isCalibrated ? "" : `, ${number(100 * filled, 0)} % of saturation`}`],
-      ["light", `${amount(star.flux)} ${unit} within ${number(star.radius, 1)} px${unit === "nJy" ? `, ${number(31.4 - 2.5 * Math.log10(star.flux))} mag` : ""}`],
+      ["flux", `${amount(star.flux)} ${unit} within ${number(star.radius, 1)} px${unit === "nJy" ? `, ${number(31.4 - 2.5 * Math.log10(star.flux))} mag` : ""}`],
       ["background", `${amount(star.level)} ± ${amount(star.noise, 3)} ${unit}`],
     ],
   };

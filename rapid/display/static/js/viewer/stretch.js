@@ -3,10 +3,12 @@
 import { rgb } from "../colours.js";
 import { clamp } from "./geometry.js";
 import { quantile } from "./statistics.js";
+import { zscale } from "./zscale.js";
 
 const N_STEPS = 8192;
 const CURVES = {
   linear: (part) => part,
+  zscale: (part) => part,
   sqrt: Math.sqrt,
   asinh: (part) => Math.asinh(30 * part) / Math.asinh(30),
   log: (part) => Math.log1p(1000 * part) / Math.log1p(1000),
@@ -27,6 +29,10 @@ function tableOf(curve, colours) {
 
 /** Levels for the statistics of some pixels. On the sky, the background is dark, but its noise shows; otherwise the pattern fills the range. */
 export function automaticLevels({ sorted, median, scatter, max }, curve) {
+  if (curve === "zscale") {
+    const [z1, z2] = zscale(sorted);
+    return z2 > z1 ? [z1, z2] : [z1 - 1, z1 + 1];
+  }
   const isLinear = curve === "linear";
   const low = isLinear ? quantile(sorted, 0.005) : clamp(quantile(sorted, 0.005), median - 8 * scatter, median - 2 * scatter);
   const high = isLinear ? quantile(sorted, 0.995) : clamp(quantile(sorted, 0.998), clamp(max, median + 15 * scatter, median + 60 * scatter), scatter ? median + 300 * scatter : Infinity);

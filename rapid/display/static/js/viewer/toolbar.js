@@ -2,6 +2,7 @@
 
 import { $, el } from "../dom.js";
 import { isProcessed } from "./exposuredata.js";
+import { showHeader } from "./header_dialog.js";
 import { copyText, savePicture } from "./share.js";
 import { CHOICES } from "./viewstate.js";
 
@@ -14,6 +15,7 @@ export class Toolbar {
       "#zoom-out": () => viewer.zoom(1 / 1.6),
       "#zoom-home": () => viewer.set({ view: null }),
       "#blink": () => viewer.blink.toggle(),
+      "#show-header": () => showHeader(viewer.exposure.address(viewer.centralCcd, "header"), viewer.centralCcd.name),
       "#copy-link": () => copyText(viewer.link(), viewer),
       "#save-picture": () => savePicture(viewer),
       "#clear-marks": () => viewer.set({ marks: null }),

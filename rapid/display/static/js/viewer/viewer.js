@@ -4,6 +4,7 @@ import { $, el, fit, paintable, setText } from "../dom.js";
 import { mosaicOf, productUrl } from "../picture.js";
 import { Blink } from "./blink.js";
 import { Card } from "./card.js";
+import { Comparison } from "./comparison.js";
 import { Cursor } from "./cursor.js";
 import { ExposureData } from "./exposuredata.js";
 import { apply, layOut } from "./geometry.js";
@@ -16,6 +17,7 @@ import { drawOverlays } from "./overlays.js";
 import { inPlane, loadSegments, shownPixel, trimmedSpot, withOverscans } from "./overscans.js";
 import { chooseTiles, drawTiles, scaleFor } from "./painter.js";
 import { Preview } from "./preview.js";
+import { Regions } from "./regions.js";
 import { warmUpSmoothing } from "./smoothing.js";
 import { statusOf } from "./status.js";
 import { TileCache } from "./tilecache.js";
@@ -46,11 +48,14 @@ export class Viewer {
     this.cursor = new Cursor(this);
     this.marks = new Marks(this);
     this.blink = new Blink(this);
+    this.comparison = new Comparison(this);
+    this.regions = new Regions(this);
     this.levels = new Levels(this);
     this.toolbar = new Toolbar(this);
     this.gestures = new Gestures(this);
     this.ready = new Promise((resolve) => { this.onReady = resolve; });
     this.ready.then(() => window.requestIdleCallback?.(warmUpSmoothing));
+    this.ready.then(() => this.openLinkedStar());
     listenToKeys(this);
     addEventListener("hashchange", ({ newURL }) => this.set(readState(newURL)));
     this.toolbar.update();
@@ -96,7 +101,7 @@ export class Viewer {
     this.empty.hidden = !hasNoPixels || Boolean(key);
     setText(this.empty, row.version ? "There is no picture of this exposure" : "The picture comes when the CCDs are processed");
     const nShown = placed.length ? row.n_finished : key && row.n_summarised;
-    setText($("#mosaic-note"), nShown && nShown < row.n_expected ? `partial, ${nShown} of ${row.n_expected} detectors` : "");
+    setText($("#mosaic-note"), nShown && nShown < row.n_expected ? `partial, ${nShown} of ${row.n_expected} CCDs` : "");
   }
 
   /** The chosen kind of sensors as they are shown; all, if the exposure has none of that kind. */
@@ -142,6 +147,7 @@ export class Viewer {
     if (isResized) card.close();
     if (isResized && middle && state.view) this.centreOn(middle);
     this.blink.follow(state);
+    this.comparison.follow();
     this.toolbar.update();
     this.updateViewport();
     if (isOther) this.levels.automatic = null;
@@ -185,6 +191,21 @@ export class Viewer {
   get look() {
     const { levels, curve, colours, mask, smooth } = this.state;
     return { levels: levels ?? this.levels.automatic, curve: curve === "auto" ? (this.row.is_sky && !this.layer?.isRaw ? "asinh" : "linear") : curve, colours, hasMask: mask, sigma: Number(smooth) };
+  }
+
+  /** The CCD in the centre of the view; undefined before there is one. */
+  get centralCcd() {
+    return (this.visible[0] ?? this.placed[0])?.ccd;
+  }
+
+  /** Open the card of the star in the page's address. */
+  openLinkedStar() {
+    const [detector, x, y] = this.state.star ?? [];
+    const found = this.placed.find(({ ccd }) => ccd.id === detector);
+    if (!found) return;
+    const [u, v] = shownPixel(found.ccd, x, y);
+    if (this.state.view) this.card.open("star", { ...found, x: u, y: v });
+    else this.goTo(detector, { x, y });
   }
 
   /** The address of this view. */
@@ -238,11 +259,13 @@ export class Viewer {
     const needsMask = this.state.mask && this.visible.length <= MAX_MASKED_CCDS;
     const scale = Math.min(scaleFor(viewport.zoom), needsMask ? STORED_SCALE / 2 : Infinity);
     const { parts, standIns, missing, skipped } = chooseTiles(this.visible, scale, this.state.unprocessed);
-    cache.want(this.isZooming || this.askingSegments ? [] : [...missing]); // nothing for a picture that is only passed
+    const missingBeside = this.comparison.draw(scale);
+    cache.want(this.isZooming || this.askingSegments ? [] : [...missing, ...missingBeside]); // nothing for a picture that is only passed
     const best = parts.length ? parts : standIns;
     if (preview.isShown && !(best.length && (scale < STORED_SCALE || !(cache.nWaiting || this.isZooming)))) preview.follow(viewport, this.placed[0].ccd.pixel_mm);
     else if (best.length) this.drawPixels(context, [...standIns, ...parts], best);
     drawOverlays(context, this);
+    this.regions.draw(context);
     this.card.follow(viewport);
     this.cursor.update();
     setText($("#zoom-note"), this.askingSegments ? LOADING_SEGMENTS : statusOf(this, scale, { missing, skipped }));
@@ -257,7 +280,7 @@ export class Viewer {
       this.levels.measure(best);
       this.levelledScale = best[0].scale;
     }
-    if (this.look.levels) drawTiles(context, tiles, this.look, this.viewport.zoom);
+    if (this.look.levels) drawTiles(context, tiles, best[0].shown.layer === this.layer ? this.look : this.comparison.matchSky(best), this.viewport.zoom);
     this.hasDrawn = true;
     this.preview.show(null);
   }

@@ -7,7 +7,7 @@ export const MAX_MARKS = 50;
 /** Settings with a fixed list of values, and their titles. The first value is the default. */
 export const CHOICES = {
   correction: { post_isr: "post-ISR", untrimmed: "raw with overscans", raw: "raw", overscan: "overscan and gain", bias: "up to the bias", dark: "up to the dark", calibrated: "calibrated", template: "template" },
-  curve: { auto: "automatic", linear: "linear", sqrt: "square root", asinh: "asinh", log: "logarithm" },
+  curve: { auto: "automatic", zscale: "zscale", linear: "linear", sqrt: "square root", asinh: "asinh", log: "logarithm" },
   colours: { grey: "grey", inverted: "inverted", viridis: "viridis", cividis: "cividis", diverging: "blue to red" },
   smooth: { 0: "none", 1: "σ = 1", 2: "σ = 2", 4: "σ = 4" },
   align: { sky: "on the sky", pixel: "by pixel" },
@@ -29,7 +29,8 @@ const SETTINGS = {
   turn: { initial: 0, read: (text) => numbersOf(text, 1)?.[0] },
   blink: { initial: "previous", read: (text) => /^(previous|next|template|\d{1,15})$/.exec(text)?.[0] },
   marks: { initial: null, read: (text) => text.split(";").map((one) => numbersOf(one, 3)).filter(Boolean).slice(-MAX_MARKS) }, // detector, x, y
-  north: flag, grid: flag, mask: flag, stars: flag, large: flag, blinking: flag, unprocessed: flag,
+  star: { initial: null, read: (text) => numbersOf(text, 3) }, // detector, x, y of the star whose card is open
+  split: flag, north: flag, grid: flag, mask: flag, stars: flag, large: flag, blinking: flag, unprocessed: flag,
   ...Object.fromEntries(Object.entries(CHOICES).map(([name, titles]) => [name, choice(titles)])),
 };
 

@@ -1,0 +1,89 @@
+"""Models of the evidence that the page *Now* shows beside a verdict."""
+
+from enum import StrEnum
+
+from pydantic import Field
+
+from payloads.verdict.verdict import Check
+from rapid.documents import Document
+
+
+class EvidenceKind(StrEnum):
+    """The view that best shows a cause."""
+
+    CHECKS = "checks"
+    STARS = "stars"
+    TRANSPARENCY = "transparency"
+    COMPONENTS = "components"
+
+
+class MapQuantity(StrEnum):
+    """A quantity that can be mapped over the field."""
+
+    FWHM = "fwhm"
+    TRANSPARENCY = "transparency"
+
+
+class Rectangle(Document):
+    """A rectangle in the focal plane, with y up [mm]."""
+
+    x0_mm: float
+    x1_mm: float
+    y0_mm: float
+    y1_mm: float
+
+
+class Component(Rectangle):
+    """A faulty amplifier or CCD."""
+
+    detector_name: str
+    amplifier: str | None = Field(description="Null for a whole CCD.")
+
+
+class EvidenceView(Document):
+    """What to show for a verdict, and what an observer can do about it."""
+
+    kind: EvidenceKind
+    checks: list[Check]
+    components: list[Component]
+    focus_correction_um: float | None = Field(
+        description="The move that cancels the defocus; null unless defocus is a cause and its sign is known [µm]."
+    )
+
+
+class MapCell(Rectangle):
+    """A region of the field with its measured value."""
+
+    detector_name: str
+    value: float | None
+
+
+class FieldMap(Document):
+    """A quantity across the field."""
+
+    quantity: MapQuantity
+    cells: list[MapCell]
+    reference_id: int | None = Field(
+        default=None, description="The exposure that the transparency is relative to; null if a catalogue was used."
+    )
+
+
+class Stamp(Document):
+    """The image of one star."""
+
+    row: int = Field(description="Row of the 3 x 3 grid over the field, from the top.")
+    column: int
+    detector: int
+    detector_name: str
+    x: float = Field(description="Column of the star in its CCD [px].")
+    y: float = Field(description="Row of the star in its CCD [px].")
+    fwhm_arcsec: float | None
+    pixels: list[list[int]] = Field(description="Grey levels from 0 to 255, oriented like the mosaic, top row first.")
+
+
+class StampGrid(Document):
+    """Stars across the field."""
+
+    stamps: list[Stamp]
+    side_arcsec: float = Field(description="Side of each stamp.")
+    problems: list[str] = Field(description="Reasons why images of CCDs could not be made.")

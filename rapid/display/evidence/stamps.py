@@ -1,0 +1,84 @@
+"""Choose nine stars across the field, and cut out their images."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from itertools import product
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from payloads.focal_plane.mosaic import upright
+from rapid.definitions.camera.geometry import detector_to_focal_plane
+from rapid.definitions.camera.models import Detector
+
+N_GRID = 3
+SIDE_IN_FWHM = 4.0
+"""Side of a stamp in units of the FWHM, so that donuts and trails fit."""
+MIN_HALF_SIDE_PX, MAX_HALF_SIDE_PX = 9, 48
+
+
+@dataclass(frozen=True)
+class GridCell:
+    """One ninth of the field, and the CCD that is nearest to its centre."""
+
+    row: int
+    column: int
+    detector: Detector
+    x_mm: float
+    y_mm: float
+    half_width_mm: float
+    half_height_mm: float
+
+
+def divide_field(detectors: Sequence[Detector]) -> list[GridCell]:
+    """Divide the rectangle around some CCDs into 3 x 3 cells, from the upper left."""
+    centres = np.array([(detector.x_mm, detector.y_mm) for detector in detectors])
+    half_sizes = np.array([detector.focal_plane_size_mm for detector in detectors]) / 2
+    (left, bottom), (right, top) = (centres - half_sizes).min(axis=0), (centres + half_sizes).max(axis=0)
+    width, height = (right - left) / N_GRID, (top - bottom) / N_GRID
+    cells = []
+    for row, column in product(range(N_GRID), repeat=2):
+        x_mm, y_mm = left + (column + 0.5) * width, top - (row + 0.5) * height
+        nearest = detectors[int(np.hypot(*(centres - (x_mm, y_mm)).T).argmin())]
+        cells.append(GridCell(row, column, nearest, x_mm, y_mm, width / 2, height / 2))
+    return cells
+
+
+def choose_half_side(fwhm_px: float) -> int:
+    """Return the number of pixels on each side of a stamp's centre.
+
+    Examples
+    --------
+    >>> choose_half_side(2.0), choose_half_side(6.0), choose_half_side(80.0)
+    (9, 12, 48)
+    """
+    return int(np.clip(round(SIDE_IN_FWHM * fwhm_px / 2), MIN_HALF_SIDE_PX, MAX_HALF_SIDE_PX))
+
+
+def choose_star(stars: Mapping[str, Any], cell: GridCell, *, half_side_px: int) -> int | None:
+    """Return the index of the brightest star of a cell whose stamp is within the CCD; PSF stars have precedence."""
+    if not stars.get("x"):
+        return None
+    x, y = np.array(stars["x"], dtype=float), np.array(stars["y"], dtype=float)
+    x_mm, y_mm = detector_to_focal_plane(cell.detector, x, y)
+    margin = half_side_px + 1
+    is_usable = (np.abs(x_mm - cell.x_mm) <= cell.half_width_mm) & (np.abs(y_mm - cell.y_mm) <= cell.half_height_mm)
+    is_usable &= (x > margin) & (x < cell.detector.width - margin) & (y > margin) & (y < cell.detector.height - margin)
+    is_psf_star = is_usable & np.array(stars.get("is_psf_star", True), dtype=bool)
+    candidates = np.flatnonzero(is_psf_star if is_psf_star.any() else is_usable)
+    snr = np.nan_to_num(np.array(stars.get("snr", np.zeros(len(x))), dtype=float))
+    return int(candidates[snr[candidates].argmax()]) if len(candidates) else None
+
+
+def cut_stamp(image: NDArray[np.float32], detector: Detector, x: float, y: float, half_side_px: int) -> list[list[int]]:
+    """Return a star as grey levels, oriented like the mosaic. The scale is linear from the sky to the star's peak."""
+    top, left = round(y) - half_side_px, round(x) - half_side_px
+    side = 2 * half_side_px + 1
+    patch = np.array(image[top : top + side, left : left + side], dtype=float)
+    finite = patch[np.isfinite(patch)]
+    patch = np.nan_to_num(patch - (np.median(finite) if finite.size else 0.0), posinf=0.0, neginf=0.0)
+    core = slice(side // 4, side - side // 4)  # a neighbour near the edge must not set the scale
+    levels = np.clip(patch / max(patch[core, core].max(initial=0.0), 1e-9), 0.0, 1.0)
+    pixels: list[list[int]] = np.rint(255 * upright(levels, detector)).astype(int).tolist()
+    return pixels

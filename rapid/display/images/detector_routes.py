@@ -1,0 +1,114 @@
+"""HTTP routes for a whole detector: the FITS headers of its raw, and a preview of its image."""
+
+import asyncio
+from typing import TYPE_CHECKING
+
+import numpy as np
+from fastapi import APIRouter, Response
+from pydantic import Field
+
+from payloads.focal_plane.mosaic import to_jpeg, upright
+from payloads.focal_plane.stretch import choose_stretch
+from rapid.base.runtime.lazy_modules import lazy_module
+from rapid.definitions.camera.models import Detector
+from rapid.definitions.exposure.fits_header import scan
+from rapid.display.api import ERRORS, DetectorId, ExposureId
+from rapid.display.images.image_cache import CachedImage
+from rapid.display.images.models import Correction
+from rapid.display.images.pictures import Pictures
+from rapid.display.images.routes import PipelineName
+from rapid.display.shared_answers import SharedAnswers
+from rapid.documents import Document
+from rapid.errors import NotFoundError, RawError
+from rapid.outside.arrival.source import read_raw
+
+if TYPE_CHECKING:
+    import cv2
+else:
+    cv2 = lazy_module("cv2")
+
+CARD_BYTES, BLOCK_BYTES = 80, 2880
+PREVIEW_SIDE_PX = 1400
+"""Maximum side of a preview: enough for half of a wall screen."""
+
+
+class HduHeader(Document):
+    """The header of one HDU."""
+
+    name: str
+    cards: list[str] = Field(description="The cards as they are in the file, without trailing spaces.")
+
+
+class RawHeaders(Document):
+    """The headers of a raw."""
+
+    file_name: str
+    hdus: list[HduHeader]
+
+
+def read_headers(uri: str) -> RawHeaders:
+    """Return the cards of all HDUs of a raw, with their comments.
+
+    Raises
+    ------
+    NotFoundError
+        Raised if the raw is gone, or is not a readable FITS file.
+    """
+    file_name = uri.partition("#detector=")[0].rpartition("/")[2]
+    try:
+        structure = scan(read_raw(uri))
+    except RawError as error:
+        raise NotFoundError("FITS header", f"{file_name} ({error.message})") from error
+    hdus, start = [], 0
+    for hdu in structure.hdus:
+        text = bytes(structure.data[start : hdu.data_offset]).decode("ascii", "replace")
+        cards = [text[offset : offset + CARD_BYTES].rstrip() for offset in range(0, len(text), CARD_BYTES)]
+        name = hdu.name or ("PRIMARY" if hdu.index == 0 else "")
+        hdus.append(HduHeader(name=name, cards=cards[: cards.index("END")] if "END" in cards else cards))
+        start = hdu.data_offset + hdu.data_length + -hdu.data_length % BLOCK_BYTES
+    return RawHeaders(file_name=file_name, hdus=hdus)
+
+
+def draw_preview(image: CachedImage, detector: Detector, *, is_sky: bool) -> bytes:
+    """Return a detector's image as a JPEG, oriented like the mosaic."""
+    height, width = image.pixels.shape
+    factor = min(PREVIEW_SIDE_PX / max(height, width), 1.0)
+    size = (max(round(width * factor), 1), max(round(height * factor), 1))
+    reduced = np.asarray(cv2.resize(np.asarray(image.pixels), size, interpolation=cv2.INTER_AREA), np.float32)
+    reduced = np.ascontiguousarray(upright(reduced, detector))
+    return to_jpeg(choose_stretch([reduced], sky=is_sky).levels(reduced))
+
+
+def detector_routes(pictures: Pictures) -> APIRouter:
+    """Return the routes for headers and previews."""
+    router = APIRouter(prefix="/api/exposures/{exposure_id}/detectors/{detector}", responses=ERRORS, tags=["pictures"])
+    previews = SharedAnswers()
+    reading = asyncio.Lock()  # a raw is read whole, so only one is in memory at a time
+
+    @router.get("/header", summary="The FITS headers of a detector's raw")
+    async def header(exposure_id: ExposureId, detector: DetectorId, pipeline: PipelineName = None) -> RawHeaders:
+        """Return the cards of every HDU."""
+        source = await pictures.sources.get(exposure_id, detector, pipeline)
+        async with reading:
+            return await asyncio.to_thread(read_headers, source.raw_uri)
+
+    @router.get(
+        "/preview.jpg",
+        summary="A detector's image, at most 1400 pixels wide",
+        response_class=Response,
+        responses={200: {"content": {"image/jpeg": {}}}},
+    )
+    async def preview(exposure_id: ExposureId, detector: DetectorId) -> Response:
+        """Return the image after ISR. It is sharper than the mosaic, which is binned 8 x 8."""
+        source = await pictures.sources.get(exposure_id, detector)
+        is_sky = (await pictures.archive.exposure(exposure_id)).row.is_sky
+
+        async def make() -> bytes:
+            image = await pictures.image(source, Correction.POST_ISR)
+            return await asyncio.to_thread(lambda: draw_preview(image, pictures.detector(source), is_sky=is_sky))
+
+        return Response(
+            await previews.get((exposure_id, detector), make, version=source.version), media_type="image/jpeg"
+        )
+
+    return router

@@ -1,0 +1,30 @@
+// The handover page. The server renders its content, which is loaded again whenever a part of it changes.
+
+import { showWho } from "../access.js";
+import { commentForm } from "../comments.js";
+import { boot } from "../dom.js";
+import { startLive } from "../live.js";
+import { find } from "../shared/find.js";
+
+let dayObs = boot().day_obs;
+
+async function reload() {
+  const response = await fetch(location.pathname, { signal: AbortSignal.timeout(20_000) });
+  if (!response.ok) throw new Error(`The handover could not be updated: the server answered ${response.status}.`);
+  const page = new DOMParser().parseFromString(await response.text(), "text/html");
+  dayObs = JSON.parse(find("#boot", page).textContent).day_obs;
+  for (const selector of ["#handover", ".crumbs"]) {
+    const [old, fresh] = [find(selector), find(selector, page)];
+    if (old.innerHTML !== fresh.innerHTML) old.replaceWith(fresh);
+  }
+}
+
+const later = () => live.later();
+/** @param {{exposures: {products: ?object}[]}} message */
+const onExposures = ({ exposures }) => exposures.some((update) => update.products) && later();
+const live = startLive({
+  anew: reload,
+  on: { log: later, alerts: later, control: later, exclusions: later, exposures: onExposures },
+});
+document.querySelector("#comment-form")?.append(commentForm({ about: null, dayObs: () => dayObs }));
+showWho();

@@ -1,0 +1,65 @@
+// Types of the API's documents, as far as the checked scripts use them. The models are in rapid/display/models.py.
+
+/**
+ * @typedef {object} Headline
+ * @property {string} mark
+ * @property {string} word
+ * @property {string} grade
+ * @property {string} qualifier
+ * @property {string} reason
+ * @property {string} advice
+ * @property {?string} cause
+ * @property {boolean} is_plain
+ */
+
+/**
+ * @typedef {object} ExposureRow
+ * @property {number} exposure_id
+ * @property {number} day_obs
+ * @property {number} seq_num
+ * @property {number} version
+ * @property {string} image_type
+ * @property {boolean} is_sky
+ * @property {?string} physical_filter
+ * @property {?number} exposure_time_s
+ * @property {?number} focus_z_mm
+ * @property {string[]} pipelines
+ * @property {Headline} headline
+ * @property {Record<string, number | string | boolean | null>} metrics
+ * @property {Record<string, {value: ?number, limit: number, baseline: ?number, judgement: string}>} checks
+ */
+
+/**
+ * @typedef {object} Tile
+ * @property {string} id
+ * @property {string} title
+ * @property {string} unit
+ * @property {number} decimals
+ * @property {string[]} keys
+ * @property {?[number, number]} range
+ * @property {?number} low
+ * @property {?number} high
+ */
+
+/**
+ * @typedef {object} Camera
+ * @property {string} name
+ * @property {{id: number, name: string, x_mm: number, y_mm: number, width_mm: number, height_mm: number}[]} detectors
+ * @property {Record<string, Tile[]>} tiles
+ * @property {Record<string, string>} cause_titles
+ */
+
+/** @typedef {{author: string, text: string, exposure_id: ?number, created_at: string}} LogEntry */
+/** @typedef {{altitude_deg: number, dusk: string, dawn: string}} SunCrossing */
+/** @typedef {{x0_mm: number, x1_mm: number, y0_mm: number, y1_mm: number}} Rectangle */
+/** @typedef {Rectangle & {detector_name: string, amplifier: ?string}} Component */
+
+/**
+ * @typedef {object} Evidence
+ * @property {string} kind
+ * @property {{title: string, value: ?number, limit: number, is_upper: boolean, unit: string, judgement: string, source: string}[]} checks
+ * @property {Component[]} components
+ * @property {?number} focus_correction_um
+ */
+
+export {};

@@ -1,0 +1,53 @@
+// The outlines of faulty amplifiers and CCDs, on the part of the mosaic that contains them.
+
+import { el, fit, paintable, theme } from "../dom.js";
+import { detectorOutline, enclose, fitFrame } from "../shared/focal_plane_frame.js";
+
+/** @import { Camera, Component } from "../shared/types.js" */
+
+/** @param {Component} component */
+export const componentName = ({ detector_name: detector, amplifier }) =>
+  amplifier ? `${detector} ${amplifier}` : detector;
+
+/**
+ * Return the elements of the map and its caption.
+ * @param {Component[]} components
+ * @param {Camera} camera
+ * @param {?string} mosaicUrl
+ * @returns {HTMLElement[]}
+ */
+export function makeComponentMap(components, camera, mosaicUrl) {
+  const names = components.map(componentName).join(", ");
+  const affected = camera.detectors.filter(({ name }) =>
+    components.some((component) => component.detector_name === name),
+  );
+  const shown = components.every((component) => component.amplifier) ? affected : camera.detectors;
+  const canvas = el("canvas", { role: "img", "aria-label": `Outlines of ${names}` });
+  const mosaic = new Image();
+  const paint = paintable(canvas, () => {
+    const { context, width, height } = fit(canvas);
+    const colours = theme();
+    const view = enclose(shown.map(detectorOutline));
+    const toCanvas = fitFrame(view, width, height);
+    context.save();
+    context.beginPath();
+    context.rect(...toCanvas(view));
+    context.clip();
+    if (mosaic.naturalWidth) context.drawImage(mosaic, ...toCanvas(enclose(camera.detectors.map(detectorOutline))));
+    context.restore();
+    context.strokeStyle = colours.dim;
+    for (const detector of shown) context.strokeRect(...toCanvas(detectorOutline(detector)));
+    Object.assign(context, { font: `600 13px ${colours.family}`, textAlign: "center", textBaseline: "middle" });
+    for (const component of components) {
+      const [x, y, w, h] = toCanvas(component);
+      Object.assign(context, { strokeStyle: "#ff5c52", fillStyle: "#ff5c5230", lineWidth: 2.5 });
+      context.fillRect(x, y, w, h);
+      context.strokeRect(x, y, w, h);
+      context.fillStyle = mosaic.naturalWidth ? "#fff" : colours.text;
+      if (w > 20) context.fillText(component.amplifier ?? component.detector_name, x + w / 2, y + h / 2, w - 4);
+    }
+  });
+  mosaic.addEventListener("load", paint);
+  if (mosaicUrl) mosaic.src = mosaicUrl;
+  return [el("div", { class: "fill" }, canvas), el("p", { class: "caption", title: names }, names)];
+}

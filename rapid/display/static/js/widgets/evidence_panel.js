@@ -1,0 +1,120 @@
+// The panel that shows the evidence for the main cause of a verdict. Its buttons choose another view.
+
+import { el, getJSON } from "../dom.js";
+import { mosaicOf, productUrl } from "../picture.js";
+import { errorMessage, find } from "../shared/find.js";
+import { checkedValue, limitOf } from "../verdict.js";
+import { makeComponentMap } from "./component_map.js";
+import { makeFieldMap } from "./field_map.js";
+import { makeStarStamps } from "./star_stamps.js";
+import { makeActions } from "./verdict_actions.js";
+
+/** @import { Camera, Evidence, ExposureRow } from "../shared/types.js" */
+/** @typedef {{row: ExposureRow, products: Record<string, string>}} Exposure */
+
+/** @param {string} text */
+const placeholder = (text) => el("p", { class: "placeholder" }, text);
+
+/** @param {Evidence["checks"]} checks */
+function makeCheckTable(checks) {
+  if (!checks.length) return [placeholder("No limits apply to this exposure.")];
+  const lines = checks.map((check) =>
+    el(
+      "tr",
+      { title: check.source },
+      el("th", { scope: "row" }, el("span", { class: "mark", "data-mark": check.judgement }, check.title)),
+      el("td", { class: "num" }, checkedValue(check), el("small", {}, limitOf(check))),
+    ),
+  );
+  return [el("div", { class: "scroll", tabindex: 0 }, el("table", { class: "checks" }, lines))];
+}
+
+/** Fills a box with the result of the latest request only, whatever the order of the responses. */
+class LatestContent {
+  nRequests = 0;
+
+  /** @param {HTMLElement} box */
+  constructor(box) {
+    this.box = box;
+  }
+
+  /** @param {() => HTMLElement[] | Promise<HTMLElement[]>} make */
+  async fill(make) {
+    const request = ++this.nRequests;
+    this.box.setAttribute("aria-busy", "true");
+    const content = await Promise.resolve(make()).catch((error) => [placeholder(errorMessage(error))]);
+    if (request !== this.nRequests) return;
+    this.box.replaceChildren(...content);
+    this.box.setAttribute("aria-busy", "false");
+  }
+}
+
+export class EvidencePanel {
+  /** @type {?Exposure} */ exposure = null;
+  /** @type {?Evidence} */ evidence = null;
+  /** @type {?string} The view that the user has chosen; it lasts until the cause changes. */ chosen = null;
+  lastKind = "";
+  key = "";
+
+  /** @param {Camera} camera */
+  constructor(camera) {
+    this.camera = camera;
+    this.actions = find("#verdict-actions");
+    this.content = new LatestContent(find("#evidence-view"));
+    // A camera with one CCD has a map of the FWHM in place of the focal plane.
+    this.fwhmMap = camera.detectors.length === 1 ? new LatestContent(find("#fwhm-map")) : null;
+    this.buttons = [...find("#evidence-kinds").querySelectorAll("button")];
+    for (const button of this.buttons) {
+      button.addEventListener("click", () => {
+        this.chosen = button.value;
+        this.showView();
+      });
+    }
+  }
+
+  /** @param {?Exposure} exposure */
+  async show(exposure) {
+    const row = exposure?.row;
+    const key = `${row?.exposure_id} ${row?.version}`;
+    if (key === this.key) return;
+    Object.assign(this, { key, exposure, evidence: null });
+    this.actions.replaceChildren();
+    if (!row?.version) {
+      const text = row ? "Waiting for the verdict." : "No exposure yet.";
+      for (const content of [this.content, this.fwhmMap]) content?.fill(() => [placeholder(text)]);
+      return;
+    }
+    this.fwhmMap?.fill(() =>
+      row.is_sky ? makeFieldMap(row.exposure_id, "fwhm") : [placeholder("Calibrations have no stars.")],
+    );
+    await this.content.fill(async () => {
+      /** @type {Evidence} */
+      const evidence = await getJSON(`/api/exposures/${row.exposure_id}/evidence`);
+      if (key !== this.key) return [];
+      if (evidence.kind !== this.lastKind) this.chosen = null;
+      Object.assign(this, { evidence, lastKind: evidence.kind });
+      this.actions.replaceChildren(...makeActions(evidence, row));
+      return this.makeView();
+    });
+  }
+
+  showView() {
+    if (this.evidence) this.content.fill(() => this.makeView());
+  }
+
+  makeView() {
+    const { evidence, exposure } = this;
+    if (!evidence || !exposure) return [];
+    const isAvailable = (/** @type {string} */ kind) => kind !== "components" || evidence.components.length > 0;
+    const kind = this.chosen && isAvailable(this.chosen) ? this.chosen : evidence.kind;
+    for (const button of this.buttons) {
+      button.hidden = !isAvailable(button.value);
+      button.setAttribute("aria-pressed", String(button.value === kind));
+    }
+    if (kind === "stars") return makeStarStamps(exposure.row.exposure_id);
+    if (kind === "transparency") return makeFieldMap(exposure.row.exposure_id, "transparency");
+    if (kind === "checks") return makeCheckTable(evidence.checks);
+    const mosaic = mosaicOf(exposure.products);
+    return makeComponentMap(evidence.components, this.camera, mosaic ? productUrl(exposure.products[mosaic]) : null);
+  }
+}

@@ -1,0 +1,80 @@
+// A map of the FWHM or the transparency across the field.
+
+import { ColourScale, rgb } from "../colours.js";
+import { el, fit, getJSON, paintable, theme } from "../dom.js";
+import { number, seq } from "../format.js";
+import { enclose, fitFrame } from "../shared/focal_plane_frame.js";
+
+/** @import { Rectangle } from "../shared/types.js" */
+/** @typedef {Rectangle & {detector_name: string, value: ?number}} Cell */
+
+const MIN_FWHM_SPAN = 0.3; // as a fraction of the median, so that a uniform field looks uniform
+const MIN_LABELLED_CELL_EM = 3;
+
+/**
+ * @param {Cell[]} cells
+ * @param {ColourScale} scale
+ * @param {HTMLCanvasElement} canvas
+ */
+function draw(cells, scale, canvas) {
+  const { context, width, height } = fit(canvas);
+  const colours = theme();
+  const em = Number.parseFloat(getComputedStyle(canvas).fontSize);
+  const toCanvas = fitFrame(enclose(cells), width, height);
+  Object.assign(context, { font: `${em}px ${colours.family}`, textAlign: "center", textBaseline: "middle" });
+  for (const cell of cells) {
+    const [x, y, w, h] = toCanvas(cell);
+    context.fillStyle = cell.value === null ? colours.raised : scale.colour(cell.value);
+    context.fillRect(x, y, w + 0.5, h + 0.5);
+  }
+  // Label every cell if there is room, and otherwise every CCD with its median.
+  const isRoomy = toCanvas(cells[0])[2] >= MIN_LABELLED_CELL_EM * em;
+  const names = [...new Set(cells.map((cell) => cell.detector_name))];
+  const groups = isRoomy
+    ? cells.map((cell) => [cell])
+    : names.map((name) => cells.filter((cell) => cell.detector_name === name));
+  for (const group of groups) {
+    const [x, y, w, h] = toCanvas(enclose(group));
+    const values = sortedValues(group);
+    if (w < MIN_LABELLED_CELL_EM * em || !values.length) continue;
+    context.fillStyle = scale.ink(values[values.length >> 1]);
+    context.fillText(number(values[values.length >> 1], 2), x + w / 2, y + h / 2);
+  }
+}
+
+/** @param {Cell[]} cells */
+const sortedValues = (cells) => cells.flatMap(({ value }) => (value === null ? [] : [value])).sort((a, b) => a - b);
+
+/**
+ * Return the elements of a map with its colour bar and caption.
+ * @param {number} exposureId
+ * @param {"fwhm" | "transparency"} quantity
+ * @returns {Promise<HTMLElement[]>}
+ */
+export async function makeFieldMap(exposureId, quantity) {
+  /** @type {{cells: Cell[], reference_id: ?number}} */
+  const { cells, reference_id: referenceId } = await getJSON(`/api/exposures/${exposureId}/evidence/maps/${quantity}`);
+  const values = sortedValues(cells);
+  const isFwhm = quantity === "fwhm";
+  if (!values.length) {
+    const reason = isFwhm
+      ? "There are too few stars for a map of the FWHM."
+      : "A transparency map needs a reference catalogue, or stars in common with an earlier good exposure of this field.";
+    return [el("p", { class: "placeholder" }, reason)];
+  }
+  const [min, median, max] = [values[0], values[values.length >> 1], values[values.length - 1]];
+  const margin = Math.max(MIN_FWHM_SPAN * median - (max - min), 0) / 2;
+  const [low, high] = isFwhm ? [min - margin, max + margin] : [0, 1.1];
+  const scale = Object.assign(new ColourScale(values), { low, high });
+  const [title, unit] = isFwhm ? ["FWHM", "″"] : ["Transparency", ""];
+  const spread = `${title} ${number(min)} to ${number(max)}${unit}`;
+  const canvas = el("canvas", { role: "img", "aria-label": `Map of the field: ${spread}` });
+  paintable(canvas, () => draw(cells, scale, canvas));
+  const gradient = [0, 0.25, 0.5, 0.75, 1].map((fraction) => `rgb(${rgb("viridis", fraction).join(" ")})`).join(",");
+  const bar = el("i", { style: `background: linear-gradient(90deg, ${gradient})` });
+  return [
+    el("div", { class: "fill" }, canvas),
+    el("div", { class: "colour-bar" }, number(scale.low), bar, `${number(scale.high)}${unit}`),
+    el("p", { class: "caption" }, referenceId ? `${spread}, relative to ${seq(referenceId % 100_000)}` : spread),
+  ];
+}

@@ -1,0 +1,279 @@
+// The timeline of a night: verdicts, charts with limits and baselines, twilight, faults and events on one time axis.
+
+import { el, fit, hideTip, paintable, showTip, theme } from "../dom.js";
+import { clock, firstOf, markOf, number, seq, utcMs } from "../format.js";
+import { find } from "../shared/find.js";
+import { findEvents, findFaultPeriods, inOrderOfTime, makeSeries, valueRange } from "./timeline_data.js";
+import { drawAnnotations, drawLane, drawTimeAxis, drawTwilight, drawVerdicts } from "./timeline_drawing.js";
+
+/** @import { Camera, ExposureRow, LogEntry, SunCrossing, Tile } from "../shared/types.js" */
+/** @import { FaultPeriod, NightEvent, Point, TimedRow } from "./timeline_data.js" */
+
+const MIN_SPAN_MS = 2 * 60_000;
+const HOUR_MS = 3_600_000;
+const MIN_LANE_EM = 4.6;
+const PICK_RADIUS_PX = 24;
+const DRAG_PX = 4;
+const ZOOM_STEP = 2;
+const DEFAULT_ORDER = ["seeing", "transparency", "focus", "ellipticity", "sky"];
+/** @type {Record<string, string>} The chart that shows a cause, if it is not one of the first two. */
+const LANE_OF_CAUSE = {
+  focus: "focus",
+  tracking: "ellipticity",
+  motion: "ellipticity",
+  wind_shake: "ellipticity",
+  moon: "sky",
+  twilight: "sky",
+  stray_light: "sky",
+  bright_sky: "sky",
+};
+
+export class NightTimeline {
+  /** @type {TimedRow[]} */ rows = [];
+  /** @type {{tile: Tile, points: Point[]}[]} In order of priority; the first ones that fit are drawn. */ series = [];
+  /** @type {FaultPeriod[]} */ periods = [];
+  /** @type {NightEvent[]} */ events = [];
+  /** @type {SunCrossing[]} */ twilight = [];
+  /** @type {LogEntry[]} */ notes = [];
+  /** @type {string[]} Charts that the user has chosen, the latest first. */ chosen = [];
+  /** @type {?ExposureRow} */ selected = null;
+  /** @type {?[number, number]} The visible times; null follows the exposures. */ zoom = null;
+  /** @type {?{x: number, range: [number, number], hasMoved: boolean}} */ drag = null;
+  margins = { left: 0, right: 0 };
+
+  /**
+   * @param {HTMLElement} panel The element of the template timeline.html.
+   * @param {Camera} camera
+   * @param {(exposureId: number) => void} onPick
+   */
+  constructor(panel, camera, onPick) {
+    this.camera = camera;
+    this.onPick = onPick;
+    this.canvas = find("canvas", panel);
+    this.laneButtons = find(".lanes", panel);
+    this.paint = paintable(this.canvas, () => this.draw());
+    find("[data-zoom=in]", panel).addEventListener("click", () => this.zoomBy(ZOOM_STEP));
+    find("[data-zoom=out]", panel).addEventListener("click", () => this.zoomBy(1 / ZOOM_STEP));
+    find("[data-zoom=fit]", panel).addEventListener("click", () => this.setZoom(null));
+    this.canvas.addEventListener("wheel", (event) => this.onWheel(event), { passive: false });
+    this.canvas.addEventListener("pointerdown", (event) => {
+      this.canvas.setPointerCapture(event.pointerId);
+      this.drag = { x: event.offsetX, range: this.range(), hasMoved: false };
+    });
+    this.canvas.addEventListener("pointermove", (event) => this.onMove(event));
+    this.canvas.addEventListener("pointerup", (event) => {
+      const row = this.drag && !this.drag.hasMoved ? this.nearest(this.rows, event.offsetX)?.row : null;
+      if (row) this.onPick(row.exposure_id);
+    });
+    this.canvas.addEventListener("lostpointercapture", () => {
+      this.drag = null;
+    });
+    this.canvas.addEventListener("pointerleave", hideTip);
+  }
+
+  /**
+   * @param {ExposureRow[]} rows The exposures of the night.
+   * @param {?ExposureRow} selected
+   */
+  show(rows, selected = null) {
+    if (rows[0]?.day_obs !== this.rows[0]?.row.day_obs) this.zoom = null;
+    this.rows = inOrderOfTime(rows);
+    this.selected = selected;
+    this.update();
+  }
+
+  /** @param {{twilight?: SunCrossing[], notes?: LogEntry[]}} annotations */
+  annotate({ twilight = this.twilight, notes = this.notes }) {
+    this.twilight = twilight;
+    this.notes = notes;
+    this.update();
+  }
+
+  /** The exposures that the charts are about: those of the sky, unless a calibration is selected or there are none. */
+  get mainRows() {
+    const isSky = this.selected?.is_sky ?? this.rows.some(({ row }) => row.is_sky);
+    return this.rows.filter(({ row }) => row.is_sky === isSky);
+  }
+
+  update() {
+    const rows = this.mainRows;
+    const order = [
+      ...this.chosen,
+      DEFAULT_ORDER[0],
+      LANE_OF_CAUSE[this.selected?.headline.cause ?? ""],
+      ...DEFAULT_ORDER,
+    ];
+    /** @param {Tile} tile */
+    const rank = (tile) => (order.includes(tile.id) ? order.indexOf(tile.id) : order.length);
+    const tiles = this.camera.tiles[rows[0]?.row.is_sky === false ? "calibration" : "sky"];
+    const series = tiles
+      .map((tile) => ({ tile, points: makeSeries(rows, tile) }))
+      .filter(({ points }) => points.length);
+    this.showLaneButtons(series.map(({ tile }) => tile));
+    this.series = series.sort((a, b) => rank(a.tile) - rank(b.tile));
+    this.periods = findFaultPeriods(this.rows, this.camera.cause_titles);
+    this.events = findEvents(this.rows, this.notes);
+    this.paint();
+  }
+
+  /** @param {Tile[]} tiles */
+  showLaneButtons(tiles) {
+    if (this.laneButtons.textContent === tiles.map((tile) => tile.title).join("")) return;
+    /** @param {string} id */
+    const choose = (id) => {
+      this.chosen = [id, ...this.series.map(({ tile }) => tile.id).filter((other) => other !== id)];
+      this.update();
+    };
+    this.laneButtons.replaceChildren(
+      ...tiles.map(({ id, title }) =>
+        el("button", { type: "button", "data-lane": id, onclick: () => choose(id) }, title),
+      ),
+    );
+  }
+
+  /** @returns {[number, number]} */
+  range() {
+    if (this.zoom) return this.zoom;
+    const main = this.mainRows;
+    const rows = main.length ? main : this.rows;
+    const [first, last] = [rows[0]?.time ?? 0, rows.at(-1)?.time ?? 0];
+    const span = Math.max(last - first, 2 * MIN_SPAN_MS);
+    return [first - 0.03 * span, first + 1.04 * span];
+  }
+
+  /** @param {?[number, number]} range It is limited to the night and its exposures, with an hour to spare. */
+  setZoom(range) {
+    this.zoom = range;
+    if (range && this.rows.length) {
+      const sun = this.twilight.flatMap(({ dusk, dawn }) => [utcMs(dusk), utcMs(dawn)]);
+      const times = [...sun, this.rows[0].time, this.rows[this.rows.length - 1].time];
+      const [earliest, latest] = [Math.min(...times) - HOUR_MS, Math.max(...times) + HOUR_MS];
+      const span = Math.min(range[1] - range[0], latest - earliest);
+      const begin = Math.min(Math.max(range[0], earliest), latest - span);
+      this.zoom = [begin, begin + span];
+    }
+    this.paint();
+  }
+
+  /**
+   * @param {number} factor
+   * @param {number} [pivot] The time that stays in place; by default that of the selected exposure.
+   */
+  zoomBy(factor, pivot) {
+    const [begin, end] = this.range();
+    const selected = this.rows.find(({ row }) => row.exposure_id === this.selected?.exposure_id)?.time ?? Number.NaN;
+    const centre = pivot ?? (selected >= begin && selected <= end ? selected : (begin + end) / 2);
+    const limited = Math.min(factor, (end - begin) / MIN_SPAN_MS);
+    this.setZoom([centre - (centre - begin) / limited, centre + (end - centre) / limited]);
+  }
+
+  /** @param {number} x */
+  timeAt(x) {
+    const [[begin, end], { left, right }] = [this.range(), this.margins];
+    return begin + ((x - left) / (right - left)) * (end - begin);
+  }
+
+  /**
+   * @template {{time: number}} Item
+   * @param {Item[]} items
+   * @param {number} x
+   */
+  nearest(items, x) {
+    const time = this.timeAt(x);
+    const reach = this.timeAt(x + PICK_RADIUS_PX) - time;
+    const near = items.filter((item) => Math.abs(item.time - time) <= reach);
+    return near.sort((a, b) => Math.abs(a.time - time) - Math.abs(b.time - time)).at(0);
+  }
+
+  /** @param {WheelEvent} event */
+  onWheel(event) {
+    event.preventDefault();
+    this.zoomBy(Math.exp(-event.deltaY * (event.deltaMode ? 0.05 : 0.002)), this.timeAt(event.offsetX));
+  }
+
+  /** @param {PointerEvent} event */
+  onMove(event) {
+    const { drag } = this;
+    if (drag && (drag.hasMoved || Math.abs(event.offsetX - drag.x) > DRAG_PX)) {
+      drag.hasMoved = true;
+      const shift = this.timeAt(drag.x) - this.timeAt(event.offsetX);
+      this.setZoom([drag.range[0] + shift, drag.range[1] + shift]);
+      hideTip();
+      return;
+    }
+    const exposure = this.nearest(this.rows, event.offsetX);
+    const eventTime = this.nearest(this.events, event.offsetX)?.time;
+    const lines = this.events.filter(({ time }) => time === eventTime).map(({ text }) => el("div", {}, text));
+    this.canvas.style.cursor = exposure ? "pointer" : "grab";
+    if (exposure || lines.length) showTip(event, ...(exposure ? this.describeExposure(exposure) : []), ...lines);
+    else hideTip();
+  }
+
+  /** @param {TimedRow} exposure */
+  describeExposure({ row, time }) {
+    const { word, reason } = row.headline;
+    const values = this.series.flatMap(({ tile }) => {
+      const value = firstOf(row.metrics, tile.keys);
+      const text = `${number(value, tile.decimals)} ${tile.unit}`;
+      return value === null
+        ? []
+        : [el("tr", {}, el("td", { class: "dim" }, tile.title), el("td", { class: "num" }, text))];
+    });
+    return [
+      el(
+        "div",
+        {},
+        el("b", {}, seq(row.seq_num)),
+        ` ${row.image_type} ${row.physical_filter ?? ""} ${clock(time)} UTC`,
+      ),
+      el("div", { class: "mark", "data-mark": markOf(row.headline) }, [word, reason].filter(Boolean).join(": ")),
+      el("table", {}, values),
+    ];
+  }
+
+  draw() {
+    const { context, width, height } = fit(this.canvas);
+    const colours = theme();
+    const em = Number.parseFloat(getComputedStyle(this.canvas).fontSize);
+    context.font = `${em}px ${colours.family}`;
+    if (!this.rows.length) {
+      this.canvas.setAttribute("aria-label", "Timeline without exposures");
+      Object.assign(context, { fillStyle: colours.dim, textAlign: "center" });
+      context.fillText("The timeline starts with the first exposure.", width / 2, height / 2);
+      return;
+    }
+    const [left, right, top, bottom] = [3.8 * em, width - 4, 2.7 * em, height - 1.6 * em];
+    const [begin, end] = this.range();
+    this.margins = { left, right };
+    /** @param {number} time */
+    const x = (time) => left + ((time - begin) / (end - begin)) * (right - left);
+    /** @param {{time: number}} item */
+    const isVisible = ({ time }) => time >= begin && time <= end;
+    const frame = { context, colours, em, left, right, bottom, x };
+    drawTwilight(frame, this.twilight);
+    drawTimeAxis(frame, [begin, end]);
+    drawAnnotations(frame, this.periods, this.events);
+    drawVerdicts(frame, this.rows.filter(isVisible), this.selected?.exposure_id ?? null);
+    const lanes = this.series.slice(0, Math.max(Math.floor((bottom - top) / (MIN_LANE_EM * em)), 1));
+    const step = (bottom - top) / lanes.length;
+    const descriptions = lanes.map(({ tile, points }, index) => {
+      const visible = points.filter(isVisible);
+      const range = valueRange(visible.length ? visible : points, tile);
+      drawLane(frame, { tile, points: visible, range, top: top + index * step + 0.8 * em, height: step - 0.8 * em });
+      return `${tile.title} from ${number(range[0], tile.decimals)} to ${number(range[1], tile.decimals)}`;
+    });
+    for (const button of this.laneButtons.querySelectorAll("button")) {
+      button.setAttribute("aria-pressed", String(lanes.some(({ tile }) => tile.id === button.dataset.lane)));
+    }
+    const summary = [
+      `Timeline of ${this.rows.filter(isVisible).length} exposures from ${clock(begin)} to ${clock(end)} UTC`,
+      ...descriptions,
+      ...this.periods.slice(-5).map((period) => `${period.title} at ${clock(period.begin)}`),
+      ...this.events
+        .filter(isVisible)
+        .slice(-5)
+        .map(({ text }) => text),
+    ];
+    this.canvas.setAttribute("aria-label", summary.join("; "));
+  }
+}

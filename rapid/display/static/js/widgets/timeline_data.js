@@ -1,0 +1,139 @@
+// Derive what the timeline shows from the rows of a night: series, fault periods and events.
+
+import { whenOf } from "../charts.js";
+import { firstOf, number, utcMs } from "../format.js";
+
+/** @import { ExposureRow, LogEntry, Tile } from "../shared/types.js" */
+/** @typedef {{row: ExposureRow, time: number}} TimedRow */
+/** @typedef {TimedRow & {value: number, limit: ?number, baseline: ?number, judgement: string, isSweep: boolean}} Point */
+/** @typedef {{begin: number, end: number, title: string, isBad: boolean}} FaultPeriod */
+/** @typedef {{time: number, kind: "focus" | "filter" | "calib" | "note", label: string, text: string}} NightEvent */
+
+/** @type {Record<string, string>} The requirement that limits the number of a tile. */
+const REQUIREMENTS = { seeing: "image_quality", ellipticity: "ellipticity", transparency: "transparency", sky: "sky" };
+const MIN_FOCUS_MOVE_UM = 10; // active optics make smaller moves before every exposure
+const MIN_RANGE_FRACTION = 0.3; // of a number's usual range, so that a stable night looks stable
+const MAX_GAP_MS = 30 * 60_000;
+
+/**
+ * Whether an exposure is out of focus on purpose.
+ * @param {ExposureRow} row
+ */
+export const isSweep = (row) => row.image_type === "focus" || row.image_type === "cwfs";
+
+/**
+ * @param {ExposureRow[]} rows
+ * @returns {TimedRow[]}
+ */
+export const inOrderOfTime = (rows) =>
+  rows
+    .map((row) => ({ row, time: whenOf(row) }))
+    .filter(({ time }) => Number.isFinite(time))
+    .sort((a, b) => a.time - b.time);
+
+/**
+ * Return the points of a tile's number. A check may use another unit, such as the FWHM at the zenith, so its limit and
+ * baseline are converted by the ratio of the two values.
+ * @param {TimedRow[]} rows
+ * @param {Tile} tile
+ * @returns {Point[]}
+ */
+export function makeSeries(rows, tile) {
+  return rows.flatMap(({ row, time }) => {
+    const value = firstOf(row.metrics, tile.keys);
+    if (value === null) return [];
+    const check = row.checks[REQUIREMENTS[tile.id]];
+    const factor = check?.value && tile.id !== "transparency" && tile.id !== "ellipticity" ? value / check.value : 1;
+    const limit = tile.high ?? tile.low ?? (check ? check.limit * factor : null);
+    const baseline = typeof check?.baseline === "number" ? check.baseline * factor : null;
+    return [{ row, time, value, limit, baseline, judgement: check?.judgement ?? "", isSweep: isSweep(row) }];
+  });
+}
+
+/**
+ * Return the range of an axis. Focus sweeps and a few outliers do not widen it; limits do if they are near.
+ * @param {Point[]} points
+ * @param {Tile} tile
+ * @returns {[number, number]}
+ */
+export function valueRange(points, tile) {
+  const inFocus = points.filter((point) => !point.isSweep);
+  const used = inFocus.length ? inFocus : points;
+  const values = used.map((point) => point.value).sort((a, b) => a - b);
+  const nOutliers = Math.floor(0.01 * values.length);
+  let [low, high] = [values[nOutliers], values[values.length - 1 - nOutliers]];
+  const usual = tile.range ? tile.range[1] - tile.range[0] : Math.abs(low + high) / 2;
+  const minSpan = MIN_RANGE_FRACTION * usual || 1;
+  const reach = 2 * Math.max(high - low, minSpan);
+  const levels = used.flatMap((point) => [point.limit, point.baseline]);
+  const near = levels.filter((level) => level !== null && level > low - reach && level < high + reach).map(Number);
+  [low, high] = [Math.min(low, ...near), Math.max(high, ...near)];
+  const margin = Math.max(0.12 * (high - low), (minSpan - (high - low)) / 2);
+  return [low >= 0 && tile.id !== "focus" ? Math.max(low - margin, 0) : low - margin, high + margin];
+}
+
+/**
+ * Return the periods of consecutive exposures that are not good for the same cause.
+ * @param {TimedRow[]} rows
+ * @param {Record<string, string>} titles By kind of cause.
+ */
+export function findFaultPeriods(rows, titles) {
+  /** @type {FaultPeriod[]} */
+  const periods = [];
+  /** @type {?FaultPeriod} */
+  let open = null;
+  for (const { row, time } of rows) {
+    const { mark, cause, grade } = row.headline;
+    if (mark === "good") open = null;
+    if (mark !== "bad" && mark !== "usable") continue;
+    const title = titles[cause ?? ""] ?? grade;
+    if (!open || open.title !== title || time - open.end > MAX_GAP_MS) {
+      open = { begin: time, end: time, title, isBad: false };
+      periods.push(open);
+    }
+    open.end = time + 1000 * (row.exposure_time_s ?? 0);
+    open.isBad ||= mark === "bad";
+  }
+  return periods;
+}
+
+/**
+ * Return focus moves, filter changes, new calibs and the observers' notes.
+ * @param {TimedRow[]} rows
+ * @param {LogEntry[]} entries
+ */
+export function findEvents(rows, entries) {
+  /** @type {NightEvent[]} */
+  const events = [];
+  const sky = rows.filter(({ row }) => row.is_sky && !isSweep(row));
+  sky.slice(1).forEach(({ row, time }, index) => {
+    const before = sky[index].row;
+    const between = time - Math.min((time - sky[index].time) / 4, 60_000);
+    const move =
+      row.focus_z_mm === null || before.focus_z_mm === null ? 0 : 1000 * (row.focus_z_mm - before.focus_z_mm);
+    const filter = row.physical_filter;
+    if (filter && filter !== before.physical_filter) {
+      events.push({ time: between, kind: "filter", label: filter, text: `Filter changed to ${filter}` });
+    }
+    if (Math.abs(move) >= MIN_FOCUS_MOVE_UM) {
+      const amount = `${move > 0 ? "+" : ""}${number(move, 0)} µm`;
+      events.push({ time: between, kind: "focus", label: `focus ${amount}`, text: `Focus moved by ${amount}` });
+    }
+  });
+  for (const { row, time } of rows) {
+    if (row.pipelines.some((name) => name.startsWith("build_"))) {
+      events.push({ time, kind: "calib", label: "new calib", text: "A new calib was built" });
+    }
+  }
+  const times = new Map(rows.map(({ row, time }) => [row.exposure_id, time]));
+  for (const { author, text, exposure_id: id, created_at: createdAt } of entries) {
+    if (text)
+      events.push({
+        time: times.get(id ?? 0) ?? utcMs(createdAt),
+        kind: "note",
+        label: "",
+        text: `${author}: ${text}`,
+      });
+  }
+  return events.sort((a, b) => a.time - b.time);
+}

@@ -1,0 +1,152 @@
+"""The handover of a night: what the next observer needs to know."""
+
+from collections.abc import Mapping, Sequence
+from datetime import datetime, timedelta
+from itertools import groupby
+from statistics import median
+
+from pydantic import Field
+
+from payloads.measured import number_of
+from payloads.night.exposures import begin_utc
+from payloads.night.models import Part
+from payloads.verdict.verdict import Require
+from rapid.definitions.camera.models import Camera
+from rapid.stores.alerts.models import Alert
+from rapid.stores.alerts.store import start_of_day
+from rapid.stores.exclusions.models import Exclusion
+from rapid.stores.exclusions.store import ExclusionStore
+from rapid.stores.nightlog.models import LogEntry
+from rapid.stores.results.models import ExposureSummary
+
+MAX_EXCLUSIONS = 1000
+SHIFT_LENGTH = timedelta(hours=12)
+
+
+class Measurement(Part):
+    """A value of one exposure."""
+
+    exposure_id: int
+    seq_num: int
+    at: datetime | None = Field(description="Start of the exposure, UTC.")
+    value: float
+
+
+class PatternPeriod(Part):
+    """Consecutive exposures that were processed with one CCD pattern."""
+
+    pattern: str
+    first: int = Field(description="Sequence number of the first exposure.")
+    last: int
+
+
+class Handover(Part):
+    """The state in which a night leaves the telescope and the camera."""
+
+    n_detectors: int = Field(default=0, description="Number of CCDs of the camera.")
+    open_alerts: list[Alert] = Field(default_factory=list)
+    exclusions: list[Exclusion] = Field(default_factory=list, description="Those that applied during the night.")
+    patterns: list[PatternPeriod] = Field(default_factory=list, description="In order of time.")
+    focus_position_mm: Measurement | None = Field(default=None, description="The last one in a header.")
+    focus_offset_um: Measurement | None = Field(default=None, description="The last measured distance from focus.")
+    best_focus_mm: Measurement | None = Field(default=None, description="The result of the last focus sweep.")
+    transparency: Measurement | None = Field(default=None, description="The last measurement.")
+    median_transparency: float | None = None
+    min_transparency: Measurement | None = None
+    notes: list[LogEntry] = Field(default_factory=list, description="Entries of the night log that have a text.")
+
+
+def measured_transparency(summary: ExposureSummary) -> float | None:
+    """Return an exposure's transparency: from the catalogue, or else from its verdict, which uses earlier exposures."""
+    checks = summary.verdict.checks if summary.verdict is not None else ()
+    of_verdict = next((check.value for check in checks if check.requirement == Require.TRANSPARENCY), None)
+    of_catalogue = number_of(summary.metrics.get("transparency_median"))
+    return of_verdict if of_catalogue is None else of_catalogue
+
+
+def read_exclusions(
+    store: ExclusionStore, camera: Camera, day_obs: int, exposures: Sequence[ExposureSummary], *, now: datetime
+) -> list[Exclusion]:
+    """Return the exclusions that applied at some time of a night, oldest first.
+
+    A replayed night is processed long after its date. Exclusions that were made while it was processed, or shortly
+    after, count for it as long as they are in force.
+    """
+    start = start_of_day(camera, day_obs)
+    end = start + timedelta(days=1)
+    processed_until = max((s.gathered_at for s in exposures if s.gathered_at), default=start) + SHIFT_LENGTH
+    return [
+        exclusion
+        for exclusion in store.history(camera.name, limit=MAX_EXCLUSIONS)[::-1]
+        if not exclusion.is_undone
+        and (exclusion.valid_to is None or exclusion.valid_to > start)
+        and (exclusion.valid_from < end or (exclusion.covers(now) and exclusion.created_at < processed_until))
+    ]
+
+
+def make_handover(
+    camera: Camera,
+    exposures: Sequence[ExposureSummary],
+    summaries: Sequence[ExposureSummary],
+    *,
+    alerts: Sequence[Alert],
+    exclusions: Sequence[Exclusion],
+    entries: Sequence[LogEntry],
+) -> Handover:
+    """Return the handover of a night.
+
+    Parameters
+    ----------
+    exposures
+        The main summary of each exposure, in order of time.
+    summaries
+        The summaries of all pipelines. Wavefronts have their own.
+    """
+    order = {summary.exposure: index for index, summary in enumerate(exposures)}
+    in_order = sorted((s for s in summaries if s.exposure in order), key=lambda summary: order[summary.exposure])
+    sky = [summary for summary in exposures if summary.is_sky]
+    transparencies = _measurements({s.exposure: measured_transparency(s) for s in sky}, sky)
+    return Handover(
+        n_detectors=len(camera.detectors),
+        open_alerts=[alert for alert in alerts if alert.is_open],
+        exclusions=list(exclusions),
+        patterns=_patterns(exposures),
+        focus_position_mm=_last(_measurements({s.exposure: number_of(s.info.get("focus_z_mm")) for s in sky}, sky)),
+        focus_offset_um=_last_metric(in_order, "wavefront_focus_offset_um", "star_focus_offset_um"),
+        best_focus_mm=_last_metric(in_order, "best_focus_mm"),
+        transparency=_last(transparencies),
+        median_transparency=median(point.value for point in transparencies) if transparencies else None,
+        min_transparency=min(transparencies, key=lambda point: point.value, default=None),
+        notes=[entry for entry in entries if entry.text and entry.stands],
+    )
+
+
+def _measurements(values: Mapping[int, float | None], summaries: Sequence[ExposureSummary]) -> list[Measurement]:
+    return [
+        Measurement(exposure_id=summary.exposure, seq_num=summary.seq_num, at=begin_utc(summary), value=value)
+        for summary in summaries
+        if (value := values.get(summary.exposure)) is not None
+    ]
+
+
+def _last(measurements: Sequence[Measurement]) -> Measurement | None:
+    return measurements[-1] if measurements else None
+
+
+def _last_metric(summaries: Sequence[ExposureSummary], *names: str) -> Measurement | None:
+    """Return the last value of any of some metrics. Within an exposure, the first name has precedence."""
+    values = {
+        summary.exposure: value
+        for name in reversed(names)
+        for summary in summaries
+        if (value := number_of(summary.metrics.get(name))) is not None
+    }
+    return _last(_measurements(values, summaries))
+
+
+def _patterns(exposures: Sequence[ExposureSummary]) -> list[PatternPeriod]:
+    controlled = (summary for summary in exposures if summary.control.get("pattern"))
+    periods = [(pattern, list(group)) for pattern, group in groupby(controlled, lambda s: str(s.control["pattern"]))]
+    return [
+        PatternPeriod(pattern=pattern, first=group[0].seq_num, last=group[-1].seq_num) for pattern, group in periods
+    ]

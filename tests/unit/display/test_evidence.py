@@ -1,0 +1,46 @@
+"""Maps of the field, and the outlines of faulty components."""
+
+import numpy as np
+import pytest
+
+from rapid.definitions.camera.store import load_camera
+from rapid.display.evidence import field_map
+from rapid.display.evidence.decide import locate_component
+from tests.support.records import make_result
+
+CAMERA = load_camera("LSSTComCam")
+DETECTOR = CAMERA.by_name["R22_S11"]
+
+
+def result_with_stars(x, y, magnitudes):
+    areas = {"star_x": list(x), "star_y": list(y), "star_mag": [None, *magnitudes[1:]]}
+    return make_result(1, DETECTOR.id).model_copy(update={"areas": areas})
+
+
+def test_cloud_over_the_left_half_is_mapped_there_despite_a_dither_and_another_exposure_time():
+    rng = np.random.default_rng(5)
+    x, y, magnitudes = rng.uniform(0, 4000, 200), rng.uniform(0, 4000, 200), np.linspace(-12, -8, 200)
+    flux_ratio = 2.0 * np.where(x + 40 < DETECTOR.width / 2, 0.4, 1.0)
+    cloudy = result_with_stars(x + 40, y - 25, magnitudes - 2.5 * np.log10(flux_ratio))
+    values = field_map.relative_transparency(cloudy, result_with_stars(x, y, magnitudes), DETECTOR, time_ratio=2.0)
+    cells = field_map.make_cells(CAMERA, {DETECTOR.id: values})
+    assert [cell.value for cell in cells] == pytest.approx([0.4 if cell.x0_mm < -1 else 1.0 for cell in cells])
+
+
+def test_another_field_gives_no_transparency():
+    rng = np.random.default_rng(6)
+    first, second = (result_with_stars(*rng.uniform(0, 4000, (2, 200)), [-10.0] * 200) for _ in range(2))
+    assert not any(field_map.relative_transparency(first, second, DETECTOR, time_ratio=1.0))
+
+
+def test_a_large_mosaic_has_one_cell_for_each_ccd():
+    camera = load_camera("LSSTCam")
+    cells = field_map.make_cells(camera, dict.fromkeys(camera.science_ids, (None, *[0.8] * 15)))
+    assert [cell.value for cell in cells] == [0.8] * 189
+
+
+def test_amplifier_c00_is_outlined_in_the_lower_left_corner_of_its_ccd():
+    amplifier, ccd = locate_component(CAMERA, "R22_S11 C00"), locate_component(CAMERA, "R22_S11")
+    assert (amplifier.x0_mm, amplifier.y0_mm) == pytest.approx((ccd.x0_mm, ccd.y0_mm))
+    assert (amplifier.x1_mm - amplifier.x0_mm, amplifier.y1_mm - amplifier.y0_mm) == pytest.approx((5.09, 20.0))
+    assert locate_component(CAMERA, "R99_S99 C00") is None
