@@ -15,8 +15,10 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+import yaml
 from astropy.io import fits
 
+from rapid.cli.new_camera import write_new_camera
 from rapid.stores.results.models import CalibState
 from rapid.stores.results.store import open_results
 from replay.simulated.night import NightSimulator, directory_sink
@@ -61,7 +63,7 @@ def write_night(folder: Path) -> list[Path]:
     return paths
 
 
-def run_judge(folder: Path, *arguments: str, **streams) -> subprocess.CompletedProcess:
+def run_judge(folder: Path, *arguments: str, variables: dict | None = None, **streams) -> subprocess.CompletedProcess:
     """Run the command in a folder, and check that it leaves no file there or in its temporary folder."""
     temporary = folder.with_name(f"{folder.name}-tmp")
     temporary.mkdir(exist_ok=True)
@@ -70,7 +72,7 @@ def run_judge(folder: Path, *arguments: str, **streams) -> subprocess.CompletedP
     done = subprocess.run(
         [sys.executable, "-m", "rapid", "judge", "--workers", "1", *arguments],
         cwd=folder,
-        env=environment | {"TMPDIR": str(temporary), "TERM": "xterm"},
+        env=environment | {"TMPDIR": str(temporary), "TERM": "xterm"} | (variables or {}),
         check=False,
         **{"stdout": subprocess.PIPE, "stderr": subprocess.PIPE} | streams,
     )
@@ -139,6 +141,16 @@ def test_csv_has_the_same_rows_and_no_cell_that_a_spreadsheet_would_run(night):
     assert rows[-2]["file"] == "'=blurred.fits"
 
 
+def test_a_camera_definition_takes_the_place_of_the_inferred_one(night, tmp_path):
+    definition, _ = write_new_camera(night.paths[-3:], tmp_path, name="Mine")
+    fields = yaml.safe_load(definition.read_text())
+    fields["plate_scale_arcsec_per_mm"] *= 2
+    definition.write_text(yaml.safe_dump(fields))
+    (row,) = judge_as_json(night.folder, "M 31 #0.fits", "--camera", str(definition)).values()
+    assert row["camera"] == "Mine"
+    assert row["fwhm_arcsec"] / row["fwhm_px"] == pytest.approx(2 * ARCSEC_PER_PX, rel=0.01)
+
+
 def test_the_files_worth_keeping_are_printed_exactly(tmp_path):
     folder = tmp_path / "raws"
     write_raw(folder / "two\nlines.fits", 70, make_sky(SHAPE), **SKY)
@@ -188,6 +200,48 @@ def test_each_bad_file_fails_alone_and_each_telescope_has_its_own_scale(tmp_path
     assert rows["a/good_copy.fits"]["grade"] == "skipped"
     scales = {name: row["fwhm_arcsec"] / row["fwhm_px"] / ARCSEC_PER_PX for name, row in rows.items() if row["verdict"]}
     assert scales == pytest.approx({"a/good.fits": 1, "b/short_focus.fits": 2, "a/other_camera.fit": 1 / 3}, rel=0.01)
+
+
+CRASHING_PLUGIN = {
+    "crashing-1.0.dist-info/METADATA": "Metadata-Version: 2.1\nName: crashing\nVersion: 1.0\n",
+    "crashing-1.0.dist-info/entry_points.txt": "[rapid.payloads]\ncrash = crashing:Crash\n",
+    "crashing.py": """
+import os
+from payloads.plugin import PayloadConfig
+
+class Crash:
+    name, version, Config = "crash", "1", PayloadConfig
+
+    def __init__(self, config):
+        pass
+
+    def run(self, frame):
+        if frame.header["OBJECT"] == "crash":
+            os._exit(3)
+""",
+    "pipelines/site.yaml": """
+pipelines:
+  - name: quicklook
+    version: "2"
+    description: The quick look, with a step that may end its process.
+    steps: [{payload: isr}, {payload: crash}, {payload: quality}]
+""",
+}
+
+
+def test_a_file_that_crashes_its_process_fails_alone_and_a_site_s_limits_apply(tmp_path):
+    folder, site = tmp_path / "raws", tmp_path / "site"
+    limits = {"limits.yaml": "requirements: [{require: image_quality, limit: 0.9, reason: A test., source: here}]"}
+    for name, text in (CRASHING_PLUGIN | limits).items():
+        (site / name).parent.mkdir(parents=True, exist_ok=True)
+        (site / name).write_text(text)
+    write_raw(folder / "crash.fits", 70, make_sky(SHAPE), **SKY, OBJECT="crash")
+    write_raw(folder / "wide.fits", 72, make_sky(SHAPE), **SKY)
+    variables = {"PYTHONPATH": str(site), "RAPID_PIPELINE_PATH": str(site / "pipelines")}
+    done = run_judge(folder, ".", "--json", "--requirements", str(site / "limits.yaml"), variables=variables)
+    crashed, wide = json.loads(done.stdout)
+    assert (done.returncode, crashed["file"], crashed["error"]["code"]) == (1, "crash.fits", "payload_died")
+    assert (wide["file"], wide["grade"]) == ("wide.fits", "bad")
 
 
 def test_a_fast_series_is_judged_frame_by_frame_and_processed_files_are_skipped(tmp_path):
