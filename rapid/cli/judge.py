@@ -3,6 +3,7 @@
 import contextlib
 import os
 import signal
+import sys
 import tempfile
 from collections.abc import Sequence
 from pathlib import Path
@@ -50,6 +51,8 @@ def judge(
     Biases, darks and flats among the files are combined and applied. Nothing is written to your folders. The exit status
     is 1 if a file could not be judged, whatever the grades are.
     """
+    from rich.console import Console
+
     from rapid.cli.judge_cameras import sort_by_camera
     from rapid.cli.judge_output import CsvOutput, JsonOutput, KeepOutput, Output, TableOutput
     from rapid.system.logs import configure_logs
@@ -64,7 +67,8 @@ def judge(
     settings = make_settings(joins_running=False, requirements=requirements)
     checked_requirements(settings)
     with tempfile.TemporaryDirectory(prefix="rapid-judge-") as temporary:
-        cameras, problems = sort_by_camera(paths, Path(temporary) / "cameras", camera=camera)
+        with Console(stderr=True).status("Reading headers") if sys.stderr.isatty() else contextlib.nullcontext():
+            cameras, problems = sort_by_camera(paths, Path(temporary) / "cameras", camera=camera)
         output: Output
         if keep or null:
             output = KeepOutput(terminator=b"\0" if null else b"\n", sky_only=sky_only)
@@ -85,7 +89,6 @@ def _judge_cameras(
 ) -> None:
     """Judge the exposures of each camera in turn, with a progress bar if standard error is a terminal."""
     import asyncio
-    import sys
 
     from rich.console import Console
     from rich.progress import MofNCompleteColumn, Progress
@@ -102,11 +105,10 @@ def _judge_cameras(
         console=Console(stderr=True, soft_wrap=True),
         transient=True,
         redirect_stdout=sys.stdout.isatty(),  # lines then appear above the bar
-        disable=not sys.stderr.isatty(),
     )
     task = progress.add_task("Judging", total=sum(len(camera.exposures) for camera in cameras))
     listener = Listener(output.add_exposure, output.add_problem, lambda: progress.advance(task), print_note)
-    with progress if not progress.disable else contextlib.nullcontext():
+    with progress if sys.stderr.isatty() else contextlib.nullcontext():
         for camera in cameras:
             if camera.is_scale_guessed:
                 print_note(
