@@ -382,7 +382,7 @@ async def test_the_webhook_answers_whatever_comes(bucket, body, status):
 async def test_the_webhook_refuses_records_without_the_secret(bucket):
     source = BucketSource(parse_store_url(bucket.url), secret="hush")
     record = bucket.record("a/b.fits")
-    assert (await post(source, body_of(record))).status_code == 403
+    assert (await post(source, body_of(record))).status_code == 401
     assert (await post(source, body_of({**record, "opaqueData": "wrong"}))).status_code == 403
     assert (await post(source, body_of({**record, "opaqueData": "hush"}))).status_code == 200
 

@@ -69,7 +69,8 @@ class NotificationReceipt:
 def is_newer(sequencer: str, than: str) -> bool:
     """Whether one event of a key came after another; if unknown, it counts as newer.
 
-    Sequencers are hex numbers of different lengths, compared as if filled with zeros on the right.
+    Sequencers are hex numbers of different lengths. AWS's documents disagree on whether the shorter one is padded on the
+    left or on the right, so an event counts as newer if it is by either rule: a repeated event does no harm.
 
     Examples
     --------
@@ -79,7 +80,7 @@ def is_newer(sequencer: str, than: str) -> bool:
     if not sequencer or not than:
         return True
     width = max(len(sequencer), len(than))
-    return sequencer.upper().ljust(width, "0") > than.upper().ljust(width, "0")
+    return any(pad(sequencer.upper(), width, "0") > pad(than.upper(), width, "0") for pad in (str.ljust, str.rjust))
 
 
 def parse_notification(
@@ -141,7 +142,8 @@ def _records_in(document: Any) -> Any:
             document = load_json(message)
         except ValueError:
             return None
-        return document.get("Records") if isinstance(document, dict) else None
+        if not isinstance(document, dict):
+            return None
     if document.get("Type") == "SubscriptionConfirmation":
         address = str(document.get("SubscribeURL"))[:2000]
         log.warning("SNS sends notifications once its subscription is confirmed: open the address", address=address)

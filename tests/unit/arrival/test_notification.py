@@ -115,6 +115,7 @@ def test_what_comes_through_sns_and_event_bridge_is_read_and_a_subscription_is_s
     detail = {"bucket": {"name": "raws"}, "object": {"key": "a+b", "size": 10, "etag": "abc", "sequencer": "0A"}}
     event = {"version": "0", "source": "aws.s3", "detail-type": "Object Created", "detail": detail}
     assert parse_notification(json.dumps(event))[0] == [ObjectCreated("raws", "a+b", 10, "abc", "0A")]
+    assert parse_notification(json.dumps(through_sns | {"Message": json.dumps(event)}))[1].n_taken == 1
     ignored = ([], NotificationReceipt(n_ignored=1))
     assert parse_notification(json.dumps(event | {"detail-type": "Object Deleted"})) == ignored
     confirm = {"Type": "SubscriptionConfirmation", "SubscribeURL": "https://sns.example/?Token=7"}
@@ -145,8 +146,13 @@ def test_sequencers_order_the_events_of_one_key_only():
 
 
 @given(st.text("0123456789abcdefABCDEF", min_size=1), st.text("0123456789abcdefABCDEF", min_size=1))
-def test_of_two_sequencers_at_most_one_is_newer(one, other):
-    assert not (is_newer(one, other) and is_newer(other, one))
+def test_of_two_sequencers_of_equal_length_at_most_one_is_newer(one, other):
+    assert len(one) != len(other) or not (is_newer(one, other) and is_newer(other, one))
+
+
+def test_a_longer_sequencer_is_not_dropped_by_either_rule_of_padding():
+    assert is_newer("100", "FF")
+    assert is_newer("FF", "100")
 
 
 @settings(max_examples=40)
