@@ -1,5 +1,8 @@
 """Input and output of a joint fit of wavefronts, without the fit's dependencies."""
 
+import math
+import statistics
+from collections.abc import Iterable
 from pathlib import Path
 
 from pydantic import Field
@@ -11,6 +14,19 @@ NOLL = tuple(range(4, 23))
 """Terms fitted: focus to secondary spherical."""
 STAMPS = "wavefront_stamps"
 """Name of the file with the fitted donuts, for the joint fit of an intra- and an extra-focal one."""
+REPORT = "wavefront"
+"""Name of the summary's product that holds the `JointReport`."""
+PARTNER = "wavefront_partner"
+"""Metric with the id of the other exposure of an intra/extra pair."""
+
+
+def aos_fwhm_arcsec(site_fwhms_arcsec: Iterable[float]) -> float:
+    """Return the optics' contribution to the FWHM as the observatory defines it, from that of each site's aberrations.
+
+    The logarithm corrects the quadrature sum of the terms, which is too large for strong aberrations. Source:
+    ``postProcessAggregateZernikeTables`` of rubintv_production.
+    """
+    return 1.06 * math.log1p(statistics.fmean(site_fwhms_arcsec))
 
 
 class SiteInput(Document):
@@ -83,6 +99,9 @@ class JointReport(Document):
         numbers["wavefront_focus_offset_um"] = field.focus_offset_um
         numbers["wavefront_focus_offset_error_um"] = field.focus_offset_error_um
         numbers["wavefront_field_fwhm_arcsec"] = field.aberration_fwhm_arcsec
+        if self.sites:
+            numbers["wavefront_aos_fwhm_arcsec"] = aos_fwhm_arcsec(site.aberration_fwhm_arcsec for site in self.sites)
+            numbers["wavefront_donut_blur_arcsec"] = statistics.median(site.blur_arcsec for site in self.sites)
         for k, j in enumerate(NOLL):
             numbers[f"wavefront_z{j}_um"] = field.coefficients_um[0][k]
             numbers[f"wavefront_z{j}_error_um"] = field.errors_um[0][k]

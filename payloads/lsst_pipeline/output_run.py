@@ -8,8 +8,6 @@ from dataclasses import dataclass
 from functools import cache
 from typing import Any
 
-from payloads.lsst_pipeline.pipeline import middleware
-
 PACKAGES = "packages"
 """Dataset type in which ``pipetask`` records the software versions of a run."""
 
@@ -21,6 +19,13 @@ class Dataset:
     ref: Any
     value: Any
     provenance: Any = None
+
+
+def _daf_butler() -> Any:
+    """Return ``lsst.daf.butler``, whose import takes seconds. Callers have checked that it is installed."""
+    import lsst.daf.butler
+
+    return lsst.daf.butler
 
 
 @cache
@@ -55,7 +60,7 @@ class OutputRun:
     def join(self, chain: str) -> None:
         """Put the run at the head of a chain, which is created if needed. Its other collections stay."""
         collections = self._butler.collections
-        collections.register(chain, middleware().daf.butler.CollectionType.CHAINED)
+        collections.register(chain, _daf_butler().CollectionType.CHAINED)
         if collections.get_info(chain).children[:1] != (self.name,):
             collections.prepend_chain(chain, self.name)
 
@@ -75,9 +80,9 @@ class OutputRun:
         """Write the software versions unless the run has them; return the packages whose versions have changed since."""
         butler, packages = self._butler, installed_packages()
         empty = butler.dimensions.empty
-        butler.registry.registerDatasetType(middleware().daf.butler.DatasetType(PACKAGES, empty, "Packages"))
+        butler.registry.registerDatasetType(_daf_butler().DatasetType(PACKAGES, empty, "Packages"))
         if butler.find_dataset(PACKAGES, collections=[self.name]) is None:
-            with contextlib.suppress(middleware().daf.butler.registry.ConflictingDefinitionError):  # another worker's
+            with contextlib.suppress(_daf_butler().registry.ConflictingDefinitionError):  # another worker's
                 butler.put(packages, PACKAGES)
             return []
         return sorted(packages.difference(self._get(PACKAGES)))
@@ -87,7 +92,7 @@ class OutputRun:
 
     def ref_for(self, dataset_type: Any, data_id: Any) -> Any:
         """Return the reference of an output; every process gives it the same id."""
-        butler = middleware().daf.butler
+        butler = _daf_butler()
         mode = butler.DatasetIdGenEnum.DATAID_TYPE_RUN
         return butler.DatasetRef(dataset_type, data_id, run=self.name, id_generation_mode=mode)
 
@@ -141,5 +146,5 @@ def _again_after_conflict(write: Callable[[Any], object], argument: Any) -> None
     """Write; once more if another worker has written the same at the same time."""
     try:
         write(argument)
-    except middleware().daf.butler.registry.ConflictingDefinitionError:
+    except _daf_butler().registry.ConflictingDefinitionError:
         write(argument)

@@ -5,6 +5,7 @@ from typing import Any
 
 import numpy as np
 
+from payloads.focus.joint_documents import aos_fwhm_arcsec
 from payloads.focus.optics import OPTICS, fwhm_of_zernikes, z4_um_per_mm
 from payloads.plugin import Metric
 
@@ -49,4 +50,6 @@ def wavefront_metrics(table: Any, camera: str) -> dict[str, Metric]:
     for end in ("um", "error_um"):
         if isinstance(z4_um := metrics.get(f"wavefront_z4_{end}"), float):
             metrics[f"wavefront_focus_offset_{end}"] = 1000.0 * z4_um / z4_um_per_mm(camera, band)
+    site_fwhms = (fwhm_of_zernikes(noll, np.mean(site, axis=0)) for site in by_site.values())
+    metrics["wavefront_aos_fwhm_arcsec"] = aos_fwhm_arcsec(site_fwhms)
     return metrics | {"wavefront_field_fwhm_arcsec": fwhm_of_zernikes(noll, mean_um)}

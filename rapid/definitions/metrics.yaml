@@ -338,6 +338,8 @@ metrics:
   wavefront_focus_offset_um: {title: Focus offset from the wavefront, decimals: 1, around: 0, of_exposure: true, tile: {id: focus}, description: "Distance from focus, from all pairs together."}
   star_focus_offset_um: {title: Focus offset from the stars, decimals: 0, around: 0, range: [-100, 100], of_exposure: true, tile: {id: focus}, description: "Distance from focus, from the shapes of the stars over the field."}
   wavefront_field_fwhm_arcsec: {title: FWHM from aberrations of the field, decimals: 2, of_exposure: true, description: "What the joint wavefront adds to the size of stars, over the field."}
+  wavefront_aos_fwhm_arcsec: {title: Residual AOS FWHM, decimals: 2, of_exposure: true, rubintv: {wavefront: {name: Residual AOS FWHM, digits: 3}}, consdb: {whole: aos_fwhm}, description: "Contribution of the optics to the FWHM, as the observatory's active optics defines it."}
+  wavefront_donut_blur_arcsec: {title: Donut blur FWHM, decimals: 2, of_exposure: true, rubintv: {wavefront: {name: Donut Blur FWHM, digits: 3}}, consdb: {whole: donut_blur_fwhm}, description: "Seeing from the blur of the donuts, median over the sites of the joint fit."}
   wavefront_n_pairs: {title: Wavefront pairs, of_exposure: true, description: "Pairs of donuts in the joint fit."}
   wavefront_n_pairs_possible: {title: Wavefront pairs possible, of_exposure: true, description: "Pairs of donuts that the detectors could have given."}
   wavefront_n_sites: {title: Wavefront places, of_exposure: true, description: "Places of the field with a pair."}

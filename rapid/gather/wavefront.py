@@ -11,7 +11,7 @@ from pathlib import Path
 import structlog
 
 from payloads.focus.exposures import side_of
-from payloads.focus.joint_documents import JointInput, JointReport, SiteInput
+from payloads.focus.joint_documents import PARTNER, REPORT, JointInput, JointReport, SiteInput
 from payloads.focus.joint_sites import Stamps, choose_partner, corner_sites, pair_sites, stamps_of
 from payloads.focus.pairs import FocusSide
 from rapid.base.runtime.line_process import NoAnswerError, ask_once
@@ -32,7 +32,6 @@ STOP_S = 0.1
 """Longest time until a fit notices a stop, which comes from another thread."""
 MARK = "n_wavefronts_median"
 """The metric that only summaries of a wavefront pipeline have."""
-PARTNER = "wavefront_partner"
 UNDER_WAY = frozenset({DetectorState.QUEUED, DetectorState.RUNNING})
 
 
@@ -157,9 +156,9 @@ class WavefrontStep:
     @staticmethod
     def _keep(summary: ExposureSummary, products: ProductsStore, report: JointReport, folder: Path) -> None:
         summary.metrics |= report.metrics()
-        key = summary_key(summary, kind="wavefront", extension="json")
+        key = summary_key(summary, kind=REPORT, extension="json")
         products.put(key, report.model_dump_json().encode(), content_type="application/json")
-        summary.products["wavefront"] = key
+        summary.products[REPORT] = key
         for kind in ("wavefront", "wavefront_donuts"):
             path = folder / f"{kind}.png"
             if path.exists():

@@ -20,6 +20,9 @@ from urllib.parse import quote
 import structlog
 from pydantic import Field
 
+from payloads.focus.joint_documents import REPORT, JointReport
+from payloads.focus.observatory_frame import physical_rotator_deg
+from payloads.focus.optics import OPTICS
 from rapid.base.http.http_call import Caller
 from rapid.base.text.plain_text import without_login
 from rapid.definitions.camera.models import Purpose
@@ -28,9 +31,17 @@ from rapid.definitions.metrics import metric_catalogue
 from rapid.definitions.pipeline.models import is_build
 from rapid.documents import FixedDocument
 from rapid.errors import ConfigurationError, NotFoundError, RefusedError, StoreError
+from rapid.publish.consdb_conventions import (
+    EFFECTIVE_TIME,
+    FIDUCIALS,
+    effective_time,
+    mean_zernikes,
+    zernikes_by_detector,
+)
 from rapid.publish.delivery import ResultsDestination
 from rapid.publish.outbox import LaterError, Parcel
 from rapid.publish.rubintv.night import dump
+from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 
 log = structlog.get_logger()
@@ -176,10 +187,33 @@ def verdict_values(summary: ExposureSummary) -> Row:
 
 
 def whole_values(summary: ExposureSummary, columns: ConsDBColumns) -> Row:
-    """Return the columns of a visit's row that are measured on the whole exposure; empty if there are none."""
-    values = {column: _value(summary.metrics, metric) for column, metric in columns.whole.items()}
-    is_measured = any(metric in summary.metrics for metric in columns.whole.values())
-    return {"visit_id": summary.exposure, **values} if is_measured else {}
+    """Return the columns of a visit's row that are measured on the whole exposure; empty if there are none.
+
+    Guiders and wavefront sensors have separate summaries, which must not withdraw each other's columns. So a summary has
+    only the columns of the families, such as ``guider_*``, of which it has a metric.
+    """
+    families = {metric.partition("_")[0] for metric in columns.whole.values() if metric in summary.metrics}
+    own = {column: metric for column, metric in columns.whole.items() if metric.partition("_")[0] in families}
+    values = {column: _value(summary.metrics, metric) for column, metric in own.items()}
+    return {"visit_id": summary.exposure, **values} if values else {}
+
+
+def with_effective_time(
+    summary: ExposureSummary, results: list[DetectorResult], columns: ConsDBColumns
+) -> tuple[list[DetectorResult], ConsDBColumns]:
+    """Add the effective exposure time to results and columns, if the camera has fiducial values in this band."""
+    fiducial = FIDUCIALS.get(summary.camera, {}).get(summary.facts.band or "")
+    exposure_s = summary.facts.exposure_time_s
+    if fiducial is None or not exposure_s:
+        return results, columns
+    extended = [
+        result.model_copy(
+            update={"metrics": {**result.metrics, **effective_time(result.metrics, fiducial, exposure_s=exposure_s)}}
+        )
+        for result in results
+    ]
+    added = {name: name for name in EFFECTIVE_TIME}
+    return extended, columns.model_copy(update={"detector": columns.detector | added, "visit": columns.visit | added})
 
 
 def is_of_science(summary: ExposureSummary) -> bool:
@@ -203,16 +237,21 @@ class ConsDBClient(ResultsDestination):
         Sent as a bearer token; never logged.
     instrument
         ConsDB's name of the camera.
+    products
+        The store with the wavefronts; without it, no Zernikes are sent.
     """
 
     name = "consdb"
     outbox: Mapping[str, Any] = {"n_parallel": 2}
 
-    def __init__(self, url: str, *, token: str = "", instrument: str = "") -> None:
+    def __init__(
+        self, url: str, *, token: str = "", instrument: str = "", products: ProductsStore | None = None
+    ) -> None:
         if not url.startswith(("http://", "https://")):
             raise ConfigurationError("publish_consdb", f"{without_login(url)!r} is not http:// or https://")
         self._url = url.rstrip("/")
         self.instrument = instrument
+        self._products = products
         self._metrics = load_columns()
         self._caller = Caller()
         self._headers = {"Content-Type": "application/json", "Accept": "application/json"}
@@ -237,7 +276,8 @@ class ConsDBClient(ResultsDestination):
         """Return the rows of a summary by table and detector; those of the whole exposure have an empty detector."""
         if is_build(summary.pipeline) or not summary.n_finished:
             return None
-        exposure, columns = summary.exposure, self._metrics
+        exposure = summary.exposure
+        results, columns = with_effective_time(summary, results, self._metrics)
         length = summary.facts.exposure_time_s
         exposure_s = length if length is not None and length > 0 else None
         is_visit = summary.is_sky and summary.image_type != OUT_OF_FOCUS
@@ -262,9 +302,32 @@ class ConsDBClient(ResultsDestination):
             tables["ccdvisit1_quicklook"] = {
                 str(result.detector): detector_values(result, columns, exposure_s=exposure_s) for result in imaging
             } | dict.fromkeys(lost, dict.fromkeys(columns.detector))
+            self._add_optics(summary, tables)
         by_table = {table: {place: row for place, row in rows.items() if row} for table, rows in tables.items()}
         place = {"day_obs": summary.day_obs, "seq_num": summary.seq_num, "version": summary.version}
         return dump({**place, "tables": by_table})
+
+    def _add_optics(self, summary: ExposureSummary, tables: dict[str, dict[str, Row]]) -> None:
+        """Add the rotator's angle and the Zernikes to the rows of a visit. The Zernikes cannot be converted without it."""
+        if summary.camera not in OPTICS:
+            return
+        camera = load_camera(summary.camera)
+        rotator_deg = physical_rotator_deg(summary.info, camera)
+        if rotator_deg is None:
+            return
+        visit = tables["visit1_quicklook"][""]
+        visit |= {"visit_id": summary.exposure, "physical_rotator_angle": rotator_deg}
+        if self._products is not None and REPORT in summary.products:
+            try:
+                report = JointReport.model_validate_json(self._products.get(summary.products[REPORT]))
+            except NotFoundError:
+                log.warning("the wavefront was deleted: no Zernikes are sent", exposure_id=summary.exposure)
+                return
+            by_detector = zernikes_by_detector(report, camera, rotator_deg=rotator_deg)
+            visit |= mean_zernikes(by_detector)
+            for detector, zernikes in by_detector.items():
+                row = tables["ccdvisit1_quicklook"].setdefault(str(detector), {})
+                row |= {"ccdvisit_id": ccd_id(summary.camera, summary.exposure, detector), **zernikes}
 
     @staticmethod
     def _is_guider(result: DetectorResult) -> bool:

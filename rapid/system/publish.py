@@ -99,6 +99,7 @@ def _make_destinations(
     from rapid.publish.consdb import ConsDBClient
     from rapid.publish.metric_stores.destination import MetricDestination
     from rapid.publish.rubintv.channels import load_catalogue
+    from rapid.stores.products.store import open_products
     from rapid.system.metric_sinks import open_sinks
 
     if settings.publish_consdb:
@@ -108,9 +109,13 @@ def _make_destinations(
             raise ConfigurationError("publish_consdb", reason)
         token = settings.publish_consdb_token
         secret = token.get_secret_value() if token is not None else ""
-        yield ConsDBClient(settings.publish_consdb, token=secret, instrument=instrument)
+        yield ConsDBClient(
+            settings.publish_consdb, token=secret, instrument=instrument, products=open_products(settings.products)
+        )
     if settings.publish_butler:
         yield _make_butler(settings, camera, results)
+    if settings.publish_aos:
+        yield _make_active_optics(settings, camera)
     yield from map(MetricDestination, open_sinks(settings).values())
     yield from (load_entry(DESTINATIONS, name)() for name in entries_of(DESTINATIONS))
 
@@ -136,6 +141,17 @@ def _make_butler(settings: RoleSettings, camera: "Camera", results: "ResultsStor
         settings.calibs,
         root=settings.publish_butler,
     )
+
+
+def _make_active_optics(settings: RoleSettings, camera: "Camera") -> "ResultsDestination":
+    """Return the destination that MTAOS polls; raises `ConfigurationError` if the Butler is not installed."""
+    from rapid.outside.butler.middleware import daf_butler
+    from rapid.publish.active_optics import ActiveOptics
+    from rapid.stores.products.store import open_products
+
+    daf_butler()
+    chain = settings.publish_aos_chain or f"{camera.name}/runs/quickLook"
+    return ActiveOptics(settings.publish_aos, chain, open_products(settings.products))
 
 
 def _limits(settings: RoleSettings) -> dict[str, Any]:

@@ -166,6 +166,13 @@ class RoleSettings(Settings, DisplayOptions):
         default="",
         description="Butler repository for results, created if necessary; none if empty. Needs the extra butler.",
     )
+    publish_aos: str = Field(
+        default="",
+        description="Butler repository in which MTAOS polls for zernikes tables; none if empty. Needs the extra butler.",
+    )
+    publish_aos_chain: str = Field(
+        default="", description="Chain that MTAOS polls, its run_name; CAMERA/runs/quickLook if empty."
+    )
     publish_consdb: str = Field(default="", description="ConsDB's REST server, e.g. http://host/consdb; none if empty.")
     publish_consdb_token: SecretStr | None = Field(default=None, description="Bearer token for ConsDB.")
     alerts: Path | None = Field(
@@ -358,6 +365,7 @@ def publishes(settings: RoleSettings) -> bool:
     return bool(
         settings.publish_rubintv
         or settings.publish_butler
+        or settings.publish_aos
         or settings.publish_consdb
         or settings.publish_webhook
         or settings.alerts

@@ -14,9 +14,11 @@ from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qs, urlsplit
 
+ZERNIKES = [f"z{j}" for j in range(4, 29)]
 TABLES = {
     "visit1_quicklook": {
-        "visit_id", "day_obs", "seq_num", "n_inputs", "n_psf_star_total", "z4",
+        "visit_id", "day_obs", "seq_num", "n_inputs", "n_psf_star_total", "aos_fwhm", "physical_rotator_angle",
+        "eff_time_median", *ZERNIKES,
         "guider_azimuth_drift", "guider_altitude_drift", "guider_n_tracked_stars",
         *(f"{name}_{which}" for name in ("psf_sigma", "sky_bg", "sky_noise", "seeing_zenith_500nm", "zero_point")
           for which in ("min", "median", "max")),
@@ -24,7 +26,8 @@ TABLES = {
     },
     "ccdvisit1_quicklook": {
         "ccdvisit_id", "day_obs", "seq_num", "detector", "psf_sigma", "sky_bg", "sky_noise", "zero_point",
-        "seeing_zenith_500nm", "n_psf_star", "psf_ixx", "psf_iyy", "psf_ixy", "z4",
+        "seeing_zenith_500nm", "n_psf_star", "psf_ixx", "psf_iyy", "psf_ixy", *ZERNIKES,
+        "eff_time", "eff_time_psf_sigma_scale", "eff_time_sky_bg_scale", "eff_time_zero_point_scale",
     },
     "ccdexposure_quicklook": {"ccdexposure_id", "day_obs", "seq_num", "detector", "postisr_pixel_median"},
     "exposure_quicklook": {

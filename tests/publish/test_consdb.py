@@ -4,18 +4,23 @@ import asyncio
 import math
 from collections.abc import Iterator
 
+import batoid
+import numpy as np
 import pytest
 from structlog.testing import capture_logs
 
 from payloads.verdict.verdict import Judgement, Verdict
 from rapid.errors import ConfigurationError
 from rapid.publish.consdb import ConsDBClient
+from rapid.publish.consdb_conventions import EFFECTIVE_TIME
 from rapid.publish.delivery import Delivery
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from rapid.stores.results.store import ResultsStore
 from tests.publish.consdb_server import ConsDBServer, serve_consdb
+from tests.publish.test_active_optics import make_report
 from tests.support.deliver import delivering, until_delivered
 from tests.support.records import make_result, make_summary
+from tests.support.traced_donuts import nominal_telescope, wavefront_um, with_mirror_figure
 
 LONG_S = 60.0
 METRICS = {"psf_sigma_px": 1.7, "psf_fwhm_zenith_arcsec": 0.81, "n_psf_stars": 120, "image_median_electron": 880.0}
@@ -53,6 +58,57 @@ def put_three(results: ResultsStore, **changes) -> None:
     for detector in range(3):
         metrics = METRICS | {"psf_sigma_px": 1.7 + detector / 10} | changes
         results.put_result(make_result(12, detector, detector_name=f"R00_S0{detector}", metrics=metrics))
+
+
+def test_effective_time_is_relative_to_the_fiducial_conditions(consdb, sink, results):
+    measured = {
+        "psf_sigma_px": 3.12,
+        "sky_level_e": 32.95 * 15 * 4,
+        "zero_point_mag": 28.5 - 1.25,
+        "magnitude_limit_5sigma": 23.27,
+    }
+    put_three(results, **measured)
+    send(sink, results, make_summary(12, n_finished=3, n_expected=3, info={"band": "r", "exposure_time_s": 15.0}))
+    row = consdb.rows["ccdvisit1_quicklook", 20261120, 12, 1]
+    assert [row[name] for name in EFFECTIVE_TIME] == pytest.approx([3.0, 0.25, 0.25, 0.1])
+    assert consdb.rows["visit1_quicklook", 20261120, 12]["eff_time_median"] == pytest.approx(3.0)
+
+
+def test_zernikes_are_the_whole_wavefront_in_the_axes_of_the_optics(consdb, results, products):
+    # At the meridian, south of the zenith, the parallactic angle is 0.
+    info = {"azimuth_deg": 180.0, "elevation_deg": 60.0, "rotator_angle_deg": -130.0}
+    turn, thx, thy = np.deg2rad([40.0, 1.19, -1.19])
+    telescope = with_mirror_figure(nominal_telescope(), {5: 0.4, 7: -0.3, 10: 0.2})
+    in_optics = (np.cos(turn) * thx - np.sin(turn) * thy, np.sin(turn) * thx + np.cos(turn) * thy)
+    # Seen from the camera, the mirror is turned the other way.
+    in_camera = telescope.withLocallyRotatedOptic("M1", batoid.RotZ(-turn))
+    report = make_report(sites={"R40": (1.19, -1.19)})
+    report.sites[0].zernikes_um = (wavefront_um(in_camera, thx, thy) - wavefront_um(nominal_telescope(), thx, thy))[
+        4:
+    ].tolist()
+    products.put("wavefront.json", report.model_dump_json().encode())
+    client = ConsDBClient(consdb.url, token="a-token", instrument="lsstcam", products=products)
+    corner = {
+        "detectors": {199: DetectorStatus(state=DetectorState.FINISHED)},
+        "products": {"wavefront": "wavefront.json"},
+    }
+    summary = make_summary(12, pipeline="wavefront", info=info, metrics={"wavefront_aos_fwhm_arcsec": 0.3}, **corner)
+    send(Delivery(client, results, camera="LSSTCam"), results, summary)
+    row, visit = consdb.rows["ccdvisit1_quicklook", 20261120, 12, 199], consdb.rows["visit1_quicklook", 20261120, 12]
+    assert [row[f"z{j}"] for j in range(4, 23)] == pytest.approx(wavefront_um(telescope, *in_optics)[4:], abs=0.03)
+    assert (visit["z5"], visit["aos_fwhm"]) == (row["z5"], 0.3)
+    assert visit["physical_rotator_angle"] == pytest.approx(40.0)
+
+
+def test_the_guiders_and_the_wavefront_do_not_withdraw_each_others_columns(consdb, sink, results):
+    def summary(pipeline: str, version: int, detector: int, **metrics):
+        detectors = {detector: DetectorStatus(state=DetectorState.FINISHED)}
+        return make_summary(12, version, pipeline=pipeline, detectors=detectors, metrics=metrics)
+
+    wavefront = summary("wavefront", 1, 191, wavefront_aos_fwhm_arcsec=0.3)
+    send(sink, results, wavefront, then=[summary("guider", 2, 189, guider_n_stars=5)])
+    visit = consdb.rows["visit1_quicklook", 20261120, 12]
+    assert (visit["aos_fwhm"], visit["guider_n_tracked_stars"]) == (0.3, 5)
 
 
 def test_an_exposure_becomes_rows_of_its_detectors_and_a_visit(consdb, sink, results):

@@ -5,7 +5,10 @@ import json
 
 import pytest
 
+from rapid.board.requests.checks import check_spec
 from rapid.board.requests.models import RequestState
+from rapid.definitions.camera.store import load_camera
+from rapid.definitions.pipeline.store import default_book
 from tests.requests.conftest import WAIT_S, exposure
 from tests.support.failover import wait_until
 
@@ -60,6 +63,14 @@ async def test_a_sweep_of_three_is_answered_beside_its_list_however_the_camera_i
     assert answer["state"] == "done"
     assert answer["answer"]["focus"]["best_focus_mm"] == pytest.approx(0.02, abs=0.005)
     assert answer["answer"]["focus"]["is_error_assumed"] is True
+
+
+async def test_the_request_of_the_active_optics_is_read_and_selects_the_corners(client, stage):
+    push_as_the_ocs_does(client, {"SmallCam9-FROM-OCS_CWFS": str(exposure(1))})
+    (record,) = await next_record(stage)
+    assert (record.spec.pipeline, record.spec.select.listed()) == ("wavefront", (exposure(1),))
+    assert record.error.field == "detectors", "this camera has no corner sensors"
+    assert check_spec(record.spec, load_camera("LSSTCam"), default_book()) == {191, 192, 195, 196, 199, 200, 203, 204}
 
 
 async def test_a_script_hears_why_its_push_was_refused(client, stage):

@@ -4,6 +4,9 @@ Scripts of ts_standardscripts push ``{instrument}-FROM-OCS_FOCUSSWEEP`` (BaseFoc
 ``{instrument}-FROM-OCS_DONUTPAIR`` (BaseTakeAOSSequence) with ``id,id,...``. Each push becomes a request. Its end, refusals
 included, is put into a list beside the pushed one, named after the pushed value: a script knows nothing else.
 
+MTAOS pushes ``{instrument}-FROM-OCS_CWFS`` with one id, to ask for the wavefront of the corner sensors. It then polls the
+Butler for the tables of `rapid.publish.active_optics`.
+
 More lists are for new scripts: ``{instrument}-FROM-OCS_GROUP`` takes a GROUPID, ``{instrument}-FROM-OCS_EXPOSURES`` takes
 ids. Their exposures are processed when all are there. ``{instrument}-FROM-OCS_ANALYSIS`` takes ``name`` or
 ``name,from,to``. These lists also accept a whole request as JSON.
@@ -72,6 +75,7 @@ def answer_key(instrument: str, kind: str, value: bytes) -> str:
 PUSHED = (
     PushedList("FOCUSSWEEP", Combine.FOCUS_SWEEP),
     PushedList("DONUTPAIR", Combine.DONUT_PAIR),
+    PushedList("CWFS"),
     PushedList("GROUP"),
     PushedList("EXPOSURES"),
     PushedList("ANALYSIS"),
@@ -100,6 +104,9 @@ def read_pushed(kind: str, value: bytes) -> RequestSpec:
     wishes: dict[str, Any] = {"deadline_s": PUSHED_DEADLINE_S, "label": f"{kind} from the OCS"}
     if known.combine is not None:
         return read_spec({**wishes, "select": {"exposures": _ids(text)}, "combine": known.combine.value})
+    if kind == "CWFS":
+        corners = {"pipeline": "wavefront", "detectors": "wavefront", "priority": "urgent"}
+        return read_spec({**wishes, "select": {"exposures": _ids(text)}, **corners})
     if text.startswith("{"):
         document = read_json(text)
         return read_spec(

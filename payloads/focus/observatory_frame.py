@@ -1,0 +1,54 @@
+"""Convert a fitted wavefront to the conventions of the observatory's active optics.
+
+Our fit gives deviations from the perfect telescope in the camera's axes (CCS), as the ``_deviation`` columns of ``ts_wep``
+do. ConsDB stores the whole wavefront in the axes of the telescope's optics (OCS), which do not turn with the rotator.
+"""
+
+import math
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from payloads.focal_plane.sky_angles import zenith_of
+from payloads.focus.joint_documents import JointReport, SiteWavefront
+from payloads.focus.optics import intrinsic_zernikes_m
+from rapid.definitions.camera.models import Camera, Detector, Purpose
+
+
+def detector_of_site(camera: Camera, site: SiteWavefront) -> Detector:
+    """Return the detector under which a site's wavefront is stored: of a corner sensor, the extra-focal half."""
+    for detector in camera.detectors:
+        if detector.raft == site.name and detector.purpose is Purpose.WAVEFRONT and detector.z_mm < 0:
+            return detector
+    return camera.by_name[site.name]
+
+
+def intrinsic_um(report: JointReport, site: SiteWavefront) -> NDArray[np.float64]:
+    """Return the Zernikes of the perfect telescope at a site, for the terms of the report."""
+    angles = {"thx_rad": math.radians(site.thx_deg), "thy_rad": math.radians(site.thy_deg)}
+    return 1e6 * np.array(intrinsic_zernikes_m(report.optics, band=report.band, defocus_mm=0.0, **angles))[report.noll]
+
+
+def physical_rotator_deg(info: Mapping[str, Any], camera: Camera) -> float | None:
+    """Return the angle of the Simonyi telescope's rotator, in [-180, 180); None if the header lacks the pointing.
+
+    As in ``donut_viz``, it is the parallactic angle minus the camera's position angle on the sky, minus 90 degrees.
+    """
+    zenith_deg = zenith_of(info, camera)
+    return None if zenith_deg is None else (camera.parity * zenith_deg - 90.0 + 180.0) % 360.0 - 180.0
+
+
+def in_optical_axes(noll: Sequence[int], zernikes: NDArray[np.float64], *, rotator_deg: float) -> NDArray[np.float64]:
+    """Turn Zernikes from the camera's axes to those of the optics.
+
+    Examples
+    --------
+    >>> in_optical_axes([7, 8], np.array([0.0, 1.0]), rotator_deg=90.0).round(6) + 0.0  # x of the camera is y
+    array([1., 0.])
+    """
+    from galsim.zernike import zernikeRotMatrix
+
+    rotation = zernikeRotMatrix(max(noll), -math.radians(rotator_deg))
+    return np.asarray(zernikes @ rotation[np.ix_(noll, noll)])

@@ -1,0 +1,105 @@
+"""Store wavefronts as the ``zernikes`` tables that the observatory's active optics (MTAOS) polls for.
+
+The layout is that of ``CalcZernikesTask`` in lsst-ts/ts_wep, ad6b3cf1. The readers are ``Model._poll_butler_outputs`` and
+``WavefrontCollection.pop`` in lsst-ts/ts_mtaos, a41ea6f.
+"""
+
+import tempfile
+from collections.abc import Mapping
+from importlib.util import find_spec
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+from astropy import units
+from astropy.io import fits
+from astropy.table import QTable
+
+from payloads.focus.joint_documents import JointReport, SiteWavefront
+from payloads.focus.observatory_frame import intrinsic_um
+from payloads.lsst_pipeline.output_run import Dataset, OutputRun, run_in_chain
+from rapid.outside.butler.middleware import daf_butler
+from rapid.outside.butler.storage import FORMATTERS
+
+DIMENSIONS = ("instrument", "visit", "detector")
+TABLES = "zernikes"
+STAMPS = "donutStamps"
+"""MTAOS reads the donuts' radii from stamps, and fails without any. If this dataset exists, it does without the radii."""
+
+STORAGE_CLASSES = {
+    TABLES: "AstropyQTable",
+    **dict.fromkeys((STAMPS, "donutStampsIntra", "donutStampsExtra"), "StampsBase"),
+}
+"""The dataset types that MTAOS asks for, as ``ts_wep`` defines them."""
+
+
+def zernike_table(report: JointReport, site: SiteWavefront) -> QTable:
+    """Return the table of one site: the row ``average``, in nanometres and in the camera's axes."""
+    deviation_um, perfect_um = np.array(site.zernikes_um), intrinsic_um(report, site)
+    table = QTable({"label": ["average"], "used": [True]})
+    table.meta = {
+        "cam_name": report.optics,
+        "noll_indices": list(report.noll),
+        "estimatorInfo": {"fwhm": [site.blur_arcsec], "chi_square": [site.chi2_per_dof]},
+        "n_pairs": site.n_pairs,
+    }
+    parts = {
+        "opd": ("", deviation_um + perfect_um),
+        "intrinsic": ("_intrinsic", perfect_um),
+        "deviation": ("_deviation", deviation_um),
+    }
+    for part, (suffix, values_um) in parts.items():
+        names = table.meta[f"{part}_columns"] = [f"Z{j}{suffix}" for j in report.noll]
+        for name, value_um in zip(names, values_um, strict=True):
+            table[name] = np.array([1000.0 * value_um], np.float32) * units.nm
+    return table
+
+
+class ZernikeTables:
+    """A run of ``zernikes`` tables at the head of a chain. Use it from one thread only."""
+
+    def __init__(self, root: str, chain: str) -> None:
+        lsst = daf_butler()
+        self.butler = lsst.Butler.from_config(root, run=run_in_chain(chain, TABLES), inferDefaults=False)
+        self._run = OutputRun(self.butler)
+        self._types = {
+            name: lsst.DatasetType(name, DIMENSIONS, storage_class, universe=self.butler.dimensions)
+            for name, storage_class in STORAGE_CLASSES.items()
+        }
+        for dataset_type in self._types.values():
+            self.butler.registry.registerDatasetType(dataset_type)
+        self._run.record_packages()
+        self._run.join(chain)
+
+    def has_visit(self, instrument: str, visit: int) -> bool:
+        """Whether the observatory's ingest has defined a visit yet."""
+        where = {"instrument": instrument, "visit": visit}
+        try:
+            return bool(self.butler.query_dimension_records("visit", data_id=where, explain=False))
+        except daf_butler().DataIdValueError:
+            return False
+
+    def put(self, instrument: str, visit: int, tables: Mapping[int, QTable], *, keep_existing: bool) -> None:
+        """Store the tables of a visit, by detector. They appear together, after the stamps that MTAOS looks for next."""
+        data_ids = {
+            detector: self.butler.registry.expandDataId(instrument=instrument, visit=visit, detector=detector)
+            for detector in tables
+        }
+        self._put_empty_stamps([self._run.ref_for(self._types[STAMPS], data_id) for data_id in data_ids.values()])
+        datasets = [
+            Dataset(self._run.ref_for(self._types[TABLES], data_ids[key]), table) for key, table in tables.items()
+        ]
+        self._run.write(datasets, keep_existing=keep_existing)
+
+    def _put_empty_stamps(self, refs: list[Any]) -> None:
+        """Store collections of no stamps. Their Python class needs the Science Pipelines, so the file is written here."""
+        primary = fits.PrimaryHDU()
+        primary.header.update({"N_STAMPS": 0, "HAS_MASK": False, "HIERARCH HAS_VARIANCE": False})
+        has_stack = find_spec("lsst.obs") is not None
+        formatter = None if has_stack else FORMATTERS["RapidImage"]
+        with tempfile.TemporaryDirectory(prefix="rapid-butler-") as folder:
+            path = Path(folder, "stamps.fits")
+            primary.writeto(path)
+            missing = [ref for ref, is_stored in self.butler.stored_many(refs).items() if not is_stored]
+            files = [daf_butler().FileDataset(str(path), [ref], formatter=formatter) for ref in missing]
+            self.butler.ingest(*files, transfer="copy")

@@ -1,0 +1,102 @@
+"""Send our wavefront fits to the Butler chain that the observatory's active optics (MTAOS) polls.
+
+This is a destination of its own, so that the tables never wait behind the images of `rapid.publish.butler`.
+"""
+
+import json
+from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime, timedelta
+
+from payloads.focus.exposures import side_of
+from payloads.focus.joint_documents import PARTNER, REPORT, JointReport
+from payloads.focus.observatory_frame import detector_of_site
+from payloads.focus.pairs import FocusSide
+from rapid.board.requests.models import PROMPT
+from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.times import as_utc
+from rapid.outside.butler.middleware import close_butler
+from rapid.outside.butler.repository import passing_errors
+from rapid.outside.butler.zernike_tables import ZernikeTables, zernike_table
+from rapid.publish.delivery import ResultsDestination
+from rapid.publish.outbox import LaterError, Parcel
+from rapid.stores.products.store import ProductsStore
+from rapid.stores.results.models import CalibRecord, DetectorResult, ExposureSummary
+
+MAX_AGE = timedelta(hours=1)
+"""Older wavefronts are not sent. No loop waits for them, and they would hide the tables that the chain has for past nights."""
+
+
+class ActiveOptics(ResultsDestination):
+    """The ``zernikes`` tables of a repository, which is opened at its first use.
+
+    Parameters
+    ----------
+    root
+        Root of the observatory's repository.
+    chain
+        The CHAINED collection that MTAOS has as its ``run_name``.
+    """
+
+    name = "active_optics"
+    run = ""  # MTAOS may ask for an exposure that the normal processing left out
+
+    def __init__(self, root: str, chain: str, products: ProductsStore) -> None:
+        self.outbox = {"n_parallel": 1, "pause_max_s": 5.0, "max_age_s": MAX_AGE.total_seconds()}
+        self._root, self._chain, self._products = root, chain, products
+        self._tables: ZernikeTables | None = None
+        # The Butler is not thread-safe, and an outbox uses several threads.
+        self._thread = ThreadPoolExecutor(1, thread_name_prefix="active-optics")
+
+    def payload(self, summary: ExposureSummary, results: list[DetectorResult]) -> bytes | None:  # noqa: ARG002 - not needed
+        """Return a recent joint wavefront of the normal processing or of a request; that of a campaign is left out."""
+        key = summary.products.get(REPORT)
+        if key is None or not (summary.run == PROMPT or summary.run.startswith("request-")):
+            return None
+        if summary.gathered_at is None or datetime.now(UTC) - as_utc(summary.gathered_at) > MAX_AGE:
+            return None
+        # MTAOS looks for the tables of a pair under its extra-focal exposure.
+        is_intra_focal = side_of(summary) is FocusSide.INTRA
+        visit = summary.metrics.get(PARTNER, summary.exposure) if is_intra_focal else summary.exposure
+        document = {"camera": summary.camera, "visit": visit, "run": summary.run}
+        return json.dumps({**document, "report": json.loads(self._products.get(key))}).encode()
+
+    def calib_payload(self, records: list[CalibRecord]) -> None:
+        """Return nothing, because MTAOS gets no calibs."""
+
+    def send(self, parcel: Parcel, data: bytes) -> None:  # noqa: ARG002 - the data say whose they are
+        """Store the tables of one visit. Those of a request do not replace existing ones.
+
+        Raises
+        ------
+        LaterError
+            Raised if the repository does not have the visit yet.
+        StoreError
+            Raised if the repository does not answer.
+        """
+        self._thread.submit(self._put, data).result()
+
+    def prepare(self, camera: str) -> None:  # noqa: ARG002 - the repository has all cameras
+        """Open the repository before the first exposure, and create the chain, which MTAOS needs at once."""
+        self._thread.submit(self._open).result()
+
+    def close(self) -> None:
+        """Close the repository."""
+        if self._tables is not None:
+            self._thread.submit(close_butler, self._tables.butler).result()
+            self._tables = None
+        self._thread.shutdown()
+
+    def _open(self) -> ZernikeTables:
+        with passing_errors():
+            self._tables = self._tables or ZernikeTables(self._root, self._chain)
+        return self._tables
+
+    def _put(self, data: bytes) -> None:
+        document, store = json.loads(data), self._open()
+        camera, visit = load_camera(document["camera"]), document["visit"]
+        report = JointReport.model_validate(document["report"])
+        with passing_errors():
+            if not store.has_visit(camera.name, visit):
+                raise LaterError(f"the repository does not have the visit {visit} yet")
+            tables = {detector_of_site(camera, site).id: zernike_table(report, site) for site in report.sites}
+            store.put(camera.name, visit, tables, keep_existing=document["run"] != PROMPT)

@@ -1,0 +1,68 @@
+"""The columns of ConsDB whose definitions differ from our metrics: effective exposure time and Zernikes."""
+
+import statistics
+from collections.abc import Mapping
+from typing import NamedTuple
+
+import numpy as np
+
+from payloads.focus.joint_documents import JointReport
+from payloads.focus.observatory_frame import detector_of_site, in_optical_axes, intrinsic_um
+from payloads.measured import Metric, number_of
+from rapid.definitions.camera.models import Camera
+
+
+class Fiducial(NamedTuple):
+    """The nominal conditions in one band. The zero point is that of one electron per second."""
+
+    psf_sigma_px: float
+    sky_e_per_s: float
+    zero_point_mag: float
+    depth_mag: float
+
+
+FIDUCIALS = {
+    "LSSTCam": {
+        "u": Fiducial(1.72, 1.51, 26.56, 23.70),
+        "g": Fiducial(1.63, 15.45, 28.59, 24.97),
+        "r": Fiducial(1.56, 32.95, 28.50, 24.52),
+        "i": Fiducial(1.51, 52.94, 28.29, 24.13),
+        "z": Fiducial(1.47, 79.40, 27.90, 23.56),
+        "y": Fiducial(1.44, 90.57, 26.87, 22.55),
+    }
+}
+"""By camera and band. Source: ``config/lsstCam/fiducial*.py`` of lsst/obs_lsst, 0e84d755."""
+
+FIDUCIAL_EXPOSURE_S = 30.0
+"""Exposure time in which the fiducial depth is reached."""
+
+EFFECTIVE_TIME = ("eff_time", "eff_time_psf_sigma_scale", "eff_time_sky_bg_scale", "eff_time_zero_point_scale")
+
+
+def effective_time(metrics: Mapping[str, Metric], fiducial: Fiducial, *, exposure_s: float) -> dict[str, float | None]:
+    """Return the columns `EFFECTIVE_TIME` of a detector, as ``ComputeExposureSummaryStatsTask`` of pipe_tasks defines them."""
+    names = ("magnitude_limit_5sigma", "psf_sigma_px", "sky_level_e", "zero_point_mag")
+    depth_mag, sigma_px, sky_e, zero_point_mag = (number_of(metrics.get(name)) for name in names)
+    values = (
+        None if depth_mag is None else FIDUCIAL_EXPOSURE_S * 10.0 ** (0.8 * (depth_mag - fiducial.depth_mag)),
+        (fiducial.psf_sigma_px / sigma_px) ** 2 if sigma_px else None,
+        fiducial.sky_e_per_s * exposure_s / sky_e if sky_e is not None and sky_e > 0 else None,
+        None if zero_point_mag is None else 10.0 ** (0.8 * (zero_point_mag - fiducial.zero_point_mag)),
+    )
+    return dict(zip(EFFECTIVE_TIME, values, strict=True))
+
+
+def zernikes_by_detector(report: JointReport, camera: Camera, *, rotator_deg: float) -> dict[int, dict[str, float]]:
+    """Return the columns ``z4`` and following [um]: the whole wavefront, in the axes of the telescope's optics."""
+    columns = {}
+    for site in report.sites:
+        whole_um = np.array(site.zernikes_um) + intrinsic_um(report, site)
+        turned_um = in_optical_axes(report.noll, whole_um, rotator_deg=rotator_deg).tolist()
+        columns[detector_of_site(camera, site).id] = {f"z{j}": z for j, z in zip(report.noll, turned_um, strict=True)}
+    return columns
+
+
+def mean_zernikes(by_detector: Mapping[int, Mapping[str, float]]) -> dict[str, float]:
+    """Return the mean of each column over the detectors."""
+    rows = list(by_detector.values())
+    return {name: statistics.fmean(row[name] for row in rows) for name in (rows[0] if rows else ())}

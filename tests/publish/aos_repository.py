@@ -1,0 +1,47 @@
+"""A repository as the observatory's ingest leaves it, and our destination for the active optics."""
+
+from datetime import UTC, datetime
+from pathlib import Path
+
+from lsst.daf.butler import Butler
+
+from payloads.focus.joint_documents import REPORT, JointReport
+from rapid.definitions.camera.store import load_camera
+from rapid.publish.active_optics import ActiveOptics
+from rapid.publish.outbox import Parcel
+from rapid.stores.products.directory import DirectoryStore
+from rapid.stores.results.models import ExposureSummary
+from tests.support.records import make_summary
+
+CHAIN = "LSSTCam/runs/quickLook"
+HERE = {"instrument": "LSSTCam"}
+
+
+class AosRepository:
+    def __init__(self, folder: Path) -> None:
+        self.root, self.products = str(folder / "repo"), DirectoryStore(folder / "products")
+        Butler.makeRepo(self.root)
+        with Butler.from_config(self.root, writeable=True) as butler:
+            insert = butler.registry.insertDimensionData
+            insert("instrument", {"name": "LSSTCam"})
+            insert("physical_filter", {**HERE, "name": "r_57", "band": "r"})
+            insert("day_obs", {**HERE, "id": 20261120})
+            insert(
+                "detector",
+                *({**HERE, "id": item.id, "full_name": item.name} for item in load_camera("LSSTCam").detectors),
+            )
+        self.destination = ActiveOptics(self.root, CHAIN, self.products)
+
+    def define_visit(self, visit: int) -> None:
+        with Butler.from_config(self.root, writeable=True) as butler:
+            record = {**HERE, "id": visit, "name": str(visit), "day_obs": 20261120, "physical_filter": "r_57"}
+            butler.registry.insertDimensionData("visit", record)
+
+    def summary_with(self, report: JointReport, seq_num: int, **changes) -> ExposureSummary:
+        key = f"wavefronts/{seq_num}.json"
+        self.products.put(key, report.model_dump_json().encode())
+        fields = {"pipeline": "wavefront", "products": {REPORT: key}, "gathered_at": datetime.now(UTC)}
+        return make_summary(seq_num, **fields | changes)
+
+    def send(self, summary: ExposureSummary) -> None:
+        self.destination.send(Parcel("wavefront", lambda: None), self.destination.payload(summary, []))
