@@ -9,6 +9,7 @@ from rapid.base.runtime.process_start import begin_start
 if __name__ == "__main__":
     begin_start()
 
+import json
 import sys
 import time
 import traceback
@@ -34,9 +35,12 @@ from payloads.focal_plane.plots import plot_map, plot_whiskers
 from payloads.focal_plane.visit_summary import make_visit_summary
 from payloads.focal_plane.whiskers import PsfMap, make_psf_map
 from payloads.focus.exposures import SweepPoints
+from payloads.focus.joint_documents import REPORT, JointReport
+from payloads.focus.observatory_frame import detector_of_site
 from payloads.focus.plot import plot_focus_sweep
 from payloads.guider.pictures import draw_guiding
 from payloads.kernel import watch_compilations
+from payloads.spectrum.plot import plot_spectrum
 from rapid.base.runtime.line_process import answer_lines
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
@@ -138,6 +142,17 @@ class PlotMaker:
             points = SweepPoints.model_validate_json(self._products.get(summary.products[POINTS]))
             heading = f"Focus sweep, {summary.day_obs} up to {summary.seq_num}"
             yield "focus_sweep", "png", plot_focus_sweep(points.z_mm, points.fwhm_arcsec, points.fit(), title=heading)
+        if REPORT in summary.products:
+            report = JointReport.model_validate_json(self._products.get(summary.products[REPORT]))
+            fwhms = {detector_of_site(camera, site).id: site.aberration_fwhm_arcsec for site in report.sites}
+            if fwhms:
+                yield (
+                    "wavefront_fwhm_map",
+                    "png",
+                    plot_map(camera, fwhms, title=title, label="FWHM from aberrations [″]"),
+                )
+        if spectra := [result.products["spectrum"] for result in results if "spectrum" in result.products]:
+            yield "spectrum_plot", "png", plot_spectrum(json.loads(self._products.get(spectra[0])), title=title)
         for kind, extension, make in draw_guiding(camera, summary, results, self._products, title=title):
             yield kind, extension, make()
 

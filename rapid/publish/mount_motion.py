@@ -5,24 +5,30 @@ To the publish role this is a destination of results like others. A summary that
 
 import time
 from collections.abc import Callable
+from datetime import datetime
 from functools import lru_cache
 from pathlib import Path
 
 import structlog
 
 from payloads.mount.metrics import HEADLINE, span_of, with_share
-from rapid.outside.telemetry.influx import TelemetryError, TelemetryReader, measure_mount
+from rapid.outside.telemetry.influx import TelemetryError, TelemetryReader, read_mount
 from rapid.outside.telemetry.models import TelemetryConfig
 from rapid.publish.delivery import ResultsDestination
 from rapid.publish.outbox import LaterError, Parcel
+from rapid.stores.products.naming import summary_key
+from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary, Scalar
 from rapid.stores.results.store import ResultsStore
 from rapid.stores.results.verdicts import judge_again
 
 log = structlog.get_logger()
 
-REMEMBERED = 500
-"""Number of exposures whose values are kept, because a summary may be made again within an hour."""
+PLOT = "mount_plot"
+"""Name of the summary's product with the plot."""
+
+REMEMBERED = 200
+"""Number of exposures whose values and plots are kept, because a summary may be made again within an hour."""
 
 Tell = Callable[[ExposureSummary], None]
 
@@ -36,16 +42,25 @@ class MountMotion(ResultsDestination):
         Called with each extended summary, so that displays read it again.
     requirements
         The gather's requirements on exposures, to make the verdict again with the mount's motion.
+    products
+        The store for the plot; without it, none is drawn.
     """
 
     name = "mount_motion"
 
     def __init__(
-        self, config: TelemetryConfig, results: ResultsStore, tell: Tell, *, requirements: Path | None = None
+        self,
+        config: TelemetryConfig,
+        results: ResultsStore,
+        tell: Tell,
+        *,
+        requirements: Path | None = None,
+        products: ProductsStore | None = None,
     ) -> None:
         self.outbox = {"n_parallel": 2, "pause_s": config.retry_s, "pause_max_s": config.retry_s}
-        reader = TelemetryReader(config)
-        self._measure = lru_cache(REMEMBERED)(lambda begin, end: measure_mount(reader, config, begin, end))
+        self._reader = TelemetryReader(config)
+        self._measure = lru_cache(REMEMBERED)(self._measure_and_draw)
+        self._products = products
         self._give_up_s = config.give_up_s
         self._requirements = requirements
         self._results = results
@@ -59,6 +74,15 @@ class MountMotion(ResultsDestination):
     def notes(self) -> list[str]:
         """Facts for users."""
         return [f"{self._n_given_up} exposures without telemetry"] if self._n_given_up else []
+
+    def _measure_and_draw(self, name: str, begin: datetime, end: datetime) -> tuple[dict[str, Scalar], bytes | None]:
+        record = read_mount(self._reader, self._reader.config, begin, end)
+        if self._products is None:
+            return record.metrics, None
+        from payloads.mount.plot import plot_mount  # matplotlib would delay the role's start
+
+        title = f"{name}: image motion {record.metrics[HEADLINE]:.3f}″ rms"
+        return record.metrics, plot_mount(record.axes, record.hexapods, title=title)
 
     def payload(self, summary: ExposureSummary, results: list[DetectorResult]) -> bytes | None:  # noqa: ARG002 - not needed
         """Return the summary if it can have the mount's motion and does not."""
@@ -78,14 +102,19 @@ class MountMotion(ResultsDestination):
         span = span_of(summary)
         first_s = self._first_s.setdefault(parcel.key, time.monotonic())
         metrics: dict[str, Scalar] = {HEADLINE: None}  # displays then show that the value is missing
+        plot, products = None, {}
         try:
-            metrics |= self._measure(*span) if span is not None else {}
+            if span is not None:
+                metrics, plot = self._measure(f"{summary.camera} {summary.day_obs} {summary.seq_num}", *span)
         except TelemetryError as error:
             if time.monotonic() - first_s < self._give_up_s:
                 raise LaterError(error.message) from error
             self._n_given_up += 1
             log.warning("mount motion given up", exposure_id=summary.exposure, error=error.message)
-        changed = self._results.add_to_summary(summary, metrics=with_share(metrics, summary))
+        if plot is not None and self._products is not None:
+            products[PLOT] = summary_key(summary, kind=PLOT, extension="png")
+            self._products.put(products[PLOT], plot, content_type="image/png")
+        changed = self._results.add_to_summary(summary, metrics=with_share(metrics, summary), products=products)
         if changed is not None and changed.verdict is not None and metrics[HEADLINE] is not None:
             changed = judge_again(changed, self._results, requirements=self._requirements) or changed
         if changed is not None:

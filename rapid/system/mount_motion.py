@@ -43,4 +43,4 @@ def make_mount_motion(
         reporting = board.publish(EventKind.PRODUCTS_ADDED, batch=key, data=told)
         asyncio.run_coroutine_threadsafe(reporting, loop).result()
 
-    return (MountMotion(config, results, tell, requirements=settings.requirements),)
+    return (MountMotion(config, results, tell, requirements=settings.requirements, products=products),)

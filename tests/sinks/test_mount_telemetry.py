@@ -2,7 +2,7 @@
 
 import asyncio
 import urllib.request
-from contextlib import AsyncExitStack
+from contextlib import AsyncExitStack, closing
 from datetime import UTC, datetime, timedelta
 from queue import Queue
 
@@ -16,11 +16,12 @@ from rapid.outside.telemetry.influx import TelemetryError, TelemetryReader, meas
 from rapid.outside.telemetry.models import TelemetryConfig, TimeScale
 from rapid.publish.delivery import Delivery
 from rapid.publish.mount_motion import MountMotion
+from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary, GatherReason
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.mount_motion import make_mount_motion
 from rapid.system.settings import publishes
-from tests.support.deliver import delivering, until_delivered
+from tests.support.deliver import deliver, delivering, until_delivered
 from tests.support.influx import Influx, serve_influx
 from tests.support.telemetry import write_series
 
@@ -216,6 +217,20 @@ async def test_it_joins_the_summary_and_is_told(influx, serving):
     assert (await mount.next()).version == 2
     await until_delivered(mount.delivery, mount.results)
     assert mount.told.empty(), "it has the numbers: nothing is asked or told again"
+
+
+async def test_the_summary_gets_a_plot_of_axes_and_hexapods(influx, tmp_path):
+    begin = BEGIN + timedelta(hours=10)
+    start, time_s = write_tracking(influx, begin), np.arange(0.0, 30.0, 0.05)
+    errors = {f"error{n}": 1e-5 * np.sin((n + 1) * time_s) for n in range(6)}
+    write_series(influx, "lsst.sal.MTHexapod.application", start, time_s, salIndex=2, **errors)
+    products, stored = DirectoryStore(tmp_path / "products"), summary(5, begin=begin)
+    with closing(open_results(str(tmp_path / "results.sqlite"))) as results:
+        results.put_summary(stored)
+        destination = MountMotion(TelemetryConfig(url=influx.url), results, lambda _: None, products=products)
+        await deliver(Delivery(destination, results, camera="LSSTCam"), results)
+        key = results.latest_summary("LSSTCam", stored.exposure).products["mount_plot"]
+    assert products.get(key).startswith(b"\x89PNG")
 
 
 async def test_telemetry_that_comes_late_is_waited_for(influx, serving):

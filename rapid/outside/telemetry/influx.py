@@ -3,7 +3,7 @@
 import operator
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime, timedelta
-from typing import Annotated, Any
+from typing import Annotated, Any, NamedTuple
 from urllib.parse import urlencode
 
 import numpy as np
@@ -196,10 +196,23 @@ def open_telemetry(setting: Mapping[str, Any], *, read_s: float | None = None) -
     return TelemetryReader(read_table(TelemetryConfig, setting, field="telemetry"), read_s=read_s)
 
 
+class MountRecord(NamedTuple):
+    """The telemetry of the mount during an exposure, and the metrics measured from it."""
+
+    axes: dict[str, AxisSamples]
+    hexapods: dict[str, HexapodSamples]
+    metrics: dict[str, Scalar]
+
+
 def measure_mount(
     reader: TelemetryReader, config: TelemetryConfig, begin: datetime, end: datetime
 ) -> dict[str, Scalar]:
-    """Return the metrics of the mount during an exposure.
+    """Return the metrics of the mount during an exposure; raises like `read_mount`."""
+    return read_mount(reader, config, begin, end).metrics
+
+
+def read_mount(reader: TelemetryReader, config: TelemetryConfig, begin: datetime, end: datetime) -> MountRecord:
+    """Read and measure the mount during an exposure.
 
     Raises
     ------
@@ -209,9 +222,10 @@ def measure_mount(
     series = {name: reader.read(axis, begin, end) for name, axis in config.axes.items()}
     hexapods = {name: reader.hexapod_shifts(hexapod, begin, end) for name, hexapod in config.hexapods.items()}
     try:
-        return mount_metrics(series, field_radius_deg=config.field_radius_deg, hexapods=hexapods)
+        metrics = mount_metrics(series, field_radius_deg=config.field_radius_deg, hexapods=hexapods)
     except ValueError as error:
         raise TelemetryError(f"the mount's motion cannot be measured: {error}") from error
+    return MountRecord(series, hexapods, metrics)
 
 
 def _select(columns: str, measurement: str, first_ns: int, last_ns: int, where: Where) -> str:

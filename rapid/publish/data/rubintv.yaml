@@ -60,17 +60,20 @@ cameras:
           psf_shape_azel: {products: [psf_whiskers_altaz], image_types: [science, acq, engtest, focus]}
           fwhm_focal_plane: {products: [fwhm_map], image_types: [science, acq, engtest, focus]}
           mount: {products: [mount_plot], image_types: []}
-          imexam: {products: [imexam], image_types: []}
           event_timeline: {make: timeline}
           day_movie: {make: movie}
       - name: lsstcam_aos
         columns: [identity, progress, wavefront]
         rows: with_products
         channels: &aos
+          # The names in camel case are plots of the observatory's donut_viz, made by a `visit_pipeline`.
           fp_pairing_plot: {products: [mosaic], image_types: [cwfs], pipelines: [donut]}
-          fp_donut_gallery: {products: [wavefront_donuts_plot], image_types: []}
-          zk_measurement_pyramid: {products: [wavefront_plot], image_types: []}
-          donut_fits: {products: [wavefront_fits_plot], image_types: []}
+          fp_donut_gallery: {products: [donutPlot, donutPlotExtra, wavefront_donuts_plot], image_types: []}
+          zk_measurement_pyramid: {products: [measuredZernikePyramid, wavefront_plot], image_types: []}
+          zk_residual_pyramid: {products: [residualZernikePyramid, wavefront_plot], image_types: []}
+          donut_fits: {products: [donutFits, donutFitsUnpaired, wavefront_donuts_plot], image_types: []}
+          psf_zk_panel: {products: [psfFromZernPanel], image_types: []}
+          zernike_predicted_fwhm: {products: [wavefront_fwhm_map], image_types: []}
           focus_sweep: {products: [focus_sweep], image_types: []}
       - name: lsstcam_guider
         columns: [identity, guiding]
@@ -85,6 +88,7 @@ cameras:
         columns: [identity, progress]
         channels:
           timing_diagram: {make: timeline}
+          aos_timing: {make: timeline, pipelines: [wavefront, wavefront_fam], image_types: []}
   LSSTComCam:
     consdb: lsstcomcam
     cameras:
@@ -106,7 +110,7 @@ cameras:
         night_report: true
         channels:
           monitor: {products: [mosaic]}
-          imexam: {products: [imexam, fwhm_map], image_types: []}
+          imexam: {products: [fwhm_map], image_types: []}
           specexam: {products: [spectrum_plot], image_types: []}
           mount: {products: [mount_plot], image_types: []}
           movies: {make: movie}

@@ -221,6 +221,8 @@ class RubinTVPublisher:
 
     def _offer_picture(self, camera: CameraSpec, channel: str, spec: ChannelSpec, summary: ExposureSummary) -> None:
         make: Callable[[], bytes | None]
+        if spec.pipelines and summary.pipeline not in spec.pipelines:
+            return
         if (found := product_of(spec, summary)) is not None:
             _, product = found
             extension = extension_of(product) or "png"
