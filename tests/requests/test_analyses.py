@@ -69,8 +69,7 @@ def lead(stage, tmp_path, monkeypatch):
 
 
 async def test_a_script_gets_the_jitter_of_the_mount_without_its_slews(stage, lead, influx, client, tmp_path):
-    axes = {axis: {"measurement": f"lsst.sal.MTMount.{axis}"} for axis in ("azimuth", "elevation")}
-    await lead(url=influx.url, **axes)
+    await lead(url=influx.url)
     key, value = f"{stage.camera.name}-FROM-OCS_ANALYSIS", "mount_jitter,2025-11-21T02:50,2025-11-21T00:30-03:00"
     client.lpush(key, value)
     _, text = await asyncio.to_thread(client.blpop, f"{key}:{value}", WAIT_S)

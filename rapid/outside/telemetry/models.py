@@ -5,8 +5,11 @@ from typing import Any
 
 from pydantic import Field, SecretStr
 
+from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.common_keys import is_of_rubin
 from rapid.definitions.telemetry import Where
 from rapid.documents import FixedDocument
+from rapid.errors import NotFoundError
 
 
 class TimeScale(StrEnum):
@@ -64,15 +67,22 @@ _AUXTEL: dict[str, Any] = {
     "field_radius_deg": 280.0 / 3600.0,
     "bad_motion_arcsec": 0.4,
 }
-_TELESCOPES: dict[str, dict[str, Any]] = {
-    "LSSTCam": {},
-    "LSSTCamSim": {},
-    "LSSTComCam": {"field_radius_deg": 0.5},
-    "LSSTComCamSim": {"field_radius_deg": 0.5},
-    "LATISS": _AUXTEL,
-}
-"""By camera, the defaults that differ from those of `TelemetryConfig`. Sources: ts_xml for the series, and the mount
-analyses of summit_utils and rubintv_production for the radii and limits."""
+"""The defaults of the Auxiliary Telescope. Sources: ts_xml, and the mount analysis of rubintv_production."""
+
+
+def _defaults_for(name: str) -> dict[str, Any] | None:
+    """Return the defaults that differ from LSSTCam's; None for a camera that is not at the Rubin Observatory.
+
+    The headers identify the telescope, so that a site's variant of a packaged camera keeps it.
+    """
+    try:
+        camera = load_camera(name)
+    except NotFoundError:
+        return None
+    if not is_of_rubin(camera):
+        return None
+    simonyi = {"field_radius_deg": 0.5} if camera.code == "CC" else {}  # ComCam
+    return {"lsst": simonyi, "latiss": _AUXTEL}.get(camera.translator)
 
 
 class TelemetryConfig(FixedDocument):
@@ -118,7 +128,7 @@ class TelemetryConfig(FixedDocument):
 
         The mount of a camera that is not at the Rubin Observatory is known if ``azimuth`` and ``elevation`` are set.
         """
-        defaults = _TELESCOPES.get(camera)
+        defaults = _defaults_for(camera)
         if defaults is None:
             if not {"azimuth", "elevation"} <= self.model_fields_set:
                 return None
