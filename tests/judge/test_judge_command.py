@@ -9,6 +9,7 @@ import pty
 import shutil
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -163,14 +164,24 @@ def test_the_files_worth_keeping_are_printed_exactly(tmp_path):
     assert b"--null" in done.stderr
 
 
-def test_the_table_has_one_line_per_exposure_and_a_terminal_gets_a_progress_bar(night):
-    reader, terminal = pty.openpty()
-    done = run_judge(night.folder, "M 31 #0.fits", "empty.fits", stderr=terminal)
-    os.close(terminal)
+def read_screen(descriptor: int) -> bytes:
+    """Return all that is written to a terminal until it is closed."""
     shown = b""
-    with contextlib.suppress(OSError), open(reader, "rb", buffering=0) as screen:  # noqa: PTH123 - a descriptor
+    with contextlib.suppress(OSError), open(descriptor, "rb", buffering=0) as screen:
         while chunk := screen.read(4096):
             shown += chunk
+    return shown
+
+
+def test_the_table_has_one_line_per_exposure_and_a_terminal_gets_a_progress_bar(night):
+    reader, terminal = pty.openpty()
+    with ThreadPoolExecutor(1) as threads:  # a terminal that nobody reads blocks its writer
+        screen = threads.submit(read_screen, reader)
+        try:
+            done = run_judge(night.folder, "M 31 #0.fits", "empty.fits", stderr=terminal)
+        finally:
+            os.close(terminal)
+        shown = screen.result()
     assert b"Judging" in shown
     assert b"2/2" in shown
     _, good, bad = done.stdout.decode().splitlines()
