@@ -10,9 +10,10 @@ import os
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, TypeVar
+from types import UnionType
+from typing import Any, TypeVar, get_args
 
-from pydantic import BaseModel, SecretStr, ValidationError
+from pydantic import BaseModel, SecretStr, ValidationError, ValidationInfo, field_validator
 from pydantic.fields import FieldInfo
 from pydantic_core import PydanticUndefined
 from pydantic_settings import BaseSettings, SettingsConfigDict, SettingsError
@@ -43,6 +44,22 @@ class Settings(BaseSettings):
     """Base of every role's settings."""
 
     model_config = SettingsConfigDict(env_prefix=PREFIX, extra="forbid", frozen=True, case_sensitive=False)
+
+    @field_validator("*", mode="before")
+    @classmethod
+    def _as_typed(cls, given: Any, info: ValidationInfo) -> Any:
+        """Accept a whole number as a text, and expand ``~`` in paths as a shell does."""
+        annotation = cls.model_fields[str(info.field_name)].annotation
+        kinds = set(get_args(annotation) if isinstance(annotation, UnionType) else (annotation,))
+        if type(given) is int and kinds & {str, SecretStr, Path} and not kinds & {int, float}:
+            return str(given)
+        is_path = isinstance(given, Path) or (isinstance(given, str) and kinds & {str, Path})
+        return expand_home(str(given)) if is_path and str(given).startswith("~") else given
+
+
+def expand_home(path: str) -> str:
+    """Return a path with ``~`` or ``~user`` replaced by that home folder; any other text is unchanged."""
+    return os.path.expanduser(path)  # noqa: PTH111 - pathlib would normalise a text that is no path
 
 
 SomeSettings = TypeVar("SomeSettings", bound=BaseSettings)
@@ -94,7 +111,7 @@ def load_settings(
     """
     variables = os.environ if environment is None else environment
     if file is None and variables.get(CONFIG_VARIABLE):
-        file = Path(variables[CONFIG_VARIABLE])
+        file = Path(expand_home(variables[CONFIG_VARIABLE]))
     values = read_config_file(file) if file is not None else {}
     _refuse_unknown(kind, values, file)
     from_file = dict(values)
@@ -177,7 +194,7 @@ def read_config_file(file: Path) -> dict[str, Any]:
         if not all(isinstance(path, str) and "\0" not in path for path in paths):
             raise ConfigurationError(name, f"must be a path or a list of paths ({_where(name, file)})")
         if paths:
-            os.environ.setdefault(_variable(name), os.pathsep.join(paths))
+            os.environ.setdefault(_variable(name), os.pathsep.join(map(expand_home, paths)))
     return values
 
 
@@ -191,7 +208,7 @@ def _from_secret_files(kind: type[BaseSettings], variables: Mapping[str, str]) -
         path = variables.get(f"{_variable(name)}_FILE")
         if not path:
             continue
-        values[name] = read_text(Path(path), field=name, max_bytes=MAX_SECRET_BYTES).strip()
+        values[name] = read_text(Path(expand_home(path)), field=name, max_bytes=MAX_SECRET_BYTES).strip()
         if not values[name]:
             raise ConfigurationError(name, f"{path} is empty")
     return values

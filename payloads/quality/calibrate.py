@@ -197,7 +197,7 @@ class StarCalibrator:
         use_astrometry_net: bool = False,
     ) -> None:
         self._sky_folder = Path(folder) if (folder := os.environ.get(SKY_FOLDER_VARIABLE)) else None
-        self._given_directory = catalogue
+        self._given_directory = catalogue and catalogue.expanduser()
         self._solver = PlateSolver(
             self._sky_folder, use_astrometry_net=use_astrometry_net, max_pointing_error_arcsec=max_pointing_error_arcsec
         )

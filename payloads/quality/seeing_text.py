@@ -1,50 +1,193 @@
-"""Find the values in the text of a site's seeing monitor, whatever its columns are."""
+"""Read the times and values in the text of a site's seeing monitor: a table, JSON, or plain lines.
 
+Columns are chosen by name and converted by their unit. Without names, the seeing is the cell after the time.
+"""
+
+import csv
+import json
 import re
-from collections.abc import Iterator
-from datetime import UTC, datetime
+import unicodedata
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+
+from rapid.base.text.typed_text import plain
 
 MAX_SEEING_ARCSEC = 20.0
+ALLOWED_FORM = "write the columns `time` (UTC, ISO 8601) and `seeing` (arcsec), as in 2026-11-21T03:12:05Z,0.83"
+
 EPOCH_UNITS = (1e9, 1e6, 1e3, 1.0)
 """Parts of a second in which times since 1970 are given; from 2001 on, a time has at least 1e9 seconds."""
-ISO_TIME = re.compile(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:?\d\d)?")
-EPOCH = re.compile(r"(?<![\d.])\d{10,19}(\.\d+)?(?![\d.])")
-VALUE = re.compile(r"(?<![\w.+-])([+-]?\d+(\.\d*)?(e[+-]?\d+)?|nan|null|none)(?![\w.])", re.IGNORECASE)
-DECIMAL_COMMA = re.compile(r"(?<=\d),(?=\d)")
+_MJD_EPOCH = datetime(1858, 11, 17, tzinfo=UTC)
+
+_DATE_AND_CLOCK = re.compile(
+    r"(\d{4})[-/](\d\d)[-/](\d\d)[T ]+(\d\d?:\d\d(?::\d\d(?:[.,]\d+)?)?)( ?(?:Z|UTC|[+-]\d\d(?::?\d\d)?))?"
+)
+_NUMBER = re.compile(r"[+-]?(\d+([.,]\d*)?|[.,]\d+)(e[+-]?\d+)?", re.IGNORECASE)
+_TIME_NAMES = {"time", "timestamp", "date", "datetime", "utc", "ut", "mjd", "jd", "epoch"}
+_SEEING_NAMES = ("seeing", "fwhm", "dimm", "see")
+"""Words in the name of the column with the seeing, in order of preference."""
+_OTHER_NAMES = {"err", "error", "rms", "std", "stddev", "sigma", "flag", "quality", "min", "max", "n", "count"}
+"""Words in the names of columns that only describe the seeing."""
+_ARCSEC_PER_UNIT = {"mas": 1e-3, "milliarcsec": 1e-3, "arcmin": 60.0, "deg": 3600.0, "urad": 0.206265, "rad": 206265.0}
+_PIXEL_UNITS = {"px", "pix", "pixel", "pixels"}
+
+
+@dataclass(frozen=True)
+class _Columns:
+    times: Sequence[int]
+    seeing: int
+    unit_arcsec: float
+
+    def value_in(self, cells: Sequence[str]) -> tuple[datetime | None, float | None]:
+        if len(cells) <= max(self.seeing, *self.times):
+            return None, None
+        parts = [cells[index] for index in self.times]
+        # Date and time of day may have a column each.
+        when = next(filter(None, map(_time, (*parts, " ".join(parts[:2]), " ".join(parts[1::-1])))), None)
+        return when, _seeing(cells[self.seeing], self.unit_arcsec)
 
 
 def values_in(text: str) -> Iterator[tuple[datetime, float]]:
-    r"""Yield time and seeing [arcsec] of each line that has them; other lines are left out.
+    r"""Yield the time and seeing [arcsec] of each measurement. Rows without a valid value are left out.
 
-    The time is UTC: ISO 8601, or a number since 1970. The seeing is the first value after it. It may have a decimal comma
-    if a comma does not separate the columns.
+    The time is UTC unless it has a zone: ISO 8601, a Julian or modified Julian date, or a number since 1970.
+
+    Raises
+    ------
+    ValueError
+        Raised, with the line and the allowed form, if the columns' names do not identify time and seeing, or if no row
+        has a time that can be read.
 
     Examples
     --------
-    >>> text = "time,seeing\n2026-11-21T03:12:05Z,0.83\n1795230725 0.9"
-    >>> [(str(when), seeing) for when, seeing in values_in(text)]
-    [('2026-11-21 03:12:05+00:00', 0.83), ('2026-11-21 03:12:05+00:00', 0.9)]
+    >>> text = "target,time,seeing [mas]\n17 Tau,2026-11-21T03:12:05Z,830"
+    >>> [(str(when), round(seeing, 2)) for when, seeing in values_in(text)]
+    [('2026-11-21 03:12:05+00:00', 0.83)]
     """
-    for line in text.splitlines():
-        match = ISO_TIME.search(line) or EPOCH.search(line)
-        when = _time(match.group()) if match else None
-        if match is None or when is None:
+    text = unicodedata.normalize("NFKC", plain(text).replace("″", ""))
+    first_bad, has_time = None, False
+    for number, when, seeing in _json_rows(text) if text.lstrip()[:1] in {"[", "{"} else _table_rows(text):
+        has_time = has_time or when is not None
+        first_bad = first_bad or (number if when is None else None)
+        if when is not None and seeing is not None:
+            yield when, seeing
+    if first_bad is not None and not has_time:
+        raise ValueError(f"line {first_bad} has no time that can be read; {ALLOWED_FORM}")
+
+
+def _table_rows(text: str) -> Iterator[tuple[int, datetime | None, float | None]]:
+    """Yield the line number, time and seeing of each row below the header, or of each line if there is no header."""
+    columns, separator = None, None
+    for number, whole_line in enumerate(text.splitlines(), 1):
+        line = re.sub(r"^\s*#+ *", "", whole_line)
+        is_comment = line != whole_line
+        own_separator = _separator_of(line)
+        cells = _cells(line, own_separator)
+        if not any(cells):
             continue
-        rest = line[match.end() :]
-        if "." not in rest and not rest.lstrip('" ').startswith(","):
-            rest = DECIMAL_COMMA.sub(".", rest)
-        value = VALUE.search(rest)
-        if value is not None and value.group()[-1] in "0123456789." and 0.0 < float(value.group()) < MAX_SEEING_ARCSEC:
-            yield when, float(value.group())
+        is_header = len(cells) > 1 and not any(_NUMBER.fullmatch(cell) or _time(cell) for cell in cells)
+        if is_header and any(_is_time_name(cell) for cell in cells) and not re.search(r"\d:\d", line):
+            is_table = not is_comment and own_separator is not None
+            if is_table or any(word in _SEEING_NAMES for cell in cells for word in _words(cell)):
+                columns, separator = _columns_of(cells, number), own_separator
+                continue
+        if is_comment or (is_header and columns is None and not re.search(r"\d:\d", line)):
+            continue  # a title
+        if columns is not None:
+            has_clock_column = separator is None and len(columns.times) > 1
+            yield number, *columns.value_in(line.split() if has_clock_column else _cells(line, separator))
+        else:
+            index = next((index for index, cell in enumerate(cells) if _time(cell)), None)
+            after = "" if index is None or index + 1 == len(cells) else cells[index + 1]
+            if after and not _NUMBER.fullmatch(after) and re.search(r"\d", " ".join(cells[(index or 0) + 2 :])):
+                raise ValueError(f"line {number}: {after[:30]!r} after the time is not a seeing; {ALLOWED_FORM}")
+            yield number, None if index is None else _time(cells[index]), _seeing(after, 1.0)
+
+
+def _json_rows(text: str) -> Iterator[tuple[int, datetime | None, float | None]]:
+    """Yield the same for each innermost object of a JSON text, which may have been cut at its beginning."""
+    position, number = 0, 1
+    for match in re.finditer(r"\{[^{}]*\}", text):
+        position, number = match.start(), number + text.count("\n", position, match.start())
+        try:
+            record = json.loads(match[0])
+        except ValueError:
+            continue
+        if any(_is_time_name(name) for name in record):
+            yield number, *_columns_of(list(record), number).value_in([str(value) for value in record.values()])
+        else:
+            yield number, None, None
+
+
+def _separator_of(line: str) -> str | None:
+    """Return the separator of a line's cells; None for spaces."""
+    separator = next((separator for separator in "\t;|" if separator in line), None)
+    has_decimal_comma = re.fullmatch(r"[^,]*\s[+-]?\d+,\d+(\s.*)?", line) is not None
+    return separator or ("," if "," in line and not has_decimal_comma else None)
+
+
+def _cells(line: str, separator: str | None) -> list[str]:
+    if separator is None:
+        joined = _DATE_AND_CLOCK.sub(lambda match: match[0].replace(" ", "T", 1).replace(" ", ""), line)
+        return re.sub(r"\s+(?=[\[(])", "", joined).split()  # a unit in brackets belongs to its name
+    try:
+        return [cell.strip() for cell in next(csv.reader([line], delimiter=separator, skipinitialspace=True), [])]
+    except csv.Error:
+        return []
+
+
+def _words(name: str) -> list[str]:
+    return re.findall(r"[a-z]+", re.sub(r"(?<=[a-z])(?=[A-Z])", " ", name).lower())
+
+
+def _is_time_name(name: str) -> bool:
+    words = set(_words(name))
+    return bool(words & _TIME_NAMES) and not words & {"exposure", "exp", "integration", "coherence", "start", "stop"}
+
+
+def _columns_of(names: Sequence[str], line: int) -> _Columns:
+    times = [index for index, name in enumerate(names) if _is_time_name(name)]
+    in_utc = [index for index in times if not {"local", "lt", "sidereal"} & set(_words(names[index]))]
+    if not in_utc:
+        raise ValueError(f"line {line}: the column {names[times[0]][:30]!r} is not in UTC; {ALLOWED_FORM}")
+    usable = [index for index, name in enumerate(names) if index not in times and not _OTHER_NAMES & set(_words(name))]
+    by_word = ([index for index in usable if word in _words(names[index])] for word in _SEEING_NAMES)
+    candidates = next(filter(None, by_word), usable if len(names) == len(times) + 1 else [])
+    plainest = [index for index in candidates if _words(names[index])[:1] == ["seeing"] and _is_bare(names[index])]
+    if len(plainest) != 1 and len(candidates) != 1:
+        problem = "several columns could be the seeing" if candidates else "no column is named seeing"
+        raise ValueError(f"line {line}: {problem} ({', '.join(names)[:120]}); {ALLOWED_FORM}")
+    (seeing,) = plainest if len(plainest) == 1 else candidates
+    words = _words(names[seeing])
+    if _PIXEL_UNITS & set(words) or not {*_SEEING_NAMES, "value", "arcsec"} & set(words):
+        raise ValueError(f"line {line}: the column {names[seeing][:30]!r} is not a seeing in arcsec; {ALLOWED_FORM}")
+    return _Columns(in_utc, seeing, next((_ARCSEC_PER_UNIT[word] for word in words if word in _ARCSEC_PER_UNIT), 1.0))
+
+
+def _is_bare(name: str) -> bool:
+    """Return whether a column's name is one word, with at most a unit."""
+    return set(_words(name)[1:]) <= {"arcsec", "arcseconds", *_ARCSEC_PER_UNIT}
+
+
+def _seeing(cell: str, unit_arcsec: float) -> float | None:
+    number = _NUMBER.fullmatch(re.sub(r"\s*(arcsec|\")$", "", cell))
+    seeing = float(number[0].replace(",", ".")) * unit_arcsec if number else 0.0
+    return seeing if 0.0 < seeing < MAX_SEEING_ARCSEC else None
 
 
 def _time(text: str) -> datetime | None:
-    """Return a time in UTC; None if it does not exist."""
+    """Return the time in a cell in UTC; None if it is none."""
     try:
-        if "-" in text:
-            moment = datetime.fromisoformat(text)
-            return moment.replace(tzinfo=UTC) if moment.tzinfo is None else moment.astimezone(UTC)
-        number = float(text)
-        return datetime.fromtimestamp(number / next(unit for unit in EPOCH_UNITS if number >= unit * 1e9), UTC)
+        if match := _DATE_AND_CLOCK.fullmatch(text):
+            zone = (match[5] or "Z").strip().replace("UTC", "Z")
+            clock = match[4] if match[4][1] != ":" else f"0{match[4]}"
+            return datetime.fromisoformat(f"{match[1]}-{match[2]}-{match[3]}T{clock}{zone}").astimezone(UTC)
+        if match := re.fullmatch(r"(24)?([5-9]\d{4}[.,]\d+)", text):
+            return _MJD_EPOCH + timedelta(days=float(match[2].replace(",", ".")) - (0.5 if match[1] else 0.0))
+        if re.fullmatch(r"\d{10,19}(\.\d+)?", text):
+            number = float(text)
+            return datetime.fromtimestamp(number / next(unit for unit in EPOCH_UNITS if number >= unit * 1e9), UTC)
     except (ValueError, OverflowError, OSError, StopIteration):
-        return None
+        pass
+    return None

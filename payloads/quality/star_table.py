@@ -1,12 +1,15 @@
 """Read tables of stars with magnitudes, as surveys and spreadsheets write them."""
 
+import gzip
 import math
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
 import numpy as np
 from astropy.table import Table
+from astropy.units import Unit, UnitBase
 from numpy.typing import NDArray
 
 from payloads.quality.table_size import check_table_size
@@ -25,6 +28,17 @@ BRIGHTEST_MAG, FAINTEST_MAG = -5.0, 40.0
 NOT_MEASURED = frozenset({"", "nan", "na", "n/a", "#n/a", "null", "none", "-", "--", "---"})
 """Texts that stand for a missing magnitude."""
 
+_DEG_PER_UNIT = {
+    **dict.fromkeys(("deg", "degree", "degrees"), 1.0),
+    **dict.fromkeys(("h", "hour", "hours", "hourangle"), 15.0),
+    **dict.fromkeys(("rad", "radians"), math.degrees(1.0)),
+    "arcsec": 1 / 3600,
+    "mas": 1 / 3.6e6,
+}
+_MAG_PER_UNIT = {**dict.fromkeys(("mag", "mag(ab)", "abmag", "magnitude"), 1.0), "mmag": 1e-3}
+_UNIT = re.compile(r"[\[(]?[A-Za-z][A-Za-z:()/ ]*[\])]?")
+_RULE = re.compile(r"-{2,}|={2,}")
+
 
 @dataclass(frozen=True)
 class StarTable:
@@ -36,7 +50,7 @@ class StarTable:
 
 
 def read_stars(path: Path, *, ra: str, dec: str, magnitudes: Mapping[str, str]) -> StarTable:
-    """Return the stars of a table: FITS, ECSV or CSV.
+    """Return the stars of a table: FITS, VOTable, ECSV, CSV or TSV, gzipped or not. Units of columns are converted.
 
     Parameters
     ----------
@@ -61,8 +75,9 @@ def read_stars(path: Path, *, ra: str, dec: str, magnitudes: Mapping[str, str]) 
         raise ConfigurationError("columns", f"{path} has no {missing[0]}; it has {', '.join(columns_read.colnames)}")
 
     def values(column: str) -> NDArray[np.float64]:
+        factor = _factor(path, column, columns_read[column].unit, is_angle=column in {ra, dec})
         try:
-            return np.asarray(np.ma.filled(np.ma.asarray(columns_read[column]).astype(np.float64), np.nan))
+            return factor * np.asarray(np.ma.filled(np.ma.asarray(columns_read[column]).astype(np.float64), np.nan))
         except ValueError as error:
             raise ConfigurationError(column, f"{path}: {error}") from error
 
@@ -76,20 +91,64 @@ def read_stars(path: Path, *, ra: str, dec: str, magnitudes: Mapping[str, str]) 
 def _read(path: Path, columns: Mapping[str, bool]) -> Table:
     """Return a table; `columns` says of each whether a star may lack its number."""
     try:
-        if path.suffix.lower() in {".csv", ".tsv", ".txt"} and path.stat().st_size <= MAX_TABLE_BYTES:
+        suffix = Path(path.name.lower().removesuffix(".gz")).suffix
+        is_text = suffix in {".csv", ".tsv", ".txt", ".dat"}
+        if is_text and _is_smaller(path, MAX_TABLE_BYTES) and not _is_ecsv(path):
             rows = read_table(path, columns=columns, field="table", max_bytes=MAX_TABLE_BYTES)
             surplus = next((row for row in rows if row.has_surplus), None)
             if surplus is not None:
                 raise ConfigurationError("table", f"{path} line {surplus.line}: has more cells than there are columns")
-            return Table({name: _numbers(rows, name, path, may_lack=lack) for name, lack in columns.items()})
+            units = _units_row(rows, columns)
+            rows = [row for row in rows if row is not units and not all(_RULE.fullmatch(cell) for cell in row.values())]
+            if not rows:
+                raise ConfigurationError("table", f"{path} has no rows below the names of its columns")
+            table = Table({name: _numbers(rows, name, path, may_lack=lack) for name, lack in columns.items()})
+            for name in columns.keys() & (units or {}).keys():
+                table[name].unit = Unit((units or {})[name].strip("[]()"), parse_strict="silent")
+            return table
         check_table_size(path, MAX_FILE_BYTES)
+        if is_text:
+            options = {} if _is_ecsv(path) else {"comment": "#", "delimiter": "\t" if suffix == ".tsv" else ","}
+            return Table.read(path, format="ascii.csv" if options else "ascii.ecsv", **options)
         return Table.read(path)
     except ConfigurationError:
         raise
     except Exception as error:
         # astropy raises many kinds of errors; for the user the table cannot be read.
         reason = str(error).partition("\n")[0]
-        raise ConfigurationError("table", f"{path} cannot be read: {reason}") from error
+        raise ConfigurationError(
+            "table", f"{path} cannot be read as FITS, VOTable, ECSV, CSV or TSV: {reason}"
+        ) from error
+
+
+def _is_smaller(path: Path, max_bytes: int) -> bool:
+    try:
+        check_table_size(path, max_bytes)
+    except ValueError:
+        return False
+    return True
+
+
+def _is_ecsv(path: Path) -> bool:
+    """Return whether a text table has the header of ECSV, as Gaia's ``.csv.gz`` files have."""
+    with (gzip.open if path.suffix.lower() == ".gz" else open)(path, "rb") as file:
+        return bytes(file.read(7)) == b"# %ECSV"
+
+
+def _units_row(rows: Sequence[TableRow], columns: Mapping[str, bool]) -> TableRow | None:
+    """Return the row of units below the names, which VizieR writes; None if the first row is a star."""
+    cells = [rows[0][name] for name in columns if name in rows[0]]
+    is_units = len(cells) > 1 and all(_UNIT.fullmatch(cell) for cell in cells)
+    return rows[0] if is_units else None
+
+
+def _factor(path: Path, column: str, unit: UnitBase | None, *, is_angle: bool) -> float:
+    """Return the factor from a column's unit to degrees or magnitudes. A column without a unit has these."""
+    factors = _DEG_PER_UNIT if is_angle else _MAG_PER_UNIT
+    name = "" if unit is None else str(unit).lower()
+    if name and name not in factors:
+        raise ConfigurationError(column, f"{path}: its unit is {unit}, but it must be one of {', '.join(factors)}")
+    return factors.get(name, 1.0)
 
 
 def _numbers(rows: Sequence[TableRow], column: str, path: Path, *, may_lack: bool) -> list[float]:
@@ -105,6 +164,7 @@ def _numbers(rows: Sequence[TableRow], column: str, path: Path, *, may_lack: boo
                 raise ValueError
         except ValueError:
             told = f"{text[:40]!r} is not a number" if text else "is missing"
+            told += "" if may_lack else "; write positions in decimal degrees"
             raise ConfigurationError(column, f"{path} line {row.line}: {told}") from None
         numbers.append(number)
     return numbers

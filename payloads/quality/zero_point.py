@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from datetime import date
 from functools import lru_cache
 from pathlib import Path
+from typing import Annotated
 
 import numpy as np
 from numpy.typing import NDArray
@@ -18,7 +19,7 @@ from pydantic import Field, ValidationError
 from payloads.quality.kernels import MAD_TO_SIGMA
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.wrong_values import refusal_of
-from rapid.definitions.exposure.site_fields import BandName, CameraName, Day
+from rapid.definitions.exposure.site_fields import ONE_OR_MANY, BandName, CameraName, Day
 from rapid.documents import FixedDocument
 from rapid.errors import ConfigurationError
 
@@ -40,7 +41,7 @@ class BandValues(FixedDocument):
 class InstrumentValues(FixedDocument):
     """Values of some cameras, valid from a date."""
 
-    cameras: tuple[CameraName, ...] = Field(min_length=1)
+    cameras: Annotated[tuple[CameraName, ...], ONE_OR_MANY] = Field(min_length=1)
     valid_from: Day
     source: str = Field(min_length=1)
     bands: dict[BandName, BandValues] = Field(min_length=1)
@@ -72,7 +73,7 @@ def load_reference_values(path: Path = PACKAGED) -> ReferenceValues:
         Raised, naming the field, for a file that cannot be read or has another format.
     """
     try:
-        return ReferenceValues.model_validate(read_yaml(path, field="reference_values"))
+        return ReferenceValues.model_validate(read_yaml(path.expanduser(), field="reference_values"))
     except ValidationError as error:
         field, reason = refusal_of(error, path, ReferenceValues)
         raise ConfigurationError(f"{path.name}: {field or 'reference_values'}", reason) from error

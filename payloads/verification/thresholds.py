@@ -12,7 +12,7 @@ from collections.abc import Iterable
 from datetime import date, datetime
 from functools import lru_cache
 from pathlib import Path
-from typing import Any
+from typing import Annotated, Any
 
 from pydantic import Field, ValidationError, field_validator, model_validator
 
@@ -23,7 +23,7 @@ from rapid.base.text.wrong_values import line_of, reason_of
 from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.camera.models import Amp, Camera, Detector
 from rapid.definitions.camera.store import list_cameras, load_camera
-from rapid.definitions.exposure.site_fields import CameraName, Day
+from rapid.definitions.exposure.site_fields import ONE_OR_MANY, CameraName, Day
 from rapid.definitions.exposure.spellings import find_detectors, names_detector
 from rapid.documents import FixedDocument
 from rapid.errors import ConfigurationError, RapidError
@@ -38,7 +38,7 @@ class Threshold(FixedDocument):
     """One entry: the limits of a test."""
 
     test: str = Field(pattern=r"^[A-Z][A-Z0-9_]*$", max_length=64)
-    kinds: tuple[str, ...] = Field(min_length=1, description="Kinds of calibration it is for.")
+    kinds: Annotated[tuple[str, ...], ONE_OR_MANY] = Field(min_length=1, description="Kinds of calibration it is for.")
     scope: Scope = Scope.AMP
     subjects: tuple[Subject, ...] = Field(
         default=(Subject.EXPOSURE, Subject.MASTER),
@@ -67,15 +67,18 @@ class Threshold(FixedDocument):
     overscan: bool | None = Field(
         default=None, description="Only for amps with an overscan (true), or without one (false); left out for all."
     )
-    cameras: tuple[CameraName, ...] = ()
-    physical_types: tuple[str, ...] = Field(default=(), description="Kinds of CCD: E2V, ITL.")
+    cameras: Annotated[tuple[CameraName, ...], ONE_OR_MANY] = ()
+    physical_types: Annotated[tuple[str, ...], ONE_OR_MANY] = Field(default=(), description="Kinds of CCD: E2V, ITL.")
     detectors: tuple[str, ...] = Field(default=(), description="Names, numbers, rafts: R22_S11, 94, R22.")
-    amps: tuple[str, ...] = Field(default=(), description="Names: C00.")
+    amps: Annotated[tuple[str, ...], ONE_OR_MANY] = Field(default=(), description="Names: C00.")
 
     @field_validator("detectors", mode="before")
     @classmethod
     def _numbers_are_names(cls, given: Any) -> Any:
-        return [str(one) if type(one) is int else one for one in given] if isinstance(given, list | tuple) else given
+        names = [given] if type(given) in {str, int} else given
+        return (
+            [str(name) if type(name) is int else name for name in names] if isinstance(names, list | tuple) else names
+        )
 
     @field_validator("detectors", "amps")
     @classmethod

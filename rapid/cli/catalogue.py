@@ -25,7 +25,7 @@ def _columns_of(magnitudes: list[str]) -> dict[str, str]:
 
 @app.command("make")
 def make(
-    table: Annotated[Path, typer.Argument(help="Table with stars: FITS, ECSV or CSV.")],
+    table: Annotated[Path, typer.Argument(help="Table with stars: FITS, VOTable, ECSV, CSV or TSV.")],
     into: Annotated[Path, typer.Option(help="New directory of the catalogue.")],
     mag: Annotated[list[str], typer.Option(help="BAND=COLUMN of magnitudes; may be repeated.")],
     ra: Annotated[str, typer.Option(help="Column of the right ascension, ICRS [deg].")] = "ra",

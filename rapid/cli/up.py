@@ -23,8 +23,9 @@ def up(
     camera: CameraName = None,
     raws: Raws = None,
     data: Data = None,
-    workers: Annotated[int, typer.Option(min=1, help="Number of workers; one per core by default.")] = os.cpu_count()
-    or 2,
+    workers: Annotated[
+        int | None, typer.Option(min=1, help="Number of workers; one per core by default [RAPID_WORKERS].")
+    ] = None,
     wavefront_workers: Annotated[
         int | None,
         typer.Option(min=0, help="Workers only for wavefronts; by default 1 if the camera has such sensors."),
@@ -78,6 +79,7 @@ def up(
         camera=camera,
         raws=folder or raws,
         data=data,
+        workers=workers,
         port=port,
         host=host,
         redis_url=redis or None,
@@ -85,6 +87,7 @@ def up(
         publish_consdb=consdb,
         butler_repo=None if butler is None else _absolute(butler),
     )
+    workers = settings.workers or os.cpu_count() or 2
     if not (raws := settings.raws):
         raise typer.BadParameter("give the folder of the raws (rapid up FOLDER), or give --raws or set RAPID_RAWS")
     is_folder = "://" not in raws and not raws.startswith(BUTLER)
@@ -102,6 +105,10 @@ def up(
     check_book(default_book(), trusted=packaged_book())
     check_site_metrics()
     read_alerts(settings)
+    if settings.seeing_monitor:
+        from rapid.gather.seeing_monitor import SeeingMonitor
+
+        SeeingMonitor(settings.seeing_monitor).check()
     if is_folder:
         _make_raws_folder(Path(raws))
     settings = settings.model_copy(update={"camera": name, "raws": raws})

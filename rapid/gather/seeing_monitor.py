@@ -6,14 +6,13 @@ background, so that no summary waits for it.
 
 import threading
 import urllib.error
+from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from datetime import datetime, timedelta
 from pathlib import Path
 
 import structlog
 
 from payloads.quality.seeing_text import values_in
-from rapid.base.http.site_network import open_url
-from rapid.base.text.plain_text import without_login
 from rapid.definitions.exposure.times import utc_of_tai
 from rapid.errors import ConfigurationError
 from rapid.stores.products.store import ProductsStore
@@ -26,9 +25,15 @@ PERIOD_S = 15.0
 """Time between two readings; monitors measure about once a minute."""
 TIMEOUT_S = 10.0
 MAX_BYTES = 1_000_000
-"""Only the end of a longer file is read."""
+"""Of a longer file, only the end is read, and the beginning with the names of the columns."""
+HEAD_BYTES = 16_384
 MAX_AGE = timedelta(minutes=15)
 """Seeing changes within a quarter of an hour."""
+
+
+def _decoded(data: bytes) -> str:
+    """Return the text of a monitor. Only names of targets can have characters that are not ASCII, so errors do no harm."""
+    return data.decode("utf-16" if data[:2] in {BOM_UTF16_LE, BOM_UTF16_BE} else "utf-8-sig", "replace")
 
 
 class SeeingMonitor:
@@ -52,7 +57,7 @@ class SeeingMonitor:
         self._source, self._is_web = source, bool(scheme)
         self._values: list[tuple[datetime, float]] = []
         self._stopped = threading.Event()
-        self._has_failed = False
+        self._failure: type[Exception] | None = None
 
     def start(self) -> None:
         """Start to read in the background, until `stop`."""
@@ -71,27 +76,43 @@ class SeeingMonitor:
     def read(self) -> None:
         """Read the newest values; keep the known ones if the monitor does not answer."""
         try:
-            values = sorted(values_in(self._text()))
+            self._values, self._failure = sorted(values_in(self._text())), None
         except (OSError, urllib.error.URLError, ValueError) as error:
-            if not self._has_failed:
-                log.warning(
-                    "seeing monitor does not answer",
-                    source=without_login(self._source.partition("?")[0]),
-                    reason=str(error),
-                )
-            self._has_failed = True
-            return
-        self._values, self._has_failed = values, False
+            if self._failure is not type(error):
+                log.warning("seeing monitor cannot be read", source=self._source.partition("?")[0], reason=str(error))
+            self._failure = type(error)
+
+    def check(self) -> None:
+        """Refuse a monitor's file whose form is not understood. One that is missing may still come.
+
+        Raises
+        ------
+        ConfigurationError
+            Raised with the file, the line and the allowed form.
+        """
+        try:
+            if not self._is_web and Path(self._source).is_file():
+                sorted(values_in(self._text()))
+        except (OSError, ValueError) as error:
+            raise ConfigurationError("seeing_monitor", f"{self._source}: {error}") from None
 
     def _text(self) -> str:
         if self._is_web:
-            accepted = {"Accept": "text/csv, text/plain, */*;q=0.1"}
-            with open_url(self._source, accepted, timeout_s=TIMEOUT_S) as answer:
-                return str(answer.read(MAX_BYTES).decode("utf-8", "replace"))
+            request = urllib.request.Request(self._source, headers={"Accept": "text/csv, text/plain, */*;q=0.1"})  # noqa: S310 - http, checked above
+            with urllib.request.urlopen(request, timeout=TIMEOUT_S) as answer:  # noqa: S310 - as above
+                data = answer.read(MAX_BYTES + 1)
+            if len(data) > MAX_BYTES:
+                raise ValueError(f"the answer has more than {MAX_BYTES} bytes; ask only for the last hours")
+            return _decoded(data)
         with Path(self._source).open("rb") as file:
             size = file.seek(0, 2)
-            file.seek(max(size - MAX_BYTES, 0))
-            return file.read().decode("utf-8", "replace")
+            file.seek(0)
+            if size <= HEAD_BYTES + MAX_BYTES:
+                return _decoded(file.read(size))
+            head = file.read(HEAD_BYTES)
+            file.seek((size - MAX_BYTES) // 2 * 2)  # at a whole character of UTF-16
+            tail = (head[:2] if head[:2] in {BOM_UTF16_LE, BOM_UTF16_BE} else b"") + file.read(MAX_BYTES)
+        return _decoded(head).rpartition("\n")[0] + "\n" + _decoded(tail).partition("\n")[2]
 
     def at(self, moment: datetime) -> float | None:
         """Return the seeing measured closest to a moment [arcsec]; None without a value near it."""

@@ -12,7 +12,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from pydantic import Field, SecretStr, field_validator
+from pydantic import Field, SecretStr, ValidationInfo, field_validator
 from pydantic_core import PydanticCustomError
 
 from rapid.base.runtime.plugins import DESTINATIONS, entries_of
@@ -56,6 +56,9 @@ class RoleSettings(Settings, DisplayOptions):
     results_url: str = Field(default="", description="Results store; SQLite below `data` if empty.")
     products_url: str = Field(default="", description="Products store; a folder below `data` if empty.")
     calibs_path: Path | None = Field(default=None, description="Certified calibs; a folder below `data` if empty.")
+    workers: int | None = Field(
+        default=None, ge=1, description="Number of workers of `rapid up`; one per core if unset."
+    )
     gaia_url: str = Field(
         default="",
         pattern=r"^(https?://\S+)?$",
@@ -289,6 +292,21 @@ class RoleSettings(Settings, DisplayOptions):
     log_level: str = Field(
         default="INFO", pattern="^(DEBUG|INFO|WARNING|ERROR)$", description="Least severe level logged."
     )
+
+    @field_validator("hosts", "trusted_proxies", "pools", "pinned", "ingest_buckets", "ingest_queues", mode="before")
+    @classmethod
+    def _from_a_list(cls, given: Any) -> Any:
+        is_list = isinstance(given, list) and all(type(item) in {str, int} for item in given)
+        return ",".join(map(str, given)) if is_list else given
+
+    @field_validator("log_level", "log_format", mode="before")
+    @classmethod
+    def _in_any_case(cls, given: Any, info: ValidationInfo) -> Any:
+        if not isinstance(given, str):
+            return given
+        return (
+            given.lower() if info.field_name == "log_format" else {"WARN": "WARNING"}.get(given.upper(), given.upper())
+        )
 
     @field_validator("oldest_night", mode="before")
     @classmethod

@@ -182,3 +182,9 @@ def test_a_file_that_telescopes_share_may_name_cameras_that_are_not_here():
     assert "Schmidt1" in lines[0]["reason"]
     with pytest.raises(ValidationError, match="did you mean LSSTCam"):
         adapter.validate_python("LSTCam")
+
+
+def test_a_forgotten_limit_does_not_turn_a_check_off(tmp_path):
+    (path := tmp_path / "limits.yaml").write_text("- limit: null\n- limit:\n")
+    with pytest.raises(ConfigurationError, match="line 2: limit has no value; write a number, or null"):
+        read_yaml(path)

@@ -11,6 +11,7 @@ import csv
 import json
 import re
 import unicodedata
+import zlib
 from collections.abc import Collection
 from pathlib import Path
 from typing import Any
@@ -48,7 +49,7 @@ def is_yaml_name(name: str) -> bool:
 
 
 def read_text(path: Path, *, field: str | None = None, max_bytes: int = MAX_BYTES) -> str:
-    """Return the text of a file.
+    """Return the text of a file, which may be gzipped.
 
     Parameters
     ----------
@@ -63,8 +64,13 @@ def read_text(path: Path, *, field: str | None = None, max_bytes: int = MAX_BYTE
     try:
         with path.open("rb") as file:
             data = file.read(max_bytes + 1)
-    except OSError as error:
-        raise _refusal(path, field, f"cannot be read: {error.strerror}") from None
+        if data.startswith(b"\x1f\x8b"):
+            import gzip
+
+            with gzip.open(path) as compressed:
+                data = compressed.read(max_bytes + 1)
+    except (OSError, EOFError, zlib.error) as error:
+        raise _refusal(path, field, f"cannot be read: {getattr(error, 'strerror', None) or error}") from None
     if len(data) > max_bytes:
         raise _refusal(path, field, f"is too long: it has more than {max_bytes} bytes")
     try:

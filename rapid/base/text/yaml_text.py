@@ -23,6 +23,9 @@ _OPENING = ("[", "{", "- ", "-\t", "? ", "?\t")
 MAX_UNFOLDED = 1_000_000
 """Largest number of values in a YAML file with expanded aliases; a few hundred characters can mean billions."""
 
+LIMIT_KEYS = frozenset({"limit", "low", "high"})
+"""Keys for which null turns a check off, so that a forgotten value must not count as null."""
+
 _INT, _FLOAT = "tag:yaml.org,2002:int", "tag:yaml.org,2002:float"
 _BOOL = "tag:yaml.org,2002:bool"
 
@@ -99,6 +102,9 @@ def _check_size(root: yaml.Node) -> None:
                 name = str(key.value)
                 if name in seen and name != "<<":
                     raise AmbiguousError(problem=f"{name} is given twice", problem_mark=key.start_mark)
+                if name in LIMIT_KEYS and isinstance(value, yaml.ScalarNode) and not value.value and not value.style:
+                    problem = f"{name} has no value; write a number, or null for no limit"
+                    raise AmbiguousError(problem=problem, problem_mark=key.start_mark)
                 seen.add(name)
                 parts += (key, value)
         elif isinstance(node, yaml.SequenceNode):

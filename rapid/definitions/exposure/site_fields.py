@@ -85,6 +85,9 @@ def _camera(name: str) -> str:
         return name
 
 
+ONE_OR_MANY = BeforeValidator(lambda given: (given,) if type(given) in {str, int} else given)
+"""Annotation of a list in which a single value needs no brackets: ``bands: r``."""
+
 CameraName = Annotated[str, AfterValidator(_camera)]
 """A camera; perhaps of another telescope, because several may share a file."""
 

@@ -1,5 +1,6 @@
 """Catalogues are made, learnt and shown from the command line."""
 
+import gzip
 import json
 
 import numpy as np
@@ -7,6 +8,7 @@ import pytest
 from astropy.table import Table
 from typer.testing import CliRunner
 
+from payloads.quality.star_table import read_stars
 from rapid.cli import app
 from rapid.errors import ConfigurationError, NotFoundError
 from tests.truth.observatory import FILTER, make_observatory
@@ -98,3 +100,24 @@ def test_a_cloud_shows_against_what_was_learnt_of_a_good_exposure(tmp_path, monk
     (tmp_path / "dark.fits.fz").write_bytes(observatory.take(dark)[0])
     with pytest.raises(ConfigurationError, match="no raw has stars"):
         rapid("catalogue", "learn", tmp_path / "dark.fits.fz", "--into", tmp_path / "none")
+
+
+@pytest.mark.parametrize(
+    ("name", "content"),
+    [
+        ("vizier.tsv", b"#Title: stars\n\nra\tdec\trmag\ndeg\tdeg\tmag\n-----\t-----\t---\n060.0\t-30.0\t12.5\n"),
+        ("hours.csv", b"ra,dec,rmag\nh,deg,mmag\n4,-30,12500\n"),
+        ("gaia.csv.gz", gzip.compress(b"ra,dec,rmag\n60,-30,12.5\n", mtime=0)),
+    ],
+    ids=["VizieR", "other units", "gzipped"],
+)
+def test_a_downloaded_table_is_read_with_its_units(tmp_path, name, content):
+    (tmp_path / name).write_bytes(content)
+    stars = read_stars(tmp_path / name, ra="ra", dec="dec", magnitudes={"r": "rmag"})
+    assert (*stars.ra_deg, *stars.dec_deg, *stars.magnitudes["r"]) == pytest.approx((60.0, -30.0, 12.5))
+
+
+def test_a_flux_is_not_taken_for_a_magnitude(tmp_path):
+    (tmp_path / "stars.csv").write_text("ra,dec,r\ndeg,deg,mJy\n60,-30,12.5\n")
+    with pytest.raises(ConfigurationError, match="its unit is mJy, but it must be one of mag"):
+        read_stars(tmp_path / "stars.csv", ra="ra", dec="dec", magnitudes={"r": "r"})

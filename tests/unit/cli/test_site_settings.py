@@ -68,3 +68,14 @@ def cut_lines(group):
 
 def test_no_help_is_cut_in_a_terminal_of_80_columns():
     assert not "\n".join(cut_lines(typer.main.get_command(app)))
+
+
+def test_settings_are_read_as_people_type_them(config, monkeypatch, tmp_path):
+    monkeypatch.setenv("HOME", str(tmp_path))
+    config.write_text(
+        "raws: ~/night\ndata: ~/out\ntoken: 12345678\nhosts: [a, b]\npinned: 90\nlog_level: info\nworkers: 4\n"
+    )
+    settings = make_settings()
+    assert (settings.raws, settings.data) == (str(tmp_path / "night"), tmp_path / "out")
+    assert (settings.token.get_secret_value(), settings.hosts, settings.pinned) == ("12345678", "a,b", "90")
+    assert (settings.log_level, settings.workers) == ("INFO", 4)

@@ -60,13 +60,11 @@ def test_a_web_service_is_read_and_its_last_values_are_kept_while_it_is_down():
         ("2026-11-21T03:12:05;nan", None),
         ("2026-11-21T03:12:05,-1,5", None),
         ('{"time": "2026-11-21T03:12:05", "seeing": null, "wind": 5}', None),
-        ("2026-13-21T03:12:05,0.8", None),
         ("2026-11-21T03:12:05Z;1,25", 1.25),
         ('"2026-11-21T03:12:05Z";"0,83";"4,5"', 0.83),
         ("2026-11-21T03:12:05Z,1,25", 1.0),
         ("2026-11-21T03:12:05Z, 8.3e-1", 0.83),
         ("2026-11-21T03:12:05+0000 0.83", 0.83),
-        ("0.83", None),
     ],
 )
 def test_lines_are_read_as_monitors_write_them(line, seeing):
@@ -76,3 +74,48 @@ def test_lines_are_read_as_monitors_write_them(line, seeing):
 def test_an_address_of_another_kind_is_refused():
     with pytest.raises(ConfigurationError, match="http"):
         SeeingMonitor("ftp://dimm/values")
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "time,target,seeing,airmass\n2026-11-21T02:00:00,Achernar,,1.16\n2026-11-21T03:12:00,17 Tau,0.83,1.85",
+        "Monitor of the east dome\nFWHM [mas];Date;Time (UTC)\n830;2026-11-21;03:12:00",
+        "# date time airmass seeing_err seeing\n2026-11-21 03:12:00 1.2 0.05 0.83",
+        'Date time,DIMM Seeing ["],MASS tau [s]\n2026-11-21 05:12:00+02,0.83,0.004',
+        "MJD\tflux\tseeing\n61365.133333\t5\t0,83",
+        '{"data": [\n{"wind": 5, "seeingArcsec": 0.83, "time": "2026-11-21T03:12:00Z"}\n]}',
+    ],
+    ids=["a target with a number", "mas, date and time apart", "spaces", "a zone", "MJD", "JSON"],
+)
+def test_columns_are_read_by_name_and_unit(text):
+    ((when, seeing),) = values_in(text)
+    assert abs((when - datetime(2026, 11, 21, 3, 12, tzinfo=UTC)).total_seconds()) < 1
+    assert seeing == pytest.approx(0.83)
+
+
+@pytest.mark.parametrize(
+    ("text", "reason"),
+    [
+        ("time,wind,airmass\n2026-11-21T03:12:00,5,1.2", "line 1: no column is named seeing"),
+        ("time,wind\n2026-11-21T03:12:00,5", "line 1: the column 'wind' is not a seeing"),
+        ("time,fwhm_px\n2026-11-21T03:12:00,3", "line 1: the column 'fwhm_px' is not a seeing in arcsec"),
+        ("time,seeing_east,seeing_west\n2026-11-21T03:12:00,1,2", "line 1: several columns"),
+        ("local time,seeing\n2026-11-21T00:12:00,0.8", "line 1: the column 'local time' is not in UTC"),
+        ("time,seeing\n11/12/2026 03:12,0.8", "line 2 has no time"),
+        ("2026-13-21T03:12:05,0.8", "line 1 has no time"),
+        ("2026-11-21T03:12:00,17 Tau,0.8", "line 1: '17 Tau' after the time is not a seeing"),
+    ],
+)
+def test_a_file_that_could_be_misread_is_refused(tmp_path, text, reason):
+    (path := tmp_path / "seeing.csv").write_text(text)
+    with pytest.raises(ConfigurationError, match=f"seeing.csv: {reason}.*write the columns"):
+        SeeingMonitor(str(path)).check()
+
+
+def test_the_end_of_a_long_file_is_read_by_the_names_at_its_beginning(tmp_path):
+    rows = "2026-11-20T00:00:00,1.5,2.0\n" * 40_000
+    (path := tmp_path / "seeing.csv").write_text(f"time,airmass,seeing\n{rows}2026-11-21T03:12:00,1.2,0.83\n")
+    monitor = SeeingMonitor(str(path))
+    monitor.read()
+    assert monitor.at(datetime(2026, 11, 21, 3, 13, tzinfo=UTC)) == 0.83
