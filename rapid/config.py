@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from types import UnionType
-from typing import Any, TypeVar, get_args
+from typing import Any, TypeVar, Union, get_args, get_origin
 
 from pydantic import BaseModel, SecretStr, ValidationError, ValidationInfo, field_validator
 from pydantic.fields import FieldInfo
@@ -50,7 +50,7 @@ class Settings(BaseSettings):
     def _as_typed(cls, given: Any, info: ValidationInfo) -> Any:
         """Accept a whole number as a text, and expand ``~`` in paths as a shell does."""
         annotation = cls.model_fields[str(info.field_name)].annotation
-        kinds = set(get_args(annotation) if isinstance(annotation, UnionType) else (annotation,))
+        kinds = set(get_args(annotation) if get_origin(annotation) in {UnionType, Union} else (annotation,))
         if type(given) is int and kinds & {str, SecretStr, Path} and not kinds & {int, float}:
             return str(given)
         is_path = isinstance(given, Path) or (isinstance(given, str) and kinds & {str, Path})

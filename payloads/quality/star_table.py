@@ -36,7 +36,8 @@ _DEG_PER_UNIT = {
     "mas": 1 / 3.6e6,
 }
 _MAG_PER_UNIT = {**dict.fromkeys(("mag", "mag(ab)", "abmag", "magnitude"), 1.0), "mmag": 1e-3}
-_UNIT = re.compile(r"[\[(]?[A-Za-z][A-Za-z:()/ ]*[\])]?")
+_UNIT = re.compile(r"-|[\[(]?[A-Za-z][A-Za-z:()/ ]*[\])]?")
+_TOTAL = re.compile(r"(grand )?total:?|sum:?|average:?|mean:?", re.IGNORECASE)
 _RULE = re.compile(r"-{2,}|={2,}")
 
 
@@ -98,13 +99,16 @@ def _read(path: Path, columns: Mapping[str, bool]) -> Table:
             surplus = next((row for row in rows if row.has_surplus), None)
             if surplus is not None:
                 raise ConfigurationError("table", f"{path} line {surplus.line}: has more cells than there are columns")
+            if total := next((row for row in rows if _TOTAL.fullmatch(next(iter(row.values())))), None):
+                raise ConfigurationError("table", f"{path} line {total.line}: is a total, not a star; delete it")
             units = _units_row(rows, columns)
             rows = [row for row in rows if row is not units and not all(_RULE.fullmatch(cell) for cell in row.values())]
             if not rows:
                 raise ConfigurationError("table", f"{path} has no rows below the names of its columns")
             table = Table({name: _numbers(rows, name, path, may_lack=lack) for name, lack in columns.items()})
-            for name in columns.keys() & (units or {}).keys():
-                table[name].unit = Unit((units or {})[name].strip("[]()"), parse_strict="silent")
+            for name, unit in units.items() if units else ():
+                if name in columns and unit.strip("-"):
+                    table[name].unit = Unit(unit.strip("[]()"), parse_strict="silent")
             return table
         check_table_size(path, MAX_FILE_BYTES)
         if is_text:
