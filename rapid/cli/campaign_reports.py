@@ -36,7 +36,7 @@ def holes_report(
 
     with Stores(camera, data=data, raws=raws) as stores:
         settings, known, results = stores.settings, stores.camera, stores.results
-        listing = open_listing(settings.raws, known, ingest_run=settings.ingest_run)
+        listing = open_listing(settings.raws, known, ingest_run=settings.ingest_run, results=results)
         stored = frozenset(day for day, _ in results.nights(known.name))
         holes = [
             find_holes(day, results=results, camera=known, listing=listing, run=run)

@@ -78,7 +78,7 @@ def exposure(
         known = KnownExposures(
             stores.camera,
             stores.results,
-            lambda: open_listing(settings.raws, stores.camera, ingest_run=settings.ingest_run),
+            lambda: open_listing(settings.raws, stores.camera, ingest_run=settings.ingest_run, results=stores.results),
         )
         unknown = known.why_unknown(named, now=stores.now)
         if unknown is not None:

@@ -108,7 +108,8 @@ def infer_camera(paths: Iterable[Path], folder: Path, *, name: str = "") -> Infe
     paths = list(paths)
     samples = _survey(find_raws(paths, skipped=[folder]))
     if not samples:
-        raise NotFoundError("readable raw in", ", ".join(map(str, paths)))
+        advice = "A raw is a complete FITS or XISF file with an image"
+        raise NotFoundError("readable", "raw", owner=", ".join(map(str, paths[:3])) or "the folder", advice=advice)
     first, structure = samples[0]
     instrument = Values(header_of(structure)).text("INSTRUME") or ""
     with contextlib.suppress(WrongCameraError):

@@ -9,9 +9,11 @@ from rapid.board.dispatch.waiting import NO_GATHER, NO_HEAD, count_overdue_summa
 from rapid.board.requests.models import PROMPT
 from rapid.cli.options import read_exposure
 from rapid.cli.stores import Stores
+from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.read_out import rows_in_words
 from rapid.errors import NotFoundError
 from rapid.outside.arrival.decide import FileKind, kind_of
+from rapid.outside.arrival.exposure_numbers import ExposureNumbers, posted_nights
 from rapid.outside.arrival.inspect_file import inspect_file
 from rapid.stores.results.models import DetectorState, DetectorStatus
 
@@ -39,10 +41,11 @@ def find_picture(picture: str, stores: Stores) -> list[str]:
     if state is None or state.header is None:
         reason = state.problem.message if state and state.problem else "it has just been removed"
         return [f"{path.name} cannot be read: {reason}", "A good file under the same name is processed at once."]
+    info = ExposureNumbers(stores.camera, posted_nights(stores.results, stores.camera)).assign(state.header).info
     for raw in stores.results.quarantined(stores.camera.name, limit=None):
-        if raw.uri == str(path) and raw.exposure != state.header.info.exposure_id:
+        if split_uri(raw.uri)[0] == str(path) and raw.exposure != info.exposure_id:
             return [f"quarantined {raw.uri}: {raw.reason}"]  # the exposure's verdict is that on another file
-    lines = list(_exposure_lines(state.header.info.exposure_id, stores))
+    lines = list(_exposure_lines(info.exposure_id, stores))
     if stores.settings.raws and not (path.is_relative_to(raws) or path.resolve().is_relative_to(raws.resolve())):
         lines.insert(0, f"{path.name} is outside the watched folder, {stores.settings.raws}")
     return lines

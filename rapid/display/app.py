@@ -90,7 +90,7 @@ from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.products.store import open_products
 from rapid.stores.results.orders.store import OperationsStore
-from rapid.stores.results.store import open_results
+from rapid.stores.results.store import ResultsStore, open_results
 
 log = structlog.get_logger()
 
@@ -198,7 +198,7 @@ def create_app(
     reader = Reader(settings, camera, board, results, hub)
     archive = Archive(settings, camera, reader, results, products)
     images = images or ImageCache(n_kept=settings.images_kept, max_mb=settings.images_mb, task_s=settings.image_s)
-    listing = _listing_of(settings, camera)
+    listing = _listing_of(settings, camera, results)
     sources = PictureSources(archive, reader=reader, results=results, listing=listing, run=settings.run)
     pictures = Pictures(settings, archive, reader=reader, sources=sources, products=products, images=images)
     witness = WitnessImages(pictures, reader, hub)
@@ -314,10 +314,10 @@ def create_app(
     return app
 
 
-def _listing_of(settings: DisplaySettings, camera: Camera) -> Listing | None:
+def _listing_of(settings: DisplaySettings, camera: Camera, results: ResultsStore) -> Listing | None:
     """Return the object that lists raws. Without it, the display shows everything else, and its reports mention it."""
     try:
-        return open_listing(settings.raws_url, camera, ingest_run=settings.ingest_run)
+        return open_listing(settings.raws_url, camera, ingest_run=settings.ingest_run, results=results)
     except ConfigurationError as error:
         log.warning("raws cannot be listed from here", error=error.message)
         return None

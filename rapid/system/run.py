@@ -219,7 +219,7 @@ async def run_head(
             build_calibs=settings.build_calibs,
             gaia=_gaia_cache(settings),
             thresholds=checked_thresholds(settings),
-            listing=open_listing(settings.raws, camera, ingest_run=settings.ingest_run),
+            listing=open_listing(settings.raws, camera, ingest_run=settings.ingest_run, results=results),
             analyses=AnalysisSettings(
                 results=settings.results,
                 products=settings.products,

@@ -17,6 +17,7 @@ from rapid.outside.arrival.decide import FileKind, Patience
 from rapid.outside.arrival.directory import DirectorySource
 from rapid.outside.arrival.exposure_numbers import ExposureNumbers
 from rapid.outside.arrival.inspect_file import content_of, inspect_file
+from rapid.outside.arrival.listing import RawListing
 from rapid.outside.arrival.models import RawArrived, RawQuarantined
 from rapid.outside.arrival.source import read_raw
 from rapid.stores.results.raw_contents import PostedRaws
@@ -141,3 +142,21 @@ def test_an_xisf_file_gives_the_pixels_and_header_of_its_fits_twin(tmp_path, cam
     np.testing.assert_array_equal(images[0].frame.image, images[1].frame.image)
     path.write_bytes(path.read_bytes()[:-5000])
     assert isinstance(look_at(path, camera).problem, TruncatedRawError)
+
+
+def test_a_listing_has_the_raws_of_a_fast_series_under_their_posted_numbers_and_no_copy(tmp_path, camera):
+    root, numbers, posted = tmp_path / "night", ExposureNumbers(camera), {}
+    for number in (2, 0, 1):  # not in the order of their names
+        path = write(
+            root / f"fast_{number}.fits", make_pixels(number), **{"DATE-OBS": f"2026-11-21T03:00:00.{number}5"}
+        )
+        write(
+            root / f"zz_{number}.fits", make_pixels(number) / 65535.0, **{"DATE-OBS": f"2026-11-21T03:00:00.{number}5"}
+        )
+        look, exposure = look_at(path, camera), PostedExposure(PostedRaws())
+        raw = numbers.assign(look.header)
+        exposure.add([], {(0, False): content_of(raw.uri, look.stamp, look.ends)})
+        posted[raw.info.exposure_id] = exposure.posted, raw.uri
+    listing = RawListing(str(root), camera, lambda _day_obs: {key: raws for key, (raws, _) in posted.items()})
+    listed = {exposure_id: raws.raws[0] for exposure_id, raws in listing.night(20261120).items()}
+    assert listed == {exposure_id: uri for exposure_id, (_, uri) in posted.items()}

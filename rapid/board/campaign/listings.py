@@ -5,17 +5,21 @@ from typing import Any
 from rapid.board.campaign.plan import Listing
 from rapid.definitions.camera.models import Camera
 from rapid.errors import ConfigurationError
+from rapid.outside.arrival.exposure_numbers import posted_nights
 from rapid.outside.arrival.listing import ExposureRaws, RawListing, day_and_number
 from rapid.outside.arrival.models import RawHeader
 from rapid.outside.arrival.source import open_source
 from rapid.outside.butler.middleware import daf_butler
 from rapid.outside.butler.raws import GUIDER, RAW, find_raws, uris_of
 from rapid.outside.butler.repository import open_reader, passing_errors
+from rapid.stores.results.store import ResultsStore
 
 BUTLER = "butler:"
 
 
-def open_listing(url: str, camera: Camera, *, ingest_run: str = "") -> Listing | None:
+def open_listing(
+    url: str, camera: Camera, *, ingest_run: str = "", results: ResultsStore | None = None
+) -> Listing | None:
     """Return the listing of raws for a URL; None for an empty URL.
 
     Parameters
@@ -24,6 +28,8 @@ def open_listing(url: str, camera: Camera, *, ingest_run: str = "") -> Listing |
         As for a head: a directory, ``s3://bucket/prefix``, or ``butler:`` and a repository's root.
     ingest_run
         RUN collection of a repository's raws; ``CAMERA/raw/all`` if empty.
+    results
+        The store in which the head records the numbers of the exposures of fast series.
 
     Raises
     ------
@@ -37,7 +43,7 @@ def open_listing(url: str, camera: Camera, *, ingest_run: str = "") -> Listing |
         if url == BUTLER:
             raise ConfigurationError("raws", "butler: is followed by the root of a repository")
         return ButlerListing(url.removeprefix(BUTLER), camera, run=ingest_run or f"{camera.name}/raw/all")
-    return RawListing(url, camera)
+    return RawListing(url, camera, None if results is None else posted_nights(results, camera))
 
 
 class ButlerListing:

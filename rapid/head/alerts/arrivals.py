@@ -6,6 +6,7 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.times import day_obs_of_exposure
 from rapid.errors import (
     OTHER_FILE_CODES,
@@ -42,7 +43,7 @@ def is_damaged(code: object) -> bool:
 def read_modification_time(uri: str) -> datetime | None:
     """Return when a file was written; None for an object in a bucket, or a file that is gone."""
     try:
-        return datetime.fromtimestamp(Path(uri).stat().st_mtime, UTC)
+        return datetime.fromtimestamp(Path(split_uri(uri)[0]).stat().st_mtime, UTC)
     except (OSError, ValueError, OverflowError):
         return None
 

@@ -7,6 +7,7 @@ and later requests get the same exposure id from the file.
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
+from functools import partial
 
 from rapid.base.runtime.recent import Recent
 from rapid.definitions.camera.models import Camera
@@ -18,7 +19,8 @@ from rapid.outside.arrival.decide import FileKind
 from rapid.outside.arrival.fingerprint import Fingerprint, digest_of_uri
 from rapid.outside.arrival.inspect_file import inspect_file
 from rapid.outside.arrival.models import RawHeader
-from rapid.stores.results.raw_contents import PostedRaws
+from rapid.stores.results.raw_contents import PostedRaws, RawContents
+from rapid.stores.results.store import ResultsStore
 
 PostedNight = Callable[[int], Mapping[int, PostedRaws]]
 """Function that returns the posted raws of an observing day by exposure id. It may raise `StoreError`."""
@@ -26,6 +28,21 @@ PostedNight = Callable[[int], Mapping[int, PostedRaws]]
 N_NUMBERS = 100_000
 N_NIGHTS = 8
 """Number of nights in memory. Others are read from the results store again."""
+
+
+@dataclass(frozen=True, slots=True)
+class TimedFrame:
+    """A raw whose header gives it only the second of the observing day as its number."""
+
+    uri: str
+    day_obs: int
+    second: int
+    fingerprint: Fingerprint
+    exposure_time_s: float
+
+    def uri_with(self, seq_num: int) -> str:
+        """Return the raw's URI if it gets a sequence number."""
+        return self.uri if seq_num == self.second else numbered_uri(self.uri, seq_num)
 
 
 @dataclass(frozen=True)
@@ -45,6 +62,11 @@ class _Night:
     def add(self, numbered: _Numbered) -> None:
         self.taken.add(numbered.seq_num)
         self.by_begin.setdefault(numbered.fingerprint.begin, []).append(numbered)
+
+
+def posted_nights(results: ResultsStore, camera: Camera) -> PostedNight:
+    """Return the source of a camera's posted raws in a results store."""
+    return partial(RawContents(results.engine).of_night, camera.name)
 
 
 class ExposureNumbers:
@@ -74,20 +96,28 @@ class ExposureNumbers:
         SharedBeginError
             Raised if the night has no free number.
         """
-        if raw.fingerprint is None or not self._is_numbered_here(raw):
+        frame = self.frame_of(raw)
+        if frame is None or (seq_num := self.number(frame)) == frame.second:
             return raw
-        night, second = self._night(raw.info.day_obs), raw.info.seq_num
-        same_begin = night.by_begin.get(raw.fingerprint.begin, [])
-        seq_num = _number_among(same_begin, raw, raw.fingerprint)
+        return replace(raw, uri=frame.uri_with(seq_num), info=with_seq_num(raw.info, seq_num))
+
+    def frame_of(self, raw: RawHeader) -> TimedFrame | None:
+        """Return what `number` needs of a raw; None if its number does not come from its start."""
+        if raw.fingerprint is None or not self._is_numbered_here(raw):
+            return None
+        return TimedFrame(raw.uri, raw.info.day_obs, raw.info.seq_num, raw.fingerprint, raw.info.exposure_time_s or 0.0)
+
+    def number(self, frame: TimedFrame) -> int:
+        """Return the sequence number of a frame; raises as `assign`."""
+        night, second = self._night(frame.day_obs), frame.second
+        seq_num = _number_among(night.by_begin.get(frame.fingerprint.begin, []), frame)
         if seq_num is None:
             free = (number % N_NUMBERS for number in range(second, second + N_NUMBERS))
             seq_num = second if second in night.without_begin else next((n for n in free if n not in night.taken), None)
             if seq_num is None:
                 raise SharedBeginError(f"the night has {N_NUMBERS} exposures already, and no further number")
-            night.add(_Numbered(seq_num, raw.fingerprint, digest_of_uri(_uri_of(raw, seq_num))))
-        if seq_num == second:
-            return raw
-        return replace(raw, uri=_uri_of(raw, seq_num), info=with_seq_num(raw.info, seq_num))
+            night.add(_Numbered(seq_num, frame.fingerprint, digest_of_uri(frame.uri_with(seq_num))))
+        return seq_num
 
     def uri_of(self, path: str) -> str:
         """Return the URI under which a file must be processed to get its own exposure id; its path if it is unreadable."""
@@ -113,19 +143,16 @@ class ExposureNumbers:
         return night
 
 
-def _uri_of(raw: RawHeader, seq_num: int) -> str:
-    return raw.uri if seq_num == raw.info.seq_num else numbered_uri(raw.uri, seq_num)
-
-
-def _number_among(same_begin: list[_Numbered], raw: RawHeader, fingerprint: Fingerprint) -> int | None:
+def _number_among(same_begin: list[_Numbered], frame: TimedFrame) -> int | None:
     """Return the number of the exposure that a raw belongs to, among those with its start; None if it is a new one."""
+    fingerprint = frame.fingerprint
     for other in same_begin:
-        plain = uncompressed_uri(_uri_of(raw, other.seq_num))
+        plain = uncompressed_uri(frame.uri_with(other.seq_num))
         is_same_file = other.uri_digest in map(digest_of_uri, (plain, *compressed_uris(plain)))
         if is_same_file or other.fingerprint.pixels == fingerprint.pixels:
             return other.seq_num
     # Short exposures have the same start if the camera writes only whole seconds.
-    may_share_begin = "." not in fingerprint.begin and (raw.info.exposure_time_s or 0.0) < 1.0
+    may_share_begin = "." not in fingerprint.begin and frame.exposure_time_s < 1.0
     for other in same_begin:
         if not may_share_begin or other.fingerprint.n_processing_signs != fingerprint.n_processing_signs:
             return other.seq_num

@@ -17,6 +17,7 @@ from rapid.definitions.exposure.formats import parse_name
 from rapid.definitions.exposure.naming import RawName
 from rapid.errors import NotFoundError, RawError, StoreError
 from rapid.outside.arrival.decide import FileKind, kind_of
+from rapid.outside.arrival.exposure_numbers import ExposureNumbers, PostedNight, TimedFrame
 from rapid.outside.arrival.models import RawHeader
 from rapid.outside.arrival.newest_first import UNDATED, WHOLE_DAY, NewestFirst, taken_at
 from rapid.outside.arrival.source import open_source
@@ -44,6 +45,9 @@ class ListedRaw(NamedTuple):
     exposure_id: int
     detector: int
     is_guider: bool
+    n_processing_signs: int = 0
+    frame: TimedFrame | None = None
+    """Set if the exposure may have another number than its header gives, as in a fast series."""
 
 
 @dataclass
@@ -61,9 +65,12 @@ class RawListing:
     ----------
     url
         As for `open_source`.
+    posted
+        Source of the numbers that the head has given to the exposures of fast series.
     """
 
-    def __init__(self, url: str, camera: Camera) -> None:
+    def __init__(self, url: str, camera: Camera, posted: PostedNight | None = None) -> None:
+        self._posted = posted
         self._url = url
         self._camera = camera
         self._source = open_source(url, camera=camera)
@@ -100,11 +107,21 @@ class RawListing:
     def _by_exposure(self, files: Mapping[str, float | None], day_obs: int) -> dict[int, ExposureRaws]:
         """Return the raws of a night among files, which come with their modification times if these are known."""
         by_exposure: dict[int, ExposureRaws] = {}
-        for uri, modified_s in files.items():
-            for raw in self._identify(uri, modified_s, day_obs):
-                if day_obs in {raw.day_obs, day_and_number(raw.exposure_id)[0]}:
-                    raws = by_exposure.setdefault(raw.exposure_id, ExposureRaws())
-                    (raws.guiders if raw.is_guider else raws.raws)[raw.detector] = raw.uri
+        listed = [
+            raw
+            for uri, modified_s in files.items()
+            for raw in self._identify(uri, modified_s, day_obs)
+            if day_obs in {raw.day_obs, day_and_number(raw.exposure_id)[0]}
+        ]
+        numbers = ExposureNumbers(self._camera, self._posted)
+        # The least processed file of an exposure comes last, so that it is the one that stays.
+        for raw in sorted(listed, key=lambda raw: -raw.n_processing_signs):
+            uri, exposure_id = raw.uri, raw.exposure_id
+            if raw.frame is not None:
+                seq_num = numbers.number(raw.frame)
+                uri, exposure_id = raw.frame.uri_with(seq_num), exposure_id - raw.frame.second + seq_num
+            raws = by_exposure.setdefault(exposure_id, ExposureRaws())
+            (raws.guiders if raw.is_guider else raws.raws)[raw.detector] = uri
         return by_exposure
 
     def _identify(self, uri: str, modified_s: float | None, day_obs: int) -> tuple[ListedRaw, ...]:
@@ -126,8 +143,12 @@ class RawListing:
     def _read_identity(self, uri: str, _modified_s: float) -> tuple[ListedRaw, ...]:
         """Return the raws in a file by its header. The time is for the cache, because a file may be replaced."""
         header = self.read_header(uri)
+        n_signs = header.fingerprint.n_processing_signs if header.fingerprint else 0
+        frame = ExposureNumbers(self._camera).frame_of(header)
         return tuple(
-            ListedRaw(one.uri, one.info.day_obs, one.info.exposure_id, one.info.detector, one.info.is_guider)
+            ListedRaw(
+                one.uri, one.info.day_obs, one.info.exposure_id, one.info.detector, one.info.is_guider, n_signs, frame
+            )
             for one in header.parts or (header,)
         )
 
