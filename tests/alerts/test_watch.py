@@ -10,10 +10,14 @@ from rapid.base.runtime.tasks import running
 from rapid.board.dispatch.board import AsyncBoard
 from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.board.dispatch.talk import Command
+from rapid.board.next_visit.models import NextVisit
 from rapid.board.requests.reading import read_request
 from rapid.board.requests.store import AsyncRequestBoard
+from rapid.definitions.exposure.models import ExposureInfo
+from rapid.head.alerts.arrivals import MissingExposures
 from rapid.head.alerts.watch import AlertSettings, AlertWatch
 from rapid.head.exposures import Exposures
+from rapid.outside.arrival.models import RawHeader
 from rapid.stores.alerts.night_state import NightStateChange, NightStateStore
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.trends.alarms import AlarmStore
@@ -111,6 +115,18 @@ async def test_an_announced_exposure_without_raws_raises_one_alert_until_a_raw_a
         assert "arrived: 000007." in (await night.hear("missing_exposure")).trouble.text
         arriving.get(exposure_id).quarantined[94] = "truncated"
         await night.hear("missing_exposure", "resolve")
+
+
+async def test_an_announced_visit_is_missing_once_a_later_one_has_arrived(results):
+    arriving, now = Exposures(), datetime.now(UTC)
+    missing = MissingExposures(CAMERA, results, arriving, after_s=0.0)
+    groups = enumerate(("lost", "taken", "next"), 1)
+    visits = [(NextVisit(groupId=group, instrument="LSSTCam", nimages=1), at_ms) for at_ms, group in groups]
+    details = [(await missing.measure(now, visits)).detail]
+    for seq_num, group in enumerate(("taken", "lost")):
+        arriving.add(RawHeader("raw", ExposureInfo.model_construct(exposure_id=seq_num, detector=94, group_id=group)))
+        details.append((await missing.measure(now, visits)).detail)
+    assert details == ["", "visit lost", ""]
 
 
 async def test_a_pause_resolves_the_alert_about_missing_images_and_the_next_exposure_resumes_the_night(night):

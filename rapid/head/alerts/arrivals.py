@@ -1,10 +1,14 @@
 """Tell damaged raws from files that are not meant for the camera, and find exposures whose raws never arrive."""
 
 import asyncio
+import math
 import time
+from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
+from rapid.base.text.plain_text import one_line
+from rapid.board.next_visit.models import NextVisit
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.times import day_obs_of_exposure
@@ -49,7 +53,10 @@ def read_modification_time(uri: str) -> datetime | None:
 
 
 class MissingExposures:
-    """The exposures that the camera has announced with a list of its sensors, but of which no raw has arrived.
+    """The exposures that were announced, but of which no raw has arrived.
+
+    The camera's list of sensors proves that an exposure was read out. A visit of the script queue has no reliable time, so
+    it is missing only once a visit that was announced after it has arrived.
 
     Parameters
     ----------
@@ -64,9 +71,31 @@ class MissingExposures:
         self._after = timedelta(seconds=after_s)
         self._announced_at: dict[int, datetime | None] = {}
         """The time of each announcement without raws; None if it needs no alert."""
+        self._skipped_at: dict[str, datetime] = {}
+        """When each visit was found to be missing, by its group."""
 
-    async def measure(self, now: datetime) -> Reading:
-        """Return the number of missing exposures, with their sequence numbers."""
+    async def measure(self, now: datetime, visits: Sequence[tuple[NextVisit, int]]) -> Reading:
+        """Return the number of missing exposures and their names, given the visits with their announcement times in ms."""
+        exposure_ids = await self._list_without_raws(now)
+        # A visit whose exposure was read out is the same loss.
+        names = [f"{number % 100_000:06d}" for number in exposure_ids] or self._list_skipped_visits(now, visits)
+        more = f" and {len(names) - MAX_IDS_SHOWN} earlier ones" if len(names) > MAX_IDS_SHOWN else ""
+        detail = ", ".join(names[-MAX_IDS_SHOWN:]) + more
+        return Reading(at=now, value=len(names), exposure_id=max(exposure_ids, default=None), detail=detail)
+
+    def _list_skipped_visits(self, now: datetime, visits: Sequence[tuple[NextVisit, int]]) -> list[str]:
+        arrived_s = {exposure.info.group_id: exposure.first_s for exposure in self._arriving.all() if exposure.info}
+        due_s = time.monotonic() - self._after.total_seconds()
+        last_ms = max((at_ms for visit, at_ms in visits if arrived_s.get(visit.group_id, math.inf) <= due_s), default=0)
+        for visit, at_ms in visits:
+            if visit.n_images and at_ms < last_ms:
+                self._skipped_at.setdefault(visit.group_id, now)
+        self._skipped_at = {
+            group: at for group, at in self._skipped_at.items() if group not in arrived_s and now - at < MISSING_IS_NEWS
+        }
+        return [f"visit {one_line(group)}" for group in self._skipped_at]
+
+    async def _list_without_raws(self, now: datetime) -> list[int]:
         waiting = {
             exposure.exposure_id: exposure
             for exposure in self._arriving.all()
@@ -75,14 +104,11 @@ class MissingExposures:
         self._announced_at = {key: at for key, at in self._announced_at.items() if key in waiting}
         for exposure_id in waiting.keys() - self._announced_at.keys():
             self._announced_at[exposure_id] = await asyncio.to_thread(self._find_time, waiting[exposure_id], now)
-        missing = sorted(
+        return sorted(
             exposure_id
             for exposure_id, at in self._announced_at.items()
             if at is not None and self._after <= now - at < self._after + MISSING_IS_NEWS
         )
-        shown = ", ".join(f"{exposure_id % 100_000:06d}" for exposure_id in missing[-MAX_IDS_SHOWN:])
-        more = f" and {len(missing) - MAX_IDS_SHOWN} earlier exposures" if len(missing) > MAX_IDS_SHOWN else ""
-        return Reading(at=now, value=len(missing), exposure_id=max(missing, default=None), detail=shown + more)
 
     def _find_time(self, exposure: OpenExposure, now: datetime) -> datetime | None:
         """Return when an exposure was announced; None if it is of a past night, or an earlier head has processed it."""

@@ -16,6 +16,7 @@ from rapid.board.dispatch.board import AsyncBoard
 from rapid.board.dispatch.event_feed import Follower
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.board.dispatch.waiting import count_overdue_summaries
+from rapid.board.next_visit.store import get_announced
 from rapid.board.requests.errors import QueueFullError
 from rapid.board.requests.models import PROMPT, SERIES, RequestSpec
 from rapid.board.requests.store import AsyncRequestBoard
@@ -40,6 +41,9 @@ from rapid.stores.results.store import ResultsStore
 log = structlog.get_logger()
 
 MISTAKE_PAUSE_S = 10.0
+
+N_VISITS = 20
+"""Number of the newest announced visits that are compared with the exposures."""
 
 N_LAST = 20
 """Summaries that a new head reads by the time of their storage."""
@@ -245,7 +249,7 @@ class AlertWatch:
 
     async def _measure_system(self) -> None:
         settled_s = time.monotonic() + self._settings.settle_s
-        may_ask_server = True
+        started_ms, may_ask_server = await self._board.now_ms(), True
         while True:
             now = datetime.now(UTC)
             status = await self._board.status()
@@ -262,7 +266,9 @@ class AlertWatch:
             if time.monotonic() >= settled_s:
                 await self._read_night_state()  # in case its event was lost
                 self._monitor.measure_silence(now, arrived_at=self._arrived_at)
-                missing = await self._missing.measure(now)
+                visits = await self._board.ask(get_announced, N_VISITS)
+                # An earlier head may have received the exposures of the visits from before this one's start.
+                missing = await self._missing.measure(now, [pair for pair in visits if pair[1] >= started_ms])
                 self._monitor.engine.set_system(SystemValue.N_MISSING_EXPOSURES, {"": missing})
                 faults = [f"{rule}: {reason}" for rule, reason in sorted(self._outside.faults.items())]
                 self._set(SystemValue.N_RULES_WITHOUT_DATA, len(faults), "; ".join(faults)[:400])
