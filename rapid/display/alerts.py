@@ -31,6 +31,12 @@ class AlertList(BaseModel):
     n_open: int = Field(description="How many of them are not over.")
 
 
+class AlertPicture(BaseModel):
+    """The picture of an alert's exposure."""
+
+    picture: str | None = Field(description="Its key below /products; null if there is none.")
+
+
 class NewSilence(Document):
     """A request to silence an alert."""
 
@@ -94,6 +100,17 @@ def alert_routes(
     async def one_alert(alert_id: AlertId) -> Alert:
         """Return it, with the values behind it."""
         return await reader.ask_results(lambda: store.get(camera.name, alert_id))
+
+    @router.get(
+        "/api/alerts/{alert_id}/picture",
+        summary="Where the picture of an alert is",
+        responses={404: error_answer("There is no such alert.")},
+    )
+    async def picture_of_alert(alert_id: AlertId) -> AlertPicture:
+        """Return the key of the mosaic of the newest exposure that shows the problem."""
+        exposure_id = (await one_alert(alert_id)).trouble.exposure_id or 0
+        summary = await reader.ask_results(lambda: results.latest_summary(camera.name, exposure_id))
+        return AlertPicture(picture=summary.products.get("mosaic") if summary else None)
 
     @router.post("/api/alerts/{alert_id}/acknowledge", summary="Acknowledge an alert", responses=CHANGE_ERRORS)
     @router.post("/api/alerts/{alert_id}/seen", summary="The former name of acknowledge", responses=CHANGE_ERRORS)

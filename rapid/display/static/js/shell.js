@@ -1,7 +1,7 @@
 // Common parts of all pages: theme, clock, help, and keys.
 
 import { tellUnknown } from "./addressvalues.js";
-import { startAlertBar } from "./alertbar.js";
+import { startAlertBar } from "./widgets/alert_bar.js";
 import { $, el, setText } from "./dom.js";
 import { clock } from "./format.js";
 import { showAge } from "./imageage.js";

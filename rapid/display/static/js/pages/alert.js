@@ -1,0 +1,80 @@
+// The page of one alert: what happened, the exposure's picture, the values behind it, and its analysis.
+
+import { showWho } from "../access.js";
+import { analysisReport, valueText } from "../analysis.js";
+import { boot, el, getJSON, setText } from "../dom.js";
+import { startLive } from "../live.js";
+import { colours, Plot } from "../plot.js";
+import { describeResponse, formatPeriod, formatTime, makeExposureLink, nameProblem, nameState } from "../shared/alerts.js";
+import { find } from "../shared/find.js";
+import { makeAlertButtons } from "../widgets/alert_list.js";
+
+/** @import { Alert } from "../shared/alerts.js" */
+
+const data = boot();
+/** @type {any} The older class has no types for its options. */
+const axes = { name: "Values of the rule", x: { title: "UTC", time: true }, y: { decimals: 2 } };
+/** @type {any} */
+const plot = new Plot(find("#plot"), axes);
+
+/** @param {unknown[]} cells */
+const makeRow = (cells) => el("tr", {}, cells.map((cell) => el("td", {}, cell)));
+
+/** @param {Alert} alert */
+function showReadings({ trouble, begun_at: start }) {
+  const numeric = trouble.readings.filter(({ value }) => typeof value === "number");
+  const points = numeric.map(({ at, value }) => ({ x: Date.parse(at), y: value, tip: [valueText(value)] }));
+  const limits = trouble.limits.map((y) => ({ name: "limit", shape: "line", colour: colours().orange, points: points.map(({ x }) => ({ x, y })) }));
+  find("#chart").hidden = points.length < 2;
+  plot.y.title = trouble.quantity;
+  plot.show({
+    series: [...limits, { name: trouble.quantity, shape: "dot", colour: colours().blue, points }],
+    marks: [{ x: Date.parse(start), label: "alert", dashed: true, inside: !trouble.exposure_id }],
+  });
+  setText(find("#quantity"), trouble.quantity + (limits.length ? `, limit ${trouble.limits.map(valueText).join(" and ")}` : ""));
+  const rows = trouble.readings.map(({ at, value, exposure_id: id, detail }) => [formatTime(at), valueText(value), makeExposureLink(id), detail]);
+  find("#readings").replaceChildren(...rows.toReversed().map(makeRow));
+}
+
+/** @param {string | null} requestId */
+async function showAnalysis(requestId) {
+  if (!requestId) return;
+  const { request } = await getJSON(`/api/requests/${requestId}`);
+  const waiting = el("p", {}, request.error?.message ?? "The analysis is waiting for the head.");
+  find("#analysis").hidden = false;
+  find("#analysis").replaceChildren(request.spec ? analysisReport(request) : waiting);
+}
+
+/** @param {number | null} exposureId */
+async function showPicture(exposureId) {
+  if (!exposureId) return;
+  const { picture } = await getJSON(`/api/alerts/${data.alert_id}/picture`);
+  find("#picture").hidden = !picture;
+  if (!picture) return;
+  const image = el("img", { src: `/products/${picture}`, alt: `Exposure ${exposureId}` });
+  find("#picture").replaceChildren(el("a", { href: `/exposure/${exposureId}` }, image));
+}
+
+async function load() {
+  /** @type {Alert} */
+  const alert = await getJSON(`/api/alerts/${data.alert_id}`);
+  const { trouble } = alert;
+  setText(find("#problem"), nameProblem(trouble.key));
+  setText(find("#sentence"), trouble.text);
+  find("#sentence").dataset.severity = trouble.severity;
+  const facts = {
+    State: alert.over_at ? `${nameState(alert)} (was ${trouble.severity})` : nameState(alert),
+    Time: formatPeriod(alert) + (alert.reopened_at ? `, again from ${formatTime(alert.reopened_at)}` : ""),
+    Rule: trouble.rule,
+    Exposure: makeExposureLink(trouble.exposure_id),
+    Response: describeResponse(alert),
+  };
+  find("#about").replaceChildren(...Object.entries(facts).filter(([, value]) => value).map(makeRow));
+  find("#buttons").replaceChildren(makeAlertButtons(alert));
+  showReadings(alert);
+  await Promise.all([showPicture(trouble.exposure_id), showAnalysis(alert.request_id)]);
+}
+
+const { later } = startLive({ anew: load, on: { requests: () => later() } });
+document.addEventListener("alertschange", later);
+showWho();

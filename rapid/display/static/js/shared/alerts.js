@@ -1,0 +1,107 @@
+// The documents of the alert routes, and the words in which pages describe them.
+
+import { el } from "../dom.js";
+import { clock } from "../format.js";
+
+/** @typedef {{at: string, value: number | string | boolean | null, exposure_id: number | null, detail: string}} Reading */
+/** @typedef {{id: number, matches: string, by: string, reason: string, ends_at: string}} Silence */
+/** @typedef {{state: "observing" | "paused" | "ended", reason: string, by: string, at: string | null}} NightState */
+
+/**
+ * @typedef {object} Trouble
+ * @property {string} key
+ * @property {string} rule
+ * @property {string} severity
+ * @property {string} text
+ * @property {number | null} exposure_id
+ * @property {number[]} exposures
+ * @property {string} quantity
+ * @property {number[]} limits
+ * @property {Reading[]} readings
+ * @property {boolean} is_recovering
+ */
+
+/**
+ * @typedef {object} Alert
+ * @property {number} id
+ * @property {string} camera
+ * @property {Trouble} trouble
+ * @property {string} begun_at
+ * @property {string | null} over_at
+ * @property {string | null} reopened_at
+ * @property {string | null} resolution
+ * @property {string | null} request_id
+ * @property {string} seen_by
+ * @property {string | null} seen_at
+ * @property {Silence | null} silence
+ */
+
+const HALF_A_DAY_MS = 43_200_000;
+
+/** @type {Record<string, string>} */
+const RESOLUTIONS = { corrected: "Withdrawn", expired: "Expired", not_observing: "Closed" };
+
+/** Tell all widgets of the page that alerts, silences or the state of the night have changed. */
+export const announceChange = () => document.dispatchEvent(new Event("alertschange"));
+
+/** @param {string} text */
+const capitalize = (text) => text.charAt(0).toUpperCase() + text.slice(1);
+
+/**
+ * Return a time of day, with its date unless it is within twelve hours of now.
+ * @param {string} iso
+ */
+export function formatTime(iso) {
+  const ms = Date.parse(iso);
+  return `${Math.abs(Date.now() - ms) > HALF_A_DAY_MS ? `${iso.slice(0, 10)} ` : ""}${clock(ms).slice(0, 5)}`;
+}
+
+/** @param {Alert} alert */
+export function formatPeriod({ begun_at: start, over_at: end }) {
+  return end ? `${formatTime(start)} to ${formatTime(end)} UTC` : `since ${formatTime(start)} UTC`;
+}
+
+/**
+ * Return a short name for the problem of a key such as "exposures: image_quality".
+ * @param {string} key
+ */
+export function nameProblem(key) {
+  const [group, subject] = key.split(/: (.*)/s);
+  if (group === "*") return "All alerts";
+  if (group === "exposures") return capitalize((subject ?? "poor exposures").replaceAll("_", " "));
+  return capitalize(group.replaceAll("_", " ")) + (subject && !/^\d+$/.test(subject) ? ` (${subject})` : "");
+}
+
+/**
+ * Whether an alert still asks for somebody's attention.
+ * @param {Alert} alert
+ */
+export function isCalling({ over_at: end, seen_by: acknowledger, silence, trouble }) {
+  return !(end || acknowledger || silence || trouble.is_recovering || trouble.severity === "none");
+}
+
+/**
+ * Return an alert's state as one word.
+ * @param {Alert} alert
+ */
+export function nameState(alert) {
+  if (alert.over_at) return RESOLUTIONS[alert.resolution ?? ""] ?? "Resolved";
+  if (alert.trouble.is_recovering) return "Recovering";
+  if (alert.silence) return "Silenced";
+  return alert.trouble.severity === "none" ? "Noted" : capitalize(alert.trouble.severity);
+}
+
+/**
+ * Return who has acknowledged or silenced an alert.
+ * @param {Alert} alert
+ */
+export function describeResponse({ seen_by: name, seen_at: at, silence }) {
+  const notes = [
+    name && at && `acknowledged by ${name} at ${formatTime(at)}`,
+    silence && `silenced by ${silence.by} until ${formatTime(silence.ends_at)}: ${silence.reason}`,
+  ];
+  return notes.filter(Boolean).join("; ");
+}
+
+/** @param {number | null} id */
+export const makeExposureLink = (id) => (id ? el("a", { href: `/exposure/${id}` }, String(id)) : "");
