@@ -106,7 +106,7 @@ class RuleEngine:
 
     def _add_grades_by_cause(self, rule: AlertRule, exposures: Sequence[Exposure]) -> None:
         groups = {exposure.cause_group for exposure in exposures if exposure.cause_group is not None}
-        groups = groups & set(rule.causes) if rule.causes else groups
+        groups = set(rule.causes) or groups
         last_met_at = None
         for exposure in exposures:
             if exposure.is_provisional and last_met_at and rule.is_within_episode(last_met_at, exposure.taken_at):
