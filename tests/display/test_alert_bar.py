@@ -12,8 +12,8 @@ from rapid.client.alerts import AlertClient
 from rapid.errors import RefusedError
 from rapid.stores.alerts.models import Severity, Trouble
 from rapid.stores.alerts.store import AlertStore
-from tests.display.stage import DAY_OBS, Stage
-from tests.display.story import tell_night
+from tests.display.stage import DAY_OBS, Stage, picture
+from tests.display.story import put, tell_night
 
 pytestmark = pytest.mark.browser
 
@@ -23,8 +23,8 @@ BAD = Trouble(
     rule="poor_exposures",
     severity=Severity.SERIOUS,
     text="3 exposures in a row are not good. <b>",
-    exposure_id=DAY_OBS * 100_000 + 3,
-    exposures=(DAY_OBS * 100_000 + 3,),
+    exposure_id=DAY_OBS * 100_000 + 13,
+    exposures=(DAY_OBS * 100_000 + 13,),
 )
 
 
@@ -43,6 +43,8 @@ def sign_in(page) -> None:
 
 def test_an_alert_comes_to_every_page_and_is_acknowledged_by_name(open_page, stage: Stage, serve):
     tell_night(stage)
+    stage.products.put("LSSTComCam/mosaic.jpg", picture(1), content_type="image/jpeg")
+    put(stage, 13, products={"mosaic": "LSSTComCam/mosaic.jpg"})
     url = serve(stage.settings.model_copy(update={"token": SecretStr(TOKEN)}))
     page = open_page(f"{url}/now", may_complain=True)  # of the 401 that asks for the token
     bar = page.locator("#alerts")
@@ -53,7 +55,7 @@ def test_an_alert_comes_to_every_page_and_is_acknowledged_by_name(open_page, sta
     sign_in(page)
     expect(bar).to_contain_text("acknowledged by Ann")
     bar.get_by_role("link", name="Details").click()
-    expect(page.locator("#picture img")).to_be_visible()
+    expect(page.locator("#picture img")).not_to_have_js_property("naturalWidth", 0)
     expect(page.locator("#sentence")).to_contain_text("3 exposures in a row are not good")
     assert Axe().run(page).response["violations"] == []
     tell(stage)

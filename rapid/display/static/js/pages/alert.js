@@ -5,7 +5,14 @@ import { analysisReport, valueText } from "../analysis.js";
 import { boot, el, getJSON, setText } from "../dom.js";
 import { startLive } from "../live.js";
 import { colours, Plot } from "../plot.js";
-import { describeResponse, formatPeriod, formatTime, makeExposureLink, nameProblem, nameState } from "../shared/alerts.js";
+import {
+  describeResponse,
+  formatPeriod,
+  formatTime,
+  makeExposureLink,
+  nameProblem,
+  nameState,
+} from "../shared/alerts.js";
 import { find } from "../shared/find.js";
 import { makeAlertButtons } from "../widgets/alert_list.js";
 
@@ -18,21 +25,39 @@ const axes = { name: "Values of the rule", x: { title: "UTC", time: true }, y: {
 const plot = new Plot(find("#plot"), axes);
 
 /** @param {unknown[]} cells */
-const makeRow = (cells) => el("tr", {}, cells.map((cell) => el("td", {}, cell)));
+const makeRow = (cells) =>
+  el(
+    "tr",
+    {},
+    cells.map((cell) => el("td", {}, cell)),
+  );
 
 /** @param {Alert} alert */
 function showReadings({ trouble, begun_at: start }) {
   const numeric = trouble.readings.filter(({ value }) => typeof value === "number");
   const points = numeric.map(({ at, value }) => ({ x: Date.parse(at), y: value, tip: [valueText(value)] }));
-  const limits = trouble.limits.map((y) => ({ name: "limit", shape: "line", colour: colours().orange, points: points.map(({ x }) => ({ x, y })) }));
+  const limits = trouble.limits.map((y) => ({
+    name: "limit",
+    shape: "line",
+    colour: colours().orange,
+    points: points.map(({ x }) => ({ x, y })),
+  }));
   find("#chart").hidden = points.length < 2;
   plot.y.title = trouble.quantity;
   plot.show({
     series: [...limits, { name: trouble.quantity, shape: "dot", colour: colours().blue, points }],
     marks: [{ x: Date.parse(start), label: "alert", dashed: true, inside: !trouble.exposure_id }],
   });
-  setText(find("#quantity"), trouble.quantity + (limits.length ? `, limit ${trouble.limits.map(valueText).join(" and ")}` : ""));
-  const rows = trouble.readings.map(({ at, value, exposure_id: id, detail }) => [formatTime(at), valueText(value), makeExposureLink(id), detail]);
+  setText(
+    find("#quantity"),
+    trouble.quantity + (limits.length ? `, limit ${trouble.limits.map(valueText).join(" and ")}` : ""),
+  );
+  const rows = trouble.readings.map(({ at, value, exposure_id: id, detail }) => [
+    formatTime(at),
+    valueText(value),
+    makeExposureLink(id),
+    detail,
+  ]);
   find("#readings").replaceChildren(...rows.toReversed().map(makeRow));
 }
 
@@ -69,7 +94,11 @@ async function load() {
     Exposure: makeExposureLink(trouble.exposure_id),
     Response: describeResponse(alert),
   };
-  find("#about").replaceChildren(...Object.entries(facts).filter(([, value]) => value).map(makeRow));
+  find("#about").replaceChildren(
+    ...Object.entries(facts)
+      .filter(([, value]) => value)
+      .map(makeRow),
+  );
   find("#buttons").replaceChildren(makeAlertButtons(alert));
   showReadings(alert);
   await Promise.all([showPicture(trouble.exposure_id), showAnalysis(alert.request_id)]);

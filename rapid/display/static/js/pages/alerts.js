@@ -22,7 +22,8 @@ const makeNote = (text) => el("p", { class: "dim" }, text);
  * @param {string} label
  * @param {string | null} state
  */
-const makeCount = (value, label, state = null) => el("div", { "data-state": state }, el("b", {}, String(value)), el("span", { class: "dim" }, label));
+const makeCount = (value, label, state = null) =>
+  el("div", { "data-state": state }, el("b", {}, String(value)), el("span", { class: "dim" }, label));
 
 /**
  * @param {Alert[]} alerts
@@ -40,7 +41,9 @@ function showAlerts(alerts, night) {
   );
   find("#timeline").replaceChildren(alerts.length ? makeAlertTimeline(alerts) : "");
   find("#list").replaceChildren(firing.length ? makeAlertList(firing) : makeNote("No alert is firing."));
-  find("#resolved").replaceChildren(resolved.length ? makeAlertList(resolved) : makeNote("No alert of this night has resolved."));
+  find("#resolved").replaceChildren(
+    resolved.length ? makeAlertList(resolved) : makeNote("No alert of this night has resolved."),
+  );
 }
 
 /** @param {Silence} silence */
@@ -51,11 +54,18 @@ function makeSilenceRow({ id, matches, by, reason, ends_at: end }) {
 }
 
 async function load() {
-  const sources = [data.is_present && "/api/alerts", data.day_obs && `/api/nights/${data.day_obs}/alerts`].filter(Boolean);
-  const [night, { silences }, ...lists] = await Promise.all(["/api/night-state", "/api/silences", ...sources].map((path) => getJSON(path)));
+  const sources = [data.is_present && "/api/alerts", data.day_obs && `/api/nights/${data.day_obs}/alerts`].filter(
+    Boolean,
+  );
+  const [night, { silences }, ...lists] = await Promise.all(
+    ["/api/night-state", "/api/silences", ...sources].map((path) => getJSON(path)),
+  );
   /** @type {Alert[]} */
   const listed = lists.flatMap((list) => list.alerts);
-  showAlerts([...new Map(listed.map((alert) => [alert.id, alert])).values()].sort((a, b) => b.id - a.id), night);
+  showAlerts(
+    [...new Map(listed.map((alert) => [alert.id, alert])).values()].sort((a, b) => b.id - a.id),
+    night,
+  );
   const rows = el("ul", { class: "alert-list" }, silences.map(makeSilenceRow));
   find("#silences").replaceChildren(silences.length ? rows : makeNote("Nothing is silenced."));
 }
@@ -66,7 +76,8 @@ function showPermission() {
   if (permission === "default") {
     const onclick = () => Notification.requestPermission().then(showPermission);
     place.replaceChildren(el("button", { type: "button", onclick }, "Allow notifications"));
-  } else if (permission === "granted") setText(place, "The browser notifies you while this window is in the background.");
+  } else if (permission === "granted")
+    setText(place, "The browser notifies you while this window is in the background.");
   else if (permission === "denied") setText(place, "Notifications are blocked in the browser's settings.");
   else setText(place, "Notifications need a desktop browser, and HTTPS or localhost.");
 }

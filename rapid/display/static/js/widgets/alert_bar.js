@@ -29,8 +29,12 @@ function show(bar, alerts) {
   bar.replaceChildren(
     el("b", {}, nameState(alert)),
     // An action must not stand above a good verdict, where somebody would follow it again.
-    el("span", { class: "text" }, trouble.is_recovering ? `${nameProblem(trouble.key)}: back to normal for now.` : trouble.text),
-    el("span", {}, [formatPeriod(alert), describeResponse(alert)].filter(Boolean).join(", ")),
+    el(
+      "span",
+      { class: "text" },
+      trouble.is_recovering ? `${nameProblem(trouble.key)}: back to normal for now.` : trouble.text,
+    ),
+    el("span", { class: "period" }, [formatPeriod(alert), describeResponse(alert)].filter(Boolean).join(", ")),
     trouble.is_recovering ? "" : makeAlertButtons(alert),
     el("a", { href: `/alerts/${alert.id}` }, "Details"),
     others.length ? el("a", { href: "/alerts" }, `${others.length} more`) : "",

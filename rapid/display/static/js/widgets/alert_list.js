@@ -18,7 +18,8 @@ const DURATIONS_S = { "30 minutes": 1800, "2 hours": 7200, "12 hours": 43_200, "
  */
 export function makeChangeButton(label, method, path) {
   const problem = el("span", { role: "status" });
-  const onclick = () => change(method, path).then(announceChange, (error) => setText(problem, ` ${errorMessage(error)}`));
+  const onclick = () =>
+    change(method, path).then(announceChange, (error) => setText(problem, ` ${errorMessage(error)}`));
   return el("span", {}, el("button", { type: "button", onclick }, label), problem);
 }
 
@@ -27,11 +28,15 @@ function askToSilence({ id, trouble }) {
   const options = Object.entries(DURATIONS_S).map(([label, value]) => el("option", { value }, label));
   const duration = el("select", { id: "silence-duration" }, options);
   const reason = el("input", { id: "silence-reason", maxlength: 500, required: true });
-  const send = () => change("POST", `/api/alerts/${id}/silence`, { duration_s: Number(duration.value), reason: reason.value });
+  const send = () =>
+    change("POST", `/api/alerts/${id}/silence`, { duration_s: Number(duration.value), reason: reason.value });
   askForChange({
     title: `Silence: ${nameProblem(trouble.key)}`,
     note: "Nobody is notified of this problem until the silence ends. Your name and the reason are recorded.",
-    fields: [["Duration", duration], ["Reason", reason]],
+    fields: [
+      ["Duration", duration],
+      ["Reason", reason],
+    ],
     actions: [["Silence", () => send().then(announceChange)]],
   });
 }
@@ -53,7 +58,11 @@ export function makeAlertButtons(alert) {
 /** @param {Alert} alert */
 function makeCard(alert) {
   const { trouble } = alert;
-  const facts = [formatPeriod(alert), trouble.exposures.length > 1 && `${trouble.exposures.length} exposures`, describeResponse(alert)];
+  const facts = [
+    formatPeriod(alert),
+    trouble.exposures.length > 1 && `${trouble.exposures.length} exposures`,
+    describeResponse(alert),
+  ];
   return el(
     "li",
     { "data-severity": trouble.severity, "data-resolved": Boolean(alert.over_at) },

@@ -27,7 +27,10 @@ function chooseTicks(startMs, endMs) {
 export function makeAlertTimeline(alerts) {
   /** @param {Alert} alert */
   const endMs = (alert) => Math.max(alert.over_at ? Date.parse(alert.over_at) : Date.now(), Date.parse(alert.begun_at));
-  const ticks = chooseTicks(Math.min(...alerts.map((alert) => Date.parse(alert.begun_at))), Math.max(...alerts.map(endMs)));
+  const ticks = chooseTicks(
+    Math.min(...alerts.map((alert) => Date.parse(alert.begun_at))),
+    Math.max(...alerts.map(endMs)),
+  );
   /** @param {number} ms */
   const percent = (ms) => Math.max(0, (100 * (ms - ticks[0])) / (ticks[ticks.length - 1] - ticks[0]));
 
@@ -45,7 +48,11 @@ export function makeAlertTimeline(alerts) {
     el("span", { class: "name" }, name),
     el("div", { class: "track" }, alerts.filter((alert) => nameProblem(alert.trouble.key) === name).map(makeBar)),
   ]);
-  const axis = el("div", { class: "axis dim" }, ticks.map((ms) => el("span", {}, el("span", {}, clock(ms).slice(0, 5)))));
+  const axis = el(
+    "div",
+    { class: "axis dim" },
+    ticks.map((ms) => el("span", {}, el("span", {}, clock(ms).slice(0, 5)))),
+  );
   const timeline = el("div", { class: "alert-timeline" }, rows, el("span", { class: "name dim" }, "UTC"), axis);
   timeline.style.setProperty("--steps", ticks.length - 1);
   return timeline;

@@ -9,7 +9,9 @@ import { errorMessage } from "../shared/find.js";
  */
 export function askForChange({ title, note, fields, actions }) {
   const error = el("p", { class: "error", role: "alert", hidden: true });
-  const buttons = actions.map(([label], index) => el("button", { class: index ? null : "primary", value: index }, label));
+  const buttons = actions.map(([label], index) =>
+    el("button", { class: index ? null : "primary", value: index }, label),
+  );
   const cancel = el("button", { type: "button", onclick: () => dialog.close() }, "Cancel");
   const inputs = fields.flatMap(([label, input]) => [el("label", { for: input.id }, label), input]);
   const form = el("form", {}, inputs, error, el("div", { class: "buttons" }, buttons, cancel));
