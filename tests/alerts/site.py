@@ -65,11 +65,12 @@ class Site:
         summary = judged(self.seq_num, "g", at=taken_at, gathered_at=self.now, verdict=verdict, **identity | changes)
         self.results.put_summary(summary)
         self.monitor.add_exposure(Exposure.from_summary(summary), now=self.now)
-        self.monitor.measure_silence(self.now)
         self.decide()
         if change := self.monitor.find_resumption():
             self.monitor.set_night(self.nights.put(CAMERA.name, change))
         self.monitor.update_readings()
+        self.decide()
+        self.monitor.measure_silence(self.now)
         self.decide()
 
     def observe(self, frames: str, **changes) -> None:

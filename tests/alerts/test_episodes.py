@@ -118,3 +118,16 @@ def test_the_exposure_that_was_under_way_at_the_end_of_the_night_expects_no_othe
     site.observe("..")
     site.wait(20)
     assert [alert.trouble.rule for alert in site.list_alerts()] == ["no_image"]
+
+
+@pytest.mark.parametrize("is_by_hand", [False, True], ids=["by an exposure", "by hand"])
+@pytest.mark.parametrize("image_type", ["science", "dark"])
+def test_the_time_of_a_pause_does_not_count_when_the_night_resumes(site, is_by_hand, image_type):
+    site.observe("...", image_type=image_type)
+    site.set_night("paused")
+    site.wait(20)
+    site.set_night("observing") if is_by_hand else site.observe(".")
+    site.wait(5)
+    assert site.list_alerts() == []
+    site.wait(2)
+    assert [alert.trouble.rule for alert in site.list_alerts()] == ["no_image"]

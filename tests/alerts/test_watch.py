@@ -27,6 +27,14 @@ from tests.support.telemetry import WIND, write_series
 from tests.support.valkey import serve_valkey
 
 
+def make_alarm(now: datetime) -> Alarm:
+    return Alarm(
+        camera="LSSTCam", metric="stdev_e", image_type="bias", condition="", pipeline="bias", run="prompt", scope="amp",
+        detector_name="R22_S11", amp="C00", kind="step", onset_day=20251118, onset_error_days=0, size=3, significance=9,
+        raised_day=20251120, raised_at=now, updated_at=now,
+    )  # fmt: skip
+
+
 class Night:
     """A board, and what a script hears on its stream."""
 
@@ -96,6 +104,7 @@ async def test_a_new_head_finds_the_newest_exposure_after_the_numbers_have_start
 
 async def test_old_exposures_and_foreign_files_notify_nobody(night):
     now = datetime.now(UTC)
+    AlarmStore(night.results.engine).reconcile(0, [make_alarm(now)], window_first_day=0, outliers_from=0, watched=None)
     async with night.head("alerts: [{name: unreadable_raws, for_s: 0}]", max_exposure_age_s=3600, first_worker_s=600):
         for _ in range(5):
             await night.board.publish(EventKind.RAW_QUARANTINED, data={"code": "raw_wrong_camera", "reason": "other"})
@@ -219,11 +228,7 @@ async def test_the_system_is_watched(night, tmp_path):
 
 async def test_the_alarms_of_a_day_are_one_alert_until_they_are_acknowledged(night):
     now, store = datetime.now(UTC), AlarmStore(night.results.engine)
-    alarm = Alarm(
-        camera="LSSTCam", metric="stdev_e", image_type="bias", condition="", pipeline="bias", run="prompt", scope="amp",
-        detector_name="R22_S11", amp="C00", kind="step", onset_day=20251118, onset_error_days=0, size=3, significance=9,
-        raised_day=20251120, raised_at=now, updated_at=now,
-    )  # fmt: skip
+    alarm = make_alarm(now)
     alarms = [alarm, alarm.model_copy(update={"amp": "C01", "significance": 20})]
     raised = store.reconcile(0, alarms, window_first_day=0, outliers_from=0, watched=None)
     async with night.head():

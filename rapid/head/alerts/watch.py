@@ -25,7 +25,7 @@ from rapid.definitions.telemetry import SeriesName
 from rapid.errors import RefusedError, StoreError
 from rapid.head.alerts.arrivals import MissingExposures, is_damaged, is_foreign, read_modification_time
 from rapid.head.alerts.outside_values import OutsideValues
-from rapid.head.alerts.system_values import read_disks, read_eviction, read_trend_alarms
+from rapid.head.alerts.system_values import ALARM_IS_NEWS, read_disks, read_eviction, read_trend_alarms
 from rapid.head.exposures import Exposures
 from rapid.outside.kafka.models import KafkaConfig
 from rapid.stores.alerts.exposures import Exposure, has_no_results, read_history
@@ -274,6 +274,11 @@ class AlertWatch:
                 self._set(SystemValue.N_RULES_WITHOUT_DATA, len(faults), "; ".join(faults)[:400])
                 self._monitor.engine.set_system(SystemValue.N_MIXED_SENSORS, self._outside.read_mixed_sensors(now))
                 alarms = await asyncio.to_thread(read_trend_alarms, self._results, self._camera.name, now)
+                if (
+                    self._settings.max_exposure_age_s is not None
+                ):  # old calibrations also raise alarms when they are processed
+                    first_day = self._camera.day_obs_at(now - ALARM_IS_NEWS)
+                    alarms = {day: reading for day, reading in alarms.items() if int(day) >= first_day}
                 self._monitor.engine.set_system(SystemValue.N_TREND_ALARMS, alarms)
             await self._decide()
             await asyncio.sleep(self._settings.every_s)

@@ -10,7 +10,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.stores.alerts.amplifiers import DeadAmplifiers
 from rapid.stores.alerts.decide import RuleEngine
 from rapid.stores.alerts.exposures import Exposure, RecentExposures
-from rapid.stores.alerts.models import Alert, Trouble
+from rapid.stores.alerts.models import Alert, Reading, Trouble
 from rapid.stores.alerts.night_state import NightState, NightStateChange
 from rapid.stores.alerts.rules import AlertRule, SystemValue
 
@@ -73,6 +73,9 @@ class Monitor:
 
     def set_night(self, change: NightStateChange) -> None:
         """Set the state of the night."""
+        if change.state is not self.night.state and change.at is not None:
+            # The time without images is counted again from here.
+            self.engine.set_system(SystemValue.MISSED_CADENCES, {"": Reading(at=change.at, value=0)})
         self.night, self.engine.night_state = change, change.state
         if change.state is not NightState.OBSERVING:
             self._interrupted_at = change.at
