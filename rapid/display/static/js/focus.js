@@ -16,7 +16,7 @@ let [sweepAt, frontAt] = [new URLSearchParams(location.search).get("sweep"), Num
 // A focuser has absolute positions in its own unit; a hexapod has offsets from its command.
 const { unit, mm: unitMm } = data.focuser ?? { unit: "mm", mm: 1 };
 const positionAxis = { title: "Focus position", unit, decimals: unit === "mm" ? 3 : 0 };
-const bestAxis = data.focuser ? { ...positionAxis, title: "Best focus" } : { title: "Best focus position", unit: "µm", decimals: 1 };
+const bestAxis = data.focuser ? { ...positionAxis, title: "Best focus" } : { title: "Best focus of sweeps, focus offset of donuts", unit: "µm", decimals: 1 };
 const asPosition = (mm) => mm && mm / unitMm;
 const asBest = (um) => um && (data.focuser ? um / 1000 / unitMm : um);
 

@@ -51,7 +51,7 @@ export class RequestForm {
     this.rest = el("p", { class: "error", id: "form-error", role: "alert", hidden: true });
     this.note = el("p", { class: "note", id: "form-note", role: "status" });
     this.root.replaceChildren(
-      el("div", { class: "field", "data-field": "select" }, el("span", { class: "label" }, "which"), way, el("p", { class: "error", role: "alert", hidden: true })),
+      el("div", { class: "field", "data-field": "select" }, el("span", { class: "label" }, "select by"), way, el("p", { class: "error", role: "alert", hidden: true })),
       ...Object.values(this.ways),
       this.field("combine", "combine into", el("select", {}, this.options("nothing", combines))),
       this.field("pipeline", "pipeline", el("select", {}, this.options("automatic: by image type", pipelines))),

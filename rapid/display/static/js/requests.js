@@ -74,7 +74,7 @@ function bar(record) {
   const width = progress.of ? (100 * progress.done) / progress.of : 0;
   const exposures = progress.exposures_of === null ? (progress.exposures_done ? `${progress.exposures_done} exp.` : "") : `${progress.exposures_done}/${progress.exposures_of} exp.`;
   return [
-    el("span", { class: "bar", role: "progressbar", "aria-valuemin": 0, "aria-valuemax": progress.of, "aria-valuenow": progress.done, "aria-label": "detectors" }, el("i", { style: `width:${width}%`, class: isFinal && record.state !== "done" ? "failed" : null })),
+    el("span", { class: "bar", role: "progressbar", "aria-valuemin": 0, "aria-valuemax": progress.of, "aria-valuenow": progress.done, "aria-label": "CCDs" }, el("i", { style: `width:${width}%`, class: isFinal && record.state !== "done" ? "failed" : null })),
     el("span", {}, progress.of ? `${progress.done}/${progress.of}` : DASH), " ", el("span", { class: "dim" }, exposures),
   ];
 }
