@@ -1,7 +1,7 @@
 """Take all screenshots of the display for the README and the manual: ``make screenshots``.
 
 The script plays two nights with ``rapid demo``: the demo's story, and a night with calibrations, donuts and a focus
-sweep. This takes about four minutes and 3 GB of temporary disk space.
+sweep. This takes several minutes and 3 GB of temporary disk space.
 """
 
 import argparse

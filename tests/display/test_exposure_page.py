@@ -53,6 +53,7 @@ def test_a_detector_shows_amps_timings_and_provenance(open_page, stage, url):
     expect(detail.locator("h1")).to_contain_text(stage.camera.by_id[4].name)
     expect(detail.locator("#amps tbody tr")).to_have_count(len(stage.camera.by_id[4].amps))
     expect(detail.locator("#amps tbody tr").first).to_contain_text("5.25")
+    expect(detail.locator(".counts")).to_contain_text("FWHM0.73 ″")
     expect(detail).to_contain_text("/raws/1_4.fits")
     expect(detail).to_contain_text("0.500 s")
     page.keyboard.press("Escape")

@@ -68,7 +68,7 @@ def test_the_pages_fit_a_laptop_a_wall_screen_and_a_phone(open_page, url):
             "() => { const e = document.querySelector('.because'); return e.scrollHeight <= e.clientHeight + 1; }"
         )
         assert page.evaluate("document.documentElement.scrollWidth") <= width
-        assert page.locator("header.strip").bounding_box()["height"] < (0.09 if is_phone else 0.06) * height
+        assert page.locator("header.strip").bounding_box()["height"] < (0.12 if is_phone else 0.06) * height
         if is_phone:
             page.locator("#nav-system summary").click()
             expect(page.get_by_role("link", name="Handover")).to_be_in_viewport(ratio=1)

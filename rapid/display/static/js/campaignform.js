@@ -2,6 +2,7 @@
 
 import { change, clearErrors, showError } from "./access.js";
 import { $, el, setText } from "./dom.js";
+import { expandExposureNumbers } from "./shared/exposure_numbers.js";
 
 /** Words between commas and blanks; numbers as numbers. */
 const listOf = (text) => text.split(/[,;\s]+/).filter(Boolean).map((item) => (/^\d+$/.test(item) ? Number(item) : item));
@@ -47,7 +48,7 @@ export class CampaignForm {
         this.field("detectors", "detectors", text({ placeholder: "a pattern; all there are raws of" })),
         this.field("config", "settings", el("textarea", { rows: 2, spellcheck: "false", placeholder: '{"quality": {"n_max_stars": 100}}' })),
         this.field("label", "label", text({ maxlength: 200, placeholder: "a note, shown in the list" }))),
-      el("div", { class: "buttons" }, el("button", { class: "primary", id: "begin" }, "Begin")),
+      el("div", { class: "buttons" }, el("button", { class: "primary", id: "begin" }, "Start")),
       this.rest, this.note,
       el("details", { id: "as-json" }, el("summary", {}, "As JSON, for a script"), this.body));
   }
@@ -57,7 +58,7 @@ export class CampaignForm {
     const value = (path) => this.inputs.get(path).value.trim();
     const order = { run: value("run"), nights: listOf(value("nights")) };
     for (const path of ["where", "pipeline", "of", "detectors", "label"]) if (value(path)) order[path] = value(path);
-    for (const path of ["exposures", "exclude"]) if (value(path)) order[path] = listOf(value(path));
+    for (const path of ["exposures", "exclude"]) if (value(path)) order[path] = listOf(expandExposureNumbers(value(path), /^\d{8}$/.test(value("nights")) ? Number(value("nights")) : null));
     if (value("image_types")) order.image_types = [value("image_types")];
     if (this.inputs.get("holes").checked) order.holes = true;
     if (value("config")) {

@@ -48,6 +48,8 @@ export const ALSO_IN_FILE = ["psf_fwhm_arcsec_median", "psf_e_median", "n_stars_
 
 /** The default columns of a table. */
 export function chosenAtFirst(camera) {
+  // A phone has room for few columns, so the measured numbers come first.
+  if (innerWidth <= 680) return [...FACTS_AT_FIRST.slice(0, 2), ...camera.columns, ...FACTS_AT_FIRST.slice(2), ...FACTS_AFTER_METRICS];
   return [...FACTS_AT_FIRST, ...(camera.image_viewer ? ["viewer"] : []), ...camera.columns, ...FACTS_AFTER_METRICS];
 }
 

@@ -5,8 +5,9 @@ import { showStars } from "./stars.js";
 import { clock, number } from "./format.js";
 import { quantityOf } from "./quantities.js";
 import { productUrl } from "./picture.js";
+import { makeDetectorOverview } from "./widgets/detector_overview.js";
 
-const RESOURCES = { max_rss_mb: "peak memory [MB]", read_bytes: "read [bytes]", written_bytes: "written [bytes]" };
+const RESOURCES = { max_rss_mb: "peak memory [MB]", anon_mb: "private memory [MB]", read_bytes: "read [bytes]", written_bytes: "written [bytes]" };
 
 /** Fill a box with all data of a detector; returns whether there are any. */
 export async function showDetector(box, camera, exposureId, detector, close, viewer = null) {
@@ -71,8 +72,10 @@ function resultOf(result, camera) {
   const products = Object.entries(result.products).map(([kind, key]) => [kind, el("a", { href: productUrl(key) }, key.split("/").pop())]);
   return el("div", {},
     el("h2", { class: "subhead" }, result.pipeline),
-    el("div", { class: "columns" }, ...[table("Metrics", metrics), table("Timings", [...seconds, ...resources]), table("Products", products), table("Provenance", history)].filter(Boolean)),
-    ampsOf(result, camera));
+    makeDetectorOverview(result, camera),
+    ampsOf(result, camera),
+    el("details", {}, el("summary", {}, "All metrics, timings, products and provenance"),
+      el("div", { class: "columns" }, ...[table("Metrics", metrics), table("Timings", [...seconds, ...resources]), table("Products", products), table("Provenance", history)].filter(Boolean))));
 }
 
 function ampsOf(result, camera) {

@@ -119,7 +119,7 @@ async function showWavefront() {
     series: [...perSite, { name: "global fit", shape: few ? "ring" : "dot", colour: few ? hue.grey : hue.blue, joined: true, points: front.noll.map((j, k) => ({ x: j, y: front.zernikes_um[k], e: front.errors_um[k], title: `global fit Z${j}` })) }],
     empty: front.note ?? "No Zernikes",
   });
-  $("#front-legend").replaceChildren(...(few ? front.sites.map((site, at) => el("span", {}, el("i", { class: shapes[at][0], style: `--hue: ${shapes[at][1]}` }), site.name)) : [el("span", {}, el("i", { class: "ring", style: `--hue: ${hue.grey}` }), `${front.sites.length} detectors`)]),
+  $("#front-legend").replaceChildren(...(few ? front.sites.map((site, at) => el("span", {}, el("i", { class: shapes[at][0], style: `--hue: ${shapes[at][1]}` }), site.name)) : [el("span", {}, el("i", { class: "ring", style: `--hue: ${hue.grey}` }), `${front.sites.length} CCDs`)]),
     el("span", {}, el("i", { class: few ? "ring" : "dot", style: `--hue: ${few ? hue.grey : hue.blue}` }), "global fit, centre of the field"));
   $("#front-facts").replaceChildren(
     fact("Focus offset", withError(front.focus_offset_um, front.focus_offset_error_um, 1, "µm"), "from Z4 over the field"),
