@@ -1,19 +1,21 @@
-"""Whether the verdict on an exposure is right, on exposures whose troubles are known.
+"""Measure how often the verdict is right on simulated exposures whose faults are known.
 
-    python bench/bench_verdict.py                              # 300 + 100 exposures, some minutes of one core
-    python bench/bench_verdict.py --n 0                        # only those with troubles that no rule was written for
-    python bench/bench_verdict.py --first 6000 --mistakes      # other ones, with each wrong verdict
+    python bench/bench_verdict.py                              # everything; about half an hour of one core
+    python bench/bench_verdict.py --n 0 --changed 0            # only the whole nights
+    python bench/bench_verdict.py --first 6000 --mistakes      # other seeds, and list each wrong verdict
     python bench/bench_verdict.py --measured measured.jsonl    # keep the measurements, and only judge them the next time
 
-Each exposure has none, one or two causes of random strength. Real raws of 25 small CCDs all over LSSTCam's field are rendered,
-with stars traced through the telescope, and measured by the payloads ``isr`` and ``quality``: no number is drawn. Six in ten have
-a seeing monitor, which is off by 8 %, half have the mount's encoders, four in ten guide stars, none has donuts. What is true follows from images of
-stars without noise. Seeds below 1000 and from 100000 on were used to tune the rules.
+Raws of small CCDs across LSSTCam's field are rendered, with stars traced through the telescope, and are measured by the
+payloads ``isr`` and ``quality``. Seeds below 1000 and from 100000 on were used to tune the thresholds. There are three parts:
 
-Others have troubles that no rule was written for: pixels and headers of raws of 1, 9 and 25 CCDs are changed at random
-strength, place and combination, with and without a reference catalogue. Their science is what the change leaves: part of
-the area x light^2 x (width without it / width)^2. Some are out of focus. The first advice on each is followed, and the next
-exposure is taken and judged.
+* **Nights** have wandering seeing, the moon, extinction, changing fields and filters, galaxies, extended targets, a
+  throughput offset and pointing errors. A quarter of the exposures get a fault. They are judged in order through a results
+  store, for 25 CCDs of LSSTCam with a catalogue, and for one CCD of an unknown telescope with neither catalogue nor limits.
+* **Known causes** are single exposures with up to two causes and no history. They test the cause and the hexapod advice.
+* **Changed pixels** are random changes to exposures of 1, 9 and 25 CCDs that follow a steady series. The advised action is
+  then followed, and the next exposure is judged.
+
+The true loss is that of the effective exposure time: area x flux^2 / noise-equivalent area of the PSF.
 """
 
 import argparse
@@ -23,6 +25,8 @@ import tempfile
 import time
 from collections import Counter, defaultdict
 from collections.abc import Callable
+from functools import partial
+from itertools import product
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -37,9 +41,10 @@ from rapid.definitions.camera.store import load_camera
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from tests.support.assessed_verdicts import Assessed, assess, summary_of
 from tests.support.followed_advice import Followed, follow_advice, scores
+from tests.support.judged_nights import CAMERAS, JudgedExposure, judge_night, plan_night
 from tests.support.small_field import Measured, SmallField
 from tests.support.troubled_exposures import draw
-from tests.support.unforeseen_troubles import Outcome, Taken, Telescope, Unforeseen, draw_unforeseen, judge_unforeseen
+from tests.support.unforeseen_troubles import Outcome, Telescope, Unforeseen, draw_unforeseen, judge_unforeseen
 
 N_REPEAT = 5
 GOALS_PERCENT = (100, 95, 100, 99, 99)
@@ -59,11 +64,14 @@ class Measurements:
         rows = self._once(f"causes {seed}", lambda: list(map(vars, self._telescope.sky.measure(draw(seed).exposure))))
         return [Measured(**one) for one in rows]
 
-    def judge_changes(self, what: Unforeseen, after: str = "") -> Outcome:
-        """Judge an exposure with changed pixels; ``after`` is the advice that led to it."""
-        facts = self._once(f"changes {what.seed} {after}", lambda: vars(self._telescope.take(what)))
-        found, before = ([Measured(**one) for one in facts[name]] for name in ("found", "before"))
-        return judge_unforeseen(what, Taken(found, before, facts["left"]))
+    def judge_changes(self, what: Unforeseen) -> Outcome:
+        """Judge an exposure with changed pixels."""
+        return judge_unforeseen(what, self._telescope.take(what))
+
+    def of_night(self, name: str, what: Unforeseen) -> tuple[list[Measured], float]:
+        """Return the results of an exposure of a night, and the fraction of its effective exposure time that is left."""
+        rows, left = self._once(f"{name} {what.exposure.seq_num}", lambda: self._telescope.measure(what))
+        return [Measured(**row) for row in rows], left
 
     def _once(self, key: str, measure: Callable[[], Any]) -> Any:
         if key in self._known:
@@ -75,14 +83,46 @@ class Measurements:
         return json.loads(line)[1]
 
 
+def print_nights(options: argparse.Namespace, measurements: Measurements, folder: Path) -> None:
+    """Judge varying and steady nights of both cameras, and print the rates of false alarms and of reported faults."""
+    for camera, is_steady in product(options.camera or CAMERAS, (False, True)):
+        title, min_loss = f"{camera}, {'steady' if is_steady else 'varying'} nights", 0.1 if is_steady else 0.2
+        judged: list[JudgedExposure] = []
+        for seed in range(
+            options.first, options.first + (max(options.nights // 3, 1) if is_steady else options.nights)
+        ):
+            name = f"{camera} {is_steady} {seed} {options.exposures}"
+            night = plan_night(camera, options.exposures, seed=seed, is_steady=is_steady)
+            judged += judge_night(camera, night, partial(measurements.of_night, name), folder / f"{name}.sqlite")
+        clean = [item for item in judged if item.is_fault_free]
+        seeing = [item for item in clean if item.misses_limit_by_seeing]
+        alarms = [item for item in clean if item.has_cause_or_action and not item.misses_limit_by_seeing]
+        faulty = [item for item in judged if item.loss > min_loss]
+        silent = [item for item in faulty if not item.is_reported]
+        print(f"\n{title}: {len(judged)} exposures")
+        print(f"  fault-free, with a cause or an action: {format_rate(len(alarms), len(clean) - len(seeing))}")
+        print(f"  fault-free, but the seeing misses the camera's limit: {len(seeing)}")
+        print(f"  loss above {min_loss:.0%}, and reported: {format_rate(len(faulty) - len(silent), len(faulty))}")
+        print(f"  not reported, but marked 'cloud not checked': {sum(bool(item.verdict.unchecked) for item in silent)}")
+        for item in (*alarms, *silent) if options.mistakes else ():
+            print(
+                f"    {item.what.seed} #{item.what.exposure.seq_num} {item.name}, {item.loss:.0%} lost: {item.verdict.text}"
+            )
+
+
+def format_rate(count: int, total: int) -> str:
+    """Return a count with its total and its percentage."""
+    return f"{count} of {total}, {100 * count / total:.1f} %" if total else "none"
+
+
 def print_unforeseen(seeds: range, measurements: Measurements, *, has_mistakes: bool) -> None:
     """Judge exposures with troubles that no rule was written for, and print which goals are met."""
     outcomes, followed = [], []
     for seed in seeds:
         outcomes.append(one := measurements.judge_changes(draw_unforeseen(seed)))
-        mistake = "plain green" if one.is_hidden else "false alarm" if one.is_false_alarm else ""
+        mistake = "not reported" if one.is_hidden else "false alarm" if one.is_false_alarm else ""
         if (following := follow_advice(one)) is not None:
-            followed.append(pair := Followed(one, measurements.judge_changes(following, one.said.advice)))
+            followed.append(pair := Followed(one, measurements.judge_changes(following)))
             if not pair.is_better:
                 mistake += f" then {100 * pair.next.lost:.0f} % lost; said {pair.next.said.text}"
         if has_mistakes and mistake:
@@ -112,20 +152,21 @@ def print_scores(assessed: list[Assessed]) -> None:
     poor = [one for one in assessed if one.judgement is not Judgement.GOOD and one.said.judgement is not Judgement.GOOD]
     errors = [error for one in assessed if (error := one.focus_error_um) is not None]
 
-    def part(right: int, of: int) -> str:
-        return f"{right} of {of}, {100 * right / of:.1f} %" if of else "none"
-
-    print(f"\nverdict right, farther than 5 % from a limit: {part(sum(one.is_right for one in far), len(far))}")
-    print(f"verdict right, all exposures: {part(sum(one.is_right for one in assessed), len(assessed))}")
-    print(f"main cause right: {part(sum(one.main in one.accepted for one in poor), len(poor))}")
+    print(f"\nverdict right, farther than 5 % from a limit: {format_rate(sum(one.is_right for one in far), len(far))}")
+    print(f"verdict right, all exposures: {format_rate(sum(one.is_right for one in assessed), len(assessed))}")
+    print(f"main cause right: {format_rate(sum(one.main in one.accepted for one in poor), len(poor))}")
     called_bad = sum(one.said.judgement is Judgement.BAD for one in good)
-    print(f"good exposures called bad: {part(called_bad, len(good))}")
-    plain = [one for one in assessed if one.said.is_plain]
-    print(f"plain green, and lost more than a tenth: {part(sum(one.lost > 0.1 for one in plain), len(plain))}")
+    print(f"good exposures called bad: {format_rate(called_bad, len(good))}")
+    plain = [one for one in assessed if not one.said.reason]
+    print(
+        f"nothing reported, and lost more than a fifth: {format_rate(sum(one.lost > 0.2 for one in plain), len(plain))}"
+    )
     moved = [width for one in assessed if (width := one.width_after_move) is not None]
-    print(f"stars sharper after the advised move of the hexapod: {part(sum(width < 1 for width in moved), len(moved))}")
+    print(
+        f"stars sharper after the advised move of the hexapod: {format_rate(sum(width < 1 for width in moved), len(moved))}"
+    )
     if errors:
-        within = part(sum(error <= 15 for error in errors), len(errors))
+        within = format_rate(sum(error <= 15 for error in errors), len(errors))
         print(f"focus offset within 15 um where it is named: {within}; largest error {max(errors):.0f} um")
 
 
@@ -157,10 +198,15 @@ def main() -> None:
     parser.add_argument("--measured", type=Path, help="file that keeps what was measured")
     parser.add_argument("--mistakes", action="store_true", help="tell each exposure that was judged wrongly")
     parser.add_argument("--changed", type=int, default=300, help="exposures with changed pixels and headers (300)")
+    parser.add_argument("--nights", type=int, default=3, help="varying nights of each camera (3)")
+    parser.add_argument("--exposures", type=int, default=100, help="exposures in each night (100)")
+    parser.add_argument("--camera", action="append", choices=CAMERAS, help="camera of the nights (both)")
     options = parser.parse_args()
     seeds = range(options.first, options.first + options.n)
     with tempfile.TemporaryDirectory(prefix="bench-verdict-") as folder:
         measurements = Measurements(Path(folder), options.measured)
+        if options.nights:
+            print_nights(options, measurements, Path(folder))
         if options.changed:
             changed = range(options.first, options.first + options.changed)
             print_unforeseen(changed, measurements, has_mistakes=options.mistakes)

@@ -8,7 +8,10 @@ from pydantic import Field
 from payloads.night.exposures import NightExposure, begin_utc, seconds_of
 from payloads.night.models import Part
 from payloads.night.totals import WANTING, Night, cause_in_words
-from payloads.verdict.verdict import NOTABLE_COST, Judgement
+from payloads.verdict.verdict import Judgement
+
+MIN_LOSS = 0.07
+"""Minimum loss with which the cause of a good exposure is part of the story."""
 
 N_GOOD_BETWEEN = 3
 """Number of exposures without a trouble after which it counts as a new one: clouds have gaps."""
@@ -77,11 +80,11 @@ def _pause(before: NightExposure, after: NightExposure) -> timedelta:
 
 def _causes_of(one: NightExposure, night: Night[NightExposure]) -> list[str]:
     """Return the troubles of an exposure; of a good one those that cost much, unless observers have overruled them."""
-    said = (*one.verdict.causes_to_correct[:1], *one.verdict.further_causes) if one.verdict is not None else ()
+    said = one.verdict.causes_to_correct if one.verdict is not None else ()
     if night.judgement_of(one) in WANTING:
         return list(dict.fromkeys([night.cause_of(one), *(cause.kind.value for cause in said)]))
     is_good = one.verdict is not None and one.verdict.judgement is Judgement.GOOD
-    return list(dict.fromkeys(cause.kind.value for cause in said if is_good and (cause.cost or 0.0) >= NOTABLE_COST))
+    return list(dict.fromkeys(cause.kind.value for cause in said if is_good and (cause.cost or 0.0) >= MIN_LOSS))
 
 
 def _chapter(cause: str, members: list[NightExposure], night: Night[NightExposure]) -> Chapter:

@@ -9,7 +9,8 @@ from typing import Generic, TypeVar
 from payloads.measured import number_of
 from payloads.night.exposures import NightExposure, filter_of, seconds_of
 from payloads.night.models import LostTime
-from payloads.verdict.verdict import EXPLAINED_BY, LONG, Judgement, Require
+from payloads.verdict.causes import CauseKind
+from payloads.verdict.verdict import Judgement, find_explanation
 from rapid.definitions.exposure.models import ImageType
 
 OUT_OF_FOCUS = frozenset({ImageType.FOCUS.value, ImageType.CWFS.value})
@@ -23,16 +24,16 @@ OBSERVERS = "observers"
 
 
 def cause_in_words(cause: str) -> str:
-    """Return the kind of a cause for a list.
+    """Return the title of a cause.
 
     Examples
     --------
     >>> cause_in_words("patchy_clouds"), cause_in_words("")
-    ('Patchy clouds', 'No cause found')
+    ('Patchy cloud', 'No cause found')
     """
     if cause == OBSERVERS:
-        return "Called so by observers"
-    return cause.replace("_", " ").capitalize() or "No cause found"
+        return "Observer override"
+    return CauseKind(cause).spec.title if cause else "No cause found"
 
 
 One = TypeVar("One", bound=NightExposure, covariant=True)
@@ -70,10 +71,13 @@ class Night(Generic[One]):
             return OBSERVERS
         if verdict is None or verdict.main_cause is None:
             return ""
-        # A verdict begins with what people can mend. That need not be what has spoilt the exposure.
-        bad = [EXPLAINED_BY[Require(one.requirement)] for one in verdict.checks if one.judgement is Judgement.BAD]
-        spoiling = (one.kind.value for one in verdict.causes if any(one.kind in kinds for kinds in bad))
-        return next(spoiling, verdict.main_cause) if verdict.causes[0].kind in LONG else verdict.main_cause
+        # A verdict leads with the largest loss, which need not be the cause that has made the exposure bad.
+        failed = (
+            find_explanation(check, verdict.causes) for check in verdict.checks if check.judgement is Judgement.BAD
+        )
+        kinds = [cause.kind.value for cause in failed if cause is not None]
+        is_failure = verdict.causes_to_correct[0].grade is Judgement.BAD
+        return verdict.main_cause if is_failure or not kinds or verdict.main_cause in kinds else kinds[0]
 
     @property
     def verdicts(self) -> dict[str, int]:

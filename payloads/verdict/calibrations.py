@@ -4,48 +4,59 @@ from collections.abc import Mapping
 from typing import Any
 
 from payloads.measured import number_of
-from payloads.verdict.advice import advise
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Judgement, NotMeasured, Verdict
 
-UNLIT_E = 200.0
+MIN_LIT_LEVEL_E = 200.0
 """Level below which a failed flat had no light, as in the packaged test ``LEVEL`` [electron]."""
+GRADES = {"pass": Judgement.GOOD, "warn": Judgement.USABLE, "fail": Judgement.BAD}
+ACTIONS = {
+    "failed": "Repeat the exposure. If it fails again, inspect these amplifiers.",
+    "unlit": "Check the lamp, the shutter and the covers, then repeat the exposure.",
+    "saturated": "Repeat the flat with a shorter exposure time.",
+    "warning": "",
+}
+
+
+def judge_unverified() -> Verdict:
+    """Return the verdict on a calibration exposure that no pipeline has verified."""
+    gap = NotMeasured(code="verification", what="Verification", why="no pipeline has verified it")
+    return Verdict(judgement=Judgement.CANNOT_TELL, reason="The exposure was not verified.", not_measured=(gap,))
 
 
 def judge_verification(metrics: Mapping[str, Any], *, image_type: str = "") -> Verdict:
     """Return the verdict on a calibration exposure from its verification."""
-    outcome, failures = str(metrics["verify_outcome"]), str(metrics.get("verify_failures") or "")
-    judgement = {"pass": Judgement.GOOD, "warn": Judgement.USABLE, "fail": Judgement.BAD}.get(
-        outcome, Judgement.CANNOT_TELL
-    )
+    judgement = GRADES.get(str(metrics["verify_outcome"]), Judgement.CANNOT_TELL)
     if judgement is Judgement.GOOD:
         return Verdict(judgement=judgement)
     if judgement is Judgement.CANNOT_TELL:
-        gap = NotMeasured(what="verification", why="a test that is needed had no value")
-        return Verdict(judgement=judgement, reason="its verification is not complete.", not_measured=(gap,))
+        gap = NotMeasured(code="verification", what="Verification", why="a required test had no value")
+        return Verdict(judgement=judgement, reason="The verification is incomplete.", not_measured=(gap,))
+    failures, warnings = (str(metrics.get(name) or "") for name in ("verify_failures", "verify_warnings"))
     n_failed, n_amps = metrics.get("verify_n_failed_amps") or 0, metrics.get("verify_n_amps") or 0
-    text = f"{n_failed} of {n_amps} amps failed their tests" if n_failed else _unusual(metrics)
-    if failures and not n_failed:
-        text = f"the test “{failures.partition(',')[0].split()[-1].replace('_', ' ').lower()}” failed"
-    advice = advise("calibration") if judgement is Judgement.BAD else ""
+    variant = "failed" if judgement is Judgement.BAD else "warning"
+    text = f"{n_failed} of {n_amps} amplifiers failed verification" if n_failed else _describe_test(failures, warnings)
     level = number_of(metrics.get("image_median_electron_median"))
     if judgement is Judgement.BAD and image_type == "flat" and 2 * n_failed > n_amps:
-        if level is not None and level < UNLIT_E:
-            text, advice = "the flat has almost no light", advise("unlit_flat")
+        if level is not None and level < MIN_LIT_LEVEL_E:
+            variant, text = "unlit", "The flat has almost no light"
         elif "SATURATED" in failures:
-            text, advice = "the flat is overexposed", advise("shorter_flat")
-    evidence = [Evidence(what="amps that failed", value=f"{n_failed} of {n_amps}")]
+            variant, text = "saturated", "The flat is overexposed"
+    details = {
+        "Failed amplifiers": f"{n_failed} of {n_amps}",
+        "Failed tests": failures,
+        "Tests with warnings, and their number": warnings,
+    }
+    evidence = tuple(Evidence(what=what, value=value) for what, value in details.items() if value)
+    cause = Cause(kind=CauseKind.CALIBRATION, variant=variant, text=text, advice=ACTIONS[variant], evidence=evidence)
+    return Verdict(judgement=judgement, reason=f"{text}.", advice=cause.advice, causes=(cause,))
+
+
+def _describe_test(failures: str, warnings: str) -> str:
+    """Return a sentence on the first failed test, or else on the test with the most warnings: ``BIAS_SHIFTS 3, NOISE 1``."""
     if failures:
-        evidence.append(Evidence(what="tests that failed", value=failures))
-    if warnings := str(metrics.get("verify_warnings") or ""):
-        evidence.append(Evidence(what="tests that warned, how often", value=warnings))
-    cause = Cause(kind=CauseKind.CALIBRATION, text=text, advice=advice, evidence=tuple(evidence))
-    return Verdict(judgement=judgement, reason=f"{text}.", advice=advice, causes=(cause,))
-
-
-def _unusual(metrics: Mapping[str, Any]) -> str:
-    """Return a text on the test with the most warnings, from ``BIAS_SHIFTS 3, NOISE 1``."""
-    test, _, n = str(metrics.get("verify_warnings") or "").partition(",")[0].rpartition(" ")
+        return f"The test “{failures.partition(',')[0].split()[-1].replace('_', ' ').lower()}” failed"
+    test, _, count = warnings.partition(",")[0].rpartition(" ")
     if not test:
-        return "a test found something unusual"
-    return f"the test “{test.replace('_', ' ').lower()}” warned {'once' if n == '1' else f'{n} times'}"
+        return "A test gave a warning"
+    return f"The test “{test.replace('_', ' ').lower()}” gave {'a warning' if count == '1' else f'{count} warnings'}"

@@ -1,323 +1,138 @@
-"""Decide whether an exposure is good: compare its numbers with the requirements and find the cause of a miss.
+"""Combine the checks and the causes of an exposure into its verdict. Pure functions."""
 
-Pure functions. If a requirement is missed by at most a tenth, the exposure is usable; if by more, it is bad. The worst
-miss counts. Without a required number the verdict is "cannot tell", unless another number is bad.
-"""
-
-import math
 from collections.abc import Iterable, Mapping
 from datetime import datetime
 
-from payloads.verdict.advice import advise
-from payloads.verdict.area_causes import in_words
-from payloads.verdict.models import Cause, CauseKind
-from payloads.verdict.requirements import Require, Requirement
-from payloads.verdict.verdict import (
-    EXPLAINED_BY,
-    MOVES,
-    NOTABLE_COST,
-    Check,
-    Judgement,
-    NotMeasured,
-    Verdict,
-    is_notable,
-)
-from payloads.verdict.widths import arcsec
+from payloads.verdict.causes import CauseKind
+from payloads.verdict.formatting import format_arcsec, format_percent, format_ratio
+from payloads.verdict.grades import Judgement, Require
+from payloads.verdict.limits import make_check, measure_miss
+from payloads.verdict.models import Cause
+from payloads.verdict.verdict import Check, NotMeasured, Verdict, find_explanation
 
-USABLE_MISS = 1.1
-"""Largest factor by which a usable exposure may miss a limit."""
+SEVERITY = (Judgement.GOOD, Judgement.USABLE, Judgement.CANNOT_TELL, Judgement.BAD)
+"""The grades from best to worst. An exposure that cannot be measured may be worse than usable."""
 
-LARGE_COST = 0.55
-"""Cost above which it is given in numbers: "costs most" would read as the largest of small costs."""
-
-TITLES = {
-    Require.IMAGE_QUALITY: ("image quality at the zenith", "″"),
-    Require.ELLIPTICITY: ("elongation of stars", ""),
-    Require.TRANSPARENCY: ("light that arrives", ""),
-    Require.SKY: ("sky, over a dark one", "×"),
-    Require.USABLE: ("usable part of the focal plane", ""),
-}
-UPPER = frozenset({Require.IMAGE_QUALITY, Require.ELLIPTICITY, Require.SKY})
-"""Requirements with an upper limit; the others have a lower limit."""
-
-MISSED = frozenset({Judgement.USABLE, Judgement.BAD})
-ASKED_FOR = "The exposure asked for it."
-GO_ON = "Go on"
-
-KEPT = "as before"
-"""Marks a limit whose source text comes complete from an earlier verdict."""
-
-ENDS_ALL = frozenset(
-    {
-        CauseKind.COVER_CLOSED,
-        CauseKind.NO_STARS,
-        CauseKind.WRONG_FIELD,
-        CauseKind.WRONG_FILTER,
-        CauseKind.OVEREXPOSED,
-        CauseKind.DOUBLE_STARS,
-    }
-)
-"""Causes that make an exposure bad with any numbers."""
-
-
-def miss_of(value: float, limit: float, *, is_upper: bool) -> float:
-    """Return the factor by which a limit is missed; up to 1 the requirement is met."""
-    if is_upper:
-        return value / limit
-    return limit / value if value > 0 else math.inf
-
-
-def judge_miss(miss: float) -> Judgement:
-    """Return the judgement for a miss.
-
-    Examples
-    --------
-    >>> [judge_miss(miss).value for miss in (0.7, 1.05, 1.2)]
-    ['good', 'usable', 'bad']
-    """
-    if miss <= 1.0:
-        return Judgement.GOOD
-    return Judgement.USABLE if miss <= USABLE_MISS else Judgement.BAD
-
-
-def make_checks(values: Mapping[Require, float | None], required: Mapping[Require, Requirement]) -> list[Check]:
-    """Return each requirement with the measured value, worst miss first."""
-    checks = []
-    for name, entry in required.items():
-        value, limit, is_upper = values.get(name), entry.limit or math.nan, name in UPPER
-        title, unit = TITLES[name]
-        judgement = Judgement.CANNOT_TELL
-        miss = 0.0
-        if value is not None:
-            miss = miss_of(value, limit, is_upper=is_upper)
-            judgement = judge_miss(miss)
-        check = Check(
-            requirement=name.value,
-            title=title,
-            value=None if value is None else round(value, 4),
-            limit=limit,
-            is_upper=is_upper,
-            unit=unit,
-            judgement=judgement,
-            source=entry.reason if entry.source == KEPT else f"{entry.reason} ({entry.source})",
-        )
-        checks.append((miss, check))
-    return [check for _, check in sorted(checks, key=lambda pair: -pair[0])]
+REQUESTED = "The exposure asked for it. (the request)"
+ONLY_THE_LIMIT = "Repeat the exposure in better conditions, or relax the limit. Nothing else is wrong."
 
 
 def decide_verdict(
-    values: Mapping[Require, float | None],
-    required: Mapping[Require, Requirement],
+    checks: Iterable[Check],
     causes: Iterable[Cause],
     *,
     fwhm_arcsec: float | None = None,
     not_measured: Iterable[NotMeasured] = (),
-    needed: frozenset[Require] = frozenset({Require.IMAGE_QUALITY}),
 ) -> Verdict:
     """Return the verdict on an exposure of the sky.
 
+    The grade is the worst of the checks and of any hard failure. The reason names the cause of the largest loss among those
+    that explain the grade.
+
     Parameters
     ----------
-    values
-        Measured value by requirement; None or absent if not measured.
-    causes
-        Causes found by `payloads.verdict`, in any order.
     fwhm_arcsec
-        Median width of the stars in the image, without corrections.
-    needed
-        Requirements without whose values an exposure cannot be good.
+        The delivered FWHM, without any correction.
     """
-    checks, all_causes = make_checks(values, required), list(causes)
-    gaps = tuple(not_measured)
-    fatal = next(
-        (cause for cause in all_causes if cause.kind in ENDS_ALL or (cause.cost == 1.0 and not cause.unit)), None
+    checks, causes, gaps = sorted(checks, key=_rank_check), list(causes), tuple(not_measured)
+    missed = [check for check in checks if check.judgement.is_miss]
+    no_fwhm = next((gap for gap in gaps if gap.code == Require.IMAGE_QUALITY), None)
+    grades = [check.judgement for check in missed] + [cause.grade for cause in causes if cause.grade is not None]
+    judgement = max([Judgement.CANNOT_TELL if no_fwhm else Judgement.GOOD, *grades], key=SEVERITY.index)
+    explanations = [find_explanation(check, causes) for check in missed]
+
+    def rank(cause: Cause) -> tuple[bool, bool, bool, float]:
+        is_failure = cause.grade in {Judgement.BAD, Judgement.CANNOT_TELL}
+        explains_grade = cause in explanations or cause.grade is not None
+        order = list(CauseKind).index(cause.kind) if is_failure else -(cause.cost or 0.0)
+        return not is_failure, not explains_grade, not cause.is_significant and not explains_grade, order
+
+    verdict = Verdict(
+        judgement=judgement, causes=tuple(sorted(causes, key=rank)), checks=tuple(checks), not_measured=gaps
     )
-    if fatal is not None:
-        all_causes.sort(key=lambda cause: cause is not fatal)
-        reason = _sentence(fatal.text)
-        return Verdict(
-            judgement=Judgement.BAD,
-            reason=reason,
-            advice=fatal.advice,
-            causes=tuple(all_causes),
-            checks=tuple(checks),
-            not_measured=gaps,
-        )
-    worst = next((check for check in checks if check.judgement in {Judgement.USABLE, Judgement.BAD}), None)
-    open_ = [check for check in checks if check.judgement is Judgement.CANNOT_TELL and check.requirement in needed]
-    if open_ and (worst is None or worst.judgement is Judgement.USABLE):
-        why = next((gap.why for gap in gaps if gap.what == open_[0].title), "it was not measured")
-        ordered = order_causes(all_causes, checks, values=values, fwhm_arcsec=fwhm_arcsec)
-        main = next(filter(is_notable, ordered), None)
-        ordered.sort(key=lambda cause: cause is not main)
-        return Verdict(
-            judgement=Judgement.CANNOT_TELL,
-            reason=f"no {open_[0].title}: {why}{f'; {cost_in_words(main)}' if main else ''}.",
-            advice=main.advice if main else "",
-            causes=tuple(ordered),
-            checks=tuple(checks),
-            not_measured=gaps,
-        )
-    ordered = order_causes(all_causes, checks, values=values, fwhm_arcsec=fwhm_arcsec)
-    main = _main_cause(ordered, checks)
-    ordered.sort(key=lambda cause: cause is not main)
-    judgement = worst.judgement if worst else Judgement.GOOD
-    explained = [one for one in checks if one.judgement in MISSED and main and main.kind in _explaining(one)]
-    if worst is not None and (explained or main is None):
-        reason = reason_for(explained[0] if explained else worst, main, fwhm_arcsec=fwhm_arcsec)
+    reported = verdict.causes_to_correct
+    lead = reported[0] if reported else None
+    sentences = [] if lead is None else [f"{lead.text[:1].upper()}{lead.text[1:]}."]
+    if lead is None or lead.grade is None:
+        pairs = zip(missed, explanations, strict=True)
+        shown = [check for check, explanation in pairs if explanation is None or explanation == lead]
+        sentences += [describe_miss(check, fwhm_arcsec) for check in shown]
+        if no_fwhm is not None and judgement is Judgement.CANNOT_TELL:
+            sentences.append(f"{no_fwhm.why[:1].upper()}{no_fwhm.why[1:]}. The FWHM could not be measured.")
+    advice = next((cause.advice for cause in reported if cause.advice), "")
+    return verdict.model_copy(update={"reason": " ".join(sentences), "advice": advice})
+
+
+def _rank_check(check: Check) -> tuple[bool, bool, float]:
+    miss = 0.0 if check.value is None else measure_miss(check.value, check.limit, is_upper=check.is_upper)
+    return check.judgement is not Judgement.BAD, check.judgement is not Judgement.USABLE, -miss
+
+
+def describe_miss(check: Check, fwhm_arcsec: float | None) -> str:
+    """Return the sentence that compares a measured value with its limit, or with the usual value if no limit is set."""
+    name, value = Require(check.requirement), check.value or 0.0
+    scale = fwhm_arcsec / value if name is Require.IMAGE_QUALITY and fwhm_arcsec and value else 1.0
+
+    def show(number: float) -> str:
+        if name is Require.IMAGE_QUALITY:
+            return format_arcsec(number)
+        if name is Require.SKY:
+            return f"{format_ratio(number)} times dark"
+        return f"{number:.2f}" if name is Require.ELLIPTICITY else format_percent(number)
+
+    if not check.is_learned:
+        at_zenith = f"{show(value)} at the zenith, " if show(value) != show(value * scale) else ""
+        comparison = f"{at_zenith}limit {show(check.limit)}"
+    elif check.baseline is None:
+        comparison = f"general limit {show(check.limit)}"
     else:
-        reason = _sentence(cost_in_words(main)) if main else ""
-    advice = main.advice if main else ""
-    if judgement is Judgement.USABLE and not advice.startswith(GO_ON):
-        advice = f"{GO_ON}. {advice}".strip()
-    return Verdict(
-        judgement=judgement,
-        reason=reason,
-        advice=advice,
-        causes=tuple(ordered),
-        checks=tuple(checks),
-        not_measured=gaps,
-    )
+        comparison = f"usually {show(check.baseline * scale)} on this telescope"
+    return f"{'FWHM' if name is Require.IMAGE_QUALITY else name.label} {show(value * scale)} ({comparison})."
 
 
-def _main_cause(ordered: list[Cause], checks: list[Check]) -> Cause | None:
-    """Return the cause for the reason: the first that has to be said, or the largest of small ones that add up."""
-    explaining = {kind for check in checks if check.judgement in MISSED for kind in _explaining(check)}
-    said = next((cause for cause in ordered if is_notable(cause) or cause.kind in explaining), None)
-    if said is None and sum(cause.cost or 0.0 for cause in ordered) > NOTABLE_COST:
-        return max(ordered, key=lambda cause: cause.cost or 0.0)
-    return said
-
-
-def _explaining(check: Check) -> frozenset[CauseKind]:
-    return EXPLAINED_BY[Require(check.requirement)]
-
-
-def cost_in_words(cause: Cause) -> str:
-    """Return what a cause costs an exposure that is good all the same.
-
-    Examples
-    --------
-    >>> from payloads.verdict.models import Evidence, cost_of
-    >>> evidence = (Evidence(what="offset", value=46.0, unit="µm"), cost_of(0.35))
-    >>> cost_in_words(Cause(kind=CauseKind.FOCUS, unit="″", text="focus 0.70″", evidence=evidence))
-    'focus costs a third'
-    """
-    if cause.unit != "″":
-        return cause.text
-    name, cost = cause.text.rpartition(" ")[0], min(cause.cost or 0.0, 0.99)
-    s = "" if cause.kind is CauseKind.ABERRATIONS else "s"
-    if cost > LARGE_COST:
-        wider = (1.0 - cost) ** -0.5
-        return f"{name} make{s} stars {wider:.1f} times as wide, and waste{s} {100 * cost:.0f} % of the exposure time"
-    return f"{name} cost{s} {in_words(cost)}"
-
-
-def judge_by(verdict: Verdict, limits: Mapping[Require, float], *, fwhm_arcsec: float | None) -> Verdict:
-    """Return the verdict on the same exposure with some changed limits.
+def judge_by(
+    verdict: Verdict, limits: Mapping[Require, float], *, fwhm_arcsec: float | None, zenith_arcsec: float | None = None
+) -> Verdict:
+    """Return the verdict on the same exposure with the limits of a request.
 
     Parameters
     ----------
-    limits
-        Changed limit by requirement.
-    fwhm_arcsec
-        Median width of the stars in the image, without corrections.
+    fwhm_arcsec, zenith_arcsec
+        The delivered FWHM, and the FWHM at the zenith for a verdict that has no check of it.
     """
     if not limits or not verdict.checks:
         return verdict
-    values = {Require(check.requirement): check.value for check in verdict.checks}
-    required = {
-        Require(check.requirement): Requirement(
-            require=Require(check.requirement), limit=check.limit, reason=check.source or KEPT, source=KEPT
-        )
-        for check in verdict.checks
-    }
-    required |= {
-        name: Requirement(require=name, limit=limit, reason=ASKED_FOR, source="the request")
-        for name, limit in limits.items()
-    }
-    decided = decide_verdict(
-        values, required, verdict.causes, fwhm_arcsec=fwhm_arcsec, not_measured=verdict.not_measured
-    )
-    if decided.judgement is Judgement.BAD and not (decided.advice or decided.causes):
-        return decided.model_copy(update={"advice": verdict.advice or advise("only_the_limit")})
+    checks = {Require(check.requirement): check for check in verdict.checks}
+    # Seeing is significant only relative to a limit.
+    causes = [
+        cause.model_copy(update={"is_significant": False})
+        if cause.kind is CauseKind.ATMOSPHERE and Require.IMAGE_QUALITY in limits
+        else cause
+        for cause in verdict.causes
+    ]
+    for name, limit in limits.items():
+        unchecked = (zenith_arcsec or fwhm_arcsec) if name is Require.IMAGE_QUALITY else None
+        value, baseline = (checks[name].value, checks[name].baseline) if name in checks else (unchecked, None)
+        checks[name] = make_check(name, value, limit, REQUESTED, baseline=baseline)
+    decided = decide_verdict(checks.values(), causes, fwhm_arcsec=fwhm_arcsec, not_measured=verdict.not_measured)
+    if decided.judgement is Judgement.BAD and not decided.causes_to_correct:
+        return decided.model_copy(update={"advice": ONLY_THE_LIMIT})
     return decided
 
 
-def order_causes(
-    causes: list[Cause],
-    checks: Iterable[Check],
-    *,
-    values: Mapping[Require, float | None],
-    fwhm_arcsec: float | None,
-) -> list[Cause]:
-    """Return causes by importance: fixable ones that cost a tenth or more, then those that explain the worst miss.
-
-    Among causes of wide images, the atmosphere comes first only if it is the largest and alone exceeds the limit;
-    otherwise the other causes can be corrected. Among causes of long stars, motion comes first, because it elongates
-    stars in the same direction over the whole field.
-    """
-    checks = list(checks)
-    is_long = bool(checks) and checks[0].requirement == Require.ELLIPTICITY and checks[0].judgement in MISSED
-    places = {Require(check.requirement): place for place, check in enumerate(checks) if check.judgement in MISSED}
-    zenith, limit = values.get(Require.IMAGE_QUALITY), None
-    for check in checks:
-        if check.requirement == Require.IMAGE_QUALITY and zenith and fwhm_arcsec:
-            limit = check.limit * fwhm_arcsec / zenith
-
-    def rank(cause: Cause) -> tuple[bool, int, bool, bool, float]:
-        explained = [places[name] for name, kinds in EXPLAINED_BY.items() if name in places and cause.kind in kinds]
-        is_usual = cause.kind is CauseKind.ATMOSPHERE and (limit is None or (cause.size or 0.0) <= limit)
-        return (
-            not (cause.is_mendable and (cause.cost or 0.0) >= NOTABLE_COST),
-            min(explained, default=len(places)),
-            is_long and cause.kind not in MOVES,
-            is_usual,
-            -(cause.size or 0.0) if cause.unit == "″" and explained else -(cause.cost or 0.0),
-        )
-
-    return sorted(causes, key=rank)
-
-
-def reason_for(check: Check, main: Cause | None, *, fwhm_arcsec: float | None) -> str:
-    """Return the reason why an exposure is not good, in one short sentence."""
-    if main is not None and main.kind is CauseKind.BLUR and not main.unit:
-        return _sentence(main.text)  # of a part of the field
-    if check.requirement == Require.IMAGE_QUALITY and fwhm_arcsec is not None:
-        why = f"of which {main.text}" if main else f"{arcsec(check.limit)} wanted at the zenith"
-        return _sentence(f"{arcsec(fwhm_arcsec)}, {why}")
-    if check.requirement == Require.ELLIPTICITY:
-        if main is not None and main.unit == "″":
-            name, _, size = main.text.rpartition(" ")
-            return _sentence(f"long stars: {size} of blur from {name}")
-        return _sentence(f"long stars, from {main.text}" if main else "long stars")
-    if main is not None:
-        return _sentence(main.text)
-    value = "?" if check.value is None else f"{check.value:.2g}{check.unit}"
-    return _sentence(f"{check.title} {value}, {check.limit:.2g}{check.unit} wanted")
-
-
 def with_since(
-    verdict: Verdict, begin: datetime | None, before: Verdict | None, before_begin: datetime | None
+    verdict: Verdict, begin: datetime | None, previous: Verdict | None, previous_begin: datetime | None
 ) -> Verdict:
-    """Return the verdict with the time since which its main cause persists, if the previous exposure had it too.
+    """Return the verdict with the time since which its main cause has lasted, if the previous exposure had it too.
 
     Parameters
     ----------
-    before, before_begin
-        Verdict and start of the previous exposure.
+    begin, previous_begin
+        The starts of the two exposures, UTC.
     """
-    if verdict.judgement not in {Judgement.USABLE, Judgement.BAD} or not verdict.causes or begin is None:
+    if begin is None or previous is None or not (verdict.judgement.is_miss and previous.judgement.is_miss):
         return verdict
-    same = before is not None and before.judgement in {Judgement.USABLE, Judgement.BAD} and before.causes
-    if not same or before is None or before.causes[0].kind is not verdict.causes[0].kind:
+    since = previous.since or previous_begin
+    if since is None or verdict.main_cause is None or verdict.main_cause != previous.main_cause:
         return verdict
-    since = before.since or before_begin
-    if since is None:
-        return verdict
-    reason = f"{verdict.reason.rstrip('.')}, since {since:%H:%M}."
-    return verdict.model_copy(update={"since": since, "reason": reason})
-
-
-def _sentence(text: str) -> str:
-    return f"{text}."
+    return verdict.model_copy(update={"since": since, "reason": f"{verdict.reason} Since {since:%H:%M} UTC."})

@@ -49,6 +49,11 @@ def _tables() -> dict[str, Any]:
     return tables
 
 
+def has_design(camera: str) -> bool:
+    """Return whether the optical design of a camera's telescope is known, in any band."""
+    return camera in _tables()
+
+
 def knows_design(camera: str, band: str | None) -> bool:
     """Whether the telescope's own aberrations are known. They distinguish the sides of focus."""
     return band in _tables().get(camera, {}).get("bands", {})

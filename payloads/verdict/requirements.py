@@ -10,9 +10,9 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Annotated, Any
 
-from pydantic import Field, PrivateAttr, ValidationError, ValidationInfo, field_validator
+from pydantic import AliasChoices, Field, PrivateAttr, ValidationError, ValidationInfo, field_validator
 
-from payloads.verdict.verdict import Require
+from payloads.verdict.grades import Require
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.wrong_values import refusal_of
 from rapid.definitions.exposure.site_fields import BandName, CameraName, ImageTypeName
@@ -32,7 +32,15 @@ class Requirement(FiniteDocument):
 
     require: Require
     limit: float | None = Field(gt=0, description="None for no requirement.")
-    least_px: float | None = Field(default=None, gt=0, description="For image quality: smallest limit in pixels.")
+    min_px: float | None = Field(
+        default=None,
+        gt=0,
+        validation_alias=AliasChoices("min_px", "least_px"),
+        description="For the FWHM: the minimum limit in pixels.",
+    )
+    moon_margin: float | None = Field(
+        default=None, ge=1, description="For the sky: the limit is at least this multiple of the predicted moonlit sky."
+    )
     reason: str = Field(min_length=1, max_length=500)
     source: str = Field(min_length=1, max_length=500, description="Author or origin of the limit.")
     cameras: tuple[CameraName, ...] = ()
@@ -47,34 +55,29 @@ class Requirement(FiniteDocument):
         name = info.data.get("require") if info.context == IN_FILE else None
         return limit if limit is None or name is None else name.check_limit(limit)
 
-    def fits(self, facts: "Purpose") -> bool:
+    def fits(self, purpose: "Purpose") -> bool:
         """Whether it applies to such an exposure."""
         return (
-            (not self.cameras or facts.camera in self.cameras)
-            and (not self.bands or facts.band in self.bands)
-            and (not self.image_types or facts.image_type in self.image_types)
-            and (not self.programs or any(fnmatchcase(facts.program or "", name) for name in self.programs))
+            (not self.cameras or purpose.camera in self.cameras)
+            and (not self.bands or not {purpose.band, purpose.physical_filter}.isdisjoint(self.bands))
+            and (not self.image_types or purpose.image_type in self.image_types)
+            and (not self.programs or any(fnmatchcase(purpose.program or "", name) for name in self.programs))
         )
 
     def at(self, pixel_arcsec: float) -> "Requirement":
         """Return it with the limit for this pixel size."""
-        least = (self.least_px or 0.0) * pixel_arcsec
-        return self if self.limit is None or self.limit >= least else self.model_copy(update={"limit": least})
+        minimum = (self.min_px or 0.0) * pixel_arcsec
+        return self if self.limit is None or self.limit >= minimum else self.model_copy(update={"limit": minimum})
 
     @property
-    def is_default(self) -> bool:
-        """Whether it is a general entry for any camera, not one for this camera."""
-        return not (self.cameras or self.programs)
-
-    @property
-    def particularity(self) -> tuple[bool, bool, bool, bool]:
+    def specificity(self) -> tuple[bool, bool, bool, bool]:
         """Its precedence: program before image type before band before camera."""
         return bool(self.programs), bool(self.image_types), bool(self.bands), bool(self.cameras)
 
-    def rank(self, place: int, *, is_own: bool) -> tuple[int, ...]:
+    def rank(self, index: int, *, is_own: bool) -> tuple[int, ...]:
         """Return its precedence among all: a site's own entries come before packaged ones, apart from image types."""
-        program, image_type, band, camera = self.particularity
-        return program, image_type, is_own, band, camera, place
+        program, image_type, band, camera = self.specificity
+        return program, image_type, is_own, band, camera, index
 
 
 class Purpose(FiniteDocument):
@@ -83,8 +86,20 @@ class Purpose(FiniteDocument):
     camera: str
     image_type: str
     band: str | None = None
+    physical_filter: str | None = None
     program: str | None = None
     pixel_arcsec: float = Field(default=0.0, ge=0, description="Side of a pixel on the sky.")
+
+
+class Thresholds(FiniteDocument):
+    """When a cause is reported although no requirement is missed."""
+
+    min_loss: float = Field(
+        default=0.07, gt=0, le=1, description="Minimum fraction of the effective exposure time that it must cost."
+    )
+    significance: float = Field(
+        default=3.0, ge=1, le=100, description="Minimum deviation from the baseline, in units of the normal scatter."
+    )
 
 
 class Requirements(FiniteDocument):
@@ -92,6 +107,7 @@ class Requirements(FiniteDocument):
 
     requirements: tuple[Requirement, ...] = ()
     dark_sky_e_s: dict[CameraName, dict[BandName, Annotated[float, Field(gt=0)]]] = Field(default_factory=dict)
+    thresholds: Thresholds = Thresholds()
     _n_packaged: int = PrivateAttr(default=0)  # the entries after these are a site's own
 
     def with_own(self, own: "Requirements") -> "Requirements":
@@ -101,12 +117,16 @@ class Requirements(FiniteDocument):
             for camera in self.dark_sky_e_s | own.dark_sky_e_s
         }
         entries = self.requirements + own.requirements
-        together = Requirements(requirements=entries, dark_sky_e_s=skies)
+        together = Requirements(requirements=entries, dark_sky_e_s=skies, thresholds=own.thresholds)
         together._n_packaged = len(self.requirements)
         return together
 
-    def of(self, facts: Purpose, *, own: Mapping[str, Any] | None = None) -> dict[Require, Requirement]:
-        """Return the requirements for an exposure.
+    def of(self, purpose: Purpose, *, own: Mapping[str, Any] | None = None) -> dict[Require, Requirement]:
+        """Return the requirements for an exposure that have a limit. The parameters are those of `select`."""
+        return {name: entry for name, entry in self.select(purpose, own=own).items() if entry.limit is not None}
+
+    def select(self, purpose: Purpose, *, own: Mapping[str, Any] | None = None) -> dict[Require, Requirement]:
+        """Return the entries for an exposure, including those that remove a requirement.
 
         Parameters
         ----------
@@ -114,11 +134,11 @@ class Requirements(FiniteDocument):
             Limits of the exposure itself, by name. Unknown names and impossible limits are ignored.
         """
         best: dict[Require, tuple[Any, Requirement]] = {}
-        for place, entry in enumerate(self.requirements):
-            rank = entry.rank(place, is_own=place >= self._n_packaged)
-            if entry.fits(facts) and (entry.require not in best or rank > best[entry.require][0]):
+        for index, entry in enumerate(self.requirements):
+            rank = entry.rank(index, is_own=index >= self._n_packaged)
+            if entry.fits(purpose) and (entry.require not in best or rank > best[entry.require][0]):
                 best[entry.require] = (rank, entry)
-        chosen = {name: entry.at(facts.pixel_arcsec) for name, (_, entry) in best.items()}
+        chosen = {name: entry.at(purpose.pixel_arcsec) for name, (_, entry) in best.items()}
         for name, limit in (own or {}).items():
             if name in set(Require) and _is_limit(Require(name), limit):
                 chosen[Require(name)] = Requirement(
@@ -126,9 +146,9 @@ class Requirements(FiniteDocument):
                     limit=float(limit),
                     reason="The exposure asked for it.",
                     source="its header or request",
-                    cameras=(facts.camera,),
+                    cameras=(purpose.camera,),
                 )
-        return {name: entry for name, entry in chosen.items() if entry.limit is not None}
+        return chosen
 
 
 def _is_limit(name: Require, limit: object) -> bool:

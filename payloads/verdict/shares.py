@@ -71,8 +71,6 @@ class Beside:
         Contribution of the mount's motion to the width, from its encoders.
     guide_star
         Motion of the guide stars.
-    is_disturbed
-        Whether a part of the field is dark, lit or lost, or another blur is new. The shapes of stars may then mislead.
     """
 
     monitor_arcsec: float | None = None
@@ -80,7 +78,6 @@ class Beside:
     focus_error_um: float | None = None
     mount_fwhm_arcsec: float | None = None
     guide_star: GuideStar | None = None
-    is_disturbed: bool = False
 
 
 @dataclass(frozen=True)

@@ -1,25 +1,26 @@
-"""Explain the causes and requirements of a verdict, with advice and links to the site's own pages."""
+"""Explain the causes and requirements of a verdict, with their actions and links to the site's own pages."""
 
 from collections.abc import Mapping
 from functools import lru_cache
-from pathlib import Path
 
-import yaml
-
-from payloads.verdict.verdict import Judgement, Verdict
+from payloads.verdict.causes import CauseKind
+from payloads.verdict.verdict import Judgement, Require, Verdict
 from rapid.display.models import Explanation
 
-PACKAGED = Path(__file__).with_name("explanations.yaml")
+SHUTTER = Explanation(kind="shutter", title="Shutter", meaning="The shutter was not open for the whole exposure.")
+"""A site may link a page to this name, although the verdict reports such a fault as a loss of light."""
 
 
 @lru_cache(maxsize=1)
 def explanations() -> dict[str, Explanation]:
-    """Return the package's explanations, by kind."""
-    return {kind: Explanation(kind=kind, **facts) for kind, facts in yaml.safe_load(PACKAGED.read_bytes()).items()}
+    """Return the explanations of all causes and requirements, by their names."""
+    causes = [Explanation(kind=kind.value, title=kind.spec.title, meaning=kind.spec.meaning) for kind in CauseKind]
+    requirements = [Explanation(kind=name.value, title=name.label, meaning=name.meaning) for name in Require]
+    return {explanation.kind: explanation for explanation in (*causes, *requirements, SHUTTER)}
 
 
 def explain(verdict: Verdict, links: Mapping[str, str]) -> list[Explanation]:
-    """Return explanations for a verdict: of causes, with advice on those to correct, then of missed requirements.
+    """Return the explanations of a verdict's causes, with the actions for the reported ones, then of missed requirements.
 
     Parameters
     ----------
@@ -28,8 +29,8 @@ def explain(verdict: Verdict, links: Mapping[str, str]) -> list[Explanation]:
     """
     missed = [check.requirement for check in verdict.checks if check.judgement is not Judgement.GOOD]
     kinds = dict.fromkeys([*(cause.kind.value for cause in verdict.causes), *missed])
-    known, to_correct = explanations(), {cause.kind for cause in verdict.causes_to_correct}
+    actions = {cause.kind.value: cause.advice for cause in verdict.causes_to_correct}
     return [
-        one.model_copy(update={"link": links.get(one.kind, ""), "todo": one.todo if one.kind in to_correct else ""})
-        for one in (known[kind] for kind in kinds if kind in known)
+        explanations()[kind].model_copy(update={"link": links.get(kind, ""), "todo": actions.get(kind, "")})
+        for kind in kinds
     ]

@@ -9,6 +9,7 @@ from typing import Any
 
 from payloads.focal_plane.sky_angles import moon_metrics
 from payloads.focal_plane.statistics import focal_plane_metrics
+from payloads.verdict.features.inputs import DetectorRow
 from payloads.verdict.judge import judge
 from payloads.verdict.requirements import Requirements
 from payloads.verdict.verdict import Verdict
@@ -21,15 +22,6 @@ GROWTH = 2
 """Judge again when this many times as many CCDs have ended: eight times for 189, so that it costs no more than one CCD."""
 
 IN_WORK = frozenset({DetectorState.WAITING, DetectorState.QUEUED, DetectorState.RUNNING})
-
-
-@dataclass
-class _Result:
-    """A finished CCD, as `payloads.verdict.judge` reads it."""
-
-    detector: int
-    metrics: dict[str, Any]
-    amps: dict[str, dict[str, Any]]
 
 
 @dataclass
@@ -55,7 +47,7 @@ def n_to_judge(batch: Batch) -> int:
 def judge_early(batch: Batch, camera: Camera, requirements: Requirements) -> Verdict | None:
     """Return the verdict on the finished CCDs of a batch; None if their stars were not measured."""
     first_results = [
-        _Result(cell.detector, dict(cell.metrics), {})
+        DetectorRow(cell.detector, dict(cell.metrics))
         for cell in batch.cells.values()
         if cell.state is DetectorState.FINISHED and cell.detector in camera.by_id
     ]

@@ -13,7 +13,6 @@ from typing import Any
 from pydantic import Field, model_validator
 
 from payloads.measured import number_of
-from payloads.verdict.advice import advise
 from payloads.verdict.models import CauseKind
 from payloads.verdict.verdict import UNCHECKED, Check, Judgement, Require, Verdict
 from rapid.definitions.camera.models import Camera
@@ -191,13 +190,13 @@ def headline_of_verdict(verdict: Verdict | None, missing: Sequence[str] = ()) ->
         missing=list(missing),
         missed=[_missed(one) for one in verdict.checks if one.judgement in {Judgement.USABLE, Judgement.BAD}],
         unchecked=[
-            f"{UNCHECKED[gap.what].capitalize()} not checked: {gap.why}."
+            f"{UNCHECKED[gap.code].capitalize()} not checked: {gap.why}."
             for gap in verdict.not_measured
-            if gap.what in UNCHECKED
+            if gap.code in UNCHECKED
         ],
         is_plain=verdict.is_plain and not missing,
         also=[
-            f"Also: {cause.text}. {cause.advice}".strip()
+            verdict.describe_further(cause)
             for cause in verdict.further_causes
             if cause.kind is not CauseKind.MISSING_DETECTORS or not missing
         ],
@@ -240,11 +239,11 @@ def headline_of_sweep(said: Headline, metrics: Mapping[str, Any], info: Mapping[
     from_ = f" From {n_points:.0f} exposures." if n_points else ""
     if metrics.get("best_focus_outside_sweep"):
         answer, reason = "Focus not reached", f"Best focus is outside the sweep, near {place}.{from_}"
-        advice = advise("sweep_again", position=place)
+        advice = f"Run another sweep, centred nearer to {place}."
     else:
-        stars = f"; stars are {fwhm:.2f}″ there" if fwhm else ""
+        stars = f"; the FWHM there is {fwhm:.2f}″" if fwhm else ""
         answer, reason = f"Best focus {place}", f"± {within}{stars}.{from_}"
-        advice = advise("set_focus", position=place)
+        advice = f"Set the focus to {place}."
     if Mark.BAD in {said.mark, said.so_far}:
         return said.model_copy(update={"also": [f"{answer}: {reason}", *said.also]})
     mark = Mark.USABLE if metrics.get("best_focus_outside_sweep") else Mark.GOOD
@@ -293,14 +292,14 @@ def headline_of_progress(
         )
     done = f"{n_finished} of {_ccds(n_expected)} so far." if n_finished else "Waiting for the first CCD."
     if early is None or early.judgement is Judgement.CANNOT_TELL:
-        return Headline(mark=Mark.IN_WORK, word="In work", reason=done, missing=list(missing))
+        return Headline(mark=Mark.IN_WORK, word="Processing", reason=done, missing=list(missing))
     provisional = headline_of_verdict(early, missing)
     # The mark stays, so that nobody takes a first word for the last one.
     return provisional.model_copy(
         update={
             "mark": Mark.IN_WORK,
             "so_far": Mark(early.judgement.value),
-            "word": f"{early.judgement.word} so far",
+            "word": f"{early.judgement.word} (provisional)",
             "qualifier": "provisional",
             "reason": f"{provisional.reason} {done}".strip(),
             "unchecked": [],  # a first word does not look at earlier exposures; the last one may

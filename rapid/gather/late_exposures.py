@@ -1,69 +1,140 @@
-"""Update later exposures when an earlier one ends after them.
+"""Update later exposures when an earlier one is summarised after them.
 
-Workers take the newest exposure first. After a start or an outage, an exposure is therefore judged before those that it
-should be compared with, and the end of a focus sweep is fitted before its other points exist.
+Workers take the newest exposure first. After a start or an outage, an exposure is therefore judged before those that its
+baselines come from, and the end of a focus sweep is fitted before its other points exist.
 """
 
+import asyncio
+import contextlib
+from collections.abc import Awaitable, Callable, Iterator
+from datetime import UTC, datetime, timedelta
 from itertools import takewhile
 from pathlib import Path
 
-from payloads.measured import number_of
-from payloads.verdict.verdict import Judgement
+import structlog
+
 from rapid.definitions.exposure.models import ImageType
 from rapid.gather.sweep import add_focus_sweep
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.products.summary_document import put_summary
+from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.models import ExposureSummary
-from rapid.stores.results.sky_exposures import SkyExposures, is_standard
 from rapid.stores.results.store import ResultsStore
-from rapid.stores.results.verdicts import is_same_field, judge_again
+from rapid.stores.results.verdicts import judge_with_new_history
 
-N_LATER = 20
-"""Most later exposures that are read; more than a sweep has."""
-MORE_STARS = 1.15
-"""Stars, relative to a later exposure, from which a late one is a better standard than that one had."""
+log = structlog.get_logger()
+
+MAX_SWEEP_LENGTH = 20
+MAX_REJUDGED = 5000
+"""Maximum number of later exposures that are judged again."""
+MAX_OTHER_NIGHT_AGE = timedelta(hours=12)
+"""Verdicts of later nights are renewed only if they are this recent. Older ones are what observers have acted on."""
+QUIET_S = 0.5
+"""Time without another summary after which the renewal starts. A backlog then costs one pass, not one per exposure."""
 
 
-def update_later(
-    late: ExposureSummary, results: ResultsStore, products: ProductsStore, *, requirements: Path | None = None
-) -> list[ExposureSummary]:
-    """Renew what later exposures lacked without this one; return their changed summaries."""
-    is_sweep = late.image_type == ImageType.FOCUS.value
-    can_help = late.verdict is not None and is_standard(late) and "transparency_median" not in late.metrics
-    if not late.is_complete or not (is_sweep or can_help):
+def refit_sweep(late: ExposureSummary, results: ResultsStore, products: ProductsStore) -> list[ExposureSummary]:
+    """Fit a focus sweep again if one of its points is summarised after its end; return the changed summaries."""
+    if not late.is_complete or late.image_type != ImageType.FOCUS.value:
         return []
-    numbers = SkyExposures(results.engine).following(late, limit=N_LATER)
-    later = filter(
-        None, (results.latest_summary(late.camera, one, pipeline=late.pipeline, run=late.run) for one in numbers)
-    )
-    if is_sweep:
-        rest = list(takewhile(lambda one: _is_alike(one, late, "group_id"), later))
-        renewed = [_fit_again(last, results, products) for last in rest[-1:]]
-    else:
-        renewed = [judge_again(one, results, requirements=requirements) for one in later if _lacks(one, late)]
-    changed = list(filter(None, renewed))
-    for summary in changed:
-        put_summary(summary, products, as_stored=results.same_summary)
-    return changed
 
+    def is_same_sweep(other: ExposureSummary) -> bool:
+        return (other.day_obs, other.image_type, other.facts.group_id) == (
+            late.day_obs,
+            late.image_type,
+            late.facts.group_id,
+        )
 
-def _is_alike(one: ExposureSummary, other: ExposureSummary, *facts: str) -> bool:
-    return one.image_type == other.image_type and all(one.info.get(name) == other.info.get(name) for name in facts)
-
-
-def _lacks(summary: ExposureSummary, late: ExposureSummary) -> bool:
-    verdict = summary.verdict
-    if (
-        verdict is None
-        or verdict.judgement is Judgement.BAD
-        or not _is_alike(summary, late, "object_name", "physical_filter")
-    ):
-        return False
-    n_stars, n_late = (number_of(one.metrics.get("n_stars_total")) or 0.0 for one in (summary, late))
-    return is_same_field(summary, late) and (bool(verdict.unchecked) or n_late > MORE_STARS * n_stars)
-
-
-def _fit_again(last: ExposureSummary, results: ResultsStore, products: ProductsStore) -> ExposureSummary | None:
+    rest = list(takewhile(is_same_sweep, _read_following(late, results, limit=MAX_SWEEP_LENGTH)))
+    if not rest:
+        return []
+    last = rest[-1]
     last.metrics["focus_note"] = None
     add_focus_sweep(last, results, products)
-    return results.add_to_summary(last, metrics=last.metrics, products=last.products)
+    changed = results.add_to_summary(last, metrics=last.metrics, products=last.products)
+    if changed is None:
+        return []
+    put_summary(changed, products, as_stored=results.same_summary)
+    return [changed]
+
+
+def judge_following(
+    late: ExposureSummary, results: ResultsStore, products: ProductsStore, *, requirements: Path | None = None
+) -> Iterator[tuple[ExposureSummary, bool]]:
+    """Judge the exposures after a late one again, oldest first; yield each summary and whether its verdict has changed."""
+    oldest = datetime.now(UTC) - MAX_OTHER_NIGHT_AGE
+    for summary in _read_following(late, results, limit=MAX_REJUDGED):
+        if summary.day_obs != late.day_obs and summary.gathered_at is not None and summary.gathered_at < oldest:
+            return
+        changed = judge_with_new_history(summary, results, requirements=requirements)
+        if changed is not None:
+            put_summary(changed, products, as_stored=results.same_summary)
+        yield changed or summary, changed is not None
+
+
+def _read_following(late: ExposureSummary, results: ResultsStore, *, limit: int) -> Iterator[ExposureSummary]:
+    for exposure in FeatureStore(results.engine).following(late, limit=limit):
+        if (summary := results.latest_summary(late.camera, exposure, pipeline=late.pipeline, run=late.run)) is not None:
+            yield summary
+
+
+class LaterVerdicts:
+    """Renews the verdicts that were made before an earlier exposure was known, so that they do not depend on the order.
+
+    Parameters
+    ----------
+    announce
+        Called with each summary whose verdict has changed.
+    """
+
+    def __init__(
+        self,
+        results: ResultsStore,
+        products: ProductsStore,
+        announce: Callable[[ExposureSummary], Awaitable[None]],
+        *,
+        requirements: Path | None = None,
+    ) -> None:
+        self._results, self._products, self._announce, self._requirements = results, products, announce, requirements
+        self._earliest: dict[tuple[str, str, str], ExposureSummary] = {}
+        self._noted = asyncio.Event()
+
+    def note(self, summary: ExposureSummary) -> None:
+        """Record a new summary. The exposures after it, if there are any, will be judged again."""
+        if not summary.is_sky or summary.verdict is None or summary.verdict.is_provisional:
+            return
+        series = (summary.camera, summary.run, summary.pipeline)
+        if series not in self._earliest or summary.exposure < self._earliest[series].exposure:
+            self._earliest[series] = summary
+        self._noted.set()
+
+    async def run(self) -> None:
+        """Renew verdicts until the task is cancelled."""
+        while True:
+            await self._noted.wait()
+            await self._wait_for_quiet()
+            while self._earliest and not self._noted.is_set():
+                _, late = self._earliest.popitem()
+                try:
+                    await self._renew(late)
+                except Exception:  # The stored verdicts stay valid, and the gather must go on.
+                    log.exception("Later verdicts could not be renewed", exposure_id=late.exposure)
+
+    async def _wait_for_quiet(self) -> None:
+        """Wait for a gap between summaries. At a fast cadence there is none, so that the wait is limited."""
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(60 * QUIET_S):
+                while True:
+                    self._noted.clear()
+                    await asyncio.wait_for(self._noted.wait(), QUIET_S)
+        self._noted.clear()
+
+    async def _renew(self, late: ExposureSummary) -> None:
+        series = (late.camera, late.run, late.pipeline)
+        steps = judge_following(late, self._results, self._products, requirements=self._requirements)
+        while (step := await asyncio.to_thread(lambda: next(steps, None))) is not None:
+            summary, has_changed = step
+            if has_changed:
+                await self._announce(summary)
+            if series in self._earliest and self._earliest[series].exposure <= summary.exposure:
+                return  # The next pass starts before this point.

@@ -27,7 +27,7 @@ from rapid.definitions.pipeline.models import base_of, is_build
 from rapid.errors import LeaseLostError, RapidError, Retry, StoreError
 from rapid.gather.afterburner import add_afterburner, summary_of_base
 from rapid.gather.decide import awaits_raws, summarise
-from rapid.gather.late_exposures import update_later
+from rapid.gather.late_exposures import LaterVerdicts, refit_sweep
 from rapid.gather.metrics import GatherMetrics
 from rapid.gather.mosaics import add_mosaics
 from rapid.gather.sweep import add_donut_pair, add_focus_sweep
@@ -95,6 +95,7 @@ class Gatherer:
         self._wait_s = wait_s
         self._lease_ms = lease_ms
         self._requirements = requirements
+        self._later_verdicts = LaterVerdicts(results, products, self._announce_change, requirements=requirements)
 
     async def run(self, stop: asyncio.Event) -> None:
         """Gather until ``stop`` is set, then finish the current gathers."""
@@ -102,6 +103,7 @@ class Gatherer:
         log.info("gather ready")
         in_hand: set[asyncio.Task[None]] = set()
         outage = Outage("cannot look for gathers", stop=stop)
+        later_verdicts = asyncio.create_task(self._later_verdicts.run())
         while not stop.is_set():
             if len(in_hand) >= self._n_parallel:
                 await until(stop, work=first_done(*in_hand))
@@ -116,6 +118,7 @@ class Gatherer:
         if in_hand:
             self._on_stop()
             await asyncio.gather(*in_hand)
+        await cancel(later_verdicts)
         log.info("gather stopped")
 
     async def _gather(self, gather: GatherJob) -> None:
@@ -167,16 +170,19 @@ class Gatherer:
                 judge_images_again, beside, self._results, self._products, requirements=self._requirements
             )
             changed += await asyncio.to_thread(later_partners, beside, self._results)
-            changed += await asyncio.to_thread(
-                update_later, beside, self._results, self._products, requirements=self._requirements
-            )
+            changed += await asyncio.to_thread(refit_sweep, beside, self._results, self._products)
         except RapidError as error:  # the summary is published already: the older verdict stays
             log.warning("verdict not renewed", exposure_id=beside.exposure, error=error.message)
             return
+        self._later_verdicts.note(beside)
         for summary in changed:
-            key = BatchKey(run=summary.run, exposure_id=summary.exposure, pipeline=summary.pipeline)
-            told = {"version": summary.version, "products": {}}
-            await self._board.publish(EventKind.PRODUCTS_ADDED, batch=key, data=told)
+            await self._announce_change(summary)
+
+    async def _announce_change(self, summary: ExposureSummary) -> None:
+        key = BatchKey(run=summary.run, exposure_id=summary.exposure, pipeline=summary.pipeline)
+        await self._board.publish(
+            EventKind.PRODUCTS_ADDED, batch=key, data={"version": summary.version, "products": {}}
+        )
 
     async def _gather_afterburner(self, gather: GatherJob, base: str) -> None:
         """Add an afterburner's numbers to the summary of its exposure, and announce it."""

@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from payloads.verdict.models import Cause, Evidence
-from payloads.verdict.verdict import TO_COME, Judgement, NotMeasured, Verdict
+from payloads.verdict.verdict import Gap, Judgement, NotMeasured, Verdict
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.alerts.site_file import load_alerts
 from rapid.stores.results.store import open_results
@@ -49,7 +49,9 @@ def make_verdict(letter: str, kind: str = "", *, components=(), is_provisional=F
         reason=f"Reason {kind}." if kind else "",
         advice=f"Action {kind}." if kind else "",
         causes=(Cause(kind=kind, text=kind, evidence=evidence, components=components),) if kind else (),
-        not_measured=(NotMeasured(what=TO_COME, why="late"),) if is_provisional else (),
+        not_measured=(NotMeasured(code=Gap.PENDING_DETECTORS, what="Remaining CCDs", why="late"),)
+        if is_provisional
+        else (),
     )
 
 

@@ -10,17 +10,17 @@ from payloads.verdict.verdict import Judgement, Verdict
 from rapid.board.requests.models import RequestRecord
 from rapid.stores.results.store import open_results
 from tests.compatibility.documents import DOCUMENTS, list_types, read_accepted
+from tests.support.features import judge_last, make_features
 from tests.support.records import make_summary
 
 
 @pytest.mark.parametrize("document", DOCUMENTS, ids=lambda kind: kind.__name__)
 def test_a_shared_document_has_no_field_or_value_that_earlier_releases_refuse(document):
     accepted = read_accepted()
-    packed = {"Cause": {"components"}, "Check": {"baseline"}}
     for name, words, _ in list_types(document):
-        if name == "CauseKind":  # translated when a cause is stored; see the last test
+        if name in {"CauseKind", "Cause", "Check", "NotMeasured"}:  # packed when they are stored; see the last tests
             continue
-        refused = words - accepted.get(name, words) - packed.get(name, set())
+        refused = words - accepted.get(name, words)
         assert not refused, f"{name}: put {refused} where earlier releases accept it, such as metrics, info or evidence"
 
 
@@ -33,6 +33,12 @@ def test_a_stored_request_for_an_analysis_has_known_fields_and_comes_back_exactl
     )
     assert set(analysis.to_stored()) <= read_accepted()["RequestRecord"]
     assert RequestRecord.model_validate_json(json.dumps(analysis.to_stored())) == analysis
+
+
+def test_a_stored_verdict_has_only_fields_that_earlier_releases_know():
+    stored = judge_last([make_features(0, ellipticity=0.7)]).to_stored()
+    for name, part in (("Cause", "causes"), ("Check", "checks"), ("NotMeasured", "not_measured")):
+        assert {field for item in stored[part] for field in item} == read_accepted()[name]
 
 
 @pytest.mark.parametrize("kind", CauseKind)

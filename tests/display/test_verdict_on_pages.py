@@ -10,8 +10,8 @@ import httpx
 import pytest
 from playwright.sync_api import expect
 
-from payloads.verdict.models import Cause, CauseKind, Evidence, cost_of
-from payloads.verdict.verdict import TO_COME, Check, Judgement, NotMeasured, Verdict
+from payloads.verdict.models import Cause, CauseKind, Evidence
+from payloads.verdict.verdict import Check, Gap, Judgement, NotMeasured, Verdict
 from rapid.cli.status import _newest_facts
 from rapid.client import RapidClient
 from rapid.display.reader import Reader
@@ -38,7 +38,7 @@ def test_a_verdict_appears_large_and_a_click_shows_what_speaks_for_it(open_page,
     stage.post(1)
     stage.finish(range(9))
     word = page.locator("#verdict .word")
-    expect(word).to_have_text("In work")
+    expect(word).to_have_text("Processing")
     gather(stage, blurred())
     expect(word).to_have_text("Bad")
     assert float(word.evaluate("node => parseFloat(getComputedStyle(node).fontSize)")) >= 48
@@ -83,7 +83,7 @@ def test_a_page_says_that_no_worker_runs_and_takes_it_back(open_page, stage, url
     stage.post(1)
     expect(page.locator("#verdict .word")).to_have_text("Not processed")
     stage.finish([0])
-    expect(page.locator("#verdict .word")).to_have_text("In work")
+    expect(page.locator("#verdict .word")).to_have_text("Processing")
     expect(page.locator("#verdict .reason")).to_have_text("1 of 9 CCDs so far.")
 
 
@@ -125,9 +125,15 @@ def test_numbers_that_were_not_measured_say_what_they_need(open_page, stage, ser
 def test_a_script_gets_a_provisional_verdict_only_at_its_timeout(stage):
     stage.post(1, gather_timeout_ms=1)
     stage.finish(range(4))
-    gather(stage, Verdict(judgement=Judgement.GOOD, not_measured=(NotMeasured(what=TO_COME, why="5 of 9"),)))
+    gather(
+        stage,
+        Verdict(
+            judgement=Judgement.GOOD,
+            not_measured=(NotMeasured(code=Gap.PENDING_DETECTORS, what="Remaining CCDs", why="5 of 9"),),
+        ),
+    )
     with RapidClient(stage.settings.redis_url, stage.camera.name) as client:
-        assert client.next_verdict(2026112000001, timeout_s=0.2).word == "Good so far"
+        assert client.next_verdict(2026112000001, timeout_s=0.2).word == "Good (provisional)"
         stage.finish(range(4, 9))
         gather(stage, blurred())
         assert client.next_verdict(2026112000001, timeout_s=30.0).word == "Bad"
@@ -151,7 +157,7 @@ def test_a_script_waits_for_the_next_verdict_or_finds_one_that_is_out(stage):
         with pytest.raises(TimeoutError, match="no verdict within"):
             client.next_verdict(2026112000099, timeout_s=0.1)
     facts = _newest_facts(stage.board)
-    assert facts["verdict"]["text"].startswith("Bad: 1.6″, of which focus 1.1″.")
+    assert facts["verdict"]["text"].startswith("Bad. 1.6″, of which focus 1.1″.")
 
 
 @pytest.mark.browser
@@ -264,7 +270,9 @@ def test_the_age_of_the_last_image_replaces_its_verdict_on_every_page_and_panel(
 
 @pytest.mark.browser
 def test_a_good_exposure_with_a_trouble_is_not_plain_green_in_any_list(open_page, stage, serve):
-    cause = Cause(kind=CauseKind.CLOUDS, text="clouds take 0.2 mag", evidence=(cost_of(0.3),))
+    cause = Cause(
+        kind=CauseKind.CLOUDS, text="clouds take 0.2 mag", cost=0.3, evidence=(Evidence(what="A number", value=1.0),)
+    )
     light = Check(requirement="transparency", title="", value=0.83, limit=0.75, is_upper=False, judgement="good")
     cloudy = Verdict(judgement=Judgement.GOOD, reason="clouds take 0.2 mag.", causes=(cause,), checks=(light,))
     for seq_num, verdict in ((1, Verdict(judgement=Judgement.GOOD)), (2, cloudy)):

@@ -10,9 +10,10 @@ from typing import Any
 import numpy as np
 
 from payloads.quality.standard import band_of, standardise_fwhm
-from payloads.verdict.decide import EXPLAINED_BY, decide_verdict, miss_of
+from payloads.verdict.decide import SEVERITY
 from payloads.verdict.judge import judge
-from payloads.verdict.models import Cause, CauseKind, Evidence
+from payloads.verdict.limits import make_check, measure_miss
+from payloads.verdict.models import CauseKind
 from payloads.verdict.requirements import Purpose, Require, load_requirements
 from payloads.verdict.verdict import Judgement, Verdict
 from rapid.gather.decide import focal_plane_metrics
@@ -101,6 +102,7 @@ def summary_of(trouble: Trouble, found: Iterable[Measured]) -> Any:
         "begin": exposure.begin,
         "ra_deg": exposure.ra_deg,
         "dec_deg": exposure.dec_deg,
+        "object_name": exposure.object_name,
         "airmass": airmass,
         "exposure_time_s": exposure.exposure_time_s,
         "seeing_arcsec": standardise_fwhm(trouble.monitor_arcsec, airmass=airmass, band=band)
@@ -161,7 +163,7 @@ def _effects(trouble: Trouble, name: Require, limit: float) -> dict[CauseKind, f
             CauseKind.UNSTABLE_BIAS: float(len(causes.jumping_amps)),
             CauseKind.MISSING_DETECTORS: float(len(camera.detectors) - len(trouble.exposure.detectors)),
         }
-    return {kind: 1.0 for kind in trouble.injected if kind in EXPLAINED_BY[name]}
+    return {kind: 1.0 for kind in trouble.injected if name in kind.spec.explains}
 
 
 def assess(trouble: Trouble, found: list[Measured]) -> Assessed:
@@ -195,34 +197,27 @@ def assess(trouble: Trouble, found: list[Measured]) -> Assessed:
         Require.SKY: sky / requirements.dark_sky_e_s["LSSTCam"]["r"],
         Require.USABLE: 1.0 - len(bad) / len(camera.detectors),
     }
-    fatal = [
-        Cause(kind=kind, text="injected", evidence=(Evidence(what="plan", value=1),))
-        for kind in trouble.injected
-        if kind in FATAL
-    ]
-    true = decide_verdict(values, required, fatal, fwhm_arcsec=width)
-    misses = {
-        name: miss_of(
-            values[name],
-            float(entry.limit or 1),
-            is_upper=name in (Require.IMAGE_QUALITY, Require.ELLIPTICITY, Require.SKY),
-        )
-        for name, entry in required.items()
-    }
-    accepted = {cause.kind for cause in fatal}
+    fatal = FATAL.intersection(trouble.injected)
+    # The limit on the sky follows the moon.
+    limits = {name: entry.limit for name, entry in required.items()}
+    limits |= {Require(check.requirement): check.limit for check in said.checks if check.requirement == Require.SKY}
+    grades = [make_check(name, values[name], limit, "").judgement for name, limit in limits.items()]
+    judgement = Judgement.BAD if fatal else max(grades, key=SEVERITY.index)
+    misses = {name: measure_miss(values[name], limit, is_upper=name.is_upper) for name, limit in limits.items()}
+    accepted = set(fatal)
     worst = max(misses.values())
     if not fatal and worst > 1.0:
         for name, miss in misses.items():
-            if miss > 1.0 and miss > worst * (1 - NEAR):
+            if miss > 1.0:
                 effects = _effects(trouble, name, float(required[name].limit or 1) * width / float(zenith or 1))
                 largest = max(effects.values(), default=0.0)
                 accepted |= {kind for kind, size in effects.items() if size > AS_GOOD * largest}
     if accepted and not fatal:
-        # What people can mend comes first if it costs more than a tenth, whatever else is worse.
+        # The largest loss leads, which need not belong to the worst miss.
         widening = _widening(trouble, math.inf)
         accepted |= {kind for kind in WIDTH_KINDS if widening.get(kind, 0.0) > COSTLY * width**2}
         accepted |= {CauseKind.STRAY_LIGHT, CauseKind.LIGHT_MISSING} & set(trouble.injected)
         if not (trouble.mount or trouble.guider) and accepted & {CauseKind.TRACKING, CauseKind.WIND_SHAKE}:
             accepted = accepted - {CauseKind.TRACKING, CauseKind.WIND_SHAKE} | {CauseKind.MOTION}
     near = not fatal and abs(worst - 1.0) < NEAR
-    return Assessed(trouble, said, true.judgement, accepted, near, misses)
+    return Assessed(trouble, said, judgement, accepted, near, misses)

@@ -3,34 +3,26 @@
 import re
 from dataclasses import dataclass, replace
 
-from payloads.verdict.advice import all_advice
 from payloads.verdict.verdict import Judgement, Verdict
-from tests.support.unforeseen_troubles import Outcome, Unforeseen, remedy_of, with_causes
+from tests.support.unforeseen_troubles import Outcome, Unforeseen, with_causes
 
 PASSING = {"double", "trail", "unread"}
 """Accidents of one exposure, which another one does not have."""
-MENDS = {
-    "dome": {"dim"},
-    "spot": {"dim"},
-    "what_blocks": {"dim", "exposure_time"},
-    "what_is_closed": {"dim"},
-    "clear_sky": {"cloud"},
-    "thin_clouds": {"cloud"},
-    "cloud_or_focus": {"cloud", "blur", "defocus"},
-    "few_stars": {"cloud", "veil"},
-    "veil": {"veil", "cloud", *PASSING},
-    "read_out": PASSING,
-    "small_gap": {"unread"},
-    "amps": {"unread"},
-    "lamp": {"glow", "saturated"},
-    "overexposed": {"glow", "saturated"},
-    "take_again": PASSING,
-    "again_or_sweep": {"blur", "defocus", *PASSING},
-    **{name: {"double", "trail", "pointing"} for name in ("slew_again", "slew_or_shelter", "check_mount", "field")},
-    **{name: {"blur", "defocus"} for name in all_advice() if name.startswith("donuts")},
-    **{name: {"blur", "defocus"} for name in ("focus_sweep", "separate_focus", "watch_focus", "focuser")},
+CORRECTS = {
+    "dark_part": {"dim"},
+    "light_missing": {"dim", "cloud", "exposure_time"},
+    "cover_closed": {"dim"},
+    "clouds": {"cloud"},
+    "patchy_clouds": {"cloud"},
+    "no_stars": {"cloud", "blur", "defocus", *PASSING},
+    "stars_missing": {"veil", "cloud", *PASSING},
+    **dict.fromkeys(("read_out_failed", "double_stars", "dead_amps"), PASSING),
+    **{kind: {"glow", "saturated"} for kind in ("stray_light", "bright_sky", "overexposed")},
+    **{kind: {"double", "trail", "pointing"} for kind in ("tracking", "motion", "wrong_field")},
+    **{kind: {"blur", "defocus"} for kind in ("focus", "tilt", "aberrations")},
+    "blur": {"blur", "defocus", *PASSING},
 }
-"""What a piece of advice acts on: a slew moves the dome, a sweep the focus. All other troubles stay as they are."""
+"""The changes that the action for a cause removes. All other changes stay as they are."""
 
 
 RANKS = {Judgement.GOOD: 0, Judgement.USABLE: 1, Judgement.CANNOT_TELL: 2, Judgement.BAD: 2}
@@ -40,17 +32,18 @@ SAME_LOSS = 0.005
 
 def follow_advice(outcome: Outcome) -> Unforeseen | None:
     """Return the next exposure, with its own noise, after the first advice was done to the letter; None without advice."""
-    what, name = outcome.what, remedy_of(outcome.said)
-    if name is None:
+    what = outcome.what
+    cause = next((cause for cause in outcome.said.causes_to_correct if cause.advice), None)
+    if cause is None:
         return None
-    mended = MENDS.get(name, set())
-    header = "" if what.header in mended else what.header
-    focus_um = 0.0 if "defocus" in mended else what.exposure.causes.focus_offset_um
+    corrected = set() if cause.variant == "move" else CORRECTS.get(cause.kind, set())
+    header = "" if what.header in corrected else what.header
+    focus_um = 0.0 if "defocus" in corrected else what.exposure.causes.focus_offset_um
     if move := re.search(r"hexapod by ([+-]\d+)", outcome.said.advice.replace("−", "-")):
         focus_um += int(move[1])
     exposure = with_causes(what.exposure, focus_offset_um=focus_um, wrong_field=header == "pointing")
     following = {"exposure_id": exposure.exposure_id + 1, "seq_num": exposure.seq_num + 1}
-    changes = tuple(change for change in what.changes if change.kind not in mended)
+    changes = tuple(change for change in what.changes if change.kind not in corrected)
     return replace(what, exposure=exposure.model_copy(update=following), changes=changes, header=header)
 
 
@@ -78,7 +71,7 @@ def _is_judged_better(then: Verdict, first: Verdict) -> bool:
     """Whether the word is better, or is the same while the cause that was named first is no longer said."""
     if RANKS[then.judgement] != RANKS[first.judgement]:
         return RANKS[then.judgement] < RANKS[first.judgement]
-    named = first.causes[0]
+    named = next(cause for cause in first.causes_to_correct if cause.advice)
     return all(one.kind is not named.kind or (one.cost or 1.0) < (named.cost or 1.0) for one in then.causes_to_correct)
 
 
@@ -87,7 +80,7 @@ def scores(outcomes: list[Outcome], followed: list[Followed]) -> dict[str, tuple
     poor = [one for one in outcomes if one.lost > 0.1]
     untouched = [one for one in outcomes if one.what.name == "untouched"]
     return {
-        "lost more than a tenth, and not plain green": (sum(not one.is_hidden for one in poor), len(poor)),
+        "lost more than a tenth, and reported": (sum(not one.is_hidden for one in poor), len(poor)),
         "the first remedy makes the next exposure better": (sum(one.is_better for one in followed), len(followed)),
         "the first remedy makes it no worse": (sum(not one.is_worse for one in followed), len(followed)),
         "untouched, and Good": (sum(one.said.judgement is Judgement.GOOD for one in untouched), len(untouched)),

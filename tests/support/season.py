@@ -5,25 +5,28 @@ from datetime import date, timedelta
 import sqlalchemy as sa
 
 from rapid.stores.results import schema
+from rapid.stores.results.features import FeatureStore, exposure_features
 from rapid.stores.results.night import each_summary
-from rapid.stores.results.sky_exposures import SkyExposures, sky_exposure
 from rapid.stores.results.sql import row_of
 from rapid.stores.results.store import ResultsStore
 from rapid.stores.results.trend_schema import trend_series, trend_values
+from tests.support.features import make_features
 from tests.support.records import make_result, make_summary
 
 NIGHT = 20261120
 """The newest night."""
 
 N_SERIES, N_BIASES = 20, 20
-FIELD = {"ra_deg": 10.0, "dec_deg": -30.0, "physical_filter": "r_57"}
+FEATURES = make_features(0, setup={"field_arcsec": 900.0})
+FIELD = {"day_obs": NIGHT, "configuration": "R|", "ra_deg": 60.0, "document": FEATURES.model_dump(mode="json")}
 
 QUERIES = {
     "exposures before one": lambda store: store.summaries(
         "LSSTCam", day_obs=NIGHT, before=NIGHT * 100_000 + 2, limit=6
     ),
     "newest exposures": lambda store: store.summaries("LSSTCam", limit=20),
-    "same field earlier": lambda store: SkyExposures(store.engine).earlier(make_summary(1, info=FIELD), radius_deg=0.1),
+    "same field earlier": lambda store: FeatureStore(store.engine).deepest_of_field(make_summary(1), FEATURES.setup),
+    "features of tonight": lambda store: FeatureStore(store.engine).tonight(make_summary(60)),
     "results of an exposure": lambda store: store.results(NIGHT * 100_000 + 1, camera="LSSTCam"),
     "whole night": lambda store: list(each_summary(store, "LSSTCam", day_obs=NIGHT)),
     "a detector's night": lambda store: store.night_results("LSSTCam", NIGHT, detector=94),
@@ -41,7 +44,7 @@ def fill_season(store: ResultsStore, *, n_nights: int, n_exposures: int = 1000, 
             row_of(schema.exposure_summary, make_summary(n, metrics=metrics), newest=True) for n in numbers
         ],
         schema.detector_result: [row_of(schema.detector_result, make_result(n)) for n in numbers],
-        sky_exposure: [
+        exposure_features: [
             batch | FIELD | {"exposure": first + n, "dec_deg": -90 * n / n_exposures, "n_stars": n} for n in numbers
         ],
         trend_values: [

@@ -8,8 +8,8 @@ import numpy as np
 
 from payloads.mount.kernels import axis_motion, mount_motion
 from payloads.quality.stars import Stars, measure_moments
-from payloads.verdict.light import Heavens
 from payloads.verdict.models import CauseKind
+from payloads.verdict.sky_model import predict_moon_ratio
 from rapid.definitions.camera.models import Camera, Detector
 from replay.simulated.causes import STILL, Causes
 from replay.simulated.plan import NightPlan, PlannedExposure
@@ -198,13 +198,13 @@ def _heavens(kinds: list[CauseKind], rng: np.random.Generator, *, sky_ratio: flo
     ]
 
     def mismatch(moon: dict[str, float]) -> float:
-        sky = Heavens(
-            moon_separation_deg=moon["moon_separation_deg"],
-            moon_lit=moon["moon_illuminated_fraction"],
-            moon_altitude_deg=moon["moon_altitude_deg"],
+        ratio = predict_moon_ratio(
+            separation_deg=moon["moon_separation_deg"],
+            illuminated_fraction=moon["moon_illuminated_fraction"],
+            altitude_deg=moon["moon_altitude_deg"],
             band="r",
         )
-        return abs(math.log((sky.moon_ratio or 1.0) / sky_ratio))
+        return abs(math.log(ratio / sky_ratio))
 
     return min(moons, key=mismatch)
 

@@ -1,16 +1,10 @@
 """Judge exposures whose pixels or headers were changed at random, and compare with the science that the change cost."""
 
-import re
 from dataclasses import dataclass, field
 from typing import Any
 
 import numpy as np
 
-from payloads.verdict.advice import all_advice
-from payloads.verdict.earlier import Earlier
-from payloads.verdict.judge import judge
-from payloads.verdict.recent import compare_with_recent
-from payloads.verdict.sky_exposure import History
 from payloads.verdict.verdict import Verdict
 from rapid.definitions.camera.models import Camera, Detector
 from replay.simulated.plan import NightPlan, PlannedExposure
@@ -20,11 +14,14 @@ from tests.support.assessed_verdicts import summary_of
 from tests.support.changed_pixels import Change, FieldPlaces, change_raw, draw_change, in_pixels, with_detectors
 from tests.support.small_field import Measured, SmallField, small_lsstcam
 from tests.support.troubled_exposures import DARK_SKY_E_S, FLOOR_ARCSEC, STARS, Trouble
+from tests.support.verdict_series import Series
 
 MIDDLE = ("R11", "R12", "R13", "R21", "R22", "R23", "R31", "R32", "R33")
 UNTOUCHED_PART = 0.3
 DEFOCUSED_PART = 0.1
 """Part of the changed exposures in which the camera is out of focus in place of the first change."""
+N_BEFORE = 7
+"""Number of untouched exposures from which the baselines are learned."""
 ORDER = ("veil", "cloud", "double", "trail", "blur", "dim", "glow", "saturated", "unread")
 LEFT_BY_HEADER = {"pointing": 0.0, "exposure_time": 0.25}
 """Science that is left of what a wrong header promises: another field, or half the light."""
@@ -53,12 +50,12 @@ class Unforeseen:
         defocus = "defocus" if self.exposure.causes.focus_offset_um else ""
         return "+".join(filter(None, (*(change.kind for change in self.changes), defocus, self.header))) or "untouched"
 
-    @property
-    def before(self) -> PlannedExposure:
-        """The untouched exposure before it."""
-        facts = {"exposure_id": self.exposure.day_obs * 100_000 + 90_000, "seq_num": 90_000, "e1": 0.0, "e2": 0.0}
+    def before(self, index: int) -> PlannedExposure:
+        """Return one of the untouched exposures before it."""
+        seq_num = 90_000 + index
+        facts = {"exposure_id": self.exposure.day_obs * 100_000 + seq_num, "seq_num": seq_num, "e1": 0.0, "e2": 0.0}
         nominal = min((0.55, 0.7, 0.9), key=lambda seeing: abs(seeing - self.exposure.seeing_arcsec))
-        return with_causes(self.exposure, wrong_field=False, focus_offset_um=0.0).model_copy(
+        return with_causes(self.exposure, wrong_field=False, focus_offset_um=0.0, drift_arcsec=(0.0, 0.0)).model_copy(
             update=facts | {"seeing_arcsec": nominal}
         )
 
@@ -80,8 +77,8 @@ class Outcome:
 
     @property
     def is_hidden(self) -> bool:
-        """Whether more than a tenth of the science was lost, and the verdict is the word Good with nothing added."""
-        return self.lost > 0.1 and self.said.is_plain
+        """Whether more than a tenth of the effective exposure time was lost, and the verdict reports nothing."""
+        return self.lost > 0.1 and not self.said.reason
 
     @property
     def is_false_alarm(self) -> bool:
@@ -150,10 +147,10 @@ def _plan(numbers: tuple[int, ...], seed: int, rng: np.random.Generator) -> Plan
 
 @dataclass
 class Taken:
-    """What was measured of an exposure and of the one before it, and the part of the science that is left."""
+    """The measurements of an exposure, the untouched series before it, and the fraction of its depth that is left."""
 
     found: list[Measured]
-    before: list[Measured]
+    series: Series
     left: float
 
 
@@ -162,10 +159,10 @@ class Telescope:
     """Takes exposures and measures them."""
 
     sky: SmallField
-    _before: dict[str, list[Measured]] = field(default_factory=dict)
+    _series: dict[str, Series] = field(default_factory=dict)
 
-    def take(self, what: Unforeseen) -> Taken:
-        """Take an exposure, and the untouched one before it."""
+    def measure(self, what: Unforeseen) -> tuple[list[Measured], float]:
+        """Take an exposure; return its measurements and the fraction of its effective exposure time that is left."""
         places = FieldPlaces(tuple(self.sky.camera.by_id[number] for number in what.exposure.detectors))
         left = []
 
@@ -174,50 +171,58 @@ class Telescope:
             left.append(science)
             return changed
 
-        camera = with_detectors(self.sky.camera, what.exposure.detectors)
-        has = {"has_catalogue": what.has_catalogue, "camera": camera}
-        found = self.sky.measure(what.exposure, change=change if what.changes else None, header=what.in_header, **has)
-        key = what.before.model_dump_json(include={"detectors", "seeing_arcsec", "level_e"})
-        if key not in self._before:
-            self._before[key] = self.sky.measure(what.before, has_catalogue=False, camera=camera)
-
-        of_pixels = np.array(left).prod(axis=1).mean(axis=(1, 2)) if left else 1.0
-        of_focus = [_left_by_focus(what.exposure, self.sky.camera, one) for one in places.detectors]
-        return Taken(
-            found,
-            self._before[key],
-            float(np.mean(of_pixels * np.array(of_focus))) * LEFT_BY_HEADER.get(what.header, 1.0),
+        rows = self.sky.measure(
+            what.exposure,
+            change=change if what.changes else None,
+            header=what.in_header,
+            has_catalogue=what.has_catalogue,
+            camera=with_detectors(self.sky.camera, what.exposure.detectors),
         )
+        of_pixels = np.array(left).prod(axis=1).mean(axis=(1, 2)) if left else 1.0
+        of_optics = [_left_by_optics(what.exposure, self.sky.camera, detector) for detector in places.detectors]
+        return rows, float(np.mean(of_pixels * np.array(of_optics))) * LEFT_BY_HEADER.get(what.header, 1.0)
+
+    def take(self, what: Unforeseen) -> Taken:
+        """Take an exposure, and the untouched ones before it."""
+        camera = with_detectors(self.sky.camera, what.exposure.detectors)
+        key = what.before(0).model_dump_json(include={"detectors", "seeing_arcsec", "level_e"}) + str(
+            what.has_catalogue
+        )
+        if key not in self._series:
+            self._series[key] = Series(camera, self.sky.folder / f"series{len(self._series)}.sqlite")
+            for earlier in map(what.before, range(N_BEFORE)):
+                rows = self.sky.measure(earlier, has_catalogue=what.has_catalogue, camera=camera)
+                self._series[key].add(summarise(Trouble(earlier, ()), rows, camera), rows)
+        rows, left = self.measure(what)
+        return Taken(rows, self._series[key], left)
 
 
-def _left_by_focus(exposure: PlannedExposure, camera: Camera, detector: Detector) -> float:
-    """Return the square of the stars' width in focus relative to their width, by the area that counts for noise."""
-    if not exposure.causes.focus_offset_um:
+def _left_by_optics(exposure: PlannedExposure, camera: Camera, detector: Detector) -> float:
+    """Return the noise-equivalent area of the PSF without defocus and drift, relative to that with them."""
+    if not exposure.causes.focus_offset_um and not any(exposure.causes.drift_arcsec):
         return 1.0
     blurred, sharp = (
-        in_pixels(star_of(one, camera, detector)) for one in (exposure, with_causes(exposure, focus_offset_um=0.0))
+        in_pixels(star_of(one, camera, detector))
+        for one in (exposure, with_causes(exposure, focus_offset_um=0.0, drift_arcsec=(0.0, 0.0)))
     )
     return float((blurred**2).sum() / (sharp**2).sum())
 
 
-def judge_unforeseen(what: Unforeseen, taken: Taken, camera: Camera | None = None) -> Outcome:
+def judge_unforeseen(what: Unforeseen, taken: Taken) -> Outcome:
     """Judge an exposure as a gather does."""
-    camera = with_detectors(camera or small_lsstcam(), what.exposure.detectors)
-    summary, known = _summary(what.in_header, taken.found, camera), _summary(what.before, taken.before, camera)
-    earlier = Earlier(list(taken.before), known.metrics, known.info)
-    said = judge(summary, camera, taken.found, history=History(compare_with_recent(summary, [known]), earlier))
-    assert said is not None
-    return Outcome(what, said, 1.0 - taken.left)
+    verdict = taken.series.try_next(
+        summarise(Trouble(what.in_header, ()), taken.found, taken.series.camera), taken.found
+    )
+    return Outcome(what, verdict, 1.0 - taken.left)
 
 
-def _summary(exposure: PlannedExposure, found: list[Measured], camera: Camera) -> Any:
-    summary = summary_of(Trouble(exposure, ()), found)
+def summarise(exposure: Trouble, found: list[Measured], camera: Camera) -> Any:
+    """Return the summary of an exposure of a camera that has only some of the detectors."""
+    summary = summary_of(exposure, found)
     summary.detectors = {number: one for number, one in summary.detectors.items() if number in camera.by_id}
     return summary
 
 
 def remedy_of(verdict: Verdict) -> str | None:
-    """Return the name of the advice that a verdict gives first; None without any."""
-    said = verdict.advice.removeprefix("Go on. ")
-    patterns = ((name, re.sub(r"\\{\w+\\}", ".*", re.escape(one.say))) for name, one in all_advice().items())
-    return next((name for name, pattern in patterns if re.fullmatch(pattern, said)), None)
+    """Return the kind and variant of the first reported cause, such as ``focus.move``; None without any."""
+    return next((f"{cause.kind}.{cause.variant}" for cause in verdict.causes_to_correct), None)

@@ -5,13 +5,14 @@ import re
 import numpy as np
 import pytest
 
+from payloads.verdict.features.blur_budget import interpret_fit
+from payloads.verdict.features.models import Estimate
 from payloads.verdict.image_quality import Beside, separate_contributions, shapes_of
-from payloads.verdict.verdict import is_notable
-from payloads.verdict.widths import causes_of_widths
 from rapid.definitions.camera.geometry import focal_plane_to_field_angle
 from rapid.definitions.camera.store import load_camera
 from replay.simulated.causes import Causes
 from replay.simulated.star_image import Air
+from tests.support.features import judge_last, make_features
 from tests.support.small_field import small_lsstcam
 from tests.support.troubled_exposures import SIGMA_TO_FWHM, true_star
 from tests.support.unforeseen_troubles import make_untouched
@@ -25,8 +26,8 @@ HIGHER = {
 }
 
 
-def said_of(n_ccds, air=Air.KOLMOGOROV, *, name=None, beside=None, **causes):
-    """Return the notable causes for a state of the telescope; ``name`` replaces that of the camera."""
+def said_of(n_ccds, air=Air.KOLMOGOROV, *, has_hexapod=True, beside=None, **causes):
+    """Return the significant causes for a state of the telescope."""
     camera = small_lsstcam() if n_ccds == 25 else load_camera("LSSTComCam" if n_ccds == 9 else "LSSTCam")
     exposure = make_untouched(1).exposure.model_copy(
         update={"causes": Causes(**causes), "air": air, "seeing_arcsec": 0.7}
@@ -42,12 +43,18 @@ def said_of(n_ccds, air=Air.KOLMOGOROV, *, name=None, beside=None, **causes):
         "e2": [star.e2[0] for star in stars],
         "n_stars": np.full(n_ccds, 100),
     }
-    name = name or camera.name
     beside = beside or Beside()
     shares = separate_contributions(
-        shapes_of(columns), camera=name, band="r", pixel_arcsec=camera.pixel_scale_arcsec, beside=beside
+        shapes_of(columns), camera=camera.name, band="r", pixel_arcsec=camera.pixel_scale_arcsec, beside=beside
     )
-    return list(filter(is_notable, causes_of_widths(shares, camera=name, beside=beside)))
+    psf = {
+        "budget": interpret_fit(shares, beside, has_trails=False),
+        "ellipticity": Estimate(value=shares.elongation, error=shares.elongation_error),
+    }
+    setup = {"camera": camera.name, "has_hexapod": has_hexapod}
+    steady = [make_features(index, fwhm=shares.total_arcsec, ellipticity=0.0, setup=setup) for index in range(10)]
+    verdict = judge_last([*steady, make_features(10, fwhm=shares.total_arcsec, psf=psf, setup=setup)])
+    return [cause for cause in verdict.causes if cause.is_significant]
 
 
 @pytest.mark.parametrize(
@@ -78,14 +85,13 @@ def test_trefoil_is_neither_seeing_nor_focus(n_ccds):
     assert [cause.kind for cause in said_of(n_ccds, mirror_um={9: 0.4})] == ["aberrations"]
 
 
-def test_a_telescope_without_a_hexapod_is_told_to_use_its_focuser():
-    (focus,) = said_of(9, name="Backyard", focus_offset_um=80)
-    assert "focuser" in focus.advice
-    assert not said_of(9, name="Backyard")
+def test_a_telescope_without_a_hexapod_is_told_to_run_a_sweep():
+    (focus,) = said_of(9, has_hexapod=False, focus_offset_um=80)
+    assert focus.advice == "Run a focus sweep."
 
 
 def test_long_trails_do_not_hide_the_focus_that_donuts_have_measured():
     donuts = Beside(focus_um=30.0, focus_error_um=3.0)
     motion, focus = said_of(9, beside=donuts, drift_arcsec=(2.2, 0.5), focus_offset_um=30.0)
-    assert motion.text.startswith("tracking or wind")
+    assert motion.kind == "motion"
     assert focus.advice == "Move the camera hexapod by −30 µm."

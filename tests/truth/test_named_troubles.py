@@ -27,21 +27,26 @@ def disc(u, v):
 
 
 TROUBLES = {
-    "dome": (Change("dim", left, 0.17), "bad", "of the field is dark, on the left", "dome"),
-    "ice": (Change("dim", lambda u, v: np.hypot(u, v) < 0.6, 0.3), "bad", "in the middle: ice", "spot"),
-    "sticking shutter": (Change("dim", lambda u, v: (u + 1) / 2 + 0 * v, 0.3), "bad", "dark, on the right", "dome"),
-    "frost": (Change("veil", everywhere, 0.65), "bad", "of the stars are missing", "veil"),
-    "satellite": (Change("glow", line, 3.0), "good", "streaks", "streaks"),
-    "ghost": (Change("glow", disc, 0.8), "good", "extra light, at the top right", "lamp"),
-    "cloud": (Change("cloud", everywhere, 0.3), "bad", "clouds take 1.3 mag", "clear_sky"),
-    "thin cloud": (Change("cloud", everywhere, 0.71), "usable", "clouds take 0.4 mag", "thin_clouds"),
-    "dew": (Change("dew", everywhere, 0.45, (45.0, 0.0)), "bad", "dew or frost", "dew"),
-    "soft shadow": (Change("dim", lambda u, v: np.abs(u + v) < 0.35, 0.8), "good", "of the field is dark", "dome"),
-    "lamp": (Change("glow", everywhere, 16.0), "bad", "light, probably in the dome", "lamp"),
-    "saturated": (Change("saturated", everywhere, 0.0), "bad", "overexposed", "overexposed"),
-    "half a read-out": (Change("unread", lambda u, v: np.abs(v + 0 * u) < 0.5, 0.0), "bad", "incomplete", "read_out"),
-    "bump": (Change("double", everywhere, 0.5, (17.0, 0.0)), "bad", "every star is double", "take_again"),
-    "no tracking": (Change("trail", everywhere, 0.0, (50.0, 20.0)), "bad", "does not track", "check_mount"),
+    "dome": (Change("dim", left, 0.17), "bad", "on the left", "dark_part.edge"),
+    "ice": (Change("dim", lambda u, v: np.hypot(u, v) < 0.6, 0.3), "bad", "in the centre", "dark_part.centre"),
+    "sticking shutter": (Change("dim", lambda u, v: (u + 1) / 2 + 0 * v, 0.3), "bad", "on the right", "dark_part.edge"),
+    "frost": (Change("veil", everywhere, 0.65), "bad", "are not found", "stars_missing.region"),
+    "satellite": (Change("glow", line, 3.0), "good", "satellite", "streaks.streak"),
+    "ghost": (Change("glow", disc, 0.8), "good", "at the top right", "stray_light.new"),
+    "cloud": (Change("cloud", everywhere, 0.3), "bad", "1.3 mag", "clouds.thick"),
+    "thin cloud": (Change("cloud", everywhere, 0.71), "usable", "Thin cloud: 0.3", "clouds.thin"),
+    "dew": (Change("dew", everywhere, 0.45, (45.0, 0.0)), "bad", "halos", "light_missing.dew"),
+    "soft shadow": (Change("dim", lambda u, v: np.abs(u + v) < 0.35, 0.8), "good", "Shadow", "dark_part.background"),
+    "lamp": (Change("glow", everywhere, 16.0), "bad", "Bright sky", "bright_sky.unexplained"),
+    "saturated": (Change("saturated", everywhere, 0.0), "bad", "saturated", "overexposed.field"),
+    "half a readout": (
+        Change("unread", lambda u, v: np.abs(v + 0 * u) < 0.5, 0.0),
+        "bad",
+        "empty",
+        "read_out_failed.region",
+    ),
+    "bump": (Change("double", everywhere, 0.5, (17.0, 0.0)), "bad", "jumped by 3.4″", "double_stars.jump"),
+    "no tracking": (Change("trail", everywhere, 0.0, (50.0, 20.0)), "bad", "trails of", "tracking.trails"),
 }
 
 
@@ -59,7 +64,7 @@ def test_one_ccd_is_enough_to_name_the_trouble(telescope, name, has_catalogue):
     assert (said.judgement, words in said.reason, remedy_of(said)) == (judgement, True, remedy), said.text
 
 
-@pytest.mark.parametrize(("count", "remedy"), [(0, "read_out"), (2**18 - 1, "overexposed")])
+@pytest.mark.parametrize(("count", "remedy"), [(0, "read_out_failed.empty"), (2**18 - 1, "overexposed.field")])
 def test_a_raw_of_one_count_is_no_fault_of_amps_or_covers(telescope, count, remedy):
     what = make_untouched(1)
     found = telescope.sky.measure(what.exposure, change=lambda stack, *_: np.full_like(stack, count))
@@ -70,7 +75,7 @@ def test_a_raw_of_one_count_is_no_fault_of_amps_or_covers(telescope, count, reme
 @pytest.mark.parametrize(
     ("facts", "causes", "also"),
     [
-        pytest.param({"seeing_arcsec": 1.5}, {"focus_offset_um": 100.0}, [], id="bad seeing"),
+        pytest.param({"seeing_arcsec": 1.5}, {"focus_offset_um": 100.0}, ["atmosphere"], id="bad seeing"),
         pytest.param({"transparency": 0.5}, {"focus_offset_um": -60.0}, ["clouds"], id="cloud"),
         pytest.param({}, {"focus_offset_um": 70.0, "drift_arcsec": (1.3, 0.0)}, ["motion"], id="drift"),
     ],
@@ -81,4 +86,4 @@ def test_focus_is_said_beside_another_trouble(telescope, facts, causes, also):
     found = telescope.sky.measure(what.exposure.model_copy(update=facts | {"causes": causes}))
     said = judge_unforeseen(what, replace(telescope.take(what), found=found)).said
     assert {cause.kind for cause in said.causes_to_correct} == {"focus", *also}, said.text
-    assert said.causes[0].is_mendable
+    assert said.advice

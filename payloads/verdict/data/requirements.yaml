@@ -5,18 +5,16 @@
 # tenth makes an exposure usable, a worse one makes it bad. This is ESO's rule for service observations:
 # https://support.eso.org/en-GB/kb/articles/what-is-the-role-of-the-quality-control-grades-in-ob-classification
 #
-#   image_quality  largest FWHM of stars from second moments, converted to the zenith and 500 nm [arcsec]; with
-#                  `least_px`, the limit is at least this number of pixels
-#   ellipticity    greatest distortion (a^2 - b^2) / (a^2 + b^2) of the median CCD
-#   transparency   least light of stars as a fraction of that through a clear sky; needs a reference catalogue
-#   sky            largest brightness of the sky, relative to a dark one
-#   usable         least usable fraction of the expected focal plane
+# If no entry fits, the FWHM and the ellipticity are compared with what is usual for the telescope.
+#
+#   image_quality  maximum FWHM from second moments, converted to the zenith and 500 nm [arcsec]; with `min_px`, the limit
+#                  is at least this number of pixels
+#   ellipticity    maximum (a^2 - b^2) / (a^2 + b^2) of the median CCD
+#   transparency   minimum flux of stars as a fraction of that under a clear sky
+#   sky            maximum background relative to a dark sky; with `moon_margin`, the limit is at least this multiple of
+#                  the background that the moon and the airmass predict
+#   usable         minimum usable fraction of the expected focal plane
 requirements:
-  - require: image_quality
-    limit: 2.5
-    least_px: 3
-    reason: No requirement is set for this camera. This is the width of stars at a fair site, or three pixels if these are large.
-    source: chosen for Rapid Analysis
   - require: image_quality
     limit: 1.1
     cameras: [LSSTCam]
@@ -35,6 +33,7 @@ requirements:
 
   - require: ellipticity
     limit: 0.12
+    cameras: [LSSTCam, LSSTComCam, LATISS]
     reason: This elongation is visible by eye; half of it is usual after a good alignment.
     source: chosen for Rapid Analysis
 
@@ -45,7 +44,8 @@ requirements:
 
   - require: sky
     limit: 8.0
-    reason: Half a magnitude brighter than with a full moon at 60 degrees in r; a brighter sky has twilight or stray light.
+    moon_margin: 2.0
+    reason: A sky that is much brighter than a dark one and than the moon predicts has twilight or stray light.
     source: chosen for Rapid Analysis
 
   - require: usable

@@ -217,6 +217,7 @@ class CameraDefinition(FiniteDocument):
     parity: Literal[-1, 1] = 1
     f_ratio: float
     unvignetted_radius_deg: float | None = None
+    has_hexapod: bool = False
     latitude_deg: float = Field(default=0.0, ge=-90, le=90)
     longitude_deg: float = Field(default=0.0, ge=-180, le=360, description="East is positive.")
     elevation_m: float = 0.0

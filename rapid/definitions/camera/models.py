@@ -158,6 +158,9 @@ class Camera(FixedDocument):
     unvignetted_radius_deg: float | None = Field(
         default=None, gt=0, le=90, description="Field radius beyond which the telescope cuts the beam [deg]."
     )
+    has_hexapod: bool = Field(
+        default=False, description="Whether active optics focus the camera by moving its hexapod."
+    )
     latitude_deg: float = 0.0
     longitude_deg: float = 0.0
     elevation_m: float = 0.0

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Mapping
 
+from payloads.measured import number_of
 from payloads.verdict.decide import judge_by
 from payloads.verdict.verdict import Require, Verdict
 from rapid.board.requests.answers import ExposureAnswer
@@ -17,8 +18,8 @@ def _verdict(summary: ExposureSummary | None, requirements: Mapping[Require, flo
     """Return the verdict with the request's own limits, which the night's processing did not use."""
     if summary is None or summary.verdict is None:
         return None
-    fwhm = summary.metrics.get("psf_fwhm_arcsec_median")
-    return judge_by(summary.verdict, requirements, fwhm_arcsec=fwhm if isinstance(fwhm, float) else None)
+    fwhm, zenith = (number_of(summary.metrics.get(f"psf_fwhm{part}_arcsec_median")) for part in ("", "_zenith"))
+    return judge_by(summary.verdict, requirements, fwhm_arcsec=fwhm, zenith_arcsec=zenith)
 
 
 def answers_of(

@@ -9,10 +9,10 @@ from payloads.verdict.verdict import Verdict
 
 GROUPS = {
     "transparency": "clouds patchy_clouds no_stars light_missing dark_part stars_missing cover_closed",
-    "image_quality": "atmosphere blur focus tilt aberrations",
-    "tracking": "tracking wind_shake motion double_stars",
+    "image_quality": "atmosphere blur focus focus_drift deliberate_defocus tilt aberrations",
+    "tracking": "tracking wind_shake motion moving_target double_stars",
     "sky_background": "moon twilight stray_light bright_sky overexposed",
-    "camera": "dead_amps noisy_amps unstable_bias read_out_failed missing_detectors",
+    "camera": "dead_amps noisy_amps unstable_bias excess_noise read_out_failed missing_detectors",
 }
 """The kinds of causes in each group. A kind that is not listed is a group of its own."""
 
@@ -43,9 +43,9 @@ def find_main_group(verdict: Verdict) -> str | None:
 
     The result is None if named dead amplifiers are the only major cause, because they have an alert of their own.
     """
-    if not verdict.causes:
+    if not verdict.causes_to_correct:
         return ""
-    main, *others = verdict.causes
+    main, *others = verdict.causes_to_correct
     if not names_dead_amps(main):
         return find_group(main.kind.value)
     major = (cause for cause in others if (cause.cost or 0.0) >= MIN_LOSS_BESIDE_DEAD_AMPS)

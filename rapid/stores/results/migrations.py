@@ -11,7 +11,7 @@ import sqlalchemy as sa
 from sqlalchemy.schema import CreateColumn
 
 from rapid.definitions.pipeline.models import is_build
-from rapid.stores.results import alert_schema, changes_schema, log_schema, schema, sky_exposures, trend_schema
+from rapid.stores.results import alert_schema, changes_schema, features, log_schema, schema, sky_exposures, trend_schema
 from rapid.stores.results.calib_uses import record_calib_origin, record_result_uses
 from rapid.stores.results.changes_schema import NIGHT, SUMMARY, night_change, summary_change
 from rapid.stores.results.damaged_rows import read_results
@@ -25,7 +25,7 @@ and new roles can share a store during an upgrade, and an upgrade can be taken b
 
 KNOWN = frozenset(f"{number:04}" for number in range(1, int(NEWEST) + 1))
 
-SCHEMAS = (schema, alert_schema, changes_schema, log_schema, sky_exposures, trend_schema)
+SCHEMAS = (schema, alert_schema, changes_schema, features, log_schema, sky_exposures, trend_schema)
 """The modules that define tables. Only those that are imported here are sure to be created."""
 
 METADATA = schema.metadata
@@ -41,6 +41,7 @@ ADDITIONS: Mapping[str, Callable[[sa.Connection], None] | None] = {
     "verdicts of observers": None,
     "index of the trends' days": None,
     "episodes, silences and states of nights": None,
+    "features and baselines": None,
 }
 """Tables and columns that came after `NEWEST`, by a name for each change, oldest first; with a function that fills them
 from the stored results, if they belong there. Earlier releases continue writing rows without them: a new column may be

@@ -222,7 +222,6 @@ class ResultsStore(CalibRegistry):
             document = document_of(changed)
             connection.execute(schema.exposure_summary.update().where(same).values(document=document))
             count_change(connection, changed)
-            record_sky_exposure(connection, changed)
         return changed
 
     def summaries(

@@ -1,35 +1,33 @@
-"""Judge a summary with all data of its exposure in the results store.
+"""Judge a summary with everything that the results store knows about its exposure and the earlier ones.
 
-Used for new summaries, for additions to a summary, and for old summaries without a verdict. Wavefronts, guiders and the
-mount are measured separately from the images, and often later; the verdict is then made again.
+Wavefronts, guiders and the mount are measured separately from the images, and often later. The verdict is then made again.
 """
 
 import math
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
-from payloads.measured import number_of
-from payloads.quality.standard import band_of
+from payloads.verdict.baselines import select_comparable
 from payloads.verdict.decide import with_since
-from payloads.verdict.earlier import Earlier
-from payloads.verdict.judge import judge
-from payloads.verdict.recent import compare_with_recent, has_similar_time, sky_rise
+from payloads.verdict.features.extract import extract_features, read_setup
+from payloads.verdict.features.inputs import Reference
+from payloads.verdict.features.models import CATALOGUE, Features, Setup
+from payloads.verdict.judge import has_features, judge, judge_features, select_science
 from payloads.verdict.requirements import load_requirements
-from payloads.verdict.sky_exposure import History, needs_earlier
 from payloads.verdict.verdict import Verdict
-from rapid.definitions.camera.geometry import extent_mm
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.times import utc_of_tai
+from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary, GatherReason
-from rapid.stores.results.sky_exposures import SkyExposures, is_standard
 from rapid.stores.results.store import ResultsStore
 
 N_NEARBY = 12
-"""Newest summaries to read: those of this exposure and at least three before it, up to three each."""
-BESIDE = ("wavefront_", "guider_")
-"""Prefixes of metrics that are not measured on the images."""
-SAME_SKY = 0.1
-"""Relative change of the sky within which two exposures may have had the same filter."""
+"""Number of summaries that are read: those of this exposure and of at least three before it, up to three each."""
+AUXILIARY_PREFIXES = ("wavefront_", "guider_")
+"""Prefixes of the metrics that are not measured on the science images."""
+SAME_SKY_TOLERANCE, MIN_WAVELENGTH_RATIO = 0.1, 1.15
+"""Two filters that differ by this ratio in wavelength give backgrounds that differ by more than this fraction."""
 
 
 def judge_summary(
@@ -39,113 +37,64 @@ def judge_summary(
     found: Iterable[DetectorResult] | None = None,
     requirements: Path | None = None,
     measured: dict[str, float] | None = None,
+    features: Features | None = None,
+    camera: Camera | None = None,
 ) -> Verdict | None:
-    """Return the verdict on a summary's exposure; None if it has no images of its own.
+    """Store the features of a summary's exposure and return its verdict; None if it has no science images.
 
     Parameters
     ----------
     found
         The results of its detectors; None to read them from the store.
     requirements
-        A site's file of requirements; None for the package's.
+        A site's file of requirements; None for the packaged ones.
     measured
-        Receives metrics, as for `payloads.verdict.judge.judge`.
+        Receives the metrics that only the whole field gives: the focus offset from the shapes of stars.
+    features
+        The exposure's features, if they are known to be unchanged.
+    camera
+        The definition of the summary's camera; None to load it by name.
 
     Raises
     ------
     ConfigurationError
-        Raised if the requirements are not valid; the message names file and entry.
+        Raised if the requirements are not valid. The message names the file and the entry.
     """
-    camera = load_camera(summary.camera)
+    camera, required = camera or load_camera(summary.camera), load_requirements(requirements)
     nearby = results.summaries(
         summary.camera, day_obs=summary.day_obs, run=summary.run, before=summary.exposure + 1, limit=N_NEARBY
     )
-    beside = [other for other in nearby if other.exposure == summary.exposure and other.pipeline != summary.pipeline]
-    if found is None:
-        found = results.results(summary.exposure, camera=summary.camera, run=summary.run, pipeline=summary.pipeline)
-    found = list(found)
-    before = [other for other in nearby if other.exposure < summary.exposure and other.pipeline == summary.pipeline]
-    history = History(
-        recent=compare_with_recent(summary, before),
-        same_field=_same_field(summary, before, results, camera) if needs_earlier(summary, found) else None,
-        other_filter=_other_filter(summary, before, results),
-        late=_late_detectors(summary, before),
-    )
-    verdict = judge(
-        summary,
-        camera,
-        found,
-        requirements=load_requirements(requirements),
-        beside={name: value for other in beside for name, value in other.metrics.items() if name.startswith(BESIDE)},
-        history=history,
-        measured=measured,
-    )
-    if verdict is None or not before:
+    earlier = [other for other in nearby if other.exposure < summary.exposure and other.pipeline == summary.pipeline]
+    if has_features(summary, camera):
+        store = FeatureStore(results.engine)
+        tonight, setup = store.tonight(summary), read_setup(summary, camera)
+        siblings = [
+            other for other in nearby if other.exposure == summary.exposure and other.pipeline != summary.pipeline
+        ]
+        features = features or extract_features(
+            summary,
+            camera,
+            select_science(summary, camera, results.results_of(summary) if found is None else found),
+            required,
+            auxiliary={
+                name: value
+                for other in siblings
+                for name, value in other.metrics.items()
+                if name.startswith(AUXILIARY_PREFIXES)
+            },
+            references=_find_references(summary, setup, tonight, results),
+            other_filter=_find_other_filter(summary, setup, tonight, results),
+            late=_find_late_detectors(summary, earlier),
+        )
+        verdict: Verdict | None = judge_features(features, store.history(summary, features, tonight), required)
+        store.put(summary, features, tonight)
+        if measured is not None:
+            measured.update(_read_star_focus(features))
+    else:
+        verdict = judge(summary, camera, requirements=required)
+    if verdict is None or not earlier:
         return verdict
-    return with_since(verdict, summary.facts.begin, before[0].verdict, before[0].facts.begin)
-
-
-def _late_detectors(summary: ExposureSummary, before: list[ExposureSummary]) -> frozenset[int]:
-    """Return the detectors whose raws may still arrive: until the re-gather, unless the exposure before never got them.
-
-    Without that exception, the newest exposure of a camera that has lost a raft would always be good so far.
-    """
-    if summary.reason is not GatherReason.TIMEOUT or not summary.n_finished:
-        return frozenset()
-    judged = next((one for one in before if one.verdict is not None and not one.verdict.is_provisional), None)
-    return summary.not_arrived - (judged.not_arrived if judged else frozenset())
-
-
-def _same_field(
-    summary: ExposureSummary, before: list[ExposureSummary], results: ResultsStore, camera: Camera
-) -> Earlier | None:
-    """Return the clearest earlier exposure of the same field, filter and camera, of any night; None without one.
-
-    If the header has no pointing, it is the clearest of the last exposures with the same target.
-    """
-    if summary.facts.ra_deg is None:
-        facts = ("object_name", "physical_filter", "ra_deg")
-        alike = [one for one in before if all(one.info.get(name) == summary.info.get(name) for name in facts)]
-        alike.sort(key=lambda one: -(number_of(one.metrics.get("n_stars_total")) or 0.0))
-        return _first_with_stars(filter(is_standard, alike), results)
-    summaries = (
-        results.latest_summary(summary.camera, exposure, pipeline=summary.pipeline, run=summary.run)
-        for exposure in SkyExposures(results.engine).earlier(summary, radius_deg=_field_radius_deg(camera))
-    )
-
-    def differences(one: ExposureSummary) -> tuple[bool, bool]:
-        return not has_similar_time(summary.info, one.info), one.facts.object_name != summary.facts.object_name
-
-    return _first_with_stars(sorted(filter(None, summaries), key=differences), results)
-
-
-def is_same_field(summary: ExposureSummary, other: ExposureSummary) -> bool:
-    """Whether two exposures overlap enough for a comparison of their stars, as far as their headers say."""
-    (ra, dec), (other_ra, other_dec) = ((one.facts.ra_deg or 0.0, one.facts.dec_deg or 0.0) for one in (summary, other))
-    east = math.remainder(ra - other_ra, 360.0) * math.cos(math.radians(dec))
-    return max(abs(east), abs(dec - other_dec)) <= _field_radius_deg(load_camera(summary.camera))
-
-
-def _field_radius_deg(camera: Camera) -> float:
-    """Return the largest offset between exposures of one field: a quarter of the camera's side."""
-    x_min, x_max, y_min, y_max = extent_mm(camera)
-    return 0.25 * min(x_max - x_min, y_max - y_min) * camera.plate_scale_arcsec_per_mm / 3600.0
-
-
-def _other_filter(summary: ExposureSummary, before: list[ExposureSummary], results: ResultsStore) -> Earlier | None:
-    """Return the last exposure in another band whose sky was as bright; None without one."""
-    band, *bands = (band_of(one.facts.band, one.facts.physical_filter) for one in (summary, *before))
-    others = (one for one, other in zip(before, bands, strict=True) if band and other and other != band)
-    alike = (one for one in others if is_standard(one) and abs((sky_rise(summary, one) or 0.0) - 1.0) < SAME_SKY)
-    return _first_with_stars(alike, results)
-
-
-def _first_with_stars(summaries: Iterable[ExposureSummary], results: ResultsStore) -> Earlier | None:
-    for one in summaries:
-        rows = results.results(one.exposure, camera=one.camera, run=one.run, pipeline=one.pipeline)
-        if any(row.areas.get("star_x") for row in rows):
-            return Earlier(rows, one.metrics, one.info)
-    return None
+    return with_since(verdict, utc_of_tai(summary.facts.begin), earlier[0].verdict, utc_of_tai(earlier[0].facts.begin))
 
 
 def judge_again(
@@ -156,3 +105,92 @@ def judge_again(
     if verdict is None or verdict == summary.verdict:
         return None
     return results.add_to_summary(summary, verdict=verdict)
+
+
+def judge_with_new_history(
+    summary: ExposureSummary, results: ResultsStore, *, requirements: Path | None = None
+) -> ExposureSummary | None:
+    """Judge a stored summary again because an earlier exposure has come in; return it if an observer would see a change."""
+    features = FeatureStore(results.engine).get(summary)
+    # Only a comparison with a reference exposure depends on the earlier exposures.
+    is_final = features is not None and features.photometry is not None and features.photometry.system == CATALOGUE
+    verdict = judge_summary(summary, results, requirements=requirements, features=features if is_final else None)
+    if verdict is None or (summary.verdict is not None and verdict.text == summary.verdict.text):
+        return None
+    return results.add_to_summary(summary, verdict=verdict)
+
+
+def _read_star_focus(features: Features) -> dict[str, float]:
+    """Return the metrics of a focus offset from the shapes of stars. Without its side, it is valid only near zero."""
+    offset = features.psf.budget.focus_offset if features.psf and features.psf.budget else None
+    if offset is None or offset.is_from_donuts or not offset.is_reliable:
+        return {}
+    if not offset.is_side_known and abs(offset.um.value) > 3 * offset.um.error:
+        return {}
+    return {"star_focus_offset_um": offset.um.value, "star_focus_offset_error_um": offset.um.error}
+
+
+def _find_late_detectors(summary: ExposureSummary, earlier: list[ExposureSummary]) -> frozenset[int]:
+    """Return the detectors whose raws may still arrive: until the re-gather, unless the previous exposure never got them.
+
+    Without that exception, the newest exposure of a camera that has lost a raft would always be provisional.
+    """
+    if summary.reason is not GatherReason.TIMEOUT or not summary.n_finished:
+        return frozenset()
+    judged = next((other for other in earlier if other.verdict is not None and not other.verdict.is_provisional), None)
+    return summary.not_arrived - (judged.not_arrived if judged else frozenset())
+
+
+def _find_references(
+    summary: ExposureSummary, setup: Setup, tonight: Sequence[Features], results: ResultsStore
+) -> Iterator[Reference]:
+    """Yield the deepest earlier exposure of the field, then the newest, which still overlaps after a long drift."""
+    same_target = [
+        record
+        for record in select_comparable(tonight, setup.configuration)
+        if setup.has_same_pointing(record.setup) or (setup.target and setup.target == record.setup.target)
+    ]
+    candidates = [
+        record
+        for record in (*FeatureStore(results.engine).deepest_of_field(summary, setup), *same_target)
+        if record.photometry is not None and record.photometry.system != CATALOGUE and record.sources is not None
+    ]
+
+    def rank(record: Features) -> tuple[bool, bool, bool, int]:
+        return (
+            setup.has_same_pointing(record.setup),
+            setup.has_similar_time(record.setup),
+            setup.target == record.setup.target,
+            record.sources.n_star_like if record.sources else 0,
+        )
+
+    if candidates:
+        chosen = (max(candidates, key=rank), max(candidates, key=lambda record: record.exposure_id))
+        for record in {record.exposure_id: record for record in chosen}.values():
+            if (reference := _read_reference(summary, record, results)) is not None:
+                yield reference
+
+
+def _find_other_filter(
+    summary: ExposureSummary, setup: Setup, tonight: Sequence[Features], results: ResultsStore
+) -> Reference | None:
+    """Return the previous exposure of the field if it claims a clearly different filter but had the same background."""
+    level = summary.metrics.get("sky_level_e_median")
+    for record in reversed(tonight[-3:]):
+        other, sky = record.setup, record.background
+        if not (setup.wavelength_nm and other.wavelength_nm and sky and isinstance(level, float)):
+            continue
+        is_different = abs(math.log(setup.wavelength_nm / other.wavelength_nm)) > math.log(MIN_WAVELENGTH_RATIO)
+        rate, other_rate = level * (other.exposure_time_s or 0.0), sky.level_e * (setup.exposure_time_s or 0.0)
+        if (
+            is_different
+            and setup.has_same_pointing(other)
+            and math.isclose(rate, other_rate, rel_tol=SAME_SKY_TOLERANCE)
+        ):
+            return _read_reference(summary, record, results)
+    return None
+
+
+def _read_reference(summary: ExposureSummary, record: Features, results: ResultsStore) -> Reference | None:
+    other = results.latest_summary(summary.camera, record.exposure_id, pipeline=summary.pipeline, run=summary.run)
+    return None if other is None else Reference(record, results.results_of(other), other.info)

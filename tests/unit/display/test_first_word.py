@@ -33,7 +33,7 @@ def test_a_few_ccds_tell_and_the_late_ones_are_not_missing(fwhm_arcsec, mark):
     early = judge_early(batch_of(3, fwhm_arcsec=fwhm_arcsec), CAMERA, load_requirements())
     said = headline_of_progress(3, 189, is_over=False, available_roles=None, early=early)
     assert (said.mark, said.so_far) == (Mark.IN_WORK, mark)
-    assert said.word == f"{mark.value.capitalize()} so far"
+    assert said.word == f"{mark.value.capitalize()} (provisional)"
     assert said.reason.endswith("3 of 189 CCDs so far.")
     assert "missing" not in str(early)
     assert early.unchecked

@@ -66,14 +66,14 @@ def test_a_second_trouble_is_said_too():
     )
     verdict = blurred()
     both = verdict.model_copy(update={"checks": (*verdict.checks, cloudy), "causes": (*verdict.causes, clouds)})
-    assert headline_of_verdict(both).also == ["Also: clouds take 0.8 mag. Wait."]
+    assert headline_of_verdict(both).also == ["Also: Clouds take 0.8 mag. Wait."]
     assert headline_of_verdict(verdict).also == []
 
 
 @pytest.mark.parametrize(
     ("judgement", "changes", "mark", "word", "reason"),
     [
-        ("good", {}, "good", "Best focus +0.032 mm", "± 0.002 mm; stars are 0.70″ there. From 7 exposures."),
+        ("good", {}, "good", "Best focus +0.032 mm", "± 0.002 mm; the FWHM there is 0.70″. From 7 exposures."),
         (
             "good",
             {"best_focus_outside_sweep": True},
@@ -199,8 +199,11 @@ def test_every_cause_is_explained_and_a_site_adds_its_own_page():
 
 
 def test_a_cause_within_the_limits_comes_without_advice():
-    seeing = Cause(kind=CauseKind.ATMOSPHERE, text="seeing", advice="Wait.", evidence=blurred().causes[0].evidence)
-    causes = (*blurred().causes, seeing)
+    minor = {"advice": "Act.", "evidence": blurred().causes[0].evidence, "is_significant": False}
+    causes = (
+        Cause(kind=CauseKind.FOCUS, text="focus", cost=0.4, **minor),
+        Cause(kind=CauseKind.ATMOSPHERE, text="seeing", **minor),
+    )
     said = explain(blurred().model_copy(update={"causes": causes}), {})
     assert [bool(one.todo) for one in said] == [True, False, False]
     good = Verdict(judgement=Judgement.GOOD, causes=causes, checks=blurred().checks[1:])

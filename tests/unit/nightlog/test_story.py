@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from payloads.night.story import story_of
-from payloads.verdict.models import Cause, CauseKind, Evidence, cost_of
+from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Check, Judgement, Verdict
 from rapid.stores.nightlog.corrections import observer_verdicts, verdicts_as_csv
 from rapid.stores.nightlog.models import Flag, LogError
@@ -34,25 +34,28 @@ def test_clouds_with_gaps_are_one_chapter_with_its_time_and_pictures():
     clouds = CauseKind.CLOUDS
     night = Night.of(taken(n, *([] if n in {0, 10, 11, 56} else [clouds])) for n in range(57))
     (chapter,) = story_of(night)
-    assert chapter.line == "02:26–02:44 clouds, 53 exposures"
+    assert chapter.line == "02:26–02:44 cloud, 53 exposures"
     assert [picture.seq_num for picture in chapter.pictures] == [1, 29, 55]
     assert (chapter.n_bad, chapter.hours) == (53, pytest.approx(53 * 15 / 3600))
 
 
 def test_what_costs_good_exposures_much_is_a_chapter_and_a_faint_streak_is_none():
     def good_but(seq_num, kind, cost):
-        cause = Cause(kind=kind, text=kind.value, evidence=(cost_of(cost),))
+        cause = Cause(kind=kind, text=kind.value, cost=cost, evidence=(Evidence(what="A number", value=1.0),))
         verdict = Verdict(judgement=Judgement.GOOD, reason=f"{kind.value}.", causes=(cause,))
         return taken(seq_num).model_copy(update={"verdict": verdict})
 
     night = [good_but(1, CauseKind.STREAKS, 0.004), *(good_but(n, CauseKind.FOCUS, 0.3) for n in (2, 3))]
     (chapter,) = story_of(Night.of(night))
-    assert chapter.line == "02:26–02:27 focus, 2 exposures"
+    assert chapter.line == "02:26–02:27 defocus, 2 exposures"
     assert (chapter.n_bad, chapter.n_usable, chapter.hours, len(chapter.pictures)) == (0, 0, 0, 2)
 
 
 def test_an_exposure_is_lost_once_and_to_what_made_it_bad():
-    focus, clouds = (Cause(kind=k, text="", evidence=(cost_of(0.6),)) for k in (CauseKind.FOCUS, CauseKind.CLOUDS))
+    focus, clouds = (
+        Cause(kind=k, text="", cost=0.6, evidence=(Evidence(what="A number", value=1.0),))
+        for k in (CauseKind.FOCUS, CauseKind.CLOUDS)
+    )
     one = taken(1, CauseKind.CLOUDS)
     one.verdict = one.verdict.model_copy(update={"causes": (focus, clouds)})
     night = Night.of([one])
@@ -60,12 +63,14 @@ def test_an_exposure_is_lost_once_and_to_what_made_it_bad():
     assert {one.cause: 3600 * one.hours for one in story_of(night)} == {"clouds": pytest.approx(15), "focus": 0}
 
 
-def test_a_sudden_change_of_seeing_is_one_chapter():
-    air = Cause(kind=CauseKind.ATMOSPHERE, unit="″", text="", evidence=(Evidence(what="x", value=1.0),))
-    new = Cause(kind=CauseKind.BLUR, unit="″", text="", evidence=(cost_of(0.7),))
+def test_a_cause_that_is_not_reported_has_no_chapter():
+    air = Cause(
+        kind=CauseKind.ATMOSPHERE, unit="″", text="", is_significant=False, evidence=(Evidence(what="x", value=1.0),)
+    )
+    new = Cause(kind=CauseKind.BLUR, unit="″", text="", cost=0.7, evidence=(Evidence(what="A number", value=1.0),))
     one = taken(1)
-    one.verdict = Verdict(judgement=Judgement.BAD, causes=(air, new))
-    assert [chapter.cause for chapter in story_of(Night.of([one]))] == ["atmosphere"]
+    one.verdict = Verdict(judgement=Judgement.BAD, causes=(new, air))
+    assert [chapter.cause for chapter in story_of(Night.of([one]))] == ["blur"]
 
 
 def test_other_troubles_and_later_ones_have_chapters_of_their_own():

@@ -7,7 +7,7 @@ from amp_raws import detector, expose, frame_of, raw_bytes
 from payloads.isr.colours import level_colours
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.mask import BAD, SAT
-from payloads.verdict.electronics import find_amp_faults
+from payloads.verdict.features.amplifiers import find_amp_faults
 from rapid.definitions.exposure.models import ImageType
 
 SKY_E = 300.0

@@ -18,5 +18,5 @@ def test_only_exposures_that_both_runs_judged_count_and_reasons_may_differ(tmp_p
             results.put_summary(make_summary(seq_num, run=run, verdict=verdict))
     same, other = compare_verdicts(results, "LSSTCam", before="prompt", after="quarter", nights=[20261120])
     assert (same.is_same_word, other.is_same_word, other.exposure_id) == (True, False, 2026112000002)
-    assert (other.before, other.after) == ("Bad: says prompt.", "Usable: says quarter.")
+    assert (other.before, other.after) == ("Bad. Says prompt.", "Usable. Says quarter.")
     results.close()

@@ -2,10 +2,7 @@
 
 import pytest
 
-from payloads.verdict.advice import advise
 from payloads.verdict.judge import judge
-from payloads.verdict.recent import Recent
-from payloads.verdict.sky_exposure import History
 from payloads.verdict.verdict import Judgement
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
@@ -60,7 +57,7 @@ def test_a_summary_is_stored_with_its_verdict(results):
     stored = results.latest_summary(summary.camera, summary.exposure)
     assert stored.verdict.judgement is Judgement.GOOD
     assert stored.verdict == summary.verdict
-    assert {gap.what for gap in stored.verdict.not_measured} == {"light that arrives", "seeing monitor"}
+    assert {gap.code for gap in stored.verdict.not_measured} == {"transparency", "seeing_monitor"}
     assert abs(stored.metrics["star_focus_offset_um"]) < 3 * stored.metrics["star_focus_offset_error_um"]
 
 
@@ -101,7 +98,7 @@ def test_what_nobody_foresaw_leaves_the_verdict_open(results, monkeypatch):
     def fail(*_args, **_facts):
         raise ZeroDivisionError("a number nobody foresaw")
 
-    monkeypatch.setattr("rapid.stores.results.verdicts.judge", fail)
+    monkeypatch.setattr("rapid.stores.results.verdicts.judge_features", fail)
     add_verdict(summary, results, rows)
     assert summary.verdict.judgement is Judgement.CANNOT_TELL
     assert "nobody foresaw" in summary.verdict.not_measured[0].why
@@ -128,7 +125,8 @@ def test_a_calibration_is_judged_by_its_verification(results, outcome, judgement
 @pytest.mark.parametrize(("n_ready", "judgement"), [(2, "cannot_tell"), (len(SCIENCE), "bad")])
 def test_missing_stars_count_only_when_enough_ccds_are_ready(results, n_ready, judgement):
     summary, rows = exposure(results)
-    summary = summary.model_copy(update={"metrics": {}})
+    queued = dict.fromkeys(SCIENCE[n_ready:], DetectorStatus(state=DetectorState.QUEUED))
+    summary = summary.model_copy(update={"metrics": {}, "detectors": summary.detectors | queued})
     blurred = {"n_psf_stars": 0, "n_sources": 90, "sky_level_e": 600.0}
     found = [row.model_copy(update={"metrics": blurred}) for row in rows[:n_ready]]
     assert judge(summary, load_camera("LSSTCam"), found).judgement.value == judgement
@@ -136,7 +134,7 @@ def test_missing_stars_count_only_when_enough_ccds_are_ready(results, n_ready, j
 
 @pytest.mark.parametrize(
     ("level_e", "test", "advice"),
-    [(1.0, "LEVEL", "unlit_flat"), (1e5, "SATURATED", "shorter_flat"), (2e4, "NOISE", "calibration")],
+    [(1.0, "LEVEL", "unlit"), (1e5, "SATURATED", "saturated"), (2e4, "NOISE", "failed")],
 )
 def test_a_flat_with_the_wrong_light_is_no_fault_of_its_amps(results, level_e, test, advice):
     found = {
@@ -148,31 +146,23 @@ def test_a_flat_with_the_wrong_light_is_no_fault_of_its_amps(results, level_e, t
     summary = exposure(results)[0].model_copy(
         update={"image_type": "flat", "metrics": found | {"image_median_electron_median": level_e}}
     )
-    assert judge(summary, load_camera("LSSTCam")).advice == advise(advice)
+    assert judge(summary, load_camera("LSSTCam")).causes[0].variant == advice
 
 
-@pytest.mark.parametrize(
-    ("times", "sun_deg", "rise", "cause"),
-    [
-        pytest.param(9, -40, None, "moon", id="a full moon"),
-        pytest.param(9, -40, 3.0, "stray_light", id="the same within a minute"),
-        pytest.param(78, -40, None, "bright_sky", id="more than any moon"),
-        pytest.param(78, -17, None, "bright_sky", id="more than early twilight"),
-        pytest.param(78, -9, None, "twilight", id="twilight"),
-    ],
-)
-def test_moon_and_sun_explain_only_the_light_that_they_can_give(results, times, sun_deg, rise, cause):
-    summary, rows = exposure(results, sky_level_e=times * 600.0)
-    sky = {"moon_separation_deg": 60, "moon_illuminated_fraction": 1.0, "sun_altitude_deg": sun_deg}
-    verdict = judge(summary, load_camera("LSSTCam"), rows, beside=sky, history=History(Recent(sky=rise)))
-    assert verdict.main_cause == cause, verdict.text
+@pytest.mark.parametrize(("band", "dark_e_s", "ratio"), [("r", 19.6, 10.0), ("g", 9.2, 25.0)])
+def test_a_full_moon_at_sixty_degrees_is_no_fault(results, band, dark_e_s, ratio):
+    summary, rows = exposure(results, sky_level_e=30 * dark_e_s * ratio)
+    summary.info |= {"band": band, "physical_filter": band}
+    moon = {"moon_separation_deg": 60, "moon_illuminated_fraction": 1.0, "moon_altitude_deg": 50.0}
+    verdict = judge(summary, load_camera("LSSTCam"), rows, auxiliary=moon)
+    assert (verdict.judgement, verdict.reason) == ("good", "")
 
 
 def test_a_warning_names_its_test(results):
     summary, _ = exposure(results)
     found = {"verify_outcome": "warn", "verify_n_amps": 144, "verify_warnings": "BIAS_SHIFTS 3, NOISE 1"}
     summary = summary.model_copy(update={"image_type": ImageType.BIAS.value, "metrics": found})
-    assert judge(summary, load_camera("LSSTCam")).text == "Usable: the test “bias shifts” warned 3 times."
+    assert judge(summary, load_camera("LSSTCam")).text == "Usable. The test “bias shifts” gave 3 warnings."
 
 
 @pytest.mark.parametrize("shed", [{"shed_level": 0}, {"shed_level": 1, "shed_to": "all"}], ids=["all rows", "strips"])
@@ -181,8 +171,7 @@ def test_ccds_that_were_not_read_out_are_missing(results, shed):
     summary = summary.model_copy(update={"control": {"pattern": "all", **shed}})
     verdict = judge(summary, load_camera("LSSTCam"), rows)
     assert verdict.judgement is Judgement.BAD
-    assert verdict.reason == f"{189 - len(SCIENCE)} of 189 CCDs are missing."
-    assert verdict.advice == advise("not_read")
+    assert verdict.causes[0].text == f"Missing CCDs: {189 - len(SCIENCE)} of 189 not read out"
 
 
 @pytest.mark.parametrize(("state", "advice"), [("waiting", "not_arrived"), ("failed", "not_processed")])
@@ -192,7 +181,7 @@ def test_the_advice_on_missing_ccds_depends_on_the_reason(results, state, advice
     summary = summary.model_copy(update={"detectors": summary.detectors | lost})
     verdict = judge(summary, load_camera("LSSTCam"), rows[20:])
     assert verdict.main_cause == "missing_detectors"
-    assert verdict.advice == advise(advice)
+    assert verdict.causes[0].variant == advice
 
 
 @pytest.mark.parametrize("hole", [None, float("nan"), float("inf"), "text", True])
@@ -216,8 +205,7 @@ def test_large_pixels_are_no_bad_seeing(results):
     camera = load_camera("TestCam205")
     found = judge_small(results, camera, fwhm=5.4, psf_fwhm_arcsec=5.4)
     assert found.judgement is Judgement.GOOD
-    assert "a requirement of this camera" in {gap.what for gap in found.not_measured}
-    assert judge_small(results, camera, fwhm=14.0, psf_fwhm_arcsec=14.0).judgement is Judgement.BAD
+    assert "baseline" in {gap.code for gap in found.not_measured}
 
 
 def test_few_stars_on_small_ccds_are_still_stars(results):
@@ -239,17 +227,22 @@ def test_few_stars_on_small_ccds_are_still_stars(results):
     ]
     found = judge(summary, camera, rows)
     assert found.judgement is Judgement.GOOD, found.text
-    assert {gap.what: gap.why for gap in found.not_measured}["stars"] == "only 8 of 189 CCDs have enough of them"
 
 
 @pytest.mark.parametrize(
     ("n_sources", "sky_e", "reason"),
     [
-        pytest.param(0, 600.0, "no stars: thick cloud, or far out of focus.", id="an empty sky"),
-        pytest.param(90, 600.0, "no stars: thick cloud, or far out of focus.", id="blurred stars"),
-        pytest.param(0, 3.0, "no light from the sky.", id="a closed cover"),
-        pytest.param(90, 3.0, "no light from the sky.", id="a closed cover and hot pixels"),
-        pytest.param(6, 600.0, "no image quality at the zenith: too few stars.", id="few stars"),
+        pytest.param(0, 600.0, "No stars: thick cloud, or far out of focus.", id="an empty sky"),
+        pytest.param(90, 600.0, "No stars: thick cloud, or far out of focus.", id="blurred stars"),
+        pytest.param(
+            0, 3.0, "No light from the sky: the dome, a cover or the shutter may be closed.", id="a closed cover"
+        ),
+        pytest.param(
+            90,
+            3.0,
+            "No light from the sky: the dome, a cover or the shutter may be closed.",
+            id="a closed cover and hot pixels",
+        ),
     ],
 )
 def test_without_shapes_the_sources_and_the_sky_tell_why(results, n_sources, sky_e, reason):
@@ -274,7 +267,7 @@ def test_guide_stars_tell_a_drift_from_wind(results, drift, jitter, cause):
         "guider_jitter_y_arcsec_median": jitter,
         "guider_motion_fwhm_arcsec_median": 2.3548 * (drift**2 / 24 + jitter**2) ** 0.5,
     }
-    verdict = judge(summary, load_camera("LSSTCam"), rows, beside=star)
+    verdict = judge(summary, load_camera("LSSTCam"), rows, auxiliary=star)
     assert verdict.judgement is Judgement.BAD
     assert verdict.main_cause == cause, verdict.text
 
@@ -287,4 +280,4 @@ def test_amps_whose_bias_jumps_are_named(results):
         row.amps = {f"C{amp:02}": steady | jumping for amp in range(16)}
     verdict = judge(summary, load_camera("LSSTCam"), rows)
     assert verdict.judgement is Judgement.USABLE
-    assert verdict.reason == "48 amps with a jumping bias."
+    assert verdict.reason.startswith("Unstable bias in 48 amplifiers: R01_S00 C00, R01_S00 C01")

@@ -38,7 +38,7 @@ def gather(results, reason, *, state="waiting", later=0, **metrics):
 @pytest.mark.parametrize("state", ["waiting", "queued", "running"])
 def test_the_first_summary_is_good_so_far_and_neither_raises_nor_ends_an_alert(results, state):
     summary = gather(results, GatherReason.TIMEOUT, state=state, transparency=1.0)
-    assert summary.verdict.text == "Good so far."
+    assert summary.verdict.text == "Good (provisional)."
     headline = headline_of_verdict(summary.verdict)
     assert (headline.mark, headline.so_far, headline.is_plain) == (Mark.IN_WORK, Mark.GOOD, False)
     assert Exposure.from_summary(summary).values["verdict"] is None
@@ -47,13 +47,13 @@ def test_the_first_summary_is_good_so_far_and_neither_raises_nor_ends_an_alert(r
 
 def test_clouds_on_the_first_ccds_are_said_at_once(results):
     summary = gather(results, GatherReason.TIMEOUT, transparency=0.3)
-    assert summary.verdict.text.startswith("Bad so far: clouds take 1.3 mag.")
+    assert summary.verdict.text.startswith("Bad (provisional). Cloud: 1.3 mag")
     assert Exposure.from_summary(summary).values["verdict"] == "bad"
 
 
 def test_at_the_regather_they_are_missing(results):
     summary = gather(results, GatherReason.REGATHER)
-    assert summary.verdict.text.startswith(f"Bad: {N_ABSENT} of {len(SCIENCE)} CCDs are missing.")
+    assert summary.verdict.text.startswith(f"Bad. Missing CCDs: the raws of {N_ABSENT} of {len(SCIENCE)}")
     assert not awaits_raws(summary)
 
 
@@ -65,4 +65,4 @@ def test_ccds_that_the_exposure_before_never_got_are_missing_at_once(results):
 
 def test_an_exposure_before_that_still_waits_proves_nothing(results):
     gather(results, GatherReason.TIMEOUT)
-    assert gather(results, GatherReason.TIMEOUT, later=1).verdict.word == "Good so far"
+    assert gather(results, GatherReason.TIMEOUT, later=1).verdict.word == "Good (provisional)"

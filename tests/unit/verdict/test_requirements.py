@@ -53,16 +53,22 @@ def test_a_site_names_only_what_differs_from_the_package(tmp_path):
     assert skies["Mine"] == {"g": 3.0}
 
 
+@pytest.mark.parametrize("key", ["min_px", "least_px"])
+def test_a_limit_can_have_a_minimum_in_pixels(tmp_path, key):
+    requirements = load_requirements(site(tmp_path, ENTRY.format(limit=2.0, more=f", {key}: 3")))
+    assert (limit(requirements, pixel_arcsec=0.2), limit(requirements, pixel_arcsec=5.0)) == (2.0, 15.0)
+
+
 def test_an_exposure_brings_its_own():
     found = load_requirements()
     assert limit(found, own={"image_quality": 0.7, "nonsense": 1, "sky": "dark"}) == 0.7
     assert limit(found, own={"image_quality": -1}) == limit(found)
 
 
-def test_every_camera_of_the_package_and_any_other_has_an_image_quality():
+def test_only_the_cameras_of_rubin_have_a_packaged_limit_on_the_fwhm():
     found = load_requirements()
     limits = [limit(found, camera=name) for name in ("LSSTCam", "LSSTComCam", "LATISS", "TestCam205", "Else")]
-    assert all(limits)
+    assert limits == [1.1, 1.3, 1.8, None, None]
     assert limit(found, image_type="cwfs") is None
 
 

@@ -12,6 +12,7 @@ f_ratio: 1.234
 # Edge of the field of 3.5 degrees. Traced through the telescope's model (batoid, LSST_r), 2 % of the light that arrives
 # on the axis is lost at 1.2 degrees, 8 % at 1.7 and 20 % at 1.8.
 unvignetted_radius_deg: 1.75
+has_hexapod: true
 latitude_deg: -30.244639
 longitude_deg: -70.749417
 elevation_m: 2663.0

@@ -7,7 +7,7 @@ from payloads.quality.area_grid import area_of
 from payloads.verdict.judge import judge
 from payloads.verdict.verdict import Judgement
 from rapid.definitions.camera.store import load_camera
-from rapid.gather.late_exposures import update_later
+from rapid.gather.late_exposures import judge_following, refit_sweep
 from rapid.gather.sweep import add_focus_sweep
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorState, DetectorStatus
@@ -84,6 +84,7 @@ def judge_after_a_clear_one(results, first=None, **facts):
         pytest.param({}, id="the same"),
         pytest.param({"shift_px": 300.0}, id="dithered"),
         pytest.param({"shift_px": 1000.0}, id="a mount that points badly"),
+        pytest.param({"shift_px": 2000.0, "n_seen": 12}, id="few stars, shifted by half the field"),
         pytest.param({"is_flipped": True}, id="flipped at the meridian"),
         pytest.param({"airmass": 2.0, "loss_mag": 0.13}, id="lower in the sky"),
     ],
@@ -103,7 +104,7 @@ def test_an_exposure_like_the_one_before_is_plainly_good(results, facts):
     ],
 )
 def test_an_earlier_exposure_that_is_no_standard_leaves_clouds_unchecked(results, facts):
-    assert judge_after_a_clear_one(results, **facts).text == "Good as far as measured: clouds not checked."
+    assert judge_after_a_clear_one(results, **facts).text == "Good (cloud not checked)."
 
 
 def test_clouds_are_found_without_a_pointing_in_the_headers(results):
@@ -111,9 +112,12 @@ def test_clouds_are_found_without_a_pointing_in_the_headers(results):
     assert judge_after_a_clear_one(results, first=nowhere, loss_mag=1.0, **nowhere).main_cause == "clouds"
 
 
-def test_a_new_field_with_far_fewer_stars_says_so(results):
-    verdict = judge_after_a_clear_one(results, field=2, ra_deg=80.0, n_seen=8)
-    assert verdict.reason.startswith("only a tenth of the usual number of stars")
+def test_a_sparse_field_is_no_fault(results):
+    assert judge_after_a_clear_one(results, field=2, ra_deg=80.0, n_seen=8).text == "Good (cloud not checked)."
+
+
+def test_cloud_is_measured_with_four_stars(results):
+    assert judge_after_a_clear_one(results, first={"n_seen": 4}, n_seen=4, loss_mag=0.6).main_cause == "clouds"
 
 
 @pytest.mark.parametrize(
@@ -133,20 +137,13 @@ def test_troubles_are_found_with_one_ccd_from_the_second_exposure_on(results, fa
     assert verdict.main_cause == cause, verdict.text
 
 
-@pytest.mark.parametrize(
-    ("metric", "value", "focus_mm", "said"),
-    [
-        ("sky_noise_e", 500.0, 1.0, "Bad: the image is far noisier"),
-        ("psf_fwhm_zenith_arcsec", 1.3, 1.0, "Good, but a change of seeing or focus"),
-        ("psf_fwhm_zenith_arcsec", 1.3, 1.6, "Good, but the move of the focuser"),
-    ],
-)
-def test_a_change_since_the_last_exposure_is_said(results, metric, value, focus_mm, said):
-    (first, _), (second, result) = take(1, focus_z_mm=1.0), take(2, focus_z_mm=focus_mm)
-    first.metrics["sky_noise_e_median"], second.metrics[f"{metric}_median"] = 25.0, value
-    results.put_result(take(1)[1])
-    results.put_summary(first)
-    assert judge_summary(second, results, found=[result]).text.startswith(said)
+@pytest.mark.parametrize(("focus_mm", "kind"), [(1.0, "blur"), (1.6, "focus")])
+def test_wider_stars_are_blamed_on_the_focuser_only_if_it_has_moved(results, focus_mm, kind):
+    camera = CAMERA.model_copy(update={"name": "Backyard"})
+    (first, before), (second, result) = take(1, focus_z_mm=1.0), take(2, focus_z_mm=focus_mm)
+    second.metrics["psf_fwhm_arcsec_median"] = 1.6
+    judge_summary(first, results, found=[before], camera=camera)
+    assert judge_summary(second, results, found=[result], camera=camera).main_cause == kind
 
 
 def newest_first(exposures, results, products):
@@ -156,7 +153,8 @@ def newest_first(exposures, results, products):
         add_focus_sweep(summary, results, products)
         summary.verdict = judge_summary(summary, results)
         results.put_summary(summary)
-        update_later(summary, results, products)
+        refit_sweep(summary, results, products)
+        list(judge_following(summary, results, products))
     return [results.same_summary(summary) for summary, _ in exposures]
 
 
@@ -195,5 +193,5 @@ def test_an_image_that_the_camera_sends_twice_is_noticed(results, noise_e, word)
         results.put_result(result)
         summary.verdict = judge_summary(summary, results)
         results.put_summary(summary)
-    assert summary.verdict.word == word
+    assert summary.verdict.judgement.word == word
     assert ("sent an earlier image again" in summary.verdict.reason) is (word == "Bad")

@@ -1,0 +1,277 @@
+"""Step 2 of the verdict: learn the usual value and the scatter of each feature from earlier exposures.
+
+Baselines come from measurements only, never from verdicts, so that one wrong verdict cannot change the next. They use
+medians, so that faulty exposures do not move them. There is one set for each camera, filter and readout mode.
+"""
+
+import math
+import statistics
+from collections import Counter
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
+from enum import Enum
+from itertools import groupby, pairwise
+from typing import NamedTuple
+
+from pydantic import Field
+
+from payloads.verdict.features.models import CATALOGUE, Estimate, Features, Record, RegionKind
+
+MAD_TO_SIGMA = 1.4826
+PRIOR_DECAY = 2.0
+"""Number of exposures over which the weight of the prior scatter falls by a factor of e."""
+SMALL_SAMPLE = 4.0
+"""The scatter of n values is inflated by 1 + SMALL_SAMPLE / n, because successive exposures are correlated."""
+MAX_NIGHT_WEIGHT, N_RECENT_NIGHTS = 20, 10
+"""An earlier night counts as at most this many exposures, and only this many nights count."""
+MIN_EXPOSURES = 3
+"""Number of exposures below which those in other filters are used too."""
+CLEAR_WIDTH_MAG = 0.06
+"""Width of the range of zero points that count as one clear-sky level."""
+MIN_TO_OUTVOTE = 10
+"""Number of consistent exposures that outvote a single brighter one, which may have had a wrong exposure time."""
+
+
+class Baseline(Record):
+    """The usual value of a quantity and its scatter, from ``n`` exposures. With none, it is a prior."""
+
+    value: float
+    scatter: float
+    n: int = 0
+
+
+class QuantitySpec(NamedTuple):
+    """How to read a quantity from the features, and what to assume before it has been measured.
+
+    Attributes
+    ----------
+    prior, prior_scatter
+        The value for a telescope without any history, and its uncertainty. None if nothing can be assumed.
+    min_scatter
+        The scatter under perfectly steady conditions.
+    maximum
+        The highest value that can be normal. A fault that lasts all night does not raise the baseline above it.
+    """
+
+    read: Callable[[Features], float | None]
+    prior: float | None
+    prior_scatter: float
+    min_scatter: float
+    maximum: float = math.inf
+
+
+def _log(value: float | None) -> float | None:
+    return math.log(value) if value is not None and value > 0 else None
+
+
+def _psf_value(name: str) -> Callable[[Features], float | None]:
+    def read(features: Features) -> float | None:
+        estimate: Estimate | None = getattr(features.psf, name, None)
+        return None if estimate is None else estimate.value
+
+    return read
+
+
+def _log_remainder(features: Features, *, at_zenith: bool) -> float | None:
+    budget = features.psf.budget if features.psf else None
+    factor = features.setup.zenith_factor if at_zenith else 1.0
+    return None if budget is None else _log(budget.undiagnosed * factor)
+
+
+def _blur_fraction(name: str) -> Callable[[Features], float | None]:
+    def read(features: Features) -> float | None:
+        budget = features.psf.budget if features.psf else None
+        return None if budget is None else budget.fraction(getattr(budget, name))
+
+    return read
+
+
+def _region_loss(kind: RegionKind) -> Callable[[Features], float | None]:
+    def read(features: Features) -> float | None:
+        region = features.regions.get(kind)
+        return region.loss.value if region else 0.0 if features.psf else None
+
+    return read
+
+
+def _log_sky_excess(features: Features) -> float | None:
+    sky = features.background
+    return _log(sky.level_e / sky.dark_level_e / (sky.moon_ratio or 1.0)) if sky and sky.dark_level_e else None
+
+
+class Quantity(Enum):
+    """The features that have a baseline. The names are stored."""
+
+    LOG_FWHM = QuantitySpec(lambda features: _log(_psf_value("fwhm_arcsec")(features)), None, 0.11, 0.015)
+    LOG_REMAINDER = QuantitySpec(lambda features: _log_remainder(features, at_zenith=False), None, 0.11, 0.015)
+    LOG_ZENITH_REMAINDER = QuantitySpec(lambda features: _log_remainder(features, at_zenith=True), None, 0.11, 0.015)
+    ELLIPTICITY = QuantitySpec(_psf_value("ellipticity"), 0.1, 0.07, 0.01, 0.3)
+    KURTOSIS = QuantitySpec(_psf_value("kurtosis"), None, 0.05, 0.008)
+    HALO = QuantitySpec(_psf_value("halo"), 0.03, 0.03, 0.01)
+    MOTION = QuantitySpec(_blur_fraction("motion"), 0.05, 0.065, 0.02, 0.25)
+    TILT = QuantitySpec(_blur_fraction("tilt"), 0.0, 0.05, 0.02, 0.1)
+    ABERRATIONS = QuantitySpec(_blur_fraction("aberrations"), 0.0, 0.05, 0.02, 0.2)
+    LOG_SKY_EXCESS = QuantitySpec(_log_sky_excess, 0.2, 0.25, 0.1, 1.0)
+    SATURATED = QuantitySpec(_region_loss(RegionKind.SATURATED), 0.0, 0.04, 0.01, 0.1)
+    EMPTY = QuantitySpec(_region_loss(RegionKind.EMPTY), 0.0, 0.04, 0.01, 0.15)
+    SHADOW = QuantitySpec(_region_loss(RegionKind.SHADOW), 0.0, 0.04, 0.015, 0.1)
+    GLOW = QuantitySpec(_region_loss(RegionKind.GLOW), 0.0, 0.02, 0.01, 0.0)
+    BLURRED = QuantitySpec(_region_loss(RegionKind.BLURRED), 0.02, 0.055, 0.015, 0.35)
+    DIMMED = QuantitySpec(_region_loss(RegionKind.DIMMED), 0.0, 0.055, 0.015, 0.1)
+    STARLESS = QuantitySpec(_region_loss(RegionKind.STARLESS), 0.0, 0.055, 0.015, 0.15)
+
+
+class NightBaselines(Record):
+    """What later nights need to know about one night, for one filter and readout mode."""
+
+    day_obs: int
+    configuration: tuple[str, str]
+    quantities: dict[str, Baseline] = Field(default_factory=dict)
+    clear_dimming: Baseline | None = None
+    faulty_amplifiers: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True)
+class History:
+    """The earlier measurements of one camera.
+
+    Attributes
+    ----------
+    tonight
+        The earlier exposures of this night, oldest first, in all filters. A long night may be a sample.
+    nights
+        The earlier nights, oldest first, in all filters.
+    same_field
+        Earlier exposures in the same photometric system, of any night. Not needed with a catalogue.
+    """
+
+    tonight: Sequence[Features] = ()
+    nights: Sequence[NightBaselines] = ()
+    same_field: Sequence[Features] = ()
+
+    @classmethod
+    def from_records(cls, earlier: Sequence[Features], features: Features) -> "History":
+        """Return the history of an exposure from the records of all exposures before it, oldest first."""
+        nights = []
+        for day_obs, group in groupby(earlier, key=lambda record: record.day_obs):
+            if day_obs != features.day_obs:
+                records = list(group)
+                configurations = sorted({record.setup.configuration for record in records})
+                nights += [summarise_night(records, configuration) for configuration in configurations]
+        system = features.photometry.system if features.photometry else None
+        return cls(
+            tonight=[record for record in earlier if record.day_obs == features.day_obs],
+            nights=nights,
+            same_field=[record for record in earlier if record.photometry and record.photometry.system == system],
+        )
+
+
+def select_comparable(records: Iterable[Features], configuration: tuple[str, str] | None) -> list[Features]:
+    """Return the records that baselines are learned from, for one configuration or for all."""
+    return [
+        record
+        for record in records
+        if configuration in {None, record.setup.configuration} and not record.setup.is_defocused
+    ]
+
+
+def summarise_night(records: Sequence[Features], configuration: tuple[str, str]) -> NightBaselines:
+    """Return the baselines of one configuration from the records of a night."""
+    comparable = select_comparable(records, configuration)
+    quantities = {}
+    for quantity in Quantity:
+        if values := _read_values(quantity, comparable):
+            quantities[quantity.name] = Baseline(
+                value=statistics.median(values), scatter=_measure_scatter(values), n=len(values)
+            )
+    photometry = (record.photometry for record in comparable)
+    return NightBaselines(
+        day_obs=records[0].day_obs,
+        configuration=configuration,
+        quantities=quantities,
+        clear_dimming=find_clear_level([item.dimming_mag for item in photometry if item and item.system == CATALOGUE]),
+        faulty_amplifiers=find_usually_faulty(records),
+    )
+
+
+def find_usually_faulty(records: Sequence[Features]) -> tuple[str, ...]:
+    """Return the amplifiers that were faulty in most of some exposures."""
+    counts = Counter(
+        name
+        for record in records
+        for name in (*record.electronics.dead, *record.electronics.noisy, *record.electronics.unstable)
+    )
+    return tuple(sorted(name for name, count in counts.items() if 2 * count > len(records)))
+
+
+def find_clear_level(dimming_mag: Sequence[Estimate]) -> Baseline | None:
+    """Return the brightest level that stars reach, which is that of a clear sky; None without any value.
+
+    Examples
+    --------
+    >>> find_clear_level([Estimate(value=value) for value in (0.5, 0.11, 0.1, 0.9, 0.12)]).value
+    0.11
+    """
+    if not dimming_mag:
+        return None
+    # A poor measurement may be far too bright, and noise widens the range of the good ones.
+    typical_error = statistics.median_high(estimate.error for estimate in dimming_mag)
+    max_error, width = max(2.0 * typical_error, CLEAR_WIDTH_MAG / 2), max(CLEAR_WIDTH_MAG, 4.0 * typical_error)
+    ordered = sorted(estimate.value for estimate in dimming_mag if estimate.error <= max_error)
+    clear = [value for value in ordered if value <= ordered[0] + width]
+    if len(clear) == 1 and len(ordered) > 1:
+        next_level = [value for value in ordered[1:] if value <= ordered[1] + width]
+        clear = next_level if len(next_level) >= MIN_TO_OUTVOTE else clear
+    return Baseline(value=statistics.median(clear), scatter=statistics.pstdev(clear), n=len(clear))
+
+
+def learn_usual(quantity: Quantity, features: Features, history: History) -> Baseline | None:
+    """Return what is usual for the telescope, over this night and the last ones; None if nothing is known."""
+    spec = quantity.value
+    for configuration in (features.setup.configuration, None):
+        values = _read_values(quantity, select_comparable(history.tonight, configuration))
+        nights = [night for night in history.nights if configuration in {None, night.configuration}]
+        levels = [night.quantities[quantity.name] for night in nights if quantity.name in night.quantities]
+        samples = [(value, 0.0, 1) for value in values]
+        samples += [(level.value, level.scatter, min(level.n, MAX_NIGHT_WEIGHT)) for level in levels[-N_RECENT_NIGHTS:]]
+        expanded = [value for value, _, weight in samples for _ in range(weight)]
+        if configuration is not None and len(expanded) < MIN_EXPOSURES:
+            continue
+        if expanded:
+            within = math.sqrt(sum(scatter**2 * weight for _, scatter, weight in samples) / len(expanded))
+            scatter = math.hypot(_measure_scatter(expanded), within)
+            # Other filters have another PSF and background, so that their small scatter says little about this one.
+            n_certain = len(expanded) if configuration is not None else 1
+            return _blend(spec, statistics.median(expanded), scatter, len(expanded), n_certain, spec.prior_scatter)
+    return None if spec.prior is None else Baseline(value=spec.prior, scatter=spec.prior_scatter)
+
+
+def learn_tonight(quantity: Quantity, features: Features, history: History) -> Baseline | None:
+    """Return what is usual in this night and filter. For the first exposures, that is what is usual for the telescope."""
+    values = _read_values(quantity, select_comparable(history.tonight, features.setup.configuration))
+    if len(values) < MIN_EXPOSURES:
+        return learn_usual(quantity, features, history)
+    spec = quantity.value
+    return _blend(
+        spec, statistics.median(values), _measure_scatter(values), len(values), len(values), spec.prior_scatter
+    )
+
+
+def _blend(spec: QuantitySpec, value: float, scatter: float, n: int, n_certain: int, prior_scatter: float) -> Baseline:
+    """Return a baseline whose scatter moves from the prior to the measured one as exposures accumulate."""
+    prior_variance = prior_scatter**2 * math.exp(-(n_certain - 1) / PRIOR_DECAY)
+    variance = (scatter * (1.0 + SMALL_SAMPLE / (n + 2))) ** 2 + prior_variance
+    return Baseline(value=min(value, spec.maximum), scatter=max(math.sqrt(variance), spec.min_scatter), n=n)
+
+
+def _read_values(quantity: Quantity, records: Iterable[Features]) -> list[float]:
+    return [value for record in records if (value := quantity.value.read(record)) is not None]
+
+
+def _measure_scatter(values: Sequence[float]) -> float:
+    """Return a robust standard deviation of values in time order; 0 for fewer than three."""
+    if len(values) < MIN_EXPOSURES:
+        return 0.0
+    middle = statistics.median(values)
+    steps = statistics.median(abs(second - first) for first, second in pairwise(values))
+    return MAD_TO_SIGMA * max(statistics.median(abs(value - middle) for value in values), steps)

@@ -1,0 +1,334 @@
+"""The table of causes: everything that a verdict can report, with its sentences and its relations to other causes.
+
+To add a cause, add one row to `CauseKind` and one function to `payloads.verdict.signatures`. Pages, alerts, stores and
+reports need no change.
+
+An action must be safe if a tired observer follows it literally and the diagnosis is wrong. No action opens or switches
+on anything. An action that starts with "If" leaves the decision to the next exposures.
+"""
+
+from dataclasses import dataclass, field
+from enum import StrEnum
+from typing import NamedTuple, Self
+
+from payloads.verdict.grades import Judgement, Require
+
+FWHM, ELLIPTICITY, TRANSPARENCY, SKY, USABLE = Require
+BAD = Judgement.BAD
+
+CALL_SUPPORT = "Repeat the exposure. If it fails again, call camera support."
+DONUT_PAIR = "Take a donut pair and let the active optics correct it."
+FIND_LIGHT = "Look for a light in the dome. Somebody may be working by it, so ask first."
+IF_LIGHT = "If it persists, look for a light in the dome."
+IF_WIDE = "If the next exposures are as wide, run a focus sweep."
+REPORT_AMPLIFIERS = "Continue, and report {names} to camera support."
+SWEEP = "Run a focus sweep."
+
+
+class Message(NamedTuple):
+    """One way to report a cause. The sentences are templates for `str.format`.
+
+    Attributes
+    ----------
+    grade
+        The best grade that the exposure can get, whatever its numbers are. `BAD` marks a hard failure.
+    """
+
+    text: str
+    action: str = ""
+    grade: Judgement | None = None
+
+
+@dataclass(frozen=True)
+class CauseSpec:
+    """The description of a cause.
+
+    Attributes
+    ----------
+    title, meaning
+        The name of the cause, and an explanation for observers.
+    messages
+        The ways to report it, by variant. The first is the default.
+    explains
+        The requirements that an exposure can miss because of it.
+    suppressed_by
+        Causes that produce the same signature. If one of them is significant, this one is dropped. A name may
+        select one variant: ``focus.rings``.
+    is_actionable
+        Whether the observer can correct it, so that the next exposure is better.
+    is_always_reported
+        Whether it is reported however small its loss is.
+    voids_measurements
+        Whether all other measurements are meaningless when it is a hard failure.
+    """
+
+    title: str
+    meaning: str
+    messages: dict[str, Message] = field(default_factory=dict)
+    explains: tuple[Require, ...] = ()
+    suppressed_by: tuple[str, ...] = ()
+    is_actionable: bool = False
+    is_always_reported: bool = False
+    voids_measurements: bool = False
+
+
+class CauseKind(StrEnum):
+    """The causes that a verdict can report. The value is stored, and is what scripts compare.
+
+    If an exposure has several hard failures, the first in this table leads.
+    """
+
+    spec: CauseSpec
+
+    def __new__(cls, value: str, spec: CauseSpec | None = None) -> Self:
+        """Create a member from a row of the table."""
+        member = str.__new__(cls, value)
+        member._value_ = value
+        member.spec = spec or CauseSpec(value, "")
+        return member
+
+    # fmt: off
+
+    # Exposures without a usable image.
+
+    OVEREXPOSED = "overexposed", CauseSpec(
+        "Overexposed", "Far more light reaches the camera than it can record.",
+        {"field": Message("Overexposed: {percent} of the pixels are saturated",
+                          "Keep the shutter closed until you have found the source of the light.", BAD),
+         "region": Message("Saturated region: {percent} of the field is saturated{place}",
+                           "If the target is not this bright, look for a light in the dome.")},
+        explains=(USABLE,), is_actionable=True, voids_measurements=True)
+    READ_OUT_FAILED = "read_out_failed", CauseSpec(
+        "Readout failure", "The raws have no signal, only a part of it, or the pixels of an earlier exposure.",
+        {"empty": Message("Readout failure: the raws contain no signal, not even read noise", CALL_SUPPORT, BAD),
+         "repeated": Message("Readout failure: the camera sent an earlier image again", CALL_SUPPORT, BAD),
+         "region": Message("Incomplete readout: {percent} of the field is empty{place}", CALL_SUPPORT)},
+        explains=(USABLE,), is_actionable=True, voids_measurements=True)
+    LOOKS_LIKE_FLAT = "looks_like_flat", CauseSpec(
+        "Probably a flat", "The image is bright and has no stars, but its header says that it is a science exposure.",
+        {"flat": Message("This looks like a flat: it is evenly lit to {level} and has no stars",
+                         "If it is one, correct the image type in the header.", Judgement.CANNOT_TELL)},
+        suppressed_by=("overexposed",), is_always_reported=True, voids_measurements=True)
+    COVER_CLOSED = "cover_closed", CauseSpec(
+        "No light from the sky", "Neither stars nor sky background reach the camera.",
+        {"dark": Message("No light from the sky: the dome, a cover or the shutter may be closed",
+                         "Find out what is closed, and why, before anything is opened.", BAD)},
+        suppressed_by=("read_out_failed", "dead_amps"), is_actionable=True, voids_measurements=True)
+
+    # The shape of stars.
+
+    FOCUS = "focus", CauseSpec(
+        "Defocus", "The camera is not at best focus. Stars become wider and flatter, then discs or rings.",
+        {"move": Message("Out of focus: defocus adds {blur} of blur", "Move the camera hexapod by {move} µm."),
+         "side_unknown": Message("Out of focus by {offset} µm: defocus adds {blur} of blur",
+                                 "Take a donut pair to find the direction."),
+         "uncertain": Message("Out of focus: defocus adds {blur} of blur", "Take a donut pair to measure the offset."),
+         "sweep": Message("Out of focus: defocus adds {blur} of blur", SWEEP),
+         "rings": Message("Out of focus: stars are discs or rings {diameter} across",
+                          "Run a focus sweep, unless the defocus is deliberate.", BAD),
+         "focuser": Message("Out of focus: the FWHM has grown by {growth} since the focuser moved",
+                            "Return the focuser to its last position, or run a focus sweep."),
+         "flatter": Message("Probably out of focus: stars are {growth} wider and have flatter profiles than usual", SWEEP),
+         "slight": Message("Defocus or vibration: stars have flatter profiles than usual", IF_WIDE)},
+        explains=(FWHM, ELLIPTICITY), suppressed_by=("deliberate_defocus", "double_stars"), is_actionable=True)
+    DELIBERATE_DEFOCUS = "deliberate_defocus", CauseSpec(
+        "Steady defocus", "All exposures of this target are equally defocused, as is usual for precise photometry.",
+        {"steady": Message("Steady defocus, taken to be deliberate: stars are {diameter} across, as before")},
+        explains=(FWHM, ELLIPTICITY), is_always_reported=True)
+    TILT = "tilt", CauseSpec(
+        "Camera tilt", "The focus changes from one side of the field to the other.",
+        {"fit": Message("Camera tilt: it adds {blur} of blur", DONUT_PAIR)},
+        explains=(FWHM, ELLIPTICITY), is_actionable=True)
+    ABERRATIONS = "aberrations", CauseSpec(
+        "Aberrations", "The mirrors are deformed or misaligned, which causes astigmatism, coma or trefoil.",
+        {"fit": Message("Optical aberrations: they add {blur} of blur", DONUT_PAIR)},
+        explains=(FWHM, ELLIPTICITY), is_actionable=True)
+    MOVING_TARGET = "moving_target", CauseSpec(
+        "Moving target", "The telescope follows a body of the solar system, so that the stars are trailed.",
+        {"trails": Message("Moving target: stars are trailed by {length}, as expected")},
+        explains=(FWHM, ELLIPTICITY), is_always_reported=True)
+    TRACKING = "tracking", CauseSpec(
+        "Tracking error", "The telescope drifted or did not track. All stars are elongated in one direction.",
+        {"drift": Message("Tracking error: a drift adds {blur} of blur", "Check the mount's tracking and the guider."),
+         "trails": Message("Tracking failure: stars are trails of {length}",
+                           "Check that the mount is tracking before the next long exposure.", BAD)},
+        explains=(FWHM, ELLIPTICITY), suppressed_by=("moving_target",), is_actionable=True)
+    DOUBLE_STARS = "double_stars", CauseSpec(
+        "Doubled stars", "Every star appears twice, because the telescope jumped during the exposure.",
+        {"jump": Message("Doubled stars: the telescope jumped by {distance}",
+                         "Repeat the exposure. If it happens again, check the mount.", BAD)},
+        suppressed_by=("tracking", "moving_target"), is_actionable=True)
+    WIND_SHAKE = "wind_shake", CauseSpec(
+        "Wind shake", "The encoders or the guide stars show that the telescope shook.",
+        {"shake": Message("Wind shake: it adds {blur} of blur", "Point away from the wind, or close the vents on its side.")},
+        explains=(FWHM, ELLIPTICITY), is_actionable=True)
+    MOTION = "motion", CauseSpec(
+        "Elongated stars", "All stars are elongated in one direction. No telemetry distinguishes tracking from wind.",
+        {"once": Message("Elongated stars: axis ratio {ratio}, from tracking or wind",
+                         "If the next exposure is elongated too, check guiding and wind."),
+         "persistent": Message("Elongated stars: axis ratio {ratio}, from tracking or wind",
+                               "Check guiding and wind, or take shorter exposures.")},
+        explains=(FWHM, ELLIPTICITY), suppressed_by=("moving_target", "tracking", "double_stars", "focus.rings", "deliberate_defocus"),
+        is_actionable=True)
+    FOCUS_DRIFT = "focus_drift", CauseSpec(
+        "FWHM drift", "The FWHM has grown slowly during the night, as it does when a cooling telescope loses focus.",
+        {"night": Message("FWHM drift: it has grown by {growth} since {since}, from focus drift or worsening seeing",
+                          "Run a focus sweep at the next break.")},
+        explains=(FWHM,), suppressed_by=("focus", "deliberate_defocus"), is_actionable=True)
+    ATMOSPHERE = "atmosphere", CauseSpec(
+        "Seeing", "The blur of the atmosphere: what remains of the FWHM after focus, optics and motion are subtracted.",
+        {"seeing": Message("Seeing: the atmosphere contributes {blur}")},
+        explains=(FWHM,), suppressed_by=("blur.field",))
+    BLUR = "blur", CauseSpec(
+        "Wide stars", "Stars are wider than usual, and the measurements do not distinguish seeing from focus.",
+        {"field": Message("Wide stars: the FWHM is {growth} above its usual value, from seeing or focus", IF_WIDE),
+         "limit": Message("Wide stars, from seeing or focus", IF_WIDE),
+         "extreme": Message("Very wide stars: FWHM {fwhm}, from seeing or focus",
+                            "If this is not usual for the telescope, run a focus sweep.", Judgement.USABLE),
+         "region": Message("Wide, elongated or doubled stars in {percent} of the field{place}",
+                           "If the next exposure is the same, check the rotator and the focus.")},
+        explains=(FWHM, USABLE),
+        suppressed_by=("focus", "tilt", "aberrations", "focus_drift", "deliberate_defocus", "double_stars", "moving_target"))
+
+    # The flux of stars.
+
+    NO_STARS = "no_stars", CauseSpec(
+        "No stars", "The sky background is present, but the stars that this exposure should show are not.",
+        {"empty": Message("No stars: thick cloud, or far out of focus",
+                          "Look at the image: large rings mean defocus, and an even background means cloud.", BAD),
+         "shapeless": Message("No measurable stars: the telescope moved, or it is far out of focus",
+                              "Repeat the exposure. If it is the same, check tracking and focus.", BAD)},
+        suppressed_by=("cover_closed", "focus", "deliberate_defocus", "tracking", "moving_target", "double_stars",
+                       "dark_part", "stray_light", "read_out_failed", "dead_amps", "clouds"))
+    WRONG_FIELD = "wrong_field", CauseSpec(
+        "Pointing error", "The stars are not where the header's coordinates predict them.",
+        {"unknown": Message("Wrong field: the stars do not match the header's coordinates",
+                            "Check the pointing and acquire the field again.", BAD),
+         "far": Message("Pointing error: the field is offset by {offset}, {percent} of its width",
+                        "Check the pointing and acquire the field again.", BAD),
+         "offset": Message("Pointing offset: {offset}, {percent} of the field's width",
+                           "If the target is too close to the edge, re-centre it.")},
+        suppressed_by=("focus", "tracking", "moving_target", "double_stars", "dark_part", "read_out_failed"),
+        is_actionable=True)
+    WRONG_FILTER = "wrong_filter", CauseSpec(
+        "Wrong filter", "The flux of stars does not match the filter that the header names.",
+        {"bright": Message("Wrong filter or exposure time: stars are {mag} brighter than the header allows",
+                           "Check which filter is in the beam.", BAD),
+         "unchanged": Message("Wrong filter: the header says {named}, but stars and sky are exactly as in {seen}",
+                              "Check which filter is in the beam.", BAD)},
+        explains=(TRANSPARENCY,), is_actionable=True)
+    LIGHT_MISSING = "light_missing", CauseSpec(
+        "Loss of light", "Something blocks the beam, the shutter closed early, or dew scatters the light.",
+        {"obstruction": Message("Stars and sky are both fainter: {mag} lost to an obstruction or to cloud",
+                                "If the sky is clear, check the dome, the covers and the shutter."),
+         "dew": Message("Dew, frost or haze: stars have halos and are {mag} fainter",
+                        "Check the humidity, and have the optics inspected for dew.")},
+        explains=(TRANSPARENCY,), is_actionable=True)
+    PATCHY_CLOUDS = "patchy_clouds", CauseSpec(
+        "Patchy cloud", "The extinction varies across the field, which makes the exposure hard to calibrate.",
+        {"field": Message("Patchy cloud: {low} to {high} extinction", "Continue; move to a clearer field if possible."),
+         "region": Message("Patchy cloud: it dims {percent} of the field{place}")},
+        explains=(TRANSPARENCY, USABLE), suppressed_by=("light_missing",))
+    CLOUDS = "clouds", CauseSpec(
+        "Cloud", "Stars are fainter than under a clear sky at this airmass, by the same amount across the field.",
+        {"thin": Message("Thin cloud: {mag} extinction"),
+         "thick": Message("Cloud: {mag} extinction", "Continue; move to a clearer field if possible.")},
+        explains=(TRANSPARENCY,), suppressed_by=("light_missing",))
+    THROUGHPUT_DRIFT = "throughput_drift", CauseSpec(
+        "Throughput drift", "The clear-sky zero point has declined over weeks or months, as it does when mirrors age.",
+        {"months": Message("Throughput drift: the clear-sky zero point has declined by {mag} since {since}",
+                           "Consider cleaning the optics.")},
+        is_always_reported=True)
+    DARK_PART = "dark_part", CauseSpec(
+        "Shadow", "Stars and sky are both fainter in one part of the field, because something is in the beam.",
+        {"edge": Message("Shadow on {percent} of the field{place}: probably the dome",
+                         "Check the position of the dome and the shutter."),
+         "background": Message("Shadow: a part of the background has become darker",
+                               "If the next exposure is the same, check the position of the dome."),
+         "centre": Message("Shadow on {percent} of the field{place}: ice, dew or dirt",
+                           "If the next exposure is the same, have the window and the filter inspected.")},
+        explains=(TRANSPARENCY, USABLE), is_actionable=True)
+    STARS_MISSING = "stars_missing", CauseSpec(
+        "Missing stars", "Stars that the catalogue or an earlier exposure shows are absent, though light arrives.",
+        {"region": Message("Missing stars: {percent} of the known stars are not found{place}",
+                           "If the next exposure is the same, look for frost on the camera window."),
+         "field": Message("Missing stars: most stars of this field are not found, from cloud, frost or motion",
+                          "Repeat the exposure. If it is the same, look for cloud, then for frost on the window.", BAD)},
+        explains=(USABLE,),
+        suppressed_by=("no_stars", "cover_closed", "focus", "tracking", "moving_target", "double_stars", "wrong_field"))
+
+    # The sky background.
+
+    TWILIGHT = "twilight", CauseSpec(
+        "Twilight", "The sun is not far enough below the horizon for this exposure.",
+        {"sun": Message("Twilight: the sky background is {ratio} times that of a dark sky",
+                        "Continue with shorter exposures or redder filters.")},
+        explains=(SKY,))
+    MOON = "moon", CauseSpec(
+        "Moonlight", "The sky is as bright as the phase and distance of the moon predict.",
+        {"moon": Message("Moonlight: the sky background is {ratio} times that of a dark sky",
+                         "Move farther from the moon, or use a redder filter.")},
+        explains=(SKY,), suppressed_by=("twilight", "bright_sky", "stray_light"))
+    STRAY_LIGHT = "stray_light", CauseSpec(
+        "Stray light", "Light from outside the field, such as a lamp or a reflection, falls on a part of it.",
+        {"gradient": Message("Stray light: the sky is uneven, and {ratio} times brighter than expected", FIND_LIGHT),
+         "new": Message("Stray light on {percent} of the field{place}, which earlier exposures did not show", IF_LIGHT),
+         "or_target": Message("Stray light or a very large target covers {percent} of the field{place}")},
+        explains=(SKY, USABLE), suppressed_by=("twilight",), is_actionable=True)
+    BRIGHT_SKY = "bright_sky", CauseSpec(
+        "Bright sky", "The sky background is higher than the sun, the moon and earlier exposures predict.",
+        {"unexplained": Message("Bright sky: the background is {ratio} times what the sun and moon explain", FIND_LIGHT),
+         "sudden": Message("Brighter sky: the background has risen by {growth} within minutes", IF_LIGHT)},
+        explains=(SKY,), suppressed_by=("twilight", "stray_light", "wrong_filter"), is_actionable=True)
+    STREAKS = "streaks", CauseSpec(
+        "Streak", "A satellite, aircraft or meteor crossed the field. Sources under its track cannot be measured.",
+        {"streak": Message("Streak: a satellite or aircraft crossed the field",
+                           "If it crosses your target, repeat the exposure.")},
+        explains=(USABLE,), suppressed_by=("tracking", "moving_target"), is_always_reported=True)
+
+    # The camera and its data.
+
+    DEAD_AMPS = "dead_amps", CauseSpec(
+        "Dead amplifier", "An amplifier gives no signal.",
+        {"one": Message("Dead amplifier: {names}", REPORT_AMPLIFIERS),
+         "several": Message("{n} dead amplifiers: {names}", REPORT_AMPLIFIERS)},
+        explains=(USABLE,), is_always_reported=True)
+    NOISY_AMPS = "noisy_amps", CauseSpec(
+        "Noisy amplifier", "The read noise of an amplifier is several times its usual value.",
+        {"one": Message("Noisy amplifier: {names}", REPORT_AMPLIFIERS),
+         "several": Message("{n} noisy amplifiers: {names}", REPORT_AMPLIFIERS)},
+        explains=(USABLE,), is_always_reported=True)
+    UNSTABLE_BIAS = "unstable_bias", CauseSpec(
+        "Unstable bias", "The bias level of an amplifier jumps during the readout, which leaves steps in the image.",
+        {"one": Message("Unstable bias in amplifier {names}", REPORT_AMPLIFIERS),
+         "several": Message("Unstable bias in {n} amplifiers: {names}", REPORT_AMPLIFIERS)},
+        explains=(USABLE,), is_always_reported=True)
+    EXCESS_NOISE = "excess_noise", CauseSpec(
+        "Excess noise", "The pixels scatter more than in earlier exposures of the same length and sky level.",
+        {"moderate": Message("Excess noise: {growth} more than the sky background explains",
+                             "If it persists, check the sensor temperature."),
+         "severe": Message("Excess noise: {ratio} times what the sky background explains",
+                           "Check the sensor temperature, and call camera support.", BAD)},
+        suppressed_by=("noisy_amps", "dead_amps", "dark_part", "stray_light", "bright_sky", "twilight", "read_out_failed",
+                       "overexposed", "streaks", "patchy_clouds", "tracking", "moving_target"))
+    MISSING_DARK = "missing_dark", CauseSpec(
+        "No dark applied", "Without a master dark, warm pixels raise the scatter of long exposures.",
+        {"long": Message("No dark is applied: warm pixels raise the background scatter by {growth}",
+                         "Take darks with this exposure time.")},
+        suppressed_by=("excess_noise", "stray_light", "bright_sky", "twilight"), is_actionable=True)
+    MISSING_DETECTORS = "missing_detectors", CauseSpec(
+        "Missing CCDs", "Some CCDs were not read out, their raws did not arrive, or they could not be processed.",
+        {"not_read": Message("Missing CCDs: {n} of {total} not read out", "Continue, and tell camera support."),
+         "not_arrived": Message("Missing CCDs: the raws of {n} of {total} did not arrive in time",
+                                "Continue, and tell support that files are missing."),
+         "not_processed": Message("Missing CCDs: {n} of {total} could not be processed",
+                                  "Continue, and tell support that processing failed.")},
+        explains=(USABLE,), is_always_reported=True)
+    HEADER_CONFLICT = "header_conflict", CauseSpec(
+        "Inconsistent header", "Header values contradict each other or the sky. The consistent ones are used.",
+        {"conflict": Message("Inconsistent header: {details}")},
+        is_always_reported=True)
+    CALIBRATION = "calibration", CauseSpec(
+        "Failed verification", "A bias, dark or flat failed a test. The Calibrations page shows the test and the amplifier.")
+
+    # fmt: on

@@ -1,0 +1,318 @@
+"""Compare the features of an exposure with their baselines. The limits and the signatures of causes both read this."""
+
+import math
+import statistics
+from dataclasses import dataclass
+from datetime import timedelta
+from functools import cached_property
+from typing import NamedTuple
+
+from payloads.verdict.baselines import (
+    MIN_EXPOSURES,
+    Baseline,
+    History,
+    Quantity,
+    find_clear_level,
+    learn_tonight,
+    learn_usual,
+    select_comparable,
+)
+from payloads.verdict.features.models import CATALOGUE, BlurBudget, Estimate, Features, Region, RegionKind
+from payloads.verdict.optics import has_design
+from payloads.verdict.requirements import Purpose, Require, Requirement, Requirements
+from payloads.verdict.sky_model import EXTINCTION_ERROR, predict_extinction_mag
+
+MIN_SHAPE_FRACTION = 0.5
+"""Fraction of the bright sources that must be rings or trails for the whole exposure to count as such."""
+STEADY_SIZE_RATIO = 1.35
+"""Maximum ratio between the sizes of stars in a steadily defocused series."""
+THROUGHPUT_PRIOR_MAG, MAX_THROUGHPUT_OFFSET_MAG = 0.055, 0.25
+"""Uncertainty of a predicted zero point, and the largest offset from it that one night's exposures can establish."""
+N_THROUGHPUT_NIGHTS = 4
+"""Number of recent nights whose clearest one gives the throughput. More would mistake its decline for cloud."""
+CLEAR_PRIOR_MAG, MIN_CLEAR_SCATTER_MAG = 0.03, 0.015
+"""Scatter of the zero point under a clear sky, before it is measured and at its steadiest."""
+NEW_CLEAREST_MAG = 0.12
+"""If an exposure is brighter than all earlier ones by this much, they were cloudy, and it may be too."""
+MAX_DIMMING_ERROR_MAG = 0.12
+"""Maximum error of an extinction that is graded although it is not significant."""
+RECENT = timedelta(minutes=30)
+"""Time within which the same field has the same background, unless the sun or the moon rises."""
+MIN_NEW_DEFICIT, MIN_STRUCTURE_GROWTH = 0.005, 2.5
+"""How much the background must differ from earlier exposures of the field for a shadow, and for stray light."""
+MIN_STRUCTURE, DEFICIT_MARGIN = 0.01, 1.3
+"""Structure that any background has, and the factor by which a drift or a darker sky can raise a target's contrast."""
+MAX_TARGET_LOSS, MAX_TARGET_DETECTORS = 0.2, 4
+"""The largest loss and the number of CCDs that are left to a possible target in a field that is new."""
+MIN_NORMAL_FAULTS = 5
+"""Number of exposures after which an amplifier that has always been faulty is no longer new."""
+
+
+@dataclass(frozen=True)
+class Deviation:
+    """How far a quantity is from its baseline."""
+
+    value: float
+    baseline: Baseline
+    error: float
+    is_significant: bool
+
+    @property
+    def excess(self) -> float:
+        """The value minus the usual value."""
+        return self.value - self.baseline.value
+
+
+class StructureChange(NamedTuple):
+    """Whether a part of the background has become brighter, or darker, than the rest."""
+
+    is_brighter: bool
+    is_darker: bool
+
+
+class Comparison:
+    """The features of one exposure, together with what is usual and what is required."""
+
+    def __init__(self, features: Features, history: History, requirements: Requirements) -> None:
+        self.features, self.history, self.setup = features, history, features.setup
+        self.thresholds = requirements.thresholds
+        setup = features.setup
+        purpose = Purpose(
+            camera=setup.camera,
+            image_type=setup.image_type,
+            band=setup.band,
+            physical_filter=setup.physical_filter,
+            program=setup.program,
+            pixel_arcsec=setup.pixel_arcsec,
+        )
+        self.requirements: dict[Require, Requirement] = requirements.select(purpose, own=setup.limits)
+        self._baselines: dict[Quantity, Baseline | None] = {}
+
+    def usual(self, quantity: Quantity) -> Baseline | None:
+        """Return what is usual for this telescope and filter, over several nights."""
+        return learn_usual(quantity, self.features, self.history)
+
+    def deviation(self, quantity: Quantity, *, error: float = 0.0) -> Deviation | None:
+        """Return how a quantity differs from this night's baseline; None if either is unknown.
+
+        Parameters
+        ----------
+        error
+            The uncertainty of the measurement. It counts if it exceeds the scatter, which includes the usual one.
+        """
+        if quantity not in self._baselines:
+            self._baselines[quantity] = learn_tonight(quantity, self.features, self.history)
+        value, baseline = quantity.value.read(self.features), self._baselines[quantity]
+        if value is None or baseline is None:
+            return None
+        error = max(error, baseline.scatter)
+        return Deviation(value, baseline, error, self.is_significant(abs(value - baseline.value), error))
+
+    def is_significant(self, excess: float, error: float) -> bool:
+        """Return whether an excess stands out from its uncertainty."""
+        return excess > self.thresholds.significance * error
+
+    @cached_property
+    def earlier(self) -> list[Features]:
+        """The earlier exposures of this night in the same filter and readout mode, oldest first."""
+        return select_comparable(self.history.tonight, self.setup.configuration)
+
+    @cached_property
+    def repeats(self) -> list[Features]:
+        """Those of the last half hour with the same pointing and exposure time, unless their stars were fainter."""
+        begin = self.setup.begin
+        return [
+            record
+            for record in self.earlier
+            if (begin is None or record.setup.begin is None or abs(begin - record.setup.begin) <= RECENT)
+            and self.setup.has_same_pointing(record.setup)
+            and self.setup.has_similar_time(record.setup, max_ratio=1.05)
+            and self.setup.corrections == record.setup.corrections
+            and not _is_dimmer(record, self.features)
+        ]
+
+    @cached_property
+    def regions(self) -> dict[RegionKind, Region]:
+        """The regions whose loss is significantly above what is usual."""
+        return {kind: region for kind, region in self.features.regions.items() if self._is_abnormal(kind, region)}
+
+    def _is_abnormal(self, kind: RegionKind, region: Region) -> bool:
+        if kind is RegionKind.STREAK:
+            return True
+        deviation = self.deviation(Quantity[kind.name], error=region.loss.error)
+        if deviation is None or not deviation.is_significant or deviation.excess < 0:
+            return False
+        if kind is RegionKind.BLURRED:  # Unknown optics may always be soft at the edge.
+            return deviation.baseline.n > 0 or has_design(self.setup.camera)
+        change = self.structure_change
+        if kind is RegionKind.SHADOW:  # Without a change, the surroundings of a target would be a shadow.
+            return change is None or change.is_darker
+        if kind is RegionKind.GLOW:
+            # In a new field, extra light may be the target, unless a calibrated sky shows more than targets can give.
+            is_large = region.loss.value > MAX_TARGET_LOSS and len(region.detectors) > MAX_TARGET_DETECTORS
+            return is_large and self.sky_ratio is not None if change is None else change.is_brighter
+        return True
+
+    @cached_property
+    def structure_change(self) -> StructureChange | None:
+        """How the unevenness of the background differs from earlier exposures of the field; None without any.
+
+        Their structure is a target, which grows with the exposure time, or vignetting, which grows with the background.
+        """
+        now = self.features.background.structure if self.features.background else None
+        earlier = [
+            (record.background.structure, (self.setup.exposure_time_s or 1.0) / (record.setup.exposure_time_s or 1.0))
+            for record in (*self.history.same_field, *self.earlier)
+            if record.background and record.background.structure and record.psf
+            if self.setup.has_same_pointing(record.setup) and not _is_dimmer(record, self.features)
+        ]
+        if now is None or not earlier:
+            return None
+        expected_e = statistics.median_low(
+            max(then.excess_e, MIN_STRUCTURE * then.floor_e) * max(time_ratio, now.floor_e / then.floor_e)
+            for then, time_ratio in earlier
+        )
+        deficit = statistics.median_low(then.deficit for then, _ in earlier)
+        return StructureChange(
+            is_brighter=now.excess_e > MIN_STRUCTURE_GROWTH * expected_e,
+            is_darker=now.deficit > DEFICIT_MARGIN * deficit + MIN_NEW_DEFICIT,
+        )
+
+    @cached_property
+    def budget(self) -> BlurBudget | None:
+        """The contributions to the FWHM; without those of the optics if a blurred region has misled their fit."""
+        budget = self.features.psf.budget if self.features.psf else None
+        if budget is None or not (budget.is_fit_suspect and RegionKind.BLURRED in self.regions):
+            return budget
+        has_donuts = budget.focus_offset is not None and budget.focus_offset.is_from_donuts
+        return budget.model_copy(update={"tilt": None, "aberrations": None} | ({} if has_donuts else {"focus": None}))
+
+    @cached_property
+    def steady_defocus(self) -> list[Features]:
+        """The earlier exposures of this target if all of them were as defocused as this one; otherwise empty."""
+        size = _ring_diameter(self.features)
+        series = [record for record in self.earlier if self.setup.has_same_pointing(record.setup) and record.psf]
+        sizes = [diameter for record in series if (diameter := _ring_diameter(record))]
+        if size is None or len(sizes) < max(MIN_EXPOSURES, 0.7 * len(series)):
+            return []
+        return series if abs(math.log(size / statistics.median(sizes))) < math.log(STEADY_SIZE_RATIO) else []
+
+    @cached_property
+    def clear_level(self) -> Baseline | None:
+        """The dimming under a clear sky, in the exposure's photometric system; None if it is unknown."""
+        photometry = self.features.photometry
+        if photometry is None:
+            return None
+        records = self.earlier if photometry.system == CATALOGUE else self.history.same_field
+        values = [
+            record.photometry.dimming_mag
+            for record in records
+            if record.photometry and record.photometry.system == photometry.system
+        ]
+        if photometry.system == CATALOGUE:
+            return self._learn_throughput(values)
+        level = find_clear_level(values)
+        return None if level is None else _with_clear_scatter(level)
+
+    def _learn_throughput(self, tonight: list[Estimate]) -> Baseline:
+        """Return the clear-sky offset from the predicted zero point, from the recent nights and this one."""
+        nights = [night for night in self.history.nights if night.configuration == self.setup.configuration]
+        levels = [night.clear_dimming for night in nights if night.clear_dimming][-N_THROUGHPUT_NIGHTS:]
+        established = find_clear_level([Estimate(value=level.value) for level in levels])
+        centre = established.value if established is not None and established.n > 1 else 0.0
+        values = [
+            *tonight,
+            *(Estimate(value=level.value) for level in levels for _ in range(min(level.n, MIN_EXPOSURES))),
+        ]
+        level = find_clear_level([value for value in values if abs(value.value - centre) <= MAX_THROUGHPUT_OFFSET_MAG])
+        return Baseline(value=centre, scatter=THROUGHPUT_PRIOR_MAG) if level is None else _with_clear_scatter(level)
+
+    @cached_property
+    def extinction(self) -> Estimate | None:
+        """The dimming of the median star relative to a clear sky [mag]; None if it cannot be told."""
+        photometry, level = self.features.photometry, self.clear_level
+        if photometry is None or level is None:
+            return None
+        value = photometry.dimming_mag.value - level.value
+        error = math.hypot(photometry.dimming_mag.error, level.scatter, self._airmass_error(level))
+        if photometry.system != CATALOGUE and value < -NEW_CLEAREST_MAG:
+            return None
+        if error > MAX_DIMMING_ERROR_MAG and not self.is_significant(abs(value), error):
+            return None
+        return Estimate(value=value, error=error)
+
+    def _airmass_error(self, level: Baseline) -> float:
+        """Return the error from assuming a typical extinction between this exposure and the clear ones."""
+        records = self.history.same_field or self.earlier
+        clear = [
+            record.setup
+            for record in records
+            if record.photometry and record.photometry.dimming_mag.value <= level.value + 2 * level.scatter
+        ]
+        per_airmass = predict_extinction_mag(self.setup.wavelength_nm)
+        airmasses = [setup.airmass for setup in clear if setup.airmass]
+        if self.setup.airmass is not None:
+            return EXTINCTION_ERROR * per_airmass * abs(self.setup.airmass - statistics.median(airmasses or [1.2]))
+        # Without an airmass, the field may have sunk by a third of an airmass per hour since it was last clear.
+        begin, ends = self.setup.begin, [setup.begin for setup in clear if setup.begin]
+        hours = (begin - max(ends)) / timedelta(hours=1) if begin and ends else 1.0
+        return per_airmass * min(abs(hours), 1.5) / 3.0
+
+    @cached_property
+    def sky_ratio(self) -> float | None:
+        """The background relative to a dark sky; None if the level of a dark sky is not known for this camera."""
+        sky = self.features.background
+        return sky.level_e / sky.dark_level_e if sky and sky.dark_level_e else None
+
+    @cached_property
+    def sky_ratio_tonight(self) -> float | None:
+        """The background relative to the darker exposures of this night that had the same length."""
+        sky = self.features.background
+        levels = sorted(
+            record.background.level_e
+            for record in self.earlier
+            if record.background and record.psf and self.setup.has_similar_time(record.setup, max_ratio=1.05)
+        )
+        darker = levels[len(levels) // 4] if levels else 0.0
+        # A background below the read noise says nothing about the sky.
+        return sky.level_e / darker if sky and darker > max(sky.noise_e or 0.0, 1.0) else None
+
+    @cached_property
+    def known_faults(self) -> frozenset[str]:
+        """The amplifiers whose fault is not new: it was there in the last night, or ever since the installation."""
+        if nights := self.history.nights:
+            last = [night for night in nights if night.day_obs == nights[-1].day_obs]
+            return frozenset(name for night in last for name in night.faulty_amplifiers)
+        first = [record.electronics for record in self.history.tonight[:MIN_NORMAL_FAULTS]]
+        if len(first) < MIN_NORMAL_FAULTS:
+            return frozenset()
+        return frozenset.intersection(*(frozenset({*state.dead, *state.noisy, *state.unstable}) for state in first))
+
+    def faulty_amplifiers(self, fault: str) -> tuple[str, ...]:
+        """Return the amplifiers that are ``dead``, ``noisy`` or ``unstable``.
+
+        If all amplifiers are noisy or unstable and never were otherwise, the nominal values in the camera definition are
+        wrong, and the camera is not faulty.
+        """
+        names: tuple[str, ...] = getattr(self.features.electronics, fault)
+        if fault == "dead" or len(names) < self.features.electronics.n_amplifiers:
+            return names
+        n_normal = sum(not getattr(record.electronics, fault) for record in self.earlier)
+        return names if n_normal >= MIN_EXPOSURES else ()
+
+
+def _is_dimmer(record: Features, other: Features) -> bool:
+    first, second = record.photometry, other.photometry
+    if first is None or second is None or first.system != second.system:
+        return False
+    return first.dimming_mag.value > second.dimming_mag.value + NEW_CLEAREST_MAG
+
+
+def _ring_diameter(features: Features) -> float | None:
+    sources = features.sources
+    return sources.ring_diameter_arcsec if sources and sources.ring_fraction >= MIN_SHAPE_FRACTION else None
+
+
+def _with_clear_scatter(level: Baseline) -> Baseline:
+    scatter = max(math.hypot(1.3 * level.scatter, CLEAR_PRIOR_MAG / level.n), MIN_CLEAR_SCATTER_MAG)
+    return Baseline(value=level.value, scatter=scatter, n=level.n)

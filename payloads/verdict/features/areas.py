@@ -1,0 +1,284 @@
+"""Compare each area of each CCD with the best part of the field.
+
+The comparison finds the dome in the beam, frost, cloud on one side, a partial readout or a sticking shutter. A shadow needs
+evidence that a target cannot produce: fainter or missing stars, or a sky that is darker than the darkest possible one.
+`payloads.verdict.features.regions` groups the areas by the kind of their loss.
+"""
+
+import math
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+import numpy as np
+from numpy.typing import NDArray
+
+from payloads.quality.area_grid import N_AREAS, N_SIDE, NEIGHBOURS, Array
+from payloads.verdict.features.inputs import DetectorLike, read_column
+from rapid.definitions.camera.geometry import detector_to_focal_plane, focal_plane_to_field_angle
+from rapid.definitions.camera.models import Camera
+
+Mask = NDArray[np.bool_]
+
+BEST_PERCENT = 75.0
+"""Percentile of the areas that defines the best part of the field."""
+MIN_NORMAL_PIXELS = 0.9
+"""Minimum good-pixel fraction of an intact area. Every CCD has bad columns and saturated stars."""
+MIN_NORMAL_FLUX = 0.91
+"""Minimum flux of stars, relative to the best part, that errors of flats and catalogues explain."""
+MIN_NORMAL_SHARPNESS = 0.8
+"""Minimum inverse squared FWHM, relative to the best part, that normal optics explain."""
+MIN_NORMAL_SKY = 0.72
+"""Minimum sky ratio between areas that a gradient of moonlight explains."""
+MIN_EVEN_SKY = 0.86
+"""Minimum sky ratio within one CCD, across which moonlight hardly changes."""
+MIN_VIGNETTED_FLUX = 0.55
+"""Minimum relative flux at the edge of a field to which no flat is applied."""
+MIN_USABLE_DEPTH = 0.56
+"""Minimum relative effective exposure time of a usable area. It corresponds to three quarters of the flux."""
+MIN_USABLE_DARKNESS = 0.35
+"""Minimum relative effective exposure time that extra light may leave in a usable area."""
+MIN_SKY_E = 50.0
+"""Sky level below which read noise dominates, so that ratios of the level mean little [electron]."""
+MIN_MISSING = 2.0
+"""Minimum number of missing stars. One may be variable, or may have moved."""
+STARLESS_FRACTION, MIN_STARS_ELSEWHERE = 0.25, 12
+"""A CCD is starless below this fraction of the other CCDs' stars, if they have at least this number."""
+
+
+@dataclass(frozen=True)
+class Areas:
+    """Areas of the CCDs with a result, arrays of shape (n_detectors, N_AREAS); NaN where not measured.
+
+    Attributes
+    ----------
+    detector : ndarray of shape (n_detectors,)
+    is_starless : ndarray of shape (n_detectors,)
+        Whether a CCD has hardly any stars, although the others have many.
+    psf_fwhm_arcsec
+        Median width of the stars that have a shape.
+    x_deg, y_deg
+        Field angles of an area's middle.
+    n_stars
+        Geometric mean of the numbers of measured stars, which is limited, and of sources, which noise can raise.
+    usable, streaked, sky_e, dark, fwhm_arcsec, light, n_expected, n_found, n_smeared
+        As in `payloads.quality.areas`; but ``light`` is relative to a clear sky, or to an earlier exposure.
+    """
+
+    detector: NDArray[np.int64]
+    is_starless: Mask
+    psf_fwhm_arcsec: float
+    x_deg: Array
+    y_deg: Array
+    usable: Array
+    streaked: Array
+    sky_e: Array
+    dark: Array
+    n_stars: Array
+    fwhm_arcsec: Array
+    light: Array
+    n_expected: Array
+    n_found: Array
+    n_smeared: Array
+
+    def find_centroid(self, weight: Array | Mask) -> tuple[float, float, float]:
+        """Return the mean x and y of weighted areas, from -1 to 1, and their mean radius relative to that of all areas."""
+        x, y = self.x_deg - self.x_deg.mean(), self.y_deg - self.y_deg.mean()
+        x, y = x / np.abs(x).max(), y / np.abs(y).max()
+        radius = np.hypot(x, y)
+        right, up, out = (float(np.average(axis, weights=weight)) for axis in (x, y, radius / radius.mean()))
+        return right, up, out
+
+
+def read_areas(rows: Sequence[DetectorLike], camera: Camera, *, is_broken: Mask) -> Areas:
+    """Return the areas of the detectors. An area without a value of its own gets that of its CCD.
+
+    Parameters
+    ----------
+    is_broken : ndarray of shape (n_detectors, 1)
+        Whether a detector's electronics are faulty, so that it has no usable pixels.
+    """
+
+    def metric(name: str) -> Array:
+        return read_column(rows, name)[:, None]
+
+    def column(name: str, otherwise: Array | float) -> Array:
+        lists = [row.areas.get(name, []) for row in rows]
+        table = np.array([values if len(values) == N_AREAS else [None] * N_AREAS for values in lists], dtype=np.float64)
+        table = table.reshape(-1, N_AREAS)
+        return np.where(np.isfinite(table), table, otherwise)
+
+    numbers = np.array([row.detector for row in rows], dtype=np.int64)
+    up, across = ((index + 0.5) / N_SIDE for index in np.divmod(np.arange(N_AREAS), N_SIDE))
+    detectors = [camera.by_id[row.detector] for row in rows]
+    places_mm = np.reshape(
+        [detector_to_focal_plane(d, across * d.width, up * d.height) for d in detectors], (-1, 2, N_AREAS)
+    )
+    x_deg, y_deg = focal_plane_to_field_angle(camera, places_mm[:, 0], places_mm[:, 1])
+    light, core, fwhm = column("light", 1.0), column("core", math.nan), metric("psf_fwhm_arcsec")
+    n_psf_stars = metric("n_psf_stars")
+    usual = _percentile(n_psf_stars, BEST_PERCENT)
+    row_fraction = np.nan_to_num(metric("measured_fraction"), nan=1.0)
+    has_few_stars = (n_psf_stars < STARLESS_FRACTION * usual * row_fraction) & (usual >= MIN_STARS_ELSEWHERE)
+    n_sources = column("n_sources", math.nan) / row_fraction
+    return Areas(
+        detector=numbers,
+        is_starless=(has_few_stars & np.isnan(metric("transparency")))[:, 0],
+        psf_fwhm_arcsec=_percentile(fwhm, 50.0),
+        x_deg=x_deg,
+        y_deg=y_deg,
+        usable=np.where(is_broken, 0.0, column("usable", 1.0)),
+        streaked=column("streaked", 0.0),
+        sky_e=np.where(is_broken, math.nan, column("sky_e", metric("sky_level_e"))),
+        dark=column("dark", 1.0),
+        # The number of measured stars has a limit, so strips cannot be compared with whole CCDs by it.
+        n_stars=n_sources if (row_fraction < 1.0).any() else np.sqrt(column("n_stars", math.nan) * n_sources),
+        # The light that has left the cores shows trailed and double stars too, which have no width of their own.
+        fwhm_arcsec=np.where(np.isfinite(core), fwhm * light / core, column("fwhm_arcsec", fwhm)),
+        light=metric("transparency") * light,
+        n_expected=column("n_expected", 0.0),
+        n_found=column("n_found", 0.0),
+        n_smeared=column("n_smeared", 0.0),
+    )
+
+
+@dataclass(frozen=True)
+class AreaFactors:
+    """The factors of each area's effective exposure time, from 0 to 1, as arrays like those of `Areas`; exactly 1 where normal.
+
+    Attributes
+    ----------
+    whole, clear
+        Fractions of good pixels, and of pixels without a streak.
+    light
+        Flux of stars relative to the best part of the field.
+    found
+        Fraction of the expected stars that were found.
+    sharp
+        Squared ratio of the FWHM in the best part of the field to the FWHM here.
+    dark
+        Fraction of the effective exposure time that extra light leaves.
+    is_shadow
+        Whether both the stars and the sky are fainter.
+    """
+
+    whole: Array
+    clear: Array
+    light: Array
+    found: Array
+    sharp: Array
+    dark: Array
+    is_shadow: Mask
+
+    def without_shapes(self) -> "AreaFactors":
+        """Return the factors of an exposure whose stars are out of focus on purpose."""
+        return replace(self, sharp=np.ones_like(self.sharp), found=np.ones_like(self.found))
+
+    @property
+    def covered(self) -> Array:
+        """Fraction of each area that shows its stars. Stars on lost pixels are missing too, and count once."""
+        return np.minimum(self.whole * self.clear, self.found)
+
+    @property
+    def usable(self) -> Array:
+        """Usable fraction of each area."""
+        return np.where(
+            (self.light**2 * self.sharp < MIN_USABLE_DEPTH) | (self.dark < MIN_USABLE_DARKNESS), 0.0, self.covered
+        )
+
+    @property
+    def depth(self) -> Array:
+        """The effective exposure time, relative to the best part of the field."""
+        return np.asarray(self.covered * self.light**2 * self.sharp * self.dark)
+
+
+def compare_areas(
+    areas: Areas, *, dark_sky_e: float | None, unvignetted_radius_deg: float | None = None
+) -> AreaFactors:
+    """Compare each area with the best part of the field.
+
+    Parameters
+    ----------
+    dark_sky_e
+        Level of a dark sky in this exposure time; None if unknown.
+    unvignetted_radius_deg
+        Field radius beyond which the telescope itself cuts the beam.
+    """
+    whole, found = _below(areas.usable, MIN_NORMAL_PIXELS), _found_fraction(areas)
+    sky_e = np.where(whole < 0.5, math.nan, areas.sky_e)
+    is_edge = np.hypot(areas.x_deg, areas.y_deg) > (unvignetted_radius_deg or math.inf)
+    light, is_shadow = _light(areas, sky_e, dark_sky_e=dark_sky_e, found=found)
+    is_vignetted = (light > MIN_VIGNETTED_FLUX) & (is_edge | (is_shadow & _is_ring(areas, is_shadow)))
+    darkest = _percentile(sky_e[~is_shadow & ~is_edge], 100.0 - BEST_PERCENT)
+    dark = _below(max(darkest, dark_sky_e or 0.0, MIN_SKY_E) / np.maximum(sky_e, MIN_SKY_E), MIN_NORMAL_SKY)
+    # On a CCD that is mostly in a shadow, the normal sky looks like extra light.
+    has_dark_part = (is_shadow | is_edge | (whole < 1.0)).any(axis=1, keepdims=True)
+    # If most of the field is trailed, the few stars with a shape are its best part.
+    best = np.fmin(_percentile(areas.fwhm_arcsec, 100.0 - BEST_PERCENT), areas.psf_fwhm_arcsec / MIN_NORMAL_SHARPNESS)
+    sharp = (best / np.maximum(areas.fwhm_arcsec, 1e-3)) ** 2
+    return AreaFactors(
+        whole=whole,
+        clear=1.0 - areas.streaked,
+        light=np.where(is_vignetted, 1.0, light),
+        found=found,
+        sharp=_below(sharp, MIN_NORMAL_SHARPNESS),
+        dark=np.where(has_dark_part, dark, np.minimum(dark, areas.dark)),
+        is_shadow=is_shadow & ~is_vignetted,
+    )
+
+
+def _light(areas: Areas, sky_e: Array, *, dark_sky_e: float | None, found: Array) -> tuple[Array, Mask]:
+    """Return the flux relative to the best part of the field, and a mask of the areas that are in a shadow."""
+    of_stars = np.where(found > 0.5, areas.light, math.nan)
+    of_stars = of_stars / max(_percentile(of_stars, BEST_PERCENT), 1e-3)
+    light = _below(of_stars, MIN_NORMAL_FLUX)
+    is_too_dark = sky_e < MIN_NORMAL_SKY * (dark_sky_e or 0.0)
+    if np.isfinite(of_stars).any():
+        best_sky_e = _percentile(sky_e[of_stars >= 0.98], 100.0 - BEST_PERCENT)
+    else:
+        best_sky_e = _percentile(sky_e, 90.0) if is_too_dark.any() else math.nan
+    if not best_sky_e > MIN_SKY_E:
+        return light, np.zeros(light.shape, dtype=bool)
+    of_sky = np.maximum(sky_e / best_sky_e, 0.0)
+    # A large target or a glow also makes the rest of the field look dark, so the sky alone does not prove a shadow.
+    is_dark = is_too_dark | (found <= 0.5) | (np.isnan(of_stars) & (dark_sky_e is not None))
+    light = np.where(is_dark, np.minimum(light, _below(of_sky, MIN_NORMAL_SKY)), light)
+    dip = _dips(sky_e, dark_sky_e)
+    light = np.where(light < 1.0, light, dip)
+    lacks_stars = (found < MIN_NORMAL_FLUX) & (of_sky < MIN_NORMAL_FLUX**2)
+    return light, lacks_stars | (dip < 1.0) | ((light < 1.0) & (of_sky < light**0.4))
+
+
+def _dips(sky_e: Array, dark_sky_e: float | None) -> Array:
+    """Return the sky ratio of areas that are darker than both their CCD and a dark sky: a shadow between the stars."""
+    own = np.minimum(np.median(sky_e, axis=1, keepdims=True), dark_sky_e or 0.0)
+    return _below(sky_e / np.where(own > MIN_SKY_E, own, math.nan), MIN_EVEN_SKY)
+
+
+def _is_ring(areas: Areas, some: Mask) -> bool:
+    """Whether some areas lie all around the edge of the field."""
+    if not some.any():
+        return False
+    right, up, out = areas.find_centroid(some)
+    return math.hypot(right, up) < 0.3 and out > 1.1
+
+
+def _found_fraction(areas: Areas) -> Array:
+    """Return the fraction of the expected stars that were found around each area."""
+    expected = np.where(areas.usable >= MIN_NORMAL_PIXELS, areas.n_expected, 0.0)
+    missing = np.maximum(expected - areas.n_found, 0.0)
+    n_missing, n_expected = missing.sum(axis=1, keepdims=True), expected.sum(axis=1, keepdims=True)
+    counts = float(n_missing.sum()) >= MIN_MISSING
+    # An area has few stars, so its neighbours count too; the CCD keeps its total.
+    weights = np.eye(N_AREAS) + 0.2 * NEIGHBOURS
+    lost = missing @ weights / np.maximum(expected @ weights, 1e-9)
+    lost *= n_missing / np.maximum(n_expected * lost.mean(axis=1, keepdims=True), 1e-9)
+    return np.where(areas.is_starless[:, None], 0.0, 1.0 - counts * np.minimum(lost, 1.0))
+
+
+def _below(values: Array, normal: float) -> Array:
+    return np.where(values < normal, np.maximum(values, 0.0), 1.0)
+
+
+def _percentile(values: Array, percent: float) -> float:
+    known = values[np.isfinite(values)]
+    return float(np.percentile(known, percent)) if len(known) else math.nan

@@ -1,0 +1,84 @@
+"""Measure the sky background, and record what the moon and a dark sky predict for it."""
+
+import math
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+import numpy as np
+
+from payloads.measured import number_of
+from payloads.verdict.features.inputs import DetectorLike, finite_median, read_column
+from payloads.verdict.features.models import Background, Estimate, Setup, Structure
+from payloads.verdict.sky_model import predict_moon_ratio
+from rapid.definitions.camera.models import Camera
+
+MIN_DETECTORS_FOR_GRADIENT = 6
+
+
+def measure_background(
+    metrics: Mapping[str, Any],
+    rows: Sequence[DetectorLike],
+    setup: Setup,
+    camera: Camera,
+    *,
+    dark_sky_e_s: float | None,
+) -> Background | None:
+    """Return the background; None if it was not measured.
+
+    Parameters
+    ----------
+    dark_sky_e_s
+        The level of a dark sky for this camera and band, if it is known [electron/s].
+    """
+    level = finite_median(read_column(rows, "sky_level_e")) if rows else number_of(metrics.get("sky_level_e_median"))
+    if level is None:
+        return None
+    lit, separation, moon_altitude, sun_altitude = (
+        number_of(metrics.get(name))
+        for name in ("moon_illuminated_fraction", "moon_separation_deg", "moon_altitude_deg", "sun_altitude_deg")
+    )
+    moon_ratio = None
+    if lit is not None and separation is not None:
+        moon_ratio = predict_moon_ratio(
+            illuminated_fraction=lit, separation_deg=separation, altitude_deg=moon_altitude, band=setup.band
+        )
+    return Background(
+        level_e=level,
+        noise_e=number_of(metrics.get("sky_noise_e_median")),
+        dark_level_e=dark_sky_e_s * setup.exposure_time_s if dark_sky_e_s and setup.exposure_time_s else None,
+        moon_ratio=moon_ratio,
+        moon_altitude_deg=moon_altitude,
+        sun_altitude_deg=sun_altitude,
+        gradient=_fit_gradient(rows, camera),
+        structure=_measure_structure(rows),
+    )
+
+
+def _fit_gradient(rows: Sequence[DetectorLike], camera: Camera) -> Estimate | None:
+    """Return the change of the background across a mosaic, as a fraction of its median."""
+    levels = read_column(rows, "sky_level_e")
+    is_valid = np.isfinite(levels)
+    if np.count_nonzero(is_valid) < MIN_DETECTORS_FOR_GRADIENT:
+        return None
+    x, y = np.array([(camera.by_id[row.detector].x_mm, camera.by_id[row.detector].y_mm) for row in rows])[is_valid].T
+    levels = levels[is_valid]
+    terms = np.column_stack((np.ones_like(x), x, y, x * x + y * y))
+    solution, _, rank, _ = np.linalg.lstsq(terms, levels, rcond=None)
+    if rank < 4 or (median := float(np.median(levels))) <= 0:
+        return None
+    change = 2 * float(np.hypot(x, y).max()) * math.hypot(solution[1], solution[2])
+    error = 2 * float((levels - terms @ solution).std()) / math.sqrt(len(levels))
+    return Estimate(value=round(change / median, 4), error=round(error / median, 4))
+
+
+def _measure_structure(rows: Sequence[DetectorLike]) -> Structure | None:
+    levels = np.array([level for row in rows for level in row.areas.get("sky_e", ()) if level is not None])
+    floor, ceiling = np.percentile(levels, (25, 75)) if len(levels) else (0.0, 0.0)
+    if floor <= 0:
+        return None
+    return Structure(
+        floor_e=round(floor, 2),
+        excess_e=round(np.maximum(levels - floor, 0.0).mean(), 2),
+        ceiling_e=round(ceiling, 2),
+        deficit=round(np.maximum(1.0 - levels / ceiling, 0.0).mean(), 4),
+    )

@@ -1,0 +1,78 @@
+"""Count the CCDs that have no result, and find the faulty amplifiers of the others."""
+
+import statistics
+from collections import Counter
+from collections.abc import Sequence
+
+import numpy as np
+
+from payloads.isr.dead_amps import DEAD_NOISE_PART
+from payloads.quality.area_grid import Array
+from payloads.verdict.features.amplifiers import find_amp_faults
+from payloads.verdict.features.inputs import DetectorLike, SummaryLike, finite_median, read_column
+from payloads.verdict.features.models import Electronics
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.read_out import selects_all_detectors
+
+NOT_EXPECTED_STATES = frozenset({"excluded", "superseded"})
+PENDING_STATES = frozenset({"queued", "running"})
+MISSING_REASONS = {
+    None: "not_read",
+    "waiting": "not_arrived",
+    "failed": "not_processed",
+    "quarantined": "not_processed",
+}
+"""Why a detector is missing, by its state. One that was not read out has no state."""
+
+
+def measure_electronics(
+    summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike], *, late: frozenset[int]
+) -> Electronics:
+    """Return the state of the science CCDs. The raws of the ``late`` ones may still arrive."""
+    states = {number: "queued" if number in late else status.state for number, status in summary.detectors.items()}
+    selected = camera.science_ids if selects_all_detectors(summary.control) else camera.science_ids & states.keys()
+    expected = {number: states.get(number) for number in selected if states.get(number) not in NOT_EXPECTED_STATES}
+    missing = {number: MISSING_REASONS[state] for number, state in sorted(expected.items()) if state in MISSING_REASONS}
+    usual_noise_e = statistics.median(amp.read_noise for amp in camera.detectors[0].amps)
+    detectors = [camera.by_id[row.detector] for row in rows]
+    faults = find_amp_faults(
+        {detector.name: row.amps for detector, row in zip(detectors, rows, strict=True)},
+        usual_noise_e=usual_noise_e,
+        nominal_noise_e={
+            f"{detector.name} {amp.name}": amp.read_noise
+            for detector in detectors
+            for amp in detector.amps
+            if amp.read_noise > usual_noise_e
+        },
+    )
+    noises = np.array([amp.get("read_noise_electron") for row in rows for amp in row.amps.values()], dtype=np.float64)
+    noises = noises[np.isfinite(noises)]
+    return Electronics(
+        n_expected=len(expected),
+        n_results=len(rows),
+        n_pending=sum(state in PENDING_STATES for state in expected.values()),
+        missing=tuple(sorted(camera.by_id[number].name for number in missing)),
+        missing_reason=Counter(missing.values()).most_common(1)[0][0] if missing else "",
+        n_amplifiers=faults.n_amps,
+        dead=faults.dead,
+        noisy=faults.noisy,
+        unstable=faults.jumping,
+        silent_fraction=float(np.mean(noises < DEAD_NOISE_PART * usual_noise_e)) if len(noises) else 0.0,
+        saturated_fraction=finite_median(measure_saturation(rows, camera)) or 0.0,
+    )
+
+
+def measure_saturation(rows: Sequence[DetectorLike], camera: Camera) -> Array:
+    """Return the fraction of each detector's pixels that are saturated."""
+    n_saturated = np.nan_to_num(np.fmax(read_column(rows, "n_saturated"), read_column(rows, "n_saturated_px")))
+    n_pixels = np.array([camera.by_id[row.detector].width * camera.by_id[row.detector].height for row in rows])
+    return np.asarray(n_saturated / n_pixels)
+
+
+def measure_faulty_fractions(rows: Sequence[DetectorLike], camera: Camera, electronics: Electronics) -> Array:
+    """Return the fraction of each detector's amplifiers that are faulty."""
+    faulty = {*electronics.dead, *electronics.noisy, *electronics.unstable}
+    if not faulty:
+        return np.zeros(len(rows))
+    names = [[f"{camera.by_id[row.detector].name} {amp}" for amp in row.amps] for row in rows]
+    return np.array([len(faulty.intersection(amps)) / max(len(amps), 1) for amps in names])

@@ -1,0 +1,193 @@
+"""Build the record of features from a summary and the results of its detectors."""
+
+import math
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
+
+import numpy as np
+
+from payloads.measured import number_of
+from payloads.quality.standard import band_of, standardise_fwhm, wavelength_nm_of
+from payloads.verdict.features.areas import compare_areas, read_areas
+from payloads.verdict.features.background import measure_background
+from payloads.verdict.features.detectors import measure_electronics, measure_faulty_fractions, measure_saturation
+from payloads.verdict.features.inputs import DetectorLike, Reference, SummaryLike, finite_median
+from payloads.verdict.features.models import (
+    CATALOGUE,
+    Electronics,
+    Estimate,
+    Features,
+    Photometry,
+    Region,
+    RegionKind,
+    Setup,
+)
+from payloads.verdict.features.photometry import (
+    FluxMeasurement,
+    has_same_fluxes,
+    measure_against_catalogue,
+    measure_against_references,
+    uses_catalogue,
+)
+from payloads.verdict.features.psf import find_moved_detectors, measure_budget, measure_psf, measure_sources
+from payloads.verdict.features.regions import find_regions
+from payloads.verdict.grades import Require
+from payloads.verdict.requirements import Requirements
+from rapid.definitions.camera.geometry import extent_mm
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.camera.readout_modes import camera_in_mode
+from rapid.definitions.exposure.stored_facts import StoredFacts
+from rapid.definitions.exposure.times import utc_of_tai
+
+MIN_BROKEN_FRACTION = 0.5
+"""Fraction of faulty amplifiers above which nothing else on a CCD counts."""
+
+
+def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike] = ()) -> Setup:
+    """Return how an exposure was taken."""
+    header = StoredFacts(summary.info)
+    camera = camera_in_mode(camera, header.readout_mode)
+    band = band_of(header.band, header.physical_filter)
+    zenith_factor = standardise_fwhm(1.0, airmass=header.airmass, band=band, physical_filter=header.physical_filter)
+    monitor = header.seeing_arcsec
+    x_min, x_max, y_min, y_max = extent_mm(camera)
+    limits = {**(summary.info.get("requirements") or {}), **(summary.control.get("requirements") or {})}
+    provenance = getattr(rows[0], "provenance", None) if rows else None
+    return Setup(
+        camera=camera.name,
+        image_type=summary.image_type,
+        begin=utc_of_tai(header.begin),
+        exposure_time_s=header.exposure_time_s,
+        physical_filter=header.physical_filter or "",
+        band=band,
+        wavelength_nm=wavelength_nm_of(band, header.physical_filter),
+        readout_mode=header.readout_mode,
+        program=header.program,
+        target=header.object_name,
+        is_moving_target=header.is_moving_target,
+        ra_deg=header.ra_deg,
+        dec_deg=header.dec_deg,
+        airmass=header.airmass,
+        zenith_factor=zenith_factor or 1.0,
+        monitor_arcsec=monitor / zenith_factor if monitor and zenith_factor and monitor > 0 else None,
+        focus_position_mm=header.focus_z_mm,
+        pixel_arcsec=header.pixel_scale_arcsec or camera.pixel_scale_arcsec,
+        field_arcsec=min(x_max - x_min, y_max - y_min) * camera.plate_scale_arcsec_per_mm,
+        has_hexapod=camera.has_hexapod,
+        corrections=None if provenance is None else tuple(sorted(provenance.calibs)),
+        limits={name: limit for name in Require if (limit := number_of(limits.get(name))) is not None},
+        header_conflicts={conflict.code: conflict.message for conflict in header.header_conflicts},
+    )
+
+
+def extract_features(
+    summary: SummaryLike,
+    camera: Camera,
+    rows: Sequence[DetectorLike],
+    requirements: Requirements,
+    *,
+    auxiliary: Mapping[str, Any] | None = None,
+    references: Iterable[Reference] = (),
+    other_filter: Reference | None = None,
+    late: frozenset[int] = frozenset(),
+    is_provisional: bool = False,
+) -> Features:
+    """Return the features of an exposure of the sky.
+
+    Parameters
+    ----------
+    rows
+        The results of its science detectors.
+    requirements
+        Only their dark-sky levels are used.
+    auxiliary
+        Metrics of the exposure's other summaries: wavefronts and guiders.
+    references
+        Earlier exposures of the same field and filter, the best first. They are read only as far as they are needed.
+    other_filter
+        A recent exposure in another filter whose sky was as bright, in case the filter has not really changed.
+    late
+        Detectors whose raws have not arrived, but are not yet overdue.
+    is_provisional
+        Whether another verdict will follow. The optics are then not fitted, because that takes time and nobody should move
+        the camera twice for one exposure.
+    """
+    metrics = {**(auxiliary or {}), **summary.metrics}
+    header, setup = StoredFacts(summary.info), read_setup(summary, camera, rows)
+    camera = camera_in_mode(camera, setup.readout_mode)
+    exposure_id = getattr(summary, "exposure", 0)
+    electronics = measure_electronics(summary, camera, rows, late=late)
+    psf, sources = measure_psf(metrics, rows, setup), measure_sources(rows, setup)
+    if psf is not None and not (is_provisional or electronics.n_pending or setup.is_defocused):
+        psf = psf.model_copy(update={"budget": measure_budget(psf, metrics, rows, setup, camera)})
+
+    if not rows:
+        flux = _read_median_transparency(metrics)
+    elif uses_catalogue(rows):
+        flux = measure_against_catalogue(rows)
+    elif setup.is_defocused:
+        flux = FluxMeasurement(rows, reason="the stars are out of focus on purpose")
+    else:
+        flux = measure_against_references(
+            rows, summary.info, references, exposure_id=exposure_id, setup=setup, psf=psf, camera=camera
+        )
+    if sources is not None:
+        sources = sources.model_copy(update={"n_known": flux.n_known, "is_recognised": flux.is_recognised})
+
+    # The levels are per pixel, so they hold only in the default readout mode.
+    dark_skies = {} if setup.readout_mode else requirements.dark_sky_e_s.get(camera.name, {})
+    dark_sky_e_s = dark_skies.get(setup.physical_filter) or dark_skies.get(setup.band or "")
+    background = measure_background(metrics, rows, setup, camera, dark_sky_e_s=dark_sky_e_s)
+    dark_level_e = background.dark_level_e if background else None
+    regions, best_region_mag = _measure_regions(flux.rows, camera, setup, electronics, dark_level_e=dark_level_e)
+    photometry = flux.photometry
+    if photometry is not None:
+        is_unchanged = other_filter is not None and has_same_fluxes(rows, summary.info, other_filter, camera)
+        same_as = other_filter.features.setup.physical_filter if other_filter and is_unchanged else None
+        photometry = photometry.model_copy(update={"best_region_mag": best_region_mag, "same_as_filter": same_as})
+    return Features(
+        exposure_id=exposure_id,
+        day_obs=getattr(summary, "day_obs", header.day_obs or 0),
+        setup=setup,
+        electronics=electronics,
+        sources=sources,
+        psf=psf,
+        photometry=photometry,
+        no_photometry_reason=flux.reason,
+        background=background,
+        regions=regions,
+    )
+
+
+def _read_median_transparency(metrics: Mapping[str, Any]) -> FluxMeasurement:
+    """Return the photometry of a summary whose detector results are not available."""
+    transparency = number_of(metrics.get("transparency_median"))
+    if transparency is None:
+        return FluxMeasurement((), reason="no CCD has measured it")
+    dimming = Estimate(value=-2.5 * math.log10(max(transparency, 1e-3)))
+    return FluxMeasurement((), Photometry(system=CATALOGUE, dimming_mag=dimming))
+
+
+def _measure_regions(
+    rows: Sequence[DetectorLike], camera: Camera, setup: Setup, electronics: Electronics, *, dark_level_e: float | None
+) -> tuple[dict[RegionKind, Region], float]:
+    """Return the regions with a loss, and the dimming of the unaffected areas relative to the whole field [mag]."""
+    if not rows:
+        return {}, 0.0
+    faulty = measure_faulty_fractions(rows, camera, electronics)
+    is_broken = faulty >= MIN_BROKEN_FRACTION
+    areas = read_areas(rows, camera, is_broken=is_broken[:, None])
+    factors = compare_areas(areas, dark_sky_e=dark_level_e, unvignetted_radius_deg=camera.unvignetted_radius_deg)
+    if setup.is_defocused:
+        factors = factors.without_shapes()
+    regions = find_regions(
+        areas,
+        factors,
+        camera,
+        faulty=np.where(is_broken, 1.0, faulty),
+        saturated=measure_saturation(rows, camera),
+        has_moved=find_moved_detectors(rows),
+    )
+    best = finite_median(areas.light[factors.light * factors.sharp * factors.dark >= 1.0])
+    whole = finite_median(areas.light)
+    return regions, round(min(-2.5 * math.log10(best / whole), 0.0), 3) if best and whole else 0.0

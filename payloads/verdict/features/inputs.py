@@ -1,0 +1,68 @@
+"""The inputs of the feature extraction: a summary, the results of its detectors, and a reference exposure."""
+
+import math
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from typing import Any, Protocol
+
+import numpy as np
+
+from payloads.measured import number_of
+from payloads.quality.area_grid import Array
+from payloads.verdict.features.models import Features
+
+
+class SummaryLike(Protocol):
+    """The fields of a summary that are used here; `rapid.stores.results.models.ExposureSummary` has them."""
+
+    image_type: str
+    metrics: dict[str, Any]
+    info: dict[str, Any]
+    control: dict[str, Any]
+    detectors: dict[int, Any]
+
+
+class DetectorLike(Protocol):
+    """The fields of a detector's result that are used here; `rapid.stores.results.models.DetectorResult` has them."""
+
+    detector: int
+    metrics: dict[str, Any]
+    amps: dict[str, dict[str, Any]]
+    areas: dict[str, list[float | None]]
+
+
+@dataclass
+class DetectorRow:
+    """A plain `DetectorLike`."""
+
+    detector: int
+    metrics: dict[str, Any]
+    amps: dict[str, dict[str, Any]] = field(default_factory=dict)
+    areas: dict[str, list[float | None]] = field(default_factory=dict)
+
+
+@dataclass(frozen=True)
+class Reference:
+    """An earlier exposure whose stars can be compared with those of a new one.
+
+    Attributes
+    ----------
+    info
+        The ``info`` of its summary.
+    """
+
+    features: Features
+    rows: Sequence[DetectorLike]
+    info: dict[str, Any]
+
+
+def read_column(rows: Sequence[DetectorLike], metric: str) -> Array:
+    """Return a metric of all detectors; NaN where it is missing."""
+    values = (number_of(row.metrics.get(metric)) for row in rows)
+    return np.array([math.nan if value is None else value for value in values], dtype=np.float64)
+
+
+def finite_median(values: Array) -> float | None:
+    """Return the median of the finite values; None if there are none."""
+    finite = values[np.isfinite(values)]
+    return float(np.median(finite)) if len(finite) else None

@@ -1,0 +1,250 @@
+"""The features of an exposure: all numbers that its verdict depends on.
+
+One record is stored for each exposure of the sky, so that a night can be judged again without its pixels. A record holds
+measurements only. It never depends on a limit or on the verdict of another exposure.
+"""
+
+import math
+from datetime import datetime
+from enum import StrEnum
+
+from pydantic import BaseModel, ConfigDict, Field
+
+CATALOGUE = 0
+"""The `Photometry.system` of fluxes that were measured against the reference catalogue."""
+
+DEFOCUSED_TYPES = frozenset({"focus", "cwfs"})
+"""Image types that are out of focus on purpose."""
+
+
+class Record(BaseModel):
+    """A stored record. It ignores unknown fields, so that a later release can add some."""
+
+    model_config = ConfigDict(frozen=True, extra="ignore", allow_inf_nan=False)
+
+
+class Estimate(Record):
+    """A measured value with its standard deviation."""
+
+    value: float
+    error: float = 0.0
+
+
+class MotionSource(StrEnum):
+    """What telemetry says about the motion of the image."""
+
+    UNKNOWN = "unknown"
+    DRIFT = "drift"
+    SHAKE = "shake"
+
+
+class FocusOffset(Record):
+    """The distance from best focus."""
+
+    um: Estimate = Field(description="Positive beyond focus.")
+    is_side_known: bool = Field(description="If false, only the size of the offset is valid.")
+    is_reliable: bool = Field(description="Whether it is accurate enough for a correction.")
+    is_from_donuts: bool = False
+
+
+class BlurBudget(Record):
+    """The contributions to the FWHM [arcsec], which add in quadrature. One that was not detected is None."""
+
+    total: float
+    remainder: Estimate = Field(description="The FWHM without the other contributions: seeing and unknown blurs.")
+    motion: Estimate | None = None
+    motion_source: MotionSource = MotionSource.UNKNOWN
+    is_fitted: bool = Field(default=False, description="Whether the optics were fitted, which needs their design.")
+    focus: Estimate | None = None
+    tilt: Estimate | None = None
+    aberrations: Estimate | None = None
+    focus_offset: FocusOffset | None = None
+    is_fit_suspect: bool = Field(default=False, description="Whether the fit is poor, or some CCDs show trails.")
+
+    @property
+    def undiagnosed(self) -> float:
+        """The FWHM without the detected contributions. Unlike `remainder`, it has none of the noise of a fit."""
+        blurs = (self.motion, self.focus, self.tilt, self.aberrations)
+        rest2 = self.total**2 - sum(blur.value**2 for blur in blurs if blur is not None)
+        return max(math.sqrt(max(rest2, 0.0)), min(self.remainder.value, self.total))
+
+    def fraction(self, contribution: Estimate | None) -> float:
+        """Return the fraction of the PSF's area that a contribution accounts for."""
+        if contribution is None:
+            return 0.0
+        # The contribution of a tilt is a mean over the field, which can exceed the FWHM of the median star.
+        return (contribution.value / max(self.total, math.hypot(contribution.value, self.remainder.value))) ** 2
+
+
+class Psf(Record):
+    """The median PSF of the field."""
+
+    fwhm_arcsec: Estimate
+    fwhm_px: float
+    is_certain: bool = Field(default=True, description="False for one or two stars, which may be galaxies or blends.")
+    ellipticity: Estimate | None = None
+    kurtosis: Estimate | None = Field(default=None, description="2 for a Gaussian, less for a flat top.")
+    half_flux_radius_arcsec: float | None = None
+    halo: Estimate | None = Field(default=None, description="Flux around bright stars, relative to their cores.")
+    budget: BlurBudget | None = Field(default=None, description="None while more CCDs are to come.")
+
+
+class Sources(Record):
+    """The detected sources, including those that have no measurable PSF."""
+
+    n_sources: int = Field(description="Number of all detections on all CCDs.")
+    n_stars: int = Field(description="Number of stars with a measured PSF on all CCDs.")
+    n_star_like: int = Field(default=0, description="Number of star-like sources, which grows with the depth.")
+    n_known: int = Field(default=0, description="Number of stars that the catalogue or the reference exposure has.")
+    ring_fraction: float = Field(default=0.0, description="Fraction of the bright sources that are rings or discs.")
+    ring_diameter_arcsec: float | None = None
+    trail_fraction: float = Field(default=0.0, description="Fraction of the bright sources that are parallel trails.")
+    trail_length_arcsec: float | None = None
+    double_fraction: float = Field(default=0.0, description="Fraction of the bright sources with the same companion.")
+    double_distance_arcsec: float | None = None
+    is_recognised: bool | None = Field(
+        default=None, description="Whether the stars match the known ones; None if that could not be tested."
+    )
+    pointing_offset_arcsec: float | None = None
+
+
+class Photometry(Record):
+    """The flux of the stars, corrected for the extinction of a clear sky."""
+
+    system: int = Field(description="`CATALOGUE`, or the id of the first exposure of this field.")
+    dimming_mag: Estimate = Field(description="Relative to the predicted zero point, or to that first exposure.")
+    best_region_mag: float = Field(default=0.0, description="What to add for the best region of the field.")
+    range_mag: tuple[float, float] = Field(default=(0.0, 0.0), description="The same for the 10th and 90th percentile.")
+    same_as_filter: str | None = Field(default=None, description="Another filter that gave exactly the same fluxes.")
+
+
+class Structure(Record):
+    """How uneven the background is between the areas of the field, from targets, vignetting, shadows or stray light."""
+
+    floor_e: float = Field(description="Lower quartile of the areas' levels.")
+    excess_e: float = Field(description="Mean excess above that.")
+    ceiling_e: float = Field(description="Upper quartile of the areas' levels.")
+    deficit: float = Field(description="Mean shortfall below that, as a fraction of it.")
+
+
+class Background(Record):
+    """The sky background."""
+
+    level_e: float = Field(description="Median level per pixel. Without a bias it includes the bias level.")
+    noise_e: float | None = None
+    dark_level_e: float | None = Field(default=None, description="Level of a dark sky in this exposure time, if known.")
+    moon_ratio: float | None = Field(default=None, description="Predicted level with the moon, relative to a dark sky.")
+    moon_altitude_deg: float | None = None
+    sun_altitude_deg: float | None = None
+    gradient: Estimate | None = Field(default=None, description="Change across a mosaic, as a fraction of the level.")
+    structure: Structure | None = None
+
+
+class RegionKind(StrEnum):
+    """The ways in which a part of the field can differ from its best part."""
+
+    SATURATED = "saturated"
+    EMPTY = "empty"
+    SHADOW = "shadow"
+    STREAK = "streak"
+    GLOW = "glow"
+    BLURRED = "blurred"
+    DIMMED = "dimmed"
+    STARLESS = "starless"
+
+
+class Region(Record):
+    """A part of the field that is worse than the best part."""
+
+    loss: Estimate = Field(description="Fraction of the whole field's effective exposure time that is lost here.")
+    extent: float = Field(description="Fraction of the field that it covers.")
+    unusable: float = Field(description="Fraction of the field that it makes unusable.")
+    place: str = Field(default="", description='For display: "on the left".')
+    is_central: bool = False
+    detectors: tuple[str, ...] = ()
+
+
+class Electronics(Record):
+    """The state of the detectors and their amplifiers."""
+
+    n_expected: int = Field(description="Number of science CCDs that the exposure should have.")
+    n_results: int
+    n_pending: int = 0
+    missing: tuple[str, ...] = ()
+    missing_reason: str = Field(default="", description="`not_read`, `not_arrived` or `not_processed`.")
+    n_amplifiers: int = 0
+    dead: tuple[str, ...] = ()
+    noisy: tuple[str, ...] = ()
+    unstable: tuple[str, ...] = ()
+    silent_fraction: float = Field(default=0.0, description="Fraction of the amplifiers without even read noise.")
+    saturated_fraction: float = Field(default=0.0, description="Fraction of the median CCD's pixels.")
+
+
+class Setup(Record):
+    """How the exposure was taken, according to its header and the camera definition."""
+
+    camera: str
+    image_type: str = "science"
+    begin: datetime | None = Field(default=None, description="UTC.")
+    exposure_time_s: float | None = None
+    physical_filter: str = ""
+    band: str | None = None
+    wavelength_nm: float | None = None
+    readout_mode: str = ""
+    program: str | None = None
+    target: str | None = None
+    is_moving_target: bool = False
+    ra_deg: float | None = None
+    dec_deg: float | None = None
+    airmass: float | None = None
+    zenith_factor: float = Field(default=1.0, description="Converts the FWHM to the zenith and 500 nm.")
+    monitor_arcsec: float | None = Field(default=None, description="The seeing monitor, at this airmass and band.")
+    focus_position_mm: float | None = None
+    pixel_arcsec: float
+    field_arcsec: float = Field(description="The shorter side of the field.")
+    has_hexapod: bool = False
+    corrections: tuple[str, ...] | None = Field(default=None, description="Kinds of calibs applied; None if unknown.")
+    limits: dict[str, float] = Field(default={}, description="Limits from the header or the request.")
+    header_conflicts: dict[str, str] = Field(default={}, description="Message of each contradiction, by its code.")
+
+    @property
+    def is_defocused(self) -> bool:
+        """Whether the image type is out of focus on purpose."""
+        return self.image_type in DEFOCUSED_TYPES
+
+    @property
+    def configuration(self) -> tuple[str, str]:
+        """The filter and the readout mode, which select the baselines."""
+        return self.physical_filter, self.readout_mode
+
+    def has_similar_time(self, other: "Setup", *, max_ratio: float = 2.0) -> bool:
+        """Return whether another exposure was about equally long."""
+        short, long = sorted((self.exposure_time_s or 0.0, other.exposure_time_s or 0.0))
+        return long <= max_ratio * short
+
+    def has_same_pointing(self, other: "Setup") -> bool:
+        """Return whether another exposure overlaps this one well; without coordinates, whether it has the same target."""
+        if self.ra_deg is None or self.dec_deg is None or other.ra_deg is None or other.dec_deg is None:
+            return self.ra_deg is None and other.ra_deg is None and self.target == other.target
+        east = math.remainder(self.ra_deg - other.ra_deg, 360.0) * math.cos(math.radians(self.dec_deg))
+        return max(abs(east), abs(self.dec_deg - other.dec_deg)) <= self.pointing_tolerance_deg
+
+    @property
+    def pointing_tolerance_deg(self) -> float:
+        """The maximum offset between exposures of one field."""
+        return 0.4 * self.field_arcsec / 3600.0
+
+
+class Features(Record):
+    """The features of one exposure of the sky. A group that was not measured is None."""
+
+    exposure_id: int = 0
+    day_obs: int = 0
+    setup: Setup
+    electronics: Electronics
+    sources: Sources | None = None
+    psf: Psf | None = None
+    photometry: Photometry | None = None
+    no_photometry_reason: str = ""
+    background: Background | None = None
+    regions: dict[RegionKind, Region] = {}

@@ -1,0 +1,188 @@
+"""Measure how bright the stars of an exposure are, against the reference catalogue or an earlier exposure of the field.
+
+Without a catalogue, the first exposure of a field defines a photometric system, and each later one is tied to it through
+its reference. The clear-sky level in that system is a baseline, and is not decided here.
+"""
+
+import math
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+import numpy as np
+
+from payloads.verdict.features.inputs import DetectorLike, Reference, finite_median, read_column
+from payloads.verdict.features.models import CATALOGUE, Estimate, Photometry, Psf, Setup
+from payloads.verdict.features.reference import MIN_STARS_TO_RECOGNISE, StarComparison
+from payloads.verdict.sky_model import predict_extinction_mag
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.stored_facts import StoredFacts
+
+MIN_STARS_PER_CCD = 8
+"""Number of stars, measured and in the catalogue, with which a CCD's field is always recognised."""
+MAX_CHANCE_MATCHES = 0.05
+"""Maximum fraction of the CCDs that match the catalogue if the field is wrong."""
+CATALOGUE_STAR_ERROR_MAG = 0.04
+"""Scatter of one star about the zero point, from its colour and the catalogue's errors."""
+APERTURE_ERROR_MAG = 0.12
+"""Error of a flux ratio per unit change of the PSF's log FWHM or ellipticity. A wider PSF leaves the aperture."""
+SHUTTER_ERROR_MAG = 0.03
+"""Error of a flux ratio between exposures of very different length, from shutter timing and non-linearity."""
+MAX_BRIGHTENING_MAG = 0.12
+"""If stars are brighter than in the reference by more than this, the reference was cloudy and gives no map."""
+SAME_FLUX_MAG = 0.03
+"""Maximum change of the median star if two exposures have the same filter. Colours alone change it by more."""
+
+
+@dataclass(frozen=True)
+class FluxMeasurement:
+    """The photometry of an exposure, and what else the comparison with known stars has shown.
+
+    Attributes
+    ----------
+    rows
+        The results of the detectors, with the relative flux and the missing stars of their areas.
+    reason
+        Why there is no photometry, or why it has nothing to be compared with.
+    n_known, is_recognised
+        As in `payloads.verdict.features.models.Sources`.
+    """
+
+    rows: Sequence[DetectorLike]
+    photometry: Photometry | None = None
+    reason: str = ""
+    n_known: int = 0
+    is_recognised: bool | None = None
+
+
+def uses_catalogue(rows: Sequence[DetectorLike]) -> bool:
+    """Return whether the catalogue decides: it gives a transparency, or it has stars here that do not match."""
+    # A catalogue that matches gives no transparency if the camera's clear-sky zero point is unknown.
+    has_known, has_matched = (
+        any(row.metrics.get(name) for row in rows) for name in ("n_catalogue_stars", "n_astrometry_stars")
+    )
+    return bool(np.isfinite(read_column(rows, "transparency")).any()) or (has_known and not has_matched)
+
+
+def measure_against_catalogue(rows: Sequence[DetectorLike]) -> FluxMeasurement:
+    """Return the photometry from the transparencies that the payloads have measured."""
+    n_stars, n_known, n_matched = (
+        np.nan_to_num(read_column(rows, name)) for name in ("n_psf_stars", "n_catalogue_stars", "n_astrometry_stars")
+    )
+    is_testable = (n_stars >= MIN_STARS_PER_CCD) & (n_known >= MIN_STARS_PER_CCD)
+    is_recognised = None
+    if n_stars[is_testable].sum() >= MIN_STARS_TO_RECOGNISE:
+        is_recognised = bool(np.count_nonzero(n_matched) > MAX_CHANCE_MATCHES * np.count_nonzero(is_testable))
+    photometry = None
+    if len(dimming := _read_dimming(rows)):
+        error = 1.25 * CATALOGUE_STAR_ERROR_MAG / math.sqrt(max(n_matched.sum(), 1.0))
+        photometry = Photometry(
+            system=CATALOGUE, dimming_mag=_round(float(np.median(dimming)), error), range_mag=_measure_range(rows)
+        )
+    notes = [str(note) for row in rows if (note := row.metrics.get("calibration_note"))]
+    reason = notes[0] if notes else "too few stars match the catalogue"
+    return FluxMeasurement(rows, photometry, reason, int(n_known.sum()), is_recognised)
+
+
+def measure_against_references(
+    rows: Sequence[DetectorLike],
+    info: Mapping[str, Any],
+    references: Iterable[Reference],
+    *,
+    exposure_id: int,
+    setup: Setup,
+    psf: Psf | None,
+    camera: Camera,
+) -> FluxMeasurement:
+    """Return the photometry from the first reference whose stars match. Without one, the exposure starts a new system."""
+    unmatched = []
+    for reference in references:
+        comparison = StarComparison(rows, info, reference, camera)
+        if (dimming := comparison.measure_dimming()) is not None:
+            if dimming.value > -MAX_BRIGHTENING_MAG:
+                rows = [comparison.tally_areas(row) for row in rows]
+            photometry = _tie_to_reference(dimming, reference, setup, psf)
+            photometry = photometry.model_copy(update={"range_mag": _measure_range(rows)})
+            n_known = len(comparison.before.measured)
+            return FluxMeasurement(
+                rows, photometry, "it is the clearest of this field so far", n_known, is_recognised=True
+            )
+        unmatched.append(comparison)
+    expected = [item for item in unmatched if _promises_same_stars(setup, info, item.reference)]
+    n_known = max((len(item.before.measured) for item in expected), default=0)
+    for comparison in expected:
+        if (dimming := comparison.estimate_dimming_by_rank()) is not None:
+            return FluxMeasurement(rows, _tie_to_reference(dimming, comparison.reference, setup, psf), "", n_known)
+    is_wrong = setup.ra_deg is not None and any(item.is_conclusive for item in expected)
+    has_stars = any(row.areas.get("star_x") for row in rows)
+    return FluxMeasurement(
+        rows,
+        Photometry(system=exposure_id or -1, dimming_mag=Estimate(value=0.0)) if has_stars else None,
+        "there is no catalogue, and no earlier exposure with these stars and this filter"
+        if has_stars
+        else "there are too few stars",
+        n_known,
+        is_recognised=False if is_wrong else None,
+    )
+
+
+def has_same_fluxes(rows: Sequence[DetectorLike], info: Mapping[str, Any], other: Reference, camera: Camera) -> bool:
+    """Return whether an exposure shows the stars of another one, each as bright as it was."""
+    dimming = StarComparison(rows, info, other, camera).dimming_mag
+    return len(dimming) >= MIN_STARS_TO_RECOGNISE and float(np.median(np.abs(dimming))) < SAME_FLUX_MAG
+
+
+def _tie_to_reference(dimming: Estimate, reference: Reference, setup: Setup, psf: Psf | None) -> Photometry:
+    """Return the photometry in the reference's system, without the extinction of a clear sky."""
+    earlier = reference.features
+    origin = earlier.photometry or Photometry(system=earlier.exposure_id or -1, dimming_mag=Estimate(value=0.0))
+    value, errors = origin.dimming_mag.value + dimming.value, [dimming.error]
+    if setup.airmass and earlier.setup.airmass:
+        value -= predict_extinction_mag(setup.wavelength_nm) * (setup.airmass - earlier.setup.airmass)
+    if psf is not None and earlier.psf is not None:
+        errors.append(APERTURE_ERROR_MAG * math.log(psf.fwhm_arcsec.value / earlier.psf.fwhm_arcsec.value))
+        if psf.ellipticity is not None and earlier.psf.ellipticity is not None:
+            errors.append(APERTURE_ERROR_MAG * (psf.ellipticity.value - earlier.psf.ellipticity.value))
+    if not setup.has_similar_time(earlier.setup) or setup.corrections != earlier.setup.corrections:
+        errors.append(SHUTTER_ERROR_MAG)
+    return Photometry(system=origin.system, dimming_mag=_round(value, math.hypot(*errors)))
+
+
+def _promises_same_stars(setup: Setup, info: Mapping[str, Any], reference: Reference) -> bool:
+    """Return whether the headers promise the same stars: the same target and depth, and a camera that was not turned."""
+    now, then, earlier = StoredFacts(info), StoredFacts(reference.info), reference.features.setup
+    if now.rotator_angle_deg is None or then.rotator_angle_deg is None:
+        is_upright = now.day_obs == then.day_obs
+    else:  # Headers differ in the sign of the angle.
+        is_upright = abs(math.remainder(now.rotator_angle_deg - then.rotator_angle_deg, 180.0)) < 0.5
+    is_named = setup.ra_deg is not None or bool(setup.target)
+    is_same_target = is_named and setup.target == earlier.target and setup.has_same_pointing(earlier)
+    return is_same_target and is_upright and setup.has_similar_time(earlier) and not setup.is_moving_target
+
+
+def _read_dimming(rows: Sequence[DetectorLike]) -> np.ndarray:
+    """Return the extinction of the CCDs [mag].
+
+    A CCD behind a cloud too thick to match its stars gets the highest measured value. Without these, patchy cloud would
+    look thinner than it is.
+    """
+    transparency = read_column(rows, "transparency")
+    is_measured = np.isfinite(transparency)
+    if not is_measured.any():
+        return np.zeros(0)
+    is_hidden = ~is_measured & (read_column(rows, "n_catalogue_stars") >= MIN_STARS_PER_CCD)
+    transparency = np.where(is_hidden, transparency[is_measured].min(), transparency)[is_measured | is_hidden]
+    return np.asarray(-2.5 * np.log10(np.maximum(transparency, 1e-3)))
+
+
+def _measure_range(rows: Sequence[DetectorLike]) -> tuple[float, float]:
+    """Return the 10th and 90th percentile of the CCDs' extinction, relative to the median; zero for a few CCDs."""
+    dimming = _read_dimming(rows)
+    if len(dimming) < 5:
+        return 0.0, 0.0
+    low, high = np.percentile(dimming, (10, 90)) - (finite_median(dimming) or 0.0)
+    return round(float(low), 3), round(float(high), 3)
+
+
+def _round(value: float, error: float) -> Estimate:
+    return Estimate(value=round(value, 4), error=round(error, 4))

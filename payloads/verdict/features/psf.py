@@ -1,0 +1,156 @@
+"""Measure the median PSF of the field, and the shapes of sources that are no normal stars."""
+
+import math
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from payloads.measured import number_of
+from payloads.verdict.features.blur_budget import interpret_fit, split_elongation
+from payloads.verdict.features.inputs import DetectorLike, finite_median, read_column
+from payloads.verdict.features.models import BlurBudget, Estimate, Psf, Setup, Sources
+from payloads.verdict.image_quality import separate_contributions
+from payloads.verdict.optics import has_design
+from payloads.verdict.shares import Beside, FieldShapes, GuideStar
+from rapid.definitions.camera.geometry import focal_plane_to_field_angle
+from rapid.definitions.camera.models import Camera
+
+MIN_SAMPLED_PX = 1.8
+"""FWHM below which the pixels determine the shape of a star [px]."""
+MIN_KURTOSIS_PX = 2.5
+"""Minimum FWHM for which the kurtosis does not depend on where a star falls within its pixel [px]."""
+STAR_SCATTER = {"fwhm": 0.04, "ellipticity": 0.04, "kurtosis": 0.04}
+"""Minimum scatter of single stars. That of the FWHM is relative."""
+MIN_CERTAIN_STARS, UNCERTAIN_FACTOR = 3, 4.0
+"""With fewer stars than this, which may be galaxies or blends, all errors are multiplied by the factor."""
+MIN_HALO_STARS = 8
+"""With fewer stars, the brightest are too faint for a measurement of their halos."""
+TRAILED_AXIS_RATIO = 2.5
+N_PAIRED, MAX_CHANCE_PAIRS = 100, 6.5
+"""Number of sources that `payloads.quality.moves` compares, and the maximum number of equal pairs by chance."""
+
+
+def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup: Setup) -> Psf | None:
+    """Return the median PSF, without its blur budget; None if no star was measured."""
+    fwhm = number_of(metrics.get("psf_fwhm_arcsec_median"))
+    if fwhm is None or fwhm <= 0:
+        return None
+    fwhm_px = fwhm / setup.pixel_arcsec
+    n_stars = float(np.nansum(read_column(rows, "n_psf_stars"))) or number_of(metrics.get("n_psf_stars_median")) or 1.0
+    factor = 1.25 / math.sqrt(min(n_stars, 400.0)) * (UNCERTAIN_FACTOR if n_stars < MIN_CERTAIN_STARS else 1.0)
+
+    def estimate(name: str, scatter: float, scatter_name: str = "") -> Estimate | None:
+        value, measured = (number_of(metrics.get(f"{key}_median")) for key in (name, scatter_name))
+        return None if value is None else Estimate(value=value, error=round(factor * max(scatter, measured or 0.0), 5))
+
+    halos = np.array([row.areas.get("halo", [None, None]) for row in rows], dtype=np.float64).reshape(-1, 2)
+    halo, halo_error = finite_median(halos[:, 0]), finite_median(halos[:, 1])
+    return Psf(
+        fwhm_arcsec=estimate("psf_fwhm_arcsec", STAR_SCATTER["fwhm"] * fwhm, "psf_fwhm_scatter_arcsec"),
+        fwhm_px=round(fwhm_px, 3),
+        is_certain=n_stars >= MIN_CERTAIN_STARS,
+        ellipticity=estimate("psf_e", STAR_SCATTER["ellipticity"], "psf_e1_scatter"),
+        kurtosis=estimate("psf_kurtosis", STAR_SCATTER["kurtosis"]) if fwhm_px >= MIN_KURTOSIS_PX else None,
+        half_flux_radius_arcsec=number_of(metrics.get("psf_hfr_arcsec_median")),
+        halo=None if halo is None or n_stars < MIN_HALO_STARS else Estimate(value=halo, error=halo_error or 0.0),
+    )
+
+
+def measure_sources(rows: Sequence[DetectorLike], setup: Setup) -> Sources | None:
+    """Return the counts and shapes of the sources; None if no payload has looked for stars."""
+    if not any("n_psf_stars" in row.metrics for row in rows):
+        return None
+
+    def total(name: str) -> int:
+        return int(np.nansum(read_column(rows, name)))
+
+    def median(name: str) -> float | None:
+        return finite_median(read_column(rows, name))
+
+    ring_px = median("ring_diameter_px")
+    offsets = np.hypot(read_column(rows, "pointing_offset_ra_arcsec"), read_column(rows, "pointing_offset_dec_arcsec"))
+    return Sources(
+        n_sources=total("n_sources"),
+        n_stars=total("n_psf_stars"),
+        n_star_like=total("n_stars"),
+        ring_fraction=median("ring_fraction") or 0.0,
+        ring_diameter_arcsec=None if ring_px is None else ring_px * setup.pixel_arcsec,
+        trail_fraction=median("trail_fraction") or 0.0,
+        trail_length_arcsec=median("trail_length_arcsec"),
+        double_fraction=median("double_part") or 0.0,
+        double_distance_arcsec=median("double_distance_arcsec"),
+        pointing_offset_arcsec=finite_median(offsets),
+    )
+
+
+def find_moved_detectors(rows: Sequence[DetectorLike]) -> NDArray[np.bool_]:
+    """Return for each detector whether many of its sources are trails or doubles."""
+    n_pairs = read_column(rows, "double_part") * np.minimum(read_column(rows, "n_sources"), N_PAIRED) / 2
+    return np.asarray((read_column(rows, "source_axis_ratio") > TRAILED_AXIS_RATIO) | (n_pairs > MAX_CHANCE_PAIRS))
+
+
+def measure_budget(
+    psf: Psf, metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup: Setup, camera: Camera
+) -> BlurBudget:
+    """Return the contributions to the FWHM, from the shapes of the stars and from any telemetry."""
+    auxiliary = Beside(
+        monitor_arcsec=setup.monitor_arcsec,
+        focus_um=number_of(metrics.get("wavefront_focus_offset_um")),
+        focus_error_um=number_of(metrics.get("wavefront_focus_offset_error_um")),
+        mount_fwhm_arcsec=number_of(metrics.get("mount_motion_fwhm_arcsec")),
+        guide_star=_read_guide_star(metrics),
+    )
+    if rows and has_design(camera.name) and psf.fwhm_px >= MIN_SAMPLED_PX:
+        has_moved = find_moved_detectors(rows)
+        shares = separate_contributions(
+            _read_shapes(rows, camera, has_moved),
+            camera=camera.name,
+            band=setup.band,
+            pixel_arcsec=setup.pixel_arcsec,
+            beside=auxiliary,
+        )
+        if shares is not None:
+            return interpret_fit(shares, auxiliary, has_trails=bool(has_moved.any()))
+    return split_elongation(psf.fwhm_arcsec.value, psf.ellipticity, auxiliary)
+
+
+def _read_guide_star(metrics: Mapping[str, Any]) -> GuideStar | None:
+    motion, jitter_x, jitter_y = (
+        number_of(metrics.get(f"guider_{name}_arcsec_median")) for name in ("motion_fwhm", "jitter_x", "jitter_y")
+    )
+    if motion is None or jitter_x is None or jitter_y is None:
+        return None
+    return GuideStar.of(motion_fwhm_arcsec=motion, jitter_arcsec=math.hypot(jitter_x, jitter_y))
+
+
+def _read_shapes(rows: Sequence[DetectorLike], camera: Camera, has_moved: NDArray[np.bool_]) -> FieldShapes:
+    """Return the shapes of the stars, rotated from each detector's axes to those of the focal plane.
+
+    Detectors with trails or doubles are left out, unless no other detector has shapes.
+    """
+    detectors = [camera.by_id[row.detector] for row in rows]
+    x_deg, y_deg = focal_plane_to_field_angle(camera, [d.x_mm for d in detectors], [d.y_mm for d in detectors])
+    turns = np.array([detector.n_quarter for detector in detectors]) % 4
+    fwhm, e1, e2, coma_x, coma_y, trefoil_x, trefoil_y, kurtosis = (
+        read_column(rows, f"psf_{name}")
+        for name in ("fwhm_arcsec", "e1", "e2", "coma1", "coma2", "trefoil1", "trefoil2", "kurtosis")
+    )
+    if np.isfinite(fwhm[~has_moved]).any():
+        fwhm[has_moved] = math.nan
+    flip = np.where(turns % 2 == 1, -1.0, 1.0)
+    cos, sin = np.array([1, 0, -1, 0])[turns], np.array([0, 1, 0, -1])[turns]
+    return FieldShapes(
+        x_deg=x_deg,
+        y_deg=y_deg,
+        fwhm_arcsec=fwhm,
+        e1=flip * e1,
+        e2=flip * e2,
+        kurtosis=kurtosis,
+        comet_x=cos * coma_x - sin * coma_y,
+        comet_y=sin * coma_x + cos * coma_y,
+        trefoil_x=cos * trefoil_x + sin * trefoil_y,
+        trefoil_y=cos * trefoil_y - sin * trefoil_x,
+        n_stars=read_column(rows, "n_psf_stars"),
+    )

@@ -1,0 +1,245 @@
+"""Compare the stars of an exposure with those of an earlier one of the same field, where there is no reference catalogue.
+
+The earlier exposure takes the place of the catalogue, so that the same code finds extinction, missing stars and wrong
+fields. The telescope may have drifted, dithered or flipped at the meridian in between.
+"""
+
+import math
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from payloads.measured import number_of
+from payloads.quality import area_grid
+from payloads.quality.area_grid import EDGE_PX, MIN_STARS, Array
+from payloads.quality.astrometry import Pointing, match_points, pixels_to_field_angle, project, unproject
+from payloads.quantiles import median
+from payloads.verdict.features.inputs import DetectorLike, DetectorRow, Reference
+from payloads.verdict.features.models import Estimate
+from rapid.definitions.camera.models import Camera, Detector
+from rapid.definitions.exposure.stored_facts import StoredFacts
+
+SEARCHES = ((60.0, 1.0), (60.0, 3.0), (300.0, 3.0))
+"""Maximum error of the headers' pointing and of the stars' positions in each attempt: arcsec, or pixels if larger."""
+MIN_MATCHED_FRACTION = 0.15
+"""Minimum fraction of the stars that a match must pair. On CCDs smaller than the search, chance pairs a few."""
+MAX_MATCHED = 1000
+"""Number of brightest stars that give the shift and rotation between two exposures."""
+MIN_STARS_TO_RECOGNISE = 12
+"""Number of stars with which the same field is always recognised."""
+N_SHIFT_STARS, MIN_SHIFT_FRACTION = 15, 0.4
+"""Number of brightest stars that vote for a plain shift, and the minimum fraction of them that must agree."""
+MIN_RANKED_LOSS_MAG, RANKED_ERROR_MAG = 0.7, 0.2
+"""Minimum extinction that unmatched stars can show, and its error. Other stars may be saturated or off the CCDs."""
+SINGLE_STAR_ERROR_MAG = 0.015
+"""Minimum error of one star, from scintillation and errors of the flat."""
+STAR_COLUMNS = ("star_x", "star_y", "star_mag", "star_core_mag")
+APERTURE_SIGMAS = 4.7
+"""Radius of the photometric aperture in units of the PSF's sigma: two FWHM."""
+
+_Match = tuple[Array, NDArray[np.intp], NDArray[np.intp]]
+"""The present positions of all reference stars, and the indices of the pairs in the reference and in the new exposure."""
+
+
+@dataclass(frozen=True)
+class _Stars:
+    """The listed sources of an exposure, brightest first, as in `payloads.quality.areas`.
+
+    Attributes
+    ----------
+    plane : ndarray of shape (n, 2)
+        Positions in a tangent plane of the sky [arcsec].
+    """
+
+    detector: NDArray[np.int64]
+    plane: Array
+    mag: Array
+    core_mag: Array
+    error_mag: Array
+
+    @classmethod
+    def from_rows(cls, rows: Sequence[DetectorLike], info: Mapping[str, Any], camera: Camera) -> "_Stars":
+        pointing, tables = _read_pointing(info, camera), [np.zeros((0, 6))]
+        for row in rows:
+            if row.areas.get("star_x") and row.detector in camera.by_id:
+                x, y, mag, core_mag = np.array([row.areas[name] for name in STAR_COLUMNS], dtype=np.float64)
+                plane = pointing.to_plane(*pixels_to_field_angle(camera, camera.by_id[row.detector], x, y))
+                error_mag = _predict_errors(row, mag, StoredFacts(info).exposure_time_s)
+                tables.append(np.column_stack((np.full(len(x), row.detector), plane, mag, core_mag, error_mag)))
+        table = np.concatenate(tables)
+        table = table[np.argsort(table[:, 4], kind="stable")]
+        return cls(table[:, 0].astype(np.int64), table[:, 1:3], table[:, 3], table[:, 4], table[:, 5])
+
+    @property
+    def measured(self) -> NDArray[np.intp]:
+        """The indices of the brightest sources whose flux was measured, which are certainly stars."""
+        return np.flatnonzero(np.isfinite(self.mag))[:MAX_MATCHED]
+
+
+class StarComparison:
+    """The stars of an exposure, matched to those of a reference exposure.
+
+    Attributes
+    ----------
+    dimming_mag : ndarray of shape (n_matched,)
+        How much fainter each matched star is than in the reference; empty if the field was not recognised.
+    """
+
+    def __init__(
+        self, rows: Sequence[DetectorLike], info: Mapping[str, Any], reference: Reference, camera: Camera
+    ) -> None:
+        self.rows, self.reference, self.camera = rows, reference, camera
+        self.pointing, self.earlier_pointing = _read_pointing(info, camera), _read_pointing(reference.info, camera)
+        self.now = _Stars.from_rows(rows, info, camera)
+        self.before = _Stars.from_rows(reference.rows, reference.info, camera)
+        self._unit = max(1.0, camera.pixel_scale_arcsec)
+        match = self._match_by_voting() or self._match_by_shift()
+        self.expected, old, new = match or (np.zeros((0, 2)), np.zeros(0, np.intp), np.zeros(0, np.intp))
+        self.dimming_mag = self.now.mag[new] - self.before.mag[old]
+        self._error_mag = np.hypot(self.now.error_mag[new], self.before.error_mag[old])
+
+    @property
+    def is_matched(self) -> bool:
+        """Whether the field was recognised."""
+        return len(self.dimming_mag) > 0
+
+    @property
+    def is_conclusive(self) -> bool:
+        """Whether both exposures have so many stars in the same rows that the same field would be recognised."""
+        are_strips = all(any("measured_rows" in row.areas for row in rows) for rows in (self.rows, self.reference.rows))
+        now, then = self.pointing, self.earlier_pointing
+        offset = project(now.ra_deg, now.dec_deg, centre_ra_deg=then.ra_deg, centre_dec_deg=then.dec_deg)
+        if are_strips and np.linalg.norm(offset) > area_grid.NEAR_ARCSEC:
+            return False
+        return min(len(self.now.measured), len(self.before.measured)) >= MIN_STARS_TO_RECOGNISE
+
+    def measure_dimming(self) -> Estimate | None:
+        """Return how much fainter the stars are than in the reference; None if the field was not recognised."""
+        if not self.is_matched:
+            return None
+        # The weighted median ignores variable stars and blends, and the weighted mean around it is more precise.
+        order = np.argsort(self.dimming_mag)
+        values, errors = self.dimming_mag[order], self._error_mag[order]
+        middle = values[np.searchsorted(np.cumsum(1.0 / errors), 0.5 * np.sum(1.0 / errors))]
+        errors = errors * max(1.4826 * median(np.abs(values - middle) / errors), 1.0)
+        weights = (np.abs(values - middle) < 2.5 * errors) / errors**2
+        return Estimate(value=float(np.average(values, weights=weights)), error=1.1 / math.sqrt(weights.sum()))
+
+    def estimate_dimming_by_rank(self) -> Estimate | None:
+        """Return the extinction of a cloud so thick that too few stars are left to match; None for other exposures."""
+        new, old = (np.sort(stars.mag[stars.measured]) for stars in (self.now, self.before))
+        if not MIN_STARS <= len(new) < min(len(old) / 2, MIN_STARS_TO_RECOGNISE):
+            return None
+        dimming = median(new - old[: len(new)])
+        return Estimate(value=dimming, error=RANKED_ERROR_MAG) if dimming > MIN_RANKED_LOSS_MAG else None
+
+    def _match_by_voting(self) -> _Match | None:
+        """Match near the shift that the headers predict, allowing for a small rotation."""
+        new, old, then = self.now.measured, self.before.measured, self.earlier_pointing
+        # If only one of the exposures was measured in strips, most stars of the other are in its gaps.
+        fewer, more = sorted(_measured_fraction(rows) for rows in (self.rows, self.reference.rows))
+        minimum = MIN_MATCHED_FRACTION * min(len(old), len(new))
+        minimum = min(minimum, max(fewer / more * minimum, MIN_STARS_TO_RECOGNISE))
+        centre = {"centre_ra_deg": self.pointing.ra_deg, "centre_dec_deg": self.pointing.dec_deg}
+        for flip in (1.0, -1.0):
+            sky = unproject(flip * self.before.plane, centre_ra_deg=then.ra_deg, centre_dec_deg=then.dec_deg)
+            positions = project(*sky, **centre) / self._unit
+            for radius, cell in SEARCHES if np.isfinite(positions).all() else ():
+                others = self.now.plane[new] / self._unit
+                match = match_points(positions[old], others, radius_arcsec=radius, cell_arcsec=cell)
+                if match is not None and len(match.first) >= minimum:
+                    return self._unit * match.apply(positions), old[match.first], new[match.second]
+        return None
+
+    def _match_by_shift(self) -> _Match | None:
+        """Match by a plain shift of any size. This works with three stars, and with coordinates that are far off."""
+        new, old = self.now.measured, self.before.measured
+        n_voters = min(len(new), len(old), N_SHIFT_STARS)
+        if n_voters < MIN_STARS:
+            return None
+        fwhm = self.reference.features.psf.fwhm_arcsec.value if self.reference.features.psf else 0.0
+        tolerance2 = max(2.0 * self.camera.pixel_scale_arcsec, 0.5 * fwhm) ** 2
+        for flip in (1.0, -1.0):
+            positions = flip * self.before.plane
+            shifts = (self.now.plane[new[:N_SHIFT_STARS], None] - positions[old[:N_SHIFT_STARS]]).reshape(-1, 2)
+            agrees = area_grid.squared_distances(shifts, shifts) <= tolerance2
+            voters = agrees[agrees.sum(axis=1).argmax()]
+            if voters.sum() >= max(MIN_STARS, MIN_SHIFT_FRACTION * n_voters):
+                positions = positions + shifts[voters].mean(axis=0)
+                distance2 = area_grid.squared_distances(positions[old], self.now.plane[new])
+                is_paired = distance2.min(axis=1) <= tolerance2
+                return positions, old[is_paired], new[distance2.argmin(axis=1)][is_paired]
+        return None
+
+    def _find_expected(self, detector: Detector, measured_rows: Sequence[float]) -> tuple[NDArray[np.intp], Array]:
+        """Return the reference stars that fall on the measured rows of a detector, and their positions there [px]."""
+        corners = np.array([[0.2, 0.2], [0.8, 0.2], [0.2, 0.8], [0.8, 0.8]]) * (detector.width, detector.height)
+        plane = self.pointing.to_plane(*pixels_to_field_angle(self.camera, detector, *corners.T))
+        to_pixels = np.linalg.lstsq(np.column_stack((plane, np.ones(4))), corners, rcond=None)[0]
+        pixels = self.expected @ to_pixels[:2] + to_pixels[2]
+        near = np.flatnonzero(np.abs(pixels[:, 0] - detector.width / 2) < detector.width / 2 - EDGE_PX)
+        first, last = np.reshape(measured_rows or (0, detector.height), (-1, 2)).T
+        y = pixels[near, 1:]
+        inside = near[((y > first + EDGE_PX) & (y < last - EDGE_PX)).any(axis=1)]
+        return inside, pixels[inside]
+
+    def tally_areas(self, row: DetectorLike) -> DetectorRow:
+        """Return a detector's result with the relative flux and the missing stars of its areas."""
+        now, before, detector = self.now, self.before, self.camera.by_id[row.detector]
+        measured_rows = [value for value in row.areas.get("measured_rows", ()) if value is not None]
+        known, pixels = self._find_expected(detector, measured_rows)
+        own = np.flatnonzero(now.detector == row.detector)
+        if not len(own) or not len(known):
+            return _with_flux(row, None, n_known=len(known))
+        fwhm = number_of(row.metrics.get("psf_fwhm_arcsec")) or 0.0
+        distance2 = area_grid.squared_distances(self.expected[known], now.plane[own])
+        partner = own[distance2.argmin(axis=1)]
+        is_found = distance2.min(axis=1) <= max(area_grid.NEAR_ARCSEC, fwhm) ** 2
+        gain_mag = np.where(is_found, before.mag[known] - now.mag[partner], np.nan)
+        matched = gain_mag[np.isfinite(gain_mag)]
+        if len(matched) < MIN_STARS:
+            # A CCD with enough stars of its own overlaps the reference little, or the camera's geometry is not exact.
+            has_own = np.isfinite(now.mag[own]).sum() > np.isfinite(before.mag[known]).sum() / 2
+            return _with_flux(row, None, n_known=0 if has_own else len(known))
+        median_gain_mag = median(matched)
+        expected_mag = before.core_mag[known] - median_gain_mag
+        brightest, faintest = np.array(row.areas["star_range_mag"], dtype=np.float64)
+        # A source without a total flux may have been a hot pixel or a piece of a streak.
+        is_certain = np.isfinite(before.mag[known]) & (expected_mag < faintest) & ~(expected_mag < brightest)
+        is_certain &= area_grid.is_single(self.expected[known], width=fwhm)
+        core = np.where(is_found, 10.0 ** (0.4 * (expected_mag - now.core_mag[partner])), 0.0)
+        areas = area_grid.tally_known_stars(
+            area_grid.area_of(pixels[:, 0], pixels[:, 1], (detector.height, detector.width)),
+            light=10.0 ** (0.4 * (gain_mag - median_gain_mag)),
+            core=np.where(is_certain, core, np.nan),
+        )
+        return _with_flux(row, 10.0 ** (0.4 * median_gain_mag), n_known=len(known), areas=areas)
+
+
+def _predict_errors(row: DetectorLike, mag: Array, exposure_time_s: float | None) -> Array:
+    """Return the errors of aperture magnitudes, from the noise of the background."""
+    noise_e, sigma_px = (number_of(row.metrics.get(name)) or 0.0 for name in ("sky_noise_e", "psf_sigma_px"))
+    flux_e = 10.0 ** (-0.4 * mag) * (exposure_time_s or 1.0)
+    return np.asarray(
+        np.hypot(1.3 * noise_e * math.sqrt(math.pi) * APERTURE_SIGMAS * sigma_px / flux_e, SINGLE_STAR_ERROR_MAG)
+    )
+
+
+def _measured_fraction(rows: Sequence[DetectorLike]) -> float:
+    """Return the fraction of the detectors' rows that were measured."""
+    return sum(number_of(row.metrics.get("measured_fraction")) or 1.0 for row in rows) / len(rows) if rows else 1.0
+
+
+def _read_pointing(info: Mapping[str, Any], camera: Camera) -> Pointing:
+    header = StoredFacts(info)
+    return Pointing(header.ra_deg or 0.0, header.dec_deg or 0.0, header.rotator_angle_deg or 0.0, camera.parity)
+
+
+def _with_flux(
+    row: DetectorLike, flux: float | None, *, n_known: int, areas: Mapping[str, list[float | None]] | None = None
+) -> DetectorRow:
+    metrics = {"transparency": flux, "n_catalogue_stars": n_known}
+    return DetectorRow(row.detector, {**row.metrics, **metrics}, row.amps, {**row.areas, **(areas or {})})

@@ -1,0 +1,101 @@
+"""The grades of an exposure, and the quantities that can have a requirement."""
+
+from enum import StrEnum
+
+
+class Judgement(StrEnum):
+    """The grade of an exposure. The value is stored, and is what scripts compare."""
+
+    GOOD = "good"
+    """All requirements are met."""
+
+    USABLE = "usable"
+    """A requirement is missed by a small margin."""
+
+    BAD = "bad"
+    """A requirement is missed by a large margin, or the exposure has failed."""
+
+    CANNOT_TELL = "cannot_tell"
+    """A quantity that the grade depends on was not measured."""
+
+    @property
+    def word(self) -> str:
+        """The grade as it is shown to users.
+
+        Examples
+        --------
+        >>> Judgement.CANNOT_TELL.word
+        'Cannot tell'
+        """
+        return self.value.replace("_", " ").capitalize()
+
+    @property
+    def is_miss(self) -> bool:
+        """Whether the grade means that a requirement is missed."""
+        return self in {Judgement.USABLE, Judgement.BAD}
+
+
+class Require(StrEnum):
+    """The quantities that can have a requirement."""
+
+    IMAGE_QUALITY = "image_quality"
+    ELLIPTICITY = "ellipticity"
+    TRANSPARENCY = "transparency"
+    SKY = "sky"
+    USABLE = "usable"
+
+    @property
+    def label(self) -> str:
+        """The name of the quantity as it is shown to users."""
+        return _DESCRIPTIONS[self][0]
+
+    @property
+    def unit(self) -> str:
+        """The unit of the quantity, for display."""
+        return _DESCRIPTIONS[self][1]
+
+    @property
+    def meaning(self) -> str:
+        """An explanation of the quantity for observers."""
+        return _DESCRIPTIONS[self][2]
+
+    @property
+    def is_upper(self) -> bool:
+        """Whether its limit is a maximum."""
+        return self in {Require.IMAGE_QUALITY, Require.ELLIPTICITY, Require.SKY}
+
+    @property
+    def is_fraction(self) -> bool:
+        """Whether its values are between 0 and 1."""
+        return self in {Require.ELLIPTICITY, Require.TRANSPARENCY, Require.USABLE}
+
+    def check_limit(self, limit: float) -> float:
+        """Return a limit if this quantity can have it.
+
+        Raises
+        ------
+        ValueError
+            Raised for a percentage in place of a fraction, which every exposure or none would miss.
+
+        Examples
+        --------
+        >>> Require.USABLE.check_limit(95)
+        Traceback (most recent call last):
+        ValueError: must be a fraction up to 1, not 95
+        """
+        if self.is_fraction and limit > 1.0:
+            raise ValueError(f"must be a fraction up to 1, not {limit:g}")
+        return limit
+
+
+_DESCRIPTIONS = {
+    Require.IMAGE_QUALITY: (
+        "FWHM at the zenith",
+        "″",
+        "The FWHM of stars, converted to the zenith and 500 nm so that one limit applies to all exposures.",
+    ),
+    Require.ELLIPTICITY: ("Ellipticity", "", "The elongation of stars, (a² − b²) / (a² + b²). Zero means round."),
+    Require.TRANSPARENCY: ("Transparency", "", "The flux of stars as a fraction of their flux under a clear sky."),
+    Require.SKY: ("Sky background", "×", "The sky background relative to a dark sky."),
+    Require.USABLE: ("Usable area", "", "The fraction of the field that was read out and has usable data."),
+}

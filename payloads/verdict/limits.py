@@ -1,0 +1,209 @@
+"""Step 3 of the verdict: compare the graded quantities with their limits.
+
+A limit that a site, a program or a header has set makes an exposure Usable if it is missed by at most a tenth, and Bad
+beyond that. Where none is set for the FWHM or the ellipticity, the limit follows what is usual for the telescope. It is then
+wide, because it marks what any observer would reject and not what one program needs.
+"""
+
+import math
+import statistics
+
+from payloads.verdict.baselines import Baseline, Quantity
+from payloads.verdict.comparison import MIN_SHAPE_FRACTION, Comparison
+from payloads.verdict.grades import Judgement, Require
+from payloads.verdict.requirements import Requirement
+from payloads.verdict.verdict import Check, Gap, NotMeasured
+
+MAX_USABLE_MISS = 1.1
+"""Maximum factor by which a usable exposure may miss a limit that is set."""
+GOOD_FWHM_RATIO, BAD_FWHM_RATIO = (1.3, 1.6), 1.9
+"""Range of the learned limit as a multiple of the usual FWHM, and the multiple above which an exposure is bad."""
+MAX_GOOD_FWHM_RATIO = 1.8
+"""The same limit at a high airmass, where worse seeing is expected."""
+GOOD_ELLIPTICITY, BAD_ELLIPTICITY = (0.3, 0.35), 0.5
+"""Range of the learned limit (axis ratios of 1.36 to 1.44), and the value above which an exposure is bad (1.73)."""
+LEARNED = "No limit is set, so the exposure is compared with {n} earlier ones from this telescope."
+UNLEARNED = "No limit is set, and this telescope has no earlier exposures yet. Only an obvious fault counts."
+
+
+def measure_miss(value: float, limit: float, *, is_upper: bool) -> float:
+    """Return the factor by which a limit is missed. Up to 1, the requirement is met."""
+    if is_upper:
+        return value / limit
+    return limit / value if value > 0 else math.inf
+
+
+def make_check(
+    name: Require,
+    value: float | None,
+    limit: float,
+    source: str,
+    *,
+    baseline: float | None = None,
+    bad_limit: float | None = None,
+) -> Check:
+    """Return the check of one quantity. With a ``bad_limit``, the limit counts as learned.
+
+    Examples
+    --------
+    >>> [make_check(Require.SKY, value, 8.0, "").judgement.value for value in (7.0, 8.5, 9.0, None)]
+    ['good', 'usable', 'bad', 'cannot_tell']
+    """
+    judgement = Judgement.CANNOT_TELL
+    if value is not None:
+        miss = measure_miss(value, limit, is_upper=name.is_upper)
+        max_usable = MAX_USABLE_MISS if bad_limit is None else bad_limit / limit
+        judgement = Judgement.GOOD if miss <= 1.0 else Judgement.USABLE if miss <= max_usable else Judgement.BAD
+    return Check(
+        requirement=name.value,
+        title=name.label,
+        value=None if value is None else round(value, 4),
+        limit=round(limit, 4),
+        is_upper=name.is_upper,
+        unit=name.unit,
+        judgement=judgement,
+        source=source,
+        baseline=None if baseline is None else round(baseline, 4),
+        is_learned=bad_limit is not None,
+    )
+
+
+def check_limits(comparison: Comparison) -> list[Check]:
+    """Return the checks of all requirements that apply to an exposure."""
+    checks = (
+        _check_fwhm(comparison),
+        _check_ellipticity(comparison),
+        _check_transparency(comparison),
+        _check_sky(comparison),
+        _check_set_limit(comparison, Require.USABLE, _measure_usable_area(comparison)),
+    )
+    return [check for check in checks if check is not None]
+
+
+def _check_set_limit(
+    comparison: Comparison, name: Require, value: float | None, *, baseline: float | None = None, at_least: float = 0.0
+) -> Check | None:
+    entry = comparison.requirements.get(name)
+    if entry is None or entry.limit is None:
+        return None
+    return make_check(name, value, max(entry.limit, at_least), describe_source(entry), baseline=baseline)
+
+
+def describe_source(entry: Requirement) -> str:
+    """Return the reason for a limit, with its author."""
+    return f"{entry.reason} ({entry.source})"
+
+
+def _describe_baseline(usual: Baseline) -> str:
+    return LEARNED.format(n=usual.n) if usual.n else UNLEARNED
+
+
+def _check_fwhm(comparison: Comparison) -> Check | None:
+    """Return the check of the FWHM. A learned limit applies to the delivered FWHM, and is scaled like the value."""
+    psf, factor, name = comparison.features.psf, comparison.setup.zenith_factor, Require.IMAGE_QUALITY
+    value = None if psf is None else psf.fwhm_arcsec.value * factor
+    usual = comparison.usual(Quantity.LOG_FWHM)
+    if usual is not None and (series := comparison.steady_defocus):
+        steady = statistics.median(record.psf.fwhm_arcsec.value for record in series if record.psf)
+        usual = usual.model_copy(update={"value": math.log(steady), "n": len(series)})
+    baseline = None if usual is None else math.exp(usual.value) * factor
+    if name in comparison.requirements:
+        return _check_set_limit(comparison, name, value, baseline=baseline)
+    if usual is None or baseline is None or comparison.setup.is_moving_target:
+        return None
+    error = 0.0 if psf is None else psf.fwhm_arcsec.error / psf.fwhm_arcsec.value
+    ratio = _clip(math.exp(comparison.thresholds.significance * max(usual.scatter, error)), GOOD_FWHM_RATIO)
+    airmasses = [record.setup.airmass for record in comparison.earlier if record.setup.airmass]
+    if comparison.setup.airmass and airmasses:
+        seeing_growth = (comparison.setup.airmass / statistics.median(airmasses)) ** 0.6
+        ratio = min(ratio * max(seeing_growth, 1.0), MAX_GOOD_FWHM_RATIO)
+    bad_ratio = max(BAD_FWHM_RATIO, 1.2 * ratio) * math.exp(error) if psf is None or psf.is_certain else math.inf
+    return make_check(
+        name, value, baseline * ratio, _describe_baseline(usual), baseline=baseline, bad_limit=baseline * bad_ratio
+    )
+
+
+def _check_ellipticity(comparison: Comparison) -> Check | None:
+    psf, name = comparison.features.psf, Require.ELLIPTICITY
+    measured, usual = psf.ellipticity if psf else None, comparison.usual(Quantity.ELLIPTICITY)
+    value = None if measured is None else measured.value
+    is_learned = usual is not None and usual.n > 0 and usual.value < Quantity.ELLIPTICITY.value.maximum
+    baseline = usual.value if usual is not None and is_learned else None
+    if name in comparison.requirements:
+        return _check_set_limit(comparison, name, value, baseline=baseline)
+    if usual is None or comparison.setup.is_moving_target or comparison.steady_defocus:
+        return None
+    error = measured.error if measured else 0.0
+    bad_limit = BAD_ELLIPTICITY + error if psf is None or psf.is_certain else math.inf
+    limit = _clip(usual.value + comparison.thresholds.significance * max(usual.scatter, error), GOOD_ELLIPTICITY)
+    return make_check(name, value, limit, _describe_baseline(usual), baseline=baseline, bad_limit=bad_limit)
+
+
+def _check_transparency(comparison: Comparison) -> Check | None:
+    extinction = comparison.extinction
+    value = None if extinction is None else 10.0 ** (-0.4 * extinction.value)
+    return _check_set_limit(comparison, Require.TRANSPARENCY, value, baseline=None if value is None else 1.0)
+
+
+def _check_sky(comparison: Comparison) -> Check | None:
+    entry, sky, ratio = comparison.requirements.get(Require.SKY), comparison.features.background, comparison.sky_ratio
+    if entry is None or entry.moon_margin is None:
+        return _check_set_limit(comparison, Require.SKY, comparison.sky_ratio_tonight if ratio is None else ratio)
+    if sky is None or ratio is None:
+        return None
+    moonlit = entry.moon_margin * (sky.moon_ratio or 1.0) * (comparison.setup.airmass or 1.0)
+    return _check_set_limit(comparison, Require.SKY, ratio, at_least=moonlit)
+
+
+def _measure_usable_area(comparison: Comparison) -> float | None:
+    """Return the fraction of the expected field that is usable; None if no detector was expected."""
+    state = comparison.features.electronics
+    if not state.n_expected:
+        return None
+    n_faulty = sum(len(comparison.faulty_amplifiers(fault)) for fault in ("dead", "noisy", "unstable"))
+    lost = n_faulty / max(state.n_amplifiers, 1) + sum(region.unusable for region in comparison.regions.values())
+    return max(1.0 - (len(state.missing) + min(lost, 1.0) * state.n_results) / state.n_expected, 0.0)
+
+
+def list_gaps(comparison: Comparison) -> list[NotMeasured]:
+    """Return the quantities that were not measured, each with the reason."""
+    features, state = comparison.features, comparison.features.electronics
+    gaps = []
+    if state.n_pending:
+        why = f"{state.n_pending} of {state.n_expected} have no result yet"
+        gaps.append(NotMeasured(code=Gap.PENDING_DETECTORS, what="Remaining CCDs", why=why))
+    fwhm_limit = comparison.requirements.get(Require.IMAGE_QUALITY)
+    needs_fwhm = fwhm_limit is None or fwhm_limit.limit is not None
+    if features.psf is None and needs_fwhm:
+        gaps.append(NotMeasured(code=Require.IMAGE_QUALITY, what="FWHM", why=_explain_missing_psf(comparison)))
+    if features.psf is not None and fwhm_limit is None and comparison.usual(Quantity.LOG_FWHM) is None:
+        gaps.append(NotMeasured(code="baseline", what="Usual FWHM", why="this telescope has no earlier exposures yet"))
+    transparency_limit = comparison.requirements.get(Require.TRANSPARENCY)
+    if comparison.extinction is None and transparency_limit is not None and transparency_limit.limit is not None:
+        gaps.append(NotMeasured(code=Gap.TRANSPARENCY, what="Transparency", why=_explain_missing_flux(comparison)))
+    if features.psf is not None and features.setup.monitor_arcsec is None:
+        why = "neither the header nor the site's monitor has a value"
+        gaps.append(NotMeasured(code="seeing_monitor", what="Seeing monitor", why=why))
+    return gaps
+
+
+def _explain_missing_psf(comparison: Comparison) -> str:
+    sources = comparison.features.sources
+    if sources is None:
+        return (
+            "no pipeline has measured stars" if comparison.features.electronics.n_results else "no CCD has a result yet"
+        )
+    if max(sources.ring_fraction, sources.trail_fraction) >= MIN_SHAPE_FRACTION:
+        return "the sources are not point-like"
+    return "too few stars are bright enough" if sources.n_sources else "no stars were detected"
+
+
+def _explain_missing_flux(comparison: Comparison) -> str:
+    photometry, level = comparison.features.photometry, comparison.clear_level
+    if photometry is not None and level is not None and photometry.dimming_mag.value > level.value:
+        return "the comparison with the clear exposures is too uncertain"
+    return comparison.features.no_photometry_reason
+
+
+def _clip(value: float, bounds: tuple[float, float]) -> float:
+    return min(max(value, bounds[0]), bounds[1])

@@ -1,0 +1,112 @@
+"""The signatures of faults of the camera and of its data."""
+
+from payloads.verdict.causes import CauseKind
+from payloads.verdict.comparison import Comparison
+from payloads.verdict.features.models import Estimate, Features, RegionKind
+from payloads.verdict.formatting import format_names, format_percent
+from payloads.verdict.models import Evidence
+from payloads.verdict.signatures.finding import Finding, detects, find_region, make_evidence
+
+MAX_SATURATED_FRACTION = 0.5
+"""Fraction of saturated pixels above which an exposure is overexposed. The brightest stars saturate a thousandth."""
+MIN_SILENT_FRACTION = 0.9
+"""Fraction of the amplifiers without read noise above which the whole readout has failed. Boards fail in small numbers."""
+
+
+@detects(CauseKind.OVEREXPOSED)
+def find_overexposure(comparison: Comparison) -> Finding | None:
+    """Find that most pixels, or those of a part of the field, are saturated."""
+    saturated = comparison.features.electronics.saturated_fraction
+    if saturated <= MAX_SATURATED_FRACTION:
+        return find_region(comparison, RegionKind.SATURATED, "region", shows_loss=True)
+    evidence = make_evidence("Saturated pixels", 100 * saturated, unit="%", digits=0)
+    return Finding(values={"percent": format_percent(saturated)}, evidence=(evidence,))
+
+
+@detects(CauseKind.READ_OUT_FAILED)
+def find_readout_failure(comparison: Comparison) -> Finding | None:
+    """Find raws without signal, a part of the field without it, or the pixels of an earlier exposure."""
+    features = comparison.features
+    if (silent := features.electronics.silent_fraction) >= MIN_SILENT_FRACTION and features.psf is None:
+        return Finding(evidence=(make_evidence("Amplifiers without read noise", 100 * silent, unit="%", digits=0),))
+    if (fingerprint := _fingerprint(features)) is not None:
+        for record in comparison.earlier[-3:]:
+            if _fingerprint(record) == fingerprint:
+                evidence = Evidence(what="Exposure with identical measurements", value=str(record.exposure_id))
+                return Finding(variant="repeated", evidence=(evidence,))
+    return find_region(comparison, RegionKind.EMPTY, "region", shows_loss=True)
+
+
+def _fingerprint(features: Features) -> tuple[float, ...] | None:
+    """Return numbers that are all exactly equal only for the same pixels."""
+    sky, psf = features.background, features.psf
+    if sky is None or not sky.noise_e or psf is None or psf.ellipticity is None:
+        return None
+    return sky.level_e, sky.noise_e, psf.fwhm_arcsec.value, psf.ellipticity.value
+
+
+def _find_amplifiers(comparison: Comparison, fault: str) -> Finding | None:
+    """Find the amplifiers with a fault, the new ones first. Known ones are reported only if they cost much."""
+    names = sorted(comparison.faulty_amplifiers(fault), key=lambda name: name in comparison.known_faults)
+    if not names:
+        return None
+    fraction = len(names) / comparison.features.electronics.n_amplifiers
+    return Finding(
+        variant="one" if len(names) == 1 else "several",
+        values={"n": str(len(names)), "names": format_names(names)},
+        evidence=(Evidence(what="Amplifiers", value=format_names(names)),),
+        loss=fraction,
+        is_significant=names[0] not in comparison.known_faults or fraction >= comparison.thresholds.min_loss,
+        size=Estimate(value=fraction),
+        components=tuple(names),
+    )
+
+
+@detects(CauseKind.DEAD_AMPS)
+def find_dead_amplifiers(comparison: Comparison) -> Finding | None:
+    """Find amplifiers without signal."""
+    return _find_amplifiers(comparison, "dead")
+
+
+@detects(CauseKind.NOISY_AMPS)
+def find_noisy_amplifiers(comparison: Comparison) -> Finding | None:
+    """Find amplifiers with several times the nominal read noise."""
+    return _find_amplifiers(comparison, "noisy")
+
+
+@detects(CauseKind.UNSTABLE_BIAS)
+def find_unstable_amplifiers(comparison: Comparison) -> Finding | None:
+    """Find amplifiers whose bias level jumps."""
+    return _find_amplifiers(comparison, "unstable")
+
+
+@detects(CauseKind.MISSING_DETECTORS)
+def find_missing_detectors(comparison: Comparison) -> Finding | None:
+    """Find expected CCDs that have no result and will get none."""
+    state = comparison.features.electronics
+    if not state.missing:
+        return None
+    fraction = len(state.missing) / state.n_expected
+    return Finding(
+        variant=state.missing_reason,
+        values={"n": str(len(state.missing)), "total": str(state.n_expected)},
+        evidence=(Evidence(what="CCDs", value=format_names(state.missing)),),
+        loss=fraction,
+        size=Estimate(value=fraction),
+        components=state.missing,
+    )
+
+
+@detects(CauseKind.HEADER_CONFLICT)
+def find_header_conflict(comparison: Comparison) -> Finding | None:
+    """Find contradictions in the header. Each is reported once a night, with the first exposure that has it."""
+    conflicts = comparison.setup.header_conflicts
+    if not conflicts:
+        return None
+    known = {code for record in comparison.history.tonight for code in record.setup.header_conflicts}
+    new = [message for code, message in conflicts.items() if code not in known]
+    return Finding(
+        values={"details": " ".join(new or conflicts.values()).rstrip(".")},
+        evidence=[Evidence(what="Contradiction", value=message) for message in conflicts.values()],
+        is_significant=bool(new),
+    )

@@ -1,0 +1,282 @@
+"""The signatures of causes that dim or hide stars: cloud, obstructions, and a wrong field or filter."""
+
+import math
+import statistics
+from dataclasses import replace
+
+from payloads.verdict.baselines import MIN_EXPOSURES, Quantity
+from payloads.verdict.causes import CauseKind
+from payloads.verdict.comparison import Comparison
+from payloads.verdict.features.models import CATALOGUE, Estimate, Features, RegionKind
+from payloads.verdict.formatting import format_arcsec, format_mag, format_percent
+from payloads.verdict.models import Evidence
+from payloads.verdict.signatures.finding import Finding, detects, find_region, make_evidence
+
+THICK_CLOUD_MAG = 0.4
+"""Extinction above which another field is worth a slew."""
+MIN_PATCHY_RANGE_MAG, MIN_PATCHY_RATIO = 0.3, 0.3
+"""Minimum range of the extinction across a mosaic, absolute and relative to the median. Vignetting causes less."""
+MIN_HALO_RATIO = 0.1
+"""Minimum fraction of the missing flux that must be in new halos for dew."""
+MIN_WRONG_FILTER_MAG = 0.4
+"""Minimum excess of flux that errors of the zero point and of stellar colours cannot explain."""
+MIN_EXPECTED_STARS = 8
+"""Number of stars that an exposure must be expected to show before their absence is a fault."""
+LOST_STAR_FRACTION, MAX_REMAINING_STARS = 0.4, 12
+"""An unrecognised field has lost its stars below this fraction of the known ones, if too few are left to match."""
+MIN_RESULT_FRACTION = 1 / 3
+"""Minimum fraction of the CCDs that must have a result before missing stars count."""
+STEADY_SKY_TOLERANCE = 0.04
+"""Maximum relative change of the background outside a shadow that no star falls in."""
+CLOSED_SKY_RATIO = 0.2
+"""Background, relative to a dark sky, below which no sky light arrives."""
+FLAT_LEVEL_E, FLAT_SIGNAL_TO_NOISE = 4000.0, 20.0
+"""Minimum level of a flat, absolute and relative to the scatter of its pixels."""
+MIN_OFFSET_ARCSEC, OFFSET_FRACTION, FAR_OFFSET_FRACTION = 30.0, 0.1, 0.3
+"""Minimum pointing offset that is reported, absolute and as a fraction of the field, and the fraction that is a failure."""
+
+
+def _measure_uniform_extinction(comparison: Comparison) -> Estimate | None:
+    """Return the extinction outside the regions that are reported by themselves."""
+    extinction, photometry = comparison.extinction, comparison.features.photometry
+    if extinction is None or photometry is None or comparison.regions.keys() <= {RegionKind.STREAK}:
+        return extinction
+    return Estimate(value=extinction.value + photometry.best_region_mag, error=extinction.error)
+
+
+def _find_dimming(comparison: Comparison, extinction: Estimate | None, *evidence: Evidence) -> Finding | None:
+    if extinction is None or extinction.value <= extinction.error:
+        return None
+    transparency = 10.0 ** (-0.4 * extinction.value)
+    relative_error = 0.4 * math.log(10.0) * extinction.error
+    photometry = comparison.features.photometry
+    source = (
+        "the catalogue" if photometry and photometry.system == CATALOGUE else "the clearest exposures of this field"
+    )
+    return Finding(
+        values={"mag": format_mag(extinction.value)},
+        evidence=(make_evidence(f"Extinction, from {source}", extinction.value, extinction.error, "mag"), *evidence),
+        loss=1.0 - transparency**2,
+        loss_error=2 * transparency**2 * relative_error,
+        is_significant=comparison.is_significant(extinction.value, extinction.error),
+        size=extinction,
+        unit="mag",
+    )
+
+
+def _is_patchy(comparison: Comparison) -> bool:
+    extinction, photometry = comparison.extinction, comparison.features.photometry
+    if extinction is None or photometry is None or RegionKind.SHADOW in comparison.regions:
+        return False
+    spread = photometry.range_mag[1] - photometry.range_mag[0]
+    is_dimmed = comparison.is_significant(extinction.value, extinction.error)
+    return is_dimmed and spread > max(MIN_PATCHY_RANGE_MAG, MIN_PATCHY_RATIO * extinction.value)
+
+
+@detects(CauseKind.CLOUDS)
+def find_cloud(comparison: Comparison) -> Finding | None:
+    """Find that stars are fainter than under a clear sky, evenly across the field."""
+    finding = _find_dimming(comparison, _measure_uniform_extinction(comparison))
+    if finding is None or finding.size is None or _is_patchy(comparison):
+        return None
+    return replace(finding, variant="thick" if finding.size.value > THICK_CLOUD_MAG else "thin")
+
+
+@detects(CauseKind.PATCHY_CLOUDS)
+def find_patchy_cloud(comparison: Comparison) -> Finding | None:
+    """Find an extinction that varies across the field, while the background does not."""
+    finding, photometry = _find_dimming(comparison, comparison.extinction), comparison.features.photometry
+    if finding is None or finding.size is None or photometry is None or not _is_patchy(comparison):
+        return find_region(comparison, RegionKind.DIMMED, "region")
+    low, high = (max(finding.size.value + offset, 0.0) for offset in photometry.range_mag)
+    return replace(finding, variant="field", values={"low": f"{low:.1f}", "high": f"{high:.1f} mag"})
+
+
+@detects(CauseKind.LIGHT_MISSING)
+def find_loss_of_light(comparison: Comparison) -> Finding | None:
+    """Find fainter stars with new halos, or with a background that is fainter too. Cloud rarely does either."""
+    extinction, psf = _measure_uniform_extinction(comparison), comparison.features.psf
+    if extinction is None or not comparison.is_significant(extinction.value, extinction.error):
+        return None
+    transparency = 10.0 ** (-0.4 * extinction.value)
+    halo = comparison.deviation(Quantity.HALO, error=psf.halo.error) if psf and psf.halo else None
+    is_even = comparison.regions.keys() <= {RegionKind.STREAK}  # An uneven background looks like halos.
+    if halo and is_even and halo.is_significant and halo.excess > MIN_HALO_RATIO * (1.0 / transparency - 1.0):
+        evidence = make_evidence("Flux in the halos, relative to the cores", halo.value, halo.error)
+        finding = _find_dimming(comparison, extinction, evidence)
+        return finding and replace(finding, variant="dew")
+    sky = _compare_with_clear_sky(comparison) or comparison.sky_ratio
+    if sky is None or sky >= math.sqrt(transparency) or transparency > 0.85:
+        return None
+    finding = _find_dimming(comparison, extinction, make_evidence("Background relative to the expected one", sky))
+    return finding and replace(finding, variant="obstruction")
+
+
+def _compare_with_clear_sky(comparison: Comparison) -> float | None:
+    """Return the background relative to that of the clear exposures of the same field and length."""
+    sky, level = comparison.features.background, comparison.clear_level
+    levels = [
+        record.background.level_e
+        for record in (*comparison.repeats, *comparison.history.same_field)
+        if record.background
+        and record.photometry
+        and level is not None
+        and record.photometry.dimming_mag.value < level.value + 3 * level.scatter
+        and comparison.setup.has_similar_time(record.setup, max_ratio=1.05)
+        and comparison.setup.corrections == record.setup.corrections
+    ]
+    return sky.level_e / usual if sky and levels and (usual := min(levels)) > 0 else None
+
+
+@detects(CauseKind.DARK_PART)
+def find_shadow(comparison: Comparison) -> Finding | None:
+    """Find a part of the field in which both stars and background are fainter."""
+    region = comparison.regions.get(RegionKind.SHADOW)
+    if region is None:
+        return _find_shadow_between_stars(comparison)
+    return find_region(comparison, RegionKind.SHADOW, "centre" if region.is_central else "edge")
+
+
+def _find_shadow_between_stars(comparison: Comparison) -> Finding | None:
+    """Find that a part of the background has become darker while the rest has stayed as it was minutes ago."""
+    now = comparison.features.background.structure if comparison.features.background else None
+    earlier = [record.background.structure for record in comparison.repeats if record.background]
+    structures = [structure for structure in earlier if structure is not None]
+    change = comparison.structure_change
+    if now is None or len(structures) < MIN_EXPOSURES or change is None or not change.is_darker or comparison.regions:
+        return None
+    if abs(now.ceiling_e / statistics.median(item.ceiling_e for item in structures) - 1.0) > STEADY_SKY_TOLERANCE:
+        return None
+    deficit = now.deficit - statistics.median(item.deficit for item in structures)
+    evidence = make_evidence("Background that is missing", 100 * deficit, unit="%", digits=1)
+    return Finding(variant="background", evidence=(evidence,), loss=1.0 - (1.0 - deficit) ** 2)
+
+
+@detects(CauseKind.STARS_MISSING)
+def find_missing_stars(comparison: Comparison) -> Finding | None:
+    """Find that known stars are absent from a part of the field, or that too few are left to recognise it."""
+    sources = comparison.features.sources
+    if sources is None or sources.is_recognised or comparison.extinction is not None or _is_early(comparison):
+        return find_region(comparison, RegionKind.STARLESS, "region", shows_loss=True)
+    n_expected = min(sources.n_known, _count_usual_stars(comparison) or 0)
+    if n_expected < MIN_EXPECTED_STARS or sources.n_stars >= min(MAX_REMAINING_STARS, LOST_STAR_FRACTION * n_expected):
+        return None
+    return Finding(variant="field", evidence=_count_stars(comparison))
+
+
+def _count_usual_stars(comparison: Comparison) -> float | None:
+    """Return the number of stars in this night's better exposures of the same field, filter and depth."""
+    setup = comparison.setup
+    counts = sorted(
+        record.sources.n_stars
+        for record in comparison.earlier
+        if record.sources and setup.has_similar_time(record.setup) and setup.has_same_pointing(record.setup)
+    )
+    return counts[3 * len(counts) // 4] if counts else None
+
+
+def _is_starless(features: Features) -> bool:
+    sources = features.sources
+    return sources is not None and sources.n_stars < max(1.0, features.electronics.n_results / 10)
+
+
+def _is_early(comparison: Comparison) -> bool:
+    state = comparison.features.electronics
+    return state.n_results < MIN_RESULT_FRACTION * (state.n_results + state.n_pending + len(state.missing))
+
+
+def _expects_stars(comparison: Comparison) -> bool:
+    """Return whether the exposure must show stars: they are known here, or every recent field of this depth had many."""
+    sources, sky, setup = comparison.features.sources, comparison.features.background, comparison.setup
+    if setup.is_defocused or sources is None:
+        return False
+    if sources.n_known >= MIN_EXPECTED_STARS or (_count_usual_stars(comparison) or 0) >= MIN_EXPECTED_STARS / 2:
+        return True
+    if sky is not None and sky.dark_level_e is not None and sky.dark_level_e > 30.0:
+        return True  # A sky-limited exposure of a calibrated camera.
+    alike = [record.sources for record in comparison.earlier if setup.has_similar_time(record.setup)]
+    return bool(alike) and statistics.median(item.n_stars if item else 0 for item in alike) >= 3 * MIN_EXPECTED_STARS
+
+
+def _count_stars(comparison: Comparison) -> list[Evidence]:
+    sources, sky = comparison.features.sources, comparison.features.background
+    evidence = [
+        Evidence(what="Stars with a measured PSF", value=sources.n_stars if sources else 0),
+        Evidence(what="All detections", value=sources.n_sources if sources else 0),
+    ]
+    return evidence + ([make_evidence("Background per pixel", sky.level_e, unit="e⁻", digits=1)] if sky else [])
+
+
+@detects(CauseKind.LOOKS_LIKE_FLAT)
+def find_flat(comparison: Comparison) -> Finding | None:
+    """Find a bright, smooth image without stars, at a pointing where none were seen before."""
+    sky, sources = comparison.features.background, comparison.features.sources
+    if sky is None or sources is None or sources.n_stars or _count_usual_stars(comparison) or sources.n_known:
+        return None
+    if max(sources.ring_fraction, sources.trail_fraction) > 0 or sky.level_e < FLAT_LEVEL_E:
+        return None
+    if sky.level_e < FLAT_SIGNAL_TO_NOISE * (sky.noise_e or 0.0) or _is_early(comparison):
+        return None
+    return Finding(values={"level": f"{sky.level_e:,.0f} e⁻"}, evidence=_count_stars(comparison))
+
+
+@detects(CauseKind.COVER_CLOSED)
+def find_closed_cover(comparison: Comparison) -> Finding | None:
+    """Find an exposure without stars whose background is far below that of a dark sky, or of the last exposures."""
+    ratio = comparison.sky_ratio if comparison.sky_ratio is not None else comparison.sky_ratio_tonight
+    if not _is_starless(comparison.features) or ratio is None or ratio >= CLOSED_SKY_RATIO:
+        return None
+    is_dark = _expects_stars(comparison) or comparison.setup.is_defocused
+    return Finding(evidence=_count_stars(comparison)) if is_dark else None
+
+
+@detects(CauseKind.NO_STARS)
+def find_no_stars(comparison: Comparison) -> Finding | None:
+    """Find an exposure without stars although it must show some."""
+    sources = comparison.features.sources
+    if (
+        sources is None
+        or not _is_starless(comparison.features)
+        or not _expects_stars(comparison)
+        or _is_early(comparison)
+    ):
+        return None
+    usual = [record.sources.n_sources for record in comparison.repeats if record.sources and record.sources.n_stars]
+    has_sources = bool(usual) and sources.n_sources >= 0.8 * statistics.median(usual)
+    return Finding(variant="shapeless" if has_sources else "empty", evidence=_count_stars(comparison))
+
+
+@detects(CauseKind.WRONG_FIELD)
+def find_pointing_error(comparison: Comparison) -> Finding | None:
+    """Find stars that are not the known ones, or that are offset by a large fraction of the field."""
+    sources = comparison.features.sources
+    if sources is None:
+        return None
+    if sources.is_recognised is False:
+        return Finding(evidence=(Evidence(what="Known stars that are not found", value=sources.n_known),))
+    offset = sources.pointing_offset_arcsec or 0.0
+    fraction = offset / comparison.setup.field_arcsec
+    if offset < MIN_OFFSET_ARCSEC or fraction < OFFSET_FRACTION:
+        return None
+    return Finding(
+        variant="far" if fraction > FAR_OFFSET_FRACTION else "offset",
+        values={"offset": format_arcsec(offset), "percent": format_percent(fraction)},
+        evidence=(make_evidence("Offset from the header's coordinates", offset, unit="″", digits=1),),
+        loss=fraction,
+    )
+
+
+@detects(CauseKind.WRONG_FILTER)
+def find_wrong_filter(comparison: Comparison) -> Finding | None:
+    """Find more flux than the filter transmits, or exactly the fluxes of the previous filter."""
+    photometry, extinction = comparison.features.photometry, comparison.extinction
+    if photometry is not None and photometry.same_as_filter is not None:
+        return Finding(
+            variant="unchanged",
+            values={"named": comparison.setup.physical_filter, "seen": photometry.same_as_filter},
+            evidence=(Evidence(what="Filter that gave the same fluxes", value=photometry.same_as_filter),),
+        )
+    if extinction is None or -extinction.value < max(MIN_WRONG_FILTER_MAG, 3 * extinction.error):
+        return None
+    evidence = make_evidence("Excess of flux", -extinction.value, extinction.error, "mag")
+    return Finding(variant="bright", values={"mag": format_mag(-extinction.value)}, evidence=(evidence,))

@@ -1,0 +1,89 @@
+"""The signatures of slow drifts, which baselines absorb and which no single exposure shows."""
+
+import math
+import statistics
+from datetime import datetime, timedelta
+
+import numpy as np
+
+from payloads.verdict.baselines import MAD_TO_SIGMA, Quantity
+from payloads.verdict.causes import CauseKind
+from payloads.verdict.comparison import Comparison
+from payloads.verdict.features.models import CATALOGUE
+from payloads.verdict.formatting import format_mag, format_percent
+from payloads.verdict.signatures.finding import Finding, detects, make_evidence
+
+MIN_DRIFT_EXPOSURES, MIN_DRIFT_TIME = 12, timedelta(hours=1)
+MIN_DRIFT_RATIO = 1.35
+"""Minimum growth of the FWHM that is reported as a drift."""
+MIN_DRIFT_TO_SCATTER = 5.0
+"""Minimum growth in units of the scatter about the trend. Seeing wanders for many exposures, so three is not enough."""
+N_NIGHTS, MIN_THROUGHPUT_DRIFT_MAG = 5, 0.1
+"""Number of nights at either end that are compared, and the minimum decline of the zero point between them."""
+
+
+@detects(CauseKind.FOCUS_DRIFT)
+def find_focus_drift(comparison: Comparison) -> Finding | None:
+    """Find that the FWHM has grown steadily since the start of the night, or since the last focus sweep."""
+    budget, now = comparison.budget, comparison.setup.begin
+    if budget is None or budget.is_fitted or now is None:
+        return None  # The fit of the optics measures the focus directly.
+    sweeps = [record.exposure_id for record in comparison.history.tonight if record.setup.is_defocused]
+    points = [
+        (record.setup.begin, delivered, zenith)
+        for record in (*comparison.earlier, comparison.features)
+        if record.setup.begin is not None
+        and record.exposure_id > max(sweeps, default=-1)
+        and (delivered := Quantity.LOG_REMAINDER.value.read(record)) is not None
+        and (zenith := Quantity.LOG_ZENITH_REMAINDER.value.read(record)) is not None
+    ]
+    if len(points) < MIN_DRIFT_EXPOSURES or now - points[0][0] < MIN_DRIFT_TIME:
+        return None
+    hours = np.array([(point[0] - now) / timedelta(hours=1) for point in points])
+    # A setting target gets wider by itself, so the growth must show both as delivered and at the zenith.
+    growth, scatter = min(_fit_trend(hours, np.array([point[index] for point in points])) for index in (1, 2))
+    if growth < max(math.log(MIN_DRIFT_RATIO), MIN_DRIFT_TO_SCATTER * scatter):
+        return None
+    ratio = math.exp(growth)
+    return Finding(
+        values={"growth": format_percent(ratio - 1.0), "since": f"{points[0][0]:%H:%M} UTC"},
+        evidence=(make_evidence("FWHM relative to the start of the series", ratio, ratio * scatter),),
+        loss=1.0 - 1.0 / ratio**2,
+    )
+
+
+def _fit_trend(hours: np.ndarray, values: np.ndarray) -> tuple[float, float]:
+    """Return the growth along a Theil-Sen line, limited to that of the last value, and the scatter about the line."""
+    first, second = np.triu_indices(len(hours), k=1)
+    span = hours[second] - hours[first]
+    slope = float(np.median((values[second] - values[first])[span > 0] / span[span > 0]))
+    residuals = values - slope * hours
+    end = float(np.median(residuals))
+    start = end + slope * float(hours[0])
+    return min(end, float(values[-1])) - start, MAD_TO_SIGMA * float(np.median(np.abs(residuals - end)))
+
+
+@detects(CauseKind.THROUGHPUT_DRIFT)
+def find_throughput_drift(comparison: Comparison) -> Finding | None:
+    """Find that the clear-sky zero point has declined. It is reported once a night for each filter."""
+    photometry = comparison.features.photometry
+    if photometry is None or photometry.system != CATALOGUE or any(record.photometry for record in comparison.earlier):
+        return None
+    levels = [
+        (night.day_obs, night.clear_dimming.value)
+        for night in comparison.history.nights
+        if night.configuration == comparison.setup.configuration and night.clear_dimming is not None
+    ]
+    if len(levels) < 2 * N_NIGHTS:
+        return None
+    # The best run of nights is the state after the last cleaning. The best of the last nights ignores cloudy ones.
+    runs = [levels[index : index + N_NIGHTS] for index in range(len(levels) - N_NIGHTS + 1)]
+    best = min(runs, key=lambda run: statistics.median(value for _, value in run))
+    decline = min(value for _, value in runs[-1]) - statistics.median(value for _, value in best)
+    if decline < MIN_THROUGHPUT_DRIFT_MAG:
+        return None
+    since = datetime.strptime(f"{best[N_NIGHTS // 2][0]}+0000", "%Y%m%d%z")
+    return Finding(
+        values={"mag": format_mag(decline), "since": f"{since:%Y-%m-%d}"},
+        evidence=(make_evidence("Decline of the clear-sky zero point", decline, unit="mag"),),
+    )

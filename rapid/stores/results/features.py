@@ -1,0 +1,200 @@
+"""Store the features of exposures and the baselines of nights, and read the history that a verdict needs.
+
+The amount that is read does not grow with the length of a night or with the age of the installation.
+"""
+
+import math
+from collections.abc import Sequence
+from typing import Any
+
+import sqlalchemy as sa
+import structlog
+from pydantic import ValidationError
+from sqlalchemy import JSON, BigInteger, Column, Float, Index, Integer, String, Table
+
+from payloads.verdict.baselines import History, NightBaselines, summarise_night
+from payloads.verdict.features.models import CATALOGUE, Features, Setup
+from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.nights import without_index
+from rapid.stores.results.schema import metadata
+from rapid.stores.results.sql import JsonText, SqlStore, text_of, upsert
+
+log = structlog.get_logger()
+
+SERIES = ("camera", "run", "pipeline")
+"""The columns that identify one series of exposures. Baselines are not shared between series."""
+N_NEWEST, N_SAMPLED = 40, 80
+"""Number of a night's newest exposures that are all read, and the maximum size of the sample of older ones."""
+MAX_NIGHT_ROWS, MAX_FIELD_ROWS = 200, 40
+"""Maximum number of nights that are read for one filter, and of the clearest exposures of one field."""
+N_OTHER_NIGHT_ROWS = 20
+
+
+def _series_columns() -> list[Column[Any]]:
+    return [Column(name, String(64), primary_key=True) for name in SERIES]
+
+
+exposure_features = Table(
+    "exposure_features",
+    metadata,
+    *_series_columns(),
+    Column("exposure", BigInteger, primary_key=True, autoincrement=False),
+    Column("day_obs", Integer, nullable=False),
+    Column("configuration", String(160), nullable=False),
+    Column("ra_deg", Float),
+    Column("dec_deg", Float),
+    Column("n_stars", Integer, nullable=False),
+    Column("system", BigInteger),
+    Column("dimming_mag", Float),
+    Column("document", JSON, nullable=False),
+    Index("ix_exposure_features_night", *SERIES, "day_obs", "exposure"),
+    Index("ix_exposure_features_pointing", "camera", "configuration", "dec_deg"),
+    Index("ix_exposure_features_system", "camera", "system", "dimming_mag"),
+)
+
+night_baselines = Table(
+    "night_baselines",
+    metadata,
+    *_series_columns(),
+    Column("configuration", String(160), primary_key=True),
+    Column("day_obs", Integer, primary_key=True, autoincrement=False),
+    Column("document", JSON, nullable=False),
+    Index("ix_night_baselines_night", *SERIES, "day_obs"),
+)
+
+
+def _configuration_key(setup: Setup) -> str:
+    return "|".join(setup.configuration)[:160]
+
+
+def _in_series(table: Table, summary: ExposureSummary) -> list[sa.ColumnElement[bool]]:
+    return [table.c[name] == getattr(summary, name) for name in SERIES]
+
+
+class FeatureStore(SqlStore):
+    """The stored features. A ``summary`` selects the series, and only exposures before it are returned."""
+
+    def put(self, summary: ExposureSummary, features: Features, tonight: Sequence[Features]) -> None:
+        """Store the features of an exposure, and the baselines of its night from it and the exposures before it."""
+        series = {name: getattr(summary, name) for name in SERIES}
+        shared = series | {"day_obs": summary.day_obs, "configuration": _configuration_key(features.setup)}
+        photometry = features.photometry
+        row = shared | {
+            "exposure": summary.exposure,
+            "ra_deg": features.setup.ra_deg,
+            "dec_deg": features.setup.dec_deg,
+            "n_stars": features.sources.n_star_like if features.sources else 0,
+            "system": None if photometry is None else photometry.system,
+            "dimming_mag": None if photometry is None else photometry.dimming_mag.value,
+            "document": JsonText(features.model_dump_json(exclude_defaults=True)),
+        }
+        baselines = summarise_night([*tonight, features], features.setup.configuration)
+        t = exposure_features.c
+        later = sa.select(t.exposure).where(
+            *_in_series(exposure_features, summary),
+            t.day_obs == summary.day_obs,
+            t.exposure > summary.exposure,
+            t.configuration == shared["configuration"],
+        )
+        with self._begin("cannot write exposure_features") as connection:
+            upsert(connection, exposure_features, [row], (*SERIES, "exposure"))
+            if connection.execute(later.limit(1)).first() is None:
+                night = shared | {"document": JsonText.of(baselines)}
+                upsert(connection, night_baselines, [night], (*SERIES, "configuration", "day_obs"))
+
+    def night(self, camera: str, day_obs: int, *, run: str = "prompt") -> list[Features]:
+        """Return the features of all exposures of a night, oldest first."""
+        t = exposure_features.c
+        return self._read(t.camera == camera, t.run == run, t.day_obs == day_obs)
+
+    def tonight(self, summary: ExposureSummary) -> list[Features]:
+        """Return the earlier exposures of the night, oldest first: the newest ones and an even sample of the others."""
+        t, series = exposure_features.c, _in_series(exposure_features, summary)
+        night = sa.select(t.exposure).where(*series, t.day_obs == summary.day_obs, t.exposure < summary.exposure)
+        ids = [row.exposure for row in self._fetch(night.order_by(t.exposure))]
+        older = ids[:-N_NEWEST]
+        # The step is a power of two, so that the sample hardly changes from one exposure to the next.
+        step = 2 ** math.ceil(math.log2(len(older) / N_SAMPLED)) if len(older) > N_SAMPLED else 1
+        chosen = {*older[:5], *older[::step], *ids[-N_NEWEST:]}
+        return self._read(*series, t.exposure.in_(chosen)) if ids else []
+
+    def following(self, summary: ExposureSummary, *, limit: int) -> list[int]:
+        """Return the ids of the next exposures that have been judged, of this night or of later ones."""
+        t = exposure_features.c
+        later = sa.select(t.exposure).where(*_in_series(exposure_features, summary), t.exposure > summary.exposure)
+        return [row.exposure for row in self._fetch(later.order_by(t.exposure).limit(limit))]
+
+    def get(self, summary: ExposureSummary) -> Features | None:
+        """Return the features of the summary's own exposure; None if there are none."""
+        records = self._read(*_in_series(exposure_features, summary), exposure_features.c.exposure == summary.exposure)
+        return records[0] if records else None
+
+    def history(self, summary: ExposureSummary, features: Features, tonight: Sequence[Features]) -> History:
+        """Return the history of an exposure, given the result of `tonight`."""
+        same_field: Sequence[Features] = ()
+        if features.photometry is not None and features.photometry.system not in {CATALOGUE, summary.exposure}:
+            t = exposure_features.c
+            clearest = (
+                sa.select(t.exposure)
+                .where(
+                    *_in_series(exposure_features, summary),
+                    t.system == features.photometry.system,
+                    without_index(t.exposure) < summary.exposure,
+                )
+                .order_by(t.dimming_mag)
+                .limit(MAX_FIELD_ROWS)
+            )
+            same_field = self._read(*_in_series(exposure_features, summary), t.exposure.in_(clearest))
+        return History(tonight=tonight, nights=self._nights(summary, features.setup), same_field=same_field)
+
+    def deepest_of_field(self, summary: ExposureSummary, setup: Setup, *, limit: int = 8) -> list[Features]:
+        """Return the earlier exposures with the most stars at the same coordinates and in the same filter, of any night."""
+        if setup.ra_deg is None or setup.dec_deg is None:
+            return []
+        t, radius = exposure_features.c, setup.pointing_tolerance_deg
+        reach = min(radius / max(math.cos(math.radians(setup.dec_deg)), 1e-3), 180.0)
+        distance = sa.func.abs(t.ra_deg - setup.ra_deg)
+        deepest = (
+            sa.select(t.exposure)
+            .where(
+                *_in_series(exposure_features, summary),
+                t.configuration == _configuration_key(setup),
+                t.dec_deg.between(setup.dec_deg - radius, setup.dec_deg + radius),
+                sa.or_(distance <= reach, distance >= 360.0 - reach),
+                without_index(t.exposure) < summary.exposure,
+            )
+            .order_by(t.n_stars.desc(), t.exposure.desc())
+            .limit(limit)
+        )
+        return self._read(*_in_series(exposure_features, summary), t.exposure.in_(deepest))
+
+    def _nights(self, summary: ExposureSummary, setup: Setup) -> list[NightBaselines]:
+        """Return many earlier nights in the same configuration, and the last few in any other, oldest first."""
+        t = night_baselines.c
+        earlier = sa.select(text_of(t.document), t.day_obs).where(
+            *_in_series(night_baselines, summary), t.day_obs < summary.day_obs
+        )
+        earlier, is_same = earlier.order_by(t.day_obs.desc()), t.configuration == _configuration_key(setup)
+        rows = [
+            *self._fetch(earlier.where(is_same).limit(MAX_NIGHT_ROWS)),
+            *self._fetch(earlier.where(~is_same).limit(N_OTHER_NIGHT_ROWS)),
+        ]
+        nights = []
+        for row in rows:
+            try:
+                nights.append(NightBaselines.model_validate_json(row.document))
+            except ValidationError:
+                log.exception("The stored baselines of a night are damaged and are ignored", day_obs=row.day_obs)
+        return sorted(nights, key=lambda night: night.day_obs)
+
+    def _read(self, *conditions: sa.ColumnElement[bool]) -> list[Features]:
+        t = exposure_features.c
+        records = []
+        for row in self._fetch(sa.select(text_of(t.document), t.exposure).where(*conditions).order_by(t.exposure)):
+            try:
+                records.append(Features.model_validate_json(row.document))
+            except ValidationError:
+                log.exception(
+                    "The stored features of an exposure are damaged and are ignored", exposure_id=row.exposure
+                )
+        return records

@@ -1,0 +1,233 @@
+"""Without limits, an exposure is judged against what is usual for its telescope."""
+
+import math
+
+import numpy as np
+import pytest
+
+from payloads.verdict.judge import judge_records
+from payloads.verdict.requirements import load_requirements
+from tests.support.features import judge_last, make_features, reported
+
+RINGS = {"ring_fraction": 0.9, "ring_diameter_arcsec": 12.0}
+TRAILS = {"trail_fraction": 0.9, "trail_length_arcsec": 23.0, "n_stars": 0}
+CALIBRATED = {"dark_level_e": 900.0, "moon_ratio": 1.0, "sun_altitude_deg": -40.0}
+
+
+def steady(n=12, **fields):
+    return [make_features(index, **fields) for index in range(n)]
+
+
+def wandering(n, step, seed):
+    rng, level, records = np.random.default_rng(seed), 0.0, []
+    for index in range(n):
+        level = 0.8 * level + rng.normal(0, step)
+        scatter = {"ellipticity": abs(rng.normal(0.1, 0.04)), "dimming": rng.normal(0, 0.015)}
+        records.append(make_features(index, fwhm=2.5 * math.exp(level), **scatter))
+    return records
+
+
+def site(tmp_path, text):
+    (path := tmp_path / "requirements.yaml").write_text(text, encoding="utf-8")
+    return load_requirements(path)
+
+
+@pytest.mark.parametrize("fields", [{"fwhm": 5.5}, {"ellipticity": 0.22}], ids=["wide", "mildly elongated"])
+def test_the_first_exposure_of_a_telescope_may_be_normal_there(fields):
+    verdict = judge_last([make_features(0, **fields)])
+    assert (verdict.judgement, verdict.reason, verdict.advice) == ("good", "", "")
+
+
+@pytest.mark.parametrize(
+    ("fields", "judgement", "kind"),
+    [
+        ({"ellipticity": 0.42}, "usable", "motion"),
+        ({"ellipticity": 0.7}, "bad", "motion"),
+        ({"fwhm": 14.0}, "usable", "blur"),
+        ({"sources": RINGS}, "bad", "focus"),
+        ({"sources": TRAILS, "fwhm": None}, "bad", "tracking"),
+    ],
+)
+def test_an_obvious_fault_is_reported_in_the_first_exposure(fields, judgement, kind):
+    verdict = judge_last([make_features(0, **fields)])
+    assert (verdict.judgement, verdict.main_cause) == (judgement, kind)
+
+
+@pytest.mark.parametrize("step", [0.05, 0.1])
+def test_wandering_seeing_is_hardly_ever_reported(step):
+    verdicts = [verdict for seed in range(3) for verdict in judge_records(wandering(70, step, seed))]
+    assert sum(bool(verdict.reason) for verdict in verdicts) < 0.02 * len(verdicts)
+
+
+@pytest.mark.parametrize(
+    ("fields", "judgement", "kinds"),
+    [
+        pytest.param({"fwhm": 2.7}, "good", ["blur"], id="a seventh lost to wider stars"),
+        pytest.param({"fwhm": 3.6}, "usable", ["blur"], id="much wider"),
+        pytest.param({"fwhm": 5.2}, "bad", ["blur"], id="twice as wide"),
+        pytest.param({"fwhm": 3.6, "kurtosis": 2.02}, "usable", ["focus"], id="wider and flatter"),
+        pytest.param({"fwhm": 2.0}, "good", [], id="sharper"),
+        pytest.param({"dimming": 0.07}, "good", ["clouds"], id="an eighth lost to cloud"),
+        pytest.param({"dimming": 0.9}, "bad", ["clouds"], id="thick cloud"),
+        pytest.param({"dimming": 0.9, "sky": 400.0}, "bad", ["light_missing"], id="stars and sky fainter"),
+        pytest.param({"dimming": 0.9, "sky": 1800.0}, "bad", ["clouds"], id="moonlit cloud"),
+        pytest.param({"sky": 1300.0}, "good", ["bright_sky"], id="a lamp"),
+        pytest.param({"sky": 1300.0, "setup": {"ra_deg": 90.0}}, "good", [], id="a brighter field"),
+        pytest.param({"noise": 42.0}, "good", ["excess_noise"], id="stripes"),
+        pytest.param({"noise": 500.0}, "bad", ["excess_noise"], id="a warm sensor"),
+        pytest.param({"noise": 45.0, "sources": {"n_sources": 900}}, "good", [], id="crowding"),
+        pytest.param(
+            {"fwhm": None, "dimming": None, "sources": {"n_stars": 0, "n_sources": 0}},
+            "bad",
+            ["no_stars"],
+            id="overcast",
+        ),
+    ],
+)
+def test_a_change_after_a_steady_series(fields, judgement, kinds):
+    verdict = judge_last([*steady(), make_features(12, **fields)])
+    assert (verdict.judgement, reported(verdict)) == (judgement, kinds), verdict.text
+
+
+def test_a_learned_limit_says_what_is_usual():
+    verdict = judge_last([*steady(), make_features(12, fwhm=5.2)])
+    assert "(usually 2.50″ on this telescope)" in verdict.reason
+    assert [(check.is_learned, check.baseline) for check in verdict.checks[:1]] == [(True, 2.5)]
+
+
+def test_baselines_are_kept_across_nights_and_apart_by_filter():
+    blue = {"physical_filter": "U"}
+    earlier = [*steady(), *(make_features(20 + index, fwhm=5.0, system=2, setup=blue) for index in range(6))]
+    assert judge_last([*earlier, make_features(0, night=1, fwhm=5.0)]).judgement == "bad"
+    assert judge_last([*earlier, make_features(0, night=1, fwhm=5.0, system=2, setup=blue)]).is_plain
+
+
+def test_bad_exposures_still_give_the_clear_level():
+    windy = steady(ellipticity=0.7)
+    assert reported(judge_last([*windy, make_features(12, ellipticity=0.7, dimming=1.8)])) == ["clouds", "motion"]
+
+
+def test_long_cloud_does_not_become_the_clear_level():
+    cloudy = [make_features(3 + index, dimming=0.6) for index in range(40)]
+    assert judge_last([*steady(3), *cloudy]).main_cause == "clouds"
+
+
+def test_a_sites_limit_wins_over_the_baseline(tmp_path):
+    entry = "requirements: [{{require: image_quality, limit: {}, reason: r, source: s}}]"
+    assert judge_last(steady(), site(tmp_path, entry.format(2.0))).judgement == "bad"
+    assert judge_last([*steady(), make_features(12, fwhm=5.2)], site(tmp_path, entry.format(6.0))).judgement == "good"
+
+
+def test_a_site_can_raise_the_threshold_for_notes(tmp_path):
+    records = [*steady(), make_features(12, dimming=0.1)]
+    assert reported(judge_last(records)) == ["clouds"]
+    assert judge_last(records, site(tmp_path, "thresholds: {min_loss: 0.3}")).is_plain
+
+
+def test_elongation_gets_an_unconditional_action_only_if_it_persists():
+    verdicts = list(judge_records([*steady(), *(make_features(12 + index, ellipticity=0.45) for index in range(3))]))
+    assert [verdict.causes[0].variant for verdict in verdicts[-3:]] == ["once", "once", "persistent"]
+
+
+def test_a_steadily_defocused_series_becomes_deliberate_but_a_lost_focus_does_not():
+    defocused = [
+        make_features(12 + index, fwhm=9.0, sources=RINGS, setup={"ra_deg": 90.0}, system=2) for index in range(5)
+    ]
+    verdict = judge_last([*steady(), *defocused])
+    assert (verdict.judgement, reported(verdict), verdict.advice) == ("good", ["deliberate_defocus"], "")
+    lost = [make_features(12 + index, fwhm=9.0, sources=RINGS) for index in range(5)]
+    assert judge_last([*steady(), *lost]).main_cause == "focus"
+
+
+def test_trails_are_expected_for_a_moving_target(tmp_path):
+    by_header = make_features(0, fwhm=None, sources=TRAILS, setup={"is_moving_target": True})
+    by_program = make_features(0, ellipticity=0.8, setup={"program": "neo"})
+    limits = site(
+        tmp_path, "requirements: [{require: ellipticity, limit: null, programs: [neo], reason: r, source: s}]"
+    )
+    for verdict in (judge_last([by_header]), judge_last([by_program], limits)):
+        assert (reported(verdict), verdict.advice, verdict.judgement.is_miss) == (["moving_target"], "", False)
+
+
+def test_a_starless_exposure_is_a_fault_only_if_stars_are_expected():
+    empty = {"fwhm": None, "dimming": None, "sources": {"n_stars": 0, "n_sources": 1}}
+    narrow_band = judge_last([*steady(), make_features(12, setup={"physical_filter": "Ha"}, **empty)])
+    assert (narrow_band.judgement, narrow_band.causes) == ("cannot_tell", ())
+    flat = judge_last([make_features(0, sky=20_000.0, **empty)])
+    assert (flat.judgement, reported(flat)) == ("cannot_tell", ["looks_like_flat"])
+
+
+def test_a_slow_widening_is_reported_as_a_drift():
+    rng = np.random.default_rng(1)
+    records = [make_features(index, fwhm=2.5 * (1 + index / 120) * rng.normal(1, 0.03)) for index in range(60)]
+    verdicts = list(judge_records(records))
+    assert reported(verdicts[-1]) == ["focus_drift"]
+    assert not any(verdict.reason for verdict in verdicts[:30])
+
+
+def test_a_throughput_below_the_prediction_is_no_cloud_but_cloud_on_top_of_it_is():
+    records = steady(20, system=0, dimming=0.11)
+    assert not any(verdict.reason for verdict in judge_records(records))
+    assert reported(judge_last([*records, make_features(20, system=0, dimming=0.3)])) == ["clouds"]
+    assert judge_last(steady(20, system=0, dimming=0.6)).main_cause == "clouds"
+
+
+def test_a_throughput_that_declines_over_months_is_reported_once_a_night_as_a_drift():
+    records = [
+        make_features(index, night=4 * night, system=0, dimming=0.012 * night)
+        for night in range(30)
+        for index in range(3)
+    ]
+    assert [reported(verdict) for verdict in judge_records(records)][-3:] == [["throughput_drift"], [], []]
+
+
+@pytest.mark.parametrize(
+    ("ratio", "background", "cause"),
+    [
+        pytest.param(25, {"moon_ratio": 25.0}, None, id="a full moon as predicted"),
+        pytest.param(25, {}, "bright_sky", id="the same without a moon"),
+        pytest.param(78, {"sun_altitude_deg": -17.0}, "bright_sky", id="more than early twilight"),
+        pytest.param(78, {"sun_altitude_deg": -9.0}, "twilight", id="twilight"),
+        pytest.param(12, {"gradient": {"value": 0.8, "error": 0.02}}, "stray_light", id="uneven"),
+    ],
+)
+def test_the_moon_and_the_sun_explain_only_the_light_that_they_can_give(ratio, background, cause):
+    verdict = judge_last([make_features(0, sky=900.0 * ratio, background=CALIBRATED | background)])
+    assert (verdict.judgement, reported(verdict)) == (("bad", [cause]) if cause else ("good", [])), verdict.text
+
+
+def test_a_missing_dark_is_advised_once_and_is_no_camera_fault():
+    short = {"corrections": ()}
+    long = short | {"exposure_time_s": 120.0}
+    records = [
+        make_features(0, setup=short),
+        *(make_features(index, sky=950.0, noise=55.0, setup=long) for index in (1, 2)),
+    ]
+    assert [reported(verdict) for verdict in judge_records(records)] == [[], ["missing_dark"], []]
+
+
+@pytest.mark.parametrize(
+    ("offset", "expected"),
+    [(31.0, ("good", [])), (200.0, ("good", ["wrong_field"])), (500.0, ("bad", ["wrong_field"]))],
+)
+def test_a_pointing_offset_counts_as_a_fraction_of_the_field(offset, expected):
+    verdict = judge_last([make_features(0, sources={"pointing_offset_arcsec": offset})])
+    assert (verdict.judgement, reported(verdict)) == expected
+
+
+def test_a_new_dead_amplifier_is_reported_by_name_for_the_rest_of_the_night():
+    mosaic = {"n_expected": 189, "n_results": 189, "n_amplifiers": 3024}
+    dead = mosaic | {"dead": ("R22_S11 C03",)}
+    first_night = [*steady(electronics=mosaic), *(make_features(12 + index, electronics=dead) for index in range(20))]
+    verdict = judge_last(first_night)
+    assert (verdict.judgement, verdict.reason) == ("good", "Dead amplifier: R22_S11 C03.")
+    assert judge_last([*first_night, make_features(0, night=1, electronics=dead)]).is_plain
+    worse = mosaic | {"dead": ("R22_S11 C03", "R30_S00 C11")}
+    verdict = judge_last([*first_night, make_features(0, night=1, electronics=worse)])
+    assert verdict.reason == "2 dead amplifiers: R30_S00 C11, R22_S11 C03."
+
+
+def test_a_header_conflict_is_reported_once():
+    conflict = {"header_conflicts": {"airmass": "AIRMASS is 13.37, but the altitude gives 1.06."}}
+    verdicts = judge_records([make_features(0), make_features(1, setup=conflict), make_features(2, setup=conflict)])
+    assert [reported(verdict) for verdict in verdicts] == [[], ["header_conflict"], []]

@@ -1,0 +1,37 @@
+"""The table of causes is complete and consistent, and its actions are safe."""
+
+import re
+from string import Formatter
+
+import pytest
+
+from payloads.verdict.causes import CauseKind
+from payloads.verdict.signatures import DETECTORS
+
+DANGEROUS = re.compile(
+    r"\b(power|reset|restart|reboot|switch|unplug|disable|override|force|delete|remove|open the|by hand)\b",
+    re.IGNORECASE,
+)
+MESSAGES = {f"{kind}.{variant}": message for kind in CauseKind for variant, message in kind.spec.messages.items()}
+
+
+def test_every_cause_of_a_sky_exposure_has_a_function():
+    assert set(CauseKind) - set(DETECTORS) == {CauseKind.CALIBRATION}
+
+
+@pytest.mark.parametrize("kind", CauseKind)
+def test_a_cause_is_suppressed_only_by_other_causes_that_it_does_not_suppress(kind):
+    for name in kind.spec.suppressed_by:
+        assert name in MESSAGES or name in set(CauseKind)
+        assert kind.value not in CauseKind(name.partition(".")[0]).spec.suppressed_by
+
+
+@pytest.mark.parametrize("name", MESSAGES)
+def test_a_message_is_a_sentence_and_its_action_is_safe(name):
+    text, action, _ = MESSAGES[name]
+    assert text[0].isupper() or text[0] == "{"
+    assert not text.endswith(".")
+    assert not action or action.endswith(".")
+    assert not DANGEROUS.search(action)
+    # Only the fitted focus offset moves anything by a number.
+    assert ("move" in {field for _, field, _, _ in Formatter().parse(action)}) == (name == "focus.move")
