@@ -55,9 +55,7 @@ def test_the_next_exposure_is_better_after_the_first_remedy(outcomes, observe):
     assert len(wrong) <= FEW * len(outcomes), wrong
 
 
-@pytest.mark.parametrize(
-    "seed", [102447, 103661], ids=["a shadow between the stars", "defocus"]
-)
+@pytest.mark.parametrize("seed", [102447, 103661], ids=["a shadow between the stars", "defocus"])
 def test_a_loss_of_just_over_a_tenth_is_said_with_few_stars_too(observe, seed):
     outcome = observe(draw_unforeseen(seed))
     assert 0.1 < outcome.lost < 0.15
