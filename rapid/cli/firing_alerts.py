@@ -42,7 +42,7 @@ def _read_alerts(results_url: str, camera: str) -> list[str] | None:
         one_line(
             f"alert {alert.id} ({alert.trouble.severity.value}): {alert.trouble.text}"
             + (f" (acknowledged by {alert.seen_by})" if alert.seen_by else "")
+            + (" (silenced)" if alert.silence else "")
         )
         for alert in alerts
-        if alert.is_open
     ]
