@@ -20,6 +20,9 @@ def shown_modules() -> list[str]:
 
 CALLS = {
     "rapid.client": lambda m: m.make_spec(exposures=[2026112000012]).select is not None,
+    "rapid.client.alerts": lambda m: callable(m.AlertClient("http://localhost:8080").acknowledge),
+    "rapid.stores.alerts.receivers": lambda m: len(m.channel_names()) > 1 and callable(m.Receiver.send),
+    "rapid.stores.alerts.messages": lambda m: m.Status.TRIGGER.is_firing and not m.Status.RESOLVE.is_firing,
     "rapid.client.tables": lambda m: m.RapidData("http://localhost:8080") is not None,
     "rapid.stores.results.store": lambda m: m.open_results("sqlite://").nights("LSSTCam") == [],
     "rapid.stores.results.models": lambda m: "metrics" in m.ExposureSummary.model_fields,

@@ -22,7 +22,7 @@ from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import RawName, parse_raw_name
 from rapid.errors import NotFoundError, ProcessedCopyError, RawError, SharedBeginError, StackError
 from rapid.outside.arrival.compressed_copies import uncompressed_uri
-from rapid.outside.arrival.fingerprint import Fingerprint
+from rapid.outside.arrival.fingerprint import Fingerprint, is_same_content
 from rapid.outside.arrival.models import Arrival, Content, ExpectedSensors, RawArrived, RawHeader, RawQuarantined
 
 log = structlog.get_logger()
@@ -126,7 +126,7 @@ def _is_other_raw(now: Content, before: Content, *, is_same_place: bool) -> bool
     earlier versions.
     """
     is_as_long = now.size_bytes == before.size_bytes
-    if "" != now.ends == before.ends or (is_as_long and now.mark == before.mark):
+    if is_same_content(now.ends, before.ends) or (is_as_long and now.mark == before.mark):
         return False  # one of them may be compressed
     if is_same_place:
         return True

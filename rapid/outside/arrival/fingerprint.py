@@ -1,7 +1,7 @@
 """Tell apart new pixels, a header update and a processed copy, from samples of a file."""
 
 from collections.abc import Callable, Sequence
-from dataclasses import astuple, dataclass
+from dataclasses import astuple, dataclass, field
 from hashlib import blake2b
 
 from rapid.definitions.exposure.fits_header import Hdu
@@ -31,32 +31,45 @@ class Fingerprint:
         Start of the exposure in ISO format; empty if it is unknown.
     header
         Digest of the header values on which the results depend.
+    ends
+        Digest of the file's first and last bytes. Earlier releases stored only this, so it recognises the raws that they
+        have processed.
     """
 
     pixels: str
     n_processing_signs: int
     begin: str
     header: str
+    ends: str = field(default="", compare=False)
 
     @classmethod
-    def of(cls, samples: Sequence[bytes], info: ExposureInfo, n_processing_signs: int) -> "Fingerprint":
+    def of(cls, samples: Sequence[bytes], info: ExposureInfo, n_processing_signs: int, *, ends: bytes) -> "Fingerprint":
         """Return the fingerprint of a raw."""
         return cls(
             blake2b(b"".join(samples), digest_size=12).hexdigest(),
             n_processing_signs,
             info.begin.isoformat() if info.begin else "",
             blake2b(info.model_dump_json(include=_PROCESSING_FIELDS).encode(), digest_size=4).hexdigest(),
+            blake2b(ends, digest_size=16).hexdigest(),
         )
 
     @classmethod
     def from_text(cls, text: str) -> "Fingerprint | None":
         """Return the fingerprint in `Content.ends`; None for objects of a bucket and for records of earlier releases."""
         parts = text.split("|")
-        return cls(parts[0], int(parts[1]), parts[2], parts[3]) if len(parts) == 4 else None
+        return cls(parts[0], int(parts[1]), *parts[2:]) if len(parts) in {4, 5} else None
 
     def to_text(self) -> str:
         """Return the fingerprint as it is stored."""
         return "|".join(map(str, astuple(self)))
+
+
+def is_same_content(ends: str, other: str) -> bool:
+    """Return whether two values of `Content.ends` show the same content. Either may be from an earlier release."""
+    first, second = Fingerprint.from_text(ends), Fingerprint.from_text(other)
+    if first is not None and second is not None:
+        return first == second
+    return "" != (first.ends if first else ends) == (second.ends if second else other)
 
 
 def sample_pixels(read: Callable[[slice], bytes], images: Sequence[Hdu]) -> list[bytes]:

@@ -127,11 +127,12 @@ def _read_header(data: RangedBytes, uri: str, camera: Camera | None, *, with_fin
     raw = RawHeader(uri=uri, info=facts.info, header=header, parts=parts)
     if not with_fingerprint:
         return raw
+    ends = data[:END_BYTES] + data[-END_BYTES:]
     # Where the pixels of other formats lie is unknown, so the ends of the file stand for them.
-    samples = sample_pixels(data.__getitem__, facts.images) or [data[:END_BYTES], data[-END_BYTES:]]
+    samples = sample_pixels(data.__getitem__, facts.images) or [ends]
     return replace(
         raw,
-        fingerprint=Fingerprint.of(samples, facts.info, count_processing_signs(values, uri)),
+        fingerprint=Fingerprint.of(samples, facts.info, count_processing_signs(values, uri), ends=ends),
         has_unwritten_pixels=bool(facts.images)
         and not is_of_rubin(used)
         and has_unwritten_pixels(samples, facts.images[-1]),
