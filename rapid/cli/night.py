@@ -93,6 +93,46 @@ def log(
             print("the log is empty")
 
 
+@night_app.command("judge")
+def judge(
+    day_obs: DayObs,
+    requirements: Annotated[
+        Path | None,
+        typer.Option(help="YAML file with the limits to try; by default those in use [RAPID_REQUIREMENTS]."),
+    ] = None,
+    as_json: AsJson = False,
+    camera: CameraName = None,
+    data: Data = None,
+) -> None:
+    """Judge a night again from its stored features, to try other limits. The stored verdicts do not change.
+
+    Example: rapid night judge 20261120 --requirements limits.yaml
+    """
+    from rapid.stores.results.verdicts import judge_stored_night
+
+    with Stores(camera, data=data) as stores:
+        limits = requirements or stores.settings.requirements
+        judged = list(judge_stored_night(stores.results, stores.camera.name, day_obs, requirements=limits))
+    rows = [(summary, summary.verdict.judgement if summary.verdict else None, verdict) for summary, verdict in judged]
+    if as_json:
+        print_json(
+            [
+                {
+                    "exposure_id": summary.exposure,
+                    "stored_judgement": stored,
+                    "verdict": verdict.model_dump(mode="json"),
+                }
+                for summary, stored, verdict in rows
+            ]
+        )
+        return
+    for summary, stored, verdict in rows:
+        change = f" [was {stored.word}]" if stored is not None and stored is not verdict.judgement else ""
+        print(f"{summary.seq_num:06d} {one_line(verdict.text)}{change}")
+    n_changed = sum(stored is not verdict.judgement for _, stored, verdict in rows)
+    print(f"{n_changed} of {len(rows)} grades would change." if rows else f"{day_obs} has no stored features.")
+
+
 @night_app.command("verdicts")
 def verdicts(
     day_obs: Annotated[

@@ -120,6 +120,19 @@ def judge_with_new_history(
     return results.add_to_summary(summary, verdict=verdict)
 
 
+def judge_stored_night(
+    results: ResultsStore, camera: str, day_obs: int, *, requirements: Path | None = None
+) -> Iterator[tuple[ExposureSummary, Verdict]]:
+    """Judge a night again from its stored features, oldest first; yield each summary with its new verdict.
+
+    No pixels are read and nothing is stored. Exposures without features, such as calibrations, are left out.
+    """
+    store, required = FeatureStore(results.engine), load_requirements(requirements)
+    for summary in reversed(results.summaries(camera, day_obs=day_obs, limit=None)):
+        if (features := store.get(summary)) is not None:
+            yield summary, judge_features(features, store.history(summary, features, store.tonight(summary)), required)
+
+
 def _read_star_focus(features: Features) -> dict[str, float]:
     """Return the metrics of a focus offset from the shapes of stars. Without its side, it is valid only near zero."""
     offset = features.psf.budget.focus_offset if features.psf and features.psf.budget else None
