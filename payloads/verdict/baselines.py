@@ -216,7 +216,7 @@ def find_clear_level(dimming_mag: Sequence[Estimate]) -> Baseline | None:
         return None
     # A poor measurement may be far too bright, and noise widens the range of the good ones.
     typical_error = statistics.median_high(estimate.error for estimate in dimming_mag)
-    max_error, width = max(2.0 * typical_error, CLEAR_WIDTH_MAG / 2), max(CLEAR_WIDTH_MAG, 4.0 * typical_error)
+    max_error, width = max(2.0 * typical_error, CLEAR_WIDTH_MAG / 2), max(CLEAR_WIDTH_MAG, 3.0 * typical_error)
     ordered = sorted(estimate.value for estimate in dimming_mag if estimate.error <= max_error)
     clear = [value for value in ordered if value <= ordered[0] + width]
     if len(clear) == 1 and len(ordered) > 1:

@@ -168,7 +168,7 @@ class CauseKind(StrEnum):
                          "If the next exposure is elongated too, check guiding and wind."),
          "persistent": Message("Elongated stars: axis ratio {ratio}, from tracking or wind",
                                "Check guiding and wind, or take shorter exposures.")},
-        explains=(FWHM, ELLIPTICITY), suppressed_by=("moving_target", "tracking", "double_stars", "focus.rings", "deliberate_defocus"),
+        explains=(FWHM, ELLIPTICITY), suppressed_by=("moving_target", "tracking", "double_stars", "focus.rings"),
         is_actionable=True)
     FOCUS_DRIFT = "focus_drift", CauseSpec(
         "FWHM drift", "The FWHM has grown slowly during the night, as it does when a cooling telescope loses focus.",

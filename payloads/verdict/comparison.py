@@ -291,14 +291,16 @@ class Comparison:
     def faulty_amplifiers(self, fault: str) -> tuple[str, ...]:
         """Return the amplifiers that are ``dead``, ``noisy`` or ``unstable``.
 
-        If all amplifiers are noisy or unstable and never were otherwise, the nominal values in the camera definition are
-        wrong, and the camera is not faulty.
+        If the nominal values in the camera definition are guesses, an amplifier counts as noisy or unstable only if it was
+        normal before.
         """
         names: tuple[str, ...] = getattr(self.features.electronics, fault)
-        if fault == "dead" or len(names) < self.features.electronics.n_amplifiers:
+        if fault == "dead" or not self.features.electronics.is_nominal_guessed:
             return names
-        n_normal = sum(not getattr(record.electronics, fault) for record in self.earlier)
-        return names if n_normal >= MIN_EXPOSURES else ()
+        states = [getattr(record.electronics, fault) for record in self.earlier[:MIN_NORMAL_FAULTS]]
+        return tuple(
+            name for name in names if len(states) >= MIN_EXPOSURES and not any(name in state for state in states)
+        )
 
 
 def _is_dimmer(record: Features, other: Features) -> bool:

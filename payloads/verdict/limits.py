@@ -131,11 +131,17 @@ def _check_ellipticity(comparison: Comparison) -> Check | None:
     baseline = usual.value if usual is not None and is_learned else None
     if name in comparison.requirements:
         return _check_set_limit(comparison, name, value, baseline=baseline)
-    if usual is None or comparison.setup.is_moving_target or comparison.steady_defocus:
+    if usual is None or comparison.setup.is_moving_target:
         return None
     error = measured.error if measured else 0.0
     bad_limit = BAD_ELLIPTICITY + error if psf is None or psf.is_certain else math.inf
     limit = _clip(usual.value + comparison.thresholds.significance * max(usual.scatter, error), GOOD_ELLIPTICITY)
+    if shapes := [
+        record.psf.ellipticity.value for record in comparison.steady_defocus if record.psf and record.psf.ellipticity
+    ]:
+        # Coma makes defocused stars lopsided, so only a further elongation counts.
+        shift = max(statistics.median(shapes) - usual.value, 0.0)
+        limit, bad_limit = limit + shift, bad_limit + shift
     return make_check(name, value, limit, _describe_baseline(usual), baseline=baseline, bad_limit=bad_limit)
 
 

@@ -34,6 +34,12 @@ def measure_electronics(
     expected = {number: states.get(number) for number in selected if states.get(number) not in NOT_EXPECTED_STATES}
     missing = {number: MISSING_REASONS[state] for number, state in sorted(expected.items()) if state in MISSING_REASONS}
     usual_noise_e = statistics.median(amp.read_noise for amp in camera.detectors[0].amps)
+    noises = np.array([amp.get("read_noise_electron") for row in rows for amp in row.amps.values()], dtype=np.float64)
+    noises = noises[np.isfinite(noises)]
+    is_guessed = any(amp.is_guess for amp in camera.detectors[0].amps)
+    if is_guessed and len(noises) and any(row.metrics.get("n_psf_stars") for row in rows):
+        # An image with stars was read out, so a guess that is far above the measured noise is wrong.
+        usual_noise_e = min(usual_noise_e, float(noises.max()))
     detectors = [camera.by_id[row.detector] for row in rows]
     faults = find_amp_faults(
         {detector.name: row.amps for detector, row in zip(detectors, rows, strict=True)},
@@ -45,8 +51,6 @@ def measure_electronics(
             if amp.read_noise > usual_noise_e
         },
     )
-    noises = np.array([amp.get("read_noise_electron") for row in rows for amp in row.amps.values()], dtype=np.float64)
-    noises = noises[np.isfinite(noises)]
     return Electronics(
         n_expected=len(expected),
         n_results=len(rows),
@@ -54,6 +58,7 @@ def measure_electronics(
         missing=tuple(sorted(camera.by_id[number].name for number in missing)),
         missing_reason=Counter(missing.values()).most_common(1)[0][0] if missing else "",
         n_amplifiers=faults.n_amps,
+        is_nominal_guessed=is_guessed,
         dead=faults.dead,
         noisy=faults.noisy,
         unstable=faults.jumping,
@@ -70,8 +75,11 @@ def measure_saturation(rows: Sequence[DetectorLike], camera: Camera) -> Array:
 
 
 def measure_faulty_fractions(rows: Sequence[DetectorLike], camera: Camera, electronics: Electronics) -> Array:
-    """Return the fraction of each detector's amplifiers that are faulty."""
-    faulty = {*electronics.dead, *electronics.noisy, *electronics.unstable}
+    """Return the fraction of each detector's amplifiers that are certainly faulty."""
+    faulty = {
+        *electronics.dead,
+        *(() if electronics.is_nominal_guessed else (*electronics.noisy, *electronics.unstable)),
+    }
     if not faulty:
         return np.zeros(len(rows))
     names = [[f"{camera.by_id[row.detector].name} {amp}" for amp in row.amps] for row in rows]

@@ -53,6 +53,7 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
     x_min, x_max, y_min, y_max = extent_mm(camera)
     limits = {**(summary.info.get("requirements") or {}), **(summary.control.get("requirements") or {})}
     provenance = getattr(rows[0], "provenance", None) if rows else None
+    has_coordinates = bool(header.ra_deg or header.dec_deg)  # Software without a mount writes zeros.
     return Setup(
         camera=camera.name,
         image_type=summary.image_type,
@@ -65,8 +66,8 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
         program=header.program,
         target=header.object_name,
         is_moving_target=header.is_moving_target,
-        ra_deg=header.ra_deg,
-        dec_deg=header.dec_deg,
+        ra_deg=header.ra_deg if has_coordinates else None,
+        dec_deg=header.dec_deg if has_coordinates else None,
         airmass=header.airmass,
         zenith_factor=zenith_factor or 1.0,
         monitor_arcsec=monitor / zenith_factor if monitor and zenith_factor and monitor > 0 else None,

@@ -173,6 +173,9 @@ class Electronics(Record):
     missing: tuple[str, ...] = ()
     missing_reason: str = Field(default="", description="`not_read`, `not_arrived` or `not_processed`.")
     n_amplifiers: int = 0
+    is_nominal_guessed: bool = Field(
+        default=False, description="Whether the nominal gains and read noises are guesses."
+    )
     dead: tuple[str, ...] = ()
     noisy: tuple[str, ...] = ()
     unstable: tuple[str, ...] = ()

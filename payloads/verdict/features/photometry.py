@@ -24,7 +24,7 @@ MAX_CHANCE_MATCHES = 0.05
 """Maximum fraction of the CCDs that match the catalogue if the field is wrong."""
 CATALOGUE_STAR_ERROR_MAG = 0.04
 """Scatter of one star about the zero point, from its colour and the catalogue's errors."""
-APERTURE_ERROR_MAG = 0.12
+APERTURE_ERROR_MAG = 0.1
 """Error of a flux ratio per unit change of the PSF's log FWHM or ellipticity. A wider PSF leaves the aperture."""
 SHUTTER_ERROR_MAG = 0.03
 """Error of a flux ratio between exposures of very different length, from shutter timing and non-linearity."""

@@ -32,10 +32,14 @@ MIN_STARS_TO_RECOGNISE = 12
 """Number of stars with which the same field is always recognised."""
 N_SHIFT_STARS, MIN_SHIFT_FRACTION = 15, 0.4
 """Number of brightest stars that vote for a plain shift, and the minimum fraction of them that must agree."""
+MAX_DRIFT_PX = 20.0
+"""Maximum distance at which a single star counts as the same one."""
 MIN_RANKED_LOSS_MAG, RANKED_ERROR_MAG = 0.7, 0.2
 """Minimum extinction that unmatched stars can show, and its error. Other stars may be saturated or off the CCDs."""
 SINGLE_STAR_ERROR_MAG = 0.015
 """Minimum error of one star, from scintillation and errors of the flat."""
+VARIABLE_STAR_ERROR_MAG = 0.06
+"""Additional error of a measurement from one or two stars, which may be variable."""
 STAR_COLUMNS = ("star_x", "star_y", "star_mag", "star_core_mag")
 APERTURE_SIGMAS = 4.7
 """Radius of the photometric aperture in units of the PSF's sigma: two FWHM."""
@@ -96,7 +100,7 @@ class StarComparison:
         self.now = _Stars.from_rows(rows, info, camera)
         self.before = _Stars.from_rows(reference.rows, reference.info, camera)
         self._unit = max(1.0, camera.pixel_scale_arcsec)
-        match = self._match_by_voting() or self._match_by_shift()
+        match = self._match_by_voting() or self._match_by_shift() or self._match_brightest()
         self.expected, old, new = match or (np.zeros((0, 2)), np.zeros(0, np.intp), np.zeros(0, np.intp))
         self.dimming_mag = self.now.mag[new] - self.before.mag[old]
         self._error_mag = np.hypot(self.now.error_mag[new], self.before.error_mag[old])
@@ -126,7 +130,8 @@ class StarComparison:
         middle = values[np.searchsorted(np.cumsum(1.0 / errors), 0.5 * np.sum(1.0 / errors))]
         errors = errors * max(1.4826 * median(np.abs(values - middle) / errors), 1.0)
         weights = (np.abs(values - middle) < 2.5 * errors) / errors**2
-        return Estimate(value=float(np.average(values, weights=weights)), error=1.1 / math.sqrt(weights.sum()))
+        error = math.hypot(1.1 / math.sqrt(weights.sum()), VARIABLE_STAR_ERROR_MAG * (len(values) < MIN_STARS))
+        return Estimate(value=float(np.average(values, weights=weights)), error=error)
 
     def estimate_dimming_by_rank(self) -> Estimate | None:
         """Return the extinction of a cloud so thick that too few stars are left to match; None for other exposures."""
@@ -155,10 +160,10 @@ class StarComparison:
         return None
 
     def _match_by_shift(self) -> _Match | None:
-        """Match by a plain shift of any size. This works with three stars, and with coordinates that are far off."""
+        """Match by a plain shift of any size. This works with two stars, and with coordinates that are far off."""
         new, old = self.now.measured, self.before.measured
         n_voters = min(len(new), len(old), N_SHIFT_STARS)
-        if n_voters < MIN_STARS:
+        if n_voters < 2:
             return None
         fwhm = self.reference.features.psf.fwhm_arcsec.value if self.reference.features.psf else 0.0
         tolerance2 = max(2.0 * self.camera.pixel_scale_arcsec, 0.5 * fwhm) ** 2
@@ -167,12 +172,21 @@ class StarComparison:
             shifts = (self.now.plane[new[:N_SHIFT_STARS], None] - positions[old[:N_SHIFT_STARS]]).reshape(-1, 2)
             agrees = area_grid.squared_distances(shifts, shifts) <= tolerance2
             voters = agrees[agrees.sum(axis=1).argmax()]
-            if voters.sum() >= max(MIN_STARS, MIN_SHIFT_FRACTION * n_voters):
+            if voters.sum() >= max(min(MIN_STARS, n_voters), MIN_SHIFT_FRACTION * n_voters):
                 positions = positions + shifts[voters].mean(axis=0)
                 distance2 = area_grid.squared_distances(positions[old], self.now.plane[new])
                 is_paired = distance2.min(axis=1) <= tolerance2
                 return positions, old[is_paired], new[distance2.argmin(axis=1)][is_paired]
         return None
+
+    def _match_brightest(self) -> _Match | None:
+        """Match the brightest star of a sparse field to the brightest of the reference, if it has hardly moved."""
+        new, old = self.now.measured, self.before.measured
+        if not 0 < min(len(new), len(old)) <= MIN_STARS:
+            return None
+        shift = self.now.plane[new[0]] - self.before.plane[old[0]]
+        is_near = np.linalg.norm(shift) <= MAX_DRIFT_PX * self.camera.pixel_scale_arcsec
+        return (self.before.plane + shift, old[:1], new[:1]) if is_near else None
 
     def _find_expected(self, detector: Detector, measured_rows: Sequence[float]) -> tuple[NDArray[np.intp], Array]:
         """Return the reference stars that fall on the measured rows of a detector, and their positions there [px]."""

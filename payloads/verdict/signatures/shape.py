@@ -4,7 +4,7 @@ import math
 import statistics
 from dataclasses import replace
 
-from payloads.verdict.baselines import Quantity
+from payloads.verdict.baselines import MIN_EXPOSURES, Quantity
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.comparison import MIN_SHAPE_FRACTION, Comparison, Deviation
 from payloads.verdict.features.blur_budget import GAUSSIAN_KURTOSIS
@@ -21,6 +21,10 @@ MIN_EXPLAINED_GROWTH = 0.3
 """Minimum fraction of a sudden blur that defocus must explain for a move. Any round blur looks a little like defocus."""
 MIN_DOUBLE_FRACTION = 0.45
 """Minimum fraction of the sources with the same companion. By chance it is a fifth on small CCDs."""
+MAX_USUAL_SIZE = 1.3
+"""Maximum FWHM, relative to the usual one, at which discs or rings are normal for the telescope."""
+MAX_ROUND_MOTION = 0.17
+"""Maximum fraction of the PSF's area from motion for stars to count as round: an axis ratio of 1.2."""
 MIN_SWEEP_LOSS = 0.3
 """Loss above which a focus sweep is worth its time."""
 MAX_UNEXPLAINED_FRACTION = 0.5
@@ -127,12 +131,24 @@ def _find_rings(comparison: Comparison) -> Finding | None:
     sources = comparison.features.sources
     if sources is None or sources.ring_fraction < MIN_SHAPE_FRACTION or sources.ring_diameter_arcsec is None:
         return None
-    # Some telescopes always have flat-topped stars. At their usual size these are no fault.
-    usual, psf = comparison.usual(Quantity.LOG_FWHM), comparison.features.psf
-    is_new = any(record.sources and record.sources.ring_fraction >= MIN_SHAPE_FRACTION for record in comparison.earlier)
-    if usual and psf and not is_new and math.log(psf.fwhm_arcsec.value) < usual.value + math.log(1.2):
-        return None
-    return _describe_rings(sources.ring_fraction, sources.ring_diameter_arcsec, variant="rings")
+    return (
+        None
+        if _has_usual_size(comparison)
+        else _describe_rings(sources.ring_fraction, sources.ring_diameter_arcsec, variant="rings")
+    )
+
+
+def _has_usual_size(comparison: Comparison) -> bool:
+    """Return whether the stars are no wider than in the better exposures. Some telescopes always have flat-topped stars."""
+    psf, usual = comparison.features.psf, comparison.usual(Quantity.LOG_FWHM)
+    if psf is None or usual is None:
+        return False
+    earlier = [record for record in comparison.earlier if record.psf]
+    widths = sorted(record.psf.fwhm_arcsec.value for record in earlier if record.psf)
+    if len(widths) >= MIN_EXPOSURES:
+        return psf.fwhm_arcsec.value < MAX_USUAL_SIZE * min(widths[len(widths) // 4], math.exp(usual.value))
+    had_rings = any(record.sources and record.sources.ring_fraction >= MIN_SHAPE_FRACTION for record in earlier)
+    return not had_rings and psf.fwhm_arcsec.value < MAX_USUAL_SIZE * math.exp(usual.value)
 
 
 def _describe_rings(fraction: float, diameter_arcsec: float, *, variant: str) -> Finding:
@@ -156,8 +172,7 @@ def _find_new_defocus(comparison: Comparison) -> Finding | None:
     if growth.is_significant and growth.excess > 0 and _has_focuser_moved(comparison):
         return replace(_growth_finding(comparison, growth), variant="focuser")
     kurtosis = comparison.deviation(Quantity.KURTOSIS, error=psf.kurtosis.error) if psf.kurtosis else None
-    motion = _find_excess_blur(comparison, Quantity.MOTION, psf.budget.motion)
-    if kurtosis is None or (motion is not None and motion.is_significant):  # Trails have flat tops too.
+    if kurtosis is None or psf.budget.fraction(psf.budget.motion) > MAX_ROUND_MOTION:  # Trails have flat tops too.
         return None
     # Better seeing also flattens the profile, by leaving the optics a larger share, but it does not widen it.
     flatter, wider = -kurtosis.excess / kurtosis.error, growth.excess / growth.error

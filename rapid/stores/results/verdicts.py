@@ -157,7 +157,7 @@ def _find_late_detectors(summary: ExposureSummary, earlier: list[ExposureSummary
 def _find_references(
     summary: ExposureSummary, setup: Setup, tonight: Sequence[Features], results: ResultsStore
 ) -> Iterator[Reference]:
-    """Yield the deepest earlier exposure of the field, then the newest, which still overlaps after a long drift."""
+    """Yield the deepest earlier exposure of the field with round stars, then the newest, which still overlaps after a long drift."""
     same_target = [
         record
         for record in select_comparable(tonight, setup.configuration)
@@ -169,12 +169,13 @@ def _find_references(
         if record.photometry is not None and record.photometry.system != CATALOGUE and record.sources is not None
     ]
 
-    def rank(record: Features) -> tuple[bool, bool, bool, int]:
+    def rank(record: Features) -> tuple[bool, bool, bool, float]:
+        ellipticity = record.psf.ellipticity.value if record.psf and record.psf.ellipticity else 0.5
         return (
             setup.has_same_pointing(record.setup),
             setup.has_similar_time(record.setup),
             setup.target == record.setup.target,
-            record.sources.n_star_like if record.sources else 0,
+            (record.sources.n_star_like if record.sources else 0) * (1.0 - ellipticity) ** 2,
         )
 
     if candidates:

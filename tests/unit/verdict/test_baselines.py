@@ -231,3 +231,20 @@ def test_a_header_conflict_is_reported_once():
     conflict = {"header_conflicts": {"airmass": "AIRMASS is 13.37, but the altitude gives 1.06."}}
     verdicts = judge_records([make_features(0), make_features(1, setup=conflict), make_features(2, setup=conflict)])
     assert [reported(verdict) for verdict in verdicts] == [[], ["header_conflict"], []]
+
+
+def test_flat_topped_stars_of_the_usual_size_are_no_fault():
+    records = [make_features(index, fwhm=5.0, sources=RINGS if index % 2 else {}) for index in range(12)]
+    assert not any(verdict.reason for verdict in judge_records(records))
+
+
+def test_trailing_is_found_in_a_deliberately_defocused_series():
+    records = [*steady(fwhm=9.0, sources=RINGS), make_features(12, fwhm=10.5, ellipticity=0.55, sources=RINGS)]
+    assert judge_last(records).main_cause == "motion"
+
+
+def test_with_guessed_electronics_an_amplifier_is_noisy_only_if_it_was_quiet_before():
+    quiet = {"n_amplifiers": 2, "is_nominal_guessed": True}
+    noisy = quiet | {"noisy": ("CCD A",)}
+    assert judge_last(steady(electronics=noisy)).is_plain
+    assert judge_last([*steady(electronics=quiet), make_features(12, electronics=noisy)]).main_cause == "noisy_amps"

@@ -116,8 +116,10 @@ def test_a_sparse_field_is_no_fault(results):
     assert judge_after_a_clear_one(results, field=2, ra_deg=80.0, n_seen=8).text == "Good (cloud not checked)."
 
 
-def test_cloud_is_measured_with_four_stars(results):
-    assert judge_after_a_clear_one(results, first={"n_seen": 4}, n_seen=4, loss_mag=0.6).main_cause == "clouds"
+@pytest.mark.parametrize(("n_before", "n_now"), [(4, 4), (6, 2), (5, 1), (1, 1)])
+def test_cloud_is_measured_in_a_sparse_field(results, n_before, n_now):
+    verdict = judge_after_a_clear_one(results, first={"n_seen": n_before}, n_seen=n_now, loss_mag=0.6, shift_px=5.0)
+    assert verdict.main_cause == "clouds"
 
 
 @pytest.mark.parametrize(
