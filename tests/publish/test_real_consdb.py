@@ -6,10 +6,12 @@ from collections.abc import Iterator
 import pytest
 
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.metrics import metric_catalogue
 from rapid.publish.consdb import ConsDBClient
 from rapid.publish.outbox import LaterError, Parcel
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from tests.publish.real_consdb import RealConsDB, missing, serve_real_consdb
+from tests.publish.test_active_optics import make_report
 from tests.support.records import make_result, make_summary
 
 pytestmark = pytest.mark.skipif(missing() is not None, reason=str(missing()))
@@ -67,6 +69,38 @@ def test_every_number_is_in_the_columns_of_its_camera_and_the_servers_check_is_c
     assert consdb.rows(camera, "exposure_flexdata") == []
     if camera != "LSSTComCam":  # the server has no rules for it
         assert consdb.complaints(camera, DAY) == []
+
+
+def test_the_wavefront_the_effective_time_and_the_hexapods_have_columns(consdb, products):
+    consdb.register("LSSTCam", DAY * 100_000 + 9, "science", range(205))
+    products.put("wavefront.json", make_report().model_dump_json().encode())
+    client = ConsDBClient(consdb.url, instrument="lsstcam", products=products)
+    info = {
+        "exposure_time_s": 30.0,
+        "band": "r",
+        "azimuth_deg": 180.0,
+        "elevation_deg": 60.0,
+        "rotator_angle_deg": -130.0,
+    }
+    mount = {name: 0.01 for name in metric_catalogue() if name.startswith("mount_") and "*" not in name}
+    optics = {"wavefront_aos_fwhm_arcsec": 0.3, "wavefront_donut_blur_arcsec": 0.8}
+    for pipeline, detector, metrics, made in (
+        ("quicklook", 94, mount, {}),
+        ("wavefront", 191, optics, {"wavefront": "wavefront.json"}),
+    ):
+        done = {detector: DetectorStatus(state=DetectorState.FINISHED)}
+        summary = make_summary(9, pipeline=pipeline, detectors=done, metrics=metrics, info=info, products=made)
+        result = make_result(9, detector, metrics=METRICS | {"magnitude_limit_5sigma": 24.52})
+        client.send(Parcel("x", lambda: None), client.payload(summary, [result]))
+    assert client.notes == []
+    (visit,), (exposure,), detectors = (
+        [row for row in consdb.rows("LSSTCam", f"{table}_quicklook") if row["seq_num"] == 9]
+        for table in ("visit1", "exposure", "ccdvisit1")
+    )
+    names = ("eff_time_median", "aos_fwhm", "donut_blur_fwhm", "physical_rotator_angle")
+    assert [visit[name] for name in names] == pytest.approx([30.0, 0.3, 0.8, 40.0])
+    assert sorted(row["detector"] for row in detectors if "z22" in row) == [191, 195, 199, 203]
+    assert exposure["mount_jitter_rms_m2_hexapod"] == pytest.approx(0.01)
 
 
 def test_a_number_that_no_longer_holds_is_withdrawn_and_those_of_others_stay(consdb):
