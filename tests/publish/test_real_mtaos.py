@@ -21,12 +21,10 @@ from payloads.focus.joint import fit_sites
 from payloads.focus.joint_documents import STAMPS, JointReport
 from payloads.focus.stamps import from_fits
 from payloads.focus.wavefront_payload import Wavefront, WavefrontConfig
-from payloads.plugin import Frame
-from rapid.definitions.camera.geometry import detector_to_focal_plane, focal_plane_to_field_angle
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from tests.publish.aos_repository import CHAIN, AosRepository
-from tests.support.traced_donuts import N_PIXELS, nominal_telescope, trace_donut, wavefront_um
+from tests.support.corner_frames import corner_frames
+from tests.support.traced_donuts import nominal_telescope, wavefront_um
 
 CHECKOUTS = [Path(os.environ.get(name, "/nowhere")) for name in ("MTAOS_CHECKOUT", "OFC_CHECKOUT")]
 pytestmark = [
@@ -68,27 +66,11 @@ def misaligned(offset_um: np.ndarray, rotator_deg: float = 0.0) -> batoid.Optic:
 
 def measure(telescope: batoid.Optic, rotator_deg: float, rng: np.random.Generator) -> JointReport:
     """Expose one star on each half of the four corner sensors, and fit them as workers and gather do."""
-    cos, sin = np.cos(np.deg2rad(rotator_deg)), np.sin(np.deg2rad(rotator_deg))
     files = {}
-    for raft in ("R00", "R04", "R40", "R44"):
-        for detector in (CAMERA.by_name[f"{raft}_{half}"] for half in ("SW0", "SW1")):
-            x, y = 2000, 1000
-            thy, thx = np.deg2rad(focal_plane_to_field_angle(CAMERA, *detector_to_focal_plane(detector, x, y)))
-            donut = trace_donut(telescope, cos * thx - sin * thy, sin * thx + cos * thy, defocus_mm=-detector.z_mm)
-            image = np.full((1400, 2400), 800.0)
-            image[y - N_PIXELS // 2 :, x - N_PIXELS // 2 :][:N_PIXELS, :N_PIXELS] += 5e6 * np.rot90(
-                donut.T, detector.n_quarter
-            )
-            info = ExposureInfo(
-                camera="LSSTCam", exposure_id=2026112000001, obs_id="loop", controller="O", day_obs=20261120, seq_num=1,
-                detector=detector.id, detector_name=detector.name, image_type=ImageType.SCIENCE, physical_filter="r_57",
-            )  # fmt: skip
-            noisy = rng.normal(image, np.sqrt(image)).astype(np.float32)
-            frame = Frame(
-                raw=None, info=info, header={}, camera=CAMERA, detector=detector, image=noisy, unit="electron"
-            )
-            Wavefront(WavefrontConfig()).run(frame)
-            files[raft] = (*files.get(raft, ()), from_fits(frame.files[STAMPS].data))
+    for frame in corner_frames(telescope, rng, rotator_deg=rotator_deg):
+        Wavefront(WavefrontConfig()).run(frame)
+        raft = frame.detector.raft
+        files[raft] = (*files.get(raft, ()), from_fits(frame.files[STAMPS].data))
     return fit_sites(files)[0]
 
 
