@@ -75,6 +75,7 @@ def measure(telescope: batoid.Optic, rotator_deg: float, rng: np.random.Generato
 
 
 @pytest.mark.slow("traces and fits the donuts of three exposures")
+@pytest.mark.timeout(900)
 @pytest.mark.parametrize("rotator_deg", [0.0, 60.0])
 async def test_the_loop_corrects_a_defocused_and_decentred_camera(observatory, tmp_path, rotator_deg):
     mtaos, ofc = observatory
