@@ -15,7 +15,7 @@ from pydantic import AliasChoices, Field, PrivateAttr, ValidationError, Validati
 from payloads.verdict.grades import Require
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.wrong_values import refusal_of
-from rapid.definitions.exposure.site_fields import BandName, CameraName, ImageTypeName
+from rapid.definitions.exposure.site_fields import ONE_OR_MANY, BandName, CameraName, ImageTypeName
 from rapid.documents import FiniteDocument
 from rapid.errors import ConfigurationError
 
@@ -43,10 +43,12 @@ class Requirement(FiniteDocument):
     )
     reason: str = Field(min_length=1, max_length=500)
     source: str = Field(min_length=1, max_length=500, description="Author or origin of the limit.")
-    cameras: tuple[CameraName, ...] = ()
-    bands: tuple[BandName, ...] = ()
-    image_types: tuple[ImageTypeName, ...] = ()
-    programs: tuple[str, ...] = Field(default=(), description="Names of programs; * and ? stand for letters.")
+    cameras: Annotated[tuple[CameraName, ...], ONE_OR_MANY] = ()
+    bands: Annotated[tuple[BandName, ...], ONE_OR_MANY] = ()
+    image_types: Annotated[tuple[ImageTypeName, ...], ONE_OR_MANY] = ()
+    programs: Annotated[tuple[str, ...], ONE_OR_MANY] = Field(
+        default=(), description="Names of programs; * and ? stand for letters."
+    )
 
     @field_validator("limit")
     @classmethod

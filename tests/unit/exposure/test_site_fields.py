@@ -5,6 +5,7 @@ from datetime import date
 import pytest
 from pydantic import TypeAdapter, ValidationError
 
+from payloads.verdict.requirements import Requirement
 from rapid.definitions.exposure.site_fields import BandName, CameraName, Day, DayNumber, ImageTypeName, MetricPattern
 
 
@@ -44,3 +45,16 @@ def test_a_name_gets_its_own_spelling(kind, typed, value):
 def test_a_name_that_matches_nothing_is_refused_with_the_nearest(kind, typed, told):
     with pytest.raises(ValidationError, match=told):
         TypeAdapter(kind).validate_python(typed)
+
+
+def test_a_limit_may_name_one_filter_of_the_sites_camera_without_brackets(tmp_path, monkeypatch):
+    (tmp_path / "Own.yaml").write_text("name: Own\nbase: LATISS\nfilters: [R, Ha 7nm]\n")
+    monkeypatch.setenv("RAPID_CAMERA_PATH", str(tmp_path))
+
+    def bands_of(typed):
+        entry = {"require": "ellipticity", "limit": 0.2, "reason": "A test.", "source": "A test.", "bands": typed}
+        return Requirement.model_validate(entry).bands
+
+    assert [bands_of(typed) for typed in ("r", "R", "ha 7nm", "V")] == [("r",), ("R",), ("Ha 7nm",), ("V",)]
+    with pytest.raises(ValueError, match="did you mean Ha 7nm"):
+        bands_of("Ha 7mn")
