@@ -63,6 +63,7 @@ def test_the_pages_fit_a_laptop_a_wall_screen_and_a_phone(open_page, url):
         expect(page.locator("#copy-offset")).to_be_in_viewport(ratio=1)
         expect(page).to_have_title(re.compile("^✕ Bad · 000005"))
         expect(page.locator("#mosaic")).to_be_in_viewport(ratio=1)
+        expect(page.locator("#seq")).to_be_in_viewport(ratio=0.95)
         expect(page.locator("#nav-system summary")).to_be_in_viewport(ratio=1)
         page.wait_for_function(
             "() => { const e = document.querySelector('.because'); return e.scrollHeight <= e.clientHeight + 1; }"

@@ -50,7 +50,10 @@ export const ALSO_IN_FILE = ["psf_fwhm_arcsec_median", "psf_e_median", "n_stars_
 export function chosenAtFirst(camera) {
   // A phone has room for few columns, so the measured numbers come first.
   if (innerWidth <= 680) return [...FACTS_AT_FIRST.slice(0, 2), ...camera.columns, ...FACTS_AT_FIRST.slice(2), ...FACTS_AFTER_METRICS];
-  return [...FACTS_AT_FIRST, ...(camera.image_viewer ? ["viewer"] : []), ...camera.columns, ...FACTS_AFTER_METRICS];
+  const ofCalibrations = camera.columns.filter((key) => camera.tiles.calibration.some(({ keys }) => keys.includes(key)));
+  const ofSky = camera.columns.filter((key) => !ofCalibrations.includes(key));
+  const [reason, ...rest] = FACTS_AFTER_METRICS;
+  return [...FACTS_AT_FIRST, ...(camera.image_viewer ? ["viewer"] : []), ...ofSky, reason, ...ofCalibrations, ...rest];
 }
 
 export function columnsOf(rows, quantity, camera = {}) {
