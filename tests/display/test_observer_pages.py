@@ -7,7 +7,7 @@ import pytest
 from playwright.sync_api import expect
 from pydantic import SecretStr
 
-from payloads.verdict.models import Cause, CauseKind, Evidence, cost_of
+from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Check, Judgement, Verdict
 from rapid.stores.nightlog.store import NightLog
 from tests.display.stage import DAY_OBS, picture
@@ -27,7 +27,7 @@ def verdict_of(kind: CauseKind | None, fwhm: float, transparency: float, **field
     checks = check("image_quality", fwhm, 1.2, is_upper=True), check("transparency", transparency, 0.75, is_upper=False)
     if kind is None:
         return Verdict(judgement=Judgement.GOOD, checks=checks)
-    cause = Cause(kind=kind, text=kind.value, evidence=(Evidence(what="size", value=1.0), cost_of(0.6)), **fields)
+    cause = Cause(kind=kind, text=kind.value, evidence=(Evidence(what="size", value=1.0),), **fields)
     reason = "A reason of the usual length, since 05:53 UTC: FWHM 1.65″ (limit 1.10″), 1.3″ of it from defocus."
     return Verdict(judgement=Judgement.BAD, reason=reason, advice="Do this.", causes=(cause,), checks=checks)
 
