@@ -204,6 +204,8 @@ class CauseKind(StrEnum):
         "Pointing error", "The stars are not where the header's coordinates predict them.",
         {"unknown": Message("Wrong field: the stars do not match the header's coordinates",
                             "Check the pointing and acquire the field again.", BAD),
+         "changed": Message("Other stars than before at these coordinates: a pointing error, or the camera was rotated",
+                            "If the target is not in the field, acquire it again.", Judgement.USABLE),
          "far": Message("Pointing error: the field is offset by {offset}, {percent} of its width",
                         "Check the pointing and acquire the field again.", BAD),
          "offset": Message("Pointing offset: {offset}, {percent} of the field's width",

@@ -78,7 +78,11 @@ def describe_miss(check: Check, fwhm_arcsec: float | None) -> str:
             return format_arcsec(number)
         if name is Require.SKY:
             return f"{format_ratio(number)} times dark"
-        return f"{number:.2f}" if name is Require.ELLIPTICITY else format_percent(number)
+        # A value that misses its limit narrowly must not be shown as equal to it.
+        is_close = abs(value - check.limit) < 0.01
+        if name is Require.ELLIPTICITY:
+            return f"{number:.{3 if is_close else 2}f}"
+        return f"{100 * number:.1f} %" if is_close else format_percent(number)
 
     if not check.is_learned:
         at_zenith = f"{show(value)} at the zenith, " if show(value) != show(value * scale) else ""

@@ -253,7 +253,11 @@ def find_pointing_error(comparison: Comparison) -> Finding | None:
     if sources is None:
         return None
     if sources.is_recognised is False:
-        return Finding(evidence=(Evidence(what="Known stars that are not found", value=sources.n_known),))
+        # Without a catalogue, an unrecognised exposure starts a photometric system of its own.
+        photometry = comparison.features.photometry
+        variant = "changed" if photometry is not None and photometry.system != CATALOGUE else "unknown"
+        evidence = Evidence(what="Known stars that are not found", value=sources.n_known)
+        return Finding(variant=variant, evidence=(evidence,))
     offset = sources.pointing_offset_arcsec or 0.0
     fraction = offset / comparison.setup.field_arcsec
     if offset < MIN_OFFSET_ARCSEC or fraction < OFFSET_FRACTION:

@@ -112,6 +112,11 @@ def test_clouds_are_found_without_a_pointing_in_the_headers(results):
     assert judge_after_a_clear_one(results, first=nowhere, loss_mag=1.0, **nowhere).main_cause == "clouds"
 
 
+def test_other_stars_at_the_same_coordinates_are_reported_but_not_rejected(results):
+    verdict = judge_after_a_clear_one(results, field=2)
+    assert (verdict.judgement, verdict.main_cause) == (Judgement.USABLE, "wrong_field")
+
+
 def test_a_sparse_field_is_no_fault(results):
     assert judge_after_a_clear_one(results, field=2, ra_deg=80.0, n_seen=8).text == "Good (cloud not checked)."
 
@@ -127,7 +132,6 @@ def test_cloud_is_measured_in_a_sparse_field(results, n_before, n_now):
     [
         pytest.param({"loss_mag": 1.5, "n_seen": 30}, "clouds", id="a cloud"),
         pytest.param({"loss_mag": 3.2, "n_seen": 9}, "clouds", id="a cloud that takes 95 percent"),
-        pytest.param({"field": 2}, "wrong_field", id="another field"),
         pytest.param({"hidden": tuple(range(12))}, "stars_missing", id="frost on three quarters"),
         pytest.param({"hidden": tuple(range(8)), "shift_px": 500.0}, "stars_missing", id="frost after a dither"),
         pytest.param({"physical_filter": "SDSSg_65mm", "band": "g"}, "wrong_filter", id="the filter did not change"),
