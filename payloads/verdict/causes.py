@@ -32,11 +32,14 @@ class Message(NamedTuple):
     ----------
     grade
         The best grade that the exposure can get, whatever its numbers are. `BAD` marks a hard failure.
+    explains
+        Requirements that this variant can explain, besides those of its cause.
     """
 
     text: str
     action: str = ""
     grade: Judgement | None = None
+    explains: tuple[Require, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -186,8 +189,9 @@ class CauseKind(StrEnum):
          "extreme": Message("Very wide stars: FWHM {fwhm}, from seeing or focus",
                             "If this is not usual for the telescope, run a focus sweep.", Judgement.USABLE),
          "region": Message("Wide, elongated or doubled stars in {percent} of the field{place}",
-                           "If the next exposure is the same, check the rotator and the focus.")},
-        explains=(FWHM, USABLE),
+                           "If the next exposure is the same, check the rotator and the focus.",
+                           explains=(ELLIPTICITY, USABLE))},
+        explains=(FWHM,),
         suppressed_by=("focus", "tilt", "aberrations", "focus_drift", "deliberate_defocus", "double_stars", "moving_target"))
 
     # The flux of stars.
@@ -285,7 +289,7 @@ class CauseKind(StrEnum):
     STREAKS = "streaks", CauseSpec(
         "Streak", "A satellite, aircraft or meteor crossed the field. Sources under its track cannot be measured.",
         {"streak": Message("Streak: a satellite or aircraft crossed the field",
-                           "If it crosses your target, repeat the exposure.")},
+                           "If the streak crosses your target, repeat the exposure.")},
         explains=(USABLE,), suppressed_by=("tracking", "moving_target"), is_always_reported=True)
 
     # The camera and its data.

@@ -142,6 +142,8 @@ class Comparison:
         deviation = self.deviation(Quantity[kind.name], error=region.loss.error)
         if deviation is None or not deviation.is_significant or deviation.excess < 0:
             return False
+        if region.loss.error and deviation.excess < self.thresholds.min_loss:
+            return False  # A loss that is measured on stars also varies with the seeing.
         if kind is RegionKind.BLURRED:  # Unknown optics may always be soft at the edge.
             return deviation.baseline.n > 0 or has_design(self.setup.camera)
         change = self.structure_change

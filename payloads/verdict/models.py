@@ -47,6 +47,11 @@ class Cause(FixedDocument):
         default=None, description="The best grade that it leaves the exposure; None if the requirements decide."
     )
 
+    def explains(self, requirement: str) -> bool:
+        """Return whether an exposure can miss a requirement because of this cause."""
+        message = self.kind.spec.messages.get(self.variant)
+        return requirement in self.kind.spec.explains or (message is not None and requirement in message.explains)
+
     @property
     def is_actionable(self) -> bool:
         """Whether the observer can correct it, so that the next exposure is better."""

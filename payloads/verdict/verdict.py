@@ -67,7 +67,7 @@ class NotMeasured(FixedDocument):
 
 def find_explanation(check: Check, causes: Iterable[Cause]) -> Cause | None:
     """Return the cause with the largest loss among those that can explain a check; None if there is none."""
-    candidates = (cause for cause in causes if check.requirement in cause.kind.spec.explains)
+    candidates = (cause for cause in causes if cause.explains(check.requirement))
     return max(candidates, key=lambda cause: cause.cost or 0.0, default=None)
 
 

@@ -101,6 +101,10 @@ class StarComparison:
         self.before = _Stars.from_rows(reference.rows, reference.info, camera)
         self._unit = max(1.0, camera.pixel_scale_arcsec)
         match = self._match_by_voting() or self._match_by_shift() or self._match_brightest()
+        if match is None and (angle := info.get("rotator_angle_deg")) != reference.info.get("rotator_angle_deg"):
+            # The camera may not have turned: a header that was plate-solved gives another angle than one that was not.
+            self.before = _Stars.from_rows(reference.rows, reference.info | {"rotator_angle_deg": angle}, camera)
+            match = self._match_by_shift()
         self.expected, old, new = match or (np.zeros((0, 2)), np.zeros(0, np.intp), np.zeros(0, np.intp))
         self.dimming_mag = self.now.mag[new] - self.before.mag[old]
         self._error_mag = np.hypot(self.now.error_mag[new], self.before.error_mag[old])

@@ -106,7 +106,7 @@ def find_loss_of_light(comparison: Comparison) -> Finding | None:
         finding = _find_dimming(comparison, extinction, evidence)
         return finding and replace(finding, variant="dew")
     sky = _compare_with_clear_sky(comparison) or comparison.sky_ratio
-    if sky is None or sky >= math.sqrt(transparency) or transparency > 0.85:
+    if sky is None or sky >= transparency**0.7 or transparency > 0.85:
         return None
     finding = _find_dimming(comparison, extinction, make_evidence("Background relative to the expected one", sky))
     return finding and replace(finding, variant="obstruction")

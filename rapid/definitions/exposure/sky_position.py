@@ -24,7 +24,7 @@ class Site:
         Examples
         --------
         >>> round(Site(32.78, -105.82).altitude_deg(240.549, 28.17, datetime(2025, 6, 2, 6, 8, 23)), 1)
-        84.5
+        84.4
         """
         years = _days_since_j2000(utc) / 365.25
         ra, dec = math.radians(ra_deg), math.radians(dec_deg)

@@ -28,7 +28,7 @@ def test_a_cause_is_suppressed_only_by_other_causes_that_it_does_not_suppress(ki
 
 @pytest.mark.parametrize("name", MESSAGES)
 def test_a_message_is_a_sentence_and_its_action_is_safe(name):
-    text, action, _ = MESSAGES[name]
+    text, action, *_ = MESSAGES[name]
     assert text[0].isupper() or text[0] == "{"
     assert not text.endswith(".")
     assert not action or action.endswith(".")

@@ -201,3 +201,7 @@ def test_an_image_that_the_camera_sends_twice_is_noticed(results, noise_e, word)
         results.put_summary(summary)
     assert summary.verdict.judgement.word == word
     assert ("sent an earlier image again" in summary.verdict.reason) is (word == "Bad")
+
+
+def test_a_field_is_recognised_if_only_the_angle_in_the_header_has_changed(results):
+    assert judge_after_a_clear_one(results, rotator_angle_deg=37.0, loss_mag=1.0).main_cause == "clouds"
