@@ -51,15 +51,16 @@ def describe_exposure(judged: JudgedExposure) -> Row:
         number_of(summary.metrics.get(f"psf_{name}_median")) for name in ("fwhm_arcsec", "sigma_px")
     )
     further = [f"Also: {cause.text.removesuffix('.')}." for cause in verdict.further_causes]
+    gaps = [f"{name.capitalize()} not checked." for name in verdict.unchecked if verdict.judgement is Judgement.GOOD]
     actions = dict.fromkeys([verdict.advice, *(cause.advice for cause in verdict.further_causes)])
     return {
         "file": str(judged.files[0]),
         "grade": verdict.judgement.value,
         "fwhm_arcsec": fwhm_arcsec and round(fwhm_arcsec, 3),
         "fwhm_px": sigma_px and round(FWHM_PER_SIGMA * sigma_px, 3),
-        "cause": " ".join(filter(None, [verdict.reason, *further])),
+        "cause": " ".join(filter(None, [verdict.reason, *further, *gaps])),
         "action": " ".join(filter(None, actions)),
-        "cause_kind": verdict.causes[0].kind.value if verdict.causes and verdict.reason else None,
+        "cause_kind": next((cause.kind.value for cause in verdict.causes_to_correct), None),
         "camera": summary.camera,
         "exposure_id": summary.exposure,
         "begin": summary.info.get("begin"),

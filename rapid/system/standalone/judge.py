@@ -27,6 +27,7 @@ from rapid.gather.role import SummaryMaker, SummaryStep
 from rapid.gather.sweep import add_donut_pair, add_focus_sweep
 from rapid.gather.verification import VerificationStep
 from rapid.gather.wavefront import WavefrontStep
+from rapid.head.calibs.build_inputs import why_not_yet
 from rapid.head.calibs.decide import choose_builds
 from rapid.head.decide import expected_detectors, info_facts, plan_batches
 from rapid.stores.products.store import open_products
@@ -227,6 +228,9 @@ class _Session:
             find_groups(results, camera, summaries, now=later, given_up=self._processed), self._built
         ):
             self._built |= {group.key: True for group in due}
+            for group in due:
+                if reason := why_not_yet(results, camera, group):
+                    self._listener.on_note(f"The {group.kind} of {camera.name} is not applied: {reason}")
             batches = [batch for group in due if (batch := plan_build(results, camera, self._book, group))]
             async with self._started(batches) as tasks:
                 for batch in batches:
