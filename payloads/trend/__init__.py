@@ -1,1 +1,1 @@
-"""Find changes in long series of numbers, and make alarms of them. The stores are in `rapid.stores.trends`."""
+"""Find changes in long time series of metrics and raise alarms. The stores are in `rapid.stores.trends`."""

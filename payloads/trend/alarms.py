@@ -1,7 +1,7 @@
 """Compare the alarms of a search with those of earlier searches.
 
-An alarm is one change. A later search finds the same change with better numbers and corrects its alarm; it never makes a
-second one, and never reopens an acknowledged one.
+An alarm stands for one change. When a later search measures the same change more precisely, it updates the alarm. It
+never raises a second one, and never reopens an acknowledged one.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -9,120 +9,122 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from payloads.trend.findings import Kind
 from payloads.trend.models import Alarm, AlarmState, date_of
 
-NEAR_DAYS = 4.0
-"""Changes of one amp, detector or camera within this time are the same change."""
+MATCH_TOLERANCE_DAYS = 4.0
+"""Changes of one amplifier, detector or camera within this many days count as the same change."""
 
-LASTING = frozenset({Kind.DRIFT, Kind.GROWTH})
-CHANGES = LASTING | {Kind.STEP, Kind.DEAD}
+GRADUAL_KINDS = frozenset({Kind.DRIFT, Kind.GROWTH})
+LEVEL_CHANGE_KINDS = GRADUAL_KINDS | {Kind.STEP, Kind.DEAD}
 
-REDATED_DAYS = 60
-"""A slow drift is first found as a step in its middle; weeks later its start is found long before."""
+MAX_ONSET_SHIFT_DAYS = 60
+"""Maximum shift of an onset date. A slow drift is first detected as a step near its midpoint; weeks later, its start is
+dated much earlier.
+"""
 
 
 def compare_alarms(
-    known: Iterable[Alarm], found: Sequence[Alarm], *, window_first_day: int, outliers_from: int
+    stored: Iterable[Alarm], detected: Sequence[Alarm], *, window_first_day: int, outliers_from: int
 ) -> Iterator[Alarm]:
-    """Yield the alarms to store: known ones with their number and the newer facts, new ones without a number.
+    """Yield the alarms to store: existing ones with their id and updated values, and new ones without an id.
 
     Parameters
     ----------
-    known
-        All alarms of the series.
-    found
-        Alarms as the search sees them.
+    stored
+        All stored alarms of the series.
+    detected
+        The alarms of the current search.
     window_first_day
-        First day that the search saw; alarms of earlier changes are left alone.
+        First day of the search window. Alarms for earlier changes are not modified.
     outliers_from
-        First day in which it looked for single bad exposures.
+        First day that was searched for outliers.
     """
-    left = {one.id: one for one in known}
-    # The closest first: the rest may be the same change too, by now with another description and date.
-    for one, is_same in _in_turn(found, left, window_first_day):
-        same = [k for k in left.values() if is_same(k, one)]
-        if same:
-            match = min(same, key=lambda k: abs(k.onset_day - one.onset_day))
-            del left[match.id]
-            yield _moved(match, one, window_first_day)
+    unmatched = {alarm.id: alarm for alarm in stored}
+    # Pair the closest matches first. The others may also be the same change, with a revised kind and date.
+    for alarm, is_same in _pair_with_tests(detected, unmatched, window_first_day):
+        matches = [candidate for candidate in unmatched.values() if is_same(candidate, alarm)]
+        if matches:
+            match = min(matches, key=lambda candidate: abs(candidate.onset_day - alarm.onset_day))
+            del unmatched[match.id]
+            yield _update_alarm(match, alarm, window_first_day)
         else:
-            yield one
-    for one in left.values():
-        first = outliers_from if one.kind is Kind.OUTLIER else window_first_day
-        if one.state is not AlarmState.OVER and one.onset_day >= first:
-            yield one.model_copy(update={"state": AlarmState.OVER, "over_reason": "the numbers no longer show it"})
+            yield alarm
+    for alarm in unmatched.values():
+        first = outliers_from if alarm.kind is Kind.OUTLIER else window_first_day
+        if alarm.state is not AlarmState.OVER and alarm.onset_day >= first:
+            yield alarm.model_copy(update={"state": AlarmState.OVER, "over_reason": "the numbers no longer show it"})
 
 
-def _is_same(known: Alarm, found: Alarm) -> bool:
-    if known.scope != found.scope or known.target != found.target:
+def _is_same(stored: Alarm, detected: Alarm) -> bool:
+    if stored.scope != detected.scope or stored.target != detected.target:
         return False
-    if (known.kind is Kind.MISSING) != (found.kind is Kind.MISSING):
+    if (stored.kind is Kind.MISSING) != (detected.kind is Kind.MISSING):
         return False
-    apart = abs(date_of(known.onset_day).toordinal() - date_of(found.onset_day).toordinal())
+    days_apart = abs(date_of(stored.onset_day).toordinal() - date_of(detected.onset_day).toordinal())
     # The date of a drift becomes more exact with time.
-    near = max(NEAR_DAYS, 3.0 * known.onset_error_days, 3.0 * found.onset_error_days)
-    if Kind.OUTLIER in {known.kind, found.kind} and known.kind != found.kind:
-        return apart <= NEAR_DAYS
-    if known.kind is Kind.OUTLIER:
-        return known.exposure == found.exposure or (known.state is AlarmState.OPEN and apart <= 1)
-    return apart <= near
+    tolerance_days = max(MATCH_TOLERANCE_DAYS, 3.0 * stored.onset_error_days, 3.0 * detected.onset_error_days)
+    if Kind.OUTLIER in {stored.kind, detected.kind} and stored.kind != detected.kind:
+        return days_apart <= MATCH_TOLERANCE_DAYS
+    if stored.kind is Kind.OUTLIER:
+        return stored.exposure == detected.exposure or (stored.state is AlarmState.OPEN and days_apart <= 1)
+    return days_apart <= tolerance_days
 
 
-def _in_turn(
-    found: Sequence[Alarm], left: dict[int, Alarm], window_first_day: int
+def _pair_with_tests(
+    detected: Sequence[Alarm], unmatched: dict[int, Alarm], window_first_day: int
 ) -> Iterator[tuple[Alarm, Callable[[Alarm, Alarm], bool]]]:
-    """Yield each finding with the strictest test that finds its alarm among those left."""
-    waiting = list(found)
+    """Yield each detected alarm with the strictest test that matches it to an unmatched stored alarm."""
+    pending = list(detected)
     tests: tuple[Callable[[Alarm, Alarm], bool], ...] = (
-        lambda known, one: known.exposure == one.exposure and _is_same(known, one),
+        lambda stored, alarm: stored.exposure == alarm.exposure and _is_same(stored, alarm),
         _is_same,
-        lambda known, one: _goes_on(known, one, window_first_day),
+        lambda stored, alarm: _is_continuation(stored, alarm, window_first_day),
         _is_redated,
     )
     for test in tests:
         later = []
-        for one in waiting:
-            if any(test(known, one) for known in left.values()):
-                yield one, test
+        for alarm in pending:
+            if any(test(stored, alarm) for stored in unmatched.values()):
+                yield alarm, test
             else:
-                later.append(one)
-        waiting = later
-    yield from ((one, _is_same) for one in waiting)
+                later.append(alarm)
+        pending = later
+    yield from ((alarm, _is_same) for alarm in pending)
 
 
-def _is_redated(known: Alarm, found: Alarm) -> bool:
-    """Return whether a step may be what a drift's first days looked like, or a change better dated by later days."""
-    if known.scope != found.scope or known.target != found.target or known.state is AlarmState.OVER:
+def _is_redated(stored: Alarm, detected: Alarm) -> bool:
+    """Return whether two alarms may be one change: a drift first seen as a step, or an onset revised by later data."""
+    if stored.scope != detected.scope or stored.target != detected.target or stored.state is AlarmState.OVER:
         return False
-    if known.kind not in CHANGES or found.kind not in CHANGES:
+    if stored.kind not in LEVEL_CHANGE_KINDS or detected.kind not in LEVEL_CHANGE_KINDS:
         return False
-    if ((known.size or known.relative or 0.0) > 0.0) != ((found.size or found.relative or 0.0) > 0.0):
+    if ((stored.size or stored.relative or 0.0) > 0.0) != ((detected.size or detected.relative or 0.0) > 0.0):
         return False
-    apart = abs(date_of(known.onset_day).toordinal() - date_of(found.onset_day).toordinal())
-    return apart <= REDATED_DAYS
+    days_apart = abs(date_of(stored.onset_day).toordinal() - date_of(detected.onset_day).toordinal())
+    return days_apart <= MAX_ONSET_SHIFT_DAYS
 
 
-def _goes_on(known: Alarm, found: Alarm, window_first_day: int) -> bool:
-    """Return whether a change that the search sees from its first days on is one that started before them."""
+def _is_continuation(stored: Alarm, detected: Alarm, window_first_day: int) -> bool:
+    """Return whether a change at the start of the search window continues one that began before the window."""
     return (
-        known.target == found.target
-        and known.scope == found.scope
-        and known.kind in LASTING
-        and found.kind in LASTING
-        and known.onset_day <= window_first_day
-        and date_of(found.onset_day).toordinal() - date_of(window_first_day).toordinal() <= NEAR_DAYS * 5
+        stored.target == detected.target
+        and stored.scope == detected.scope
+        and stored.kind in GRADUAL_KINDS
+        and detected.kind in GRADUAL_KINDS
+        and stored.onset_day <= window_first_day
+        and date_of(detected.onset_day).toordinal() - date_of(window_first_day).toordinal() <= MATCH_TOLERANCE_DAYS * 5
     )
 
 
-def _moved(known: Alarm, found: Alarm, window_first_day: int) -> Alarm:
-    """Return an alarm with the newer numbers of the same change."""
-    if known.onset_day < window_first_day:
-        return known  # it was seen whole before, and is not any more
+def _update_alarm(stored: Alarm, detected: Alarm, window_first_day: int) -> Alarm:
+    """Return the stored alarm, updated with the latest measurement of the same change."""
+    if stored.onset_day < window_first_day:
+        return stored  # the earlier search covered the whole change, and this one does not
     keep = ("id", "raised_day", "raised_at", "acknowledged_by", "acknowledged_at", "acknowledge_reason")
-    changes = {name: getattr(known, name) for name in keep}
-    if known.acknowledged_at and found.state is AlarmState.OPEN:
+    changes = {name: getattr(stored, name) for name in keep}
+    if stored.acknowledged_at and detected.state is AlarmState.OPEN:
         changes["state"] = AlarmState.ACKNOWLEDGED
-    moved = found.model_copy(update=changes)
-    if known.kind is Kind.OUTLIER and found.kind is Kind.OUTLIER and known.exposure is not None:
-        first = known if known.onset_day <= found.onset_day else found
-        moved = moved.model_copy(update={"exposure": first.exposure, "onset_day": first.onset_day})
-    unchanged = moved.model_dump(exclude={"updated_at"}) == known.model_dump(exclude={"updated_at"})
-    return known if unchanged else moved
+    updated = detected.model_copy(update=changes)
+    if stored.kind is Kind.OUTLIER and detected.kind is Kind.OUTLIER and stored.exposure is not None:
+        first = stored if stored.onset_day <= detected.onset_day else detected
+        updated = updated.model_copy(update={"exposure": first.exposure, "onset_day": first.onset_day})
+    unchanged = updated.model_dump(exclude={"updated_at"}) == stored.model_dump(exclude={"updated_at"})
+    return stored if unchanged else updated

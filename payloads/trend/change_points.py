@@ -7,30 +7,32 @@ import numpy as np
 from numpy.typing import NDArray
 
 MIN_BEFORE = 8
-"""Smallest number of other values that define the usual level and its scatter."""
+"""Minimum number of other values needed to define the baseline and its scatter."""
 
 MIN_HISTORY = 30
-"""Smallest number of values to distinguish a drift from the slow wander that every series has."""
+"""Minimum number of values needed to distinguish a drift from the slow wander that every series has."""
 
 MIN_AFTER = 3
-"""Smallest number of values on either side of a step: one may be a bad exposure, and two a bad pair."""
+"""Minimum number of values on either side of a step: one may be a bad exposure, and two a bad pair."""
 
 MIN_AFTER_LARGE = 2
 LARGE_SIGMA = 25.0
 """A step of this many standard deviations does not need the third value."""
 
 CONTEXT = 7
-UNSETTLED_SIGMA = 6.0
-"""The first and last values are compared with the median of as many next to them; at this distance they are outliers."""
+EDGE_OUTLIER_SIGMA = 6.0
+"""Outlier threshold for the first and last values, which are compared with the median of `N_CONTEXT_VALUES`
+neighbours.
+"""
 
 MIN_DRIFT = 8
-"""Smallest number of values in a drift."""
+"""Minimum number of values in a drift."""
 
-PREFER_STEP = 6.0
-"""Improvement in chi squared that a drift needs over a step."""
+MIN_DRIFT_CHI2_GAIN = 6.0
+"""Minimum improvement in chi squared for a drift to be preferred to a step."""
 
 MAX_CHANGES = 4
-"""Largest number of changes in one series and window; a series with more has no defined level."""
+"""Maximum number of changes in one series and window. A series with more has no defined level."""
 
 
 class Shape(StrEnum):
@@ -46,33 +48,33 @@ class Change:
 
     shape: Shape
     onset: float
-    """First day of the new level; day on which a drift started."""
+    """First day at the new level, or the day on which a drift started."""
     onset_error: float
-    """Half of the range of days that explain the numbers nearly as well (one standard deviation)."""
+    """Half the range of onset days that fit the data nearly as well (one standard deviation)."""
     size: float
     """Level after minus before; for a drift, up to the last value."""
     size_error: float
     before: float
     """Level before the change."""
     significance: float
-    """Size over its error."""
+    """Size divided by its error."""
     slope: float | None = None
     """Slope of a drift, per day."""
 
 
 def _candidates(times: NDArray[np.float64], shape: Shape, onsets: NDArray[np.float64]) -> NDArray[np.float64]:
     """Return a column for every onset, shape (n_times, n_onsets)."""
-    away = times[:, None] - onsets[None, :]
-    return np.where(away >= 0.0, 1.0, 0.0) if shape is Shape.STEP else np.maximum(away, 0.0)
+    offsets = times[:, None] - onsets[None, :]
+    return np.where(offsets >= 0.0, 1.0, 0.0) if shape is Shape.STEP else np.maximum(offsets, 0.0)
 
 
 def _gains(y: NDArray[np.float64], design: NDArray[np.float64], columns: NDArray[np.float64]) -> NDArray[np.float64]:
     """Return the reduction of the residual sum of squares of a design by each column."""
     basis, _ = np.linalg.qr(design)
     residual = y - basis @ (basis.T @ y)
-    own = columns - basis @ (basis.T @ columns)
-    length = np.einsum("ij,ij->j", own, own)
-    along = own.T @ residual
+    orthogonal = columns - basis @ (basis.T @ columns)
+    length = np.einsum("ij,ij->j", orthogonal, orthogonal)
+    along = orthogonal.T @ residual
     # Columns within the span of the design explain nothing new.
     new = length > 1e-9 * np.einsum("ij,ij->j", columns, columns) + 1e-12
     return np.where(new, along * along / np.where(new, length, 1.0), 0.0)
@@ -83,15 +85,15 @@ def _onsets(n: int, shape: Shape, taken: list[int], *, is_large: bool) -> NDArra
     if shape is Shape.DRIFT:
         last = n - MIN_DRIFT
         return np.arange(0, last) if n >= MIN_HISTORY else np.empty(0, np.int64)
-    least = MIN_AFTER_LARGE if is_large else MIN_AFTER
-    indices = np.arange(least, n - least + 1)
+    min_after = MIN_AFTER_LARGE if is_large else MIN_AFTER
+    indices = np.arange(min_after, n - min_after + 1)
     free = [i for i in indices if all(abs(i - other) >= MIN_AFTER for other in taken)]
     return np.array(free, np.int64)
 
 
 @dataclass
 class _Model:
-    """Changes in a common fit: shapes and indices of their onsets."""
+    """A joint fit of several changes, each given by its shape and the index of its onset."""
 
     times: NDArray[np.float64]
     y: NDArray[np.float64]
@@ -99,14 +101,14 @@ class _Model:
 
     def design(self, without: int | None = None) -> NDArray[np.float64]:
         columns = [np.ones((len(self.times), 1))]
-        for place, (shape, index) in enumerate(self.parts):
-            if place != without:
+        for position, (shape, index) in enumerate(self.parts):
+            if position != without:
                 columns.append(_candidates(self.times, shape, self.times[index : index + 1]))
         return np.hstack(columns)
 
     def best(self, shape: Shape, without: int | None = None, *, is_large: bool = False) -> tuple[float, int]:
         """Return the largest gain of one more change, and its index; 0 and -1 if there is none."""
-        taken = [i for place, (kind, i) in enumerate(self.parts) if kind is Shape.STEP and place != without]
+        taken = [i for position, (kind, i) in enumerate(self.parts) if kind is Shape.STEP and position != without]
         indices = _onsets(len(self.times), shape, taken, is_large=is_large)
         if not len(indices):
             return 0.0, -1
@@ -118,11 +120,11 @@ class _Model:
         """Move each onset to its best position, with the others fixed."""
         if len(self.parts) < 2:
             return
-        for place, (shape, index) in enumerate(self.parts):
+        for position, (shape, index) in enumerate(self.parts):
             is_large = not MIN_AFTER <= index <= len(self.times) - MIN_AFTER
-            gain, better = self.best(shape, place, is_large=is_large)
+            gain, better = self.best(shape, position, is_large=is_large)
             if better >= 0 and gain > 0.0 and better != index:
-                self.parts[place] = (shape, better)
+                self.parts[position] = (shape, better)
 
 
 def find_changes(
@@ -139,9 +141,9 @@ def find_changes(
     noise
         Standard deviation of one value, including slow wander if the series has any.
     threshold
-        Smallest size of a change, in units of its error.
+        Minimum size of a change, in units of its error.
     min_size
-        Smallest size of a change that matters, in the unit of the series.
+        Minimum size of a relevant change, in the unit of the series.
 
     Returns
     -------
@@ -154,7 +156,7 @@ def find_changes(
     the threshold. Then each onset is moved to its best position beside the others. Remove single bad values before
     (`payloads.trend.kernels.clean_columns`).
     """
-    good = np.isfinite(values) & ~_unsettled(values, noise) & ~_unsettled(values[::-1], noise)[::-1]
+    good = np.isfinite(values) & ~_flag_edge_outliers(values, noise) & ~_flag_edge_outliers(values[::-1], noise)[::-1]
     x, y = times[good], values[good]
     if len(x) < MIN_BEFORE + MIN_AFTER_LARGE or not noise > 0.0:
         return []
@@ -167,37 +169,37 @@ def find_changes(
             step, at = large, large_at
         drift, drift_at = model.best(Shape.DRIFT)
         best = (step, Shape.STEP, at)
-        if drift > step + PREFER_STEP * noise**2:
+        if drift > step + MIN_DRIFT_CHI2_GAIN * noise**2:
             best = (drift, Shape.DRIFT, drift_at)
         if best[0] < limit:
             break
         model.parts.append((best[1], best[2]))
         model.refine()
-    return _measured(model, noise, threshold, min_size)
+    return _fit_changes(model, noise, threshold, min_size)
 
 
-def _unsettled(values: NDArray[np.float64], noise: float) -> NDArray[np.bool_]:
-    """Return which of the last values are outliers, but too few to distinguish another level from a bad day.
+def _flag_edge_outliers(values: NDArray[np.float64], noise: float) -> NDArray[np.bool_]:
+    """Flag those of the last values that are outliers, but are too few to distinguish a new level from a bad day.
 
     If they stayed, the fit would explain one as the end of a drift, or as a step with its two good neighbours.
     """
-    off = np.zeros(len(values), bool)
+    is_outlier = np.zeros(len(values), bool)
     last = np.flatnonzero(np.isfinite(values))
     if len(last) < CONTEXT + MIN_AFTER:
-        return off
+        return is_outlier
     newest, before = last[-MIN_AFTER:], last[-MIN_AFTER - CONTEXT : -MIN_AFTER]
-    away = values[newest] - np.median(values[before])
-    if np.all(np.abs(away) > UNSETTLED_SIGMA * noise) and (np.all(away > 0.0) or np.all(away < 0.0)):
-        return off
-    two = away[-MIN_AFTER_LARGE:]
+    offsets = values[newest] - np.median(values[before])
+    if np.all(np.abs(offsets) > EDGE_OUTLIER_SIGMA * noise) and (np.all(offsets > 0.0) or np.all(offsets < 0.0)):
+        return is_outlier
+    two = offsets[-MIN_AFTER_LARGE:]
     if np.all(np.abs(two) > LARGE_SIGMA * noise) and (np.all(two > 0.0) or np.all(two < 0.0)):
-        off[newest[:-MIN_AFTER_LARGE]] = np.abs(away[:-MIN_AFTER_LARGE]) > UNSETTLED_SIGMA * noise
-        return off
-    off[newest] = np.abs(away) > UNSETTLED_SIGMA * noise
-    return off
+        is_outlier[newest[:-MIN_AFTER_LARGE]] = np.abs(offsets[:-MIN_AFTER_LARGE]) > EDGE_OUTLIER_SIGMA * noise
+        return is_outlier
+    is_outlier[newest] = np.abs(offsets) > EDGE_OUTLIER_SIGMA * noise
+    return is_outlier
 
 
-def _measured(model: _Model, noise: float, threshold: float, min_size: float) -> list[Change]:
+def _fit_changes(model: _Model, noise: float, threshold: float, min_size: float) -> list[Change]:
     """Fit all changes together, and keep those that are significant and large enough."""
     while model.parts:
         design = model.design()
@@ -206,15 +208,15 @@ def _measured(model: _Model, noise: float, threshold: float, min_size: float) ->
         errors = np.sqrt(np.maximum(np.diag(covariance), 0.0))
         changes = []
         weakest, worst = np.inf, -1
-        for place, (shape, index) in enumerate(model.parts):
-            value, error = float(solution[place + 1]), float(errors[place + 1])
+        for position, (shape, index) in enumerate(model.parts):
+            value, error = float(solution[position + 1]), float(errors[position + 1])
             significance = abs(value) / error if error > 0.0 else 0.0
             length = float(model.times[-1] - model.times[index]) if shape is Shape.DRIFT else 1.0
             changes.append(
                 Change(
                     shape=shape,
                     onset=float(model.times[index]),
-                    onset_error=_onset_error(model, place, noise),
+                    onset_error=_onset_error(model, position, noise),
                     size=value * length,
                     size_error=error * length,
                     before=0.0,
@@ -223,7 +225,7 @@ def _measured(model: _Model, noise: float, threshold: float, min_size: float) ->
                 )
             )
             if (significance < threshold or abs(changes[-1].size) < min_size) and significance < weakest:
-                weakest, worst = significance, place
+                weakest, worst = significance, position
         if worst < 0:
             return _with_levels(changes, float(solution[0]))
         del model.parts[worst]
@@ -232,7 +234,7 @@ def _measured(model: _Model, noise: float, threshold: float, min_size: float) ->
 
 def _with_levels(changes: list[Change], level: float) -> list[Change]:
     out: list[Change] = []
-    for change in sorted(changes, key=lambda one: one.onset):
+    for change in sorted(changes, key=lambda item: item.onset):
         before = level
         for earlier in out:
             before += earlier.size if earlier.slope is None else earlier.slope * max(change.onset - earlier.onset, 0.0)
@@ -240,22 +242,26 @@ def _with_levels(changes: list[Change], level: float) -> list[Change]:
     return out
 
 
-def _onset_error(model: _Model, place: int, noise: float) -> float:
-    shape, index = model.parts[place]
+def _onset_error(model: _Model, position: int, noise: float) -> float:
+    shape, index = model.parts[position]
     n = len(model.times)
     first, last = (MIN_AFTER_LARGE, n - MIN_AFTER_LARGE) if shape is Shape.STEP else (0, n - MIN_DRIFT)
     indices = np.arange(min(first, index), max(last, index) + 1)
-    gains = _gains(model.y, model.design(place), _candidates(model.times, shape, model.times[indices]))
+    gains = _gains(model.y, model.design(position), _candidates(model.times, shape, model.times[indices]))
     near = model.times[indices[gains >= gains[np.searchsorted(indices, index)] - noise**2]]
     return max(0.5 * float(near.max() - near.min()), 0.5)
 
 
-def model_of(changes: list[Change], times: NDArray[np.float64]) -> NDArray[np.float64]:
+def evaluate_changes(changes: list[Change], times: NDArray[np.float64]) -> NDArray[np.float64]:
     """Return the sum of the changes at the given times, shape (n,)."""
     out = np.zeros(len(times))
     for change in changes:
-        away = times - change.onset
-        out += np.where(away >= 0.0, change.size, 0.0) if change.slope is None else change.slope * np.maximum(away, 0.0)
+        offsets = times - change.onset
+        out += (
+            np.where(offsets >= 0.0, change.size, 0.0)
+            if change.slope is None
+            else change.slope * np.maximum(offsets, 0.0)
+        )
     return out
 
 

@@ -1,4 +1,4 @@
-"""The places of amps in the arrays of numbers."""
+"""The mapping from amplifiers to the columns of the trend arrays."""
 
 from dataclasses import dataclass, field
 
@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 
 @dataclass(frozen=True)
 class Channel:
-    """A place in the arrays: an amp, or with an empty name the detector as a whole."""
+    """One column of the arrays: an amplifier, or the whole detector if ``amp`` is empty."""
 
     position: int
     detector: int
@@ -18,37 +18,37 @@ class Channel:
 
 @dataclass
 class Channels:
-    """All places of a camera, in the order of the arrays."""
+    """All channels of a camera, in column order."""
 
     rows: list[Channel] = field(default_factory=list)
 
     def __post_init__(self) -> None:
-        self._place = {(row.detector, row.amp): row.position for row in self.rows}
+        self._positions = {(row.detector, row.amp): row.position for row in self.rows}
 
     def __len__(self) -> int:
         return len(self.rows)
 
     def of_detector(self, detector: int) -> list[Channel]:
-        """Return a detector's places, its own number first, then its amps by name."""
+        """Return a detector's channels: the detector-level one first, then its amplifiers by name."""
         return sorted((row for row in self.rows if row.detector == detector), key=lambda row: row.amp)
 
     def position(self, detector: int, amp: str) -> int | None:
-        """Return the place of an amp, or None if nothing was stored for it."""
-        return self._place.get((detector, amp))
+        """Return the column of an amplifier, or None if nothing was stored for it."""
+        return self._positions.get((detector, amp))
 
     def add(self, detector: int, detector_name: str, amp: str) -> Channel:
-        """Give the next place to an amp."""
+        """Assign the next column to an amplifier."""
         channel = Channel(len(self.rows), detector, detector_name, amp)
         self.rows.append(channel)
-        self._place[detector, amp] = channel.position
+        self._positions[detector, amp] = channel.position
         return channel
 
     @property
     def detectors(self) -> NDArray[np.int64]:
-        """Detector of each place, shape (n_channels,)."""
+        """The detector of each channel, shape (n_channels,)."""
         return np.array([row.detector for row in self.rows], np.int64)
 
     @property
     def is_amp(self) -> NDArray[np.bool_]:
-        """Whether each place is an amp's, shape (n_channels,)."""
+        """Whether each channel is an amplifier, shape (n_channels,)."""
         return np.array([bool(row.amp) for row in self.rows], bool)

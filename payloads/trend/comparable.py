@@ -1,4 +1,4 @@
-"""The numbers of results, sorted into series that can be compared over months."""
+"""Sort the metrics of results into series that can be compared over months."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
@@ -12,14 +12,14 @@ from payloads.trend.channels import Channels
 from rapid.definitions.exposure.stored_facts import StoredFacts
 
 Measured = tuple[str, str, str]
-"""Metric, image type, condition: a series of one camera, run and pipeline."""
+"""The metric, image type and condition that identify a series within one camera, run and pipeline."""
 
-NOT_TRENDED = frozenset({"verify_n_failed_amps"})
-"""Numbers that judge other numbers."""
+UNTRENDED_METRICS = frozenset({"verify_n_failed_amps"})
+"""Metrics that are derived from checks of other metrics, and so have no trend."""
 
 
 class TrendedResult(MeasuredDetector, Protocol):
-    """A result of a calibration exposure, or a master."""
+    """The result of a calibration exposure or of a calib build."""
 
     image_type: str
     physical_filter: str | None
@@ -27,27 +27,29 @@ class TrendedResult(MeasuredDetector, Protocol):
     amps: dict[str, dict[str, Metric]]
 
 
-def condition_of(image_type: str, physical_filter: str | None, exposure_time_s: float | None, *, is_build: bool) -> str:
+def format_condition(
+    image_type: str, physical_filter: str | None, exposure_time_s: float | None, *, is_build: bool
+) -> str:
     """Return the conditions under which exposures can be compared.
 
     Examples
     --------
-    >>> condition_of("flat", "r_57", 4.0, is_build=False)
+    >>> format_condition("flat", "r_57", 4.0, is_build=False)
     'r_57 4 s'
-    >>> condition_of("flat", "r_57", 4.0, is_build=True)
+    >>> format_condition("flat", "r_57", 4.0, is_build=True)
     'r_57'
-    >>> condition_of("bias", "r_57", 0.0, is_build=False)
+    >>> format_condition("bias", "r_57", 0.0, is_build=False)
     ''
     """
-    words = [physical_filter] if image_type == "flat" and physical_filter else []
+    terms = [physical_filter] if image_type == "flat" and physical_filter else []
     if image_type != "bias" and exposure_time_s and not is_build:
-        words.append(f"{exposure_time_s:.3g} s")
-    return " ".join(words)[:128]
+        terms.append(f"{exposure_time_s:.3g} s")
+    return " ".join(terms)[:128]
 
 
 @dataclass
 class ResultNumbers:
-    """The numbers of one result, by metric and amp."""
+    """The values of one result, by metric and amplifier."""
 
     detector: int
     detector_name: str
@@ -57,28 +59,28 @@ class ResultNumbers:
 
 
 def numbers_of(result: TrendedResult, info: Mapping[str, Any], *, is_build: bool) -> ResultNumbers:
-    """Return the numbers of a result that trends follow.
+    """Return the values of a result that are trended.
 
     Parameters
     ----------
     info
-        Facts about the exposure, for results from before these facts were part of them.
+        Exposure metadata, used for older results that do not include it.
     is_build
-        Whether the result is a master, which was made of exposures of any length.
+        Whether the result is a calib, whose inputs may have any exposure time.
     """
-    facts = StoredFacts(info)
-    physical_filter = result.physical_filter or facts.physical_filter
-    exposure_time_s = result.exposure_time_s if result.exposure_time_s is not None else facts.exposure_time_s
+    metadata = StoredFacts(info)
+    physical_filter = result.physical_filter or metadata.physical_filter
+    exposure_time_s = result.exposure_time_s if result.exposure_time_s is not None else metadata.exposure_time_s
     numbers = ResultNumbers(
         detector=result.detector,
         detector_name=result.detector_name,
         image_type=result.image_type,
-        condition=condition_of(result.image_type, physical_filter, exposure_time_s, is_build=is_build),
+        condition=format_condition(result.image_type, physical_filter, exposure_time_s, is_build=is_build),
     )
     for amp, row in {"": result.metrics, **result.amps}.items():
         for name, value in row.items():
             number = number_of(value)
-            if number is not None and name not in NOT_TRENDED and len(name) <= 128:
+            if number is not None and name not in UNTRENDED_METRICS and len(name) <= 128:
                 numbers.metrics.setdefault(name, {})[amp] = number
     return numbers
 
@@ -86,15 +88,17 @@ def numbers_of(result: TrendedResult, info: Mapping[str, Any], *, is_build: bool
 def by_series(
     documents: Iterable[ResultNumbers], channels: Channels
 ) -> dict[Measured, tuple[NDArray[np.int64], NDArray[np.float64]]]:
-    """Return places and numbers of every series; gives places to amps that are new."""
+    """Return the columns and values of every series. New amplifiers are added to ``channels``."""
     by_series: dict[Measured, tuple[list[int], list[float]]] = {}
-    for one in documents:
-        place: dict[str, int] = {}
-        for amp in ("", *sorted({amp for values in one.metrics.values() for amp in values} - {""})):
-            known = channels.position(one.detector, amp)
-            place[amp] = channels.add(one.detector, one.detector_name, amp).position if known is None else known
-        for metric, values in one.metrics.items():
-            positions, numbers = by_series.setdefault((metric, one.image_type, one.condition), ([], []))
-            positions.extend(place[amp] for amp in values)
+    for document in documents:
+        columns: dict[str, int] = {}
+        for amp in ("", *sorted({amp for values in document.metrics.values() for amp in values} - {""})):
+            position = channels.position(document.detector, amp)
+            columns[amp] = (
+                channels.add(document.detector, document.detector_name, amp).position if position is None else position
+            )
+        for metric, values in document.metrics.items():
+            positions, numbers = by_series.setdefault((metric, document.image_type, document.condition), ([], []))
+            positions.extend(columns[amp] for amp in values)
             numbers.extend(values.values())
     return {key: (np.array(positions, np.int64), np.array(numbers)) for key, (positions, numbers) in by_series.items()}

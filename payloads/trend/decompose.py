@@ -19,22 +19,22 @@ else:
     kernels = lazy_module("payloads.trend.kernels")
 
 DEAD_LEVEL = 1e-3
-"""Smallest value on the scale ``ratio``, as a fraction of the usual level; the logarithm needs a positive one."""
+"""Minimum value on the ``ratio`` scale, as a fraction of the baseline, because the logarithm needs a positive value."""
 
 _FLOOR = float(np.log(DEAD_LEVEL)) + 1e-6
 
 MIN_DETECTORS = 3
-"""Smallest number of detectors; with fewer, a common part cannot be separated from their own."""
+"""Minimum number of detectors needed to separate a common component from their individual ones."""
 
 MIN_CHANNELS = 5
-"""The same for the amps of a detector."""
+"""Minimum number of amplifiers needed to separate a detector's common component from their individual ones."""
 
 
 class Scale(StrEnum):
     """The scale on which changes are compared between amps."""
 
     RATIO = "ratio"
-    """Relative to the level: gain, light, noise."""
+    """Relative to the level, as for gain, flux and noise."""
 
     DIFFERENCE = "difference"
     """In the metric's unit: bias level, offsets."""
@@ -51,7 +51,7 @@ class Level:
     values: NDArray[np.float64]
     """Shape (n_rows, n_columns)."""
     base: NDArray[np.float64]
-    """Shape (n_columns,): reference of the values."""
+    """The reference level of each column, shape (n_columns,)."""
     owners: NDArray[np.int64]
     """Shape (n_columns,): channel of an amp, index in the list of detectors, or 0 for the camera."""
 
@@ -63,7 +63,7 @@ class Decomposition:
     detectors: NDArray[np.int64]
     """Numbers of the detectors, shape (n_detectors,)."""
     group: NDArray[np.int64]
-    """Index of each channel's detector in that list, shape (n_channels,)."""
+    """Index of each channel's detector in ``detectors``, shape (n_channels,)."""
     levels: list[Level]
 
 
@@ -87,10 +87,10 @@ def scaled(values: NDArray[np.floating], scale: Scale) -> tuple[NDArray[np.float
     base = kernels.column_medians(numbers)
     if scale is not Scale.RATIO:
         return numbers - base, base
-    # An amp that was dead for most of the window had a level before.
+    # For an amplifier that was dead during most of the window, use its level while it worked.
     highest = np.max(np.where(np.isfinite(numbers), numbers, 0.0), axis=0, initial=0.0)
-    lit = kernels.column_medians(np.where(numbers > 0.1 * highest, numbers, np.nan))
-    base = np.where(base > 0.1 * highest, base, lit)
+    live_level = kernels.column_medians(np.where(numbers > 0.1 * highest, numbers, np.nan))
+    base = np.where(base > 0.1 * highest, base, live_level)
     with np.errstate(invalid="ignore", divide="ignore"):
         relative = np.where(base > 0.0, np.maximum(numbers / base, DEAD_LEVEL), np.nan)
         return np.log(relative), base
@@ -120,24 +120,24 @@ def decompose(
     group = group.astype(np.int64)
     n_channels = values.shape[1]
     levels = []
-    rest = values
+    residual = values
     if len(detectors) >= MIN_DETECTORS:
-        common = kernels.group_medians(rest, np.zeros(n_channels, np.int64), 1)
+        common = kernels.group_medians(residual, np.zeros(n_channels, np.int64), 1)
         levels.append(Level("camera", common, np.array([np.nanmedian(np.append(base, np.nan))]), np.zeros(1, np.int64)))
-        rest = rest - common
+        residual = residual - common
     sizes = np.bincount(group, minlength=len(detectors))
     shared = np.flatnonzero(sizes >= MIN_CHANNELS)
     if len(shared):
-        of_detector = np.full(len(detectors), -1, np.int64)
-        of_detector[shared] = np.arange(len(shared))
-        own = kernels.group_medians(rest, of_detector[group], len(shared))
-        base_of = kernels.group_medians(base[None, :], of_detector[group], len(shared))[0]
-        levels.append(Level("detector", own, base_of, shared.astype(np.int64)))
-        column = of_detector[group]
-        share = np.where(column[None, :] >= 0, own[:, np.maximum(column, 0)], 0.0)
-        rest = rest - share
+        detector_columns = np.full(len(detectors), -1, np.int64)
+        detector_columns[shared] = np.arange(len(shared))
+        detector_medians = kernels.group_medians(residual, detector_columns[group], len(shared))
+        detector_base = kernels.group_medians(base[None, :], detector_columns[group], len(shared))[0]
+        levels.append(Level("detector", detector_medians, detector_base, shared.astype(np.int64)))
+        column = detector_columns[group]
+        detector_component = np.where(column[None, :] >= 0, detector_medians[:, np.maximum(column, 0)], 0.0)
+        residual = residual - detector_component
     # Values at the minimum get no common part subtracted, because a dead amp does not follow the lamp.
     if scale is Scale.RATIO:
-        rest = np.where(values <= _FLOOR, values, rest)
-    levels.append(Level("amp", rest, base, np.arange(n_channels, dtype=np.int64)))
+        residual = np.where(values <= _FLOOR, values, residual)
+    levels.append(Level("amp", residual, base, np.arange(n_channels, dtype=np.int64)))
     return Decomposition(detectors.astype(np.int64), group, levels)

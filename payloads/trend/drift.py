@@ -1,4 +1,4 @@
-"""How much each channel of a camera changed over a stretch of days."""
+"""Measure how much each channel of a camera changed over a range of days."""
 
 from typing import TYPE_CHECKING
 
@@ -15,17 +15,19 @@ if TYPE_CHECKING:
 else:
     kernels = lazy_module("payloads.trend.kernels")
 
-STRETCHES = 10
-"""Parts into which a stretch of days is cut for its drift: medians of a tenth at either end, a slope through all ten."""
+N_SEGMENTS = 10
+"""Number of segments into which the range is divided. The change is measured between the medians of the first and last
+segment, and the slope is fitted through all of them.
+"""
 
 
-def drift_of(values: NDArray[np.float64], days: NDArray[np.float64]) -> tuple[NDArray[np.float64], ...]:
+def measure_drift(values: NDArray[np.float64], days: NDArray[np.float64]) -> tuple[NDArray[np.float64], ...]:
     """Measure how each channel changed.
 
     Parameters
     ----------
     values : ndarray of shape (n_exposures, n_channels), float64
-        In the order they were taken.
+        The values in chronological order.
     days : ndarray of shape (n_exposures,), float64
 
     Returns
@@ -34,21 +36,21 @@ def drift_of(values: NDArray[np.float64], days: NDArray[np.float64]) -> tuple[ND
         NaN where not known.
     """
     n, n_channels = values.shape
-    cuts = np.array_split(np.arange(n), min(STRETCHES, n))
-    medians = np.stack([kernels.column_medians(np.ascontiguousarray(values[rows])) for rows in cuts])
-    times = np.array([days[rows].mean() for rows in cuts])
+    segments = np.array_split(np.arange(n), min(N_SEGMENTS, n))
+    medians = np.stack([kernels.column_medians(np.ascontiguousarray(values[rows])) for rows in segments])
+    times = np.array([days[rows].mean() for rows in segments])
     first, last = medians[0], medians[-1]
     change = last - first
     with np.errstate(invalid="ignore", divide="ignore"):
         percent = np.where(first != 0.0, 100.0 * change / np.abs(first), np.nan)
-        if n >= 2 * STRETCHES:
+        if n >= 2 * N_SEGMENTS:
             noise = 1.4826 * kernels.column_medians(np.abs(np.diff(values, axis=0))) / np.sqrt(2.0)
-            # Of a median of k numbers, pi/2 the variance of a mean's; two of them.
-            error = noise * np.sqrt(0.5 * np.pi * (1.0 / len(cuts[0]) + 1.0 / len(cuts[-1])))
+            # The variance of a median is pi/2 times that of a mean. The variances of the two medians add.
+            error = noise * np.sqrt(0.5 * np.pi * (1.0 / len(segments[0]) + 1.0 / len(segments[-1])))
             sigma = np.where(error > 0.0, change / error, np.nan)
         else:
             sigma = np.full(n_channels, np.nan)
-    pairs = [(a, b) for a in range(len(cuts)) for b in range(a + 1, len(cuts)) if times[b] > times[a]]
+    pairs = [(a, b) for a in range(len(segments)) for b in range(a + 1, len(segments)) if times[b] > times[a]]
     if pairs:
         slopes = np.stack([(medians[b] - medians[a]) / (times[b] - times[a]) for a, b in pairs])
         slope = kernels.column_medians(slopes)
@@ -57,22 +59,22 @@ def drift_of(values: NDArray[np.float64], days: NDArray[np.float64]) -> tuple[ND
     return first, last, change, percent, sigma, slope
 
 
-def map_drift(found: SeriesNumbers, channels: Channels) -> DriftMap:
+def map_drift(series: SeriesNumbers, channels: Channels) -> DriftMap:
     """Return how much each amp of a camera changed."""
-    days = np.array([date_of(int(day)).toordinal() for day in found.days], np.float64)
-    drift = np.stack(drift_of(found.values.astype(np.float64), days))
+    days = np.array([date_of(int(day)).toordinal() for day in series.days], np.float64)
+    drift = np.stack(measure_drift(series.values.astype(np.float64), days))
     amps: dict[int, dict[str, AmpDrift]] = {}
     for row in channels.rows:
-        facts = [float(value) if np.isfinite(value) else None for value in drift[:, row.position]]
-        if facts[0] is not None or facts[1] is not None:
+        statistics = [float(value) if np.isfinite(value) else None for value in drift[:, row.position]]
+        if statistics[0] is not None or statistics[1] is not None:
             names = ("first", "last", "change", "change_percent", "change_sigma", "slope_per_day")
-            amps.setdefault(row.detector, {})[row.amp] = AmpDrift(**dict(zip(names, facts, strict=True)))
+            amps.setdefault(row.detector, {})[row.amp] = AmpDrift(**dict(zip(names, statistics, strict=True)))
     return DriftMap(
-        key=found.key,
-        unit=unit_of(found.key.metric),
-        first_day=int(found.days[0]),
-        last_day=int(found.days[-1]),
-        n_exposures=len(found.days),
+        key=series.key,
+        unit=unit_of(series.key.metric),
+        first_day=int(series.days[0]),
+        last_day=int(series.days[-1]),
+        n_exposures=len(series.days),
         amps=amps,
         names={row.detector: row.detector_name for row in channels.rows if row.detector in amps},
     )

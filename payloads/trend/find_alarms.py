@@ -1,4 +1,4 @@
-"""Find the alarms in the numbers of a whole camera: changes at their origin, with size and unit."""
+"""Find alarms in the metrics of a whole camera, and report each change at its origin with its size and unit."""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 
 from payloads.trend.channels import Channels
 from payloads.trend.decompose import Scale
-from payloads.trend.findings import Finding, Kind, clusters, together
+from payloads.trend.findings import Finding, Kind, clusters, merge_cluster
 from payloads.trend.models import Alarm, AlarmState, Scope, SeriesNumbers, date_of, day_obs_of_ordinal
 from payloads.trend.policy import MetricPolicy
 from payloads.trend.search import Numbers, search
@@ -20,25 +20,25 @@ MIN_RAFT_DETECTORS = 3
 
 
 def find_alarms(
-    found: SeriesNumbers, channels: Channels, policy: MetricPolicy, from_day: int, now: datetime
+    series: SeriesNumbers, channels: Channels, policy: MetricPolicy, from_day: int, now: datetime
 ) -> list[Alarm]:
-    """Search a window of numbers; return alarms that are not stored yet."""
+    """Search a window of a series and return its alarms, which are not stored yet."""
     amps = channels.is_amp
-    has_numbers = np.isfinite(found.values).any(axis=0)
-    # The detector's own number repeats what its amps say, unless only the detector has one.
-    use = np.flatnonzero(has_numbers & amps if (has_numbers & amps).any() else has_numbers)
-    days = np.array([date_of(int(day)).toordinal() for day in found.days], np.int64)
-    numbers = Numbers(found.values[:, use], days, channels.detectors[use])
+    has_numbers = np.isfinite(series.values).any(axis=0)
+    # The detector-level value duplicates those of the amplifiers, so it is used only if they have none.
+    columns = np.flatnonzero(has_numbers & amps if (has_numbers & amps).any() else has_numbers)
+    days = np.array([date_of(int(day)).toordinal() for day in series.days], np.int64)
+    numbers = Numbers(series.values[:, columns], days, channels.detectors[columns])
     findings = search(numbers, policy.scale, policy.search, from_day=date_of(from_day).toordinal())
-    findings = _by_raft(findings, channels)
-    return [_alarm(one, found, channels, use, days, policy.scale, now) for one in findings]
+    findings = _merge_by_raft(findings, channels)
+    return [_make_alarm(finding, series, channels, columns, days, policy.scale, now) for finding in findings]
 
 
 def without_excluded(
-    found: SeriesNumbers,
+    series: SeriesNumbers,
     channels: Channels,
     exposures: Iterable[tuple[int, int]],
-    places: Iterable[tuple[int, str]],
+    amps: Iterable[tuple[int, str]],
 ) -> NDArray[np.float32]:
     """Return the values with NaN for excluded ones, which must not cause alarms.
 
@@ -46,13 +46,13 @@ def without_excluded(
     ----------
     exposures
         Excluded exposures, each with a detector; a negative one means all.
-    places
-        Excluded amps by detector and name; an empty name means the whole detector.
+    amps
+        Excluded amplifiers by detector and name. An empty name means the whole detector.
     """
-    values, detectors = found.values.copy(), channels.detectors
+    values, detectors = series.values.copy(), channels.detectors
     for exposure, detector in exposures:
-        values[np.ix_(found.exposures == exposure, (detectors == detector) | (detector < 0))] = np.nan
-    for detector, amp in places:
+        values[np.ix_(series.exposures == exposure, (detectors == detector) | (detector < 0))] = np.nan
+    for detector, amp in amps:
         if not amp:
             values[:, detectors == detector] = np.nan
         elif (position := channels.position(detector, amp)) is not None:
@@ -60,103 +60,107 @@ def without_excluded(
     return values
 
 
-def _raft_of(name: str) -> str | None:
+def _parse_raft(name: str) -> str | None:
     return name.partition("_")[0] if "_" in name else None
 
 
-def _by_raft(findings: Sequence[Finding], channels: Channels) -> list[Finding]:
-    """Make one finding of those that half of a raft's detectors have at one time."""
+def _merge_by_raft(findings: Sequence[Finding], channels: Channels) -> list[Finding]:
+    """Merge findings that half of a raft's detectors share at the same time."""
     names = {row.detector: row.detector_name for row in channels.rows}
     size: dict[str, int] = {}
     for name in names.values():
-        raft = _raft_of(name)
+        raft = _parse_raft(name)
         if raft:
             size[raft] = size.get(raft, 0) + 1
-    out = [one for one in findings if one.scope != "detector"]
+    out = [finding for finding in findings if finding.scope != "detector"]
     by_raft: dict[str, list[Finding]] = {}
-    for one in findings:
-        if one.scope == "detector":
-            by_raft.setdefault(_raft_of(names.get(one.detector or 0, "")) or "", []).append(one)
-    for raft, own in by_raft.items():
-        for cluster in clusters(own):
-            detectors = {one.detector for one in cluster if one.detector is not None}
+    for finding in findings:
+        if finding.scope == "detector":
+            by_raft.setdefault(_parse_raft(names.get(finding.detector or 0, "")) or "", []).append(finding)
+    for raft, raft_findings in by_raft.items():
+        for cluster in clusters(raft_findings):
+            detectors = {finding.detector for finding in cluster if finding.detector is not None}
             if not raft or len(detectors) < max(MIN_RAFT_DETECTORS, size[raft] // 2):
                 out += cluster
                 continue
-            shared = together(cluster, "raft", detector=None, n_channels=sum(one.n_channels for one in cluster))
+            shared = merge_cluster(cluster, "raft", detector=None, n_channels=sum(finding.n_channels for finding in cluster))
             out.append(replace(shared, detectors=tuple(sorted(detectors))))
-    return sorted(out, key=lambda one: -one.significance)
+    return sorted(out, key=lambda finding: -finding.significance)
 
 
-def _sizes(one: Finding, scale: Scale) -> dict[str, float | None]:
-    """Return size, error, part of the level and slope in the number's own unit."""
+def _convert_sizes(finding: Finding, scale: Scale) -> dict[str, float | None]:
+    """Return the size, its error and the slope in the metric's unit, and the size as a fraction of the level."""
     if scale is Scale.RATIO:
-        relative = float(np.expm1(one.size))
-        if one.scope != "amp" or not one.base:
-            return {"size": None, "size_error": None, "relative": relative, "slope_per_day": one.slope}
-        level = one.base * float(np.exp(one.before))
+        relative = float(np.expm1(finding.size))
+        if finding.scope != "amp" or not finding.base:
+            return {"size": None, "size_error": None, "relative": relative, "slope_per_day": finding.slope}
+        level = finding.base * float(np.exp(finding.before))
         return {
             "size": level * relative,
-            "size_error": level * float(np.exp(one.size)) * one.size_error,
+            "size_error": level * float(np.exp(finding.size)) * finding.size_error,
             "relative": relative,
-            "slope_per_day": None if one.slope is None else one.slope * level,
+            "slope_per_day": None if finding.slope is None else finding.slope * level,
         }
     if scale is Scale.COUNT:
-        # Twice the square root goes back to a count; its error with it.
-        after = max(one.before + one.size, 0.0)
-        size = 0.25 * (after**2 - max(one.before, 0.0) ** 2)
-        slope = None if one.slope is None or not one.size else size * one.slope / one.size
-        return {"size": size, "size_error": 0.5 * after * one.size_error, "relative": None, "slope_per_day": slope}
-    return {"size": one.size, "size_error": one.size_error, "relative": None, "slope_per_day": one.slope}
+        # Convert the value and its error from twice the square root back to a count.
+        after = max(finding.before + finding.size, 0.0)
+        size = 0.25 * (after**2 - max(finding.before, 0.0) ** 2)
+        slope = None if finding.slope is None or not finding.size else size * finding.slope / finding.size
+        return {"size": size, "size_error": 0.5 * after * finding.size_error, "relative": None, "slope_per_day": slope}
+    return {"size": finding.size, "size_error": finding.size_error, "relative": None, "slope_per_day": finding.slope}
 
 
-def _alarm(
-    one: Finding,
-    found: SeriesNumbers,
+def _make_alarm(
+    finding: Finding,
+    series: SeriesNumbers,
     channels: Channels,
-    use: NDArray[np.int64],
+    columns: NDArray[np.int64],
     days: NDArray[np.int64],
     scale: Scale,
     now: datetime,
 ) -> Alarm:
-    channel = channels.rows[int(use[one.channel])] if one.channel is not None else None
+    channel = channels.rows[int(columns[finding.channel])] if finding.channel is not None else None
     names = {row.detector: row.detector_name for row in channels.rows}
-    name = names.get(one.detector) if one.detector is not None else None
-    first = one.row if one.row is not None else int(np.searchsorted(days, round(one.onset)))
-    sizes: dict[str, Any] = _sizes(one, scale)
-    if one.kind is Kind.MISSING:
+    name = names.get(finding.detector) if finding.detector is not None else None
+    first = finding.row if finding.row is not None else int(np.searchsorted(days, round(finding.onset)))
+    sizes: dict[str, Any] = _convert_sizes(finding, scale)
+    if finding.kind is Kind.MISSING:
         sizes = {"size": None, "size_error": None, "relative": None, "slope_per_day": None}
-    raft = _raft_of(name) if name else None
-    if one.scope == "raft" and one.detectors:
-        raft = _raft_of(names[one.detectors[0]])
-    key = found.key
-    # A single bad number of one amp matters only while it is the newest; a bad flat of a detector needs an action.
-    is_past = one.kind is Kind.OUTLIER and one.scope == "amp" and day_obs_of_ordinal(one.onset) < int(found.days[-1])
+    raft = _parse_raft(name) if name else None
+    if finding.scope == "raft" and finding.detectors:
+        raft = _parse_raft(names[finding.detectors[0]])
+    key = series.key
+    # An outlier of one amplifier matters only while it is the newest value; a bad flat of a detector needs action.
+    is_past = (
+        finding.kind is Kind.OUTLIER
+        and finding.scope == "amp"
+        and day_obs_of_ordinal(finding.onset) < int(series.days[-1])
+    )
     return Alarm(
         camera=key.camera,
-        series=found.series,
+        series=series.series,
         metric=key.metric,
         image_type=key.image_type,
         condition=key.condition,
         pipeline=key.pipeline,
         run=key.run,
-        scope=Scope(one.scope),
+        scope=Scope(finding.scope),
         raft=raft,
-        detector=one.detector,
+        detector=finding.detector,
         detector_name=name,
         amp=channel.amp if channel is not None else None,
-        kind=one.kind,
+        kind=finding.kind,
         state=AlarmState.OVER if is_past else AlarmState.OPEN,
         over_reason="a single bad number; those after it are as before" if is_past else "",
-        onset_day=day_obs_of_ordinal(one.onset),
-        onset_error_days=one.onset_error,
-        exposure=int(found.exposures[min(first, len(found.exposures) - 1)]),
+        onset_day=day_obs_of_ordinal(finding.onset),
+        onset_error_days=finding.onset_error,
+        exposure=int(series.exposures[min(first, len(series.exposures) - 1)]),
         **sizes,
         unit=unit_of(key.metric),
-        significance=one.significance,
-        n_channels=one.n_channels,
-        detectors=list(one.detectors),
-        raised_day=int(found.days[-1]),
+        significance=finding.significance,
+        n_channels=finding.n_channels,
+        detectors=list(finding.detectors),
+        raised_day=int(series.days[-1]),
         raised_at=now,
         updated_at=now,
     )

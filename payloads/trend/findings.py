@@ -1,4 +1,4 @@
-"""A change that a search has found, and its origin: findings that many amps or detectors share are one of the camera."""
+"""Changes found by a search. A change that many amplifiers or detectors share is attributed to their common origin."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
@@ -21,10 +21,10 @@ class Kind(StrEnum):
     """A count grows steadily."""
 
     DEAD = "dead"
-    """Less than a tenth of its level is left."""
+    """Less than a tenth of the level remains."""
 
     OUTLIER = "outlier"
-    """One bad exposure, or day."""
+    """A single bad exposure or day."""
 
     MISSING = "missing"
     """No longer measured, though the detector's other amps are."""
@@ -35,7 +35,9 @@ class Finding:
     """A change and its origin."""
 
     scope: str
-    """camera, raft, detector or amp. The caller combines detectors to rafts, because that needs the camera."""
+    """One of camera, raft, detector and amp. The caller groups detectors into rafts, which needs the camera
+    definition.
+    """
     kind: Kind
     detector: int | None
     channel: int | None
@@ -57,51 +59,57 @@ class Finding:
     """The detectors of a shared change."""
 
 
-def merge(findings: list[Finding], parts: Decomposition) -> list[Finding]:
+def merge(findings: list[Finding], decomposition: Decomposition) -> list[Finding]:
     """Merge findings that half of a detector's amps, or a quarter of the detectors, have at the same time."""
-    sizes = np.bincount(parts.group, minlength=len(parts.detectors))
-    size_of = dict(zip(parts.detectors.tolist(), sizes.tolist(), strict=True))
-    out: list[Finding] = [one for one in findings if one.scope == "camera"]
-    of_detectors = [one for one in findings if one.scope == "detector"]
+    sizes = np.bincount(decomposition.group, minlength=len(decomposition.detectors))
+    size_of = dict(zip(decomposition.detectors.tolist(), sizes.tolist(), strict=True))
+    out: list[Finding] = [finding for finding in findings if finding.scope == "camera"]
+    detector_findings = [finding for finding in findings if finding.scope == "detector"]
     amps: dict[int, list[Finding]] = {}
-    for one in findings:
-        if one.scope == "amp" and one.detector is not None:
-            amps.setdefault(one.detector, []).append(one)
-    alone: list[Finding] = []
-    for detector, own in amps.items():
-        for cluster in clusters(own):
-            whole = [one for one in of_detectors if one.detector == detector and _same_time(one, cluster[0])]
-            channels = {one.channel for one in cluster}
+    for finding in findings:
+        if finding.scope == "amp" and finding.detector is not None:
+            amps.setdefault(finding.detector, []).append(finding)
+    unmerged_amps: list[Finding] = []
+    for detector, amp_findings in amps.items():
+        for cluster in clusters(amp_findings):
+            covering = [
+                finding
+                for finding in detector_findings
+                if finding.detector == detector and _same_time(finding, cluster[0])
+            ]
+            channels = {finding.channel for finding in cluster}
             if len(channels) >= max(4, size_of[detector] // 2):
-                if whole:
+                if covering:
                     continue  # the detector's own finding includes it
-                of_detectors.append(together(cluster, "detector", detector=detector, n_channels=len(channels)))
+                detector_findings.append(
+                    merge_cluster(cluster, "detector", detector=detector, n_channels=len(channels))
+                )
             else:
-                alone += cluster
-    few: list[Finding] = []
-    for cluster in clusters(of_detectors):
-        detectors = {one.detector for one in cluster if one.detector is not None}
-        if len(detectors) < max(4, len(parts.detectors) // 4):
-            few += cluster
-        elif not any(one.kind == cluster[0].kind and _same_time(one, cluster[0]) for one in out):
-            shared = together(cluster, "camera", detector=None, n_channels=sum(size_of[d] for d in detectors))
+                unmerged_amps += cluster
+    unmerged: list[Finding] = []
+    for cluster in clusters(detector_findings):
+        detectors = {finding.detector for finding in cluster if finding.detector is not None}
+        if len(detectors) < max(4, len(decomposition.detectors) // 4):
+            unmerged += cluster
+        elif not any(finding.kind == cluster[0].kind and _same_time(finding, cluster[0]) for finding in out):
+            shared = merge_cluster(cluster, "camera", detector=None, n_channels=sum(size_of[d] for d in detectors))
             out.append(replace(shared, detectors=tuple(sorted(detectors))))
-    n_all = len(parts.group)
-    for cluster in clusters(alone):
-        channels = {one.channel for one in cluster}
-        if len(channels) < max(8, 0.15 * n_all) or len({one.detector for one in cluster}) < 4:
-            few += cluster
-        elif not any(one.kind == cluster[0].kind and _same_time(one, cluster[0]) for one in out):
-            shared = together(cluster, "camera", detector=None, n_channels=len(channels))
-            out.append(replace(shared, detectors=tuple(sorted({one.detector or 0 for one in cluster}))))
+    n_all = len(decomposition.group)
+    for cluster in clusters(unmerged_amps):
+        channels = {finding.channel for finding in cluster}
+        if len(channels) < max(8, 0.15 * n_all) or len({finding.detector for finding in cluster}) < 4:
+            unmerged += cluster
+        elif not any(finding.kind == cluster[0].kind and _same_time(finding, cluster[0]) for finding in out):
+            shared = merge_cluster(cluster, "camera", detector=None, n_channels=len(channels))
+            out.append(replace(shared, detectors=tuple(sorted({finding.detector or 0 for finding in cluster}))))
     counted = []
-    for one in [*out, *few]:
-        n = one.n_channels
-        if one.scope == "detector" and n == 1:
-            n = size_of.get(one.detector or 0, 1)
-        elif one.scope == "camera" and n == 1:
+    for finding in [*out, *unmerged]:
+        n = finding.n_channels
+        if finding.scope == "detector" and n == 1:
+            n = size_of.get(finding.detector or 0, 1)
+        elif finding.scope == "camera" and n == 1:
             n = n_all
-        counted.append(replace(one, n_channels=n))
+        counted.append(replace(finding, n_channels=n))
     return counted
 
 
@@ -114,30 +122,36 @@ def _same_time(a: Finding, b: Finding) -> bool:
 def clusters(findings: Iterable[Finding]) -> list[list[Finding]]:
     """Group findings by kind, sign and time."""
     ordered = sorted(
-        findings, key=lambda one: (one.kind, one.size > 0.0, -1 if one.row is None else one.row, one.onset)
+        findings,
+        key=lambda finding: (
+            finding.kind,
+            finding.size > 0.0,
+            -1 if finding.row is None else finding.row,
+            finding.onset,
+        ),
     )
     clusters: list[list[Finding]] = []
-    for one in ordered:
+    for finding in ordered:
         last = clusters[-1][-1] if clusters else None
-        alike = last is not None and last.kind == one.kind and (last.size > 0.0) == (one.size > 0.0)
-        if last is not None and alike and last.row == one.row and one.onset - last.onset <= SAME_TIME_DAYS:
-            clusters[-1].append(one)
+        alike = last is not None and last.kind == finding.kind and (last.size > 0.0) == (finding.size > 0.0)
+        if last is not None and alike and last.row == finding.row and finding.onset - last.onset <= SAME_TIME_DAYS:
+            clusters[-1].append(finding)
         else:
-            clusters.append([one])
+            clusters.append([finding])
     return clusters
 
 
-def together(cluster: list[Finding], scope: str, *, detector: int | None, n_channels: int) -> Finding:
+def merge_cluster(cluster: list[Finding], scope: str, *, detector: int | None, n_channels: int) -> Finding:
     """Return one finding for a whole cluster, with the median date and size."""
-    best = max(cluster, key=lambda one: one.significance)
+    best = max(cluster, key=lambda finding: finding.significance)
     return replace(
         best,
         scope=scope,
         detector=detector,
         channel=None,
-        onset=float(np.median([one.onset for one in cluster])),
-        size=float(np.median([one.size for one in cluster])),
-        before=float(np.median([one.before for one in cluster])),
-        base=float(np.median([one.base for one in cluster])),
+        onset=float(np.median([finding.onset for finding in cluster])),
+        size=float(np.median([finding.size for finding in cluster])),
+        before=float(np.median([finding.before for finding in cluster])),
+        base=float(np.median([finding.base for finding in cluster])),
         n_channels=n_channels,
     )

@@ -1,4 +1,4 @@
-"""One detector's numbers over time, as pages and tables show them."""
+"""The history of one detector's metrics, for pages and tables."""
 
 from collections.abc import Sequence
 from datetime import datetime
@@ -11,33 +11,33 @@ from rapid.definitions.metrics import unit_of
 
 
 def history_of(
-    found: SeriesNumbers, places: Sequence[Channel], *, first_place: int, times: Sequence[datetime | None]
+    series: SeriesNumbers, channels: Sequence[Channel], *, first_place: int, times: Sequence[datetime | None]
 ) -> SeriesHistory | None:
-    """Return the history of a detector; None if nothing was measured.
+    """Return the history of a detector, or None if nothing was measured.
 
     Parameters
     ----------
-    places
-        Places of the detector and its amps.
+    channels
+        The channels of the detector and its amplifiers.
     first_place
-        Place of the first column of the numbers.
+        Channel position of the first column of values.
     times
         Start of each exposure, TAI.
     """
-    columns = {place.amp: found.values[:, place.position - first_place] for place in places}
+    columns = {channel.amp: series.values[:, channel.position - first_place] for channel in channels}
     columns = {name: column for name, column in columns.items() if np.isfinite(column).any()}
     if not columns:
         return None
     kept = np.flatnonzero(np.any([np.isfinite(column) for column in columns.values()], axis=0))
     return SeriesHistory(
-        key=found.key,
-        unit=unit_of(found.key.metric),
-        detector=places[0].detector,
-        detector_name=places[0].detector_name,
-        exposures=found.exposures[kept].tolist(),
-        days=found.days[kept].tolist(),
+        key=series.key,
+        unit=unit_of(series.key.metric),
+        detector=channels[0].detector,
+        detector_name=channels[0].detector_name,
+        exposures=series.exposures[kept].tolist(),
+        days=series.days[kept].tolist(),
         times=[times[int(row)] for row in kept],
-        # The shortest text that reads back as the same float32: a document need not show the double's digits.
+        # Use the shortest decimal that round-trips as float32, so that documents have no spurious digits.
         amps={
             name: [float(str(value)) if np.isfinite(value) else None for value in column[kept]]
             for name, column in columns.items()

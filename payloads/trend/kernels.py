@@ -90,7 +90,7 @@ def group_medians(values: NDArray[np.float64], groups: NDArray[np.int64], n_grou
 
 @kernel
 def _spread(buffer: NDArray[np.float64], n: int, scratch: NDArray[np.float64]) -> float:
-    """Return 1.4826 times the median distance of ``n`` values from their median; if 0, their standard deviation."""
+    """Return 1.4826 times the median absolute deviation of ``n`` values, or their standard deviation if that is 0."""
     for i in range(n):
         scratch[i] = buffer[i]
     centre = median(scratch[:n])
@@ -110,7 +110,7 @@ def _spread(buffer: NDArray[np.float64], n: int, scratch: NDArray[np.float64]) -
 def clean_columns(
     values: NDArray[np.float64],
 ) -> tuple[NDArray[np.float64], NDArray[np.float64], NDArray[np.float64]]:
-    """Remove single bad values from every column, and measure its noise.
+    """Remove isolated outliers from every column, and measure its noise.
 
     Parameters
     ----------
@@ -201,16 +201,16 @@ def scan_columns(
     ----------
     cleaned : ndarray of shape (n_rows, n_columns), float64
     times : ndarray of shape (n_rows,), float64
-        Days, growing.
+        Days, in ascending order.
     min_before, min_after
-        Smallest number of values before and after a step.
+        Minimum number of values before and after a step.
 
     Returns
     -------
     step : ndarray of shape (n_columns,), float64
         Square root of the reduction in the sum of squares by the best step; 0 with too few values.
     slope : ndarray of shape (n_columns,), float64
-        The same for a straight line through all, the last 60 or the last 30 values; the largest of the three.
+        Square root of the largest such reduction by a straight line through all, the last 60 or the last 30 values.
     """
     n_rows, n_columns = cleaned.shape
     step = np.zeros(n_columns)

@@ -1,4 +1,4 @@
-"""Models of the trends: series of numbers, their drift over the focal plane, alarms and other events."""
+"""Data models for trends: metric series, their drift over the focal plane, alarms and other events."""
 
 from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
@@ -16,7 +16,7 @@ from rapid.documents import Document, FixedDocument
 from rapid.errors import NotFoundError
 
 FIRST_DAY, LAST_DAY = 19900101, 99991231
-"""Observing days that can be."""
+"""The range of valid observing days."""
 
 
 def date_of(day_obs: int) -> date:
@@ -42,7 +42,7 @@ def day_obs_of_ordinal(ordinal: float) -> int:
 
 
 day_obs_of = day_obs_of_ordinal
-"""Its former name."""
+"""The former name of `day_obs_of_ordinal`, kept as an alias."""
 
 
 def days_before(day_obs: int, n_days: int) -> int:
@@ -52,7 +52,7 @@ def days_before(day_obs: int, n_days: int) -> int:
 
 
 class NoTrendError(NotFoundError):
-    """There are no stored numbers for a query; ``field`` names the part of it that is unknown."""
+    """No stored values match a query. ``field`` names the part of the query that is unknown."""
 
     def __init__(self, field: str, name: object, *, owner: str) -> None:
         super().__init__("trend of" if field == "metric" else f"trend of {field}", name, owner=owner)
@@ -61,7 +61,7 @@ class NoTrendError(NotFoundError):
 
 
 class SeriesKey(FixedDocument):
-    """Identity of a series: numbers that are measured in the same way and can be compared."""
+    """The identity of a series, whose values are measured in the same way and so can be compared."""
 
     camera: str
     metric: str
@@ -79,13 +79,13 @@ class SeriesKey(FixedDocument):
         >>> SeriesKey(camera="LSSTCam", metric="n_hot_px", image_type="dark", condition="30 s", pipeline="dark").title
         'n_hot_px (dark 30 s)'
         """
-        words = " ".join(part for part in (self.image_type, self.condition) if part)
+        description = " ".join(part for part in (self.image_type, self.condition) if part)
         kind = f", {self.pipeline}" if self.pipeline != self.image_type else ""
-        return f"{self.metric} ({words}{kind})"
+        return f"{self.metric} ({description}{kind})"
 
 
 class SeriesFacts(SeriesKey):
-    """A series with its extent."""
+    """A series with its length and date range."""
 
     unit: str = ""
     n_exposures: int
@@ -94,7 +94,7 @@ class SeriesFacts(SeriesKey):
 
 
 class SeriesHistory(BaseModel):
-    """Numbers of one detector in one series, in the order they were taken."""
+    """The values of one detector in one series, in chronological order."""
 
     key: SeriesKey
     unit: str
@@ -109,18 +109,18 @@ class SeriesHistory(BaseModel):
 
 
 class AmpDrift(BaseModel):
-    """How one amp's number changed over a stretch of days."""
+    """The change in one amplifier's metric over a range of days."""
 
     first: float | None = Field(description="Median of the first tenth of the exposures.")
     last: float | None = Field(description="Median of the last tenth of the exposures.")
     change: float | None = Field(description="Last minus first.")
     change_percent: float | None
-    change_sigma: float | None = Field(description="Change over the error of the two medians' difference.")
-    slope_per_day: float | None = Field(description="Theil and Sen's slope through the medians of ten stretches.")
+    change_sigma: float | None = Field(description="Change divided by its standard error.")
+    slope_per_day: float | None = Field(description="Theil-Sen slope through the medians of ten segments.")
 
 
 class DriftMap(BaseModel):
-    """How one number changed, for every amp of a camera."""
+    """The change in one metric for every amplifier of a camera."""
 
     key: SeriesKey
     unit: str
@@ -146,15 +146,15 @@ class AlarmState(StrEnum):
     OPEN = "open"
     ACKNOWLEDGED = "acknowledged"
     OVER = "over"
-    """The number is back at its old level, or was corrected."""
+    """The alarm is resolved: the metric is back at its old level, or the value was corrected."""
 
 
 class Alarm(Document):
-    """A change that people should know about."""
+    """A significant change in a metric."""
 
     id: int = 0
     camera: str
-    series: int = Field(default=0, description="Number of the series in the store.")
+    series: int = Field(default=0, description="Id of the series in the store.")
     metric: str
     image_type: str
     condition: str
@@ -170,16 +170,20 @@ class Alarm(Document):
     onset_day: int = Field(description="First observing day of the change.")
     onset_error_days: float
     exposure: int | None = Field(default=None, description="First exposure of the change; of an outlier, the bad one.")
-    size: float | None = Field(description="After minus before, in the unit; None for what is only known as a part.")
+    size: float | None = Field(
+        description="After minus before, in the metric's unit; None if only the relative size is known."
+    )
     size_error: float | None = None
-    relative: float | None = Field(default=None, description="Size over the level before.")
+    relative: float | None = Field(default=None, description="Size as a fraction of the earlier level.")
     slope_per_day: float | None = Field(
-        default=None, description="Of a drift: unit, or for a part of the level, per day."
+        default=None, description="Slope of a drift per day, in the metric's unit or as a fraction of the level."
     )
     unit: str = ""
-    significance: float = Field(description="Size over its error.")
-    n_channels: int = Field(default=1, description="Amps that share it.")
-    detectors: list[int] = Field(default_factory=list, description="Of a change that several detectors share.")
+    significance: float = Field(description="Size divided by its error.")
+    n_channels: int = Field(default=1, description="Number of amplifiers that share the change.")
+    detectors: list[int] = Field(
+        default_factory=list, description="The detectors that share the change, if several do."
+    )
     raised_day: int = Field(description="Last observing day known when it was raised.")
     raised_at: datetime
     updated_at: datetime
@@ -207,13 +211,13 @@ class Alarm(Document):
             camera=self.camera, metric=self.metric, image_type=self.image_type, condition=self.condition,
             pipeline=self.pipeline, run=self.run,
         ).title  # fmt: skip
-        where = self.target
+        location = self.target
         if self.scope is Scope.CAMERA:
-            where = f"all of {self.camera}" if self.n_channels else self.camera
+            location = f"all of {self.camera}" if self.n_channels else self.camera
         day = f"{date_of(self.onset_day).isoformat()} ± {self.onset_error_days:.2g} d"
         if self.kind is Kind.MISSING:
-            return f"{where}: {title} cannot be measured any more since {day}"
-        words = {
+            return f"{location}: {title} cannot be measured any more since {day}"
+        verb = {
             Kind.STEP: "jumped by",
             Kind.DRIFT: "has been drifting, so far by",
             Kind.GROWTH: "has been growing, so far by",
@@ -222,21 +226,21 @@ class Alarm(Document):
             Kind.MISSING: "",
         }[self.kind]
         size = self.size_text
-        when = "on" if self.kind is Kind.OUTLIER else "since"
-        which = f" in exposure {self.exposure}" if self.kind is Kind.OUTLIER and self.exposure else ""
-        return f"{where}: {title} {words} {size} {when} {day}{which}"
+        preposition = "on" if self.kind is Kind.OUTLIER else "since"
+        exposure_text = f" in exposure {self.exposure}" if self.kind is Kind.OUTLIER and self.exposure else ""
+        return f"{location}: {title} {verb} {size} {preposition} {day}{exposure_text}"
 
     @property
     def size_text(self) -> str:
-        """The size with its error, as a part of the level or in its unit."""
+        """The size with its error, as a fraction of the level or in the metric's unit."""
         if self.size is not None:
             error = f" ± {self.size_error:.2g}" if self.size_error is not None else ""
-            part = f" ({100 * self.relative:+.3g} %)" if self.relative is not None else ""
-            return f"{self.size:+.4g}{error} {self.unit}".rstrip() + part
+            percent = f" ({100 * self.relative:+.3g} %)" if self.relative is not None else ""
+            return f"{self.size:+.4g}{error} {self.unit}".rstrip() + percent
         return f"{100 * self.relative:+.3g} %" if self.relative is not None else "an unknown amount"
 
     def document(self) -> dict[str, Any]:
-        """Return it as JSON with its sentence and the name of its target."""
+        """Return the alarm as a JSON document that includes its text and the name of its target."""
         return {**self.model_dump(mode="json"), "target": self.target, "text": self.text}
 
 
@@ -265,7 +269,7 @@ class ExclusionEvent(BaseModel):
 
 
 class TrendEvents(BaseModel):
-    """All events that concern a detector's numbers."""
+    """All events that affect a detector's metrics."""
 
     calibs: list[CalibBoundary]
     exclusions: list[ExclusionEvent]
@@ -274,12 +278,12 @@ class TrendEvents(BaseModel):
 
 @dataclass(frozen=True)
 class SeriesNumbers:
-    """Numbers of a whole camera in one series, as arrays."""
+    """The values of one series for a whole camera, as arrays."""
 
     series: int
     key: SeriesKey
     exposures: NDArray[np.int64]
-    """Shape (n_exposures,), in the order they were taken."""
+    """Exposure ids in chronological order, shape (n_exposures,)."""
 
     days: NDArray[np.int64]
     """Observing days, YYYYMMDD."""
@@ -289,7 +293,7 @@ class SeriesNumbers:
 
 
 def utc_now() -> datetime:
-    """Return the time, UTC."""
+    """Return the current time in UTC."""
     return datetime.now(UTC)
 
 

@@ -1,4 +1,4 @@
-"""Draw trends: numbers over time with events, and the drift over the focal plane."""
+"""Plot trends: metrics over time with their events, and the drift over the focal plane."""
 
 from collections.abc import Sequence
 from io import BytesIO
@@ -24,17 +24,17 @@ DRIFT_VALUES = {
     "slope": "slope_per_day",
     "last": "last",
 }
-"""Values that a map can show, by their words on the command line."""
+"""The fields that a map can show, by their names on the command line."""
 
 _CALIB, _EXCLUDED, _ALARM, _ACKNOWLEDGED = "#5aa9e6", "#8d99ae", "#d1495b", "#c9a227"
 
 
 def format_of(path: Path) -> str:
-    """Return a picture's format by the end of its name; raises `ConfigurationError` for one that is not drawn."""
-    word = path.suffix.removeprefix(".").lower()
-    if word not in FORMATS:
-        raise ConfigurationError("plot", f"{path.name} ends in none of {', '.join('.' + one for one in FORMATS)}")
-    return word
+    """Return the image format for a file's suffix. Raise `ConfigurationError` if it is not supported."""
+    suffix = path.suffix.removeprefix(".").lower()
+    if suffix not in FORMATS:
+        raise ConfigurationError("plot", f"{path.name} ends in none of {', '.join('.' + name for name in FORMATS)}")
+    return suffix
 
 
 def plot_history(
@@ -44,7 +44,7 @@ def plot_history(
     file_format: str = "png",
     dpi: int = 110,
 ) -> bytes:
-    """Draw a detector's numbers over time, one panel for each way they are measured.
+    """Plot a detector's metric over time, with one panel for each series.
 
     Dashed lines are new calibs, grey bands exclusions, red marks open alarms, yellow marks acknowledged ones.
     """
@@ -56,9 +56,9 @@ def plot_history(
     for axes, history in zip(panels, histories, strict=False):
         days = np.array([date_of(day) for day in history.days], dtype="datetime64[D]")
         shown = {amp: v for amp, v in history.amps.items() if amp} or history.amps
-        for place, (amp, values) in enumerate(sorted(shown.items())):
+        for index, (amp, values) in enumerate(sorted(shown.items())):
             numbers = np.array([np.nan if v is None else v for v in values])
-            colour = f"C{place % 10}"
+            colour = f"C{index % 10}"
             axes.plot(days, numbers, ".", ms=3, color=colour, alpha=0.8)
             axes.plot(days, numbers, "-", lw=0.6, color=colour, alpha=0.5, label=amp or history.detector_name)
         axes.set_ylabel(history.key.metric + (f" [{history.unit}]" if history.unit else ""))
@@ -68,7 +68,7 @@ def plot_history(
             axes.legend(fontsize=6, ncols=8, loc="upper left", framealpha=0.6)
         _draw_events(axes, history, events)
     panels[-1].set_xlabel("observing day")
-    return _saved(figure, file_format)
+    return _encode_figure(figure, file_format)
 
 
 def _draw_events(axes: "Axes", history: SeriesHistory, events: TrendEvents) -> None:
@@ -86,10 +86,10 @@ def _draw_events(axes: "Axes", history: SeriesHistory, events: TrendEvents) -> N
             ha="right",
             va="top",
         )
-    for gone in events.exclusions:
-        last = gone.last_day or history.days[-1]
-        begin = np.datetime64(date_of(max(gone.first_day, history.days[0])))
-        end = np.datetime64(date_of(max(min(last, history.days[-1]), gone.first_day)))
+    for exclusion in events.exclusions:
+        last = exclusion.last_day or history.days[-1]
+        begin = np.datetime64(date_of(max(exclusion.first_day, history.days[0])))
+        end = np.datetime64(date_of(max(min(last, history.days[-1]), exclusion.first_day)))
         axes.axvspan(begin, end + np.timedelta64(1, "D"), color=_EXCLUDED, alpha=0.25, lw=0)  # type: ignore[arg-type]  # matplotlib takes dates
     key = history.key
     for alarm in events.alarms:
@@ -113,7 +113,7 @@ def _draw_events(axes: "Axes", history: SeriesHistory, events: TrendEvents) -> N
 def plot_map(
     camera: Camera, drift: DriftMap, *, show: str = "change", file_format: str = "png", dpi: int = 110
 ) -> bytes:
-    """Draw how a number changed, for every amp at its place in the focal plane.
+    """Plot the change in a metric for every amplifier at its position in the focal plane.
 
     Parameters
     ----------
@@ -126,15 +126,15 @@ def plot_map(
     field = DRIFT_VALUES[show]
     polygons, values = [], []
     for detector in camera.detectors:
-        own = drift.amps.get(detector.id)
-        if own is None:
+        amp_drifts = drift.amps.get(detector.id)
+        if amp_drifts is None:
             continue
         corners = np.asarray(corners_mm(detector), float)
         for amp in detector.amps:
-            facts = own.get(amp.name) or own.get("")
-            value = getattr(facts, field) if facts is not None else None
+            amp_drift = amp_drifts.get(amp.name) or amp_drifts.get("")
+            value = getattr(amp_drift, field) if amp_drift is not None else None
             box = amp.trimmed
-            # An amp's corners are the same part of the detector's as of its pixels.
+            # An amplifier covers the same fraction of the detector in millimetres as in pixels.
             u = np.array([box.x0, box.x1, box.x1, box.x0]) / detector.width
             v = np.array([box.y0, box.y0, box.y1, box.y1]) / detector.height
             origin, along, up = corners[0], corners[1] - corners[0], corners[3] - corners[0]
@@ -143,27 +143,31 @@ def plot_map(
     numbers = np.ma.masked_invalid(np.array(values, float))
     figure = Figure(figsize=(9.5, 8.5), dpi=dpi, layout="constrained")
     axes = figure.add_subplot()
-    drawn = PolyCollection(polygons, array=numbers, cmap="viridis" if show == "last" else "RdBu_r", edgecolors="none")
+    collection = PolyCollection(
+        polygons, array=numbers, cmap="viridis" if show == "last" else "RdBu_r", edgecolors="none"
+    )
     if numbers.count():
         low, high = np.percentile(numbers.compressed(), [1.0, 99.0])
         if show != "last":
             high = max(abs(low), abs(high)) or 1.0
             low = -high
-        drawn.set_clim(low, high if high > low else low + 1.0)
-    axes.add_collection(drawn)
+        collection.set_clim(low, high if high > low else low + 1.0)
+    axes.add_collection(collection)
     x0, x1, y0, y1 = extent_mm(camera)
     axes.set(xlim=(x0, x1), ylim=(y0, y1), aspect="equal", xlabel="x [mm]", ylabel="y [mm]")
     unit = {"percent": "%", "sigma": "sigma", "slope": f"{drift.unit}/day".lstrip("/")}.get(show, drift.unit)
-    figure.colorbar(drawn, ax=axes, label=f"{field.replace('_', ' ')}" + (f" [{unit}]" if unit else ""), shrink=0.85)
+    figure.colorbar(
+        collection, ax=axes, label=f"{field.replace('_', ' ')}" + (f" [{unit}]" if unit else ""), shrink=0.85
+    )
     axes.set_title(
         f"{drift.key.camera}: {drift.key.title}\n{date_of(drift.first_day)} to {date_of(drift.last_day)}, "
         f"{drift.n_exposures} exposures",
         fontsize=10,
     )
-    return _saved(figure, file_format)
+    return _encode_figure(figure, file_format)
 
 
-def _saved(figure: "Figure", format_: str) -> bytes:
+def _encode_figure(figure: "Figure", format_: str) -> bytes:
     out = BytesIO()
     figure.savefig(out, format=format_)
     return out.getvalue()

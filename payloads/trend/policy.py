@@ -1,4 +1,4 @@
-"""Read the policy: for each number, the smallest change that matters.
+"""Read the trend policy, which sets the minimum relevant change for each metric.
 
 ``policy.yaml`` comes with the package. ``RAPID_TREND_POLICY`` names a site's own files (separated by colons); their entries
 come first.
@@ -25,26 +25,32 @@ VARIABLE = "RAPID_TREND_POLICY"
 
 
 class MetricPolicy(FixedDocument):
-    """Comparison of one kind of number."""
+    """The alarm settings for the metrics that match a pattern."""
 
     pattern: MetricPattern = Field(
-        min_length=1, max_length=128, description="Name of the number; * and ? stand for any."
+        min_length=1, max_length=128, description="Name of the metric; * and ? are wildcards."
     )
-    image_types: tuple[ImageTypeName, ...] = Field(default=(), description="Only of these; of all if empty.")
+    image_types: tuple[ImageTypeName, ...] = Field(
+        default=(), description="Image types that the entry applies to; all if empty."
+    )
     scale: Scale = Scale.DIFFERENCE
-    min_change: float = Field(default=0.0, ge=0, allow_inf_nan=False, description="Smallest change worth an alarm.")
+    min_change: float = Field(
+        default=0.0, ge=0, allow_inf_nan=False, description="Minimum change that raises an alarm."
+    )
     alarms: bool = True
-    sigma: float = Field(default=9.0, ge=4, le=100, description="Significance a step or drift needs.")
-    outlier_sigma: float = Field(default=10.0, ge=4, le=1000, description="The same for a single bad exposure.")
-    reason: str = Field(min_length=1, description="Why so.")
+    sigma: float = Field(default=9.0, ge=4, le=100, description="Minimum significance of a step or drift.")
+    outlier_sigma: float = Field(
+        default=10.0, ge=4, le=1000, description="Minimum significance of a single bad exposure."
+    )
+    reason: str = Field(min_length=1, description="Reason for these settings.")
 
     def fits(self, metric: str, image_type: str) -> bool:
-        """Return whether it is for a number."""
+        """Return whether this entry applies to a metric and image type."""
         return fnmatchcase(metric, self.pattern) and (not self.image_types or image_type in self.image_types)
 
     @property
     def search(self) -> SearchConfig:
-        """The entries of all files."""
+        """The search thresholds of this entry."""
         return SearchConfig(
             step_sigma=self.sigma,
             drift_sigma=self.sigma,
@@ -54,12 +60,12 @@ class MetricPolicy(FixedDocument):
 
 
 class TrendPolicy(FixedDocument):
-    """Entries in the order in which they are asked."""
+    """The policy entries in order of precedence."""
 
     metrics: tuple[MetricPolicy, ...]
 
     def of(self, metric: str, image_type: str) -> MetricPolicy:
-        """Return the entry for a number."""
+        """Return the first entry that applies to a metric and image type."""
         for entry in self.metrics:
             if entry.fits(metric, image_type):
                 return entry
@@ -67,7 +73,7 @@ class TrendPolicy(FixedDocument):
 
 
 def load_policy(*paths: Path) -> TrendPolicy:
-    """Return the policy of some files, then that of the package.
+    """Return the entries of the given files, followed by the packaged ones.
 
     Raises
     ------
@@ -85,10 +91,10 @@ def load_policy(*paths: Path) -> TrendPolicy:
 
 
 @lru_cache(maxsize=4)
-def _policy_of(text: str) -> TrendPolicy:
+def _load_cached_policy(text: str) -> TrendPolicy:
     return load_policy(*(Path(part) for part in text.split(":") if part))
 
 
 def site_policy() -> TrendPolicy:
     """Return the policy of this installation."""
-    return _policy_of(os.environ.get(VARIABLE, ""))
+    return _load_cached_policy(os.environ.get(VARIABLE, ""))

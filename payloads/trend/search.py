@@ -6,7 +6,15 @@ from typing import TYPE_CHECKING
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.trend.change_points import MIN_AFTER_LARGE, MIN_BEFORE, Change, Shape, date_growth, find_changes, model_of
+from payloads.trend.change_points import (
+    MIN_AFTER_LARGE,
+    MIN_BEFORE,
+    Change,
+    Shape,
+    date_growth,
+    evaluate_changes,
+    find_changes,
+)
 from payloads.trend.decompose import Decomposition, Level, Scale, decompose, scaled
 from payloads.trend.findings import SAME_TIME_DAYS as SAME_TIME_DAYS
 from payloads.trend.findings import Finding, Kind, merge
@@ -19,43 +27,46 @@ if TYPE_CHECKING:
 else:
     kernels = lazy_module("payloads.trend.kernels")
 
-MIN_TO_KNOW = 30
-"""Smallest number of values to know the scatter within a day; otherwise rounding in the first five biases raises alarms."""
+MIN_VALUES_FOR_SCATTER = 30
+"""Minimum number of values needed to estimate the scatter within a day. With fewer, rounding in the first five biases
+would raise alarms.
+"""
 
 CONTEXT_DAYS = 15
-"""Days before and after for comparison with the value of one day."""
+"""Number of days before and after a day with which its value is compared."""
 
 MIN_WITHIN_DAY = 5
-"""Smallest number of exposures in a day to compare them with each other; fewer are combined."""
+"""Minimum number of exposures in a day for comparing them with each other. Fewer are only combined."""
 
 POOLED_FLOOR = 0.3
-"""Smallest assumed noise of a series, as a fraction of the usual noise of its kind. Otherwise, an amp with little
-scatter by chance would raise false alarms."""
+"""Minimum noise of a series, as a fraction of the median noise of all series at its level. Without it, an amplifier
+whose scatter is small by chance would raise false alarms.
+"""
 
-SETTLED = 60
-"""Number of values after which a series' own scatter is reliable enough to be below that of its kind."""
+MIN_VALUES_FOR_OWN_NOISE = 60
+"""Minimum number of values for a series' own scatter to be trusted when it is below the pooled scatter."""
 
-UNKNOWN_WANDER = 1.5
+DEFAULT_WANDER = 1.5
 """Assumed wander of series that are too short to measure it."""
 
-OWN_WANDER = 0.8
-"""Weight of a series' own wander relative to that of its kind, because few blocks measure it."""
+OWN_WANDER_WEIGHT = 0.8
+"""Weight of a series' own wander relative to the pooled wander. It is below 1 because only a few blocks measure it."""
 
-DEAD_BELOW = float(np.log(0.1))
-"""Limit on the scale ``ratio``: less than a tenth of the level is left."""
+DEAD_THRESHOLD = float(np.log(0.1))
+"""Threshold for a dead channel on the ``ratio`` scale: less than a tenth of the level remains."""
 
 
 @dataclass(frozen=True)
 class SearchConfig:
-    """The limits for changes."""
+    """The detection thresholds for changes."""
 
     step_sigma: float = 9.0
     drift_sigma: float = 9.0
     outlier_sigma: float = 10.0
     min_change: float = 0.0
-    """On the scale's axis; for ``ratio``, a fraction of the level."""
+    """Minimum change on the scale's axis. For ``ratio`` it is a fraction of the level."""
     min_noise: float = 0.5
-    """Smallest change that matters, in units of the scatter of one day."""
+    """Minimum relevant change, in units of the day-to-day scatter."""
 
 
 @dataclass(frozen=True)
@@ -83,8 +94,8 @@ def daily(values: NDArray[np.float64], days: NDArray[np.int64]) -> tuple[NDArray
         return values, unique
     out = np.empty((len(unique), values.shape[1]))
     ends = [*first[1:], len(days)]
-    for place, (begin, end) in enumerate(zip(first, ends, strict=True)):
-        out[place] = values[begin] if end - begin == 1 else kernels.column_medians(values[begin:end])
+    for index, (begin, end) in enumerate(zip(first, ends, strict=True)):
+        out[index] = values[begin] if end - begin == 1 else kernels.column_medians(values[begin:end])
     return out, unique
 
 
@@ -106,14 +117,14 @@ def search(numbers: Numbers, scale: Scale, config: SearchConfig, *, from_day: in
     values, base = scaled(numbers.values, scale)
     by_day, days = daily(values, numbers.days)
     begin = int(days[0]) if from_day is None else from_day
-    parts = decompose(by_day, base, numbers.detectors, scale)
+    decomposition = decompose(by_day, base, numbers.detectors, scale)
     findings: list[Finding] = []
-    for level in parts.levels:
-        findings += _LevelSearch(level, parts, days, scale, config).run(begin)
-    findings += _missing(numbers, days, parts, begin)
-    findings += _within_days(numbers, values, base, scale, config, begin)
-    merged = merge(findings, parts)
-    return sorted(merged, key=lambda one: -one.significance)
+    for level in decomposition.levels:
+        findings += _LevelSearch(level, decomposition, days, scale, config).run(begin)
+    findings += _find_missing_channels(numbers, days, decomposition, begin)
+    findings += _find_outlier_exposures(numbers, values, base, scale, config, begin)
+    merged = merge(findings, decomposition)
+    return sorted(merged, key=lambda finding: -finding.significance)
 
 
 @dataclass
@@ -126,7 +137,7 @@ class _LevelSearch:
 
     def run(self, begin: int) -> list[Finding]:
         cleaned, sigma, wander = kernels.clean_columns(np.ascontiguousarray(self.level.values))
-        noise, loud = self._noise(sigma, wander)
+        noise, white_noise = self._noise(sigma, wander)
         times = self.days.astype(np.float64)
         step, slope = kernels.scan_columns(cleaned, times, MIN_AFTER_LARGE, MIN_AFTER_LARGE)
         threshold = min(self.config.step_sigma, self.config.drift_sigma)
@@ -146,34 +157,34 @@ class _LevelSearch:
                 root = cleaned[:, column] + self.level.base[column]
                 changes = [date_growth(times, 0.25 * root**2, changes[0])]
             explained[int(column)] = changes
-            findings += [self._finding(int(column), change) for change in changes]
-        return findings + self._bad_days(begin, loud, explained)
+            findings += [self._classify_change(int(column), change) for change in changes]
+        return findings + self._find_outlier_days(begin, white_noise, explained)
 
     def _noise(
         self, sigma: NDArray[np.float64], wander: NDArray[np.float64]
     ) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
         """Return the noise of each series with and without its wander; infinite if unknown."""
-        known = sigma[np.isfinite(sigma) & (sigma > 0.0)]
-        usual = float(np.median(known)) if len(known) else 0.0
+        valid_sigmas = sigma[np.isfinite(sigma) & (sigma > 0.0)]
+        pooled_sigma = float(np.median(valid_sigmas)) if len(valid_sigmas) else 0.0
         n = len(self.level.values)
-        share = 1.0 if n < SETTLED else POOLED_FLOOR
-        floor = max(share * usual, 0.3 if self.scale is Scale.COUNT else 0.0)
+        floor_fraction = 1.0 if n < MIN_VALUES_FOR_OWN_NOISE else POOLED_FLOOR
+        floor = max(floor_fraction * pooled_sigma, 0.3 if self.scale is Scale.COUNT else 0.0)
         # Constant values have no noise; a rounding error must not count as a change.
         smallest = 1e-9 * np.maximum(np.abs(self.level.base), 1.0) if self.scale is not Scale.RATIO else 1e-9
         sigma = np.where(np.isfinite(sigma), np.maximum(np.maximum(sigma, floor), smallest), np.inf)
         pool = wander[np.isfinite(wander)]
-        known_wander = float(np.median(pool)) if len(pool) >= 8 else 1.0
-        shared = max(known_wander, UNKNOWN_WANDER) if n < SETTLED else known_wander
-        factor = np.fmax(np.fmax(1.0, shared), OWN_WANDER * wander)
+        pooled_wander = float(np.median(pool)) if len(pool) >= 8 else 1.0
+        shared = max(pooled_wander, DEFAULT_WANDER) if n < MIN_VALUES_FOR_OWN_NOISE else pooled_wander
+        factor = np.fmax(np.fmax(1.0, shared), OWN_WANDER_WEIGHT * wander)
         return sigma * factor, sigma
 
-    def _finding(self, column: int, change: Change) -> Finding:
+    def _classify_change(self, column: int, change: Change) -> Finding:
         kind = Kind.STEP if change.shape is Shape.STEP else Kind.DRIFT
-        if self.scale is Scale.RATIO and change.shape is Shape.STEP and change.before + change.size < DEAD_BELOW:
+        if self.scale is Scale.RATIO and change.shape is Shape.STEP and change.before + change.size < DEAD_THRESHOLD:
             kind = Kind.DEAD
         elif self.scale is Scale.COUNT and kind is Kind.DRIFT and change.size > 0.0:
             kind = Kind.GROWTH
-        return self._owned(
+        return self._make_finding(
             column,
             kind,
             onset=change.onset,
@@ -185,7 +196,7 @@ class _LevelSearch:
             slope=change.slope,
         )
 
-    def _owned(self, column: int, kind: Kind, **facts: float | None) -> Finding:
+    def _make_finding(self, column: int, kind: Kind, **fields: float | None) -> Finding:
         owner, name = int(self.level.owners[column]), self.level.name
         detector: int | None = None
         if name == "detector":
@@ -199,38 +210,40 @@ class _LevelSearch:
             detector=detector,
             channel=owner if name == "amp" else None,
             base=base,
-            **facts,  # type: ignore[arg-type]  # the caller names the numbers of a Finding
+            **fields,  # type: ignore[arg-type]  # the keywords are fields of Finding
         )
         return replace(finding, before=finding.before + (0.0 if self.scale is Scale.RATIO else base))
 
-    def _bad_days(self, begin: int, sigma: NDArray[np.float64], explained: dict[int, list[Change]]) -> list[Finding]:
+    def _find_outlier_days(
+        self, begin: int, sigma: NDArray[np.float64], explained: dict[int, list[Change]]
+    ) -> list[Finding]:
         """Return days with a value far from those of the days around them."""
-        rest = self.level.values
+        residual = self.level.values
         if explained:
-            rest = rest.copy()
+            residual = residual.copy()
             for column, changes in explained.items():
-                rest[:, column] -= model_of(changes, self.days.astype(np.float64))
+                residual[:, column] -= evaluate_changes(changes, self.days.astype(np.float64))
         findings = []
         for row in np.flatnonzero(self.days >= begin):
             low, high = max(row - CONTEXT_DAYS, 0), min(row + CONTEXT_DAYS + 1, len(self.days))
-            around = np.concatenate([rest[low:row], rest[row + 1 : high]])
-            enough = np.isfinite(around).sum(axis=0) >= MIN_BEFORE
+            around = np.concatenate([residual[low:row], residual[row + 1 : high]])
+            has_context = np.isfinite(around).sum(axis=0) >= MIN_BEFORE
             with np.errstate(invalid="ignore"):
-                away = rest[row] - kernels.column_medians(np.ascontiguousarray(around))
-                size = np.abs(away)
+                deviations = residual[row] - kernels.column_medians(np.ascontiguousarray(around))
+                size = np.abs(deviations)
                 limit = np.maximum(self.config.outlier_sigma * sigma, self.config.min_change)
-                # Without a usual day before it, it may be the end of another level.
-                has_usual = (np.abs(rest[low:row] - (rest[row] - away)) <= limit).any(axis=0)
-                bad = enough & has_usual & (size > limit)
+                # Unless a normal day precedes it, the value may be the end of an earlier level.
+                has_usual = (np.abs(residual[low:row] - (residual[row] - deviations)) <= limit).any(axis=0)
+                bad = has_context & has_usual & (size > limit)
             findings += [
-                self._owned(
+                self._make_finding(
                     int(column),
                     Kind.OUTLIER,
                     onset=float(self.days[row]),
                     onset_error=0.5,
-                    size=float(away[column]),
+                    size=float(deviations[column]),
                     size_error=float(sigma[column]),
-                    before=float(rest[row, column] - away[column]),
+                    before=float(residual[row, column] - deviations[column]),
                     significance=float(size[column] / sigma[column]),
                 )
                 for column in np.flatnonzero(bad)
@@ -238,7 +251,7 @@ class _LevelSearch:
         return findings
 
 
-def _within_days(
+def _find_outlier_exposures(
     numbers: Numbers,
     values: NDArray[np.float64],
     base: NDArray[np.float64],
@@ -248,32 +261,32 @@ def _within_days(
 ) -> list[Finding]:
     """Return exposures that differ from the others of their day, for days with enough exposures."""
     unique, first, count = np.unique(numbers.days, return_index=True, return_counts=True)
-    many = np.flatnonzero(count >= MIN_WITHIN_DAY)
-    if not len(many) or int(unique[many[-1]]) < begin:
+    full_days = np.flatnonzero(count >= MIN_WITHIN_DAY)
+    if not len(full_days) or int(unique[full_days[-1]]) < begin:
         return []
     # Compare with the median of the day; the scatter comes from all such days of the window together.
-    rows = np.concatenate([np.arange(first[k], first[k] + count[k]) for k in many])
-    away = np.concatenate(
+    rows = np.concatenate([np.arange(first[k], first[k] + count[k]) for k in full_days])
+    deviations = np.concatenate(
         [
             values[first[k] : first[k] + count[k]]
             - kernels.column_medians(np.ascontiguousarray(values[first[k] : first[k] + count[k]]))
-            for k in many
+            for k in full_days
         ]
     )
-    if len(rows) < MIN_TO_KNOW:
+    if len(rows) < MIN_VALUES_FOR_SCATTER:
         return []
-    parts = decompose(away, base, numbers.detectors, Scale.DIFFERENCE)
+    decomposition = decompose(deviations, base, numbers.detectors, Scale.DIFFERENCE)
     findings: list[Finding] = []
     days = numbers.days[rows]
-    for level in parts.levels:
-        spread = _spread_within_days(level.values, int(count[many].min()))
-        searcher = _LevelSearch(level, parts, days, scale, config)
+    for level in decomposition.levels:
+        spread = _spread_within_days(level.values, int(count[full_days].min()))
+        searcher = _LevelSearch(level, decomposition, days, scale, config)
         _, sigma = searcher._noise(spread, np.full(len(spread), np.nan))
         with np.errstate(invalid="ignore"):
             size = np.abs(level.values)
             bad = (size > config.outlier_sigma * sigma) & (size > config.min_change) & (days >= begin)[:, None]
         for row, column in zip(*np.nonzero(bad), strict=True):
-            finding = searcher._owned(
+            finding = searcher._make_finding(
                 int(column),
                 Kind.OUTLIER,
                 onset=float(days[row]),
@@ -287,47 +300,54 @@ def _within_days(
     return findings
 
 
-def _spread_within_days(away: NDArray[np.float64], n_in_day: int) -> NDArray[np.float64]:
+def _spread_within_days(deviations: NDArray[np.float64], n_in_day: int) -> NDArray[np.float64]:
     """Return the scatter of each series about the median of its day.
 
     Parameters
     ----------
-    away : ndarray of shape (n_exposures, n_series), float64
+    deviations : ndarray of shape (n_exposures, n_series), float64
     n_in_day
-        Exposures of the shortest day. With few, one of them is the median itself, which makes the scatter too small.
+        Minimum number of exposures in a day. With few, one of them is the median itself, which biases the scatter low.
 
     Notes
     -----
     If most values are exactly equal (e.g. a nearly constant count), the median of the deviations is 0. Then their root
     mean square is used, and a different value is significant only if it is as rare as one in a hundred.
     """
-    size = np.abs(away)
+    size = np.abs(deviations)
     spread = 1.4826 * (1.0 + 1.0 / n_in_day) * kernels.column_medians(np.ascontiguousarray(size))
-    known = np.isfinite(size)
-    rms = np.sqrt(np.where(known, size**2, 0.0).sum(axis=0) / np.maximum(known.sum(axis=0), 1))
+    is_finite = np.isfinite(size)
+    rms = np.sqrt(np.where(is_finite, size**2, 0.0).sum(axis=0) / np.maximum(is_finite.sum(axis=0), 1))
     return np.where(spread > 1e-6 * rms, spread, rms)
 
 
-def _missing(numbers: Numbers, days: NDArray[np.int64], parts: Decomposition, begin: int) -> list[Finding]:
+def _find_missing_channels(
+    numbers: Numbers, days: NDArray[np.int64], decomposition: Decomposition, begin: int
+) -> list[Finding]:
     """Return channels that were measured before, but not in the last two days or more, though their detector was."""
     measured, _ = daily(np.where(np.isfinite(numbers.values), 1.0, 0.0), numbers.days)
-    has = measured > 0.0
+    has_value = measured > 0.0
     n_days = len(days)
     if n_days < MIN_BEFORE + MIN_AFTER_LARGE:
         return []
-    sizes = np.bincount(parts.group, minlength=len(parts.detectors))
-    present = np.stack([np.bincount(parts.group, weights=row, minlength=len(sizes)) for row in has]) >= 0.5 * sizes
-    seen = present[:, parts.group]  # shape (n_days, n_channels): days on which its detector has numbers
+    sizes = np.bincount(decomposition.group, minlength=len(decomposition.detectors))
+    present = (
+        np.stack([np.bincount(decomposition.group, weights=row, minlength=len(sizes)) for row in has_value])
+        >= 0.5 * sizes
+    )
+    detector_has_values = present[
+        :, decomposition.group
+    ]  # shape (n_days, n_channels): days on which the detector has values
     findings = []
-    for channel in np.flatnonzero(~has[-1] & seen[-1] & (sizes[parts.group] >= 2)):
-        rows = np.flatnonzero(seen[:, channel])
-        good = np.flatnonzero(has[rows, channel])
+    for channel in np.flatnonzero(~has_value[-1] & detector_has_values[-1] & (sizes[decomposition.group] >= 2)):
+        rows = np.flatnonzero(detector_has_values[:, channel])
+        good = np.flatnonzero(has_value[rows, channel])
         if not len(good):
             continue
         last = int(good[-1])
-        before = has[rows[max(last - 9, 0) : last + 1], channel]
-        n_gone = len(rows) - last - 1
-        if n_gone < MIN_AFTER_LARGE or len(before) < MIN_BEFORE or before.mean() < 0.8:
+        before = has_value[rows[max(last - 9, 0) : last + 1], channel]
+        n_missing = len(rows) - last - 1
+        if n_missing < MIN_AFTER_LARGE or len(before) < MIN_BEFORE or before.mean() < 0.8:
             continue
         onset = float(days[rows[last + 1]])
         if days[-1] < begin:
@@ -336,14 +356,14 @@ def _missing(numbers: Numbers, days: NDArray[np.int64], parts: Decomposition, be
             Finding(
                 scope="amp",
                 kind=Kind.MISSING,
-                detector=int(parts.detectors[parts.group[channel]]),
+                detector=int(decomposition.detectors[decomposition.group[channel]]),
                 channel=int(channel),
                 onset=onset,
                 onset_error=0.5,
                 size=0.0,
                 size_error=0.0,
                 before=0.0,
-                significance=float(n_gone),
+                significance=float(n_missing),
                 base=0.0,
             )
         )

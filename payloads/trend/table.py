@@ -9,7 +9,7 @@ from payloads.trend.models import SeriesHistory
 
 
 def history_table(histories: Sequence[SeriesHistory]) -> Table:
-    """Return histories as one table, a row for each number.
+    """Return histories as one table with a row for each value.
 
     Parameters
     ----------
@@ -46,10 +46,10 @@ def history_table(histories: Sequence[SeriesHistory]) -> Table:
         "day_obs", "exposure", "time", "detector", "detector_name", "amp", "image_type", "condition", "pipeline", "run",
         "metric",
     )  # fmt: skip
-    kinds = (np.int64, np.int64, str, np.int64, str, str, str, str, str, str, str)
+    dtypes = (np.int64, np.int64, str, np.int64, str, str, str, str, str, str, str)
     table = Table()
-    for place, (name, kind) in enumerate(zip(names, kinds, strict=True)):
-        table[name] = np.array([row[place] for row in rows], dtype=kind)
+    for index, (name, dtype) in enumerate(zip(names, dtypes, strict=True)):
+        table[name] = np.array([row[index] for row in rows], dtype=dtype)
     values = [row[-1] for row in rows]
     table["value"] = MaskedColumn(
         [0.0 if value is None else value for value in values],

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from payloads.trend.change_points import Shape, find_changes, model_of
+from payloads.trend.change_points import Shape, evaluate_changes, find_changes
 from payloads.trend.kernels import clean_columns, column_medians, group_medians, scan_columns
 
 days = np.arange(120.0)
@@ -64,7 +64,7 @@ def test_a_step_and_a_later_drift_are_told_apart():
     assert (first.shape, second.shape) == (Shape.STEP, Shape.DRIFT)
     assert abs(first.onset - 30) <= 1
     assert abs(second.onset - 80) <= 2
-    left = values - model_of([first, second], days)
+    left = values - evaluate_changes([first, second], days)
     assert np.std(left) < 1.3
 
 
