@@ -1,1 +1,1 @@
-"""Verification of calibration exposures and calibs, by dated thresholds."""
+"""Verify calibration exposures and calibs against dated thresholds."""

@@ -1,6 +1,7 @@
 """Decide which calibrations pass: compare measured values with the limits, and combine the outcomes.
 
-Pure. A missing value is *not measured*, neither good nor 0. If its limits require it, the calib is not certified.
+These functions are pure. A missing value is *not measured*: it counts neither as good nor as 0. If the test is
+required, the calib is then not certified.
 """
 
 import math
@@ -11,11 +12,11 @@ from payloads.measured import MeasuredDetector, Metric
 from payloads.verification.measures import (
     AMP_MEASURES,
     DETECTOR_MEASURES,
+    ELECTRONICS_TESTS,
     EXPOSURE_MEASURES,
-    OF_ELECTRONICS,
-    AmpFacts,
-    DetectorFacts,
-    ExposureFacts,
+    AmpInputs,
+    DetectorInputs,
+    ExposureInputs,
     Value,
     number,
 )
@@ -33,14 +34,14 @@ from payloads.verification.models import (
 from payloads.verification.thresholds import Threshold, Thresholds, day_of
 from rapid.definitions.camera.models import Camera, Detector
 
-DIGITS = 6
-"""Digits of a stored value."""
+SIGNIFICANT_DIGITS = 6
+"""Number of significant digits of a stored value."""
 
-MIN_TO_COMPARE = 2
-"""A single amp cannot differ from the others."""
+MIN_AMPS_FOR_SCATTER = 2
+"""Minimum number of amplifiers for the scatter test, because a single one cannot differ from the others."""
 
-MAX_NAMED = 20
-"""Most failures in a metric; the verification has them all."""
+MAX_FAILURES_LISTED = 20
+"""Maximum number of failures listed in a metric. The verification itself lists them all."""
 
 
 @dataclass(frozen=True)
@@ -83,19 +84,19 @@ def judge(value: Value, threshold: Threshold) -> Measured:
     """
     if value.value is None or not math.isfinite(value.value):
         return Measured(outcome=Outcome.NOT_MEASURED, note=value.note or "not a finite number")
-    found, error = value.value, value.error
+    statistic, error = value.value, value.error
     if value.in_errors:
         spread = math.hypot(error or 0.0, threshold.floor)
         if spread <= 0:
             return Measured(outcome=Outcome.NOT_MEASURED, note="its error is not known")
-        found, error = found / spread, None
+        statistic, error = statistic / spread, None
     allowance = threshold.chance_sigma * error if error is not None and math.isfinite(error) else 0.0
     outcome = Outcome.PASS
-    if threshold.error is not None and threshold.error.excess(found) > allowance:
+    if threshold.error is not None and threshold.error.excess(statistic) > allowance:
         outcome = Outcome.FAIL
-    elif threshold.warn is not None and threshold.warn.excess(found) > allowance:
+    elif threshold.warn is not None and threshold.warn.excess(statistic) > allowance:
         outcome = Outcome.WARN
-    return Measured(value=_rounded(found), uncertainty=_rounded(error), outcome=outcome)
+    return Measured(value=_round_value(statistic), uncertainty=_round_value(error), outcome=outcome)
 
 
 def _as_warning(measured: Measured) -> Measured:
@@ -104,8 +105,8 @@ def _as_warning(measured: Measured) -> Measured:
     return measured.model_copy(update={"outcome": Outcome.WARN, "note": "the camera's definition has only a guess"})
 
 
-def _rounded(value: float | None) -> float | None:
-    return None if value is None or not math.isfinite(value) else float(f"{value:.{DIGITS}g}")
+def _round_value(value: float | None) -> float | None:
+    return None if value is None or not math.isfinite(value) else float(f"{value:.{SIGNIFICANT_DIGITS}g}")
 
 
 def verify_detector(
@@ -119,14 +120,14 @@ def verify_detector(
     Parameters
     ----------
     metrics, amps
-        Numbers of the detector and of its amps. For a new calib, those of its build, and of its newest exposure corrected
-        with it.
+        Metrics of the detector and its amplifiers. For a new calib, these are the metrics of its build, and of its
+        newest exposure after correction with it.
     """
     at = day_of(job.day_obs)
 
-    def limits_for(scope: Scope, **which: object) -> dict[str, Threshold]:
+    def limits_for(scope: Scope, **selection: object) -> dict[str, Threshold]:
         return thresholds.of(
-            kind=job.kind, subject=job.subject, scope=scope, camera=job.camera, at=at, detector=job.detector, **which,  # type: ignore[arg-type] # amp, or nothing
+            kind=job.kind, subject=job.subject, scope=scope, camera=job.camera, at=at, detector=job.detector, **selection,  # type: ignore[arg-type] # amp, or nothing
         )  # fmt: skip
 
     excluded = {name: str(row["excluded"]) for name, row in amps.items() if row.get("excluded")}
@@ -134,11 +135,11 @@ def verify_detector(
     measured_values: dict[str, dict[str, Measured]] = {}
     limits: dict[str, Limits] = {}
     amp_limits: dict[str, Limits] = {}
-    needed: list[Outcome] = []
+    outcomes: list[Outcome] = []
     for amp in job.detector.amps:
         if amp.name in excluded:
             continue
-        facts = AmpFacts(
+        amp_inputs = AmpInputs(
             row=amps.get(amp.name, {}),
             amp=amp,
             subject=job.subject,
@@ -149,27 +150,30 @@ def verify_detector(
         )
         row = measured_values[amp.name] = {}
         for test, threshold in limits_for(Scope.AMP, amp=amp).items():
-            one, mine = judge(AMP_MEASURES[job.kind][test](facts), threshold), threshold.limits(job.subject)
-            if amp.is_guess and test in OF_ELECTRONICS.get(job.kind, ()):
-                one, mine = _as_warning(one), mine.model_copy(update={"required": False})
-            row[test] = one
-            if limits.setdefault(test, mine) != mine:
-                amp_limits[f"{amp.name} {test}"] = mine
-            if one.outcome is not Outcome.NOT_MEASURED or mine.required:
-                needed.append(one.outcome)
+            measurement, test_limits = (
+                judge(AMP_MEASURES[job.kind][test](amp_inputs), threshold),
+                threshold.limits(job.subject),
+            )
+            if amp.is_guess and test in ELECTRONICS_TESTS.get(job.kind, ()):
+                measurement, test_limits = _as_warning(measurement), test_limits.model_copy(update={"required": False})
+            row[test] = measurement
+            if limits.setdefault(test, test_limits) != test_limits:
+                amp_limits[f"{amp.name} {test}"] = test_limits
+            if measurement.outcome is not Outcome.NOT_MEASURED or test_limits.required:
+                outcomes.append(measurement.outcome)
     tests: dict[str, Measured] = {}
     rows = {name: row for name, row in amps.items() if name not in excluded}
-    whole = DetectorFacts(metrics=metrics, rows=rows, subject=job.subject, kind=job.kind)
-    own = limits_for(Scope.DETECTOR)
-    if len(measured_values) < MIN_TO_COMPARE:
-        own.pop("SCATTER", None)  # of the amps
-    for test, threshold in own.items():
-        tests[test] = one = judge(DETECTOR_MEASURES[job.kind][test](whole), threshold)
-        mine = threshold.limits(job.subject)
-        if limits.setdefault(test, mine) != mine:
-            amp_limits[f"DET {test}"] = mine
-        if one.outcome is not Outcome.NOT_MEASURED or mine.required:
-            needed.append(one.outcome)
+    detector_inputs = DetectorInputs(metrics=metrics, rows=rows, subject=job.subject, kind=job.kind)
+    detector_thresholds = limits_for(Scope.DETECTOR)
+    if len(measured_values) < MIN_AMPS_FOR_SCATTER:
+        detector_thresholds.pop("SCATTER", None)  # this test compares amplifiers
+    for test, threshold in detector_thresholds.items():
+        tests[test] = measurement = judge(DETECTOR_MEASURES[job.kind][test](detector_inputs), threshold)
+        test_limits = threshold.limits(job.subject)
+        if limits.setdefault(test, test_limits) != test_limits:
+            amp_limits[f"DET {test}"] = test_limits
+        if measurement.outcome is not Outcome.NOT_MEASURED or test_limits.required:
+            outcomes.append(measurement.outcome)
     return Verification(
         camera=job.camera,
         kind=job.kind,
@@ -179,7 +183,7 @@ def verify_detector(
         detector_name=job.detector.name,
         physical_filter=job.physical_filter,
         inputs=job.inputs,
-        outcome=worst(needed),
+        outcome=worst(outcomes),
         thresholds=thresholds.digest,
         amps=measured_values,
         tests=tests,
@@ -192,12 +196,13 @@ def verify_detector(
 def verdict_metrics(verification: Verification) -> dict[str, Metric]:
     """Return the metrics of a verification."""
     failures = verification.failures
-    named = ", ".join(failures[:MAX_NAMED])
+    listed = ", ".join(failures[:MAX_FAILURES_LISTED])
     return {
         "verify_outcome": verification.outcome.value,
         "verify_n_amps": len(verification.amps),
         "verify_n_failed_amps": len(verification.failing_amps),
-        "verify_failures": named + (f" and {len(failures) - MAX_NAMED} more" if len(failures) > MAX_NAMED else ""),
+        "verify_failures": listed
+        + (f" and {len(failures) - MAX_FAILURES_LISTED} more" if len(failures) > MAX_FAILURES_LISTED else ""),
     }
 
 
@@ -210,19 +215,19 @@ def roll_up(
     thresholds: Thresholds,
     calib_ids: Mapping[str, str] | None = None,
 ) -> ExposureVerdict | None:
-    """Return the verdict on an exposure, or a build, over all its detectors; None without any verification.
+    """Return the verdict on an exposure or build over all its detectors, or None if there is no verification.
 
     Parameters
     ----------
     levels_e
-        Mean level of each detector [electron], by name: for the tests over all detectors.
+        Mean level of each detector [electron] by name, for the tests that compare detectors.
     without
-        Reasons by detector without a verification; the exposure then does not pass.
+        The reason for each detector that has no verification. If there are any, the exposure does not pass.
     """
-    every = sorted(verifications, key=lambda one: one.detector)
-    if not every:
+    ordered = sorted(verifications, key=lambda verification: verification.detector)
+    if not ordered:
         return None
-    first = every[0]
+    first = ordered[0]
     limits: dict[str, Limits] = {}
     tests: dict[str, Measured] = {}
     entries = thresholds.of(
@@ -232,10 +237,10 @@ def roll_up(
         camera=camera.name,
         at=day_of(first.exposure // 100_000),
     )
-    outcomes = [one.outcome for one in every]
+    outcomes = [verification.outcome for verification in ordered]
     for test, threshold in entries.items():
-        facts = ExposureFacts(levels_e=levels_e or {})
-        tests[test] = judge(EXPOSURE_MEASURES[first.kind][test](facts), threshold)
+        exposure_inputs = ExposureInputs(levels_e=levels_e or {})
+        tests[test] = judge(EXPOSURE_MEASURES[first.kind][test](exposure_inputs), threshold)
         limits[test] = threshold.limits(first.subject)
         if tests[test].outcome is not Outcome.NOT_MEASURED or limits[test].required:
             outcomes.append(tests[test].outcome)
@@ -248,16 +253,16 @@ def roll_up(
         subject=first.subject,
         physical_filter=first.physical_filter,
         outcome=worst(outcomes),
-        n_amps=sum(len(one.amps) for one in every),
-        n_failed_amps=sum(len(one.failing_amps) for one in every),
+        n_amps=sum(len(verification.amps) for verification in ordered),
+        n_failed_amps=sum(len(verification.failing_amps) for verification in ordered),
         detectors={
-            one.detector_name: DetectorVerdict(
-                outcome=one.outcome,
-                failures=one.failures,
-                warnings=one.warnings,
-                calib_id=(calib_ids or {}).get(one.detector_name),
+            verification.detector_name: DetectorVerdict(
+                outcome=verification.outcome,
+                failures=verification.failures,
+                warnings=verification.warnings,
+                calib_id=(calib_ids or {}).get(verification.detector_name),
             )
-            for one in every
+            for verification in ordered
         },
         tests=tests,
         limits=limits,

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from payloads.measured import MeasuredDetector, Metric
-from payloads.verification.decide import MAX_NAMED, roll_up_results
+from payloads.verification.decide import MAX_FAILURES_LISTED, roll_up_results
 from payloads.verification.layout import as_json, as_yaml, detector_layout, exposure_layout
 from payloads.verification.models import Outcome, Verification
 from payloads.verification.thresholds import Thresholds
@@ -19,9 +19,10 @@ class ExposureReport:
     Attributes
     ----------
     as_yaml
-        The exposure's verdict in the layout of cp_verify. YAML with every amp would take seconds.
+        The exposure's verdict in the layout of cp_verify. It omits the amplifiers, which would take seconds to write as
+        YAML.
     as_json
-        The same, with every amp's values below ``DETECTORS``.
+        The exposure's verdict as JSON, with every amplifier's values under ``DETECTORS``.
     """
 
     metrics: dict[str, Metric]
@@ -32,34 +33,43 @@ class ExposureReport:
 def report_exposure(
     verified: Sequence[MeasuredDetector], *, camera: Camera, thresholds: Thresholds, without: Mapping[str, str]
 ) -> ExposureReport | None:
-    """Return the verdict on the verified results of an exposure; None if they have none.
+    """Return the verdict on the results of an exposure, or None if none of them has a verification.
 
     Parameters
     ----------
     without
         Reasons for missing results, by detector name.
     """
-    calib_ids = {one.detector_name: str(one.metrics["calib_id"]) for one in verified if one.metrics.get("calib_id")}
+    calib_ids = {
+        result.detector_name: str(result.metrics["calib_id"]) for result in verified if result.metrics.get("calib_id")
+    }
     verdict = roll_up_results(verified, camera=camera, thresholds=thresholds, without=without, calib_ids=calib_ids)
     if verdict is None:
         return None
     documents = {
-        one.detector_name: Verification.from_stored(one.verification)
-        for one in verified
-        if one.verification is not None
+        result.detector_name: Verification.from_stored(result.verification)
+        for result in verified
+        if result.verification is not None
     }
-    warned = Counter(one.test for found in documents.values() for one in found.results() if one.outcome is Outcome.WARN)
+    warning_counts = Counter(
+        result.test
+        for verification in documents.values()
+        for result in verification.results()
+        if result.outcome is Outcome.WARN
+    )
     failures = verdict.failures
-    more = f" and {len(failures) - MAX_NAMED} more" if len(failures) > MAX_NAMED else ""
+    more = f" and {len(failures) - MAX_FAILURES_LISTED} more" if len(failures) > MAX_FAILURES_LISTED else ""
     document = exposure_layout(verdict)
-    detectors = {name: detector_layout(found, calib_id=calib_ids.get(name)) for name, found in documents.items()}
+    detectors = {
+        name: detector_layout(verification, calib_id=calib_ids.get(name)) for name, verification in documents.items()
+    }
     return ExposureReport(
         metrics={
             "verify_outcome": verdict.outcome.value,
             "verify_n_amps": verdict.n_amps,
             "verify_n_failed_amps": verdict.n_failed_amps,
-            "verify_failures": ", ".join(failures[:MAX_NAMED]) + more,
-            "verify_warnings": ", ".join(f"{test} {n}" for test, n in warned.most_common(MAX_NAMED)),
+            "verify_failures": ", ".join(failures[:MAX_FAILURES_LISTED]) + more,
+            "verify_warnings": ", ".join(f"{test} {n}" for test, n in warning_counts.most_common(MAX_FAILURES_LISTED)),
         },
         as_yaml=as_yaml(document),
         as_json=as_json({**document, "DETECTORS": detectors}),

@@ -15,19 +15,25 @@ import yaml
 from payloads.verification.models import ExposureVerdict, Measured, Outcome, Verification
 
 
-def _truth(found: Measured) -> bool | None:
-    return None if found.outcome is Outcome.NOT_MEASURED else found.outcome.is_success
+def _has_passed(measurement: Measured) -> bool | None:
+    return None if measurement.outcome is Outcome.NOT_MEASURED else measurement.outcome.is_success
 
 
 def detector_layout(verification: Verification, *, calib_id: str | None = None) -> dict[str, Any]:
     """Return one detector's verification in the layout of cp_verify."""
     amps = {
-        amp: {**{test: _truth(one) for test, one in row.items()}, "SUCCESS": _success(list(row.values()))}
+        amp: {
+            **{test: _has_passed(measurement) for test, measurement in row.items()},
+            "SUCCESS": _all_passed(list(row.values())),
+        }
         for amp, row in verification.amps.items()
     }
     document: dict[str, Any] = {
-        "AMP": {amp: {test: one.value for test, one in row.items()} for amp, row in verification.amps.items()},
-        "DET": {test: one.value for test, one in verification.tests.items()},
+        "AMP": {
+            amp: {test: measurement.value for test, measurement in row.items()}
+            for amp, row in verification.amps.items()
+        },
+        "DET": {test: measurement.value for test, measurement in verification.tests.items()},
         "CATALOG": {},
         "ISR": {},
         "METADATA": {
@@ -56,8 +62,8 @@ def detector_layout(verification: Verification, *, calib_id: str | None = None) 
         "VERIFY": {
             "AMP": amps,
             "DET": {
-                **{test: _truth(one) for test, one in verification.tests.items()},
-                "SUCCESS": _success(list(verification.tests.values())),
+                **{test: _has_passed(measurement) for test, measurement in verification.tests.items()},
+                "SUCCESS": _all_passed(list(verification.tests.values())),
             },
         },
         "OUTCOME": verification.outcome.value,
@@ -69,41 +75,41 @@ def detector_layout(verification: Verification, *, calib_id: str | None = None) 
     return document
 
 
-def _success(found: list[Measured]) -> bool | None:
-    """Return whether no test failed; null if nothing was measured."""
-    known = [one for one in found if one.outcome is not Outcome.NOT_MEASURED]
-    if not known:
-        return None if found else True
-    return all(one.outcome.is_success for one in known)
+def _all_passed(measurements: list[Measured]) -> bool | None:
+    """Return whether no test failed, or None if there are tests but none was measured."""
+    with_value = [measurement for measurement in measurements if measurement.outcome is not Outcome.NOT_MEASURED]
+    if not with_value:
+        return None if measurements else True
+    return all(measurement.outcome.is_success for measurement in with_value)
 
 
 def exposure_layout(verdict: ExposureVerdict) -> dict[str, Any]:
     """Return an exposure's verdict in the layout of cp_verify."""
     document: dict[str, Any] = {
         name: {
-            "SUCCESS": one.outcome.is_success,
-            "OUTCOME": one.outcome.value,
-            "FAILURES": list(one.failures),
-            "WARNINGS": list(one.warnings),
-            **({"CALIB": one.calib_id} if one.calib_id else {}),
+            "SUCCESS": result.outcome.is_success,
+            "OUTCOME": result.outcome.value,
+            "FAILURES": list(result.failures),
+            "WARNINGS": list(result.warnings),
+            **({"CALIB": result.calib_id} if result.calib_id else {}),
         }
-        for name, one in verdict.detectors.items()
+        for name, result in verdict.detectors.items()
     }
     document |= {
-        name: {"SUCCESS": None, "OUTCOME": "not_measured", "NOTE": why} for name, why in verdict.without.items()
+        name: {"SUCCESS": None, "OUTCOME": "not_measured", "NOTE": reason} for name, reason in verdict.without.items()
     }
-    document["EXP"] = {test: one.value for test, one in verdict.tests.items()}
-    document["VERIFY"] = {"EXP": {test: _truth(one) for test, one in verdict.tests.items()}}
+    document["EXP"] = {test: result.value for test, result in verdict.tests.items()}
+    document["VERIFY"] = {"EXP": {test: _has_passed(result) for test, result in verdict.tests.items()}}
     document["OUTCOME"] = verdict.outcome.value
     document["SUCCESS"] = verdict.outcome.is_success
     return document
 
 
 def as_json(document: dict[str, Any]) -> bytes:
-    """Return a document as JSON; it cannot have NaN."""
+    """Return a document as JSON. It must not contain NaN."""
     return json.dumps(document, indent=1, allow_nan=False).encode()
 
 
 def as_yaml(document: dict[str, Any]) -> bytes:
-    """Return a document as YAML, keys in order."""
+    """Return a document as YAML, keeping the order of its keys."""
     return yaml.safe_dump(document, sort_keys=False, allow_unicode=True).encode()

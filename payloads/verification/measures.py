@@ -1,8 +1,9 @@
-"""The value of every test: one function each, from the metrics of a pipeline.
+"""Compute the value of each verification test from the metrics of a pipeline.
 
-Tests and names follow cp_verify (DMTN-101), with other statistics: a mean is compared with its own standard error;
-noise has a lower limit, too, to find dead amps; the expected noise of a flat includes the read noise; scatter is
-relative to the mean. Pure; limits are data, see `payloads.verification.thresholds`.
+The tests and their names follow cp_verify (DMTN-101), but the statistics differ: a mean is compared with its own
+standard error; noise also has a lower limit, to find dead amplifiers; the expected noise of a flat includes the read
+noise; and scatter is relative to the mean. The functions are pure. The limits are data; see
+`payloads.verification.thresholds`.
 """
 
 import math
@@ -20,16 +21,16 @@ from rapid.definitions.camera.models import Amp, Box
 if TYPE_CHECKING:
     from payloads.isr import overscan_noise
 else:
-    overscan_noise = lazy_module("payloads.isr.overscan_noise")  # a head needs no arrays
+    overscan_noise = lazy_module("payloads.isr.overscan_noise")  # the head does not need the array libraries
 
-OVERSCAN_KNOWN = 0.25
-"""Unknown fraction of the overscan's noise: medians of few whole numbers scatter more."""
+OVERSCAN_NOISE_UNCERTAINTY = 0.25
+"""Fractional uncertainty of the noise that the overscan adds, because medians of a few integers scatter more."""
 
 
 OFFSET_DRIFT_E = 3.0
-"""Usual change of the offset of a camera without overscan within a night [electron]."""
+"""Typical drift of the offset within a night for a camera without overscan [electron]."""
 
-OF_ELECTRONICS = {
+ELECTRONICS_TESTS = {
     "bias": frozenset({"READ_NOISE"}),
     "dark": frozenset({"READ_NOISE"}),
     "flat": frozenset({"READ_NOISE", "NOISE", "GAIN"}),
@@ -45,7 +46,7 @@ class Value:
     Attributes
     ----------
     value
-        None if it could not be measured; ``note`` then says why.
+        The value, or None if it could not be measured. ``note`` then gives the reason.
     error
         Standard error of the value, if it is known.
     in_errors
@@ -59,8 +60,8 @@ class Value:
 
 
 @dataclass(frozen=True)
-class AmpFacts:
-    """The metrics of one amp, with facts that the tests need.
+class AmpInputs:
+    """The metrics of one amplifier, with the metadata that the tests need.
 
     Attributes
     ----------
@@ -86,7 +87,7 @@ class AmpFacts:
 
 
 @dataclass(frozen=True)
-class DetectorFacts:
+class DetectorInputs:
     """The metrics of one detector."""
 
     metrics: Mapping[str, Metric]
@@ -96,7 +97,7 @@ class DetectorFacts:
 
 
 @dataclass(frozen=True)
-class ExposureFacts:
+class ExposureInputs:
     """The metrics of all detectors."""
 
     levels_e: Mapping[str, float] = field(default_factory=dict)
@@ -132,200 +133,202 @@ def mean_error(amp: Amp, stdev: float, n_px: float) -> float:
     return stdev * math.sqrt(variance)
 
 
-def _with_master(facts: AmpFacts, variance: float) -> float:
+def _variance_after_subtraction(inputs: AmpInputs, variance: float) -> float:
     """Return the variance of a pixel after the subtraction of a calib.
 
     A calib that includes the exposure removes a part of the noise; any other calib adds its own.
     """
-    if facts.n_inputs > 1:
-        return variance * (1.0 - 1.0 / facts.n_inputs)
-    return variance + (facts.number("residual_calib_variance_e2") or 0.0)
+    if inputs.n_inputs > 1:
+        return variance * (1.0 - 1.0 / inputs.n_inputs)
+    return variance + (inputs.number("residual_calib_variance_e2") or 0.0)
 
 
-def _read_noise(facts: AmpFacts) -> float | None:
-    """Return the expected read noise [electron]: from certified gains, otherwise as measured, otherwise from the camera's definition.
+def _read_noise(inputs: AmpInputs) -> float | None:
+    """Return the expected read noise [electron]: the certified value, else the measured one, else the nominal one.
 
-    Without gains it is the larger of the last two, because the camera's definition may be out of date; a guess does not
-    count beside a measurement.
+    Without certified gains, it is the larger of the last two, because the camera definition may be out of date. A
+    guessed nominal value is ignored if there is a measurement.
     """
-    expected, measured = facts.number("read_noise_expected_e"), _measured_noise(facts)
-    if expected is not None and facts.row.get("read_noise_source") == "ptc":
+    expected, measured = inputs.number("read_noise_expected_e"), _measured_noise(inputs)
+    if expected is not None and inputs.row.get("read_noise_source") == "ptc":
         return expected
-    if facts.row.get("read_noise_source") == "bias" and facts.number("input_scatter_electron") is None:
+    if inputs.row.get("read_noise_source") == "bias" and inputs.number("input_scatter_electron") is None:
         return expected  # the scatter of a single bias includes the noise of the subtracted one
-    if measured is not None and (facts.amp.is_guess or not facts.amp.has_overscan):
+    if measured is not None and (inputs.amp.is_guess or not inputs.amp.has_overscan):
         return measured
-    known = [value for value in (measured, expected, facts.amp.read_noise) if value is not None]
-    return max(known, default=None)
+    candidates = [value for value in (measured, expected, inputs.amp.read_noise) if value is not None]
+    return max(candidates, default=None)
 
 
-def _measured_noise(facts: AmpFacts) -> float | None:
+def _measured_noise(inputs: AmpInputs) -> float | None:
     """Return the measured read noise [electron].
 
     It is that of the overscan. Without one, it is the scatter of biases about each other, or that of a single bias.
     """
-    if facts.amp.has_overscan:
-        return facts.number("read_noise_electron")
-    if facts.kind != "bias":
-        of_bias = facts.row.get("read_noise_source") == "bias"
-        return facts.number("read_noise_expected_e") if of_bias else None
+    if inputs.amp.has_overscan:
+        return inputs.number("read_noise_electron")
+    if inputs.kind != "bias":
+        is_from_bias = inputs.row.get("read_noise_source") == "bias"
+        return inputs.number("read_noise_expected_e") if is_from_bias else None
     names = ("input_scatter_electron", "residual_stdev_e", "stdev_e")
-    return next((value for name in names if (value := facts.number(name)) is not None), None)
+    return next((value for name in names if (value := inputs.number(name)) is not None), None)
 
 
-_NO_MASTER = "there is no certified calib to subtract"
+_NO_CALIB_NOTE = "there is no certified calib to subtract"
 
 
-def _mean(facts: AmpFacts) -> Value:
-    mean, stdev, n_px = (facts.number(name) for name in ("residual_mean_e", "residual_stdev_e", "residual_n_px"))
+def _mean(inputs: AmpInputs) -> Value:
+    mean, stdev, n_px = (inputs.number(name) for name in ("residual_mean_e", "residual_stdev_e", "residual_n_px"))
     if mean is None or stdev is None or n_px is None:
-        return Value(note=_NO_MASTER)
+        return Value(note=_NO_CALIB_NOTE)
     # The measured scatter already includes that of the calib's pixels and overscan levels.
-    return Value(mean, mean_error(facts.amp, stdev, n_px), in_errors=True)
+    return Value(mean, mean_error(inputs.amp, stdev, n_px), in_errors=True)
 
 
-def _noise(facts: AmpFacts) -> Value:
-    stdev, mean, n_px = (facts.number(name) for name in ("residual_stdev_e", "residual_mean_e", "residual_n_px"))
-    read_noise = _read_noise(facts)
+def _noise(inputs: AmpInputs) -> Value:
+    stdev, mean, n_px = (inputs.number(name) for name in ("residual_stdev_e", "residual_mean_e", "residual_n_px"))
+    read_noise = _read_noise(inputs)
     if stdev is None or mean is None or n_px is None:
-        return Value(note=_NO_MASTER)
+        return Value(note=_NO_CALIB_NOTE)
     if read_noise is None or read_noise <= 0:
         return Value(note="the read noise is not known")
-    light = 0.0
-    if facts.kind == "flat":
-        light = max(mean, 0.0)
-    elif facts.kind == "dark":
+    signal_e = 0.0
+    if inputs.kind == "flat":
+        signal_e = max(mean, 0.0)
+    elif inputs.kind == "dark":
         # Add the noise of the subtracted dark current.
-        light = max(facts.number("mean_e") or 0.0, 0.0)
-    factor = overscan_noise.levelled_variance(facts.amp)
-    expected = math.sqrt(_with_master(facts, read_noise**2 * factor + light))
+        signal_e = max(inputs.number("mean_e") or 0.0, 0.0)
+    factor = overscan_noise.levelled_variance(inputs.amp)
+    expected = math.sqrt(_variance_after_subtraction(inputs, read_noise**2 * factor + signal_e))
     # The noise added by a short overscan is known to about a quarter.
-    error = 1.0 / math.sqrt(2.0 * n_px) + OVERSCAN_KNOWN / 3.0 * (math.sqrt(factor) - 1.0)
-    if facts.amp.has_overscan and (facts.amp.is_guess or facts.amp.serial_overscan is None):
+    error = 1.0 / math.sqrt(2.0 * n_px) + OVERSCAN_NOISE_UNCERTAINTY / 3.0 * (math.sqrt(factor) - 1.0)
+    if inputs.amp.has_overscan and (inputs.amp.is_guess or inputs.amp.serial_overscan is None):
         # The read noise comes from the overscan alone, which may have few pixels; neighbours share their errors.
-        error += read_noise**2 / (read_noise**2 + light) / math.sqrt(_n_overscan(facts.amp))
+        error += read_noise**2 / (read_noise**2 + signal_e) / math.sqrt(_n_overscan(inputs.amp))
     return Value(stdev / expected - 1.0, error)
 
 
-def _cr_noise(facts: AmpFacts) -> Value:
-    stdev, free = facts.number("residual_stdev_e"), facts.number("cr_noise_e")
-    if stdev is None or free is None or free <= 0:
-        return Value(note=_NO_MASTER)
-    return Value((stdev - free) / free)
+def _cr_noise(inputs: AmpInputs) -> Value:
+    stdev, stdev_without_cr = inputs.number("residual_stdev_e"), inputs.number("cr_noise_e")
+    if stdev is None or stdev_without_cr is None or stdev_without_cr <= 0:
+        return Value(note=_NO_CALIB_NOTE)
+    return Value((stdev - stdev_without_cr) / stdev_without_cr)
 
 
-def _read_noise_ratio(facts: AmpFacts) -> Value:
-    measured = _measured_noise(facts)
+def _read_noise_ratio(inputs: AmpInputs) -> Value:
+    measured = _measured_noise(inputs)
     if measured is None:
         return Value(note="there is no overscan")
-    if facts.amp.read_noise <= 0:
+    if inputs.amp.read_noise <= 0:
         return Value(note="the camera's definition has no nominal value")
-    ratio = measured / facts.amp.read_noise
-    return Value(ratio, ratio / math.sqrt(2.0 * _n_overscan(facts.amp)))
+    ratio = measured / inputs.amp.read_noise
+    return Value(ratio, ratio / math.sqrt(2.0 * _n_overscan(inputs.amp)))
 
 
-def _read_noise_consistent(facts: AmpFacts) -> Value:
-    measured, expected = _measured_noise(facts), facts.number("read_noise_expected_e")
+def _read_noise_consistent(inputs: AmpInputs) -> Value:
+    measured, expected = _measured_noise(inputs), inputs.number("read_noise_expected_e")
     if measured is None:
         return Value(note="there is no overscan")
-    if facts.row.get("read_noise_source") != "ptc" or not expected:
+    if inputs.row.get("read_noise_source") != "ptc" or not expected:
         return Value(note="there are no certified gains and read noises")
-    return Value(measured / expected - 1.0, 1.0 / math.sqrt(2.0 * _n_overscan(facts.amp)))
+    return Value(measured / expected - 1.0, 1.0 / math.sqrt(2.0 * _n_overscan(inputs.amp)))
 
 
 def _n_overscan(amp: Amp) -> int:
-    """Return the number of pixels behind the read noise: those of the first overscan, or of the image."""
+    """Return the number of pixels used to measure the read noise: those of the first overscan, or of the image."""
     return next((pixels * lines for _, pixels, lines in _overscans(amp)), amp.trimmed.width * amp.trimmed.height)
 
 
-def _amp_corner(facts: AmpFacts) -> Value:
-    value = facts.number("amp_corner_e")
+def _amp_corner(inputs: AmpInputs) -> Value:
+    value = inputs.number("amp_corner_e")
     return Value(value) if value is not None else Value(note="too few good pixels in the corner")
 
 
-def _plain(name: str, note: str = "not measured") -> Callable[["AmpFacts"], Value]:
-    def measure(facts: AmpFacts) -> Value:
-        value = facts.number(name)
+def _amp_metric(name: str, note: str = "not measured") -> Callable[["AmpInputs"], Value]:
+    def measure(inputs: AmpInputs) -> Value:
+        value = inputs.number(name)
         return Value(value) if value is not None else Value(note=note)
 
     return measure
 
 
-def _pair_gain(facts: AmpFacts) -> Value:
-    value = facts.number("gain_pair_ratio")
+def _pair_gain(inputs: AmpInputs) -> Value:
+    value = inputs.number("gain_pair_ratio")
     if value is None:
         return Value(note="there are no pairs of flats")
-    n_px = facts.amp.trimmed.width * facts.amp.trimmed.height / PAIR_ROW_STEP
+    n_px = inputs.amp.trimmed.width * inputs.amp.trimmed.height / PAIR_ROW_STEP
     return Value(value - 1.0, value * math.sqrt(2.0 / n_px))
 
 
-def _relative(name: str, nominal: str, error: str = "") -> Callable[["AmpFacts"], Value]:
+def _relative(name: str, nominal: str, error: str = "") -> Callable[["AmpInputs"], Value]:
     """Return the difference from the camera's definition, as a fraction of it."""
 
-    def measure(facts: AmpFacts) -> Value:
-        value, expected = facts.number(name), float(getattr(facts.amp, nominal))
+    def measure(inputs: AmpInputs) -> Value:
+        value, expected = inputs.number(name), float(getattr(inputs.amp, nominal))
         if value is None or expected <= 0:
             return Value(note="the fit has no value" if value is None else "the camera's definition has no value")
-        uncertainty = facts.number(error)
+        uncertainty = inputs.number(error)
         return Value(value / expected - 1.0, uncertainty / expected if uncertainty is not None else None)
 
     return measure
 
 
-def _per_pixel(name: str) -> Callable[["AmpFacts"], Value]:
-    def measure(facts: AmpFacts) -> Value:
-        value = facts.number(name)
+def _per_pixel(name: str) -> Callable[["AmpInputs"], Value]:
+    def measure(inputs: AmpInputs) -> Value:
+        value = inputs.number(name)
         if value is None:
             return Value(note="not measured")
-        return Value(value / (facts.amp.trimmed.width * facts.amp.trimmed.height))
+        return Value(value / (inputs.amp.trimmed.width * inputs.amp.trimmed.height))
 
     return measure
 
 
 MIN_FOR_SCATTER = 5
-"""With fewer exposures, the expected noise is more reliable than their scatter."""
+"""Minimum number of exposures for the scatter test. With fewer, the expected noise is more reliable than their
+scatter.
+"""
 
 
-def _input_scatter(facts: AmpFacts) -> Value:
-    if facts.n_inputs < MIN_FOR_SCATTER:
+def _input_scatter(inputs: AmpInputs) -> Value:
+    if inputs.n_inputs < MIN_FOR_SCATTER:
         return Value(note="too few exposures")
     for unit in ("electron", "electron_per_s", "ratio"):
-        scatter, expected = facts.number(f"input_scatter_{unit}"), facts.number(f"expected_scatter_{unit}")
+        scatter, expected = inputs.number(f"input_scatter_{unit}"), inputs.number(f"expected_scatter_{unit}")
         if scatter is not None and expected:
             # The levels of rows and columns also scatter between exposures. This matters without light, and is negligible
             # in a flat.
-            factor = 1.0 if unit == "ratio" else overscan_noise.levelled_variance(facts.amp)
+            factor = 1.0 if unit == "ratio" else overscan_noise.levelled_variance(inputs.amp)
             return Value(scatter / (expected * math.sqrt(factor)) - 1.0)
     return Value(note="too few exposures")
 
 
-def _dark_current(facts: AmpFacts) -> Value:
-    name = "calib_mean_electron_per_s" if facts.subject is Subject.MASTER else "dark_current_e_per_s"
-    value = facts.number(name)
+def _dark_current(inputs: AmpInputs) -> Value:
+    name = "calib_mean_electron_per_s" if inputs.subject is Subject.MASTER else "dark_current_e_per_s"
+    value = inputs.number(name)
     if value is None:
         return Value(note="there is no dark time")
     # Without overscan, the level drifts between the biases and the darks.
-    drift = 0.0 if facts.amp.has_overscan else OFFSET_DRIFT_E / max(facts.dark_time_s or 1.0, 0.1)
+    drift = 0.0 if inputs.amp.has_overscan else OFFSET_DRIFT_E / max(inputs.dark_time_s or 1.0, 0.1)
     return Value(value, drift or None)
 
 
-def _ratio(facts: AmpFacts) -> Value:
-    mean = facts.number("residual_mean_e")
+def _ratio(inputs: AmpInputs) -> Value:
+    mean = inputs.number("residual_mean_e")
     if mean is None:
-        return Value(note=_NO_MASTER)
-    if not facts.level_e or facts.level_e <= 0:
+        return Value(note=_NO_CALIB_NOTE)
+    if not inputs.level_e or inputs.level_e <= 0:
         return Value(note="there is no light")
-    return Value(mean / facts.level_e - 1.0)
+    return Value(mean / inputs.level_e - 1.0)
 
 
-def _turnoff(facts: AmpFacts) -> Value:
-    value = facts.number("turnoff_electron")
+def _turnoff(inputs: AmpInputs) -> Value:
+    value = inputs.number("turnoff_electron")
     if value is None:
         return Value(note="the fit has no value")
     return Value(value)
 
 
-AMP_MEASURES: dict[str, dict[str, Callable[[AmpFacts], Value]]] = {
+AMP_MEASURES: dict[str, dict[str, Callable[[AmpInputs], Value]]] = {
     "bias": {
         "MEAN": _mean,
         "NOISE": _noise,
@@ -333,8 +336,8 @@ AMP_MEASURES: dict[str, dict[str, Callable[[AmpFacts], Value]]] = {
         "READ_NOISE": _read_noise_ratio,
         "READ_NOISE_CONSISTENT": _read_noise_consistent,
         "AMP_CORNER": _amp_corner,
-        "BIAS_SHIFTS": _plain("n_bias_shifts"),
-        "LEVEL": _plain("calib_mean_electron"),
+        "BIAS_SHIFTS": _amp_metric("n_bias_shifts"),
+        "LEVEL": _amp_metric("calib_mean_electron"),
         "INPUT_SCATTER": _input_scatter,
         "PIXELS": _per_pixel("n_pixels_without_input"),
     },
@@ -345,7 +348,7 @@ AMP_MEASURES: dict[str, dict[str, Callable[[AmpFacts], Value]]] = {
         "READ_NOISE": _read_noise_ratio,
         "READ_NOISE_CONSISTENT": _read_noise_consistent,
         "AMP_CORNER": _amp_corner,
-        "BIAS_SHIFTS": _plain("n_bias_shifts"),
+        "BIAS_SHIFTS": _amp_metric("n_bias_shifts"),
         "DARK_CURRENT": _dark_current,
         "HOT_PIXELS": _per_pixel("n_hot_px"),
         "INPUT_SCATTER": _input_scatter,
@@ -354,7 +357,7 @@ AMP_MEASURES: dict[str, dict[str, Callable[[AmpFacts], Value]]] = {
     "flat": {
         "NOISE": _noise,
         "RATIO": _ratio,
-        "LEVEL": _plain("mean_e"),
+        "LEVEL": _amp_metric("mean_e"),
         "SATURATED": _per_pixel("n_saturated"),
         "READ_NOISE": _read_noise_ratio,
         "READ_NOISE_CONSISTENT": _read_noise_consistent,
@@ -366,72 +369,72 @@ AMP_MEASURES: dict[str, dict[str, Callable[[AmpFacts], Value]]] = {
         "GAIN": _relative("gain", "gain", "gain_error"),
         "NOISE": _relative("read_noise", "read_noise"),
         "TURNOFF": _turnoff,
-        "A00": _plain("a00_per_electron", "the fit has no value"),
-        "CHI2": _plain("chi2_per_dof", "the fit has no value"),
+        "A00": _amp_metric("a00_per_electron", "the fit has no value"),
+        "CHI2": _amp_metric("chi2_per_dof", "the fit has no value"),
     },
     "linearity": {
-        "RESIDUAL": _plain("residual_max_percent", "there is no ramp of light to fit"),
-        "CORRECTION": _plain("correction_max_percent", "there is no ramp of light to fit"),
+        "RESIDUAL": _amp_metric("residual_max_percent", "there is no ramp of light to fit"),
+        "CORRECTION": _amp_metric("correction_max_percent", "there is no ramp of light to fit"),
     },
     "crosstalk": {
-        "RESIDUAL": _plain("n_residual", "no bright pixels faced this amp"),
-        "COEFFICIENT": _plain("coefficient_max", "no bright pixels faced this amp"),
+        "RESIDUAL": _amp_metric("n_residual", "no bright pixels faced this amp"),
+        "COEFFICIENT": _amp_metric("coefficient_max", "no bright pixels faced this amp"),
     },
     "defects": {
-        "FRACTION": _plain("defect_fraction"),
-        "OUTLIERS": _plain("unmasked_outlier_fraction"),
+        "FRACTION": _amp_metric("defect_fraction"),
+        "OUTLIERS": _amp_metric("unmasked_outlier_fraction"),
     },
 }
 
 
-def _scatter(facts: DetectorFacts) -> Value:
-    means = [mean for row in facts.rows.values() if (mean := number(row, "residual_mean_e")) is not None]
+def _scatter(inputs: DetectorInputs) -> Value:
+    means = [mean for row in inputs.rows.values() if (mean := number(row, "residual_mean_e")) is not None]
     average = statistics.fmean(means) if means else 0.0
     if len(means) < 2 or average <= 0:
-        return Value(note="fewer than two amps have light" if means else _NO_MASTER)
+        return Value(note="fewer than two amps have light" if means else _NO_CALIB_NOTE)
     return Value(statistics.pstdev(means) / average)
 
 
-def _levels(facts: DetectorFacts) -> Value:
-    scatter = number(facts.metrics, "input_level_scatter_electron")
+def _levels(inputs: DetectorInputs) -> Value:
+    scatter = number(inputs.metrics, "input_level_scatter_electron")
     if scatter is None:
         return Value(note="not measured")
-    if facts.kind != "flat":
+    if inputs.kind != "flat":
         return Value(scatter)
-    mean = number(facts.metrics, "input_level_mean_electron")
+    mean = number(inputs.metrics, "input_level_mean_electron")
     return Value(scatter / mean) if mean and mean > 0 else Value(note="there is no light")
 
 
-def _metric(name: str) -> Callable[[DetectorFacts], Value]:
-    def measure(facts: DetectorFacts) -> Value:
-        value = number(facts.metrics, name)
+def _detector_metric(name: str) -> Callable[[DetectorInputs], Value]:
+    def measure(inputs: DetectorInputs) -> Value:
+        value = number(inputs.metrics, name)
         return Value(value) if value is not None else Value(note="not measured")
 
     return measure
 
 
-_BUILD = {"LEVELS": _levels, "CLIPPED": _metric("n_clipped_fraction")}
+_BUILD_MEASURES = {"LEVELS": _levels, "CLIPPED": _detector_metric("n_clipped_fraction")}
 
-DETECTOR_MEASURES: dict[str, dict[str, Callable[[DetectorFacts], Value]]] = {
-    "bias": dict(_BUILD),
-    "dark": dict(_BUILD),
-    "flat": {**_BUILD, "SCATTER": _scatter},
-    "ptc": {"N_PAIRS": _metric("n_pairs")},
-    "linearity": {"N_LEVELS": _metric("n_levels")},
+DETECTOR_MEASURES: dict[str, dict[str, Callable[[DetectorInputs], Value]]] = {
+    "bias": dict(_BUILD_MEASURES),
+    "dark": dict(_BUILD_MEASURES),
+    "flat": {**_BUILD_MEASURES, "SCATTER": _scatter},
+    "ptc": {"N_PAIRS": _detector_metric("n_pairs")},
+    "linearity": {"N_LEVELS": _detector_metric("n_levels")},
     "crosstalk": {},
-    "defects": {"FRACTION": _metric("defect_fraction"), "BAD_COLUMNS": _metric("n_bad_columns")},
+    "defects": {"FRACTION": _detector_metric("defect_fraction"), "BAD_COLUMNS": _detector_metric("n_bad_columns")},
 }
 
 
-def _exposure_scatter(facts: ExposureFacts) -> Value:
-    levels = list(facts.levels_e.values())
+def _exposure_scatter(inputs: ExposureInputs) -> Value:
+    levels = list(inputs.levels_e.values())
     average = statistics.fmean(levels) if levels else 0.0
     if len(levels) < 2 or average <= 0:
         return Value(note="fewer than two detectors have light")
     return Value(statistics.pstdev(levels) / average)
 
 
-EXPOSURE_MEASURES: dict[str, dict[str, Callable[[ExposureFacts], Value]]] = {"flat": {"SCATTER": _exposure_scatter}}
+EXPOSURE_MEASURES: dict[str, dict[str, Callable[[ExposureInputs], Value]]] = {"flat": {"SCATTER": _exposure_scatter}}
 
 
 def known_tests(kind: str, scope: Scope) -> frozenset[str]:

@@ -15,7 +15,7 @@ from rapid.documents import FixedDocument
 class Outcome(StrEnum):
     """The outcome of a test."""
 
-    PASS = "pass"  # noqa: S105 - a word, no password
+    PASS = "pass"  # noqa: S105 - not a password
     WARN = "warn"
     """Unusual, but acceptable."""
 
@@ -69,7 +69,7 @@ class Band(FixedDocument):
     high: float | None = None
 
     @model_validator(mode="after")
-    def _says_something(self) -> "Band":
+    def _check_bounds(self) -> "Band":
         if self.low is None and self.high is None:
             raise ValueError("needs low, high, or both")
         if self.low is not None and self.high is not None and self.low > self.high:
@@ -77,13 +77,13 @@ class Band(FixedDocument):
         return self
 
     def excess(self, value: float) -> float:
-        """Return by how much a value is outside; 0 inside."""
+        """Return the distance of a value from the band, or 0 if it is inside."""
         below = self.low - value if self.low is not None else 0.0
         above = value - self.high if self.high is not None else 0.0
         return max(below, above, 0.0)
 
     def __str__(self) -> str:
-        """Return the band in words: `-0.05 to 0.05`, `at most 3`."""
+        """Return the band as text, such as `-0.05 to 0.05` or `at most 3`."""
         if self.low is None:
             return f"at most {self.high:g}"
         return f"at least {self.low:g}" if self.high is None else f"{self.low:g} to {self.high:g}"
@@ -93,8 +93,8 @@ class Limits(FixedDocument):
     """The limits of a test."""
 
     unit: str = Field(default="", description="Unit of value and bands; empty for a ratio.")
-    warn: Band | None = Field(default=None, description="Values outside are a warning.")
-    error: Band | None = Field(default=None, description="Values outside have failed.")
+    warn: Band | None = Field(default=None, description="Values outside this band give a warning.")
+    error: Band | None = Field(default=None, description="Values outside this band fail.")
     required: bool = Field(default=True, description="Whether a calib without this value is not certified.")
     chance_sigma: float = Field(
         default=3.0, description="A value exceeds a band if it is outside by more than this number of standard errors."
@@ -113,9 +113,9 @@ class Measured(FixedDocument):
 
 
 class TestResult(FixedDocument):
-    """One test with its place and limits, as `Verification.results` returns it."""
+    """One test with its location and limits, as returned by `Verification.results`."""
 
-    __test__ = False  # pytest: not a class of tests
+    __test__ = False  # keeps pytest from collecting this class
 
     detector: str
     amp: str | None
@@ -132,25 +132,25 @@ class TestResult(FixedDocument):
 
     @property
     def by_chance(self) -> str:
-        """Reason for which a value outside a band passes; empty for other values."""
+        """The reason why a value outside a band still passes; empty for other values."""
         passed = {Outcome.PASS: (self.warn, self.error), Outcome.WARN: (self.error,)}.get(self.outcome, ())
         if self.value is None or not self.uncertainty:
             return ""
         excess = max((band.excess(self.value) for band in passed if band is not None), default=0.0)
         if excess <= 0.0:
             return ""
-        which = "outside" if self.outcome is Outcome.PASS else f"outside of {self.error}"
-        return f"{which} by {excess / self.uncertainty:.2g} of its standard errors, {self.chance_sigma:g} are allowed"
+        prefix = "outside" if self.outcome is Outcome.PASS else f"outside of {self.error}"
+        return f"{prefix} by {excess / self.uncertainty:.2g} of its standard errors, {self.chance_sigma:g} are allowed"
 
     def __str__(self) -> str:
-        """Return one line of text: place, test, value with its error, limits."""
-        place = f"{self.detector} {self.amp}" if self.amp else self.detector
+        """Return one line with the location, the test, the value with its error, and the limits."""
+        location = f"{self.detector} {self.amp}" if self.amp else self.detector
         error = f" ± {self.uncertainty:.2g}" if self.uncertainty else ""
         value = "" if self.value is None else f"{self.value:.4g}{error} {self.unit}".rstrip()
         shown = value or self.note or "not measured"
         band = self.error if self.outcome is Outcome.FAIL else self.warn or self.error
         limit = "; ".join(part for part in (str(band), self.by_chance) if part) if band is not None and value else ""
-        return f"{place} {self.test}: {self.outcome.value}, {shown}{f' ({limit})' if limit else ''}"
+        return f"{location} {self.test}: {self.outcome.value}, {shown}{f' ({limit})' if limit else ''}"
 
 
 class Verification(FixedDocument):
@@ -167,17 +167,17 @@ class Verification(FixedDocument):
     amp_limits
         By ``"C00 NOISE"`` or ``"DET FRACTION"``, where an amp, or the detector, has limits of its own.
     excluded
-        Reasons by excluded amp; these are not tested.
+        The reason for each excluded amplifier. These are not tested.
     """
 
     camera: str
     kind: str = Field(description="bias, dark, flat, ptc, linearity, crosstalk, defects.")
     subject: Subject
-    exposure: int = Field(description="The exposure; of a master, its newest input.")
+    exposure: int = Field(description="The exposure; for a calib, its newest input.")
     detector: int
     detector_name: str
     physical_filter: str | None = None
-    inputs: tuple[int, ...] = Field(default=(), description="Exposures a master was built from.")
+    inputs: tuple[int, ...] = Field(default=(), description="Exposures from which a calib was built.")
     outcome: Outcome
     thresholds: str = Field(default="", description="Digest of the thresholds in force.")
     amps: dict[str, dict[str, Measured]] = Field(default_factory=dict)
@@ -189,25 +189,25 @@ class Verification(FixedDocument):
     def results(self) -> Iterator[TestResult]:
         """Return every test: those of the amps, then those of the detector."""
         for amp, row in self.amps.items():
-            for test, found in row.items():
-                yield self._result(amp, test, found)
-        for test, found in self.tests.items():
-            yield self._result(None, test, found)
+            for test, measurement in row.items():
+                yield self._result(amp, test, measurement)
+        for test, measurement in self.tests.items():
+            yield self._result(None, test, measurement)
 
-    def _result(self, amp: str | None, test: str, found: Measured) -> TestResult:
+    def _result(self, amp: str | None, test: str, measurement: Measured) -> TestResult:
         limits = self.amp_limits.get(f"{amp or 'DET'} {test}") or self.limits.get(test) or Limits()
         return TestResult(
             detector=self.detector_name,
             amp=amp,
             test=test,
-            value=found.value,
-            uncertainty=found.uncertainty,
+            value=measurement.value,
+            uncertainty=measurement.uncertainty,
             unit=limits.unit,
-            outcome=found.outcome,
+            outcome=measurement.outcome,
             warn=limits.warn,
             error=limits.error,
             reason=limits.reason,
-            note=found.note,
+            note=measurement.note,
             chance_sigma=limits.chance_sigma,
         )
 
@@ -255,7 +255,7 @@ class DetectorVerdict(FixedDocument):
 
 
 class ExposureVerdict(FixedDocument):
-    """A calibration exposure, or a build, over all detectors."""
+    """The verdict on a calibration exposure or a build, over all detectors."""
 
     camera: str
     exposure: int
@@ -273,5 +273,9 @@ class ExposureVerdict(FixedDocument):
     @property
     def failures(self) -> tuple[str, ...]:
         """Failed tests, as ``"R22_S11 C00 NOISE"``; tests of all detectors as ``"EXP SCATTER"``."""
-        own = tuple(f"EXP {test}" for test, outcome in self.tests.items() if outcome.outcome is Outcome.FAIL)
-        return own + tuple(f"{name} {what}" for name, one in self.detectors.items() for what in one.failures)
+        exposure_failures = tuple(
+            f"EXP {test}" for test, outcome in self.tests.items() if outcome.outcome is Outcome.FAIL
+        )
+        return exposure_failures + tuple(
+            f"{name} {failure}" for name, verdict in self.detectors.items() for failure in verdict.failures
+        )

@@ -1,8 +1,8 @@
-"""The limits of the tests: dated data, not code.
+"""Load the limits of the verification tests, which are dated entries in data files.
 
 An entry of ``data/thresholds.yaml`` has a test's bands for warning and failure, a reason and a start date. It may apply
-only to some cameras, kinds of CCD, detectors or amps. The most specific valid entry counts, then the newest, then that of
-the site's own file.
+only to some cameras, CCD types, detectors or amplifiers. The most specific valid entry takes precedence, then the
+newest, then the one in the site's own file.
 """
 
 import hashlib
@@ -31,23 +31,25 @@ from rapid.errors import ConfigurationError, RapidError
 BUILT_IN = Path(__file__).parent / "data" / "thresholds.yaml"
 
 MAX_BYTES = 4 * 1024 * 1024
-"""Four times the size of an entry with a reason for every amp of the largest camera."""
+"""Maximum file size: four times what an entry with a reason for every amplifier of the largest camera needs."""
 
 
 class Threshold(FixedDocument):
     """One entry: the limits of a test."""
 
     test: str = Field(pattern=r"^[A-Z][A-Z0-9_]*$", max_length=64)
-    kinds: Annotated[tuple[str, ...], ONE_OR_MANY] = Field(min_length=1, description="Kinds of calibration it is for.")
+    kinds: Annotated[tuple[str, ...], ONE_OR_MANY] = Field(
+        min_length=1, description="Kinds of calibration that the entry applies to."
+    )
     scope: Scope = Scope.AMP
     subjects: tuple[Subject, ...] = Field(
         default=(Subject.EXPOSURE, Subject.MASTER),
         min_length=1,
-        description="Exposures as they arrive, masters, or both.",
+        description="Whether the entry applies to incoming exposures, to calibs (master), or to both.",
     )
     unit: str = Field(default="", description="Unit of the bands; empty for a ratio.")
-    warn: Band | None = Field(default=None, description="Values inside are usual.")
-    error: Band | None = Field(default=None, description="A value outside has failed.")
+    warn: Band | None = Field(default=None, description="Values outside this band give a warning.")
+    error: Band | None = Field(default=None, description="Values outside this band fail.")
     floor: float = Field(
         default=0.0,
         ge=0,
@@ -63,7 +65,7 @@ class Threshold(FixedDocument):
     )
     reason: str = Field(min_length=1, max_length=500, description="Reason for these limits.")
     valid_from: Day
-    valid_to: Day | None = Field(default=None, description="First day without this entry.")
+    valid_to: Day | None = Field(default=None, description="First day on which the entry no longer applies.")
     overscan: bool | None = Field(
         default=None, description="Only for amps with an overscan (true), or without one (false); left out for all."
     )
@@ -74,15 +76,15 @@ class Threshold(FixedDocument):
 
     @field_validator("detectors", mode="before")
     @classmethod
-    def _numbers_are_names(cls, given: Any) -> Any:
-        names = [given] if type(given) in {str, int} else given
+    def _numbers_to_strings(cls, value: Any) -> Any:
+        names = [value] if type(value) in {str, int} else value
         return (
             [str(name) if type(name) is int else name for name in names] if isinstance(names, list | tuple) else names
         )
 
     @field_validator("detectors", "amps")
     @classmethod
-    def _without_case(cls, names: tuple[str, ...]) -> tuple[str, ...]:
+    def _normalise_case(cls, names: tuple[str, ...]) -> tuple[str, ...]:
         return tuple(name.strip().upper() for name in names)
 
     @model_validator(mode="after")
@@ -107,7 +109,7 @@ class Threshold(FixedDocument):
 
     @property
     def particularity(self) -> tuple[bool, bool, bool, bool]:
-        """Rank of the entry: amps before detectors before kinds of CCD before cameras."""
+        """The specificity of the entry: amplifiers rank above detectors, then CCD types, then cameras."""
         return bool(self.amps), bool(self.detectors), bool(self.physical_types), bool(self.cameras)
 
     def limits(self, subject: Subject) -> Limits:
@@ -124,7 +126,7 @@ class Threshold(FixedDocument):
 
 
 class Thresholds:
-    """Entries of all files, in order. Among equally specific entries, the one in the last file counts."""
+    """The entries of all files, in order. Among equally specific entries, the one in the last file takes precedence."""
 
     def __init__(self, entries: Iterable[Threshold]) -> None:
         self.entries = tuple(entries)
@@ -149,10 +151,10 @@ class Thresholds:
         at
             Observing day of the calibration, not the present day.
         detector, amp
-            None leaves out entries for single detectors or amps.
+            If None, entries for specific detectors or amplifiers are ignored.
         """
         best: dict[str, tuple[Any, Threshold]] = {}
-        for place, entry in enumerate(self.entries):
+        for index, entry in enumerate(self.entries):
             if (
                 entry.scope is not scope
                 or kind not in entry.kinds
@@ -164,26 +166,26 @@ class Thresholds:
                 or (entry.physical_types and (detector is None or not _is_type(detector, entry.physical_types)))
                 or (
                     entry.detectors
-                    and (detector is None or not any(names_detector(one, detector) for one in entry.detectors))
+                    and (detector is None or not any(names_detector(name, detector) for name in entry.detectors))
                 )
                 or (entry.amps and (amp is None or amp.name.upper() not in entry.amps))
             ):
                 continue
-            rank = (entry.particularity, entry.valid_from, place)
+            rank = (entry.particularity, entry.valid_from, index)
             if entry.test not in best or rank > best[entry.test][0]:
                 best[entry.test] = (rank, entry)
         return {test: entry for test, (_, entry) in best.items()}
 
 
 def _has_overscan(detector: Detector | None, amp: Amp | None) -> bool:
-    one = amp or (detector.amps[0] if detector else None)
-    return one is None or one.has_overscan
+    sample_amp = amp or (detector.amps[0] if detector else None)
+    return sample_amp is None or sample_amp.has_overscan
 
 
 def _is_type(detector: Detector, types: tuple[str, ...]) -> bool:
-    """Whether a detector is of one of these kinds; E2V, E2V_x and e2v are alike, ITL_G and ITL_WF are ITL."""
-    mine = detector.physical_type.upper()
-    return any(mine == one.upper() or mine.startswith(f"{one.upper()}_") for one in types)
+    """Return whether a detector has one of these types. E2V_x and e2v match E2V; ITL_G and ITL_WF match ITL."""
+    physical_type = detector.physical_type.upper()
+    return any(physical_type == name.upper() or physical_type.startswith(f"{name.upper()}_") for name in types)
 
 
 def read_thresholds(path: Path) -> tuple[Threshold, ...]:
@@ -202,15 +204,15 @@ def read_thresholds(path: Path) -> tuple[Threshold, ...]:
     ):
         raise ConfigurationError("thresholds", f"{path}: needs one key, thresholds, with a list of entries")
     entries = []
-    for place, entry in enumerate(document["thresholds"]):
+    for index, entry in enumerate(document["thresholds"]):
         try:
             entries.append(Threshold.model_validate(entry))
         except ValidationError as error:
             first = error.errors(include_url=False)[0]
-            field = ".".join(str(part) for part in (f"thresholds.{place}", *first["loc"]))
-            line = line_of(path, ("thresholds", place, *first["loc"]))
-            named = f" ({entry['test']})" if isinstance(entry, dict) and "test" in entry else ""
-            raise ConfigurationError(field, f"{path} line {line}{named}: {reason_of(first, Threshold)}") from error
+            field = ".".join(str(part) for part in (f"thresholds.{index}", *first["loc"]))
+            line = line_of(path, ("thresholds", index, *first["loc"]))
+            test_label = f" ({entry['test']})" if isinstance(entry, dict) and "test" in entry else ""
+            raise ConfigurationError(field, f"{path} line {line}{test_label}: {reason_of(first, Threshold)}") from error
     return tuple(entries)
 
 
@@ -239,14 +241,14 @@ def _load(path: Path | None, stamp: tuple[int, int] | None) -> Thresholds:  # no
     entries = read_thresholds(BUILT_IN)
     if path is not None:
         entries += read_thresholds(path)
-    for place, entry in enumerate(entries):
+    for index, entry in enumerate(entries):
         for kind in entry.kinds:
             tests = known_tests(kind, entry.scope)
             if entry.test not in tests:
-                known = ", ".join(sorted(tests)) or "none"
+                valid_names = ", ".join(sorted(tests)) or "none"
                 raise ConfigurationError(
-                    f"thresholds.{place}.test",
-                    f"{entry.test} is not a test of a {entry.scope.value} of kind {kind}; there are {known}",
+                    f"thresholds.{index}.test",
+                    f"{entry.test} is not a test of a {entry.scope.value} of kind {kind}; there are {valid_names}",
                 )
     return Thresholds(entries)
 
@@ -261,39 +263,44 @@ def check_places(thresholds: Thresholds, camera: Camera, *, file: Path | None = 
     ConfigurationError
         Raised, naming the entry and the nearest name.
     """
-    for place, entry in enumerate(thresholds.entries):
+    for index, entry in enumerate(thresholds.entries):
         if entry.cameras and camera.name not in entry.cameras:
             continue
         amps = {amp.name.upper() for detector in camera.detectors for amp in detector.amps}
-        refusals: list[tuple[str, str]] = []
+        problems: list[tuple[str, str]] = []
         for name in entry.detectors:
             try:
                 find_detectors(name, camera)
             except ValueError as error:
-                refusals.append(("detectors", str(error)))
+                problems.append(("detectors", str(error)))
         for name in entry.amps:
             if name not in amps:
-                near = closest(name, amps)
-                refusals.append(
-                    ("amps", f"{camera.name} has no amp {name}" + (f" (did you mean {near}?)" if near else ""))
+                suggestion = closest(name, amps)
+                problems.append(
+                    (
+                        "amps",
+                        f"{camera.name} has no amp {name}" + (f" (did you mean {suggestion}?)" if suggestion else ""),
+                    )
                 )
         for name in entry.physical_types:
             if not any(_is_type(detector, (name,)) for detector in camera.detectors):
                 types = sorted({detector.physical_type for detector in camera.detectors})
-                refusals.append(("physical_types", f"{camera.name} has no CCD of type {name!r}{nearest(name, types)}"))
-        if refusals and not _is_elsewhere(entry):
-            field, reason = refusals[0]
-            raise ConfigurationError(f"{file or 'thresholds'}: {entry.test}, entry {place + 1}, {field}", reason)
+                problems.append(("physical_types", f"{camera.name} has no CCD of type {name!r}{nearest(name, types)}"))
+        if problems and not _matches_any_camera(entry):
+            field, reason = problems[0]
+            raise ConfigurationError(f"{file or 'thresholds'}: {entry.test}, entry {index + 1}, {field}", reason)
 
 
-def _is_elsewhere(entry: Threshold) -> bool:
-    """Whether one of an entry's cameras, or any known camera, has all its detectors, amps and types."""
+def _matches_any_camera(entry: Threshold) -> bool:
+    """Return whether one of an entry's cameras, or any known camera, has all its detectors, amplifiers and types."""
     for name in entry.cameras or list_cameras():
         try:
             camera = load_camera(name)
-            for one in entry.detectors:
-                find_detectors(one, camera)
-            if any(not any(_is_type(one, (name,)) for one in camera.detectors) for name in entry.physical_types):
+            for detector_name in entry.detectors:
+                find_detectors(detector_name, camera)
+            if any(
+                not any(_is_type(detector, (name,)) for detector in camera.detectors) for name in entry.physical_types
+            ):
                 continue
         except (ValueError, RapidError):
             continue
