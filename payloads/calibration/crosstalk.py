@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 from pydantic import Field
 
 from payloads.calibration.ptc import TABLE_IMAGE
-from payloads.calibration.sequence import Member, With, calibrated, members_of
+from payloads.calibration.sequence import Member, With, calibrated, load_members
 from payloads.isr.inputs import layout_of
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.plugin import CalibPlane, Frame, PayloadConfig
@@ -16,32 +16,34 @@ from payloads.quality.crosstalk import THRESHOLD_ELECTRON, Crosstalk, measure_cr
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import PayloadError
 
-USABLE = frozenset({ImageType.SPOT, ImageType.FLAT, ImageType.SCIENCE, ImageType.ENGTEST, ImageType.ACQ})
+INPUT_IMAGE_TYPES = frozenset({ImageType.SPOT, ImageType.FLAT, ImageType.SCIENCE, ImageType.ENGTEST, ImageType.ACQ})
 
 
 class CrosstalkConfig(PayloadConfig):
     """Limits for source pixels and for significant coefficients."""
 
     threshold_electron: float = Field(
-        default=THRESHOLD_ELECTRON, gt=0, description="Smallest height of a source pixel above the sky [electron]."
+        default=THRESHOLD_ELECTRON, gt=0, description="Minimum level of a source pixel above the background [electron]."
     )
     significant_sigma: float = Field(
-        default=5.0, gt=0, description="Smallest residual coefficient that counts, in units of its error."
+        default=5.0, gt=0, description="Minimum significant residual coefficient, in units of its error."
     )
-    significant: float = Field(default=3e-5, ge=0, description="Smallest residual coefficient that counts, absolute.")
+    significant: float = Field(
+        default=3e-5, ge=0, description="Minimum absolute value of a significant residual coefficient."
+    )
     linearity: bool = Field(default=True, description="Correct non-linearity if there is a calib.")
 
 
-def mean_of(found: list[Crosstalk]) -> Crosstalk:
+def average_crosstalk(measurements: list[Crosstalk]) -> Crosstalk:
     """Return the weighted mean of the coefficients of several exposures."""
-    values = np.array([one.coefficient for one in found])
-    errors = np.array([one.error for one in found])
+    values = np.array([measurement.coefficient for measurement in measurements])
+    errors = np.array([measurement.error for measurement in measurements])
     with np.errstate(divide="ignore", invalid="ignore"):
         weights = np.where(np.isfinite(values) & (errors > 0), errors**-2.0, 0.0)
         total = weights.sum(axis=0)
         mean = np.where(total > 0, np.nansum(weights * np.nan_to_num(values), axis=0) / total, np.nan)
         error = np.where(total > 0, total**-0.5, np.nan)
-    return Crosstalk(mean, error, np.sum([one.n_pixels for one in found], axis=0))
+    return Crosstalk(mean, error, np.sum([measurement.n_pixels for measurement in measurements], axis=0))
 
 
 class BuildCrosstalk:
@@ -58,9 +60,9 @@ class BuildCrosstalk:
 
     def __init__(self, config: CrosstalkConfig) -> None:
         self.config = config
-        keep = {"linearity": config.linearity, "flat": False, "interpolate": False, "cosmic_rays": False}
-        self._plain = Isr(IsrConfig(crosstalk=False, **keep))
-        self._corrected = Isr(IsrConfig(crosstalk=True, **keep))
+        isr_options = {"linearity": config.linearity, "flat": False, "interpolate": False, "cosmic_rays": False}
+        self._plain = Isr(IsrConfig(crosstalk=False, **isr_options))
+        self._corrected = Isr(IsrConfig(crosstalk=True, **isr_options))
 
     def run(self, frame: Frame) -> None:
         """Measure ``frame.inputs``.
@@ -70,8 +72,10 @@ class BuildCrosstalk:
         PayloadError
             Raised if no amp has bright light in any exposure.
         """
-        members = members_of(frame, what="a crosstalk", kinds=USABLE, least=1)
-        mean_values = mean_of([self._measure(part) for part in calibrated(frame, self._plain, members)])
+        members = load_members(frame, what="a crosstalk", kinds=INPUT_IMAGE_TYPES, min_count=1)
+        mean_values = average_crosstalk(
+            [self._measure(exposure) for exposure in calibrated(frame, self._plain, members)]
+        )
         names = [amp.name for amp in frame.detector.amps]
         table = {
             target: {
@@ -84,23 +88,23 @@ class BuildCrosstalk:
         if not any(table.values()):
             raise PayloadError("no exposure has bright enough light opposite quiet pixels of another amp")
         plane = CalibPlane("candidate", TABLE_IMAGE, table=table)
-        left = mean_of([self._measure(part) for part in self._with(members, plane)])
+        residuals = average_crosstalk([self._measure(exposure) for exposure in self._apply_candidate(members, plane)])
         frame.image, frame.variance, frame.mask, frame.unit = TABLE_IMAGE, None, None, ""
         frame.applied.append("measure_crosstalk")
         frame.calib_table, frame.amps = table, {}
         for i, target in enumerate(names):
-            row, error, rest = mean_values.coefficient[i], mean_values.error[i], left.coefficient[i]
-            known = np.isfinite(row)
-            if not known.any():
+            row, error, residual = mean_values.coefficient[i], mean_values.error[i], residuals.coefficient[i]
+            is_measured = np.isfinite(row)
+            if not is_measured.any():
                 frame.amps[target] = dict.fromkeys(("coefficient_max", "coefficient_error_median", "n_residual"))
                 frame.amps[target]["n_sources"] = 0
                 continue
-            limit = np.maximum(self.config.significant_sigma * left.error[i], self.config.significant)
+            limit = np.maximum(self.config.significant_sigma * residuals.error[i], self.config.significant)
             frame.amps[target] = {
-                "coefficient_max": float(np.max(np.abs(row[known]))),
-                "coefficient_error_median": float(np.median(error[known])),
-                "n_sources": int(known.sum()),
-                "n_residual": int(np.sum(np.abs(rest[np.isfinite(rest)]) > limit[np.isfinite(rest)])),
+                "coefficient_max": float(np.max(np.abs(row[is_measured]))),
+                "coefficient_error_median": float(np.median(error[is_measured])),
+                "n_sources": int(is_measured.sum()),
+                "n_residual": int(np.sum(np.abs(residual[np.isfinite(residual)]) > limit[np.isfinite(residual)])),
             }
         frame.metrics.update(
             {
@@ -109,28 +113,32 @@ class BuildCrosstalk:
                 "crosstalk_max": float(np.nanmax(np.abs(mean_values.coefficient))),
             }
         )
-        frame.tables["crosstalk"] = _rows(names, mean_values.coefficient, mean_values.error, left.coefficient)
+        frame.tables["crosstalk"] = _make_table(
+            names, mean_values.coefficient, mean_values.error, residuals.coefficient
+        )
 
-    def _measure(self, part: Frame) -> Crosstalk:
-        if part.image is None or part.mask is None:
-            raise PayloadError(f"exposure {part.info.exposure_id} has no image", exposure=part.info.exposure_id)
-        det = part.detector
+    def _measure(self, exposure: Frame) -> Crosstalk:
+        if exposure.image is None or exposure.mask is None:
+            raise PayloadError(f"exposure {exposure.info.exposure_id} has no image", exposure=exposure.info.exposure_id)
+        det = exposure.detector
         layout = layout_of(det.amps, height=det.height, width=det.width)
-        return measure_crosstalk(part.image, part.mask, layout, threshold_electron=self.config.threshold_electron)
+        return measure_crosstalk(
+            exposure.image, exposure.mask, layout, threshold_electron=self.config.threshold_electron
+        )
 
-    def _with(self, members: list[Member], plane: CalibPlane) -> Iterator[Frame]:
+    def _apply_candidate(self, members: list[Member], plane: CalibPlane) -> Iterator[Frame]:
         """Yield the exposures one at a time, corrected with the new coefficients."""
 
         def load(member: Member) -> Frame:
-            part = member.load()
-            part.calibs = With(part.calibs, "crosstalk", plane)
-            return part
+            exposure = member.load()
+            exposure.calibs = With(exposure.calibs, "crosstalk", plane)
+            return exposure
 
-        again = [Member(member.info, lambda m=member: load(m)) for member in members]  # type: ignore[misc] # binds the loop's
-        return calibrated(members[0].load(), self._corrected, again)
+        reloaded = [Member(member.info, lambda m=member: load(m)) for member in members]  # type: ignore[misc] # binds the loop variable
+        return calibrated(members[0].load(), self._corrected, reloaded)
 
 
-def _rows(
+def _make_table(
     names: list[str], coefficient: NDArray[np.float64], error: NDArray[np.float64], residual: NDArray[np.float64]
 ) -> dict[str, list[str | float]]:
     n = len(names)

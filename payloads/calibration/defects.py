@@ -10,7 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 from pydantic import Field
 
-from payloads.calibration.sequence import Member, Without, members_of
+from payloads.calibration.sequence import Member, Without, load_members
 from payloads.combine.payload import BuildConfig, BuildDark, BuildFlat
 from payloads.isr.assemble import bin_image
 from payloads.plugin import Frame, PayloadConfig
@@ -24,25 +24,30 @@ HOT, COLD, COLUMN, NO_VALUE = 1, 2, 4, 8
 SMOOTHING_PX = 33
 """Size of the neighbourhood for a pixel's response. The illumination changes little over it, so its median is used."""
 
-N_SAMPLED = 1 << 17
-"""Least number of an amp's pixels for its medians, which are then known to 0.4 % of the scatter. More would only cost
-time."""
+MIN_SAMPLE_PIXELS = 1 << 17
+"""Minimum number of an amplifier's pixels sampled for its medians, which are then accurate to 0.4 % of the scatter.
+More would only take longer.
+"""
 
-HALF = 0.5
-"""Fraction of a limit. Unmasked pixels above it are counted as outliers that are nearly defects."""
+MARGINAL_FRACTION = 0.5
+"""Fraction of a defect threshold above which unmasked pixels are counted as marginal outliers."""
 
 
 class DefectsConfig(PayloadConfig):
-    """The limits for defects."""
+    """The thresholds for defects."""
 
     bright_e_per_s: float = Field(default=5.0, gt=0, description="Dark current of a hot pixel [electron/s].")
-    bright_sigma: float = Field(default=4.8, gt=0, description="It must also be this many times the amp's scatter.")
+    bright_sigma: float = Field(
+        default=4.8, gt=0, description="Minimum excess of a hot pixel, in units of the amplifier's scatter."
+    )
     cold_fraction: float = Field(default=0.8, gt=0, lt=1, description="Response below which a pixel is cold.")
     bright_fraction: float = Field(default=1.2, gt=1, description="Response above which a pixel is bright in light.")
-    response_sigma: float = Field(default=5.0, gt=0, description="It must also differ by this many times the scatter.")
+    response_sigma: float = Field(
+        default=5.0, gt=0, description="Minimum deviation of a bad pixel's response, in units of the scatter."
+    )
     column_pixels: int = Field(default=50, ge=2, description="Number of bad pixels that make an amp's column bad.")
     column_gap: int = Field(
-        default=30, ge=0, description="Shorter good stretches of a bad column are also masked [px]."
+        default=30, ge=0, description="Good runs in a bad column that are shorter than this are also masked [px]."
     )
 
 
@@ -63,7 +68,7 @@ class DefectMap:
 
 
 def _blocks_along(n_pixels: int) -> Iterator[tuple[int, slice, slice]]:
-    """Yield size, blocks and pixels of the longer blocks, then of the others, which are a pixel shorter."""
+    """Yield the size, block slice and pixel slice of the longer blocks, then of those that are one pixel shorter."""
     n_blocks = max(n_pixels // SMOOTHING_PX, 1)
     size, n_longer = divmod(n_pixels, n_blocks)
     begin = n_longer * (size + 1)
@@ -73,17 +78,19 @@ def _blocks_along(n_pixels: int) -> Iterator[tuple[int, slice, slice]]:
 
 
 def _block_medians(image: NDArray[np.float32]) -> NDArray[np.float32]:
-    """Return the median of each block of about `SMOOTHING_PX` pixels a side. Blocks of equal size go together."""
+    """Return the median of each block of about `SMOOTHING_PX` pixels a side. Blocks of equal size are processed
+    together.
+    """
     medians = np.empty([max(n // SMOOTHING_PX, 1) for n in image.shape], dtype=np.float32)
     for height, rows, y in _blocks_along(image.shape[0]):
         for width, columns, x in _blocks_along(image.shape[1]):
-            part = image[y, x].reshape(rows.stop - rows.start, height, columns.stop - columns.start, width)
-            blocks = part.swapaxes(1, 2).reshape(*medians[rows, columns].shape, height * width)
+            region = image[y, x].reshape(rows.stop - rows.start, height, columns.stop - columns.start, width)
+            blocks = region.swapaxes(1, 2).reshape(*medians[rows, columns].shape, height * width)
             medians[rows, columns] = np.median(blocks, axis=2)
     return medians
 
 
-def smooth_of(image: NDArray[np.float32], amps: tuple[Amp, ...]) -> NDArray[np.float32]:
+def smooth_by_amp(image: NDArray[np.float32], amps: tuple[Amp, ...]) -> NDArray[np.float32]:
     """Return the median of every pixel's neighbourhood, within its amp.
 
     It interpolates linearly between the medians of blocks of `SMOOTHING_PX`. This is a thousand times faster than a
@@ -91,9 +98,9 @@ def smooth_of(image: NDArray[np.float32], amps: tuple[Amp, ...]) -> NDArray[np.f
     """
     smooth = np.ones_like(image)
     for amp in amps:
-        part = image[amp.trimmed.slices]
-        blocks = _block_medians(part)
-        smooth[amp.trimmed.slices] = cv2.resize(blocks, part.shape[::-1], interpolation=cv2.INTER_LINEAR)
+        region = image[amp.trimmed.slices]
+        blocks = _block_medians(region)
+        smooth[amp.trimmed.slices] = cv2.resize(blocks, region.shape[::-1], interpolation=cv2.INTER_LINEAR)
     return smooth
 
 
@@ -101,27 +108,28 @@ def _median_and_scatter(values: NDArray[np.floating[Any]]) -> tuple[float, float
     """Return the median and the robust scatter of an amp's pixels, from rows that are evenly spread."""
     if values.size == 0:
         return 0.0, 0.0
-    # An odd step takes odd and even rows alike, should the electronics tell them apart.
-    sample = values[:: max(values.size // N_SAMPLED - 1, 0) | 1]
+    # An odd step samples both odd and even rows, in case the electronics treat them differently.
+    sample = values[:: max(values.size // MIN_SAMPLE_PIXELS - 1, 0) | 1]
     median = np.median(sample)
     return float(median), 1.4826 * float(np.median(np.abs(sample - median)))
 
 
-def block_columns(bad: NDArray[np.bool_], *, least: int, gap: int) -> tuple[NDArray[np.bool_], int]:
+def block_columns(bad: NDArray[np.bool_], *, min_count: int, gap: int) -> tuple[NDArray[np.bool_], int]:
     """Return the pixels of bad columns, and the number of bad columns.
 
     Parameters
     ----------
     bad : ndarray of shape (height, width), bool
         One amp. Not modified.
-    least
-        Number of bad pixels that make a column bad, from its first to its last bad pixel except for good stretches.
+    min_count
+        Minimum number of bad pixels in a bad column. It is masked from its first to its last bad pixel, except for good
+        runs.
     gap
-        Good stretches of at least this length stay good [px].
+        Minimum length of a good run that stays unmasked [px].
     """
     blocked = np.zeros_like(bad)
     counts = bad.sum(axis=0)
-    chosen = np.flatnonzero(counts >= least)
+    chosen = np.flatnonzero(counts >= min_count)
     for column in chosen:
         rows = np.flatnonzero(bad[:, column])
         for first, last in pairwise(rows):
@@ -150,10 +158,10 @@ class _AmpValues:
     response_scatter: float
 
 
-def _values_of(
+def _measure_amps(
     dark: NDArray[np.float32] | None, flat: NDArray[np.float32] | None, amps: tuple[Amp, ...]
 ) -> list[_AmpValues]:
-    response = None if flat is None else np.divide(flat, np.maximum(smooth_of(flat, amps), 1e-6), dtype=np.float32)
+    response = None if flat is None else np.divide(flat, np.maximum(smooth_by_amp(flat, amps), 1e-6), dtype=np.float32)
     values = []
     for amp in amps:
         above, dark_scatter, relative, response_scatter = None, 0.0, None, 0.0
@@ -171,17 +179,17 @@ def _map_defects(values: list[_AmpValues], empty: NDArray[np.bool_], config: Def
     bits = np.where(empty, np.uint8(NO_VALUE), np.uint8(0))
     n_columns = 0
     for plane in values:
-        part = bits[plane.amp.trimmed.slices]
+        amp_bits = bits[plane.amp.trimmed.slices]
         if plane.dark is not None:
-            part[plane.dark > max(config.bright_e_per_s, config.bright_sigma * plane.dark_scatter)] |= HOT
+            amp_bits[plane.dark > max(config.bright_e_per_s, config.bright_sigma * plane.dark_scatter)] |= HOT
         if plane.response is not None:
             spread = config.response_sigma * plane.response_scatter
-            part[plane.response < min(config.cold_fraction, 1.0 - spread)] |= COLD
-            part[plane.response > max(config.bright_fraction, 1.0 + spread)] |= HOT
+            amp_bits[plane.response < min(config.cold_fraction, 1.0 - spread)] |= COLD
+            amp_bits[plane.response > max(config.bright_fraction, 1.0 + spread)] |= HOT
         # In a small amp, half of a column's pixels are enough to make it bad.
-        least = min(config.column_pixels, max(plane.amp.trimmed.height // 2, 2))
-        blocked, n = block_columns(part != 0, least=least, gap=config.column_gap)
-        part[blocked] |= COLUMN
+        min_pixels = min(config.column_pixels, max(plane.amp.trimmed.height // 2, 2))
+        blocked, n = block_columns(amp_bits != 0, min_count=min_pixels, gap=config.column_gap)
+        amp_bits[blocked] |= COLUMN
         n_columns += n
     return DefectMap(bits, n_columns)
 
@@ -209,49 +217,54 @@ class BuildDefects:
         PayloadError
             Raised if there are neither two darks nor two flats.
         """
-        members = members_of(frame, what="defects", kinds={ImageType.DARK, ImageType.FLAT}, least=2)
+        members = load_members(frame, what="defects", kinds={ImageType.DARK, ImageType.FLAT}, min_count=2)
         darks = [member for member in members if member.info.image_type is ImageType.DARK]
         flats = [member for member in members if member.info.image_type is ImageType.FLAT]
         if len(darks) < 2 and len(flats) < 2:
             raise PayloadError(f"{len(darks)} dark and {len(flats)} flat exposures: two of a kind are needed")
         dark = self._combine(frame, BuildDark, darks)
         flat = self._combine(frame, BuildFlat, flats)
-        counts = [one.counts for one in (dark, flat) if one is not None and one.counts is not None]
+        counts = [combined.counts for combined in (dark, flat) if combined is not None and combined.counts is not None]
         empty = np.zeros(counts[0].shape, dtype=bool)
         for count in counts:
             empty |= count == 0
-        planes = [one.image if one is not None else None for one in (dark, flat)]
-        off = {amp: why for one in (dark, flat) if one is not None for amp, why in one.excluded_amps.items()}
-        frame.excluded_amps = off
-        amps = tuple(amp for amp in frame.detector.amps if amp.name not in off)
-        values = _values_of(planes[0], planes[1], amps)
+        planes = [combined.image if combined is not None else None for combined in (dark, flat)]
+        excluded = {
+            amp: reason
+            for combined in (dark, flat)
+            if combined is not None
+            for amp, reason in combined.excluded_amps.items()
+        }
+        frame.excluded_amps = excluded
+        amps = tuple(amp for amp in frame.detector.amps if amp.name not in excluded)
+        values = _measure_amps(planes[0], planes[1], amps)
         defects = _map_defects(values, empty, self.config)
         frame.image = defects.bits.astype(np.float32)
         frame.variance, frame.mask, frame.unit = None, None, ""
         frame.binned = bin_image((defects.bits != 0).astype(np.float32), 8)
         frame.applied.append("find_defects")
         frame.amps, frame.calib_table = {}, {}
-        is_on = np.zeros(defects.bits.shape, dtype=bool)
+        is_included = np.zeros(defects.bits.shape, dtype=bool)
         for amp in amps:
-            is_on[amp.trimmed.slices] = True
-        nearly = self._nearly(values, empty.shape) & (defects.bits == 0)
+            is_included[amp.trimmed.slices] = True
+        marginal = self._find_marginal(values, empty.shape) & (defects.bits == 0)
         for amp in amps:
-            part = defects.bits[amp.trimmed.slices]
+            amp_bits = defects.bits[amp.trimmed.slices]
             frame.amps[amp.name] = {
-                "n_defects": int(np.count_nonzero(part)),
-                "n_hot": int(np.count_nonzero(part & HOT)),
-                "n_cold": int(np.count_nonzero(part & COLD)),
-                "defect_fraction": float(np.mean(part != 0)),
-                "unmasked_outlier_fraction": float(np.mean(nearly[amp.trimmed.slices])),
+                "n_defects": int(np.count_nonzero(amp_bits)),
+                "n_hot": int(np.count_nonzero(amp_bits & HOT)),
+                "n_cold": int(np.count_nonzero(amp_bits & COLD)),
+                "defect_fraction": float(np.mean(amp_bits != 0)),
+                "unmasked_outlier_fraction": float(np.mean(marginal[amp.trimmed.slices])),
             }
         frame.metrics.update(
             {
                 "n_inputs": len(members),
                 "n_darks": len(darks),
                 "n_flats": len(flats),
-                "n_defects": int(np.count_nonzero(defects.bits[is_on])),
+                "n_defects": int(np.count_nonzero(defects.bits[is_included])),
                 "n_bad_columns": defects.n_columns,
-                "defect_fraction": float(np.mean(defects.bits[is_on] != 0)) if amps else None,
+                "defect_fraction": float(np.mean(defects.bits[is_included] != 0)) if amps else None,
             }
         )
 
@@ -261,29 +274,31 @@ class BuildDefects:
             return None
 
         def load(member: Member) -> Frame:
-            part = member.load()
-            part.calibs = Without(part.calibs, "defects")
-            return part
+            exposure = member.load()
+            exposure.calibs = Without(exposure.calibs, "defects")
+            return exposure
 
-        whole = members[-1].load()
-        whole.inputs = [lambda m=member: load(m) for member in members]  # type: ignore[misc] # binds the loop's
-        whole.raw = None
-        build(BuildConfig()).run(whole)
-        frame.detector = whole.detector
-        frame.applied += [step for step in whole.applied if step not in frame.applied]
-        frame.calib_ids.update(whole.calib_ids)
-        return whole
+        combined = members[-1].load()
+        combined.inputs = [lambda m=member: load(m) for member in members]  # type: ignore[misc] # binds the loop variable
+        combined.raw = None
+        build(BuildConfig()).run(combined)
+        frame.detector = combined.detector
+        frame.applied += [step for step in combined.applied if step not in frame.applied]
+        frame.calib_ids.update(combined.calib_ids)
+        return combined
 
-    def _nearly(self, values: list[_AmpValues], shape: tuple[int, ...]) -> NDArray[np.bool_]:
-        """Return the pixels above half of a limit for defects."""
-        nearly = np.zeros(shape, dtype=bool)
+    def _find_marginal(self, values: list[_AmpValues], shape: tuple[int, ...]) -> NDArray[np.bool_]:
+        """Return the pixels that exceed half of a defect threshold."""
+        marginal = np.zeros(shape, dtype=bool)
         config = self.config
         for plane in values:
-            part = nearly[plane.amp.trimmed.slices]
+            region = marginal[plane.amp.trimmed.slices]
             if plane.dark is not None:
-                least = config.bright_sigma * plane.dark_scatter
-                part |= plane.dark > HALF * max(config.bright_e_per_s, 2 * least)
+                noise_limit = config.bright_sigma * plane.dark_scatter
+                region |= plane.dark > MARGINAL_FRACTION * max(config.bright_e_per_s, 2 * noise_limit)
             if plane.response is not None:
-                limit = max(HALF * (1.0 - config.cold_fraction), config.response_sigma * plane.response_scatter)
-                part |= np.abs(plane.response - 1.0) > limit
-        return nearly
+                limit = max(
+                    MARGINAL_FRACTION * (1.0 - config.cold_fraction), config.response_sigma * plane.response_scatter
+                )
+                region |= np.abs(plane.response - 1.0) > limit
+        return marginal

@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 from pydantic import Field
 
 from payloads.calibration.ptc import TABLE_IMAGE
-from payloads.calibration.sequence import calibrated, members_of
+from payloads.calibration.sequence import calibrated, load_members
 from payloads.isr.linearity import correct, linearity_of
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.isr.statistics import clipped_statistics
@@ -20,17 +20,19 @@ from rapid.errors import PayloadError
 
 MIN_LEVELS = 4
 MAX_NODES = 24
-"""Largest number of nodes of a curve. More levels are averaged, so that the spline does not follow the lamp's noise."""
-SAME_LEVEL = 0.02
+"""Maximum number of nodes of a curve. Further levels are averaged, so that the spline does not follow the lamp's
+noise.
+"""
+LEVEL_TOLERANCE = 0.02
 """Levels with a smaller fractional difference become one node."""
-FAINT = 0.02
+MIN_LEVEL_FRACTION = 0.02
 """Fraction of the brightest level below which deviations in percent come from the lamp rather than from the amp."""
 
 
 class LinearityConfig(PayloadConfig):
     """Selection and calibration of the exposures."""
 
-    min_levels: int = Field(default=MIN_LEVELS, ge=3, description="Smallest number of distinct exposure times.")
+    min_levels: int = Field(default=MIN_LEVELS, ge=3, description="Minimum number of distinct exposure times.")
     max_level_fraction: float = Field(
         default=0.9, gt=0, le=1, description="Fraction of the saturation level up to which levels are fitted."
     )
@@ -48,7 +50,7 @@ class Curve:
     levels, corrections : ndarray of shape (n_nodes,), float64, electron
         Correction to subtract at each measured level.
     residual_percent
-        Largest deviation after correction, in percent of the signal, of exposures that were not used for nodes.
+        Maximum deviation after correction, in percent of the signal, among the exposures not used for the nodes.
     """
 
     rate: float
@@ -57,7 +59,7 @@ class Curve:
     residual_percent: float | None
 
 
-def fit_rate(times_s: NDArray[np.float64], seen: NDArray[np.float64]) -> NDArray[np.float64]:
+def fit_rate(times_s: NDArray[np.float64], measured: NDArray[np.float64]) -> NDArray[np.float64]:
     """Return the signal of each exposure for a linear amp [electron]: rate times exposure time.
 
     The rate is that of faint light: a polynomial of the measured rate against level (a line below six levels, otherwise a
@@ -65,45 +67,47 @@ def fit_rate(times_s: NDArray[np.float64], seen: NDArray[np.float64]) -> NDArray
 
     Parameters
     ----------
-    times_s, seen : ndarray of shape (n_exposures,), float64
+    times_s, measured : ndarray of shape (n_exposures,), float64
     """
-    rate = seen / times_s
-    scale = float(seen.max())
+    rate = measured / times_s
+    scale = float(measured.max())
     degree = 1 if len(np.unique(np.round(times_s, 6))) < 6 else 2
     # Photon noise of the mean is negligible. The lamp scatters by a fraction of its level, the bias by some electrons.
-    weights = 1.0 / np.hypot(1e-3, 3.0 / seen) / rate
-    keep = np.ones(len(seen), dtype=bool)
-    coefficients = np.polyfit(seen / scale, rate, degree, w=weights)
-    away = np.abs(np.polyval(coefficients, seen / scale) - rate) * weights
-    keep = away <= 5.0 * max(float(np.median(away)) * 1.4826, 0.1)
+    weights = 1.0 / np.hypot(1e-3, 3.0 / measured) / rate
+    keep = np.ones(len(measured), dtype=bool)
+    coefficients = np.polyfit(measured / scale, rate, degree, w=weights)
+    deviations = np.abs(np.polyval(coefficients, measured / scale) - rate) * weights
+    keep = deviations <= 5.0 * max(float(np.median(deviations)) * 1.4826, 0.1)
     if np.count_nonzero(keep) > degree + 2:
-        coefficients = np.polyfit(seen[keep] / scale, rate[keep], degree, w=weights[keep])
+        coefficients = np.polyfit(measured[keep] / scale, rate[keep], degree, w=weights[keep])
     return np.asarray(times_s * np.polyval(coefficients, 0.0))
 
 
-def _nodes(seen: NDArray[np.float64], away: NDArray[np.float64]) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
+def _make_nodes(
+    measured: NDArray[np.float64], deviations: NDArray[np.float64]
+) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
     """Return mean level and deviation of groups of exposures with nearly the same level, in ascending order."""
-    order = np.argsort(seen)
+    order = np.argsort(measured)
     groups: list[list[int]] = []
-    for place in order:
-        if groups and seen[place] - seen[groups[-1][0]] < SAME_LEVEL * seen[place]:
-            groups[-1].append(int(place))
+    for index in order:
+        if groups and measured[index] - measured[groups[-1][0]] < LEVEL_TOLERANCE * measured[index]:
+            groups[-1].append(int(index))
         else:
-            groups.append([int(place)])
+            groups.append([int(index)])
     while len(groups) > MAX_NODES:
-        nearest = int(np.argmin([seen[b[0]] - seen[a[-1]] for a, b in pairwise(groups)]))
+        nearest = int(np.argmin([measured[b[0]] - measured[a[-1]] for a, b in pairwise(groups)]))
         groups[nearest : nearest + 2] = [groups[nearest] + groups[nearest + 1]]
-    levels = np.array([seen[group].mean() for group in groups])
-    return levels, np.array([np.median(away[group]) for group in groups])
+    levels = np.array([measured[group].mean() for group in groups])
+    return levels, np.array([np.median(deviations[group]) for group in groups])
 
 
-def fit_curves(times_s: NDArray[np.float64], seen: NDArray[np.float64]) -> list[Curve | None]:
+def fit_curves(times_s: NDArray[np.float64], measured: NDArray[np.float64]) -> list[Curve | None]:
     """Return every amp's curve.
 
     Parameters
     ----------
     times_s : ndarray of shape (n_exposures,), float64
-    seen : ndarray of shape (n_amps, n_exposures), float64, electron
+    measured : ndarray of shape (n_amps, n_exposures), float64, electron
         Mean levels; NaN for missing ones.
 
     Returns
@@ -117,58 +121,60 @@ def fit_curves(times_s: NDArray[np.float64], seen: NDArray[np.float64]) -> list[
     from all amps, and flicker of the lamp causes no bump. A smooth deviation common to all amps counts as non-linearity
     and stays.
     """
-    n_amps = len(seen)
-    ideal = np.full_like(seen, np.nan)
+    n_amps = len(measured)
+    ideal = np.full_like(measured, np.nan)
     for amp in range(n_amps):
-        good = np.isfinite(seen[amp]) & (seen[amp] > 0)
+        good = np.isfinite(measured[amp]) & (measured[amp] > 0)
         if len(np.unique(np.round(times_s[good], 6))) >= MIN_LEVELS:
-            ideal[amp, good] = fit_rate(times_s[good], seen[amp, good])
-    flicker = _flicker(times_s, seen, ideal)
+            ideal[amp, good] = fit_rate(times_s[good], measured[amp, good])
+    flicker = _estimate_flicker(times_s, measured, ideal)
     curves: list[Curve | None] = []
     for amp in range(n_amps):
         good = np.isfinite(ideal[amp])
         if not good.any():
             curves.append(None)
             continue
-        levels, light = seen[amp, good], ideal[amp, good] * (1.0 + flicker[good])
+        levels, expected = measured[amp, good], ideal[amp, good] * (1.0 + flicker[good])
         rate = float(ideal[amp, good][0] / times_s[good][0])
-        nodes, corrections = _nodes(levels, levels - light)
-        curves.append(Curve(rate, nodes, corrections, _residual(times_s[good], levels, light)))
+        nodes, corrections = _make_nodes(levels, levels - expected)
+        curves.append(Curve(rate, nodes, corrections, _measure_residual(times_s[good], levels, expected)))
     return curves
 
 
-def _flicker(
-    times_s: NDArray[np.float64], seen: NDArray[np.float64], ideal: NDArray[np.float64]
+def _estimate_flicker(
+    times_s: NDArray[np.float64], measured: NDArray[np.float64], ideal: NDArray[np.float64]
 ) -> NDArray[np.float64]:
     """Return the fractional excess of light in each exposure, relative to its exposure time."""
-    relative = np.full_like(seen, np.nan)
-    for amp in range(len(seen)):
+    relative = np.full_like(measured, np.nan)
+    for amp in range(len(measured)):
         good = np.isfinite(ideal[amp])
         if np.count_nonzero(good) < 2 * MIN_LEVELS:
             continue
-        off = seen[amp, good] / ideal[amp, good] - 1.0
-        smooth = np.polyval(np.polyfit(times_s[good] / times_s.max(), off, 3), times_s[good] / times_s.max())
-        relative[amp, good] = off - smooth
-    flicker = np.zeros(seen.shape[1])
-    known = np.count_nonzero(np.isfinite(relative), axis=0) >= 2
-    if known.any():
-        flicker[known] = np.nanmedian(relative[:, known], axis=0)
+        deviations = measured[amp, good] / ideal[amp, good] - 1.0
+        smooth = np.polyval(np.polyfit(times_s[good] / times_s.max(), deviations, 3), times_s[good] / times_s.max())
+        relative[amp, good] = deviations - smooth
+    flicker = np.zeros(measured.shape[1])
+    has_estimate = np.count_nonzero(np.isfinite(relative), axis=0) >= 2
+    if has_estimate.any():
+        flicker[has_estimate] = np.nanmedian(relative[:, has_estimate], axis=0)
     return flicker
 
 
-def _residual(times_s: NDArray[np.float64], levels: NDArray[np.float64], light: NDArray[np.float64]) -> float | None:
+def _measure_residual(
+    times_s: NDArray[np.float64], levels: NDArray[np.float64], expected: NDArray[np.float64]
+) -> float | None:
     """Return the largest deviation [percent] of every second exposure, after a correction from the others."""
     order = np.argsort(times_s, kind="stable")
     fitted, tested = order[::2], order[1::2]
     if len(fitted) < MIN_LEVELS or len(tested) < MIN_LEVELS:
         return None
-    nodes, corrections = _nodes(levels[fitted], (levels - light)[fitted])
-    bright = tested[(levels[tested] > FAINT * levels.max()) & (levels[tested] <= nodes[-1])]
+    nodes, corrections = _make_nodes(levels[fitted], (levels - expected)[fitted])
+    bright = tested[(levels[tested] > MIN_LEVEL_FRACTION * levels.max()) & (levels[tested] <= nodes[-1])]
     if not len(bright):
         return None
     curve = linearity_of({"amp": {repr(float(x)): float(y) for x, y in zip(nodes, corrections, strict=True)}}, ("amp",))
     corrected = correct(levels[None, None, bright].astype(np.float32), curve)[0, 0]
-    return float(100.0 * np.max(np.abs(corrected / light[bright] - 1.0)))
+    return float(100.0 * np.max(np.abs(corrected / expected[bright] - 1.0)))
 
 
 class BuildLinearity:
@@ -197,7 +203,7 @@ class BuildLinearity:
         PayloadError
             Raised if there are too few levels, or if an exposure has no exposure time.
         """
-        members = members_of(frame, what="a linearity", kinds={ImageType.FLAT}, least=self.config.min_levels)
+        members = load_members(frame, what="a linearity", kinds={ImageType.FLAT}, min_count=self.config.min_levels)
         times = []
         for member in members:
             if not member.info.exposure_time_s:
@@ -210,10 +216,10 @@ class BuildLinearity:
         n_levels = len(set(np.round(times, 6)))
         if n_levels < self.config.min_levels:
             raise PayloadError(f"{n_levels} exposure times; {self.config.min_levels} are needed", n_levels=n_levels)
-        columns = [self._levels(part) for part in calibrated(frame, self._isr, members)]
+        columns = [self._measure_levels(exposure) for exposure in calibrated(frame, self._isr, members)]
         names = [amp.name for amp in frame.detector.amps]
-        seen = np.array([[column.get(name, np.nan) for column in columns] for name in names])
-        curves = fit_curves(np.array(times), seen)
+        measured = np.array([[column.get(name, np.nan) for column in columns] for name in names])
+        curves = fit_curves(np.array(times), measured)
         frame.image, frame.variance, frame.mask, frame.unit = TABLE_IMAGE, None, None, "electron"
         frame.applied.append("fit_linearity")
         frame.amps, frame.calib_table = {}, {}
@@ -223,7 +229,7 @@ class BuildLinearity:
                     "correction_max_percent": None, "residual_max_percent": None, "rate_electron_per_s": None
                 }  # fmt: skip
                 continue
-            bright = curve.levels > FAINT * curve.levels.max()
+            bright = curve.levels > MIN_LEVEL_FRACTION * curve.levels.max()
             frame.amps[name] = {
                 "correction_max_percent": float(100 * np.max(np.abs(curve.corrections / curve.levels)[bright])),
                 "residual_max_percent": curve.residual_percent,
@@ -236,18 +242,18 @@ class BuildLinearity:
         frame.tables["ramp"] = {
             "exposure": [member.info.exposure_id for member in members],
             "exposure_time_s": times,
-            **{f"level_{name}_electron": list(map(float, row)) for name, row in zip(names, seen, strict=True)},
+            **{f"level_{name}_electron": list(map(float, row)) for name, row in zip(names, measured, strict=True)},
         }
 
-    def _levels(self, part: Frame) -> dict[str, float]:
+    def _measure_levels(self, exposure: Frame) -> dict[str, float]:
         """Return the mean level of every amp that is not saturated [electron]."""
         levels: dict[str, float] = {}
-        if part.image is None or part.mask is None:
+        if exposure.image is None or exposure.mask is None:
             return levels
-        for amp in part.detector.amps:
-            gain = part.amps[amp.name].get("gain_electron_per_adu")
-            values = part.image[amp.trimmed.slices]
-            good = (part.mask[amp.trimmed.slices] & (NOT_FOR_STATISTICS | CR)) == 0
+        for amp in exposure.detector.amps:
+            gain = exposure.amps[amp.name].get("gain_electron_per_adu")
+            values = exposure.image[amp.trimmed.slices]
+            good = (exposure.mask[amp.trimmed.slices] & (NOT_FOR_STATISTICS | CR)) == 0
             if not isinstance(gain, int | float) or np.count_nonzero(good) < good.size // 2:
                 continue
             level = clipped_statistics(values[good])

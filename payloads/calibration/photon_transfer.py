@@ -1,6 +1,6 @@
 """Photon transfer: gain, read noise and brighter-fatter coefficients from the photon noise.
 
-Pure functions of arrays; `payloads.calibration.ptc` calls them.
+These are pure functions of arrays, called by `payloads.calibration.ptc`.
 """
 
 from dataclasses import dataclass
@@ -14,9 +14,9 @@ from payloads.kernel import kernel
 N_SIGMA = 5.0
 MIN_PIXELS = 1000
 MAX_LEVEL_DIFFERENCE = 0.05
-"""Largest fractional difference between the levels of a pair of flats."""
+"""Maximum fractional difference between the levels of a pair of flats."""
 
-LARGEST_DROP = 0.03
+TURNOFF_DROP_FRACTION = 0.03
 """Fractional drop of the variance that marks the turn-off, where charge spills over and evens out the pixels."""
 
 MIN_POINTS = 3
@@ -93,11 +93,11 @@ def measure_pair(
     levels = [clipped_statistics(plane[good]) for plane in (first, second)]
     if levels[0] is None or levels[1] is None:
         return None
-    one, two = levels[0][1], levels[1][1]
-    mean = 0.5 * (one + two)
-    if mean <= 0 or abs(one - two) > MAX_LEVEL_DIFFERENCE * mean:
+    first_level, second_level = levels[0][1], levels[1][1]
+    mean = 0.5 * (first_level + second_level)
+    if mean <= 0 or abs(first_level - second_level) > MAX_LEVEL_DIFFERENCE * mean:
         return None
-    difference = (np.float64(two) * first - np.float64(one) * second) / mean
+    difference = (np.float64(second_level) * first - np.float64(first_level) * second) / mean
     used = good.copy()
     centre, spread = 0.0, float("inf")
     statistics = clipped_statistics(difference[good].astype(np.float32))
@@ -119,7 +119,7 @@ def measure_pair(
 
 @dataclass(frozen=True)
 class PhotonTransfer:
-    """The result of the pairs of one amp.
+    """The photon transfer fit of one amplifier.
 
     Attributes
     ----------
@@ -151,7 +151,7 @@ class PhotonTransfer:
     used: NDArray[np.bool_]
 
 
-def variance_of(mean_adu: NDArray[np.float64], gain: float, a00: float, noise_adu2: float) -> NDArray[np.float64]:
+def model_variance(mean_adu: NDArray[np.float64], gain: float, a00: float, noise_adu2: float) -> NDArray[np.float64]:
     """Return the variance at a level [ADU squared].
 
     Notes
@@ -159,9 +159,9 @@ def variance_of(mean_adu: NDArray[np.float64], gain: float, a00: float, noise_ad
     Source: equation 16 of Astier et al. 2019 (A&A 629, A36): ``(exp(2 a00 mu g) - 1) / (2 g^2 a00) + n / g^2``; for
     a00 = 0 that is ``mu / g``.
     """
-    reach = 2.0 * a00 * mean_adu * gain
+    exponent = 2.0 * a00 * mean_adu * gain
     with np.errstate(divide="ignore", invalid="ignore"):
-        factor = np.where(np.abs(reach) > 1e-9, np.expm1(reach) / reach, 1.0)
+        factor = np.where(np.abs(exponent) > 1e-9, np.expm1(exponent) / exponent, 1.0)
     return np.asarray(mean_adu / gain * factor + noise_adu2)
 
 
@@ -170,13 +170,13 @@ def _below_turnoff(mean: NDArray[np.float64], variance: NDArray[np.float64]) -> 
     order = np.argsort(mean)
     keep = np.ones(len(mean), dtype=bool)
     highest = -np.inf
-    for rank, place in enumerate(order):
-        rest = variance[order[rank:]]
+    for rank, index in enumerate(order):
+        remaining = variance[order[rank:]]
         # A single low pair is an outlier of the fit; if all following pairs are low, it is the turn-off.
-        if highest > 0 and (rest < (1.0 - LARGEST_DROP) * highest).all():
+        if highest > 0 and (remaining < (1.0 - TURNOFF_DROP_FRACTION) * highest).all():
             keep[order[rank:]] = False
             return keep, True
-        highest = max(highest, float(variance[place]))
+        highest = max(highest, float(variance[index]))
     return keep, False
 
 
@@ -192,7 +192,7 @@ def fit_photon_transfer(
     read_noise_adu
         Measured in the overscan, as variance without light. None to use only the fit.
     gain_guess
-        Start value [electron/ADU].
+        Initial value for the fit [electron/ADU].
 
     Returns
     -------
@@ -206,21 +206,21 @@ def fit_photon_transfer(
     pixels = np.array([point.n_pixels for point in points], dtype=np.float64)
     if len(points) < MIN_POINTS:
         return None
-    keep, has_turned = _below_turnoff(mean, variance)
+    keep, has_turnoff = _below_turnoff(mean, variance)
     noise_guess = read_noise_adu**2 if read_noise_adu else 25.0
     a00_scale = 1e-6
 
     def residuals(parameters: NDArray[np.float64], use: NDArray[np.bool_]) -> NDArray[np.float64]:
         gain, a00, noise = np.exp(parameters[0]), parameters[1] * a00_scale, parameters[2] * noise_guess
-        expected = variance_of(mean[use], gain, a00, noise)
+        expected = model_variance(mean[use], gain, a00, noise)
         # Use the error of the expected variance. The error of the measured one would favour pairs that are low by
         # chance.
         error = np.abs(expected) * np.sqrt(2.0 / pixels[use] + MODEL_ERROR**2) + 1e-12
-        found = (variance[use] - expected) / error
+        normalised = (variance[use] - expected) / error
         if read_noise_adu:
             # The overscan measures neither all of the read noise nor an exact value.
-            found = np.append(found, (noise - noise_guess) / (0.05 * noise_guess))
-        return np.asarray(found)
+            normalised = np.append(normalised, (noise - noise_guess) / (0.05 * noise_guess))
+        return np.asarray(normalised)
 
     start = np.array([np.log(gain_guess), 0.0, 1.0])
     fit = None
@@ -230,12 +230,12 @@ def fit_photon_transfer(
         fit = least_squares(residuals, start, args=(keep,), x_scale=(0.01, 1.0, 0.1), max_nfev=200)
         if not fit.success or not np.isfinite(fit.x).all():
             return None
-        away = np.zeros(len(mean))
-        away[:] = np.abs(residuals(fit.x, np.ones(len(mean), dtype=bool))[: len(mean)])
-        better = keep & (away <= max(N_SIGMA, 5.0 * 1.4826 * float(np.median(away[keep]))))
-        if (better == keep).all():
+        deviations = np.zeros(len(mean))
+        deviations[:] = np.abs(residuals(fit.x, np.ones(len(mean), dtype=bool))[: len(mean)])
+        inliers = keep & (deviations <= max(N_SIGMA, 5.0 * 1.4826 * float(np.median(deviations[keep]))))
+        if (inliers == keep).all():
             break
-        keep = better
+        keep = inliers
     if fit is None or np.count_nonzero(keep) < MIN_POINTS:
         return None
     gain, a00 = float(np.exp(fit.x[0])), float(fit.x[1] * a00_scale)
@@ -264,7 +264,7 @@ def fit_photon_transfer(
         a10=neighbours[0],
         a01=neighbours[1],
         noise_electron=float(np.sqrt(max(fit.x[2] * noise_guess, 0.0))) * gain,
-        turnoff_electron=brightest if has_turned else None,
+        turnoff_electron=brightest if has_turnoff else None,
         brightest_electron=brightest,
         chi2_per_dof=chi2,
         used=keep,

@@ -13,7 +13,7 @@ from payloads.calibration.photon_transfer import (
     fit_photon_transfer,
     measure_pair,
 )
-from payloads.calibration.sequence import Member, calibrated, members_of, pairs_of
+from payloads.calibration.sequence import Member, calibrated, find_flat_pairs, load_members
 from payloads.isr.overscan_noise import levelled_variance
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.mask import CR, NOT_FOR_STATISTICS
@@ -30,9 +30,11 @@ TABLE_IMAGE = np.zeros((1, 1), dtype=np.float32)
 class PtcConfig(PayloadConfig):
     """Calibration and measurement of the pairs."""
 
-    min_pairs: int = Field(default=4, ge=3, description="Smallest number of pairs of flats.")
-    n_lags: int = Field(default=3, ge=2, le=10, description="Distances of covariances in rows and columns, with 0.")
-    edge_px: int = Field(default=8, ge=0, le=200, description="Pixels left out along the edges of every amp.")
+    min_pairs: int = Field(default=4, ge=3, description="Minimum number of pairs of flats.")
+    n_lags: int = Field(
+        default=3, ge=2, le=10, description="Number of covariance lags in rows and columns, including 0."
+    )
+    edge_px: int = Field(default=8, ge=0, le=200, description="Pixels ignored along the edges of every amplifier.")
     crosstalk: bool = Field(default=True, description="Correct crosstalk if there is a calib.")
     linearity: bool = Field(default=True, description="Correct non-linearity if there is a calib.")
 
@@ -63,7 +65,7 @@ class BuildPtc:
         )
 
     def warm_up(self) -> None:
-        """Load the compiled loops."""
+        """Load the compiled kernels."""
         covariances(np.zeros((2, 2)), np.ones((2, 2), dtype=np.bool_), 2)
 
     def run(self, frame: Frame) -> None:
@@ -75,8 +77,8 @@ class BuildPtc:
             Raised if there are too few pairs, or if the exposures are not flats of this detector.
         """
         config = self.config
-        members = members_of(frame, what="gains", kinds={ImageType.FLAT}, least=2 * config.min_pairs)
-        pairs = pairs_of(members)
+        members = load_members(frame, what="gains", kinds={ImageType.FLAT}, min_count=2 * config.min_pairs)
+        pairs = find_flat_pairs(members)
         if len(pairs) < config.min_pairs:
             raise PayloadError(
                 f"{len(pairs)} pairs of flats of equal exposure time; {config.min_pairs} are needed", n_pairs=len(pairs)
@@ -117,11 +119,11 @@ class BuildPtc:
         first, second = calibrated(frame, self._isr, list(pair))
         if first.image is None or second.image is None or first.mask is None or second.mask is None:
             return False
-        edge, found = self.config.edge_px, False
+        edge, has_point = self.config.edge_px, False
         for amp in frame.detector.amps:
-            gains = [number_of(part.amps[amp.name].get("gain_electron_per_adu")) for part in (first, second)]
+            gains = [number_of(exposure.amps[amp.name].get("gain_electron_per_adu")) for exposure in (first, second)]
             if gains[0] is None or gains[1] is None:
-                continue  # the amp is switched off
+                continue  # the amplifier is excluded
             box = amp.trimmed
             inner_x, inner_y = min(edge, box.width // 8), min(edge, box.height // 8)
             region = (slice(box.y0 + inner_y, box.y1 - inner_y), slice(box.x0 + inner_x, box.x1 - inner_x))
@@ -134,13 +136,13 @@ class BuildPtc:
             )
             if point is None:
                 continue
-            found = True
+            has_point = True
             points.setdefault(amp.name, []).append(point)
-            for part, gain in zip((first, second), gains, strict=True):
-                noise = number_of(part.amps[amp.name].get("read_noise_electron"))
+            for exposure, gain in zip((first, second), gains, strict=True):
+                noise = number_of(exposure.amps[amp.name].get("read_noise_electron"))
                 if noise is not None and gain:
                     noises.setdefault(amp.name, []).append(noise / gain)
-        return found
+        return has_point
 
     def _fit_amp(
         self,
@@ -168,23 +170,23 @@ class BuildPtc:
             )
             for column, value in zip(rows, values, strict=True):
                 rows[column].append(value)
-        numbers = _numbers_of(fit, noise_adu, levelled)
-        frame.amps[amp.name] = {**dict.fromkeys(_NAMES), **numbers, "n_pairs": int(used.sum())}
+        metrics = _make_metrics(fit, noise_adu, levelled)
+        frame.amps[amp.name] = {**dict.fromkeys(_METRIC_NAMES), **metrics, "n_pairs": int(used.sum())}
         if fit is not None and frame.calib_table is not None:
-            frame.calib_table[amp.name] = {**numbers, "n_pairs": float(used.sum())}
+            frame.calib_table[amp.name] = {**metrics, "n_pairs": float(used.sum())}
 
 
-_NAMES: tuple[str, ...] = (
+_METRIC_NAMES: tuple[str, ...] = (
     "gain", "gain_error", "read_noise", "fit_noise_electron", "a00_per_electron", "a00_error_per_electron",
     "a10_per_electron", "a01_per_electron", "turnoff_electron", "brightest_electron", "chi2_per_dof",
 )  # fmt: skip
 
 
-def _numbers_of(fit: PhotonTransfer | None, noise_adu: float | None, levelled: float) -> dict[str, float]:
+def _make_metrics(fit: PhotonTransfer | None, noise_adu: float | None, levelled: float) -> dict[str, float]:
     if fit is None:
         return {}
     fit_noise_electron = fit.noise_electron / levelled
-    numbers = {
+    metrics = {
         "gain": fit.gain,
         "gain_error": fit.gain_error,
         "read_noise": noise_adu * fit.gain if noise_adu is not None else fit_noise_electron,
@@ -197,4 +199,4 @@ def _numbers_of(fit: PhotonTransfer | None, noise_adu: float | None, levelled: f
         "brightest_electron": fit.brightest_electron,
         "chi2_per_dof": fit.chi2_per_dof,
     }
-    return {name: value for name, value in numbers.items() if value is not None and np.isfinite(value)}
+    return {name: value for name, value in metrics.items() if value is not None and np.isfinite(value)}

@@ -9,7 +9,7 @@ from payloads.plugin import EXCLUDED, CalibPlane, Calibs, Frame
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.errors import PayloadError
 
-SAME_TIME = 1e-3
+EXPOSURE_TIME_TOLERANCE = 1e-3
 """Exposure times with a smaller fractional difference count as equal."""
 
 
@@ -22,7 +22,7 @@ class Member:
 
 
 class Without:
-    """Certified calibs without some kinds."""
+    """A view of the certified calibs that hides some kinds."""
 
     def __init__(self, calibs: Calibs, *kinds: str) -> None:
         self._calibs = calibs
@@ -34,7 +34,7 @@ class Without:
 
 
 class With:
-    """Certified calibs, with one of them replaced."""
+    """A view of the certified calibs in which one is replaced."""
 
     def __init__(self, calibs: Calibs, kind: str, plane: CalibPlane) -> None:
         self._calibs = calibs
@@ -46,7 +46,7 @@ class With:
         return self._plane if kind == self._kind else self._calibs.get(kind)
 
 
-def members_of(frame: Frame, *, what: str, kinds: Collection[ImageType], least: int) -> list[Member]:
+def load_members(frame: Frame, *, what: str, kinds: Collection[ImageType], min_count: int) -> list[Member]:
     """Return the input exposures of a build.
 
     Parameters
@@ -55,8 +55,8 @@ def members_of(frame: Frame, *, what: str, kinds: Collection[ImageType], least: 
         Name of the calib, for messages.
     kinds
         Allowed image types.
-    least
-        Smallest number of exposures.
+    min_count
+        Minimum number of exposures.
 
     Raises
     ------
@@ -73,65 +73,67 @@ def members_of(frame: Frame, *, what: str, kinds: Collection[ImageType], least: 
                 exposure=info.exposure_id,
             )
         if info.image_type not in kinds:
-            named = " or ".join(sorted(kind.value for kind in kinds))
+            allowed = " or ".join(sorted(kind.value for kind in kinds))
             raise PayloadError(
-                f"exposure {info.exposure_id} is a {info.image_type.value}, not a {named}: "
+                f"exposure {info.exposure_id} is a {info.image_type.value}, not a {allowed}: "
                 f"it cannot be used to build {what}",
                 exposure=info.exposure_id,
             )
         members.append(Member(info, load))
-    if len(members) < least:
-        raise PayloadError(f"{len(members)} exposures to build {what} from; {least} are needed", n_inputs=len(members))
+    if len(members) < min_count:
+        raise PayloadError(
+            f"{len(members)} exposures to build {what} from; {min_count} are needed", n_inputs=len(members)
+        )
     return members
 
 
-def pairs_of(members: list[Member]) -> list[tuple[Member, Member]]:
+def find_flat_pairs(members: list[Member]) -> list[tuple[Member, Member]]:
     """Return pairs of flats: successive ones with equal exposure time and filter."""
-    waiting: list[Member] = []
+    unpaired: list[Member] = []
     pairs = []
     for member in members:
         time_s = member.info.exposure_time_s or 0.0
-        for place, other in enumerate(waiting):
+        for index, other in enumerate(unpaired):
             other_s = other.info.exposure_time_s or 0.0
-            is_same = abs(time_s - other_s) <= SAME_TIME * max(time_s, other_s)
+            is_same = abs(time_s - other_s) <= EXPOSURE_TIME_TOLERANCE * max(time_s, other_s)
             if is_same and member.info.physical_filter == other.info.physical_filter:
-                pairs.append((waiting.pop(place), member))
+                pairs.append((unpaired.pop(index), member))
                 break
         else:
-            waiting.append(member)
+            unpaired.append(member)
     return pairs
 
 
 def calibrated(frame: Frame, isr: Isr, members: list[Member]) -> Iterator[Frame]:
-    """Yield each exposure, calibrated; copy the facts about the calibration from the first to the build's frame.
+    """Yield each exposure after ISR, and copy the calibration metadata of the first to the build's frame.
 
     Raises
     ------
     PayloadError
-        Raised if one would get another calibration than the first, or has another size.
+        Raised if an exposure would be calibrated differently from the first, or has a different size.
     """
-    for place, member in enumerate(members):
-        part = member.load()
-        isr.run(part)
-        if part.image is None or part.mask is None:
-            raise PayloadError(f"exposure {part.info.exposure_id} has no image", exposure=part.info.exposure_id)
-        is_first = place == 0 and not frame.applied
+    for index, member in enumerate(members):
+        exposure = member.load()
+        isr.run(exposure)
+        if exposure.image is None or exposure.mask is None:
+            raise PayloadError(f"exposure {exposure.info.exposure_id} has no image", exposure=exposure.info.exposure_id)
+        is_first = index == 0 and not frame.applied
         if is_first:
-            take_over(frame, part)
-        elif not is_calibrated_alike(part, frame):
+            copy_calibration_metadata(frame, exposure)
+        elif not is_calibrated_alike(exposure, frame):
             raise PayloadError(
-                f"exposure {part.info.exposure_id} would be calibrated unlike the others "
-                f"({part.calib_ids}, not {frame.calib_ids})",
-                exposure=part.info.exposure_id,
+                f"exposure {exposure.info.exposure_id} would be calibrated unlike the others "
+                f"({exposure.calib_ids}, not {frame.calib_ids})",
+                exposure=exposure.info.exposure_id,
             )
-        off = {amp: str(row[EXCLUDED]) for amp, row in part.amps.items() if row.get(EXCLUDED)}
-        known = off if is_first else frame.excluded_amps
-        frame.excluded_amps = {amp: why for amp, why in known.items() if amp in off}
-        yield part
+        excluded = {amp: str(row[EXCLUDED]) for amp, row in exposure.amps.items() if row.get(EXCLUDED)}
+        excluded_before = excluded if is_first else frame.excluded_amps
+        frame.excluded_amps = {amp: reason for amp, reason in excluded_before.items() if amp in excluded}
+        yield exposure
 
 
-def take_over(frame: Frame, part: Frame) -> None:
-    """Copy the facts about the calibration of its inputs to the build's frame."""
-    frame.detector = part.detector
-    frame.applied = list(part.applied)
-    frame.calib_ids = dict(part.calib_ids)
+def copy_calibration_metadata(frame: Frame, exposure: Frame) -> None:
+    """Copy the calibration metadata of an input to the build's frame."""
+    frame.detector = exposure.detector
+    frame.applied = list(exposure.applied)
+    frame.calib_ids = dict(exposure.calib_ids)
