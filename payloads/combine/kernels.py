@@ -10,16 +10,19 @@ from payloads.kernel import kernel
 N_SIGMA = 3.0
 N_ITERATIONS = 3
 MIN_FOR_QUARTILES = 4
-"""With three values, an outlier widens the quartiles so much that it is never clipped."""
+"""Minimum number of values for using quartiles. With three, an outlier widens them so much that it is never clipped."""
 SETTLED_AT_ONCE = 10
-"""Of n values, none is more than (n - 1) / sqrt(n) standard deviations from their mean. For up to ten this is less than
-`N_SIGMA`, so that once all were kept, all are kept again."""
+"""Maximum number of values for which clipping can stop early. Of n values, none is more than (n - 1) / sqrt(n) standard
+deviations from their mean. Up to ten this is less than `N_SIGMA`, so an iteration that keeps all values is final.
+"""
 MIN_FOR_SCATTER = 5
-"""From this many values on, their scatter is a better estimate of the variance than the expected noise."""
+"""Minimum number of values for which their scatter estimates the variance better than the expected noise does."""
 
 
 BLOCK = 256
-"""Number of pixels processed together: they fit into the processor's first caches, and loops are vectorised."""
+"""Number of pixels processed together, so that they fit into the processor's fastest caches and loops are
+vectorised.
+"""
 
 
 @kernel(allocates=False)
@@ -33,7 +36,7 @@ def _swap_keys(bits):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
 
 @kernel(allocates=False)
 def _start_columns(ranked, n, noise, centre, sigma):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Set the first centre and deviation of sorted columns, each with the first ``n`` values."""
+    """Set the initial centre and deviation of sorted columns, using the first ``n`` values of each."""
     lower, upper = ranked[(n - 1) // 2], ranked[n // 2]
     for pixel in range(centre.shape[0]):
         centre[pixel] = np.float32(0.5) * (lower[pixel] + upper[pixel])
@@ -80,7 +83,7 @@ def _centre_columns(lowest, noise, centre, sigma, kept, total, spread):  # type:
         scatter = max(noise, np.sqrt(around / max(number - one, one)))
         spread[pixel] = around
         centre[pixel] = lowest[pixel] if none else centre[pixel] + shift
-        sigma[pixel] = zero if none else scatter  # without any, only the lowest value remains, also later
+        sigma[pixel] = zero if none else scatter  # if none was kept, only the lowest value is used from now on
         kept[pixel] = number
 
 

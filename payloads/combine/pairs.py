@@ -9,13 +9,13 @@ from payloads.isr.inputs import AmpLayout
 from payloads.isr.statistics import clipped_statistics
 
 MAX_LEVEL_DIFFERENCE = 0.05
-"""Largest fractional difference between the levels of a pair of flats."""
+"""Maximum fractional difference between the levels of a pair of flats."""
 
 
-def _pixels_of(
+def _select_pixels(
     pair: NDArray[np.float32], layout: AmpLayout, amp: int
 ) -> tuple[NDArray[np.float32], NDArray[np.float32]]:
-    """Return an amp's pixels in both images, without those that one of them lacks."""
+    """Return an amplifier's pixels that are finite in both images."""
     x0, y0 = (int(value) for value in layout.place[amp, :2])
     low, high = -(-y0 // ROW_STEP), -(-(y0 + layout.data.height) // ROW_STEP)
     a, b = (plane[low:high, x0 : x0 + layout.data.width] for plane in pair)
@@ -32,15 +32,15 @@ def measure_pair_scatter(stack: ImageStack, layout: AmpLayout) -> NDArray[np.flo
         Median over the pairs; NaN for an amp without two useful images.
     """
     scatters = np.full((max(stack.n_images // 2, 1), len(layout.names)), np.nan)
-    for place in range(stack.n_images // 2):
-        pair = stack.read_pair(2 * place, ROW_STEP)
+    for index in range(stack.n_images // 2):
+        pair = stack.read_pair(2 * index, ROW_STEP)
         for amp in range(len(layout.names)):
-            a, b = _pixels_of(pair, layout, amp)
+            a, b = _select_pixels(pair, layout, amp)
             difference = clipped_statistics(a - b)
-            scatters[place, amp] = difference[2] / np.sqrt(2.0) if difference else np.nan
-    known = np.isfinite(scatters).any(axis=0)
+            scatters[index, amp] = difference[2] / np.sqrt(2.0) if difference else np.nan
+    is_measured = np.isfinite(scatters).any(axis=0)
     noise = np.full(len(layout.names), np.nan)
-    noise[known] = np.nanmedian(scatters[:, known], axis=0)
+    noise[is_measured] = np.nanmedian(scatters[:, is_measured], axis=0)
     return noise
 
 
@@ -73,30 +73,30 @@ def measure_pair_gains(
     n_amps = len(layout.names)
     ratios: list[NDArray[np.float64]] = []
     for first in range(0, stack.n_images - 1, 2):
-        one, two = scales[first], scales[first + 1]
-        if abs(one - two) > MAX_LEVEL_DIFFERENCE * max(one, two):
+        first_scale, second_scale = scales[first], scales[first + 1]
+        if abs(first_scale - second_scale) > MAX_LEVEL_DIFFERENCE * max(first_scale, second_scale):
             continue
         pair = stack.read_pair(first, ROW_STEP)
         gains = np.full(n_amps, np.nan)
         for amp in range(n_amps):
-            a, b = _pixels_of(pair, layout, amp)
+            a, b = _select_pixels(pair, layout, amp)
             level = clipped_statistics(0.5 * (a + b))
             # Divide by the scales, so that drift of the lamp does not count as noise.
             difference = clipped_statistics(a - b)
             if level is None or difference is None or level[1] <= 0:
                 continue
             mean_level = level[1]
-            # expected: photon noise of both over their scales, and read noise of both
-            light = mean_level * (1.0 / one + 1.0 / two)
-            read = max(0.0, noise[first, amp] ** 2 + noise[first + 1, amp] ** 2 - light)
-            measured = difference[2] ** 2 - read
+            # The expected variance is the scaled photon noise plus the read noise of both images.
+            photon_variance = mean_level * (1.0 / first_scale + 1.0 / second_scale)
+            read_variance = max(0.0, noise[first, amp] ** 2 + noise[first + 1, amp] ** 2 - photon_variance)
+            measured = difference[2] ** 2 - read_variance
             if measured > 0:
-                gains[amp] = light / measured
+                gains[amp] = photon_variance / measured
         ratios.append(gains)
     if not ratios:
         return np.full(n_amps, np.nan)
     stacked = np.array(ratios)
     result = np.full(n_amps, np.nan)
-    known = np.isfinite(stacked).any(axis=0)
-    result[known] = np.nanmedian(stacked[:, known], axis=0)
+    is_measured = np.isfinite(stacked).any(axis=0)
+    result[is_measured] = np.nanmedian(stacked[:, is_measured], axis=0)
     return result

@@ -32,9 +32,9 @@ from rapid.errors import PayloadError
 
 
 class BuildConfig(PayloadConfig):
-    """Number of exposures for a calib, and corrections of each."""
+    """The number of exposures for a calib, and the corrections applied to each."""
 
-    min_inputs: int = Field(default=2, ge=1, description="Smallest number of exposures for a calib.")
+    min_inputs: int = Field(default=2, ge=1, description="Minimum number of exposures for a calib.")
     crosstalk: bool = Field(default=True, description="Correct crosstalk if there is a calib.")
     linearity: bool = Field(default=True, description="Correct non-linearity if there is a calib.")
     parallel_overscan: bool = Field(default=True, description="Subtract each column's overscan level.")
@@ -44,8 +44,8 @@ class BuildConfig(PayloadConfig):
 
 
 @dataclass
-class _Facts:
-    """Facts collected from the inputs."""
+class _InputStatistics:
+    """Statistics collected from the inputs."""
 
     exposures: list[int] = field(default_factory=list)
     levels: list[float] = field(default_factory=list)
@@ -55,18 +55,20 @@ class _Facts:
     defects: NDArray[np.bool_] | None = None
     """Pixels that are known to be bad in every input so far."""
     excluded: dict[str, str] | None = None
-    """Amps that are switched off in every input so far, with the reason."""
+    """Amplifiers that are excluded in every input so far, with the reason."""
 
-    def note_missing(self, part: Frame, mask: NDArray[np.int32]) -> None:
-        """Record the pixels and amps of an input without a value because they are known to be bad."""
+    def note_missing(self, exposure: Frame, mask: NDArray[np.int32]) -> None:
+        """Record the pixels and amplifiers of an input that have no value because they are known to be bad."""
         bad = (mask & BAD) != 0
         self.defects = bad if self.defects is None else self.defects & bad
-        off = {amp: str(row[EXCLUDED]) for amp, row in part.amps.items() if row.get(EXCLUDED)}
-        self.excluded = off if self.excluded is None else {a: why for a, why in self.excluded.items() if a in off}
+        excluded = {amp: str(row[EXCLUDED]) for amp, row in exposure.amps.items() if row.get(EXCLUDED)}
+        self.excluded = (
+            excluded if self.excluded is None else {a: reason for a, reason in self.excluded.items() if a in excluded}
+        )
 
 
 class _Build:
-    """The common part of all builds."""
+    """The base class of the bias, dark and flat builds."""
 
     version: ClassVar[str] = "1"
     kind: ClassVar[str]
@@ -93,13 +95,13 @@ class _Build:
         )
 
     def warm_up(self) -> None:
-        """Load the compiled loops."""
+        """Load the compiled kernels."""
         combine_clipped(
             np.zeros((2, 1), np.float32), 1.0, np.empty(1, np.float32), np.empty(1, np.float32), np.empty(1, np.int32)
         )
 
     @abstractmethod
-    def _scale_of(self, frame: Frame, level: float) -> float:
+    def _compute_scale(self, frame: Frame, level: float) -> float:
         """Return the divisor of an exposure's image [electron]."""
 
     def run(self, frame: Frame) -> None:
@@ -118,63 +120,71 @@ class _Build:
                 n_inputs=len(frame.inputs),
             )
         frame.valid_from = self.config.valid_from
-        facts = _Facts()
+        inputs = _InputStatistics()
         stack: ImageStack | None = None
         layout: AmpLayout | None = None
         try:
             for load in frame.inputs:
-                part = load()
-                self._check(frame, part)
-                self._isr.run(part)
-                if part.image is None or part.mask is None:
-                    raise PayloadError(f"exposure {part.info.exposure_id} has no image to combine")
+                exposure = load()
+                self._check(frame, exposure)
+                self._isr.run(exposure)
+                if exposure.image is None or exposure.mask is None:
+                    raise PayloadError(f"exposure {exposure.info.exposure_id} has no image to combine")
                 if stack is None or layout is None:
-                    stack = ImageStack((part.detector.height, part.detector.width))
-                    layout = layout_of(part.detector.amps, height=part.detector.height, width=part.detector.width)
-                    frame.detector = part.detector
-                    frame.applied = list(part.applied)
-                    frame.calib_ids = dict(part.calib_ids)
-                elif not is_calibrated_alike(part, frame):
-                    raise PayloadError(
-                        f"exposure {part.info.exposure_id} would be calibrated unlike the others "
-                        f"({part.calib_ids}, not {frame.calib_ids})",
-                        exposure=part.info.exposure_id,
+                    stack = ImageStack((exposure.detector.height, exposure.detector.width))
+                    layout = layout_of(
+                        exposure.detector.amps, height=exposure.detector.height, width=exposure.detector.width
                     )
-                self._add(stack, part, layout, facts)
+                    frame.detector = exposure.detector
+                    frame.applied = list(exposure.applied)
+                    frame.calib_ids = dict(exposure.calib_ids)
+                elif not is_calibrated_alike(exposure, frame):
+                    raise PayloadError(
+                        f"exposure {exposure.info.exposure_id} would be calibrated unlike the others "
+                        f"({exposure.calib_ids}, not {frame.calib_ids})",
+                        exposure=exposure.info.exposure_id,
+                    )
+                self._add(stack, exposure, layout, inputs)
             if stack is None or layout is None:
                 raise PayloadError(f"no exposures to build a {self.kind} from")
-            self._combine(frame, stack, layout, facts)
+            self._combine(frame, stack, layout, inputs)
         finally:
             if stack is not None:
                 stack.__exit__(None, None, None)
 
-    def _check(self, frame: Frame, part: Frame) -> None:
-        if part.info.is_guider:
-            raise PayloadError(f"exposure {part.info.exposure_id} is a guider file", exposure=part.info.exposure_id)
-        if (part.info.camera, part.info.detector) != (frame.info.camera, frame.info.detector):
+    def _check(self, frame: Frame, exposure: Frame) -> None:
+        if exposure.info.is_guider:
             raise PayloadError(
-                f"exposure {part.info.exposure_id} is of {part.info.camera} {part.info.detector_name}, "
+                f"exposure {exposure.info.exposure_id} is a guider file", exposure=exposure.info.exposure_id
+            )
+        if (exposure.info.camera, exposure.info.detector) != (frame.info.camera, frame.info.detector):
+            raise PayloadError(
+                f"exposure {exposure.info.exposure_id} is of {exposure.info.camera} {exposure.info.detector_name}, "
                 f"not {frame.info.camera} {frame.info.detector_name}",
-                exposure=part.info.exposure_id,
+                exposure=exposure.info.exposure_id,
             )
 
-    def _add(self, stack: ImageStack, part: Frame, layout: AmpLayout, facts: _Facts) -> None:
-        image, mask = part.image, part.mask
+    def _add(self, stack: ImageStack, exposure: Frame, layout: AmpLayout, inputs: _InputStatistics) -> None:
+        image, mask = exposure.image, exposure.mask
         if image is None or mask is None:
             return
         if image.shape != stack.shape:
-            raise PayloadError(f"exposure {part.info.exposure_id} is of another size", exposure=part.info.exposure_id)
-        facts.note_missing(part, mask)
-        useful = (mask & WITHOUT_VALUE) == 0
-        is_colour = has_colour_filters(part.header)
-        sample = grey_sample(np.where(useful, image, np.float32(np.nan))) if is_colour else image[::16][useful[::16]]
+            raise PayloadError(
+                f"exposure {exposure.info.exposure_id} is of another size", exposure=exposure.info.exposure_id
+            )
+        inputs.note_missing(exposure, mask)
+        usable = (mask & WITHOUT_VALUE) == 0
+        is_colour = has_colour_filters(exposure.header)
+        sample = grey_sample(np.where(usable, image, np.float32(np.nan))) if is_colour else image[::16][usable[::16]]
         statistics = clipped_statistics(sample)
         if statistics is None:
-            raise PayloadError(f"exposure {part.info.exposure_id} has no useful pixel", exposure=part.info.exposure_id)
-        scale = self._scale_of(part, statistics[1])
-        amps = [part.amps[name] for name in layout.names]
+            raise PayloadError(
+                f"exposure {exposure.info.exposure_id} has no useful pixel", exposure=exposure.info.exposure_id
+            )
+        scale = self._compute_scale(exposure, statistics[1])
+        amps = [exposure.amps[name] for name in layout.names]
         # Use the measured noise, or that of the camera's definition if the overscan gave none.
-        nominal = {amp.name: amp.read_noise for amp in part.detector.amps}
+        nominal = {amp.name: amp.read_noise for amp in exposure.detector.amps}
         noise = np.array(
             [
                 number_of(amp["read_noise_electron"]) or nominal[name]
@@ -183,28 +193,28 @@ class _Build:
         )
         levels = np.array([number_of(amp["image_mean_electron"]) or 0.0 for amp in amps])
         levels = np.full_like(levels, statistics[1]) if is_colour else levels
-        facts.exposures.append(part.info.exposure_id)
-        facts.levels.append(statistics[1])
-        facts.scales.append(scale)
-        facts.noise.append(np.sqrt(noise**2 + np.maximum(levels, 0.0)) / scale)
-        facts.amp_levels.append(levels)
-        image[~useful] = np.nan
+        inputs.exposures.append(exposure.info.exposure_id)
+        inputs.levels.append(statistics[1])
+        inputs.scales.append(scale)
+        inputs.noise.append(np.sqrt(noise**2 + np.maximum(levels, 0.0)) / scale)
+        inputs.amp_levels.append(levels)
+        image[~usable] = np.nan
         image /= np.float32(scale)
         stack.append(image)
 
-    def _combine(self, frame: Frame, stack: ImageStack, layout: AmpLayout, facts: _Facts) -> None:
-        noise = np.sqrt(np.mean(np.square(facts.noise), axis=0))
+    def _combine(self, frame: Frame, stack: ImageStack, layout: AmpLayout, inputs: _InputStatistics) -> None:
+        noise = np.sqrt(np.mean(np.square(inputs.noise), axis=0))
         # Without overscan, or with guessed gains, the expected noise may be far from the true one.
-        is_unsure = np.array([amp.is_guess or not amp.has_overscan for amp in frame.detector.amps])
-        if is_unsure.any():
+        is_uncertain = np.array([amp.is_guess or not amp.has_overscan for amp in frame.detector.amps])
+        if is_uncertain.any():
             measured = measure_pair_scatter(stack, layout)
-            noise = np.where(is_unsure & (measured > 0), measured, noise)
+            noise = np.where(is_uncertain & (measured > 0), measured, noise)
         mean, variance, counts = stack.combine(layout, noise)
         norm = self._normalise(frame, mean, variance)
         missing = counts == 0
-        off = facts.excluded or {}
-        frame.excluded_amps = off
-        unexpected = missing & ~facts.defects if facts.defects is not None else missing
+        excluded = inputs.excluded or {}
+        frame.excluded_amps = excluded
+        unexpected = missing & ~inputs.defects if inputs.defects is not None else missing
         mean[missing] = self.empty
         variance[missing] = 0.0
         frame.image, frame.variance = mean, variance
@@ -217,11 +227,11 @@ class _Build:
         unit = self.unit.replace("/", "_per_") or "ratio"
         box = layout.data
         scatters = []
-        for place, name in enumerate(layout.names):
-            x0, y0 = (int(value) for value in layout.place[place, :2])
+        for index, name in enumerate(layout.names):
+            x0, y0 = (int(value) for value in layout.place[index, :2])
             region = (slice(y0, y0 + box.height), slice(x0, x0 + box.width))
-            if name in off:
-                frame.amps[name] = {EXCLUDED: off[name]}
+            if name in excluded:
+                frame.amps[name] = {EXCLUDED: excluded[name]}
                 continue
             statistics = measure_region(mean, frame.mask, region)
             rows = (slice(region[0].start, region[0].stop, 16), region[1])
@@ -235,39 +245,39 @@ class _Build:
                     f"calib_mean_{unit}": statistics[1] if statistics else None,
                     f"calib_stdev_{unit}": statistics[2] if statistics else None,
                     f"input_scatter_{unit}": scatter,
-                    f"expected_scatter_{unit}": float(noise[place]) / norm,
+                    f"expected_scatter_{unit}": float(noise[index]) / norm,
                     "n_pixels_without_input": int(np.count_nonzero(unexpected[region])),
                 }
             )
-        whole = measure_region(mean, frame.mask, (slice(0, layout.height), slice(0, layout.width)))
-        known = [scatter for scatter in scatters if scatter is not None]
+        overall = measure_region(mean, frame.mask, (slice(0, layout.height), slice(0, layout.width)))
+        valid_scatters = [scatter for scatter in scatters if scatter is not None]
         frame.metrics.update(
             {
                 "n_inputs": stack.n_images,
-                f"calib_mean_{unit}": whole[1] if whole else None,
-                f"calib_stdev_{unit}": whole[2] if whole else None,
-                f"input_scatter_{unit}": float(np.median(known)) if known else None,
-                "input_level_mean_electron": float(np.mean(facts.levels)),
-                "input_level_scatter_electron": float(np.std(facts.levels)),
+                f"calib_mean_{unit}": overall[1] if overall else None,
+                f"calib_stdev_{unit}": overall[2] if overall else None,
+                f"input_scatter_{unit}": float(np.median(valid_scatters)) if valid_scatters else None,
+                "input_level_mean_electron": float(np.mean(inputs.levels)),
+                "input_level_scatter_electron": float(np.std(inputs.levels)),
                 "n_pixels_without_input": int(np.count_nonzero(unexpected)),
-                "n_clipped_fraction": _part_clipped(counts[::16], stack.n_images, facts.defects),
+                "n_clipped_fraction": _clipped_fraction(counts[::16], stack.n_images, inputs.defects),
             }
         )
-        if off:
-            frame.metrics["n_excluded_amps"] = len(off)
+        if excluded:
+            frame.metrics["n_excluded_amps"] = len(excluded)
         frame.tables["inputs"] = {
-            "exposure": list(facts.exposures),
-            "level_electron": list(facts.levels),
-            "scale": list(facts.scales),
+            "exposure": list(inputs.exposures),
+            "level_electron": list(inputs.levels),
+            "scale": list(inputs.scales),
         }
-        self._measure_more(frame, stack, layout, facts)
+        self._add_extra_metrics(frame, stack, layout, inputs)
 
     def _normalise(self, frame: Frame, mean: NDArray[np.float32], variance: NDArray[np.float32]) -> float:
         """Normalise the combined image in place if its kind needs that; return the divisor."""
         del frame, mean, variance
         return 1.0
 
-    def _measure_more(self, frame: Frame, stack: ImageStack, layout: AmpLayout, facts: _Facts) -> None:
+    def _add_extra_metrics(self, frame: Frame, stack: ImageStack, layout: AmpLayout, inputs: _InputStatistics) -> None:
         """Add the metrics that only this kind has."""
 
 
@@ -279,7 +289,7 @@ class BuildBias(_Build):
     unit = "electron"
     empty = 0.0
 
-    def _scale_of(self, frame: Frame, level: float) -> float:  # noqa: ARG002 - a bias is not scaled
+    def _compute_scale(self, frame: Frame, level: float) -> float:  # noqa: ARG002 - a bias is not scaled
         return 1.0
 
 
@@ -291,7 +301,7 @@ class BuildDark(_Build):
     unit = "electron/s"
     empty = 0.0
 
-    def _scale_of(self, frame: Frame, level: float) -> float:  # noqa: ARG002 - a dark is scaled by time
+    def _compute_scale(self, frame: Frame, level: float) -> float:  # noqa: ARG002 - a dark is scaled by time
         time_s = frame.info.dark_time_s or frame.info.exposure_time_s
         if not time_s:
             raise PayloadError(f"exposure {frame.info.exposure_id} has no dark time", exposure=frame.info.exposure_id)
@@ -299,7 +309,7 @@ class BuildDark(_Build):
 
 
 class FlatConfig(BuildConfig):
-    """Whether to use a flat."""
+    """The settings of ``build_flat``."""
 
     gains_only: bool = Field(default=False, description="Measure each amp's gain from pairs; combine nothing.")
 
@@ -324,36 +334,36 @@ class BuildFlat(_Build):
     unit = ""
     empty = 1.0
 
-    def _check(self, frame: Frame, part: Frame) -> None:
-        super()._check(frame, part)
-        if part.info.physical_filter != frame.info.physical_filter:
+    def _check(self, frame: Frame, exposure: Frame) -> None:
+        super()._check(frame, exposure)
+        if exposure.info.physical_filter != frame.info.physical_filter:
             raise PayloadError(
-                f"exposure {part.info.exposure_id} is in filter {part.info.physical_filter}, "
+                f"exposure {exposure.info.exposure_id} is in filter {exposure.info.physical_filter}, "
                 f"not {frame.info.physical_filter}",
-                exposure=part.info.exposure_id,
+                exposure=exposure.info.exposure_id,
             )
         if self._is_for_gains:
-            part.calibs = _WithoutGains(part.calibs)
+            exposure.calibs = _WithoutGains(exposure.calibs)
 
     @property
     def _is_for_gains(self) -> bool:
         return isinstance(self.config, FlatConfig) and self.config.gains_only
 
-    def _combine(self, frame: Frame, stack: ImageStack, layout: AmpLayout, facts: _Facts) -> None:
+    def _combine(self, frame: Frame, stack: ImageStack, layout: AmpLayout, inputs: _InputStatistics) -> None:
         if not self._is_for_gains:
-            super()._combine(frame, stack, layout, facts)
+            super()._combine(frame, stack, layout, inputs)
             return
-        frame.excluded_amps = off = facts.excluded or {}
-        frame.amps |= {name: {EXCLUDED: off[name]} if name in off else {} for name in layout.names}
-        self._measure_more(frame, stack, layout, facts)
+        frame.excluded_amps = excluded = inputs.excluded or {}
+        frame.amps |= {name: {EXCLUDED: excluded[name]} if name in excluded else {} for name in layout.names}
+        self._add_extra_metrics(frame, stack, layout, inputs)
         gains = [gain for row in frame.amps.values() if (gain := number_of(row.get("gain_pair_electron_per_adu")))]
         frame.metrics.update(
             n_inputs=stack.n_images,
-            input_level_mean_electron=float(np.mean(facts.levels)),
+            input_level_mean_electron=float(np.mean(inputs.levels)),
             gain_pair_electron_per_adu=float(np.median(gains)) if gains else None,
         )
 
-    def _scale_of(self, frame: Frame, level: float) -> float:
+    def _compute_scale(self, frame: Frame, level: float) -> float:
         if level <= 0:
             raise PayloadError(
                 f"exposure {frame.info.exposure_id} has no light (level {level:.1f} electron)",
@@ -372,26 +382,28 @@ class BuildFlat(_Build):
         mean[dark] = self.empty
         return norm
 
-    def _measure_more(self, frame: Frame, stack: ImageStack, layout: AmpLayout, facts: _Facts) -> None:
-        gains = measure_pair_gains(stack, layout, np.array(facts.scales), np.array(facts.noise))
+    def _add_extra_metrics(self, frame: Frame, stack: ImageStack, layout: AmpLayout, inputs: _InputStatistics) -> None:
+        gains = measure_pair_gains(stack, layout, np.array(inputs.scales), np.array(inputs.noise))
         used = {amp.name: amp.gain for amp in frame.detector.amps}
-        for place, name in enumerate(layout.names):
-            if name in (facts.excluded or {}):
+        for index, name in enumerate(layout.names):
+            if name in (inputs.excluded or {}):
                 continue
-            ratio = gains[place]
+            ratio = gains[index]
             frame.amps[name]["gain_pair_ratio"] = float(ratio) if np.isfinite(ratio) else None
             frame.amps[name]["gain_pair_electron_per_adu"] = (
                 float(ratio * used[name]) if np.isfinite(ratio) and "ptc" not in frame.calib_ids else None
             )
 
 
-def is_calibrated_alike(one: Frame, other: Frame) -> bool:
-    """Whether two exposures had the same corrections, with the same calibs. An amp may be switched off in one of them."""
-    steps = [[step for step in frame.applied if step != "excluded_amps"] for frame in (one, other)]
-    return steps[0] == steps[1] and one.calib_ids == other.calib_ids
+def is_calibrated_alike(first: Frame, second: Frame) -> bool:
+    """Return whether two exposures had the same corrections and calibs. They may differ in their excluded
+    amplifiers.
+    """
+    steps = [[step for step in frame.applied if step != "excluded_amps"] for frame in (first, second)]
+    return steps[0] == steps[1] and first.calib_ids == second.calib_ids
 
 
-def _part_clipped(counts: NDArray[np.int32], n_images: int, defects: NDArray[np.bool_] | None) -> float:
+def _clipped_fraction(counts: NDArray[np.int32], n_images: int, defects: NDArray[np.bool_] | None) -> float:
     """Return the fraction of clipped pixels in every 16th row of the inputs, without pixels known to be bad."""
     good = counts if defects is None else counts[~defects[::16]]
     return float(1.0 - good.mean() / n_images) if good.size else 0.0

@@ -1,4 +1,4 @@
-"""Steps of rows for comparisons of images; all rows would take longer without a better result."""
+"""Row steps for comparing images. Using every row would take longer without improving the result."""
 
 PAIR_ROW_STEP = 8
-"""Step of rows in pairs of flats for the gains."""
+"""Row step for measuring gains from pairs of flats."""

@@ -55,10 +55,10 @@ class ImageStack:
         height, width = self.shape
         if out is None or out.shape != (self.n_images, last - first, width):
             out = np.empty((self.n_images, last - first, width), dtype=np.float32)
-        for place in range(self.n_images):
-            self._file.seek(4 * width * (place * height + first))
-            wanted = memoryview(out[place]).cast("B")
-            if self._file.readinto(wanted) != len(wanted):  # type: ignore[attr-defined] # every binary file has it
+        for index in range(self.n_images):
+            self._file.seek(4 * width * (index * height + first))
+            buffer = memoryview(out[index]).cast("B")
+            if self._file.readinto(buffer) != len(buffer):  # type: ignore[attr-defined] # every binary file has it
                 raise OSError("the temporary file of a combination is too short")
         return out
 
@@ -66,11 +66,11 @@ class ImageStack:
         """Return every ``row_step``-th row of images ``first`` and ``first + 1``, shape (2, n_rows, width)."""
         height, width = self.shape
         pair = np.empty((2, -(-height // row_step), width), dtype=np.float32)
-        for place in range(2):
+        for index in range(2):
             for row in range(pair.shape[1]):
-                self._file.seek(4 * width * ((first + place) * height + row * row_step))
-                wanted = memoryview(pair[place, row]).cast("B")
-                self._file.readinto(wanted)  # type: ignore[attr-defined] # every binary file has it
+                self._file.seek(4 * width * ((first + index) * height + row * row_step))
+                buffer = memoryview(pair[index, row]).cast("B")
+                self._file.readinto(buffer)  # type: ignore[attr-defined] # every binary file has it
         return pair
 
     def combine(
