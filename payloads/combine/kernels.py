@@ -171,8 +171,8 @@ def combine_clipped(
 
     Notes
     -----
-    Source: ``MEANCLIP`` of lsst.afw.math with three iterations at three sigma, as cp_pipe combines calibs; the minimum
-    of the deviation is ours. If the clip would reject both of two values, the lower one is used, because disturbances
+    Source: ``MEANCLIP`` of lsst.afw.math with three iterations at three sigma, as cp_pipe combines calibs, with an
+    added floor on the deviation. If the clip would reject both of two values, the lower one is used, because artefacts
     of a dark or bias (cosmic rays) add charge.
     """
     network = sorting_network(len(values))

@@ -19,7 +19,7 @@ MIN_AFTER_LARGE = 2
 LARGE_SIGMA = 25.0
 """A step of this many standard deviations does not need the third value."""
 
-CONTEXT = 7
+N_CONTEXT_VALUES = 7
 EDGE_OUTLIER_SIGMA = 6.0
 """Outlier threshold for the first and last values, which are compared with the median of `N_CONTEXT_VALUES`
 neighbours.
@@ -152,9 +152,9 @@ def find_changes(
 
     Notes
     -----
-    Least squares. Each round tries a further step or broken line at all onsets, and adds the best one if it is above
-    the threshold. Then each onset is moved to its best position beside the others. Remove single bad values before
-    (`payloads.trend.kernels.clean_columns`).
+    This is a least-squares fit. Each iteration tries one more step or broken line at every onset, and adds the best one
+    if it exceeds the threshold. Each onset is then refitted with the others fixed. Remove isolated outliers first with
+    `payloads.trend.kernels.clean_columns`.
     """
     good = np.isfinite(values) & ~_flag_edge_outliers(values, noise) & ~_flag_edge_outliers(values[::-1], noise)[::-1]
     x, y = times[good], values[good]
@@ -185,9 +185,9 @@ def _flag_edge_outliers(values: NDArray[np.float64], noise: float) -> NDArray[np
     """
     is_outlier = np.zeros(len(values), bool)
     last = np.flatnonzero(np.isfinite(values))
-    if len(last) < CONTEXT + MIN_AFTER:
+    if len(last) < N_CONTEXT_VALUES + MIN_AFTER:
         return is_outlier
-    newest, before = last[-MIN_AFTER:], last[-MIN_AFTER - CONTEXT : -MIN_AFTER]
+    newest, before = last[-MIN_AFTER:], last[-MIN_AFTER - N_CONTEXT_VALUES : -MIN_AFTER]
     offsets = values[newest] - np.median(values[before])
     if np.all(np.abs(offsets) > EDGE_OUTLIER_SIGMA * noise) and (np.all(offsets > 0.0) or np.all(offsets < 0.0)):
         return is_outlier

@@ -83,7 +83,9 @@ def _merge_by_raft(findings: Sequence[Finding], channels: Channels) -> list[Find
             if not raft or len(detectors) < max(MIN_RAFT_DETECTORS, size[raft] // 2):
                 out += cluster
                 continue
-            shared = merge_cluster(cluster, "raft", detector=None, n_channels=sum(finding.n_channels for finding in cluster))
+            shared = merge_cluster(
+                cluster, "raft", detector=None, n_channels=sum(finding.n_channels for finding in cluster)
+            )
             out.append(replace(shared, detectors=tuple(sorted(detectors))))
     return sorted(out, key=lambda finding: -finding.significance)
 

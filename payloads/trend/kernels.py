@@ -128,7 +128,7 @@ def clean_columns(
 
     Notes
     -----
-    Uses a Hampel filter: median and median distance in a running window.
+    This is a Hampel filter, which uses the median and the median absolute deviation in a running window.
     """
     n_rows, n_columns = values.shape
     cleaned = values.copy()

@@ -19,7 +19,6 @@ from payloads.trend.decompose import Decomposition, Level, Scale, decompose, sca
 from payloads.trend.findings import SAME_TIME_DAYS as SAME_TIME_DAYS
 from payloads.trend.findings import Finding, Kind, merge
 from payloads.trend.findings import clusters as clusters
-from payloads.trend.findings import together as together
 from rapid.base.runtime.lazy_modules import lazy_module
 
 if TYPE_CHECKING:

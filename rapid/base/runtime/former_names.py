@@ -291,8 +291,8 @@ FORMER_NAMES = {
         "note_for_trends": "rapid.stores.results.trend_schema:queue_for_trends",
     },
     "rapid.stores.trends.store": {
-        "N_SEGMENTS": "payloads.trend.drift:N_SEGMENTS",
-        "measure_drift": "payloads.trend.drift:measure_drift",
+        "STRETCHES": "payloads.trend.drift:N_SEGMENTS",
+        "drift_of": "payloads.trend.drift:measure_drift",
     },
     "rapid.system.supervisor_pipe": {"Lifeline": "SupervisorPipe"},
     "replay.checking.invariants": {"Accountant": "FateChecker"},
