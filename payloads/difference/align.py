@@ -19,11 +19,11 @@ from payloads.difference.tiles import Tile
 from payloads.quality.astrometry import match_points, project
 from rapid.definitions.camera.models import Camera, Detector
 
-RADIUS_ARCSEC = 30.0
-"""Largest difference between the pointings of two headers."""
-SAME_ARCSEC = 1.0
-MANY_STARS = 10
-"""If a detector has this many known stars and its image does not match them, its pointing is wrong."""
+MAX_POINTING_OFFSET_ARCSEC = 30.0
+"""Maximum difference between the pointings of two headers."""
+DUPLICATE_RADIUS_ARCSEC = 1.0
+MIN_STARS_TO_REJECT = 10
+"""Minimum number of reference stars on a detector for a failed match to mean that its pointing is wrong."""
 MIN_SCALE_STARS = 5
 
 Pixels = tuple[NDArray[np.float32], NDArray[np.float32], NDArray[np.int32]]
@@ -31,20 +31,20 @@ Pixels = tuple[NDArray[np.float32], NDArray[np.float32], NDArray[np.int32]]
 
 @dataclass(frozen=True)
 class Contribution:
-    """A calibrated image as input for templates.
+    """A calibrated image that contributes to templates.
 
     Attributes
     ----------
     stars : ndarray of shape (n, 3), float64
         x, y [px] and total flux [electron] of its PSF stars, brightest first.
     load
-        Reads image, variance and mask.
+        A function that reads the image, variance and mask.
     zero_point_mag, zero_point_system
         Its own zero point; None if it was not measured.
     is_solved
         Whether its astrometry comes from a reference catalogue.
     source
-        Its origin, for the provenance.
+        The origin of the image, for the provenance.
     """
 
     exposure_id: int
@@ -62,7 +62,7 @@ class Contribution:
 
     @property
     def pixel_arcsec(self) -> float:
-        """Side of a pixel."""
+        """The pixel scale [arcsec]."""
         return self.camera.plate_scale_arcsec_per_mm * self.detector.pixel_mm
 
 
@@ -73,7 +73,7 @@ class Aligned:
     Attributes
     ----------
     scale
-        Converts its electrons to the templates' unit.
+        Factor that converts the image's electrons to the templates' unit.
     zero_point_mag, zero_point_system
         Zero point of that unit, the same for all images.
     how
@@ -89,20 +89,20 @@ class Aligned:
 
     @cached_property
     def tiles(self) -> list[Tile]:
-        """Tiles that it overlaps."""
+        """The tiles that the image overlaps."""
         return tiles_below(self.sky_map)
 
     def facts(self) -> dict[str, Any]:
-        """Return its entry in the provenance."""
-        one = self.contribution
+        """Return the image's entry in the provenance."""
+        contribution = self.contribution
         return {
-            "exposure": one.exposure_id,
-            "detector": one.detector.name,
-            "source": one.source,
+            "exposure": contribution.exposure_id,
+            "detector": contribution.detector.name,
+            "source": contribution.source,
             "scale": self.scale,
             "scale_from": self.how,
-            "is_solved": one.is_solved,
-            "fwhm_arcsec": one.fwhm_arcsec,
+            "is_solved": contribution.is_solved,
+            "fwhm_arcsec": contribution.fwhm_arcsec,
         }
 
 
@@ -115,7 +115,7 @@ class LeftOut:
     reason: str
 
 
-class _Known:
+class _ReferenceStars:
     """Stars of the images aligned so far: right ascension, declination and flux in the common unit."""
 
     def __init__(self) -> None:
@@ -125,24 +125,24 @@ class _Known:
         """Return plane coordinates and fluxes of the stars on and around a detector, brightest first."""
         if not len(self.stars) or not len(points):
             return np.zeros((0, 2)), np.zeros(0)
-        others = project(
+        reference_points = project(
             self.stars[:, 0],
             self.stars[:, 1],
             centre_ra_deg=sky_map.centre_ra_deg,
             centre_dec_deg=sky_map.centre_dec_deg,
         )
-        low, high = points.min(axis=0) - RADIUS_ARCSEC, points.max(axis=0) + RADIUS_ARCSEC
-        near = ((others >= low) & (others <= high)).all(axis=1)
+        low, high = points.min(axis=0) - MAX_POINTING_OFFSET_ARCSEC, points.max(axis=0) + MAX_POINTING_OFFSET_ARCSEC
+        near = ((reference_points >= low) & (reference_points <= high)).all(axis=1)
         order = np.flatnonzero(near)[np.argsort(-self.stars[near, 2], kind="stable")]
-        return others[order], self.stars[order, 2]
+        return reference_points[order], self.stars[order, 2]
 
     def add(self, sky_map: SkyMap, stars: NDArray[np.float64], flux: NDArray[np.float64]) -> None:
-        """Add stars that are not known yet."""
+        """Add the stars that are not in the list yet."""
         points = sky_map.to_plane(stars[:, 0], stars[:, 1])
-        others, _ = self.around(sky_map, points)
+        reference_points, _ = self.around(sky_map, points)
         is_new = np.ones(len(points), dtype=bool)
-        if len(others):
-            is_new = np.asarray(cKDTree(others).query(points)[0]) > SAME_ARCSEC
+        if len(reference_points):
+            is_new = np.asarray(cKDTree(reference_points).query(points)[0]) > DUPLICATE_RADIUS_ARCSEC
         ra, dec = sky_map.to_sky(stars[is_new, 0], stars[is_new, 1])
         self.stars = np.concatenate((self.stars, np.column_stack((ra, dec, flux[is_new]))))
 
@@ -153,58 +153,74 @@ def align(contributions: Sequence[Contribution]) -> tuple[list[Aligned], list[Le
     Parameters
     ----------
     contributions
-        Of one band, in any order.
+        Images of one band, in any order.
 
     Returns
     -------
     aligned
         The usable images, by exposure and detector.
     left_out
-        The others.
+        The rejected images, with the reasons.
     """
     order = sorted(
-        contributions, key=lambda one: (one.zero_point_mag is None, not one.is_solved, one.exposure_id, one.detector.id)
+        contributions,
+        key=lambda contribution: (
+            contribution.zero_point_mag is None,
+            not contribution.is_solved,
+            contribution.exposure_id,
+            contribution.detector.id,
+        ),
     )
-    known = _Known()
+    reference = _ReferenceStars()
     aligned: list[Aligned] = []
     left_out: list[LeftOut] = []
     anchor = order[0] if order else None
-    for one in order:
-        assert anchor is not None  # noqa: S101 - there is a first
-        points = one.sky_map.to_plane(one.stars[:, 0], one.stars[:, 1])
-        others, fluxes = known.around(one.sky_map, points)
-        match = match_points(points, others, radius_arcsec=RADIUS_ARCSEC)
-        if match is None and not one.is_solved and _n_inside(others, points) >= MANY_STARS:
-            left_out.append(LeftOut(one.exposure_id, one.detector.name, "its stars do not match those of the others"))
+    for contribution in order:
+        assert anchor is not None  # noqa: S101 - the list is not empty
+        points = contribution.sky_map.to_plane(contribution.stars[:, 0], contribution.stars[:, 1])
+        reference_points, fluxes = reference.around(contribution.sky_map, points)
+        match = match_points(points, reference_points, radius_arcsec=MAX_POINTING_OFFSET_ARCSEC)
+        if (
+            match is None
+            and not contribution.is_solved
+            and _count_inside(reference_points, points) >= MIN_STARS_TO_REJECT
+        ):
+            left_out.append(
+                LeftOut(
+                    contribution.exposure_id, contribution.detector.name, "its stars do not match those of the others"
+                )
+            )
             continue
-        sky_map = one.sky_map if match is None else one.sky_map.moved(match)
-        scale, how = 1.0 / one.exposure_time_s, "exposure time"
-        is_alike = one.zero_point_system == anchor.zero_point_system
-        if one.zero_point_mag is not None and anchor.zero_point_mag is not None and is_alike:
-            scale *= 10.0 ** (0.4 * (anchor.zero_point_mag - one.zero_point_mag))
-            how = "zero point"
+        sky_map = contribution.sky_map if match is None else contribution.sky_map.moved(match)
+        scale, scale_source = 1.0 / contribution.exposure_time_s, "exposure time"
+        is_same_system = contribution.zero_point_system == anchor.zero_point_system
+        if contribution.zero_point_mag is not None and anchor.zero_point_mag is not None and is_same_system:
+            scale *= 10.0 ** (0.4 * (anchor.zero_point_mag - contribution.zero_point_mag))
+            scale_source = "zero point"
         elif match is not None and len(match.first) >= MIN_SCALE_STARS:
-            scale = float(np.median(fluxes[match.second] / one.stars[match.first, 2]))
-            how = "stars"
-        known.add(sky_map, one.stars, one.stars[:, 2] * scale)
-        aligned.append(Aligned(one, sky_map, scale, anchor.zero_point_mag, anchor.zero_point_system, how))
-    aligned.sort(key=lambda found: (found.contribution.exposure_id, found.contribution.detector.id))
+            scale = float(np.median(fluxes[match.second] / contribution.stars[match.first, 2]))
+            scale_source = "stars"
+        reference.add(sky_map, contribution.stars, contribution.stars[:, 2] * scale)
+        aligned.append(
+            Aligned(contribution, sky_map, scale, anchor.zero_point_mag, anchor.zero_point_system, scale_source)
+        )
+    aligned.sort(key=lambda image: (image.contribution.exposure_id, image.contribution.detector.id))
     return aligned, left_out
 
 
-def _n_inside(others: NDArray[np.float64], points: NDArray[np.float64]) -> int:
-    """Count the known stars in the area of a detector's stars."""
-    if not len(points) or not len(others):
+def _count_inside(reference_points: NDArray[np.float64], points: NDArray[np.float64]) -> int:
+    """Count the reference stars within the bounding box of a detector's stars."""
+    if not len(points) or not len(reference_points):
         return 0
-    inside = (others >= points.min(axis=0)) & (others <= points.max(axis=0))
+    inside = (reference_points >= points.min(axis=0)) & (reference_points <= points.max(axis=0))
     return int(np.count_nonzero(inside.all(axis=1)))
 
 
 def star_rows(table: Mapping[str, Any], *, aperture_loss_mag: float | None) -> NDArray[np.float64]:
     """Return x, y [px] and total flux [electron] of a star table's PSF stars, shape (n, 3), brightest first."""
-    whole = 10.0 ** (0.4 * aperture_loss_mag) if aperture_loss_mag is not None else 1.0
+    aperture_correction = 10.0 ** (0.4 * aperture_loss_mag) if aperture_loss_mag is not None else 1.0
     rows = [
-        (x, y, flux * whole)
+        (x, y, flux * aperture_correction)
         for x, y, flux, is_psf in zip(table["x"], table["y"], table["flux_e"], table["is_psf_star"], strict=True)
         if is_psf and flux is not None and math.isfinite(flux) and flux > 0
     ]

@@ -17,7 +17,7 @@ from payloads.difference.kernels import BAD, NOTHING, SATURATED, combine
 from payloads.difference.planes import Planes, choose_factor, prepare_planes, warp_to_tile
 from payloads.difference.store import TemplateStore
 from payloads.difference.template_file import Template, block_mean, template_bytes
-from payloads.difference.tiles import Tile, TileGeometry, geometry_of
+from payloads.difference.tiles import Tile, TileGeometry, make_tile_geometry
 from payloads.mask import MASK_PLANES
 from payloads.quality.measure import SIGMA_TO_FWHM, measure_quality
 from rapid.base.runtime.recent import Recent
@@ -26,10 +26,10 @@ from rapid.errors import PayloadError
 CLIP_SIGMA = 5.0
 CLIP_FRACTION = 1.0
 """Clipping tolerance: a star's core may be twice as high in a sharper image."""
-N_HELD = 8
-"""Number of binned images in memory; each has 36 MB for a detector of LSSTCam."""
+N_CACHED_IMAGES = 8
+"""Number of binned images cached in memory. Each takes 36 MB for an LSSTCam detector."""
 STRIP_ROWS = 256
-"""Rows averaged at a time: 2 MB for each exposure."""
+"""Number of rows averaged at a time, which takes 2 MB for each exposure."""
 
 
 @dataclass(frozen=True)
@@ -43,7 +43,7 @@ class TileReport:
     is_new
         Whether it differs from the previous version.
     fraction
-        Fraction of its pixels with an image.
+        Fraction of the tile's pixels that have data.
     reason
         Reason for a missing template, otherwise empty.
     """
@@ -76,7 +76,7 @@ def build_templates(
     min_exposures
         Tiles and pixels with fewer exposures get no template, because it would contain transient sources.
     max_exposures
-        If there are more, those with the best seeing are used.
+        Maximum number of exposures for a tile. If there are more, those with the best seeing are used.
     work
         Folder for temporary images; None for the system's. An exposure needs 45 MB for a tile with pixels of 0.4
         arcsec.
@@ -84,52 +84,54 @@ def build_templates(
     Yields
     ------
     report
-        One report for each tile, in order. The same images make the same bytes.
+        One report for each tile, in order. The same images always give identical files.
 
     Raises
     ------
     StoreError
         Raised if a template cannot be written.
     """
-    below: dict[Tile, list[Aligned]] = {}
-    for one in aligned:
-        for tile in one.tiles:
-            below.setdefault(tile, []).append(one)
-    held = _Held()
-    for tile in sorted(below):
+    by_tile: dict[Tile, list[Aligned]] = {}
+    for member in aligned:
+        for tile in member.tiles:
+            by_tile.setdefault(tile, []).append(member)
+    cache = _ImageCache()
+    for tile in sorted(by_tile):
         by_exposure: OrderedDict[int, list[Aligned]] = OrderedDict()
-        for one in sorted(below[tile], key=lambda one: (one.contribution.exposure_id, one.contribution.detector.id)):
-            by_exposure.setdefault(one.contribution.exposure_id, []).append(one)
+        for member in sorted(
+            by_tile[tile], key=lambda member: (member.contribution.exposure_id, member.contribution.detector.id)
+        ):
+            by_exposure.setdefault(member.contribution.exposure_id, []).append(member)
         layers = sorted(
             by_exposure.values(),
             key=lambda layer: (layer[0].contribution.fwhm_arcsec, layer[0].contribution.exposure_id),
         )
         layers = sorted(layers[:max_exposures], key=lambda layer: layer[0].contribution.exposure_id)
         exposures = tuple(layer[0].contribution.exposure_id for layer in layers)
-        nothing = TileReport(tile, band, exposures, None, False, 0.0, None, "")
+        empty_report = TileReport(tile, band, exposures, None, False, 0.0, None, "")
         if len(layers) < min_exposures:
-            yield replace(nothing, reason=f"only {len(layers)} of {min_exposures} exposures")
+            yield replace(empty_report, reason=f"only {len(layers)} of {min_exposures} exposures")
             continue
-        yield _build(tile, band, layers, store, held, nothing, min_exposures=min_exposures, work=work)
+        yield _build(tile, band, layers, store, cache, empty_report, min_exposures=min_exposures, work=work)
 
 
-class _Held:
-    """A cache of the binned images used last."""
+class _ImageCache:
+    """A cache of the most recently used binned images."""
 
     def __init__(self) -> None:
-        self._planes: Recent[tuple[int, int], tuple[Planes | None, str]] = Recent(N_HELD)
+        self._planes: Recent[tuple[int, int], tuple[Planes | None, str]] = Recent(N_CACHED_IMAGES)
 
     def get(self, contribution: Contribution, scale_arcsec: float) -> tuple[Planes | None, str]:
-        """Return an image; None and the reason if it cannot be used."""
+        """Return the binned image, or None and the reason if it cannot be used."""
         key = (contribution.exposure_id, contribution.detector.id)
         if key not in self._planes:
             try:
                 image, variance, mask = contribution.load()
                 factor = choose_factor(contribution.pixel_arcsec, scale_arcsec)
-                found: tuple[Planes | None, str] = prepare_planes(image, variance, mask, factor=factor), ""
+                entry: tuple[Planes | None, str] = prepare_planes(image, variance, mask, factor=factor), ""
             except PayloadError as error:
-                found = None, error.message
-            self._planes[key] = found
+                entry = None, error.message
+            self._planes[key] = entry
         self._planes.move_to_end(key)
         return self._planes[key]
 
@@ -139,13 +141,13 @@ def _build(
     band: str,
     layers: list[list[Aligned]],
     store: TemplateStore,
-    held: _Held,
-    nothing: TileReport,
+    cache: _ImageCache,
+    empty_report: TileReport,
     *,
     min_exposures: int,
     work: Path | None,
 ) -> TileReport:
-    geometry = geometry_of(tile, store.facts.scale_arcsec)
+    geometry = make_tile_geometry(tile, store.facts.scale_arcsec)
     shape = (geometry.height, geometry.width)
     inputs: list[dict[str, Any]] = []
     with tempfile.TemporaryDirectory(prefix="rapid-templates-", dir=work) as folder:
@@ -156,15 +158,15 @@ def _build(
         weights = np.zeros(len(layers))
         for i, layer in enumerate(layers):
             quality[i] = NOTHING
-            for one in layer:
-                planes, why = held.get(one.contribution, geometry.scale_arcsec)
+            for member in layer:
+                planes, reason = cache.get(member.contribution, geometry.scale_arcsec)
                 if planes is None:
-                    inputs.append({**one.facts(), "left_out": why})
+                    inputs.append({**member.facts(), "left_out": reason})
                     continue
-                scaled = _scaled(planes, one.scale)
-                warp_to_tile(scaled, one.sky_map, geometry, (values[i], variances[i], quality[i]))
+                scaled = _scale_planes(planes, member.scale)
+                warp_to_tile(scaled, member.sky_map, geometry, (values[i], variances[i], quality[i]))
                 weights[i] = weights[i] or 1.0 / scaled.sky_variance
-                inputs.append(one.facts())
+                inputs.append(member.facts())
         out, variance = np.zeros(shape, np.float32), np.zeros(shape, np.float32)
         out_quality, counts = np.full(shape, NOTHING, np.uint8), np.zeros(shape, np.uint8)
         for row in range(0, shape[0], STRIP_ROWS):
@@ -185,11 +187,13 @@ def _build(
         del values, variances, quality
     fraction = float(np.mean(out_quality < NOTHING))
     if not (out_quality < BAD).any():
-        return replace(nothing, reason=f"no pixel has {min_exposures} exposures")
-    return _put(tile, band, geometry, (out, variance, out_quality, counts), layers, inputs, store, nothing, fraction)
+        return replace(empty_report, reason=f"no pixel has {min_exposures} exposures")
+    return _store_template(
+        tile, band, geometry, (out, variance, out_quality, counts), layers, inputs, store, empty_report, fraction
+    )
 
 
-def _scaled(planes: Planes, scale: float) -> Planes:
+def _scale_planes(planes: Planes, scale: float) -> Planes:
     """Return an image in the templates' unit."""
     factor = np.float32(scale)
     return replace(
@@ -200,7 +204,7 @@ def _scaled(planes: Planes, scale: float) -> Planes:
     )
 
 
-def _put(
+def _store_template(
     tile: Tile,
     band: str,
     geometry: TileGeometry,
@@ -208,14 +212,14 @@ def _put(
     layers: list[list[Aligned]],
     inputs: list[dict[str, Any]],
     store: TemplateStore,
-    nothing: TileReport,
+    empty_report: TileReport,
     fraction: float,
 ) -> TileReport:
     image, variance, quality, counts = planes
     stars, fwhm = measure_stars(image, quality, geometry)
     if fwhm is None:
-        # A corner of a tile may have no star. It is still useful, and its images give the width of stars.
-        stars, fwhm = stars_of_inputs(layers, geometry)
+        # A tile's corner may contain no star. The template is still useful, so take the FWHM from its inputs.
+        stars, fwhm = collect_input_stars(layers, geometry)
     first = layers[0][0]
     template = Template(
         tile=tile,
@@ -229,40 +233,42 @@ def _put(
         zero_point_mag=first.zero_point_mag,
         zero_point_system=first.zero_point_system,
         fwhm_arcsec=fwhm,
-        exposures=nothing.exposures,
+        exposures=empty_report.exposures,
         parity=first.contribution.camera.parity,
     )
-    facts = {
+    provenance = {
         "inputs": inputs,
         "clip_sigma": CLIP_SIGMA,
         "clip_fraction": CLIP_FRACTION,
         "software_version": rapid.__version__,
     }
-    version, is_new = store.put(tile, band, template_bytes(template, variance=variance, counts=counts, facts=facts))
-    return replace(nothing, version=version, is_new=is_new, fraction=fraction, fwhm_arcsec=fwhm)
+    version, is_new = store.put(
+        tile, band, template_bytes(template, variance=variance, counts=counts, facts=provenance)
+    )
+    return replace(empty_report, version=version, is_new=is_new, fraction=fraction, fwhm_arcsec=fwhm)
 
 
-def stars_of_inputs(layers: list[list[Aligned]], geometry: TileGeometry) -> tuple[NDArray[np.float64], float]:
-    """Return the stars on a tile and their median width from the exposure with most stars, as `measure_stars` does."""
-    found = np.zeros((0, 3))
+def collect_input_stars(layers: list[list[Aligned]], geometry: TileGeometry) -> tuple[NDArray[np.float64], float]:
+    """Return the stars of the input exposure that has the most on a tile, and the inputs' median FWHM."""
+    longest_table = np.zeros((0, 3))
     for layer in layers:
         rows = [np.zeros((0, 3))]
-        for one in layer:
-            x, y, flux = one.contribution.stars.T
-            ra, dec = one.sky_map.to_sky(x, y)
+        for member in layer:
+            x, y, flux = member.contribution.stars.T
+            ra, dec = member.sky_map.to_sky(x, y)
             x_px, y_px = geometry.to_px(ra, dec)
             inside = (x_px >= 0) & (y_px >= 0) & (x_px <= geometry.width - 1) & (y_px <= geometry.height - 1)
-            rows.append(np.column_stack((ra, dec, flux * one.scale))[inside])
+            rows.append(np.column_stack((ra, dec, flux * member.scale))[inside])
         table = np.concatenate(rows)
-        found = table if len(table) > len(found) else found
-    widths = [one.contribution.fwhm_arcsec for layer in layers for one in layer]
-    return found[np.argsort(-found[:, 2], kind="stable")], float(np.median(widths))
+        longest_table = table if len(table) > len(longest_table) else longest_table
+    widths = [member.contribution.fwhm_arcsec for layer in layers for member in layer]
+    return longest_table[np.argsort(-longest_table[:, 2], kind="stable")], float(np.median(widths))
 
 
 def measure_stars(
     image: NDArray[np.float32], quality: NDArray[np.uint8], geometry: TileGeometry
 ) -> tuple[NDArray[np.float64], float | None]:
-    """Return a template's stars and their width.
+    """Return a template's stars and their FWHM.
 
     Returns
     -------

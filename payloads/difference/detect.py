@@ -8,12 +8,13 @@ import sep
 from numpy.typing import NDArray
 
 PIXEL_STACK = 2_000_000
-"""Size of sep's buffer for pixels above threshold if the default of 300000 overflows. It is not the first choice,
-because every call allocates it, which takes 40 ms for this size."""
+"""Size of sep's buffer for pixels above threshold, used only if the default of 300000 overflows. Every call allocates
+the buffer, which takes 40 ms at this size.
+"""
 DIPOLE_FWHM = 1.5
-"""Two sources of opposite sign closer than this, in widths of the PSF, are halves of one badly subtracted source."""
+"""Two sources of opposite sign closer than this many FWHM are the lobes of one badly subtracted source."""
 DIPOLE_FLUX = 0.25
-"""The weaker half has at least this fraction of the stronger one's flux."""
+"""Minimum flux of a dipole's weaker lobe, as a fraction of the stronger one's."""
 
 
 @dataclass(frozen=True)
@@ -29,7 +30,7 @@ class DifferenceSources:
     error
         Noise at that position, in the same unit.
     snr
-        Height over error; may be negative.
+        Height divided by error; may be negative.
     size_ratio
         Width relative to that of a star; NaN if it cannot be measured.
     e1, e2
@@ -64,18 +65,18 @@ def peak_near(image: NDArray[np.float32], x: int, y: int) -> tuple[float, float,
     if not (0 < x < width - 1 and 0 < y < height - 1):
         return float(x), float(y), float(image[min(max(y, 0), height - 1), min(max(x, 0), width - 1)])
     middle = float(image[y, x])
-    moved, added = [], 0.0
+    shifts, added = [], 0.0
     for low, high in (
         (float(image[y, x - 1]), float(image[y, x + 1])),
         (float(image[y - 1, x]), float(image[y + 1, x])),
     ):
         curve = low + high - 2.0 * middle
         slope = 0.5 * (high - low)
-        away = -slope / curve if curve != 0 else 0.0
-        away = min(max(away, -0.5), 0.5)
-        moved.append(away)
-        added += slope * away + 0.5 * curve * away * away
-    return x + moved[0], y + moved[1], middle + added
+        shift = -slope / curve if curve != 0 else 0.0
+        shift = min(max(shift, -0.5), 0.5)
+        shifts.append(shift)
+        added += slope * shift + 0.5 * curve * shift * shift
+    return x + shifts[0], y + shifts[1], middle + added
 
 
 def _weighted_moments(
@@ -120,28 +121,28 @@ def detect(
     unusable : ndarray of the same shape, bool
         Pixels that are not searched.
     threshold_sigma
-        One pixel this many times above the noise is enough. A minimum area is not needed after the smoothing.
+        Detection threshold for a single pixel, in units of the noise. No minimum area is needed after the smoothing.
     sigma_px
-        Width of a star in the difference.
+        Gaussian sigma of a star in the difference.
     n_max
-        Largest number of sources to return; the most significant ones are kept.
+        Maximum number of sources to return. The most significant ones are kept.
 
     Returns
     -------
-    sources, is_whole
-        The flag is False if there are more sources.
+    sources, is_complete
+        The flag is False if some sources were omitted.
     """
     significance = np.where(unusable, np.float32(0), difference / noise)
     rows: list[tuple[float, ...]] = []
-    is_whole = True
+    is_complete = True
     for sign in (1.0, -1.0):
         plane = significance if sign > 0 else -significance
-        objects, was_whole = _extract(np.ascontiguousarray(plane), threshold_sigma)
-        is_whole &= was_whole
+        objects, was_complete = _extract(np.ascontiguousarray(plane), threshold_sigma)
+        is_complete &= was_complete
         order = np.argsort(-objects["peak"], kind="stable")
-        is_whole &= len(order) <= n_max
-        for one in objects[order[:n_max]]:
-            px, py = int(one["xpeak"]), int(one["ypeak"])
+        is_complete &= len(order) <= n_max
+        for source in objects[order[:n_max]]:
+            px, py = int(source["xpeak"]), int(source["ypeak"])
             flipped = difference[max(py - 1, 0) : py + 2, max(px - 1, 0) : px + 2] * np.float32(sign)
             at_x, at_y, peak = peak_near(flipped, px - max(px - 1, 0), py - max(py - 1, 0))
             scatter = float(noise[py, px])
@@ -153,8 +154,16 @@ def detect(
     ).reshape(-1, 3)
     x, y, height, error, snr = table.T
     return DifferenceSources(
-        x, y, height, error, snr, shapes[:, 0], shapes[:, 1], shapes[:, 2], _dipoles(x, y, height, 2.355 * sigma_px)
-    ), is_whole
+        x,
+        y,
+        height,
+        error,
+        snr,
+        shapes[:, 0],
+        shapes[:, 1],
+        shapes[:, 2],
+        _flag_dipoles(x, y, height, 2.355 * sigma_px),
+    ), is_complete
 
 
 def _extract(plane: NDArray[np.float32], threshold: float) -> tuple[NDArray[np.void], bool]:
@@ -166,20 +175,20 @@ def _extract(plane: NDArray[np.float32], threshold: float) -> tuple[NDArray[np.v
         # sep raises a bare Exception for buffer overflows, which cannot be distinguished otherwise.
         if "full" not in str(error) and "overflow" not in str(error):
             raise
-        usual = sep.get_extract_pixstack()
+        default_size = sep.get_extract_pixstack()
         sep.set_extract_pixstack(PIXEL_STACK)
         try:
             return sep.extract(plane, 10 * threshold, **{**options, "deblend_cont": 1.0}), False
         finally:
-            sep.set_extract_pixstack(usual)
+            sep.set_extract_pixstack(default_size)
 
 
-def _dipoles(
+def _flag_dipoles(
     x: NDArray[np.float64], y: NDArray[np.float64], height: NDArray[np.float64], fwhm_px: float
 ) -> NDArray[np.bool_]:
-    """Return which sources have one of the other sign next to them."""
+    """Flag the sources that have a neighbour of opposite sign and similar flux."""
     near = np.hypot(x[:, None] - x, y[:, None] - y) <= DIPOLE_FWHM * fwhm_px
-    other = np.sign(height)[:, None] * np.sign(height) < 0
+    is_opposite = np.sign(height)[:, None] * np.sign(height) < 0
     size = np.abs(height)
-    alike = np.minimum(size[:, None], size) >= DIPOLE_FLUX * np.maximum(size[:, None], size)
-    return np.asarray((near & other & alike).any(axis=1))
+    is_similar = np.minimum(size[:, None], size) >= DIPOLE_FLUX * np.maximum(size[:, None], size)
+    return np.asarray((near & is_opposite & is_similar).any(axis=1))

@@ -24,7 +24,7 @@ NO_DETECTOR = "-"
 
 
 class Result(MeasuredDetector, Protocol):
-    """A result of a detector, with the facts about its exposure."""
+    """The result of one detector, with its exposure's metadata."""
 
     exposure: int
     pipeline: str
@@ -46,9 +46,9 @@ class Inputs:
     Attributes
     ----------
     by_band
-        Images that templates can be made of.
+        The usable images, by band.
     left_out
-        Reasons for the other images and exposures.
+        The rejected images and exposures, with the reasons.
     """
 
     by_band: dict[str, list[Contribution]] = field(default_factory=dict)
@@ -71,11 +71,11 @@ def find_inputs(
     Parameters
     ----------
     run
-        Whose results.
+        The run whose results are used.
     band, detectors
-        Only of this band, and of these detectors; of all if None.
+        The band and the detectors to use; None for all.
     max_fwhm_arcsec
-        Worse images are left out.
+        Images with a larger FWHM are rejected.
     """
     inputs = Inputs()
     for exposure in sorted(set(exposures)):
@@ -86,29 +86,31 @@ def find_inputs(
         if not rows:
             inputs.left_out.append(LeftOut(exposure, NO_DETECTOR, f"no result of it in run {run}"))
         for number in sorted(rows):
-            result = _best(rows[number])
+            result = _choose_result(rows[number])
             name = band_of(None, result.physical_filter)
             if band is not None and name != band:
                 continue
             try:
                 if name is None:
                     raise PayloadError(f"the band of filter {result.physical_filter} is not known")
-                one = _contribution(result, products, camera, max_fwhm_arcsec=max_fwhm_arcsec)
+                contribution = _make_contribution(result, products, camera, max_fwhm_arcsec=max_fwhm_arcsec)
             except RapidError as error:
                 inputs.left_out.append(LeftOut(exposure, result.detector_name, error.message))
                 continue
-            inputs.by_band.setdefault(name, []).append(one)
+            inputs.by_band.setdefault(name, []).append(contribution)
     return inputs
 
 
-def _best(rows: list[Result]) -> Result:
-    """Return the result of a detector with a stored image, otherwise one with stars, preferably of the quick look."""
+def _choose_result(rows: list[Result]) -> Result:
+    """Return a detector's result that has a stored image, else one that has stars, preferring the quick look."""
     return max(
         rows, key=lambda row: ("calibrated" in row.products, "stars" in row.products, row.pipeline == "quicklook")
     )
 
 
-def _contribution(result: Result, products: Products, camera: Camera, *, max_fwhm_arcsec: float | None) -> Contribution:
+def _make_contribution(
+    result: Result, products: Products, camera: Camera, *, max_fwhm_arcsec: float | None
+) -> Contribution:
     metrics = result.metrics
     if metrics.get("quality_mode", "photo") != "photo" or "stars" not in result.products:
         raise PayloadError(f"{result.pipeline} measured no stars in focus")
@@ -124,8 +126,8 @@ def _contribution(result: Result, products: Products, camera: Camera, *, max_fwh
     detector = camera.by_id.get(result.detector)
     if detector is None:
         raise PayloadError(f"{camera.name} has no detector {result.detector}")
-    table = right_positions(_table(products, result.products["stars"]), camera, detector)
-    header = _header(products, result.products["calibrated"])
+    table = right_positions(_read_table(products, result.products["stars"]), camera, detector)
+    header = _read_header(products, result.products["calibrated"])
     if "RA" not in header:
         raise PayloadError("its calibrated image has no position on the sky: an older version kept it")
     zero_point, system = metrics.get("zero_point_mag"), metrics.get("zero_point_system")
@@ -138,7 +140,7 @@ def _contribution(result: Result, products: Products, camera: Camera, *, max_fwh
         sky_map=sky_map_of(camera, detector, ra_deg=header["RA"], dec_deg=header["DEC"], stars=table),
         stars=star_rows(table, aperture_loss_mag=loss if isinstance(loss, float) else None),
         fwhm_arcsec=fwhm,
-        load=_loader(products, result.products["calibrated"]),
+        load=_make_loader(products, result.products["calibrated"]),
         zero_point_mag=zero_point if isinstance(zero_point, float) else None,
         zero_point_system=str(system) if isinstance(zero_point, float) else None,
         is_solved=isinstance(metrics.get("n_astrometry_stars"), int),
@@ -146,7 +148,7 @@ def _contribution(result: Result, products: Products, camera: Camera, *, max_fwh
     )
 
 
-def _table(products: Products, key: str) -> dict[str, Any]:
+def _read_table(products: Products, key: str) -> dict[str, Any]:
     try:
         table = json.loads(products.get(key))
     except ValueError as error:
@@ -156,7 +158,7 @@ def _table(products: Products, key: str) -> dict[str, Any]:
     return table
 
 
-def _header(products: Products, key: str) -> Mapping[str, Any]:
+def _read_header(products: Products, key: str) -> Mapping[str, Any]:
     try:
         with fits.open(io.BytesIO(products.get(key)), memmap=False) as hdus:
             return dict(hdus[0].header)
@@ -164,7 +166,7 @@ def _header(products: Products, key: str) -> Mapping[str, Any]:
         raise PayloadError(f"product {key} is not a FITS file") from error
 
 
-def _loader(products: Products, key: str) -> Callable[[], Pixels]:
+def _make_loader(products: Products, key: str) -> Callable[[], Pixels]:
     return partial(_load, products, key)
 
 

@@ -1,7 +1,7 @@
-"""Compiled loops of templates and differences: binning, warping, convolving, combining. Arrays in, arrays out.
+"""Compiled kernels for templates and difference images: binning, warping, convolution and coaddition.
 
-Tests compare each with a slow version. Quality planes are uint8: `GOOD`, `BAD`, `SATURATED`, `NOTHING`; larger is
-worse.
+The tests compare each kernel with a slow reference version. Quality planes are uint8, with the values `GOOD`, `BAD`,
+`SATURATED` and `NOTHING`; larger is worse.
 """
 
 import math
@@ -17,7 +17,7 @@ GOOD, BAD, SATURATED, NOTHING = 0, 1, 2, 3
 N_TABLE = 4096
 """Sub-pixel shifts in the table of Lanczos weights; their error is below 1/16 per cent of a star's steepest slope."""
 N_TAPS = 6
-QUICK = {"contract", "reassoc", "arcp", "nsz"}
+FASTMATH_FLAGS = {"contract", "reassoc", "arcp", "nsz"}
 """Compiler options that allow sums in any order, for vectorisation. NaN stays valid; it marks missing positions."""
 
 
@@ -30,8 +30,8 @@ def lanczos_table() -> NDArray[np.float32]:
         Row ``i`` for a shift of ``i / N_TABLE`` beyond the third tap.
     """
     shift = np.arange(N_TABLE + 1) / N_TABLE
-    away = np.arange(-2, 4)[None, :] - shift[:, None]
-    weights = np.sinc(away) * np.sinc(away / 3.0)
+    distance = np.arange(-2, 4)[None, :] - shift[:, None]
+    weights = np.sinc(distance) * np.sinc(distance / 3.0)
     return np.asarray(weights / weights.sum(axis=1, keepdims=True), np.float32)
 
 
@@ -120,7 +120,7 @@ def fill_holes(image: NDArray[np.float32], quality: NDArray[np.uint8], reach: in
             image[y, x] = value
 
 
-@kernel(fastmath=QUICK)
+@kernel(fastmath=FASTMATH_FLAGS)
 def warp(
     image: NDArray[np.float32],
     variance: NDArray[np.float32],
@@ -198,7 +198,7 @@ def warp(
                     out_quality[y, x] = worst
 
 
-@kernel(fastmath=QUICK)
+@kernel(fastmath=FASTMATH_FLAGS)
 def convolve_separable(
     image: NDArray[np.float32],
     along_y: NDArray[np.float32],
@@ -214,7 +214,7 @@ def convolve_separable(
     line : ndarray of shape (width + len(along_x) - 1,), float32
         Work space.
     out : ndarray of the shape of ``image``
-        Added to.
+        Output, to which the result is added.
     """
     height, width = image.shape
     ry, rx = along_y.shape[0] // 2, along_x.shape[0] // 2

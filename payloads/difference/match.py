@@ -22,17 +22,17 @@ WIDTHS = (0.6, 1.0, 1.8)
 DEGREES = (4, 3, 2)
 """Degrees of their polynomials."""
 FEW_DEGREES = (2, 2, 0)
-MANY_STARS = 15
-"""With fewer stars than this, the polynomials have a lower degree."""
+MIN_STARS_FOR_FULL_DEGREES = 15
+"""Minimum number of stars for the full polynomial degrees. With fewer, `REDUCED_DEGREES` are used."""
 MIN_SIGMA_PX = 0.8
-"""Narrowest kernel; below it, pixels sample a Gaussian too coarsely."""
+"""Minimum Gaussian sigma of the kernel. A narrower Gaussian would be undersampled."""
 MAX_RADIUS_PX = 14
 STAMP_RADIUS_FWHM = 2.0
-N_ROUNDS = 3
-CLIP = 3.0
+N_ITERATIONS = 3
+CLIP_FACTOR = 3.0
 """Stars with a residual this many times the median are variable, or have a variable neighbour."""
-FLOOR = 0.01
-"""Assumed fraction of a star's light that no kernel can fit, so that bright stars do not dominate."""
+ERROR_FLOOR_FRACTION = 0.01
+"""Assumed fraction of a star's flux that no kernel can fit, so that bright stars do not dominate."""
 RANK_LIMIT = 1e-4
 
 
@@ -43,8 +43,8 @@ def gaussian(sigma_px: float, radius_px: int, power: int = 0) -> NDArray[np.floa
     return np.asarray(profile / profile.sum() * (x / sigma_px) ** power, np.float32)
 
 
-def radius_of(sigma_px: float) -> int:
-    """Return the radius at which a Gaussian is cut off: 3.5 widths, where it has 2e-3 of its height."""
+def truncation_radius(sigma_px: float) -> int:
+    """Return the radius at which a Gaussian is truncated: 3.5 sigma, where it has 2e-3 of its peak."""
     return max(1, math.ceil(3.5 * sigma_px))
 
 
@@ -59,7 +59,7 @@ def convolve(image: NDArray[np.float32], kernel: Kernel) -> NDArray[np.float32]:
 
 def smooth(image: NDArray[np.float32], sigma_px: float) -> NDArray[np.float32]:
     """Return an image convolved with a round Gaussian of unit sum."""
-    profile = gaussian(sigma_px, radius_of(sigma_px))
+    profile = gaussian(sigma_px, truncation_radius(sigma_px))
     return convolve(image, [(profile, profile)])
 
 
@@ -91,13 +91,13 @@ class KernelFit:
     ----------
     kernel : ndarray of shape (2r + 1, 2r + 1), float64
     scale
-        Its sum: flux in the image over flux in the template.
+        The sum of the kernel, which is the ratio of the flux in the image to that in the template.
     power
         Sum of its squares, the factor for the variance of uncorrelated noise.
     used : ndarray of shape (n,), bool
         Stars used in the last fit.
     residual_fraction : ndarray of shape (n,), float64
-        Largest residual in a star's core over the star's peak.
+        Maximum residual in a star's core, as a fraction of the star's peak.
     """
 
     kernel: NDArray[np.float64]
@@ -142,9 +142,9 @@ def fit_kernel(
     half_px
         Half size of the stamps.
     noise_variance
-        Of the smoothed image's sky.
+        Variance of the sky background in the smoothed image.
     min_stars
-        Smallest number of stars for a fit.
+        Minimum number of stars for a fit.
 
     Returns
     -------
@@ -157,7 +157,7 @@ def fit_kernel(
     """
     if len(x) < min_stars:
         return None
-    basis = make_basis(max(sigma_px, MIN_SIGMA_PX), DEGREES if len(x) >= MANY_STARS else FEW_DEGREES)
+    basis = make_basis(max(sigma_px, MIN_SIGMA_PX), DEGREES if len(x) >= MIN_STARS_FOR_FULL_DEGREES else FEW_DEGREES)
     radius = len(basis[0][0]) // 2
     size = 2 * half_px + 1
     target = cut_stamps(smoothed, x, y, half_px).astype(np.float64)
@@ -166,28 +166,28 @@ def fit_kernel(
     padded = stamps.shape[1]
     row = np.ascontiguousarray(stamps.transpose(1, 0, 2).reshape(padded, -1))
     design = np.empty((len(x), size * size, len(basis)))
-    for k, part in enumerate(basis):
-        made = convolve(row, [part]).reshape(padded, len(x), padded).transpose(1, 0, 2)
-        design[:, :, k] = made[:, radius : radius + size, radius : radius + size].reshape(len(x), -1)
+    for k, component in enumerate(basis):
+        convolved = convolve(row, [component]).reshape(padded, len(x), padded).transpose(1, 0, 2)
+        design[:, :, k] = convolved[:, radius : radius + size, radius : radius + size].reshape(len(x), -1)
     data = target.reshape(len(x), -1)
-    core = _core(size, half_px / STAMP_RADIUS_FWHM)
-    weight = 1.0 / (noise_variance + (FLOOR * np.maximum(data, 0.0)) ** 2)
-    share = weight / weight.sum(axis=1, keepdims=True)
-    data = data - np.sum(share * data, axis=1, keepdims=True)
-    design -= np.sum(share[:, :, None] * design, axis=1, keepdims=True)
+    core = _core_mask(size, half_px / STAMP_RADIUS_FWHM)
+    weight = 1.0 / (noise_variance + (ERROR_FLOOR_FRACTION * np.maximum(data, 0.0)) ** 2)
+    normalised_weight = weight / weight.sum(axis=1, keepdims=True)
+    data = data - np.sum(normalised_weight * data, axis=1, keepdims=True)
+    design -= np.sum(normalised_weight[:, :, None] * design, axis=1, keepdims=True)
     peak = np.maximum(target.reshape(len(x), -1)[:, core].max(axis=1), 1e-30)
     normal = np.einsum("npk,np,npl->nkl", design, weight, design, optimize=True)
-    right = np.einsum("npk,np,np->nk", design, weight, data, optimize=True)
+    rhs = np.einsum("npk,np,np->nk", design, weight, data, optimize=True)
     used = np.ones(len(x), dtype=bool)
     coefficients = np.zeros(len(basis))
     residual = np.zeros(len(x))
-    for turn in range(N_ROUNDS):
-        coefficients = _solve(normal[used].sum(axis=0), right[used].sum(axis=0))
-        left = data - design @ coefficients
-        chi2 = np.mean(weight * left**2, axis=1)
-        residual = np.abs(left[:, core]).max(axis=1) / peak
-        good = chi2 <= CLIP * max(float(np.median(chi2[used])), 1.0)
-        if turn == N_ROUNDS - 1 or (good == used).all() or np.count_nonzero(good) < min_stars:
+    for iteration in range(N_ITERATIONS):
+        coefficients = _solve(normal[used].sum(axis=0), rhs[used].sum(axis=0))
+        residuals = data - design @ coefficients
+        chi2 = np.mean(weight * residuals**2, axis=1)
+        residual = np.abs(residuals[:, core]).max(axis=1) / peak
+        good = chi2 <= CLIP_FACTOR * max(float(np.median(chi2[used])), 1.0)
+        if iteration == N_ITERATIONS - 1 or (good == used).all() or np.count_nonzero(good) < min_stars:
             break
         used = good
     kernel = sum(
@@ -203,13 +203,13 @@ def fit_kernel(
     return KernelFit(kernel, scale, float(np.sum(kernel**2)), used, residual)
 
 
-def _core(size: int, radius_px: float) -> NDArray[np.bool_]:
+def _core_mask(size: int, radius_px: float) -> NDArray[np.bool_]:
     y, x = np.mgrid[:size, :size] - size // 2
     return np.asarray((x * x + y * y <= radius_px**2).ravel())
 
 
-def _solve(normal: NDArray[np.float64], right: NDArray[np.float64]) -> NDArray[np.float64]:
+def _solve(normal: NDArray[np.float64], rhs: NDArray[np.float64]) -> NDArray[np.float64]:
     """Solve normal equations with unknowns of very different size that are nearly degenerate."""
     size = np.sqrt(np.maximum(np.diag(normal), 1e-300))
-    solution = np.linalg.lstsq(normal / np.outer(size, size), right / size, rcond=1e-9)[0]
+    solution = np.linalg.lstsq(normal / np.outer(size, size), rhs / size, rcond=1e-9)[0]
     return np.asarray(solution / size)

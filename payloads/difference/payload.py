@@ -39,7 +39,7 @@ from payloads.quality.standard import band_of
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.errors import ConfigurationError, PayloadError, StoreError
 
-ENVIRONMENT = "RAPID_TEMPLATES"
+TEMPLATES_VARIABLE = "RAPID_TEMPLATES"
 """Environment variable with the folder of templates, for pipelines without that setting."""
 DIFFERENCE_METRICS = (
     "template_fraction",
@@ -68,18 +68,19 @@ class DifferenceConfig(PayloadConfig):
     """Settings of the subtraction and of the search for sources."""
 
     templates: Path | None = Field(
-        default=None, description=f"Folder of templates; default: {ENVIRONMENT}. Without either, nothing is subtracted."
+        default=None,
+        description=f"Folder of templates; default: {TEMPLATES_VARIABLE}. Without either, nothing is subtracted.",
     )
-    threshold_sigma: float = Field(default=5.0, ge=3, le=100, description="Smallest significance of a source.")
-    min_stars: int = Field(default=8, ge=5, description="Without this many stars, no template is subtracted.")
+    threshold_sigma: float = Field(default=5.0, ge=3, le=100, description="Minimum significance of a source.")
+    min_stars: int = Field(default=8, ge=5, description="Minimum number of stars needed to subtract a template.")
     min_fraction: float = Field(
-        default=0.02, ge=0, le=1, description="Smallest fraction of the detector with templates to subtract."
+        default=0.02, ge=0, le=1, description="Minimum fraction of the detector that templates must cover."
     )
     max_offset_arcsec: float = Field(
-        default=30.0, gt=0, le=300, description="Largest offset between image and templates."
+        default=30.0, gt=0, le=300, description="Maximum offset between the image and the templates."
     )
-    n_max_sources: int = Field(default=500, ge=1, description="Largest number of sources in the table.")
-    cache_mb: float = Field(default=1024.0, gt=0, description="Memory of a worker for templates.")
+    n_max_sources: int = Field(default=500, ge=1, description="Maximum number of sources in the table.")
+    cache_mb: float = Field(default=1024.0, gt=0, description="Size of each worker's template cache [MB].")
 
 
 class SubtractTemplate:
@@ -97,8 +98,8 @@ class SubtractTemplate:
 
     def __init__(self, config: DifferenceConfig) -> None:
         self.config = config
-        told = os.environ.get(ENVIRONMENT, "")
-        self._directory = config.templates or (Path(told) if told else None)
+        from_environment = os.environ.get(TEMPLATES_VARIABLE, "")
+        self._directory = config.templates or (Path(from_environment) if from_environment else None)
         self._store: TemplateStore | None = None
         self._loaded: dict[tuple[tuple[float, float], frozenset[str]], set[tuple[str, Tile]]] = {}
 
@@ -115,7 +116,7 @@ class SubtractTemplate:
         return self._store
 
     def warm_up(self) -> None:
-        """Compile the loops, or read them from the cache, before the first exposure."""
+        """Compile the kernels, or load them from the cache, before the first exposure."""
         image, mask = np.random.default_rng(1).normal(size=(64, 64)).astype(np.float32), np.zeros((64, 64), np.int32)
         planes = prepare_planes(image, np.ones_like(image), mask, factor=2)
         nodes = node_grid(planes.image.shape, lambda x, y: (x, y))
@@ -149,23 +150,23 @@ class SubtractTemplate:
         if store is None:
             return
         tiles = announced_tiles(sky, camera, detector, angle_deg=angle_deg, margin_arcsec=self.config.max_offset_arcsec)
-        mine = self._loaded.setdefault((sky, bands), set())
+        field_keys = self._loaded.setdefault((sky, bands), set())
         for band in sorted(bands & set(store.bands())):
             for tile in tiles:
                 if (band, tile) not in store.held and not store.has_room():
                     return
                 if store.get(tile, band) is not None:
-                    mine.add((band, tile))
+                    field_keys.add((band, tile))
 
     def let_go(self, sky: tuple[float, float], bands: frozenset[str]) -> None:
         """Drop from memory the templates that only this field needs."""
-        mine = self._loaded.pop((sky, bands), set())
+        field_keys = self._loaded.pop((sky, bands), set())
         others = {key for keys in self._loaded.values() for key in keys}
         if self._store is not None:
-            self._store.let_go(mine - others)
+            self._store.let_go(field_keys - others)
 
     def run(self, frame: Frame) -> None:
-        """Subtract the templates below the frame's image.
+        """Subtract the templates that overlap the frame's image.
 
         Raises
         ------
@@ -200,22 +201,22 @@ class SubtractTemplate:
             sky_map, templates, scale_arcsec = self._find_templates(frame)
         except _NoDifferenceError as why:
             raise PayloadError(str(why)) from why
-        moved, _ = _aligned(sky_map, frame, templates, self.config.max_offset_arcsec)
-        if moved is None:
+        aligned_map, _ = _align_to_templates(sky_map, frame, templates, self.config.max_offset_arcsec)
+        if aligned_map is None:
             raise PayloadError("the stars do not match those of the templates")
         pixel_arcsec = frame.camera.plate_scale_arcsec_per_mm * frame.detector.pixel_mm
         factor = choose_factor(pixel_arcsec, scale_arcsec)
-        below = empty_planes((out.shape[0] // factor, out.shape[1] // factor))
+        warped = empty_planes((out.shape[0] // factor, out.shape[1] // factor))
         for template in templates:
-            warp_to_detector(template, moved, factor, below)
+            warp_to_detector(template, aligned_map, factor, warped)
         stars = _star_list(frame, factor)
         radius_px = 3 * templates[0].fwhm_arcsec / (pixel_arcsec * factor)
         draw_template(
-            below, factor=factor, stars=np.array([stars.x, stars.y, stars.flux]), radius_px=radius_px, out=out
+            warped, factor=factor, stars=np.array([stars.x, stars.y, stars.flux]), radius_px=radius_px, out=out
         )
 
     def _find_templates(self, frame: Frame) -> tuple[SkyMap, list[Template], float]:
-        """Return the frame's sky map, the templates below it, and the size of their pixels [arcsec]."""
+        """Return the frame's sky map, the templates that overlap it, and their pixel scale [arcsec]."""
         if frame.metrics["quality_mode"] != "photo":
             raise _NoDifferenceError(f"not an image of stars in focus, but of mode {frame.metrics['quality_mode']}")
         try:
@@ -223,7 +224,7 @@ class SubtractTemplate:
         except ConfigurationError as error:
             raise _NoDifferenceError(error.message) from error
         if store is None:
-            raise _NoDifferenceError(f"no folder of templates is configured, by templates or {ENVIRONMENT}")
+            raise _NoDifferenceError(f"no folder of templates is configured, by templates or {TEMPLATES_VARIABLE}")
         band = band_of(frame.info.band, frame.info.physical_filter)
         if band is None:
             raise _NoDifferenceError("the band of the filter is not known")
@@ -231,7 +232,7 @@ class SubtractTemplate:
             sky_map = _sky_map(frame)
         except PayloadError as error:
             raise _NoDifferenceError(error.message) from error
-        templates = _templates_below(store, sky_map, band)
+        templates = _load_overlapping_templates(store, sky_map, band)
         if not templates:
             raise _NoDifferenceError(f"no template of band {band} here")
         return sky_map, templates, store.facts.scale_arcsec
@@ -240,40 +241,40 @@ class SubtractTemplate:
         self, frame: Frame, sky_map: SkyMap, templates: list[Template], scale_arcsec: float
     ) -> dict[str, Metric]:
         image, mask, variance = frame.image, frame.mask, frame.variance
-        assert image is not None and mask is not None and variance is not None  # noqa: S101, PT018 - run has looked
+        assert image is not None and mask is not None and variance is not None  # noqa: S101, PT018 - checked by run
         pixel_arcsec = frame.camera.plate_scale_arcsec_per_mm * frame.detector.pixel_mm
         factor = choose_factor(pixel_arcsec, scale_arcsec)
-        found: dict[str, Metric] = {
+        metrics: dict[str, Metric] = {
             "template_n_tiles": len(templates),
-            "template_n_exposures": len({one for template in templates for one in template.exposures}),
+            "template_n_exposures": len({exposure for template in templates for exposure in template.exposures}),
             "template_fwhm_arcsec": float(np.median([template.fwhm_arcsec for template in templates])),
         }
-        moved, offset = _aligned(sky_map, frame, templates, self.config.max_offset_arcsec)
-        if moved is None:
-            raise _NoDifferenceError("the stars do not match those of the templates", found)
-        found["difference_offset_arcsec"] = offset
+        aligned_map, offset = _align_to_templates(sky_map, frame, templates, self.config.max_offset_arcsec)
+        if aligned_map is None:
+            raise _NoDifferenceError("the stars do not match those of the templates", metrics)
+        metrics["difference_offset_arcsec"] = offset
         shape = (image.shape[0] // factor, image.shape[1] // factor)
-        below = empty_planes(shape)
+        warped = empty_planes(shape)
         for template in templates:
-            warp_to_detector(template, moved, factor, below)
-        found["template_fraction"] = fraction = float(np.count_nonzero(below[2] != NOTHING) / below[2].size)
+            warp_to_detector(template, aligned_map, factor, warped)
+        metrics["template_fraction"] = fraction = float(np.count_nonzero(warped[2] != NOTHING) / warped[2].size)
         if fraction < max(self.config.min_fraction, 1e-9):
-            raise _NoDifferenceError(f"templates are below {fraction:.1%} of the detector alone", found)
+            raise _NoDifferenceError(f"templates are below {fraction:.1%} of the detector alone", metrics)
         planes = prepare_planes(image, variance, mask, factor=factor)
         stars = _star_list(frame, factor)
         fwhm = frame.metrics.get("psf_fwhm_arcsec")
         if not isinstance(fwhm, float) or len(stars.x) < self.config.min_stars:
-            raise _NoDifferenceError(f"too few stars to match the template to ({len(stars.x)})", found)
+            raise _NoDifferenceError(f"too few stars to match the template to ({len(stars.x)})", metrics)
         result = subtract(
             planes,
-            *below,
+            *warped,
             stars,
             guess_sigma_px=fwhm / SIGMA_TO_FWHM / (pixel_arcsec * factor),
             min_stars=self.config.min_stars,
         )
         if isinstance(result, str):
-            raise _NoDifferenceError(result, found)
-        sources, is_whole = detect(
+            raise _NoDifferenceError(result, metrics)
+        sources, is_complete = detect(
             result.image,
             result.noise,
             result.unusable,
@@ -282,10 +283,10 @@ class SubtractTemplate:
             n_max=self.config.n_max_sources,
         )
         zero_point = _zero_point(frame, templates, result)
-        frame.tables["difference_sources"] = _columns(sources, result, moved, factor, zero_point, frame)
-        frame.files["difference"] = _picture(frame, result, factor)
+        frame.tables["difference_sources"] = _make_source_table(sources, result, aligned_map, factor, zero_point, frame)
+        frame.files["difference"] = _make_binned_file(frame, result, factor)
         n_used = int(np.count_nonzero(result.fit.used))
-        found |= {
+        metrics |= {
             "n_difference_sources": len(sources),
             "n_difference_negative": int(np.count_nonzero(sources.height < 0)),
             "n_difference_dipoles": int(np.count_nonzero(sources.is_dipole)),
@@ -297,17 +298,17 @@ class SubtractTemplate:
             "n_difference_stars": n_used,
             "difference_usable_fraction": 1.0 - float(np.mean(result.unusable)),
             "difference_note": None
-            if is_whole
+            if is_complete
             else f"more than {self.config.n_max_sources} sources: not all are listed",
         }
-        return found
+        return metrics
 
 
 class _NoDifferenceError(Exception):
-    """The reason for a missing difference, with the metrics measured until then."""
+    """No difference image can be made. The exception carries the reason and the metrics measured so far."""
 
-    def __init__(self, why: str, metrics: dict[str, Metric] | None = None) -> None:
-        super().__init__(why)
+    def __init__(self, reason: str, metrics: dict[str, Metric] | None = None) -> None:
+        super().__init__(reason)
         self.metrics = metrics or {}
 
 
@@ -343,7 +344,7 @@ def announced_tiles(
     return tiles_around(*sky, max(middle - half, 0.0), middle + half)
 
 
-def _templates_below(store: TemplateStore, sky_map: SkyMap, band: str) -> list[Template]:
+def _load_overlapping_templates(store: TemplateStore, sky_map: SkyMap, band: str) -> list[Template]:
     try:
         stored = [store.get(tile, band) for tile in tiles_below(sky_map)]
     except StoreError as error:
@@ -354,13 +355,13 @@ def _templates_below(store: TemplateStore, sky_map: SkyMap, band: str) -> list[T
     return [template for template in templates if not template.is_mirrored]
 
 
-def _aligned(
+def _align_to_templates(
     sky_map: SkyMap, frame: Frame, templates: list[Template], radius_arcsec: float
 ) -> tuple[SkyMap | None, float | None]:
     """Return the sky map aligned to the templates' stars, and the shift of the detector's centre [arcsec]."""
     table = frame.tables["stars"]
-    places = list(zip(table["x"], table["y"], strict=True))
-    points = sky_map.to_plane(*np.array(places, np.float64).reshape(-1, 2).T)
+    positions = list(zip(table["x"], table["y"], strict=True))
+    points = sky_map.to_plane(*np.array(positions, np.float64).reshape(-1, 2).T)
     stars = np.concatenate([template.stars for template in templates])
     stars = stars[np.argsort(-stars[:, 2], kind="stable")]
     others = project(
@@ -368,15 +369,15 @@ def _aligned(
     )
     low, high = points.min(axis=0, initial=np.inf) - radius_arcsec, points.max(axis=0, initial=-np.inf) + radius_arcsec
     others = others[((others >= low) & (others <= high)).all(axis=1)]
-    match = match_points(points, _apart(others), radius_arcsec=radius_arcsec)
+    match = match_points(points, _drop_duplicates(others), radius_arcsec=radius_arcsec)
     if match is None:
         return None, None
-    moved = sky_map.moved(match)
+    aligned_map = sky_map.moved(match)
     middle = ((frame.detector.width - 1) / 2, (frame.detector.height - 1) / 2)
-    return moved, float(np.hypot(*(moved.to_plane(*middle) - sky_map.to_plane(*middle))[0]))
+    return aligned_map, float(np.hypot(*(aligned_map.to_plane(*middle) - sky_map.to_plane(*middle))[0]))
 
 
-def _apart(points: NDArray[np.float64]) -> NDArray[np.float64]:
+def _drop_duplicates(points: NDArray[np.float64]) -> NDArray[np.float64]:
     """Return points without duplicates within an arcsecond, because overlapping tiles share stars at their edges."""
     if len(points) < 2:
         return points
@@ -398,20 +399,20 @@ def _star_list(frame: Frame, factor: int) -> StarList:
     ]
     x, y, flux, snr = np.array(rows, np.float64).reshape(-1, 4).T
     loss = frame.metrics.get("aperture_loss_mag")
-    whole = 10.0 ** (0.4 * loss) if isinstance(loss, float) else 1.0
-    return StarList((x - (factor - 1) / 2) / factor, (y - (factor - 1) / 2) / factor, flux * whole, snr)
+    aperture_correction = 10.0 ** (0.4 * loss) if isinstance(loss, float) else 1.0
+    return StarList((x - (factor - 1) / 2) / factor, (y - (factor - 1) / 2) / factor, flux * aperture_correction, snr)
 
 
 def _zero_point(frame: Frame, templates: list[Template], result: Difference) -> float | None:
     """Return the magnitude of one electron per second, from the templates' zero point; None if they have none."""
     time_s = frame.info.exposure_time_s
-    known = [template.zero_point_mag for template in templates if template.zero_point_mag is not None]
-    if len(known) < len(templates) or not time_s:
+    zero_points = [template.zero_point_mag for template in templates if template.zero_point_mag is not None]
+    if len(zero_points) < len(templates) or not time_s:
         return None
-    return float(np.median(np.array(known, np.float64)) + MAGNITUDE * math.log(result.fit.scale / time_s))
+    return float(np.median(np.array(zero_points, np.float64)) + MAGNITUDE * math.log(result.fit.scale / time_s))
 
 
-def _columns(
+def _make_source_table(
     sources: DifferenceSources,
     result: Difference,
     sky_map: SkyMap,
@@ -420,7 +421,7 @@ def _columns(
     frame: Frame,
 ) -> dict[str, list[Any]]:
     """Return the table of sources, in detector pixels and electrons."""
-    x, y = (place * factor + (factor - 1) / 2 for place in (sources.x, sources.y))
+    x, y = (position * factor + (factor - 1) / 2 for position in (sources.x, sources.y))
     ra, dec = sky_map.to_sky(x, y) if len(x) else (x, y)
     flux, error = (value / result.peak_fraction for value in (sources.height, sources.error))
     rate = np.abs(flux) / (frame.info.exposure_time_s or 1.0)
@@ -442,7 +443,7 @@ def _columns(
     }
 
 
-def _picture(frame: Frame, result: Difference, factor: int) -> ProductFile:
+def _make_binned_file(frame: Frame, result: Difference, factor: int) -> ProductFile:
     """Return the binned difference as a FITS file; 0 where no template was subtracted."""
     block = max(1, BINNED_PX // factor)
     height, width = (size // block for size in result.image.shape)

@@ -1,4 +1,4 @@
-"""Draw the templates below a detector as its exposure would show them, for people who blink the two."""
+"""Render the templates that overlap a detector as its exposure would show them, for blinking the two."""
 
 import cv2
 import numpy as np
@@ -25,14 +25,14 @@ def draw_template(
     stars : ndarray of shape (3, n)
         x, y [bins] and total flux [electron] of the exposure's stars.
     radius_px
-        Aperture with nearly all light of a star in the template [bins].
+        Radius of an aperture that contains nearly all of a star's flux in the template [bins].
     out : ndarray of the detector's shape, float32
-        Takes the picture [electron]; NaN where there is no template.
+        Output [electron]; NaN where there is no template.
     """
     image, _, quality = planes
     x, y, flux = stars
-    found = sep.sum_circle(image, x, y, radius_px)[0]
-    ratios = flux[found > 0] / found[found > 0]
+    template_flux = sep.sum_circle(image, x, y, radius_px)[0]
+    ratios = flux[template_flux > 0] / template_flux[template_flux > 0]
     image *= np.float32((np.median(ratios) if ratios.size else 1.0) / factor**2)
     image[quality == NOTHING] = np.nan
     height, width = (size * factor for size in image.shape)

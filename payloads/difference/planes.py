@@ -17,18 +17,18 @@ from rapid.errors import PayloadError
 REJECT = NOT_FOR_STATISTICS | CR | EDGE | SUSPECT
 """Mask planes of unreliable pixels; near saturation, a star's peak is flattened before it is flagged."""
 BACKGROUND_BOX_PX = 128
-"""Side of the cells for the sky, in detector pixels; the same as in payload `quality`."""
+"""Size of the background mesh cells, in detector pixels. The payload `quality` uses the same."""
 NODE_STEP_PX = 32
 """Positions are computed at every 32nd pixel; interpolation between them is exact to 1e-4 pixel."""
 FILL_REACH_PX = 3
 MIN_GOOD_FRACTION = 0.01
 
-Places = tuple[NDArray[np.float64], NDArray[np.float64]]
+Coordinates = tuple[NDArray[np.float64], NDArray[np.float64]]
 
 
 @dataclass(frozen=True)
 class Planes:
-    """A binned image without its sky.
+    """A binned, background-subtracted image.
 
     Attributes
     ----------
@@ -103,14 +103,16 @@ def prepare_planes(
     return Planes(sums, variances, quality, factor, sky_variance)
 
 
-def node_grid(shape: tuple[int, int], place: Callable[[NDArray[np.float64], NDArray[np.float64]], Places]) -> Places:
+def node_grid(
+    shape: tuple[int, int], transform: Callable[[NDArray[np.float64], NDArray[np.float64]], Coordinates]
+) -> Coordinates:
     """Return the position of every 32nd pixel of an image in another.
 
     Parameters
     ----------
     shape
         Height and width of the image.
-    place
+    transform
         Converts pixels of the first image to coordinates in the other, arrays of shape (n,).
 
     Returns
@@ -119,7 +121,7 @@ def node_grid(shape: tuple[int, int], place: Callable[[NDArray[np.float64], NDAr
     """
     rows, columns = (-(-size // NODE_STEP_PX) + 1 for size in shape)
     y, x = np.mgrid[0:rows, 0:columns].astype(np.float64) * NODE_STEP_PX
-    node_x, node_y = place(x.ravel(), y.ravel())
+    node_x, node_y = transform(x.ravel(), y.ravel())
     return node_x.reshape(rows, columns), node_y.reshape(rows, columns)
 
 
@@ -137,11 +139,11 @@ def warp_to_tile(
     """Resample a detector's image onto a tile, where the tile has no data yet."""
     factor = planes.factor
 
-    def place(x: NDArray[np.float64], y: NDArray[np.float64]) -> Places:
+    def transform(x: NDArray[np.float64], y: NDArray[np.float64]) -> Coordinates:
         x_px, y_px = sky_map.to_px(*geometry.to_sky(x, y))
         return (x_px - (factor - 1) / 2) / factor, (y_px - (factor - 1) / 2) / factor
 
-    nodes = node_grid((geometry.height, geometry.width), place)
+    nodes = node_grid((geometry.height, geometry.width), transform)
     image, variance, quality = out
     warp(planes.image, planes.variance, 1, planes.quality, *nodes, NODE_STEP_PX, LANCZOS, image, variance, quality)
 
@@ -154,11 +156,11 @@ def warp_to_detector(
 ) -> None:
     """Resample a template onto a detector's binned image, where there are no data yet."""
 
-    def place(x: NDArray[np.float64], y: NDArray[np.float64]) -> Places:
+    def transform(x: NDArray[np.float64], y: NDArray[np.float64]) -> Coordinates:
         sky = sky_map.to_sky(x * factor + (factor - 1) / 2, y * factor + (factor - 1) / 2)
         return template.geometry.to_px(*sky)
 
-    nodes = node_grid(out[0].shape, place)
+    nodes = node_grid(out[0].shape, transform)
     image, variance, quality = out
     warp(
         template.image,

@@ -13,7 +13,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
-from payloads.difference.tiles import Tile, tiles_of
+from payloads.difference.tiles import Tile, find_tiles
 from payloads.quality.astrometry import (
     Match,
     Pointing,
@@ -32,7 +32,7 @@ from rapid.definitions.exposure.models import RawWcs
 from rapid.errors import PayloadError
 
 MAX_RMS_ARCSEC = 0.05
-"""The stars' sky positions come from such a map, so only rounding errors may remain."""
+"""Maximum residual of the fit. The stars' sky positions come from such a map, so only rounding errors may remain."""
 MIN_STARS = 4
 N_NEWTON = 8
 """Iterations to invert the radial distortion, until only rounding errors remain."""
@@ -42,7 +42,7 @@ N_GRID = 17
 
 @dataclass(frozen=True)
 class SkyMap:
-    """Pixels of one detector in one exposure to the sky and back.
+    """The transformation between the pixels of one detector in one exposure and the sky.
 
     Attributes
     ----------
@@ -87,8 +87,8 @@ class SkyMap:
     def moved(self, match: Match) -> "SkyMap":
         """Return the map corrected by a match of its plane coordinates to better ones."""
         zero, ex, ey = match.apply(np.array([[0.0, 0.0], [1.0, 0.0], [0.0, 1.0]]))
-        turn = np.column_stack((ex - zero, ey - zero))
-        return replace(self, matrix=turn @ self.matrix, offset_arcsec=turn @ self.offset_arcsec + zero)
+        linear = np.column_stack((ex - zero, ey - zero))
+        return replace(self, matrix=linear @ self.matrix, offset_arcsec=linear @ self.offset_arcsec + zero)
 
 
 def _to_focal_plane(
@@ -173,4 +173,4 @@ def tiles_below(sky_map: SkyMap, *, margin_px: float = 0.0) -> list[Tile]:
     """Return the tiles that a detector overlaps, with a margin on every side."""
     detector = sky_map.detector
     x, y = (np.linspace(-0.5 - margin_px, size - 0.5 + margin_px, N_GRID) for size in (detector.width, detector.height))
-    return tiles_of(*sky_map.to_sky(*np.meshgrid(x, y)))
+    return find_tiles(*sky_map.to_sky(*np.meshgrid(x, y)))

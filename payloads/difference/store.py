@@ -29,20 +29,20 @@ from rapid.base.text.wrong_values import first_fault, refusal_of
 from rapid.documents import FixedDocument
 from rapid.errors import ConfigurationError, StoreError
 
-FACTS = "templates.yaml"
-N_KEPT = 2
+METADATA_FILE = "templates.yaml"
+N_VERSIONS_KEPT = 2
 """Number of versions kept: the newest, and the one before, which a worker may still be reading."""
 _BAND = re.compile(r"[A-Za-z0-9_]{1,32}")
 
 
-class StoreFacts(FixedDocument):
+class StoreMetadata(FixedDocument):
     """The contents of ``templates.yaml``."""
 
-    scale_arcsec: float = Field(gt=0.02, le=10, description="Side of a template's pixel.")
+    scale_arcsec: float = Field(gt=0.02, le=10, description="Pixel scale of the templates.")
 
 
 class TemplateStore:
-    """An open folder of templates, with a cache of those read last.
+    """An open folder of templates, with a cache of the most recently read ones.
 
     Parameters
     ----------
@@ -60,12 +60,12 @@ class TemplateStore:
     def __init__(self, directory: Path, *, cache_mb: float = 1024.0) -> None:
         self.directory = Path(directory)
         self._limit = int(cache_mb * 2**20)
-        path = self.directory / FACTS
+        path = self.directory / METADATA_FILE
         try:
-            self.facts = StoreFacts.model_validate(read_yaml(path, field="templates"))
+            self.facts = StoreMetadata.model_validate(read_yaml(path, field="templates"))
         except ValidationError as error:
-            field, reason = refusal_of(error, path, StoreFacts)
-            raise ConfigurationError(f"{path}: {field or FACTS}", reason) from error
+            field, reason = refusal_of(error, path, StoreMetadata)
+            raise ConfigurationError(f"{path}: {field or METADATA_FILE}", reason) from error
         self._cache: OrderedDict[tuple[str, Tile], tuple[int, Template]] = OrderedDict()
 
     def get(self, tile: Tile, band: str) -> Template | None:
@@ -87,17 +87,17 @@ class TemplateStore:
             return None
         except OSError as error:
             raise StoreError(f"templates {folder} cannot be read: {error.strerror}") from error
-        held = self._cache.get(key)
-        if held is not None and held[0] == changed_ns:
+        cached = self._cache.get(key)
+        if cached is not None and cached[0] == changed_ns:
             self._cache.move_to_end(key)
-            return held[1]
+            return cached[1]
         self._cache.pop(key, None)
         path = self.newest(tile, band)
         if path is None:
             return None
         template = read_template(path)
         if abs(template.geometry.scale_arcsec - self.facts.scale_arcsec) > 1e-6:
-            raise StoreError(f"the pixels of template {path} do not have the size in {FACTS}")
+            raise StoreError(f"the pixels of template {path} do not have the size in {METADATA_FILE}")
         self._cache[key] = (changed_ns, template)
         while self.n_bytes > self._limit and len(self._cache) > 1:
             self._cache.popitem(last=False)
@@ -114,7 +114,7 @@ class TemplateStore:
         return frozenset(self._cache)
 
     def has_room(self) -> bool:
-        """Whether another template of typical size fits into the cache without removing one."""
+        """Return whether another template of typical size fits into the cache without evicting one."""
         largest = max((template.n_bytes for _, template in self._cache.values()), default=0)
         return self.n_bytes + largest <= self._limit
 
@@ -159,7 +159,7 @@ class TemplateStore:
         Returns
         -------
         version, is_new
-            A repetition of the same bytes makes no new version.
+            Storing the same bytes again does not create a new version.
 
         Raises
         ------
@@ -175,8 +175,8 @@ class TemplateStore:
             if versions and versions[-1][1].read_bytes() == data:
                 return versions[-1][0], False
             number = versions[-1][0] + 1 if versions else 1
-            _write_whole(folder / f"v{number:04d}.fits", data)
-            for _, old in versions[: max(len(versions) + 1 - N_KEPT, 0)]:
+            _write_atomically(folder / f"v{number:04d}.fits", data)
+            for _, old in versions[: max(len(versions) + 1 - N_VERSIONS_KEPT, 0)]:
                 old.unlink(missing_ok=True)
         except OSError as error:
             raise StoreError(f"template {folder} cannot be written: {error.strerror}") from error
@@ -200,17 +200,17 @@ class TemplateStore:
         return sorted(versions)
 
 
-def _write_whole(path: Path, data: bytes) -> None:
-    part = path.with_name(f".{path.name}.{os.getpid()}.part")
+def _write_atomically(path: Path, data: bytes) -> None:
+    temporary = path.with_name(f".{path.name}.{os.getpid()}.part")
     try:
-        with part.open("wb") as file:
+        with temporary.open("wb") as file:
             file.write(data)
             file.flush()
             os.fsync(file.fileno())
-        part.replace(path)
+        temporary.replace(path)
     except OSError:
         with contextlib.suppress(OSError):
-            part.unlink(missing_ok=True)
+            temporary.unlink(missing_ok=True)
         raise
 
 
@@ -223,14 +223,14 @@ def make_store(directory: Path, *, scale_arcsec: float) -> TemplateStore:
         Raised if the folder has other files, or templates with another pixel size.
     """
     directory = Path(directory)
-    path = directory / FACTS
+    path = directory / METADATA_FILE
     if not path.exists():
         try:
             if directory.exists() and any(directory.iterdir()):
-                raise ConfigurationError("templates", f"{directory} has other files, but no {FACTS}")
-            facts = StoreFacts(scale_arcsec=scale_arcsec)
+                raise ConfigurationError("templates", f"{directory} has other files, but no {METADATA_FILE}")
+            metadata = StoreMetadata(scale_arcsec=scale_arcsec)
             directory.mkdir(parents=True, exist_ok=True)
-            _write_whole(path, yaml.safe_dump(facts.model_dump(mode="json"), sort_keys=False).encode())
+            _write_atomically(path, yaml.safe_dump(metadata.model_dump(mode="json"), sort_keys=False).encode())
         except ValidationError as error:
             raise ConfigurationError("scale_arcsec", first_fault(error)[1]) from error
         except OSError as error:

@@ -1,4 +1,4 @@
-"""Subtract a template from an image, and compute the noise of the difference; arrays in, arrays out."""
+"""Subtract a template from an image, and compute the noise of the difference."""
 
 import math
 from dataclasses import dataclass
@@ -17,21 +17,21 @@ from payloads.difference.match import (
     decompose,
     fit_kernel,
     gaussian,
-    radius_of,
     smooth,
+    truncation_radius,
 )
 from payloads.difference.planes import FILL_REACH_PX, Planes
 from payloads.quality.measure import SIGMA_TO_FWHM, robust_scatter
 from payloads.quality.stars import measure_moments
 
-BAD_WEIGHT = 0.1
-"""A smoothed pixel with a larger contribution of bad pixels is not searched."""
+MAX_BAD_WEIGHT = 0.1
+"""Maximum contribution of bad pixels to a smoothed pixel that is searched."""
 SATURATED_REACH_FWHM = 2.0
-"""Pixels this close to a saturated one are not searched either."""
+"""Pixels within this many FWHM of a saturated pixel are not searched."""
 MIN_SMOOTHING_PX = 0.8
-"""Smallest width of the first smoothing, because of the sampling by pixels."""
+"""Minimum Gaussian sigma of the first smoothing, which avoids undersampling."""
 MIN_STAR_RESIDUAL = 0.01
-"""Smallest assumed error of a template, as a fraction of its light; also used without enough bright stars."""
+"""Minimum assumed error of a template, as a fraction of its flux. Twice this is assumed without enough bright stars."""
 N_FIT_STARS = 60
 BRIGHT_SNR = 100.0
 """Stars above this S/N measure the quality of the subtraction, because their photon noise is small."""
@@ -67,11 +67,11 @@ class Difference:
     unusable : ndarray of the same shape, bool
         Pixels without a template, bad or saturated pixels, edges.
     peak_fraction
-        Peak height of a star over its flux.
+        Ratio of a star's peak height to its flux.
     noise_ratio
-        Scatter of the sky over its expected value from the variances; 1 if they are right.
+        Ratio of the background scatter to the value expected from the variances; 1 if they are right.
     star_residual
-        Assumed error of the template, as a fraction of its light.
+        Assumed error of the template, as a fraction of its flux.
     """
 
     image: NDArray[np.float32]
@@ -86,7 +86,9 @@ class Difference:
 
 
 def star_sigma(image: NDArray[np.float32], stars: StarList, guess_px: float) -> float | None:
-    """Return the median width of stars in an image without sky [px]; None if none can be measured."""
+    """Return the median Gaussian sigma of stars in a background-subtracted image [px], or None if none is
+    measurable.
+    """
     half = max(6, math.ceil(5.0 * guess_px))
     height, width = image.shape
     inside = (stars.x >= half) & (stars.y >= half) & (stars.x < width - half - 1) & (stars.y < height - half - 1)
@@ -116,12 +118,12 @@ def subtract(
     template, template_variance, template_quality : ndarray of the shape of the image
         Resampled to the image's pixels. Holes of the template are filled in place.
     guess_sigma_px
-        Approximate width of a star.
+        Approximate Gaussian sigma of a star.
 
     Returns
     -------
     difference
-        The difference, or the reason for its absence.
+        The difference, or the reason why none could be made.
 
     Notes
     -----
@@ -134,21 +136,21 @@ def subtract(
     if sigma is None or template_sigma is None:
         return "no star could be measured in image and template"
     # Wide enough for a kernel of positive width, even if the template's seeing was much worse.
-    first = math.sqrt(max(sigma**2, 1.2 * template_sigma**2 - sigma**2, MIN_SMOOTHING_PX**2))
-    both = math.hypot(sigma, first)
-    smoothed = smooth(planes.image, first)
-    profile = gaussian(first, radius_of(first))
+    smoothing_sigma = math.sqrt(max(sigma**2, 1.2 * template_sigma**2 - sigma**2, MIN_SMOOTHING_PX**2))
+    total_sigma = math.hypot(sigma, smoothing_sigma)
+    smoothed = smooth(planes.image, smoothing_sigma)
+    profile = gaussian(smoothing_sigma, truncation_radius(smoothing_sigma))
     squared = profile * profile
     variance = convolve(planes.variance, [(squared, squared)])
-    half = max(4, math.ceil(STAMP_RADIUS_FWHM * SIGMA_TO_FWHM * both))
-    chosen = _choose(stars, planes.quality, template_quality, half, half + MAX_RADIUS_PX)
+    half = max(4, math.ceil(STAMP_RADIUS_FWHM * SIGMA_TO_FWHM * total_sigma))
+    chosen = _choose_stars(stars, planes.quality, template_quality, half, half + MAX_RADIUS_PX)
     x, y = np.rint(stars.x[chosen]).astype(np.int64), np.rint(stars.y[chosen]).astype(np.int64)
     fit = fit_kernel(
         smoothed,
         template,
         x,
         y,
-        sigma_px=math.sqrt(max(both**2 - template_sigma**2, 0.0)),
+        sigma_px=math.sqrt(max(total_sigma**2 - template_sigma**2, 0.0)),
         half_px=half,
         noise_variance=float(np.median(variance)),
         min_stars=min_stars,
@@ -159,23 +161,23 @@ def subtract(
     difference = smoothed - matched
     del smoothed
     variance += np.float32(fit.power) * template_variance
-    unusable = _unusable(planes.quality, template_quality, fit, first, SIGMA_TO_FWHM * both)
+    unusable = _flag_unusable(planes.quality, template_quality, fit, smoothing_sigma, SIGMA_TO_FWHM * total_sigma)
     noise = np.sqrt(np.maximum(variance, np.float32(1e-20)))
-    residual = _residual(fit, stars.snr[chosen])
-    light = ndimage.maximum_filter(matched, size=2 * round(both) + 1)
-    np.maximum(light, 0, out=light)
-    sky = (~unusable & (light < 2.0 * noise))[::N_NOISE_STEP, ::N_NOISE_STEP]
+    residual = _estimate_residual(fit, stars.snr[chosen])
+    template_peak = ndimage.maximum_filter(matched, size=2 * round(total_sigma) + 1)
+    np.maximum(template_peak, 0, out=template_peak)
+    sky = (~unusable & (template_peak < 2.0 * noise))[::N_NOISE_STEP, ::N_NOISE_STEP]
     pulls = (difference[::N_NOISE_STEP, ::N_NOISE_STEP] / noise[::N_NOISE_STEP, ::N_NOISE_STEP])[sky]
     ratio = robust_scatter(pulls) if len(pulls) > 100 else 1.0
     sky_noise = float(np.median(noise[::N_NOISE_STEP, ::N_NOISE_STEP][sky])) if sky.any() else float(np.median(noise))
     noise *= np.float32(max(ratio, 1.0))
-    noise = np.hypot(noise, np.float32(residual) * light)
+    noise = np.hypot(noise, np.float32(residual) * template_peak)
     return Difference(
         difference,
         noise,
         unusable,
         fit,
-        both,
+        total_sigma,
         _peak_fraction(matched, stars, chosen, x, y),
         ratio,
         sky_noise * max(ratio, 1.0),
@@ -183,7 +185,7 @@ def subtract(
     )
 
 
-def _choose(
+def _choose_stars(
     stars: StarList, quality: NDArray[np.uint8], template_quality: NDArray[np.uint8], half_px: int, border_px: int
 ) -> NDArray[np.intp]:
     """Return the stars with complete stamps and good pixels in their cores."""
@@ -206,17 +208,17 @@ def _choose(
     return np.array(chosen, dtype=np.intp)
 
 
-def _unusable(
+def _flag_unusable(
     quality: NDArray[np.uint8],
     template_quality: NDArray[np.uint8],
     fit: KernelFit,
-    first_px: float,
+    smoothing_px: float,
     fwhm_px: float,
 ) -> NDArray[np.bool_]:
     """Return the pixels that are not searched."""
-    bad = smooth((quality != GOOD).astype(np.float32), first_px) > BAD_WEIGHT
+    bad = smooth((quality != GOOD).astype(np.float32), smoothing_px) > MAX_BAD_WEIGHT
     spread = max(math.sqrt(1.0 / (4.0 * math.pi * max(fit.power / fit.scale**2, 1e-6))), MIN_SMOOTHING_PX)
-    bad |= smooth((template_quality != GOOD).astype(np.float32), spread) > BAD_WEIGHT
+    bad |= smooth((template_quality != GOOD).astype(np.float32), spread) > MAX_BAD_WEIGHT
     bad |= template_quality == NOTHING
     worst = np.maximum(quality, np.where(template_quality == NOTHING, np.uint8(BAD), template_quality))
     saturated = worst >= SATURATED
@@ -227,8 +229,8 @@ def _unusable(
     return bad
 
 
-def _residual(fit: KernelFit, snr: NDArray[np.float64]) -> float:
-    """Return the fraction of a star's light that remains after subtraction: the 90th percentile of bright stars."""
+def _estimate_residual(fit: KernelFit, snr: NDArray[np.float64]) -> float:
+    """Return the fraction of a star's flux that remains after subtraction: the 90th percentile of bright stars."""
     bright = fit.used & (snr >= BRIGHT_SNR)
     if np.count_nonzero(bright) < 5:
         return 2.0 * MIN_STAR_RESIDUAL

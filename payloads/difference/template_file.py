@@ -16,7 +16,7 @@ from astropy.io import fits
 from numpy.typing import NDArray
 
 from payloads.difference.kernels import NOTHING
-from payloads.difference.tiles import Tile, TileGeometry, geometry_of
+from payloads.difference.tiles import Tile, TileGeometry, make_tile_geometry
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError, NotFoundError, StoreError
 
@@ -43,9 +43,9 @@ class Template:
     stars : ndarray of shape (n, 3), float64
         Right ascension, declination [deg] and flux [electron per second], brightest first.
     parity
-        The camera's, as it was assumed.
+        The parity that was assumed for the camera.
     is_mirrored
-        Whether that was wrong, so that all is somewhere else on the sky.
+        Whether the assumed parity was wrong, so that all sources are at wrong sky positions.
     """
 
     tile: Tile
@@ -65,13 +65,13 @@ class Template:
 
     @property
     def n_bytes(self) -> int:
-        """Its size in memory."""
+        """The size of the template in memory."""
         return self.image.nbytes + self.variance.nbytes + self.quality.nbytes + self.stars.nbytes
 
 
 @dataclass(frozen=True)
 class TemplateRecord:
-    """The facts about a template, without its pixels."""
+    """The metadata of a template, without its pixels."""
 
     tile: Tile
     band: str
@@ -93,7 +93,7 @@ def template_bytes(
     counts: NDArray[np.uint8],
     facts: dict[str, Any],
 ) -> bytes:
-    """Return a template as the bytes of its file; the same template makes the same bytes.
+    """Return a template as the bytes of its file. The same template always gives the same bytes.
 
     Parameters
     ----------
@@ -115,7 +115,7 @@ def template_bytes(
     if template.zero_point_mag is not None:
         cards["ZEROPT"] = (template.zero_point_mag, "magnitude of one electron per second")
         cards["ZPSYS"] = template.zero_point_system
-    if template.parity != 1:  # as earlier releases, which write no card, have assumed it
+    if template.parity != 1:  # a file without this card, as from earlier releases, has parity 1
         cards["PARITY"] = (template.parity, "of the camera: +x to the east (1) or west")
     for key, value in cards.items():
         primary.header[key] = value
@@ -158,9 +158,12 @@ def read_template(path: Path) -> Template:
     """
     try:
         with fits.open(path, memmap=True) as hdus:
-            record = _record_of(path, hdus)
-            image, quality = _native(hdus["IMAGE"].data, np.float32), _native(hdus["QUALITY"].data, np.uint8)
-            variance = block_mean(_native(hdus["VARIANCE"].data, np.float32))
+            record = _parse_record(path, hdus)
+            image, quality = (
+                _to_native_order(hdus["IMAGE"].data, np.float32),
+                _to_native_order(hdus["QUALITY"].data, np.uint8),
+            )
+            variance = block_mean(_to_native_order(hdus["VARIANCE"].data, np.float32))
             stars = np.column_stack([np.asarray(hdus["STARS"].data[name], np.float64) for name in STAR_COLUMNS])
             system = hdus[0].header.get("ZPSYS")
             scale_arcsec = 3600.0 * float(hdus["IMAGE"].header["CD2_2"])
@@ -169,7 +172,7 @@ def read_template(path: Path) -> Template:
     except Exception as error:
         # astropy may raise any exception; the template is unreadable in each case.
         raise StoreError(f"template {path} cannot be read: {str(error).partition(chr(10))[0]}") from error
-    geometry = geometry_of(record.tile, round(scale_arcsec, 9))
+    geometry = make_tile_geometry(record.tile, round(scale_arcsec, 9))
     if image.shape != (geometry.height, geometry.width) or quality.shape != image.shape:
         raise StoreError(f"template {path} does not have the size of its tile")
     return Template(
@@ -190,10 +193,10 @@ def read_template(path: Path) -> Template:
 
 
 def read_record(path: Path) -> TemplateRecord:
-    """Read the facts about a template, without its pixels; raises the errors of `read_template`."""
+    """Read the metadata of a template, without its pixels. Raise the same errors as `read_template`."""
     try:
         with fits.open(path, memmap=True) as hdus:
-            return _record_of(path, hdus)
+            return _parse_record(path, hdus)
     except StoreError:
         raise
     except Exception as error:
@@ -201,14 +204,14 @@ def read_record(path: Path) -> TemplateRecord:
         raise StoreError(f"template {path} cannot be read: {str(error).partition(chr(10))[0]}") from error
 
 
-def _record_of(path: Path, hdus: fits.HDUList) -> TemplateRecord:
+def _parse_record(path: Path, hdus: fits.HDUList) -> TemplateRecord:
     header = hdus[0].header
     tile, version = TILE_FOLDER.fullmatch(str(header["TILE"])), VERSION_FILE.fullmatch(path.name)
     if tile is None or version is None or tile[0] != path.parent.name:
         raise StoreError(f"template {path} is of tile {header['TILE']}")
     zero_point = header.get("ZEROPT")
     world = hdus["IMAGE"].header
-    facts = json.loads(bytes(hdus["PROVENANCE"].data.tobytes()))
+    provenance = json.loads(bytes(hdus["PROVENANCE"].data.tobytes()))
     return TemplateRecord(
         tile=Tile(int(tile[1]), int(tile[2])),
         band=str(header["BAND"]),
@@ -218,27 +221,27 @@ def _record_of(path: Path, hdus: fits.HDUList) -> TemplateRecord:
         dec_deg=float(world["CRVAL2"]),
         fwhm_arcsec=float(header["FWHM"]),
         zero_point_mag=None if zero_point is None else float(zero_point),
-        exposures=tuple(int(one) for one in facts["exposures"]),
+        exposures=tuple(int(exposure) for exposure in provenance["exposures"]),
         fraction=float(header["FRACTION"]),
-        is_mirrored=header.get("ZPSYS") != "AB" and _is_mirrored(facts["inputs"], header.get("PARITY", 1)),
+        is_mirrored=header.get("ZPSYS") != "AB" and _is_mirrored(provenance["inputs"], header.get("PARITY", 1)),
     )
 
 
 def _is_mirrored(inputs: list[dict[str, Any]], parity: int) -> bool:
-    """Whether a camera's parity differs from the one with which its images were put on the sky.
+    """Return whether a camera's parity differs from the one with which its images were projected onto the sky.
 
     Images that match a catalogue of the true sky are right with any parity.
     """
     # Products start with the camera's name.
-    name = next((name for one in inputs if (name := str(one.get("source", "")).partition("/")[0])), "")
+    name = next((name for entry in inputs if (name := str(entry.get("source", "")).partition("/")[0])), "")
     try:
         return bool(name) and load_camera(name).parity != parity
     except (ConfigurationError, NotFoundError):
-        return False  # nobody can tell: the camera is no longer described
+        return False  # the camera is no longer defined, so its parity is unknown
 
 
-def _native(plane: NDArray[Any], dtype: type[np.generic]) -> NDArray[Any]:
-    """Return a plane of a FITS file in native byte order, which compiled loops need."""
+def _to_native_order(plane: NDArray[Any], dtype: type[np.generic]) -> NDArray[Any]:
+    """Return a plane of a FITS file in native byte order, which compiled kernels need."""
     return np.array(plane, dtype=dtype, order="C")
 
 

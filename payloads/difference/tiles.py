@@ -33,7 +33,7 @@ class Tile(NamedTuple):
 
     @property
     def name(self) -> str:
-        """Its name in a store.
+        """The name of the tile in a store.
 
         Examples
         --------
@@ -43,12 +43,12 @@ class Tile(NamedTuple):
         return f"z{self.zone:03d}_t{self.number:04d}"
 
 
-def tiles_of_zone(zone: int) -> int:
+def count_zone_tiles(zone: int) -> int:
     """Return the number of tiles in a zone.
 
     Examples
     --------
-    >>> tiles_of_zone(360), tiles_of_zone(240), tiles_of_zone(0)
+    >>> count_zone_tiles(360), count_zone_tiles(240), count_zone_tiles(0)
     (1440, 1251, 7)
     """
     nearest_deg = min(abs(zone * TILE_DEG - 90.0), abs((zone + 1) * TILE_DEG - 90.0))
@@ -64,29 +64,29 @@ def tile_of(ra_deg: float, dec_deg: float) -> Tile:
     (Tile(zone=240, number=208), Tile(zone=719, number=6))
     """
     zone = min(max(math.floor((dec_deg + 90.0) / TILE_DEG), 0), N_ZONES - 1)
-    n_tiles = tiles_of_zone(zone)
+    n_tiles = count_zone_tiles(zone)
     return Tile(zone, min(math.floor(ra_deg % 360.0 / 360.0 * n_tiles), n_tiles - 1))
 
 
-def tiles_of(ra_deg: ArrayLike, dec_deg: ArrayLike) -> list[Tile]:
+def find_tiles(ra_deg: ArrayLike, dec_deg: ArrayLike) -> list[Tile]:
     """Return the tiles of many positions, each once, in order."""
-    places = zip(np.ravel(np.asarray(ra_deg)), np.ravel(np.asarray(dec_deg)), strict=True)
-    return sorted({tile_of(float(ra), float(dec)) for ra, dec in places if math.isfinite(ra) and math.isfinite(dec)})
+    positions = zip(np.ravel(np.asarray(ra_deg)), np.ravel(np.asarray(dec_deg)), strict=True)
+    return sorted({tile_of(float(ra), float(dec)) for ra, dec in positions if math.isfinite(ra) and math.isfinite(dec)})
 
 
 def tiles_around(ra_deg: float, dec_deg: float, low_deg: float, high_deg: float) -> list[Tile]:
     """Return the tiles that a ring around a position touches, and perhaps a few neighbours; the nearest first."""
     first = math.floor((dec_deg - high_deg + 90.0) / TILE_DEG)
     last = math.floor((dec_deg + high_deg + 90.0) / TILE_DEG)
-    found: list[tuple[float, Tile]] = []
+    candidates: list[tuple[float, Tile]] = []
     for zone in range(max(first, 0), min(last, N_ZONES - 1) + 1):
-        n_tiles = tiles_of_zone(zone)
+        n_tiles = count_zone_tiles(zone)
         numbers = np.arange(n_tiles)
         centre_dec = (zone + 0.5) * TILE_DEG - 90.0
-        away = separation_deg(ra_deg, dec_deg, (numbers + 0.5) * 360.0 / n_tiles, np.full(n_tiles, centre_dec))
-        near = (away >= low_deg - TILE_DEG) & (away <= high_deg + TILE_DEG)
-        found += [(float(away[number]), Tile(zone, int(number))) for number in numbers[near]]
-    return [tile for _, tile in sorted(found)]
+        distance_deg = separation_deg(ra_deg, dec_deg, (numbers + 0.5) * 360.0 / n_tiles, np.full(n_tiles, centre_dec))
+        near = (distance_deg >= low_deg - TILE_DEG) & (distance_deg <= high_deg + TILE_DEG)
+        candidates += [(float(distance_deg[number]), Tile(zone, int(number))) for number in numbers[near]]
+    return [tile for _, tile in sorted(candidates)]
 
 
 @dataclass(frozen=True)
@@ -133,9 +133,9 @@ class TileGeometry:
         }
 
 
-def geometry_of(tile: Tile, scale_arcsec: float) -> TileGeometry:
+def make_tile_geometry(tile: Tile, scale_arcsec: float) -> TileGeometry:
     """Return the geometry of a tile's image, with pixels of a given size."""
-    n_tiles = tiles_of_zone(tile.zone)
+    n_tiles = count_zone_tiles(tile.zone)
     west, east = tile.number / n_tiles * 360.0, (tile.number + 1) / n_tiles * 360.0
     south, north = tile.zone * TILE_DEG - 90.0, (tile.zone + 1) * TILE_DEG - 90.0
     ra0, dec0 = (west + east) / 2, (south + north) / 2

@@ -108,11 +108,11 @@ def build(
 
 def _scale_of(folder: Path, scale: float | None, camera: "Camera") -> float:
     """Return the pixel size: the given one, that of the folder, or a whole number of the camera's pixels."""
-    from payloads.difference.store import FACTS, TemplateStore
+    from payloads.difference.store import METADATA_FILE, TemplateStore
 
     if scale is not None:
         return scale
-    if (folder / FACTS).exists():
+    if (folder / METADATA_FILE).exists():
         return TemplateStore(folder).facts.scale_arcsec
     pixel = camera.plate_scale_arcsec_per_mm * camera.detectors[0].pixel_mm
     return round(pixel * max(1, round(SCALE_ARCSEC / pixel)), 4)

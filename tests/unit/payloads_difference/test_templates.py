@@ -25,7 +25,15 @@ from payloads.difference.build import build_templates
 from payloads.difference.payload import DifferenceConfig, SubtractTemplate
 from payloads.difference.sky_map import sky_map_of, sky_map_of_pointing, tiles_below
 from payloads.difference.store import TemplateStore, make_store
-from payloads.difference.tiles import N_ZONES, TILE_DEG, Tile, geometry_of, tile_of, tiles_around, tiles_of_zone
+from payloads.difference.tiles import (
+    N_ZONES,
+    TILE_DEG,
+    Tile,
+    count_zone_tiles,
+    make_tile_geometry,
+    tile_of,
+    tiles_around,
+)
 from payloads.quality.catalogue import separation_deg
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError, PayloadError, StoreError
@@ -53,7 +61,7 @@ def test_every_place_lies_well_inside_the_image_of_its_tile() -> None:
     places += [(0.0, 90.0), (359.99, -90.0), (0.0, 0.0), (-0.001, 0.25), (12.0, 89.9), (200.0, -89.76)]
     for ra, dec in places:
         tile = tile_of(ra, dec)
-        geometry = geometry_of(tile, 0.4)
+        geometry = make_tile_geometry(tile, 0.4)
         x, y = geometry.to_px(ra, dec)
         assert 7 <= x[0] <= geometry.width - 8, (ra, dec)
         assert 7 <= y[0] <= geometry.height - 8, (ra, dec)
@@ -64,13 +72,13 @@ def test_every_place_lies_well_inside_the_image_of_its_tile() -> None:
 def test_zones_cover_the_sky_and_tiles_are_about_square() -> None:
     assert N_ZONES * TILE_DEG == 180.0
     for zone in range(20, N_ZONES - 20, 37):
-        width = 360.0 / tiles_of_zone(zone) * np.cos(np.radians((zone + 0.5) * TILE_DEG - 90.0))
+        width = 360.0 / count_zone_tiles(zone) * np.cos(np.radians((zone + 0.5) * TILE_DEG - 90.0))
         assert 0.9 * TILE_DEG < width <= TILE_DEG
 
 
 def test_the_world_coordinates_in_a_file_are_those_of_its_tile(folder) -> None:
     record = TemplateStore(folder).records()[0]
-    geometry = geometry_of(record.tile, 0.4)
+    geometry = make_tile_geometry(record.tile, 0.4)
     with fits.open(record.path) as hdus:
         world = WCS(hdus["IMAGE"].header)
         assert hdus["IMAGE"].data.shape == (geometry.height, geometry.width)
