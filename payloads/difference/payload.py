@@ -29,7 +29,7 @@ from payloads.difference.store import TemplateStore
 from payloads.difference.subtract import Difference, StarList, subtract
 from payloads.difference.template_file import Template
 from payloads.difference.tiles import Tile, tiles_around
-from payloads.keep.payload import facts_of
+from payloads.keep.payload import make_header_cards
 from payloads.plugin import Frame, Metric, PayloadConfig, ProductFile
 from payloads.quality.astrometry import Pointing, match_points, project
 from payloads.quality.calibrate import FIELD_RADIUS_DEG
@@ -452,7 +452,7 @@ def _make_binned_file(frame: Frame, result: Difference, factor: int) -> ProductF
     n = used.reshape(height, block, width, block).sum(axis=(1, 3))
     blocks = image.reshape(height, block, width, block).sum(axis=(1, 3), dtype=np.float64) / np.maximum(n, 1)
     hdu = fits.PrimaryHDU(np.asarray(blocks / factor**2, np.float32))
-    for key, value in facts_of(frame).items():
+    for key, value in make_header_cards(frame).items():
         hdu.header[key] = value
     hdu.header["BINNING"] = (block * factor, "[px] side of a block")
     hdu.header["COMMENT"] = "Exposure minus template, mean per detector pixel"

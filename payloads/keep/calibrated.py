@@ -17,7 +17,7 @@ from payloads.mask import MASK_PLANES
 
 PLANES = ("image", "mask", "variance")
 DITHER_SEED = 1
-"""A fixed seed, so that the same image always makes the same file and a repeated put adds nothing."""
+"""A fixed seed, so that the same image always gives the same file and storing it again adds nothing."""
 
 
 @dataclass(frozen=True)
@@ -31,7 +31,7 @@ class CalibratedImage:
     mask : ndarray of shape (height, width), int32
     variance : ndarray of shape (height, width), float32, unit squared
     header
-        Facts of exposure and detector.
+        Metadata of the exposure and detector.
     mask_planes
         Bit number of every plane of the mask.
     """
@@ -73,7 +73,7 @@ def write_calibrated(
     primary = fits.PrimaryHDU()
     for key, value in facts.items():
         primary.header[key] = value
-    pixels: dict[str, Any] = (
+    compression: dict[str, Any] = (
         {
             "compression_type": "RICE_1",
             "quantize_level": 1.0 / noise_fraction,
@@ -83,15 +83,15 @@ def write_calibrated(
         if noise_fraction
         else {"compression_type": "GZIP_2", "quantize_level": 0.0}
     )
-    planes = fits.CompImageHDU(np.ascontiguousarray(mask, np.int32), name="MASK", compression_type="RICE_1")
+    mask_hdu = fits.CompImageHDU(np.ascontiguousarray(mask, np.int32), name="MASK", compression_type="RICE_1")
     for name, bit in MASK_PLANES.items():
-        planes.header[f"HIERARCH MP_{name}"] = bit
+        mask_hdu.header[f"HIERARCH MP_{name}"] = bit
     hdus = fits.HDUList(
         [
             primary,
-            fits.CompImageHDU(np.ascontiguousarray(image, np.float32), name="IMAGE", **pixels),
-            planes,
-            fits.CompImageHDU(np.ascontiguousarray(variance, np.float32), name="VARIANCE", **pixels),
+            fits.CompImageHDU(np.ascontiguousarray(image, np.float32), name="IMAGE", **compression),
+            mask_hdu,
+            fits.CompImageHDU(np.ascontiguousarray(variance, np.float32), name="VARIANCE", **compression),
         ]
     )
     buffer = io.BytesIO()

@@ -14,8 +14,8 @@ EXTENSION = "fits.fz"
 class KeepCalibrated:
     """Keep the calibrated image: adds the file ``calibrated``.
 
-    Takes seconds and tens of megabytes for a large detector. Use it in an afterburner, so that it does not delay the
-    night.
+    This takes seconds and tens of megabytes for a large detector. Use it in an afterburner, so that it does not delay
+    the quick look.
     """
 
     name: ClassVar[str] = "keep_calibrated"
@@ -42,7 +42,9 @@ class KeepCalibrated:
         PayloadError
             Raised if no earlier payload has made an image with mask and variance.
         """
-        from payloads.keep.calibrated import write_calibrated  # loads astropy, which users of `facts_of` do without
+        from payloads.keep.calibrated import (
+            write_calibrated,  # loads astropy, which users of `make_header_cards` do without
+        )
 
         if frame.image is None or frame.mask is None or frame.variance is None:
             raise PayloadError("keep_calibrated needs a calibrated image with mask and variance: put it after isr")
@@ -50,16 +52,16 @@ class KeepCalibrated:
             frame.image,
             frame.mask,
             frame.variance,
-            facts=facts_of(frame),
+            facts=make_header_cards(frame),
             noise_fraction=self.config.noise_fraction,
         )
         frame.files["calibrated"] = ProductFile(data, EXTENSION, "application/fits")
 
 
-def facts_of(frame: Frame) -> dict[str, Any]:
-    """Return the header cards of a calibrated image: facts of its exposure, and the applied corrections."""
+def make_header_cards(frame: Frame) -> dict[str, Any]:
+    """Return the header cards of a calibrated image: the exposure's metadata and the applied corrections."""
     info = frame.info
-    facts: dict[str, Any] = {
+    cards: dict[str, Any] = {
         "INSTRUME": info.camera,
         "EXPID": (info.exposure_id, "exposure id"),
         "OBSID": info.obs_id,
@@ -76,4 +78,4 @@ def facts_of(frame: Frame) -> dict[str, Any]:
         "APPLIED": (",".join(frame.applied), "corrections, in order"),
         "CALIBS": json.dumps(dict(sorted(frame.calib_ids.items()))),
     }
-    return {key: value for key, value in facts.items() if (value[0] if isinstance(value, tuple) else value) is not None}
+    return {key: value for key, value in cards.items() if (value[0] if isinstance(value, tuple) else value) is not None}

@@ -25,7 +25,7 @@ from numpy.typing import NDArray
 from payloads.focal_plane.mosaic import BINNING
 from payloads.focal_plane.stretch import choose_stretch
 from payloads.isr.assemble import bin_image
-from payloads.keep.payload import facts_of
+from payloads.keep.payload import make_header_cards
 from payloads.kernel import watch_compilations
 from payloads.mask import MASK_PLANES
 from payloads.plugin import Frame, Payload
@@ -102,7 +102,9 @@ class ImageMaker:
         sample = pixels[:: max(pixels.shape[0] // 256, 1), :: max(pixels.shape[1] // 256, 1)]
         good = sample[np.isfinite(sample)]
         median = float(np.median(good)) if good.size else 0.0
-        cards = {key: value[0] if isinstance(value, tuple) else value for key, value in facts_of(frame).items()}
+        cards = {
+            key: value[0] if isinstance(value, tuple) else value for key, value in make_header_cards(frame).items()
+        }
         more = {
             "TIMESYS": "TAI",
             "DATE-OBS": cards.get("DATE-BEG"),
