@@ -1,1 +1,1 @@
-"""Slitless spectra: find the trace and extract the spectrum."""
+"""Find the trace of a slitless spectrum and extract it."""

@@ -1,4 +1,4 @@
-"""Find and extract the brightest spectrum of a dispersed image: arrays in, arrays out."""
+"""Find and extract the brightest spectrum of a dispersed image."""
 
 from dataclasses import dataclass
 
@@ -45,8 +45,8 @@ class Spectrum:
     noise: NDArray[np.float64]
 
 
-def _profiles(image: NDArray[np.float32], n_blocks: int) -> NDArray[np.float64]:
-    """Return a profile of each block of rows without its background; a median removes light in only a few rows."""
+def _measure_profiles(image: NDArray[np.float32], n_blocks: int) -> NDArray[np.float64]:
+    """Return the background-subtracted cross-dispersion profile of each block of rows."""
     ny, nx = image.shape
     profiles = np.empty((n_blocks, nx))
     for block, rows in enumerate(np.array_split(np.arange(ny), n_blocks)):
@@ -68,9 +68,9 @@ def find_trace(
     n_blocks
         Number of blocks of rows for the fit of a straight line.
     half_width_px
-        Largest distance of the trace from its mean position, and its largest width.
+        Maximum distance of the trace from its mean position, and its maximum width.
     """
-    profiles = _profiles(image, n_blocks)
+    profiles = _measure_profiles(image, n_blocks)
     # Search where most blocks have light; the zeroth order and stars are in only one or two.
     common = np.sort(profiles, axis=0)[n_blocks // 2 :].mean(axis=0)
     level = float(np.median(common))
@@ -83,20 +83,22 @@ def find_trace(
     xs = np.arange(first, last, dtype=np.float64)
     middles, centres, weights = [], [], []
     for profile, rows in zip(profiles, np.array_split(np.arange(image.shape[0]), n_blocks), strict=True):
-        light = np.clip(profile[first:last] - 3.0 * scatter, 0.0, None)
-        if light.sum() > 0:
+        signal = np.clip(profile[first:last] - 3.0 * scatter, 0.0, None)
+        if signal.sum() > 0:
             middles.append(float(rows.mean()))
-            centres.append(float((xs * light).sum() / light.sum()))
-            weights.append(float(np.sqrt(light.sum())))
+            centres.append(float((xs * signal).sum() / signal.sum()))
+            weights.append(float(np.sqrt(signal.sum())))
     if len(middles) < 3:
         return None
     tilt, offset = np.polyfit(middles, centres, 1, w=weights)
     rows_y = np.arange(image.shape[0], dtype=np.float64)
     centre = offset + tilt * rows_y
-    return Trace(centre, float(tilt), _width(profiles, centre, n_blocks, image.shape[0], half_width_px), float(snr))
+    return Trace(
+        centre, float(tilt), _measure_fwhm(profiles, centre, n_blocks, image.shape[0], half_width_px), float(snr)
+    )
 
 
-def _width(
+def _measure_fwhm(
     profiles: NDArray[np.float64], centre: NDArray[np.float64], n_blocks: int, n_rows: int, half_width_px: int
 ) -> float:
     """Return the full width at half maximum of the mean profile along the trace [px]."""
@@ -112,7 +114,7 @@ def _width(
 def extract(
     image: NDArray[np.float32], trace: Trace, *, half_width_px: int = 10, gap_px: int = 6, side_px: int = 20
 ) -> Spectrum:
-    """Sum the light along a trace, row by row, and subtract the background from both sides.
+    """Sum the flux along a trace, row by row, and subtract the background measured on both sides.
 
     Parameters
     ----------
@@ -135,8 +137,8 @@ def extract(
     is_side = np.abs(offsets) > half_width_px + gap_px
     sides = values[:, is_side]
     with np.errstate(all="ignore"):
-        enough = np.isfinite(sides).sum(axis=1) >= 5
-        filled = np.where(enough[:, None], sides, 0.0)
+        has_background = np.isfinite(sides).sum(axis=1) >= 5
+        filled = np.where(has_background[:, None], sides, 0.0)
         background = np.nanmedian(filled, axis=1)
         scatter = MAD_TO_SIGMA * np.nanmedian(np.abs(filled - background[:, None]), axis=1)
     aperture = values[:, np.abs(offsets) <= half_width_px]
@@ -155,29 +157,29 @@ def find_zero_order(flux: NDArray[np.float64], *, fwhm_px: float, threshold_sigm
     Parameters
     ----------
     flux : ndarray of shape (ny,), float64
-        Light along the trace's line in all rows of the image; NaN for rows without data.
+        Flux along the trace in all rows of the image; NaN for rows without data.
     fwhm_px
-        Width of a star.
+        FWHM of a star.
     """
-    light = np.where(np.isfinite(flux), flux, 0.0)
+    signal = np.where(np.isfinite(flux), flux, 0.0)
     window = 2 * int(max(6.0 * fwhm_px, 15.0)) + 1
-    if len(light) < 2 * window:
+    if len(signal) < 2 * window:
         return None
     from scipy.ndimage import median_filter  # here, because every worker loads this module, and few have spectra
 
-    continuum = median_filter(light, size=window, mode="nearest")
-    excess = light - continuum
+    continuum = median_filter(signal, size=window, mode="nearest")
+    excess = signal - continuum
     scatter = MAD_TO_SIGMA * float(np.median(np.abs(excess - np.median(excess))))
     peak = int(np.argmax(excess))
     if excess[peak] <= max(threshold_sigma * scatter, float(continuum.max())):
         return None
     reach = int(np.ceil(2.0 * fwhm_px))
-    rows = np.arange(max(0, peak - reach), min(len(light), peak + reach + 1))
+    rows = np.arange(max(0, peak - reach), min(len(signal), peak + reach + 1))
     weight = np.clip(excess[rows], 0.0, None)
     return float((rows * weight).sum() / weight.sum())
 
 
-def wavelengths_of(n_rows: int, *, zero_order_px: float, nm_per_px: float) -> NDArray[np.float64]:
+def assign_wavelengths(n_rows: int, *, zero_order_px: float, nm_per_px: float) -> NDArray[np.float64]:
     """Return the wavelength of each row [nm]; NaN on the other side of the zeroth order.
 
     Parameters

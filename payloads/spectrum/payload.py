@@ -6,11 +6,11 @@ import numpy as np
 from pydantic import Field, field_validator
 
 from payloads.plugin import Frame, PayloadConfig
-from payloads.spectrum.kernels import extract, find_trace, find_zero_order, wavelengths_of
+from payloads.spectrum.kernels import assign_wavelengths, extract, find_trace, find_zero_order
 
 
 class SpectrumQuickLook:
-    """Trace and flux of the brightest spectrum, by pixel, and by wavelength if the dispersion is configured.
+    """Extracts the trace and flux of the brightest spectrum, by pixel and, if the dispersion is set, by wavelength.
 
     Writes the table ``spectrum`` and the metrics ``spectrum_*``. Without a significant trace, the metrics are None and
     there is no table.
@@ -37,11 +37,11 @@ class SpectrumQuickLook:
         half_width_px: int = Field(default=10, ge=1, le=200, description="Half width of the aperture.")
         gap_px: int = Field(default=6, ge=0, le=200, description="Gap between aperture and background.")
         side_px: int = Field(default=20, ge=5, le=500, description="Width of the background on each side.")
-        threshold_sigma: float = Field(default=8.0, gt=0, description="Smallest S/N of a trace.")
+        threshold_sigma: float = Field(default=8.0, gt=0, description="Minimum S/N of a trace.")
 
         @field_validator("nm_per_px")
         @classmethod
-        def _disperses(cls, nm_per_px: float | None) -> float | None:
+        def _check_dispersion(cls, nm_per_px: float | None) -> float | None:
             if nm_per_px == 0.0:
                 raise ValueError("must not be 0; leave it out to assign no wavelengths")
             return nm_per_px
@@ -96,5 +96,7 @@ class SpectrumQuickLook:
             zero_order_px = find_zero_order(spectrum.flux, fwhm_px=trace.fwhm_px)
         frame.metrics["spectrum_zero_order_px"] = zero_order_px
         if config.nm_per_px is not None and zero_order_px is not None:
-            wavelengths = wavelengths_of(len(spectrum.flux), zero_order_px=zero_order_px, nm_per_px=config.nm_per_px)
+            wavelengths = assign_wavelengths(
+                len(spectrum.flux), zero_order_px=zero_order_px, nm_per_px=config.nm_per_px
+            )
             frame.tables["spectrum"]["wavelength_nm"] = [float(nm) if np.isfinite(nm) else None for nm in wavelengths]

@@ -5,7 +5,7 @@ import pytest
 from pydantic import ValidationError
 
 from payloads.plugin import Frame
-from payloads.spectrum.kernels import extract, find_trace, find_zero_order, wavelengths_of
+from payloads.spectrum.kernels import assign_wavelengths, extract, find_trace, find_zero_order
 from payloads.spectrum.payload import SpectrumQuickLook
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
@@ -122,7 +122,7 @@ def test_with_a_dispersion_rows_have_wavelengths(settings):
 
 
 def test_a_negative_dispersion_counts_the_other_way():
-    found = wavelengths_of(100, zero_order_px=90.0, nm_per_px=-2.0)
+    found = assign_wavelengths(100, zero_order_px=90.0, nm_per_px=-2.0)
     assert found[40] == 100.0
     assert np.isnan(found[95])
 
