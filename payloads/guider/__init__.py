@@ -1,1 +1,1 @@
-"""Guider files: measure the motion and the image of a star while the shutter was open."""
+"""Measure the motion and PSF of a guide star during an exposure, from guider files."""

@@ -1,6 +1,6 @@
-"""Combine the guide stars of an exposure: motion of telescope and rotator, change of light and seeing.
+"""Combine the guide stars of an exposure into the motion of telescope and rotator, and trends in flux and seeing.
 
-Arrays in, numbers out. Quantities and names are those of the guider page of RubinTV.
+The quantities and their names follow the guider page of RubinTV.
 """
 
 from collections.abc import Sequence
@@ -12,10 +12,10 @@ from numpy.typing import NDArray
 Metric = float | int | str | bool | None
 
 MAD_TO_SIGMA = 1.4826
-"""Standard deviation of a Gaussian over its median absolute deviation."""
+"""Ratio of a Gaussian's standard deviation to its median absolute deviation."""
 
 CLIP_SIGMA = 4.0
-N_ROUNDS = 4
+N_ITERATIONS = 4
 MIN_POINTS = 3
 ARCSEC_PER_RAD = 206_264.806
 
@@ -46,12 +46,12 @@ class GuideStar:
 
     @property
     def is_seen(self) -> NDArray[np.bool_]:
-        """Stamps with the star."""
+        """Whether the star was detected in each stamp."""
         return np.asarray(np.isfinite(self.moved_arcsec).all(axis=1))
 
     @property
     def dimmed_mag(self) -> NDArray[np.float64]:
-        """Loss of light relative to the median stamp [mag]."""
+        """The loss of flux relative to the median stamp [mag]."""
         flux = np.where(self.flux_adu > 0, self.flux_adu, np.nan)
         median = np.nanmedian(flux) if np.isfinite(flux).any() else np.nan
         return np.asarray(-2.5 * np.log10(flux / median))
@@ -59,7 +59,7 @@ class GuideStar:
 
 @dataclass(frozen=True)
 class Trend:
-    """A straight line through values in time, without outliers.
+    """A straight-line fit to values over time, with outliers clipped.
 
     Attributes
     ----------
@@ -68,7 +68,7 @@ class Trend:
     slope
         Change per second.
     significance
-        Size of the slope over its error.
+        Absolute slope divided by its error.
     rms
         Scatter about the line.
     std
@@ -96,16 +96,16 @@ def fit_trend(time_s: NDArray[np.float64], values: NDArray[np.float64]) -> Trend
         return None
     std = MAD_TO_SIGMA * float(np.median(np.abs(v - np.median(v))))
     kept = np.ones(len(t), dtype=bool)
-    for _ in range(N_ROUNDS):
+    for _ in range(N_ITERATIONS):
         slope, start = np.polyfit(t[kept], v[kept], 1)
-        rest = v - (start + slope * t)
-        scatter = MAD_TO_SIGMA * float(np.median(np.abs(rest[kept])))
-        inside = np.abs(rest) <= max(CLIP_SIGMA * scatter, 1e-12)
+        residuals = v - (start + slope * t)
+        scatter = MAD_TO_SIGMA * float(np.median(np.abs(residuals[kept])))
+        inside = np.abs(residuals) <= max(CLIP_SIGMA * scatter, 1e-12)
         if np.count_nonzero(inside) < MIN_POINTS or np.ptp(t[inside]) == 0 or (inside == kept).all():
             break
         kept = inside
     n = int(np.count_nonzero(kept))
-    rms = float(np.sqrt((rest[kept] ** 2).sum() / max(n - 2, 1)))
+    rms = float(np.sqrt((residuals[kept] ** 2).sum() / max(n - 2, 1)))
     error = rms / float(np.sqrt(((t[kept] - t[kept].mean()) ** 2).sum()))
     return Trend(float(start), float(slope), abs(float(slope)) / error if error > 0 else 0.0, rms, std)
 
@@ -121,57 +121,57 @@ def rotation_arcsec(stars: Sequence[GuideStar]) -> tuple[NDArray[np.float64], ND
     n = min((len(star.time_s) for star in stars), default=0)
     if len(stars) < 2 or n == 0:
         return np.empty(0), np.empty(0)
-    moved = np.stack([star.moved_arcsec[:n] for star in stars])
-    seen = np.asarray(np.isfinite(moved).all(axis=2))
-    weight = seen.astype(np.float64)
+    offsets = np.stack([star.moved_arcsec[:n] for star in stars])
+    detected = np.asarray(np.isfinite(offsets).all(axis=2))
+    weight = detected.astype(np.float64)
     total = np.asarray(np.maximum(weight.sum(axis=0), 1.0))
-    moved = np.where(seen[..., None], moved, 0.0)
-    place = np.broadcast_to(np.array([star.place_mm for star in stars])[:, None, :], moved.shape)
-    place = (place - (place * weight[..., None]).sum(axis=0) / total[:, None]) * weight[..., None]
-    turning = (place[..., 0] * moved[..., 1] - place[..., 1] * moved[..., 0]).sum(axis=0)
-    reach = (place**2).sum(axis=(0, 2))
-    good = (weight.sum(axis=0) >= 2) & (reach > 0)
+    offsets = np.where(detected[..., None], offsets, 0.0)
+    positions = np.broadcast_to(np.array([star.place_mm for star in stars])[:, None, :], offsets.shape)
+    positions = (positions - (positions * weight[..., None]).sum(axis=0) / total[:, None]) * weight[..., None]
+    moment = (positions[..., 0] * offsets[..., 1] - positions[..., 1] * offsets[..., 0]).sum(axis=0)
+    radius_squared = (positions**2).sum(axis=(0, 2))
+    good = (weight.sum(axis=0) >= 2) & (radius_squared > 0)
     # The unit is arcsec on the sky per mm of the focal plane; divided by the plate scale, it is an angle.
-    return turning[good] / reach[good], stars[0].time_s[:n][good]
+    return moment[good] / radius_squared[good], stars[0].time_s[:n][good]
 
 
 def exposure_metrics(
     stars: Sequence[GuideStar], *, axes: NDArray[np.float64] | None, scale_arcsec_per_mm: float
 ) -> dict[str, Metric]:
-    """Return the numbers of an exposure.
+    """Return the guider metrics of an exposure.
 
     Parameters
     ----------
     stars
-        Stars of all guiders with a file, also of those without a star.
+        One entry for each guider that has a file, including those without a star.
     axes : ndarray of shape (2, 2)
         Converts x and y of the focal plane to azimuth and altitude on the sky; None if these are not known.
     scale_arcsec_per_mm
         Plate scale.
     """
-    seen_stars = [star for star in stars if star.is_seen.any()]
-    n_measured = sum(int(star.is_seen.sum()) for star in seen_stars)
-    n_possible = sum(len(star.time_s) for star in seen_stars)
+    detected_stars = [star for star in stars if star.is_seen.any()]
+    n_measured = sum(int(star.is_seen.sum()) for star in detected_stars)
+    n_possible = sum(len(star.time_s) for star in detected_stars)
     time_s = np.concatenate([star.time_s for star in stars]) if stars else np.empty(0)
     length_s = float(np.nanmax(time_s)) if np.isfinite(time_s).any() else None
     metrics: dict[str, Metric] = {
-        "guider_n_stars": len(seen_stars),
+        "guider_n_stars": len(detected_stars),
         "guider_n_measurements": n_measured,
         "guider_measured_fraction": n_measured / n_possible if n_possible else None,
         "guider_length_s": length_s,
     }
-    if not seen_stars:
+    if not detected_stars:
         return metrics
-    at = np.concatenate([star.time_s for star in seen_stars])
+    times_s = np.concatenate([star.time_s for star in detected_stars])
     trends: dict[str, tuple[str, Trend | None]] = {}
     if axes is not None:
-        moved = np.concatenate([star.moved_arcsec for star in seen_stars]) @ axes.T
-        trends["az"] = ("arcsec", fit_trend(at, moved[:, 0]))
-        trends["alt"] = ("arcsec", fit_trend(at, moved[:, 1]))
-    turned, when = rotation_arcsec(seen_stars)
-    trends["rotator"] = ("arcsec", fit_trend(when, turned * ARCSEC_PER_RAD / scale_arcsec_per_mm))
-    trends["dimming"] = ("mag", fit_trend(at, np.concatenate([star.dimmed_mag for star in seen_stars])))
-    trends["psf"] = ("arcsec", fit_trend(at, np.concatenate([star.fwhm_arcsec for star in seen_stars])))
+        offsets = np.concatenate([star.moved_arcsec for star in detected_stars]) @ axes.T
+        trends["az"] = ("arcsec", fit_trend(times_s, offsets[:, 0]))
+        trends["alt"] = ("arcsec", fit_trend(times_s, offsets[:, 1]))
+    rotation, rotation_times_s = rotation_arcsec(detected_stars)
+    trends["rotator"] = ("arcsec", fit_trend(rotation_times_s, rotation * ARCSEC_PER_RAD / scale_arcsec_per_mm))
+    trends["dimming"] = ("mag", fit_trend(times_s, np.concatenate([star.dimmed_mag for star in detected_stars])))
+    trends["psf"] = ("arcsec", fit_trend(times_s, np.concatenate([star.fwhm_arcsec for star in detected_stars])))
     for name, (unit, trend) in trends.items():
         if trend is None:
             continue

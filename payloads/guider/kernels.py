@@ -1,4 +1,4 @@
-"""Follow one star through the stamps of a guider: arrays in, arrays out."""
+"""Track one star through the stamps of a guider."""
 
 from dataclasses import dataclass
 
@@ -7,12 +7,12 @@ from numpy.typing import NDArray
 
 from payloads.guider.exposure import MAD_TO_SIGMA
 
-FWHM_OF_SIGMA = 2.354820045
+SIGMA_TO_FWHM = 2.354820045
 MAX_ITERATIONS = 60
-CONVERGED = 1e-4
+TOLERANCE_PX = 1e-4
 """The iteration stops when centroid and width change by less than this [px]."""
-APERTURE_WIDTHS = 3.0
-"""Radius of the aperture, in widths of the star; it contains 99 percent of a Gaussian's light."""
+APERTURE_SIGMA = 3.0
+"""Radius of the aperture in units of the star's sigma. It contains 99 percent of a Gaussian's flux."""
 
 
 @dataclass(frozen=True)
@@ -28,9 +28,9 @@ class StarPosition:
     ellipticity
         ``(a² - b²) / (a² + b²)`` of its second moments.
     flux_adu
-        Light within three widths, above the background.
+        Background-subtracted flux within three sigma.
     snr
-        S/N of that light, with the noise of the background alone.
+        S/N of that flux, counting only the noise of the background.
     """
 
     x_px: float
@@ -41,8 +41,8 @@ class StarPosition:
     snr: float
 
 
-def background_of(stamp: NDArray[np.float32]) -> tuple[float, float]:
-    """Return level and scatter of a stamp's background [ADU], as median and scaled median deviation."""
+def measure_background(stamp: NDArray[np.float32]) -> tuple[float, float]:
+    """Return the level and scatter of a stamp's background [ADU], as the median and the scaled MAD."""
     level = float(np.median(stamp))
     return level, MAD_TO_SIGMA * float(np.median(np.abs(stamp - level)))
 
@@ -56,19 +56,19 @@ def find_star(
     ----------
     stamps : ndarray of shape (n, ny, nx), float32, ADU
     threshold_sigma
-        Smallest height of its blurred peak in the mean stamp, in robust standard deviations.
+        Minimum height of the star's smoothed peak in the mean stamp, in robust standard deviations.
 
     Notes
     -----
-    The search uses the mean of the stamps, which also shows stars that are too faint in single ones. Before that, each
-    stamp is limited to the light that its neighbours in time have, too, which removes cosmic rays.
+    The search uses the mean of the stamps, which also shows stars that are too faint in single ones. Cosmic rays are
+    removed first, by taking the pixelwise minimum of consecutive stamps.
     """
     from scipy.ndimage import gaussian_filter  # here, because every worker loads this module, and few have guiders
 
     steady = stamps if len(stamps) < 3 else np.minimum(stamps[1:], stamps[:-1])
     mean = np.asarray(steady.mean(axis=0), dtype=np.float32)
     blurred = np.asarray(gaussian_filter(mean - float(np.median(mean)), blur_px), dtype=np.float32)
-    level, scatter = background_of(blurred)
+    level, scatter = measure_background(blurred)
     y, x = np.unravel_index(int(np.argmax(blurred)), blurred.shape)
     peak = float(blurred[y, x]) - level
     if peak <= 0 or peak < threshold_sigma * scatter or scatter == peak == 0:
@@ -88,7 +88,7 @@ def measure_star(
     near
         Approximate position, x and y [px].
     reach_px
-        Largest distance from that position.
+        Maximum distance from that position.
 
     Returns
     -------
@@ -100,15 +100,15 @@ def measure_star(
     Uses adaptive Gaussian moments (Bernstein & Jarvis 2002, section 3) with a round weight. With the matching weight, a
     Gaussian star shows half of its variance and half of its offset, so each step doubles the measured values.
     """
-    level, scatter = background_of(stamp)
-    light = stamp.astype(np.float64) - level
+    level, scatter = measure_background(stamp)
+    signal = stamp.astype(np.float64) - level
     ys, xs = np.indices(stamp.shape, dtype=np.float64)
     x, y, variance = near[0], near[1], sigma_px**2
-    largest = (min(stamp.shape) / 4.0) ** 2
+    max_variance = (min(stamp.shape) / 4.0) ** 2
     mxx = myy = mxy = 0.0
     for _ in range(MAX_ITERATIONS):
         dx, dy = xs - x, ys - y
-        weighted = np.exp(-0.5 * (dx * dx + dy * dy) / variance) * light
+        weighted = np.exp(-0.5 * (dx * dx + dy * dy) / variance) * signal
         total = float(weighted.sum())
         if total <= 0:
             return None
@@ -116,21 +116,21 @@ def measure_star(
         mxx = 2.0 * float((weighted * dx * dx).sum()) / total
         myy = 2.0 * float((weighted * dy * dy).sum()) / total
         mxy = 2.0 * float((weighted * dx * dy).sum()) / total
-        wanted = 0.5 * (mxx + myy)
-        if not 0.25 < wanted < largest:
+        new_variance = 0.5 * (mxx + myy)
+        if not 0.25 < new_variance < max_variance:
             return None
         x, y = x + step_x, y + step_y
-        change = abs(np.sqrt(wanted) - np.sqrt(variance))
-        variance = wanted
+        change = abs(np.sqrt(new_variance) - np.sqrt(variance))
+        variance = new_variance
         if np.hypot(x - near[0], y - near[1]) > reach_px:
             return None
-        if max(abs(step_x), abs(step_y), change) < CONVERGED:
+        if max(abs(step_x), abs(step_y), change) < TOLERANCE_PX:
             break
     else:
         return None
     sigma = float(np.sqrt(variance))
-    inside = (xs - x) ** 2 + (ys - y) ** 2 <= (APERTURE_WIDTHS * sigma) ** 2
-    flux = float(light[inside].sum())
+    inside = (xs - x) ** 2 + (ys - y) ** 2 <= (APERTURE_SIGMA * sigma) ** 2
+    flux = float(signal[inside].sum())
     noise = scatter * float(np.sqrt(inside.sum()))
     if flux <= 0:
         return None

@@ -1,4 +1,4 @@
-"""The stamps of guiders as movies."""
+"""Make movies from the stamps of guiders."""
 
 import io
 import itertools
@@ -15,16 +15,16 @@ HEIGHT_PX = 400
 """Approximate height; stamps are enlarged by a whole number, so that pixels stay square."""
 FRAMES_PER_S = 10
 MAX_FRAMES = 600
-"""One minute. Longer series skip some frames."""
+"""Maximum number of frames, which is one minute. Longer series skip some stamps."""
 CUTOUT_PX = 20
-"""Pixels to a side about a star: four arcseconds."""
+"""Side of the cutout around a star [px], which is four arcseconds."""
 TILE_PX, LABEL_PX = 300, 24
 """Size of each guider in the combined movie, and of its name above it [px]."""
 
 
 @dataclass(frozen=True)
 class Tile:
-    """One guider's movie and its place in the combined one: rows from the top, columns from the left."""
+    """One guider's movie and its position in the combined movie: rows from the top, columns from the left."""
 
     name: str
     row: int
@@ -84,19 +84,19 @@ def make_movie(stamps: NDArray[np.float32], path: NDArray[np.float64] | None = N
 def cut_out(
     stamps: NDArray[np.float32], path: NDArray[np.float64], *, size_px: int = CUTOUT_PX
 ) -> tuple[NDArray[np.float32], NDArray[np.float64]] | None:
-    """Return the surroundings of a star in all stamps, and the star's path there; None without a star.
+    """Return a cutout around the star in all stamps, and the star's path in it; None if there is no star.
 
     Parameters
     ----------
     stamps, path
         As for `make_movie`.
     """
-    seen = path[np.isfinite(path).all(axis=1)]
-    if not len(seen):
+    positions = path[np.isfinite(path).all(axis=1)]
+    if not len(positions):
         return None
     corner = [
         int(np.clip(round(float(centre)) - size_px // 2, 0, max(length - size_px, 0)))
-        for centre, length in zip(np.median(seen, axis=0), stamps.shape[:0:-1], strict=True)
+        for centre, length in zip(np.median(positions, axis=0), stamps.shape[:0:-1], strict=True)
     ]
     x, y = corner
     return stamps[:, y : y + size_px, x : x + size_px], path - np.array(corner, dtype=np.float64)
@@ -112,22 +112,22 @@ def tile_movies(movies: Sequence[Tile]) -> bytes:
     """
     if not movies:
         raise ValueError("there is nothing to show")
-    n_rows, n_columns = (1 + max(getattr(one, axis) for one in movies) for axis in ("row", "column"))
+    n_rows, n_columns = (1 + max(getattr(tile, axis) for tile in movies) for axis in ("row", "column"))
     height, width = n_rows * (TILE_PX + LABEL_PX), n_columns * TILE_PX
 
     def pictures() -> Iterator[NDArray[np.uint8]]:
         picture = np.zeros((height, width), dtype=np.uint8)
-        for one in movies:
-            place = (one.column * TILE_PX + 6, one.row * (TILE_PX + LABEL_PX) + LABEL_PX - 7)
-            cv2.putText(picture, one.name, place, cv2.FONT_HERSHEY_SIMPLEX, 0.5, 225, 1, cv2.LINE_AA)
-        for frames in itertools.zip_longest(*(decode(one.movie) for one in movies)):
-            for one, frame in zip(movies, frames, strict=True):
+        for tile in movies:
+            label_position = (tile.column * TILE_PX + 6, tile.row * (TILE_PX + LABEL_PX) + LABEL_PX - 7)
+            cv2.putText(picture, tile.name, label_position, cv2.FONT_HERSHEY_SIMPLEX, 0.5, 225, 1, cv2.LINE_AA)
+        for frames in itertools.zip_longest(*(decode(tile.movie) for tile in movies)):
+            for tile, frame in zip(movies, frames, strict=True):
                 if frame is None:
                     continue
                 scale = (TILE_PX - 4) / max(frame.shape)
                 small = cv2.resize(frame, None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA)
-                top = one.row * (TILE_PX + LABEL_PX) + LABEL_PX + (TILE_PX - small.shape[0]) // 2
-                left = one.column * TILE_PX + (TILE_PX - small.shape[1]) // 2
+                top = tile.row * (TILE_PX + LABEL_PX) + LABEL_PX + (TILE_PX - small.shape[0]) // 2
+                left = tile.column * TILE_PX + (TILE_PX - small.shape[1]) // 2
                 picture[top : top + small.shape[0], left : left + small.shape[1]] = small
             yield picture
 

@@ -7,7 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 from pydantic import Field
 
-from payloads.guider.kernels import FWHM_OF_SIGMA, StarPosition, find_star, fit_line, measure_star
+from payloads.guider.kernels import SIGMA_TO_FWHM, StarPosition, find_star, fit_line, measure_star
 from payloads.guider.movie import cut_out, make_movie
 from payloads.guider.view import StampView
 from payloads.plugin import Frame, Metric, PayloadConfig, ProductFile
@@ -16,26 +16,26 @@ from rapid.definitions.exposure.fits_header import scan
 from rapid.errors import PayloadError
 
 DAY_S = 86_400.0
-MIN_FOR_TREND = 3
-"""Smallest number of stamps with a star for the fit of a straight line."""
+MIN_STAMPS_FOR_TREND = 3
+"""Minimum number of stamps with a star for fitting a straight line."""
 
 
 class GuiderTrend:
-    """Centroid, flux and width of the star in each stamp, and their change in time.
+    """Measures the centroid, flux and FWHM of the star in each stamp, and their trends.
 
-    Writes the table ``guider_star`` (one row per stamp), the movie ``guider_movie``, the movie ``guider_star_movie`` of the
-    star's surroundings, and the metrics ``guider_*``. Numbers are None if no star was found.
+    Writes the table ``guider_star`` (one row per stamp), the movie ``guider_movie``, the cutout movie
+    ``guider_star_movie``, and the metrics ``guider_*``. The metrics are None if no star was found.
     """
 
     name: ClassVar[str] = "guider_trend"
     version: ClassVar[str] = "2"
 
     class Config(PayloadConfig):
-        """Limits for a star."""
+        """The detection limits for the guide star."""
 
-        threshold_sigma: float = Field(default=5.0, gt=0, description="Smallest height of its peak in the mean stamp.")
-        min_snr: float = Field(default=5.0, gt=0, description="Smallest S/N of the star's light in a stamp.")
-        reach_px: float = Field(default=12.0, gt=0, description="Largest distance from its mean position.")
+        threshold_sigma: float = Field(default=5.0, gt=0, description="Minimum peak in the mean stamp [sigma].")
+        min_snr: float = Field(default=5.0, gt=0, description="Minimum S/N of the star's flux in a stamp.")
+        reach_px: float = Field(default=12.0, gt=0, description="Maximum distance of the star from its mean position.")
         movie: bool = Field(default=True, description="Make a movie of the stamps.")
 
     def __init__(self, config: "GuiderTrend.Config") -> None:
@@ -53,37 +53,37 @@ class GuiderTrend:
         """
         if frame.raw is None or not frame.info.is_guider:
             raise PayloadError("guider_trend needs the raw of a guider file")
-        taken = list(read_stamps(scan(frame.raw)))
-        if len({stamp.image.shape for stamp in taken}) != 1:
+        stamps = list(read_stamps(scan(frame.raw)))
+        if len({stamp.image.shape for stamp in stamps}) != 1:
             raise PayloadError("the stamps of the guider file have different sizes")
-        images = np.stack([stamp.image for stamp in taken])
-        time_s = times_of(taken)
-        stars = self._follow(images)
+        images = np.stack([stamp.image for stamp in stamps])
+        time_s = read_stamp_times(stamps)
+        stars = self._track_star(images)
         scale = frame.camera.plate_scale_arcsec_per_mm * frame.detector.pixel_mm
         view = StampView.of(frame.detector, frame.header)
         path = np.array([(star.x_px, star.y_px) if star else (np.nan, np.nan) for star in stars])
-        path = view.turn_places(path, images.shape[1:])
-        frame.tables["guider_star"] = _table(stars, time_s, scale) | _moved(path, scale)
+        path = view.turn_positions(path, images.shape[1:])
+        frame.tables["guider_star"] = _make_star_table(stars, time_s, scale) | _make_offset_columns(path, scale)
         frame.metrics.update(trend_metrics(stars, time_s, scale))
         frame.applied.append("guider_trend")
         if self.config.movie and float(np.ptp(images)) > 0:
-            seen = view.turn_stamps(images)
-            frame.files["guider_movie"] = ProductFile(make_movie(seen, path), "mp4", "video/mp4")
-            if (about := cut_out(seen, path)) is not None:
-                frame.files["guider_star_movie"] = ProductFile(make_movie(*about), "mp4", "video/mp4")
+            oriented = view.turn_stamps(images)
+            frame.files["guider_movie"] = ProductFile(make_movie(oriented, path), "mp4", "video/mp4")
+            if (cutout := cut_out(oriented, path)) is not None:
+                frame.files["guider_star_movie"] = ProductFile(make_movie(*cutout), "mp4", "video/mp4")
 
-    def _follow(self, images: NDArray[np.float32]) -> list[StarPosition | None]:
-        where = find_star(images, threshold_sigma=self.config.threshold_sigma)
-        if where is None:
+    def _track_star(self, images: NDArray[np.float32]) -> list[StarPosition | None]:
+        position = find_star(images, threshold_sigma=self.config.threshold_sigma)
+        if position is None:
             return [None] * len(images)
-        measured = (measure_star(image, where, reach_px=self.config.reach_px) for image in images)
+        measured = (measure_star(image, position, reach_px=self.config.reach_px) for image in images)
         return [star if star is not None and star.snr >= self.config.min_snr else None for star in measured]
 
 
-def times_of(stamps: list[Stamp]) -> NDArray[np.float64] | None:
+def read_stamp_times(stamps: list[Stamp]) -> NDArray[np.float64] | None:
     """Return the times of stamps, in seconds after the first; None if a time is missing or in another format."""
     if len({type(stamp.time) is str for stamp in stamps}) > 1:
-        return None  # some times are numbers of days, others dates
+        return None  # numeric days are mixed with date strings
     seconds = []
     for stamp in stamps:
         if isinstance(stamp.time, str):
@@ -95,11 +95,13 @@ def times_of(stamps: list[Stamp]) -> NDArray[np.float64] | None:
             seconds.append(float(stamp.time) * DAY_S)
         else:
             return None
-    at = np.array(seconds)
-    return at - at[0] if np.isfinite(at).all() else None
+    times = np.array(seconds)
+    return times - times[0] if np.isfinite(times).all() else None
 
 
-def _table(stars: list[StarPosition | None], time_s: NDArray[np.float64] | None, scale: float) -> dict[str, list[Any]]:
+def _make_star_table(
+    stars: list[StarPosition | None], time_s: NDArray[np.float64] | None, scale: float
+) -> dict[str, list[Any]]:
     names = ("x_px", "y_px", "flux_adu", "snr", "ellipticity")
     table: dict[str, list[Any]] = {
         "stamp": list(range(len(stars))),
@@ -107,16 +109,16 @@ def _table(stars: list[StarPosition | None], time_s: NDArray[np.float64] | None,
         **{name: [None if star is None else float(getattr(star, name)) for star in stars] for name in names},
     }
     table["snr"] = [snr if snr is not None and np.isfinite(snr) else None for snr in table["snr"]]
-    table["fwhm_arcsec"] = [None if star is None else FWHM_OF_SIGMA * star.sigma_px * scale for star in stars]
+    table["fwhm_arcsec"] = [None if star is None else SIGMA_TO_FWHM * star.sigma_px * scale for star in stars]
     return table
 
 
-def _moved(path: NDArray[np.float64], scale: float) -> dict[str, list[Any]]:
+def _make_offset_columns(path: NDArray[np.float64], scale: float) -> dict[str, list[Any]]:
     """Return the distance of the star from its median position, along x and y of the focal plane."""
-    seen = np.asarray(np.isfinite(path).all(axis=1))
-    moved = (path - (np.median(path[seen], axis=0) if seen.any() else 0.0)) * scale
+    detected = np.asarray(np.isfinite(path).all(axis=1))
+    offsets = (path - (np.median(path[detected], axis=0) if detected.any() else 0.0)) * scale
     return {
-        name: [float(value) if good else None for value, good in zip(moved[:, axis], seen, strict=True)]
+        name: [float(value) if good else None for value, good in zip(offsets[:, axis], detected, strict=True)]
         for axis, name in enumerate(("moved_x_arcsec", "moved_y_arcsec"))
     }
 
@@ -146,33 +148,36 @@ def trend_metrics(
             "guider_drift_y_arcsec_per_min", "guider_motion_fwhm_arcsec", "guider_snr_median",
         )
     )  # fmt: skip
-    seen = [place for place, star in enumerate(stars) if star is not None]
-    seen_stars = [star for star in stars if star is not None]
+    indices = [index for index, star in enumerate(stars) if star is not None]
+    detected_stars = [star for star in stars if star is not None]
     metrics["guider_n_stamps"] = len(stars)
-    metrics["guider_n_with_star"] = len(seen_stars)
-    if not seen_stars:
+    metrics["guider_n_with_star"] = len(detected_stars)
+    if not detected_stars:
         return metrics
-    x, y = np.array([star.x_px for star in seen_stars]) * scale, np.array([star.y_px for star in seen_stars]) * scale
-    flux = np.array([star.flux_adu for star in seen_stars])
-    fwhm = FWHM_OF_SIGMA * scale * np.array([star.sigma_px for star in seen_stars])
-    snr = float(np.median([star.snr for star in seen_stars]))
+    x, y = (
+        np.array([star.x_px for star in detected_stars]) * scale,
+        np.array([star.y_px for star in detected_stars]) * scale,
+    )
+    flux = np.array([star.flux_adu for star in detected_stars])
+    fwhm = SIGMA_TO_FWHM * scale * np.array([star.sigma_px for star in detected_stars])
+    snr = float(np.median([star.snr for star in detected_stars]))
     metrics["guider_fwhm_arcsec_median"] = float(np.median(fwhm))
-    metrics["guider_ellipticity_median"] = float(np.median([star.ellipticity for star in seen_stars]))
+    metrics["guider_ellipticity_median"] = float(np.median([star.ellipticity for star in detected_stars]))
     metrics["guider_flux_median_adu"] = float(np.median(flux))
     metrics["guider_snr_median"] = snr if np.isfinite(snr) else None
-    if len(seen_stars) < MIN_FOR_TREND:
+    if len(detected_stars) < MIN_STAMPS_FOR_TREND:
         return metrics
-    at = np.array(seen, dtype=np.float64) if time_s is None else time_s[seen]
-    slope_x, rest_x = fit_line(at, x)
-    slope_y, rest_y = fit_line(at, y)
-    slope_flux, rest_flux = fit_line(at, flux)
-    metrics["guider_jitter_x_arcsec"] = float(rest_x.std())
-    metrics["guider_jitter_y_arcsec"] = float(rest_y.std())
-    metrics["guider_flux_scatter_percent"] = 100.0 * float(rest_flux.std()) / float(flux.mean())
-    metrics["guider_motion_fwhm_arcsec"] = FWHM_OF_SIGMA * float(np.sqrt(0.5 * (x.var() + y.var())))
-    if time_s is not None and float(np.ptp(at)) > 0:
+    times = np.array(indices, dtype=np.float64) if time_s is None else time_s[indices]
+    slope_x, residual_x = fit_line(times, x)
+    slope_y, residual_y = fit_line(times, y)
+    slope_flux, residual_flux = fit_line(times, flux)
+    metrics["guider_jitter_x_arcsec"] = float(residual_x.std())
+    metrics["guider_jitter_y_arcsec"] = float(residual_y.std())
+    metrics["guider_flux_scatter_percent"] = 100.0 * float(residual_flux.std()) / float(flux.mean())
+    metrics["guider_motion_fwhm_arcsec"] = SIGMA_TO_FWHM * float(np.sqrt(0.5 * (x.var() + y.var())))
+    if time_s is not None and float(np.ptp(times)) > 0:
         metrics["guider_drift_x_arcsec_per_min"] = 60.0 * slope_x
         metrics["guider_drift_y_arcsec_per_min"] = 60.0 * slope_y
         metrics["guider_flux_slope_percent_per_min"] = 6000.0 * slope_flux / float(flux.mean())
-        metrics["guider_fwhm_slope_arcsec_per_min"] = 60.0 * fit_line(at, fwhm)[0]
+        metrics["guider_fwhm_slope_arcsec_per_min"] = 60.0 * fit_line(times, fwhm)[0]
     return metrics

@@ -20,13 +20,13 @@ log = structlog.get_logger()
 
 TABLE = "guider_star"
 MOVIES = {"guider_movie": "guider_full_movie", "guider_star_movie": "guider_star_movies"}
-"""Product of one guider, and the product that shows it of all."""
+"""Maps the movie product of one guider to the product that combines all guiders."""
 
 
-def read_stars(camera: Camera, found: Sequence[MeasuredDetector], products: Products) -> list[GuideStar]:
+def read_stars(camera: Camera, results: Sequence[MeasuredDetector], products: Products) -> list[GuideStar]:
     """Return the star of each guider; tables that cannot be read are left out."""
     stars = []
-    for result in sorted(found, key=lambda one: one.detector_name):
+    for result in sorted(results, key=lambda item: item.detector_name):
         detector = camera.by_id.get(result.detector)
         if detector is None or TABLE not in result.products:
             continue
@@ -53,27 +53,31 @@ def read_stars(camera: Camera, found: Sequence[MeasuredDetector], products: Prod
 
 
 def draw_guiding(
-    camera: Camera, summary: MeasuredExposure, found: Sequence[MeasuredDetector], products: Products, *, title: str
+    camera: Camera, summary: MeasuredExposure, results: Sequence[MeasuredDetector], products: Products, *, title: str
 ) -> Iterator[tuple[str, str, Callable[[], bytes]]]:
-    """Yield kind, ending and maker of each picture of an exposure's guiders; nothing if it has none."""
-    # Loaded where they are used: the gather itself needs neither FFmpeg nor matplotlib for a summary.
+    """Yield the kind, extension and rendering function of each picture of an exposure's guiders, if it has any."""
+    # Import lazily, because the gather needs neither FFmpeg nor matplotlib for a summary.
     from payloads.guider.movie import tile_movies
     from payloads.guider.plots import Strip, plot_strips
 
-    for of_one, of_all in MOVIES.items():
-        with_movie = [result for result in found if of_one in result.products and result.detector in camera.by_id]
+    for single_kind, combined_kind in MOVIES.items():
+        with_movie = [
+            result for result in results if single_kind in result.products and result.detector in camera.by_id
+        ]
         if with_movie:
-            tiles = _tiles(camera, with_movie, of_one, products)
-            yield of_all, "mp4", lambda tiles=tiles: tile_movies(tiles)  # type: ignore[misc]  # a default binds it
-    stars = [star for star in read_stars(camera, found, products) if star.is_seen.any()]
+            tiles = _arrange_tiles(camera, with_movie, single_kind, products)
+            yield combined_kind, "mp4", lambda tiles=tiles: tile_movies(tiles)  # type: ignore[misc]  # binds the loop variable
+    stars = [star for star in read_stars(camera, results, products) if star.is_seen.any()]
     if not stars or not any(np.isfinite(star.time_s).any() for star in stars):
         return
     zenith = zenith_of(summary.info, camera)
     axes = np.eye(2) if zenith is None else altaz_axes(zenith, camera.parity)
     names = ("x", "y") if zenith is None else ("azimuth", "altitude")
-    moved = [star.moved_arcsec @ axes.T for star in stars]
+    offsets = [star.moved_arcsec @ axes.T for star in stars]
     plots = {
-        "guider_centroid_plot": [Strip(name, "″", [one[:, axis] for one in moved]) for axis, name in enumerate(names)],
+        "guider_centroid_plot": [
+            Strip(name, "″", [offset[:, axis] for offset in offsets]) for axis, name in enumerate(names)
+        ],
         "guider_flux_plot": [Strip("fainter than the median", " mag", [star.dimmed_mag for star in stars])],
         "guider_psf_plot": [Strip("FWHM", "″", [star.fwhm_arcsec for star in stars])],
     }
@@ -81,14 +85,14 @@ def draw_guiding(
         yield kind, "png", lambda strips=strips: plot_strips(stars, strips, title=title)  # type: ignore[misc]  # as above
 
 
-def _tiles(camera: Camera, found: Sequence[MeasuredDetector], kind: str, products: Products) -> "list[Tile]":
+def _arrange_tiles(camera: Camera, results: Sequence[MeasuredDetector], kind: str, products: Products) -> "list[Tile]":
     """Return the movies in two rows, as the guiders lie in the focal plane: the upper half above the lower one."""
     from payloads.guider.movie import Tile
 
     tiles = []
     middle = float(np.mean([detector.y_mm for detector in camera.detectors]))
     rows: list[list[MeasuredDetector]] = [[], []]
-    for result in sorted(found, key=lambda one: camera.by_id[one.detector].x_mm):
+    for result in sorted(results, key=lambda item: camera.by_id[item.detector].x_mm):
         rows[0 if camera.by_id[result.detector].y_mm >= middle else 1].append(result)
     for row, members in enumerate([members for members in rows if members]):
         for column, result in enumerate(members):

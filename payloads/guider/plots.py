@@ -1,4 +1,4 @@
-"""Plots of guide stars over an exposure."""
+"""Plot the guide stars over the course of an exposure."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -38,19 +38,19 @@ def plot_strips(stars: Sequence[GuideStar], strips: Sequence[Strip], *, title: s
     panels = np.atleast_1d(figure.subplots(len(strips), 1, sharex=True))
     for axes, strip in zip(panels, strips, strict=True):
         axes.set_facecolor(BACKGROUND)
-        for place, (star, values) in enumerate(zip(stars, strip.values, strict=True)):
-            look = {"color": COLOURS[place % len(COLOURS)], "marker": MARKERS[place % len(MARKERS)]}
-            axes.plot(star.time_s, values, ms=3.5, lw=0.6, alpha=0.85, label=star.name, **look)
-        at = np.concatenate([star.time_s for star in stars])
-        told = strip.title
-        if (trend := fit_trend(at, np.concatenate(strip.values))) is not None:
-            ends = np.array([np.nanmin(at), np.nanmax(at)])
+        for index, (star, values) in enumerate(zip(stars, strip.values, strict=True)):
+            style = {"color": COLOURS[index % len(COLOURS)], "marker": MARKERS[index % len(MARKERS)]}
+            axes.plot(star.time_s, values, ms=3.5, lw=0.6, alpha=0.85, label=star.name, **style)
+        times_s = np.concatenate([star.time_s for star in stars])
+        panel_title = strip.title
+        if (trend := fit_trend(times_s, np.concatenate(strip.values))) is not None:
+            ends = np.array([np.nanmin(times_s), np.nanmax(times_s)])
             axes.plot(ends, trend.start + trend.slope * ends, color=INK, lw=1.8)
             drift = trend.slope * (ends[1] - ends[0])
-            told += (
+            panel_title += (
                 f":  drift {drift:+.3f}{strip.unit} ({trend.significance:.1f} σ),  scatter {trend.rms:.3f}{strip.unit}"
             )
-        axes.set_title(told, color=INK, loc="left", fontsize=10)
+        axes.set_title(panel_title, color=INK, loc="left", fontsize=10)
         axes.set_ylabel(f"{strip.title} [{strip.unit.strip()}]", color=INK)
         axes.tick_params(colors=INK)
         axes.grid(color=FAINT, alpha=0.25, lw=0.8)

@@ -1,4 +1,4 @@
-"""Turn the stamps of a guider from the amp's read-out order into the orientation of the focal plane."""
+"""Rotate the stamps of a guider from the amplifier's readout order into the orientation of the focal plane."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -15,7 +15,7 @@ SEGMENT = "ROISEG"
 
 @dataclass(frozen=True)
 class StampView:
-    """Turns a stamp into the focal plane's orientation: first the amp's flips, then the detector's quarter turns."""
+    """The transformation to the focal plane's orientation: the amplifier's flips, then the detector's quarter turns."""
 
     flip_x: bool = False
     flip_y: bool = False
@@ -40,15 +40,15 @@ class StampView:
         -------
         ndarray of shape (n, ny, nx), or (n, nx, ny) after an odd number of turns
         """
-        seen = stamps[:, :: -1 if self.flip_y else 1, :: -1 if self.flip_x else 1]
-        return np.rot90(seen, k=-self.n_quarter, axes=(1, 2))
+        flipped = stamps[:, :: -1 if self.flip_y else 1, :: -1 if self.flip_x else 1]
+        return np.rot90(flipped, k=-self.n_quarter, axes=(1, 2))
 
-    def turn_places(self, places: NDArray[np.float64], shape: tuple[int, int]) -> NDArray[np.float64]:
-        """Return the positions in the turned stamp of positions in a stamp.
+    def turn_positions(self, positions: NDArray[np.float64], shape: tuple[int, int]) -> NDArray[np.float64]:
+        """Convert positions in a raw stamp to positions in the rotated stamp.
 
         Parameters
         ----------
-        places : ndarray of shape (n, 2), float64, px
+        positions : ndarray of shape (n, 2), float64, px
             x and y.
         shape
             Rows and columns of the stamp before the turn.
@@ -57,5 +57,5 @@ class StampView:
         centre = np.array([(nx - 1) / 2, (ny - 1) / 2])
         flips = np.array([-1.0 if self.flip_x else 1.0, -1.0 if self.flip_y else 1.0])
         cos, sin = ((1, 0), (0, 1), (-1, 0), (0, -1))[self.n_quarter % 4]
-        turned = ((places - centre) * flips) @ np.array([[cos, sin], [-sin, cos]], dtype=np.float64)
+        turned = ((positions - centre) * flips) @ np.array([[cos, sin], [-sin, cos]], dtype=np.float64)
         return np.asarray(turned + (centre if self.n_quarter % 2 == 0 else centre[::-1]))

@@ -94,7 +94,7 @@ def test_stamps_and_places_are_turned_alike_as_the_detector_lies(guider, segment
     stamps = make_stamps(x, y).astype(np.float32)
     last = view.turn_stamps(stamps)[-1]
     row, column = np.unravel_index(int(np.argmax(last)), last.shape)
-    place = view.turn_places(np.column_stack((x, y)), stamps.shape[1:])[-1]
+    place = view.turn_positions(np.column_stack((x, y)), stamps.shape[1:])[-1]
     assert np.hypot(column - place[0], row - place[1]) < 2.5
 
 

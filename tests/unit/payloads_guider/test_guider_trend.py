@@ -10,7 +10,7 @@ import pytest
 from typer.testing import CliRunner
 
 from payloads.guider.kernels import find_star, measure_star
-from payloads.guider.payload import GuiderTrend, times_of
+from payloads.guider.payload import GuiderTrend, read_stamp_times
 from payloads.plugin import Frame
 from payloads.raw.guider import Stamp
 from rapid.cli import app
@@ -139,7 +139,7 @@ def test_stamps_that_do_not_say_when_have_no_slopes():
     ids=["two clocks", "never", "one does not say"],
 )
 def test_times_that_make_no_series_are_none(times):
-    assert times_of([Stamp(np.zeros((2, 2), dtype=np.float32), time) for time in times]) is None
+    assert read_stamp_times([Stamp(np.zeros((2, 2), dtype=np.float32), time) for time in times]) is None
 
 
 def test_a_star_that_is_not_there_is_not_measured():
