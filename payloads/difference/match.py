@@ -21,7 +21,7 @@ WIDTHS = (0.6, 1.0, 1.8)
 """Widths of the Gaussians, relative to the one that converts a Gaussian template to a Gaussian image."""
 DEGREES = (4, 3, 2)
 """Degrees of their polynomials."""
-FEW_DEGREES = (2, 2, 0)
+REDUCED_DEGREES = (2, 2, 0)
 MIN_STARS_FOR_FULL_DEGREES = 15
 """Minimum number of stars for the full polynomial degrees. With fewer, `REDUCED_DEGREES` are used."""
 MIN_SIGMA_PX = 0.8
@@ -157,7 +157,7 @@ def fit_kernel(
     """
     if len(x) < min_stars:
         return None
-    basis = make_basis(max(sigma_px, MIN_SIGMA_PX), DEGREES if len(x) >= MIN_STARS_FOR_FULL_DEGREES else FEW_DEGREES)
+    basis = make_basis(max(sigma_px, MIN_SIGMA_PX), DEGREES if len(x) >= MIN_STARS_FOR_FULL_DEGREES else REDUCED_DEGREES)
     radius = len(basis[0][0]) // 2
     size = 2 * half_px + 1
     target = cut_stamps(smoothed, x, y, half_px).astype(np.float64)

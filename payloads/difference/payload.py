@@ -183,8 +183,8 @@ class SubtractTemplate:
         metrics["template_fraction"] = 0.0
         try:
             metrics |= self._subtract(frame, *self._find_templates(frame))
-        except _NoDifferenceError as why:
-            metrics |= {**why.metrics, "difference_note": str(why)}
+        except _NoDifferenceError as error:
+            metrics |= {**error.metrics, "difference_note": str(error)}
         frame.metrics.update(metrics)
 
     def draw(self, frame: Frame, *, out: NDArray[np.float32]) -> None:
@@ -199,8 +199,8 @@ class SubtractTemplate:
             raise PayloadError("a template is aligned by stars, and this pipeline measures none")
         try:
             sky_map, templates, scale_arcsec = self._find_templates(frame)
-        except _NoDifferenceError as why:
-            raise PayloadError(str(why)) from why
+        except _NoDifferenceError as error:
+            raise PayloadError(str(error)) from error
         aligned_map, _ = _align_to_templates(sky_map, frame, templates, self.config.max_offset_arcsec)
         if aligned_map is None:
             raise PayloadError("the stars do not match those of the templates")
