@@ -9,28 +9,28 @@ from payloads.isr.inputs import AmpLayout, IsrPlanes
 from payloads.isr.steps import NO_DATA_VARIANCE
 from payloads.mask import BAD, INTRP, SAT
 
-LARGEST_COUNTS = tuple(2**bits - 1 for bits in (12, 14, 15, 16, 18, 20))
-"""Largest counts of common analogue-to-digital converters [ADU]."""
+ADC_MAXIMA = tuple(2**bits - 1 for bits in (12, 14, 15, 16, 18, 20))
+"""Maximum counts of common analogue-to-digital converters [ADU]."""
 
-MIN_DARK_PART = 0.02
-"""Least part of an amp without light that is a fault of its readout, not of a few columns."""
+MIN_DARK_FRACTION = 0.02
+"""Minimum unlit fraction of an amplifier that indicates a readout fault rather than a few bad columns."""
 
 
 def find_railed(planes: IsrPlanes, layout: AmpLayout) -> NDArray[np.bool_]:
     """Return which amps are fully saturated.
 
-    Their overscan is also at the converter's maximum, so subtracting its level leaves nothing. Such an overscan has no
-    noise and the largest count of the converter.
+    Their overscan is also at the converter's maximum, so subtracting its level leaves nothing. Such an overscan is
+    recognised by having that count and no noise.
     """
     box = layout.data
     levels = planes.levels[:, box.y0 : box.y1]
     level = levels[:, 0]
-    is_end = np.isin(level, LARGEST_COUNTS) & (levels == level[:, None]).all(axis=1) & (planes.overscan_noise == 0.0)
-    return np.asarray(is_end | (planes.counts[:, 0] == box.width * box.height))
+    is_at_maximum = np.isin(level, ADC_MAXIMA) & (levels == level[:, None]).all(axis=1) & (planes.overscan_noise == 0.0)
+    return np.asarray(is_at_maximum | (planes.counts[:, 0] == box.width * box.height))
 
 
 def mask_amp(planes: IsrPlanes, layout: AmpLayout, amp: int, *, value: float | None, plane: int = BAD) -> None:
-    """Mask all of an amp, in place.
+    """Mask a whole amplifier, in place.
 
     Parameters
     ----------
@@ -57,13 +57,13 @@ def mask_amp(planes: IsrPlanes, layout: AmpLayout, amp: int, *, value: float | N
     planes.binned[rows, columns] = changed
 
 
-def mask_dark_part(planes: IsrPlanes, layout: AmpLayout, amp: int, *, least: float, is_filled: bool) -> int:
-    """Mask the part of an amp without light, in place, and return its number of pixels; 0 for a small part.
+def mask_dark_region(planes: IsrPlanes, layout: AmpLayout, amp: int, *, min_level: float, is_filled: bool) -> int:
+    """Mask the unlit region of an amplifier in place, and return its number of pixels; 0 if the region is small.
 
     Parameters
     ----------
-    least
-        Blocks of the binned image with less are dark, in the unit of the image.
+    min_level
+        Blocks of the binned image below this level are unlit, in the unit of the image.
     is_filled
         Whether to give the pixels the median of the lit part.
     """
@@ -71,14 +71,14 @@ def mask_dark_part(planes: IsrPlanes, layout: AmpLayout, amp: int, *, least: flo
     x1, y1 = x0 + layout.data.width, y0 + layout.data.height
     rows, columns = slice(-(-y0 // 8), y1 // 8), slice(-(-x0 // 8), x1 // 8)
     blocks = planes.binned[rows, columns]
-    dark = blocks < least
-    if np.count_nonzero(dark) < MIN_DARK_PART * dark.size:
+    dark = blocks < min_level
+    if np.count_nonzero(dark) < MIN_DARK_FRACTION * dark.size:
         return 0
     value = float(np.median(blocks[~dark])) if not dark.all() else 0.0
-    # One block more on each side: the edge of the dark part lies within it.
-    wide = cv2.dilate(dark.astype(np.uint8), np.ones((3, 3), np.uint8))
+    # Grow the region by one block on each side, because its edge lies within that block.
+    grown = cv2.dilate(dark.astype(np.uint8), np.ones((3, 3), np.uint8))
     inside = np.pad(
-        np.repeat(np.repeat(wide.astype(bool), 8, axis=0), 8, axis=1),
+        np.repeat(np.repeat(grown.astype(bool), 8, axis=0), 8, axis=1),
         ((8 * rows.start - y0, y1 - 8 * rows.stop), (8 * columns.start - x0, x1 - 8 * columns.stop)),
         mode="edge",
     )
@@ -91,5 +91,5 @@ def mask_dark_part(planes: IsrPlanes, layout: AmpLayout, amp: int, *, least: flo
         planes.mask[y0:y1, x0:x1][inside] |= INTRP
         planes.image[y0:y1, x0:x1][inside] = value
         planes.variance[y0:y1, x0:x1][inside] = NO_DATA_VARIANCE
-        blocks[wide.astype(bool)] = value
+        blocks[grown.astype(bool)] = value
     return n_dark

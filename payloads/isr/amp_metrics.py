@@ -1,4 +1,4 @@
-"""Measure the amps of a calibrated image, and mask those that deliver nothing useful."""
+"""Measure the amplifiers of a calibrated image, and mask those without useful data."""
 
 from collections.abc import Collection, Mapping
 from typing import Any
@@ -7,62 +7,64 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads import quantiles
-from payloads.isr.amp_mask import find_railed, mask_amp, mask_dark_part
+from payloads.isr.amp_mask import find_railed, mask_amp, mask_dark_region
 from payloads.isr.dead_amps import DEAD_LEVEL_E, find_dead, is_lit
 from payloads.isr.inputs import (
     IsrInputs,
     IsrPlanes,
 )
-from payloads.isr.overscan_noise import scatter_reads
+from payloads.isr.overscan_noise import noise_bias_factor
 from payloads.isr.statistics import measure_levels, measure_region
 from payloads.mask import SAT
 from payloads.plugin import Frame, Metric
 
 
-def measure_amps(frame: Frame, inputs: IsrInputs, planes: IsrPlanes, off: Mapping[str, str]) -> None:
-    """Fill the metrics of the frame and its amps, and mask saturated and dead amps. ``off`` has the excluded ones."""
+def measure_amps(frame: Frame, inputs: IsrInputs, planes: IsrPlanes, excluded: Mapping[str, str]) -> None:
+    """Fill in the metrics of the frame and its amplifiers, and mask saturated and dead ones. ``excluded`` maps excluded
+    amplifiers to the reason.
+    """
     layout = inputs.layout
     unit = frame.unit.lower()
     box = layout.data
-    used = inputs.gain * inputs.photon_gain
-    reads = {amp.name: scatter_reads(amp) for amp in frame.detector.amps}
+    gains = inputs.gain * inputs.photon_gain
+    noise_factors = {amp.name: noise_bias_factor(amp) for amp in frame.detector.amps}
     medians, stdevs, noises = np.full((3, len(layout.names)), np.nan)
     overscans = measure_levels(planes.levels[:, box.y0 : box.y1])
     parallels = quantiles.medians(planes.parallel_levels)
-    for place, amp_name in enumerate(layout.names):
-        x0, y0 = (int(value) for value in layout.place[place, :2])
+    for index, amp_name in enumerate(layout.names):
+        x0, y0 = (int(value) for value in layout.place[index, :2])
         statistics = measure_region(planes.image, planes.mask, (slice(y0, y0 + box.height), slice(x0, x0 + box.width)))
-        overscan = overscans[place] if inputs.serial_overscan else None
-        noise = float(planes.overscan_noise[place] * used[place] / reads[amp_name])
+        overscan = overscans[index] if inputs.serial_overscan else None
+        noise = float(planes.overscan_noise[index] * gains[index] / noise_factors[amp_name])
         row: dict[str, Metric] = {
-            "gain_electron_per_adu": float(used[place]),
+            "gain_electron_per_adu": float(gains[index]),
             "overscan_level_adu": overscan[0] if overscan else None,
             "overscan_row_scatter_adu": overscan[1] if overscan else None,
             "overscan_drift_adu": overscan[2] if overscan else None,
             "read_noise_electron": noise if np.isfinite(noise) else None,
-            f"parallel_overscan_{unit}": float(parallels[place]) if inputs.parallel_overscan else None,
-            "n_saturated": int(planes.counts[place, 0]),
-            "n_suspect": int(planes.counts[place, 1]),
-            "n_bad": int(planes.counts[place, 2]),
+            f"parallel_overscan_{unit}": float(parallels[index]) if inputs.parallel_overscan else None,
+            "n_saturated": int(planes.counts[index, 0]),
+            "n_suspect": int(planes.counts[index, 1]),
+            "n_bad": int(planes.counts[index, 2]),
             f"image_median_{unit}": statistics[0] if statistics else None,
             f"image_mean_{unit}": statistics[1] if statistics else None,
             f"image_stdev_{unit}": statistics[2] if statistics else None,
         }
-        if amp_name in off:
-            row = {**dict.fromkeys(row), "excluded": off[amp_name]}
+        if amp_name in excluded:
+            row = {**dict.fromkeys(row), "excluded": excluded[amp_name]}
         frame.amps.setdefault(amp_name, {}).update(row)
-        if amp_name in off:
+        if amp_name in excluded:
             continue
-        noises[place] = noise
+        noises[index] = noise
         if statistics:
-            medians[place], _, stdevs[place] = statistics
-    railed = _mask_railed(frame, inputs, planes, off, medians)
+            medians[index], _, stdevs[index] = statistics
+    railed = _mask_railed(frame, inputs, planes, excluded, medians)
     medians[railed] = stdevs[railed] = noises[railed] = np.nan
     dead = _mask_dead(frame, inputs, planes, noises, medians)
-    medians, stdevs, noises = (one[~dead & np.isfinite(one)] for one in (medians, stdevs, noises))
-    on = planes.counts[[name not in off for name in layout.names]].sum(axis=0)
-    if off:
-        frame.metrics["n_excluded_amps"] = len(layout.names) - int(sum(name not in off for name in layout.names))
+    medians, stdevs, noises = (values[~dead & np.isfinite(values)] for values in (medians, stdevs, noises))
+    totals = planes.counts[[name not in excluded for name in layout.names]].sum(axis=0)
+    if excluded:
+        frame.metrics["n_excluded_amps"] = len(layout.names) - int(sum(name not in excluded for name in layout.names))
     frame.metrics.update(
         {
             f"image_median_{unit}": quantiles.median(medians) if len(medians) else None,
@@ -72,31 +74,31 @@ def measure_amps(frame: Frame, inputs: IsrInputs, planes: IsrPlanes, off: Mappin
             else None,
             "read_noise_median_electron": quantiles.median(noises) if len(noises) else None,
             "read_noise_max_electron": float(np.max(noises)) if len(noises) else None,
-            "n_saturated": int(on[0]),
-            "n_suspect": int(on[1]),
-            "n_bad": int(on[2]),
+            "n_saturated": int(totals[0]),
+            "n_suspect": int(totals[1]),
+            "n_bad": int(totals[2]),
             "n_calibs": len(frame.calib_ids),
         }
     )
 
 
 def _mask_railed(
-    frame: Frame, inputs: IsrInputs, planes: IsrPlanes, off: Collection[str], medians: NDArray[Any]
+    frame: Frame, inputs: IsrInputs, planes: IsrPlanes, excluded: Collection[str], medians: NDArray[Any]
 ) -> NDArray[np.bool_]:
     """Mask the fully saturated amps and return them.
 
-    They are filled with the level of the others, so that they do not look like a source; without others, with their
-    saturation level.
+    They are filled with the level of the other amplifiers, so that they do not look like a source. If there are no
+    others, they are filled with their saturation level.
     """
     names, unit = inputs.layout.names, frame.unit.lower()
-    railed = np.asarray(find_railed(planes, inputs.layout) & np.array([name not in off for name in names]))
+    railed = np.asarray(find_railed(planes, inputs.layout) & np.array([name not in excluded for name in names]))
     others = medians[~railed & np.isfinite(medians)]
-    for place in np.flatnonzero(railed):
-        value = quantiles.median(others) if len(others) else inputs.saturation[place] * inputs.gain[place]
-        stand_in = float(value) if inputs.interpolate else None
-        mask_amp(planes, inputs.layout, int(place), value=stand_in, plane=SAT)
-        row = dict.fromkeys((f"image_{what}_{unit}" for what in ("median", "mean", "stdev")), None)
-        frame.amps[names[place]].update(row, n_saturated=int(planes.counts[place, 0]))
+    for index in np.flatnonzero(railed):
+        value = quantiles.median(others) if len(others) else inputs.saturation[index] * inputs.gain[index]
+        fill_value = float(value) if inputs.interpolate else None
+        mask_amp(planes, inputs.layout, int(index), value=fill_value, plane=SAT)
+        row = dict.fromkeys((f"image_{statistic}_{unit}" for statistic in ("median", "mean", "stdev")), None)
+        frame.amps[names[index]].update(row, n_saturated=int(planes.counts[index, 0]))
     return railed
 
 
@@ -105,34 +107,34 @@ def _mask_dead(
 ) -> NDArray[np.bool_]:
     """Mask the amps without signal, record that, and return them.
 
-    Their metrics stay, because they show the fault. In calibration exposures they are not masked, so that the
+    Their metrics are kept, because they show the fault. In calibration exposures they are not masked, so that the
     verification finds them.
     """
     layout = inputs.layout
     if frame.info.image_type.is_calibration:
         return np.zeros(len(layout.names), dtype=np.bool_)
-    used = inputs.gain * inputs.photon_gain
-    known = noises[np.isfinite(noises)]
-    usual = quantiles.median(known) if len(known) else np.nan
-    if not usual >= quantiles.median(used):
-        usual = np.nan  # Noise below one count is measured too badly to find missing noise.
+    gains = inputs.gain * inputs.photon_gain
+    valid_noises = noises[np.isfinite(noises)]
+    typical_noise = quantiles.median(valid_noises) if len(valid_noises) else np.nan
+    if not typical_noise >= quantiles.median(gains):
+        typical_noise = np.nan  # Noise below one count is too poorly measured to detect its absence.
     levels = medians * inputs.photon_gain
-    dead = find_dead(noises, levels, usual_noise_e=usual)
+    dead = find_dead(noises, levels, usual_noise_e=typical_noise)
     if is_lit(levels):
-        for place in np.flatnonzero(~dead & np.isfinite(levels)):
-            least = DEAD_LEVEL_E / inputs.photon_gain[place]
-            if mask_dark_part(planes, layout, int(place), least=least, is_filled=inputs.interpolate):
-                frame.amps[layout.names[place]].update(
-                    n_bad=int(planes.counts[place, 2]), partly_dead="a part delivers no signal, and is masked"
+        for index in np.flatnonzero(~dead & np.isfinite(levels)):
+            min_level = DEAD_LEVEL_E / inputs.photon_gain[index]
+            if mask_dark_region(planes, layout, int(index), min_level=min_level, is_filled=inputs.interpolate):
+                frame.amps[layout.names[index]].update(
+                    n_bad=int(planes.counts[index, 2]), partly_dead="a part delivers no signal, and is masked"
                 )
     if not dead.any():
         return dead
     lit = medians[~dead & np.isfinite(medians)]
     value = quantiles.median(lit) if len(lit) else 0.0
-    for place in np.flatnonzero(dead):
-        mask_amp(planes, layout, int(place), value=value if inputs.interpolate else None)
-        frame.amps[layout.names[place]].update(
-            n_bad=int(planes.counts[place, 2]), dead="it delivers no signal, and is masked"
+    for index in np.flatnonzero(dead):
+        mask_amp(planes, layout, int(index), value=value if inputs.interpolate else None)
+        frame.amps[layout.names[index]].update(
+            n_bad=int(planes.counts[index, 2]), dead="it delivers no signal, and is masked"
         )
     frame.metrics["n_dead_amps"] = int(dead.sum())
     frame.applied.append("dead_amps")

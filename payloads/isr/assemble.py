@@ -14,7 +14,7 @@ from rapid.errors import PayloadError
 
 
 def assemble(segments: Segments, detector: Detector, *, out: NDArray[np.float32] | None = None) -> NDArray[np.float32]:
-    """Put the imaging pixels of every amp in their place, without overscan and prescan.
+    """Copy the imaging pixels of every amplifier to their position in the image, without overscan and prescan.
 
     Parameters
     ----------
@@ -63,9 +63,9 @@ def bin_image(image: NDArray[Any], n: int) -> NDArray[np.float32]:
 
 
 def raw_detector(structure: FitsStructure, frame: Frame) -> Detector:
-    """Return the frame's detector with the kind of CCD in this raw.
+    """Return the variant of the frame's detector that matches the CCD type of this raw.
 
-    The camera of a test stand had CCDs of both vendors in the same place. The sizes of the imaging sections distinguish
+    A test stand's camera had CCDs of both vendors at the same position. The sizes of the imaging sections distinguish
     them.
     """
     for detector in (
@@ -84,7 +84,7 @@ class AssembleRaw:
     version: ClassVar[str] = "1"
 
     class Config(PayloadConfig):
-        """Nothing to set."""
+        """The payload has no settings."""
 
     def __init__(self, config: "AssembleRaw.Config") -> None:
         self.config = config

@@ -24,7 +24,7 @@ from rapid.errors import PayloadError
 class BrighterFatterConfig(PayloadConfig):
     """Limits of the iteration."""
 
-    max_iterations: int = Field(default=10, ge=1, le=100, description="Most rounds.")
+    max_iterations: int = Field(default=10, ge=1, le=100, description="Maximum number of iterations.")
     tolerance_electron: float = Field(
         default=1e-3,
         gt=0,
@@ -40,7 +40,7 @@ class BrighterFatterWorkspace:
     potential: NDArray[np.float32] = field(default_factory=lambda: np.empty((0, 0), np.float32))
 
     def fit(self, shape: tuple[int, ...]) -> None:
-        """Create the planes for a size, unless they exist."""
+        """Allocate the planes for an image shape, unless they already have it."""
         if self.measured.shape != shape:
             self.measured = np.empty(shape, np.float32)
             self.potential = np.empty(shape, np.float32)
@@ -48,7 +48,7 @@ class BrighterFatterWorkspace:
 
 @dataclass(frozen=True)
 class BrighterFatter:
-    """Result of the iteration: the number of rounds, and the mean change per pixel in the last one [electron].
+    """The number of iterations, and the mean change per pixel in the last one [electron].
 
     If it diverged, the image is unchanged.
     """
@@ -61,7 +61,7 @@ class BrighterFatter:
 
 @kernel
 def _step(measured, potential, image):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Overwrite the image with the next round's; return the sum of the absolute changes."""
+    """Overwrite the image with the next iterate, and return the sum of the absolute changes."""
     height, width = image.shape
     quarter = np.float32(0.25)
     # Charge that crossed the lower edge of each pixel of a row, stored before that row was overwritten.
@@ -125,20 +125,20 @@ def correct_brighter_fatter(
         raise PayloadError(f"a brighter-fatter kernel must be square, odd-sized and finite, not {kernel.shape}")
     if size > min(image.shape):
         raise PayloadError(f"the brighter-fatter kernel, {size} px, is larger than the image")
-    told = config or BrighterFatterConfig()
+    settings = config or BrighterFatterConfig()
     work = workspace or BrighterFatterWorkspace()
     work.fit(image.shape)
     work.measured[...] = image
-    turned = np.ascontiguousarray(kernel[::-1, ::-1], dtype=np.float32)
-    first = change = float(np.inf)
-    for iteration in range(1, told.max_iterations + 1):
-        cv2.filter2D(image, cv2.CV_32F, turned, dst=work.potential, borderType=cv2.BORDER_REPLICATE)
+    flipped = np.ascontiguousarray(kernel[::-1, ::-1], dtype=np.float32)
+    first_change = change = float(np.inf)
+    for iteration in range(1, settings.max_iterations + 1):
+        cv2.filter2D(image, cv2.CV_32F, flipped, dst=work.potential, borderType=cv2.BORDER_REPLICATE)
         change = float(_step(work.measured, work.potential, image)) / image.size
-        if change < told.tolerance_electron:
+        if change < settings.tolerance_electron:
             return BrighterFatter(iteration, change, has_converged=True)
-        first = change if iteration == 1 else first
-        if not change < 2.0 * first:
+        first_change = change if iteration == 1 else first_change
+        if not change < 2.0 * first_change:
             # Growing changes mean divergence, which ends in NaN. The kernel or its unit is wrong.
             image[...] = work.measured
             return BrighterFatter(iteration, change, has_converged=False, has_diverged=True)
-    return BrighterFatter(told.max_iterations, change, has_converged=False)
+    return BrighterFatter(settings.max_iterations, change, has_converged=False)

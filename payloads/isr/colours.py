@@ -7,7 +7,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-KEYS = ("BAYERPAT", "COLORTYP", "CFAPATTN", "CFA_PAT", "CFA", "BAYER", "FILTER")
+BAYER_KEYS = ("BAYERPAT", "COLORTYP", "CFAPATTN", "CFA_PAT", "CFA", "BAYER", "FILTER")
 """Header keys with the order of the filters: RGGB, GBRG, ..."""
 
 CELL_PX = 32
@@ -15,15 +15,15 @@ CELL_PX = 32
 
 
 def has_colour_filters(header: Mapping[str, Any]) -> bool:
-    """Whether a header names colour filters over the pixels.
+    """Return whether a header describes a colour filter array.
 
     Examples
     --------
     >>> has_colour_filters({"BAYERPAT": "RGGB"}), has_colour_filters({"COLORTYP": "mono"}), has_colour_filters({})
     (True, False, False)
     """
-    words = (str(header.get(key) or "").strip().upper() for key in KEYS)
-    return any(len(word) == 4 and set(word) == {"R", "G", "B"} for word in words)
+    values = (str(header.get(key) or "").strip().upper() for key in BAYER_KEYS)
+    return any(len(pattern) == 4 and set(pattern) == {"R", "G", "B"} for pattern in values)
 
 
 def grey_sample(image: NDArray[np.float32]) -> NDArray[np.float32]:
@@ -44,7 +44,7 @@ def level_colours(image: NDArray[np.float32]) -> None:
     height, width = (side // 2 * 2 for side in image.shape)
     planes = [image[row:height:2, column:width:2] for row in (0, 1) for column in (0, 1)]
     size = max(1, width // 2 // CELL_PX), max(1, height // 2 // CELL_PX)
-    # The filter leaves out cells with bright stars.
+    # The median filter rejects cells with bright stars.
     levels = [cv2.medianBlur(cv2.resize(plane, size, interpolation=cv2.INTER_AREA), 5) for plane in planes]
     grey = np.mean(levels, axis=0, dtype=np.float32)
     for plane, level in zip(planes, levels, strict=True):

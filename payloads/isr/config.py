@@ -27,10 +27,13 @@ class IsrConfig(OptionalSteps):
     flat: bool = Field(default=True, description="Divide by the combined flat of the filter.")
     interpolate: bool = Field(default=True, description="Interpolate masked pixels from their neighbours.")
     suspect_fraction: float = Field(
-        default=0.9, gt=0, le=1, description="Fraction of saturation from which a pixel is SUSPECT if there is no PTC."
+        default=0.9,
+        gt=0,
+        le=1,
+        description="Fraction of the saturation level above which a pixel is SUSPECT if there is no PTC.",
     )
     adc_max: int = Field(
-        default=262143, gt=0, description="Largest count of the converter [ADU]; default: that of the camera."
+        default=262143, gt=0, description="Maximum count of the converter [ADU]; default: that of the camera."
     )
     row_fraction: float = Field(
         default=1.0,

@@ -12,7 +12,9 @@ from payloads.kernel import kernel
 from payloads.raw.bit_words import fetch_line
 
 AHEAD_PX = 1024
-"""Distance of the pixels that are loaded ahead of their use: a page of memory, at whose end the processor would stop."""
+"""Prefetch distance in pixels. It is one memory page, because the processor's own prefetching stops at page
+boundaries.
+"""
 
 
 @intrinsic
@@ -79,7 +81,7 @@ def select_by_contrast(above, row, below, variance, lines, hot) -> None:  # type
     lines : ndarray of shape (3,), float32
         a, b and c: the square of the contrast must exceed both ``a v`` and ``b v - c``, with v the variance.
     hot : ndarray of uint8
-        Written.
+        Output.
     """
     n = (row.shape[0] - 2) // 8
     _select_eights(above, row, below, variance, lines, n, hot)  # type: ignore[call-arg] # numba supplies the typing context

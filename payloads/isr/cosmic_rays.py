@@ -33,11 +33,11 @@ hit."""
 QUARTILE = 0.6745
 """Distance of a Gaussian's lower quartile from its mean, in standard deviations."""
 MIN_RING = 8
-"""Least number of usable ring pixels for a background. With fewer, the pixel is not judged."""
+"""Minimum number of usable ring pixels for a background estimate. With fewer, the pixel is not tested."""
 ROUNDING = 1e-5
 """Relative margin for rounding, because a limit is computed in another way than the exact condition."""
 MIN_FWHM_PX = 1.2
-"""Smallest width of a star that can be distinguished from a hit. With less, only single hot pixels would be found."""
+"""Minimum FWHM of a star that can be distinguished from a hit. Below it, only single hot pixels would be found."""
 COARSE_PIXEL_ARCSEC, COARSE_FWHM_PX = 2.0, 1.0
 """With pixels of at least this size, a star can be smaller than a pixel, and this width replaces `MIN_FWHM_PX`."""
 STAR_SIGMA, STAR_NEIGHBOURS, STAR_ROUNDNESS = 30.0, 0.2, 1.6
@@ -47,9 +47,11 @@ MIN_STARS, MIN_STAR_FRACTION = 3, 0.1
 """Minimum number and fraction of the bright hits that look like stars, for the conclusion that stars are being flagged."""
 N_CHECKED = 150
 """Number of brightest hits that are compared with stars."""
-PRESELECT = 1.1
-"""Fraction of ``contrast_sigma`` that the first pass requires at least between a pixel and a pair, in units of the
-pixel's own noise. A hit at the limits has a quarter more. Where the sky is bright, `_limits` requires more."""
+PRESELECTION_FACTOR = 1.1
+"""Minimum contrast between a pixel and a pair of neighbours in the first pass, as a multiple of ``contrast_sigma`` and
+in units of the pixel's own noise. A marginal hit has a quarter more. Where the sky is bright, `_limits` requires
+more.
+"""
 
 
 class CosmicRayConfig(PayloadConfig):
@@ -58,14 +60,16 @@ class CosmicRayConfig(PayloadConfig):
     sharpest_fwhm_arcsec: float = Field(
         default=0.5, gt=0, description="FWHM of the sharpest possible star; a larger value finds more tracks."
     )
-    min_sigma: float = Field(default=6.0, ge=3, description="Least height above the local background, in its noise.")
+    min_sigma: float = Field(default=6.0, ge=3, description="Minimum height above the local background [sigma].")
     contrast_sigma: float = Field(
-        default=4.0, ge=1, description="Least significance of a pixel being sharper than the sharpest star."
+        default=4.0, ge=1, description="Minimum significance of a pixel being sharper than the sharpest star."
     )
-    grow_sigma: float = Field(default=3.0, ge=1, description="Both limits for the neighbours of a found pixel.")
-    n_grow: int = Field(default=3, ge=0, le=20, description="Number of rounds in which neighbours are checked.")
+    grow_sigma: float = Field(
+        default=3.0, ge=1, description="Height and contrast threshold for the neighbours of a hit."
+    )
+    n_grow: int = Field(default=3, ge=0, le=20, description="Number of iterations that test the neighbours of hits.")
     max_fraction: float = Field(
-        default=0.01, gt=0, le=1, description="Largest fraction of pixels; if more are found, none is flagged."
+        default=0.01, gt=0, le=1, description="Maximum fraction of pixels; if more are found, none is flagged."
     )  # fmt: skip
     repair: bool = Field(default=False, description="Replace found pixels by values from their neighbours.")
 
@@ -197,7 +201,7 @@ def _is_near_saturation(mask, y, x):  # type: ignore[no-untyped-def] # noqa: ANN
 def _is_hit(  # type: ignore[no-untyped-def] # noqa: ANN202
     image, variance, mask, y, x, side, diagonal, per_photon, height_sigma, contrast_sigma, values,  # noqa: ANN001
 ):  # fmt: skip
-    """Judge one pixel; see `find_cosmic_rays`."""
+    """Test whether one pixel is a hit; see `find_cosmic_rays`."""
     value = np.float64(image[y, x])
     own_variance = np.float64(variance[y, x])
     # Most candidates are noise, and most others are in stars: check these cases first.
@@ -258,7 +262,7 @@ def _search(  # type: ignore[no-untyped-def] # noqa: ANN202
     height, width = image.shape
     n_max = found.shape[0]
     values = np.empty(8 * RING_PX, dtype=np.float32)
-    # Judge pixels some rows later, when their whole ring is in the cache.
+    # Test pixels a few rows later, when their whole ring is in the cache.
     hot_rows = np.empty((RING_PX + 1, -(-width // 64) * 8), dtype=np.uint8)
     hot_rows[:] = np.uint8(0)
     n = 0
@@ -361,7 +365,7 @@ def _finish(image, variance, mask, found, kept, repair):  # type: ignore[no-unty
 
 
 def star_contrast(fwhm_px: float, min_fwhm_px: float = MIN_FWHM_PX) -> tuple[float, float]:
-    """Return the least brightness of the neighbours of a star's brightest pixel, relative to that pixel.
+    """Return the minimum brightness of the neighbours of a star's brightest pixel, relative to that pixel.
 
     Parameters
     ----------
@@ -384,23 +388,24 @@ def star_contrast(fwhm_px: float, min_fwhm_px: float = MIN_FWHM_PX) -> tuple[flo
 
 
 def _limits(side: float, diagonal: float, per_photon: float, config: CosmicRayConfig) -> NDArray[np.float32]:
-    """Return the least contrast of a hit, as `payloads.isr.contrast.select_by_contrast` takes it.
+    """Return the minimum contrast of a hit, in the form that `payloads.isr.contrast.select_by_contrast` takes.
 
-    Let p be the height of a hit, s its noise, n the part of its noise that is not from its own light, and f the fraction
-    of a star. By the conditions of `find_cosmic_rays`, p is above ``min_sigma n``, and the contrast above
-    ``contrast_sigma sqrt(f² s² + n²/2) + (1 - f) p``. If n² is at least s²/2, that is ``most s``. Otherwise half of s² is
-    light of the hit, and p so large that the contrast is above ``most s``, too, unless s is only a few photons.
+    Let p be the height of a hit, s its noise, n the part of that noise that is not from its own signal, and f the
+    neighbour fraction of a star. By the conditions of `find_cosmic_rays`, p is above ``min_sigma n``, and the contrast
+    is above ``contrast_sigma sqrt(f² s² + n²/2) + (1 - f) p``. If n² is at least s²/2, that is ``upper s``. Otherwise
+    half of s² is signal of the hit, and p is so large that the contrast is also above ``upper s``, unless s is only a
+    few photons.
     """
-    least = PRESELECT * config.contrast_sigma
-    most, photons = math.inf, 0.0
+    lower = PRESELECTION_FACTOR * config.contrast_sigma
+    upper, photons = math.inf, 0.0
     for fraction in (side, diagonal):
         height = (config.min_sigma + QUARTILE) * math.sqrt(0.5)
-        most = min(most, config.contrast_sigma * math.sqrt(fraction**2 + 0.25) + (1.0 - fraction) * height)
-    most = max(least, (1.0 - 1e-3) * most)
+        upper = min(upper, config.contrast_sigma * math.sqrt(fraction**2 + 0.25) + (1.0 - fraction) * height)
+    upper = max(lower, (1.0 - 1e-3) * upper)
     for fraction in (side, diagonal):
-        photons = max(photons, 2.0 * (most - config.contrast_sigma * fraction) / max(1.0 - fraction, 1e-9))
-    below_zero = (most**2 - least**2) * (max(photons, 0.0) * per_photon) ** 2
-    return np.array([least**2, most**2, below_zero], dtype=np.float32)
+        photons = max(photons, 2.0 * (upper - config.contrast_sigma * fraction) / max(1.0 - fraction, 1e-9))
+    below_zero = (upper**2 - lower**2) * (max(photons, 0.0) * per_photon) ** 2
+    return np.array([lower**2, upper**2, below_zero], dtype=np.float32)
 
 
 def _has_hit_stars(
@@ -452,7 +457,7 @@ def find_cosmic_rays(
     mask : ndarray of the same shape, int32
         CR is added, and INTRP at repaired pixels.
     pixel_scale_arcsec
-        Side of a pixel on the sky.
+        The pixel scale.
     per_photon
         Variance that one unit of light adds: 1 in electron, 1 / gain in ADU.
 
@@ -467,15 +472,15 @@ def find_cosmic_rays(
 
     Notes
     -----
-    A pixel is a hit if it is ``min_sigma`` above the sky around it (the lower quartile of a ring) and, for one of the four pairs of
-    opposite neighbours with mean m, ``f p - m`` exceeds ``contrast_sigma`` of its noise: p is the height of the
-    pixel, f the part a star of ``sharpest_fwhm_arcsec`` leaves at least (`star_contrast`). Then, up to ``n_grow``
-    times, found pixels get their neighbours' value, and the pixels around them are judged with ``grow_sigma``. Hot
-    pixels missing in the defect map are also flagged, because one image cannot distinguish them. The outermost rows and
-    columns are not judged.
+    A pixel is a hit if it is ``min_sigma`` above the local background (the lower quartile of a ring) and, for one of
+    the four pairs of opposite neighbours with mean m, ``f p - m`` exceeds ``contrast_sigma`` times its noise. Here p is
+    the height of the pixel, and f is the minimum neighbour fraction of a star of ``sharpest_fwhm_arcsec``
+    (`star_contrast`). Then, up to ``n_grow`` times, hits are replaced by their neighbours' value, and the pixels around
+    them are tested with ``grow_sigma``. Hot pixels that are missing from the defect map are also flagged, because one
+    image cannot distinguish them. The outermost rows and columns are not tested.
 
     If the hits include stars, because the seeing is better than expected or the pixel scale is wrong, the search is
-    repeated for the sharpest stars that can be told from hits at all.
+    repeated for the sharpest stars that can still be distinguished from hits.
     """
     if not image.shape == variance.shape == mask.shape:
         raise ValueError(f"image {image.shape}, variance {variance.shape} and mask {mask.shape} differ in shape")
@@ -483,19 +488,19 @@ def find_cosmic_rays(
     min_fwhm_px = COARSE_FWHM_PX if pixel_scale_arcsec >= COARSE_PIXEL_ARCSEC else MIN_FWHM_PX
     n_max = max(int(config.max_fraction * image.size), 1)
     hits = np.empty((n_max, 2), dtype=np.int64)
-    kept = np.empty(n_max, dtype=np.float32)
+    original_values = np.empty(n_max, dtype=np.float32)
     for fwhm_px in (config.sharpest_fwhm_arcsec / pixel_scale_arcsec, min_fwhm_px):
         side, diagonal = star_contrast(fwhm_px, min_fwhm_px)
         n = _search(
             image, variance, mask, side, diagonal, per_photon, config.min_sigma, config.contrast_sigma,
-            config.grow_sigma, config.n_grow, hits, kept, _limits(side, diagonal, per_photon, config),
+            config.grow_sigma, config.n_grow, hits, original_values, _limits(side, diagonal, per_photon, config),
         )  # fmt: skip
         if n < 0:
             return CosmicRays(n_max, 0, too_many=True)
-        if fwhm_px <= min_fwhm_px or not _has_hit_stars(image, variance, hits[:n], kept[:n]):
+        if fwhm_px <= min_fwhm_px or not _has_hit_stars(image, variance, hits[:n], original_values[:n]):
             break
         y, x = hits[:n].T
-        image[y, x] = kept[:n]
+        image[y, x] = original_values[:n]
         mask[y, x] &= ~CR
-    n_rays = _finish(image, variance, mask, hits[:n], kept[:n], config.repair)
+    n_rays = _finish(image, variance, mask, hits[:n], original_values[:n], config.repair)
     return CosmicRays(int(n), int(n_rays), too_many=False, places=hits[:n])

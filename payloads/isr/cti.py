@@ -42,18 +42,18 @@ def cti_parameters(table: Mapping[str, Mapping[str, float]], names: Sequence[str
     """
     parameters = np.zeros((len(names), len(PARAMETERS)))
     parameters[:, 2] = 1.0
-    for place, name in enumerate(names):
+    for index, name in enumerate(names):
         for column, key in enumerate(PARAMETERS):
             if key in table.get(name, {}):
-                parameters[place, column] = float(table[name][key])
-        cti, scale, decay_px, limit = parameters[place]
-        for key, value, is_good in (
+                parameters[index, column] = float(table[name][key])
+        cti, scale, decay_px, limit = parameters[index]
+        for key, value, is_valid in (
             ("cti", cti, 0.0 <= cti < 1e-3),
             ("offset_scale", scale, 0.0 <= scale < 0.1),
             ("offset_decay_px", decay_px, 0.0 < decay_px < np.inf),
             ("offset_max_electron", limit, 0.0 <= limit < np.inf),
         ):
-            if not is_good:
+            if not is_valid:
                 raise PayloadError(f"serial CTI of amp {name}: {key} is {value}", amp=name, parameter=key)
     return parameters
 

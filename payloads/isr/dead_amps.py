@@ -7,15 +7,15 @@ from numpy.typing import NDArray
 
 from payloads.quantiles import percentiles
 
-DEAD_NOISE_PART = 0.25
-"""An amp with less than this fraction of the usual read noise is dead."""
-DEAD_LEVEL_E, LIT_E = 5.0, 50.0
-"""An amp with less light than the first value is dead if the others have more than the second [electron]."""
+DEAD_NOISE_FRACTION = 0.25
+"""An amplifier with less than this fraction of the typical read noise is dead."""
+DEAD_LEVEL_E, MIN_LIT_LEVEL_E = 5.0, 50.0
+"""An amplifier whose level is below the first value is dead if the others are above the second [electron]."""
 
 
 def is_lit(level_e: NDArray[Any]) -> bool:
-    """Whether the brightest amps have light; most amps or whole CCDs may be dead."""
-    return percentiles(level_e, 90)[0] > LIT_E
+    """Return whether the brightest amplifiers are illuminated. Most amplifiers, or whole CCDs, may be dead."""
+    return percentiles(level_e, 90)[0] > MIN_LIT_LEVEL_E
 
 
 def find_dead(noise_e: NDArray[Any], level_e: NDArray[Any], *, usual_noise_e: float) -> NDArray[np.bool_]:
@@ -34,5 +34,5 @@ def find_dead(noise_e: NDArray[Any], level_e: NDArray[Any], *, usual_noise_e: fl
     [False, True, True]
     """
     with np.errstate(invalid="ignore"):
-        dead = np.asarray(noise_e < DEAD_NOISE_PART * usual_noise_e)
+        dead = np.asarray(noise_e < DEAD_NOISE_FRACTION * usual_noise_e)
         return np.asarray(dead | (is_lit(level_e) & (level_e < DEAD_LEVEL_E)))

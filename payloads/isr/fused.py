@@ -1,7 +1,7 @@
 """Fast instrument signature removal: measure the overscans, then correct all pixels in one pass.
 
-`payloads.isr.readout` puts the counts in place before, and `payloads.isr.kernels` has the pass. Planes and buffers are
-reused for the next image. `payloads.isr.steps` does the same in numpy.
+`payloads.isr.readout` first copies the counts into position, and `payloads.isr.kernels` implements the pass. Planes and
+buffers are reused for the next image. `payloads.isr.steps` does the same in numpy.
 """
 
 import numpy as np
@@ -28,7 +28,7 @@ from payloads.small_blocks import SIDE, SmallBlocks
 
 
 def _readonly(values: NDArray | None, dtype: type, ndim: int) -> NDArray:  # type: ignore[type-arg]
-    """Return values as a contiguous read-only array, empty for None. The single type needs only one compiled kernel."""
+    """Return values as a contiguous read-only array, empty for None, so that only one kernel signature is compiled."""
     if values is None:
         values = np.empty((0,) * ndim, dtype=dtype)
     view = np.ascontiguousarray(values, dtype=dtype).view(np.ndarray)[...]
@@ -37,7 +37,7 @@ def _readonly(values: NDArray | None, dtype: type, ndim: int) -> NDArray:  # typ
 
 
 class PlanePool(ArrayPool):
-    """Planes and read-out buffers, reused for the next image once the last one's are free."""
+    """Planes and readout buffers that are reused once the previous image has released them."""
 
     def take(self, layout: AmpLayout, raw_height: int, raw_width: int) -> tuple[IsrPlanes, ReadOut]:
         """Return planes for one image, and the read-out buffers for them."""

@@ -20,14 +20,15 @@ if TYPE_CHECKING:
     from payloads.small_blocks import SmallBlocks
 
 OVERSCAN_SKIP = 3
-"""Columns (rows) left out at both ends of an overscan: deferred charge at the start, the next line's edge at the
-end."""
+"""Number of columns (or rows) skipped at both ends of an overscan: deferred charge affects its start, and the edge of
+the next line its end.
+"""
 MIN_OVERSCAN = 4
-"""Least number of pixels for the level of an overscan row; narrow overscans skip fewer at their ends."""
+"""Minimum number of pixels for the level of an overscan row. Narrow overscans skip fewer pixels at their ends."""
 
 
 def overscan_range(start: int, size: int) -> tuple[int, int]:
-    """Return first and one-past-last pixel used of an overscan.
+    """Return the half-open range of the overscan pixels that are used.
 
     Examples
     --------
@@ -101,10 +102,10 @@ def layout_of(amps: tuple[Amp, ...], *, height: int, width: int) -> AmpLayout:
             )
         if amp.trimmed.x1 > width or amp.trimmed.y1 > height:
             raise PayloadError(f"amp {amp.name} lies outside the {width} x {height} image", amp=amp.name)
-    for one, other in combinations(amps, 2):
-        a, b = one.trimmed, other.trimmed
+    for amp_a, amp_b in combinations(amps, 2):
+        a, b = amp_a.trimmed, amp_b.trimmed
         if a.x0 < b.x1 and b.x0 < a.x1 and a.y0 < b.y1 and b.y0 < a.y1:
-            raise PayloadError(f"amps {one.name} and {other.name} fill the same pixels", amp=one.name)
+            raise PayloadError(f"amps {amp_a.name} and {amp_b.name} fill the same pixels", amp=amp_a.name)
     serial, parallel = first.serial_overscan, first.parallel_overscan
     place = np.array([(a.trimmed.x0, a.trimmed.y0, a.flip_x, a.flip_y) for a in amps], dtype=np.int64)
     return AmpLayout(
@@ -133,7 +134,7 @@ class IsrInputs:
         Read noise squared, with the calibs' own variance.
     saturation, suspect : ndarray of shape (n_amps,), float32, ADU above bias
     adc_max
-        Largest count of the converter [ADU]. Such pixels are saturated regardless of the overscan.
+        Maximum count of the converter [ADU]. Such pixels are saturated regardless of the overscan.
     crosstalk : ndarray of shape (n_amps, n_amps), float32
         ``[target, source]``: fraction of the source's signal that appears in the target.
     quadratic_crosstalk : ndarray of shape (n_amps, n_amps), float32, one over the unit of the image
@@ -146,7 +147,7 @@ class IsrInputs:
     defects : ndarray of shape (height, width), uint8
         Nonzero is bad.
     calib_rows : ndarray of shape (n_rows,)
-        Row of these four planes for each row of the image, if that has only some of the detector's.
+        The row of these four planes for each row of the image, if the image has only some of the detector's rows.
     interpolate
         Whether pixels without a value are interpolated from their neighbours in the row.
     """
@@ -172,7 +173,7 @@ class IsrInputs:
     calib_rows: NDArray[np.intp] | None = None
 
     def with_cut_calibs(self) -> "IsrInputs":
-        """Return the same with calibs of the image's shape, for steps that work on whole planes."""
+        """Return a copy whose calibs are cut to the image's shape, for steps that work on whole planes."""
         if self.calib_rows is None:
             return self
         planes = {"bias": self.bias, "dark": self.dark, "flat": self.flat, "defects": self.defects}

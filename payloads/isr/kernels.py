@@ -30,7 +30,7 @@ BLOCK = 8
 
 @kernel(allocates=False)
 def _level_row(counts, level, gain, signal):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Subtract the overscan level and apply the gain; return the largest count."""
+    """Subtract the overscan level and apply the gain; return the maximum count."""
     most = np.int32(0)
     for x in range(counts.shape[0]):
         signal[x] = (np.float32(counts[x]) - level) * gain
@@ -123,7 +123,7 @@ def _has_defects(defects):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN20
 
 @kernel(allocates=False)
 def _flag_defects(mask, defects, x0, places, n):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Flag an amp's bad pixels, and add their places in the row after n others; return the new number of places."""
+    """Flag an amplifier's bad pixels, append their columns to the n in ``places``, and return the new count."""
     for begin in range(0, mask.shape[0], STRETCH):
         if _has_defects(defects[begin : begin + STRETCH]):
             for x in range(begin, min(begin + STRETCH, mask.shape[0])):
@@ -202,17 +202,18 @@ class RowBuffers(NamedTuple):
     Attributes
     ----------
     signal, corrected, flags
-        Of each amp, before and after crosstalk.
+        For each amplifier: its signal before and after the crosstalk correction, and its flags.
     line, line_flags
         One amp's pixels in the order of the image.
     sums, planes
         For each band, a whole row of the image: sums of pixels, and their mask planes.
     open_row, band_flags
-        Of each band: its row of blocks, and whether a pixel in it has no value.
+        For each band: its current row of blocks, and whether a pixel in it has no value.
     places, n_places
-        Of each band: places of the row's known defects, and their number.
+        For each band: the columns of the row's known defects, and their number.
     band_of, has_flags, seen
-        Of each amp: band, state of the flags, and planes unless they are only those of known defects.
+        For each amplifier: its band, whether it has flags, and its mask planes unless they are only those of known
+        defects.
     scratch
         As `payloads.isr.linearity.correct_row` needs it.
     """
@@ -279,7 +280,7 @@ def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
     plane : ndarray of shape (height, width), int32, ADU
         As `payloads.isr.readout.ReadOut.counts`: ``image``, as integers.
     levels : ndarray of shape (n_amps, data_height), float32, ADU
-        Of the imaging rows.
+        Serial overscan levels of the imaging rows.
     parallel : ndarray of shape (n_amps, data_width), float32
     place
         As in `payloads.isr.inputs.AmpLayout`.
@@ -299,11 +300,11 @@ def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
     calib_rows : ndarray of shape (height,), int64
         Row of the calibs for each row of the image.
     image, mask, variance, binned, counts
-        Written.
+        Output.
     runs : ndarray of shape (n, 3), int64
-        Written: runs left for `payloads.isr.steps.fill_long_runs`.
+        Output: the runs left for `payloads.isr.steps.fill_long_runs`.
     means, flagged
-        As in `payloads.small_blocks.SmallBlocks`. Written; must come as zeros.
+        Output, as in `payloads.small_blocks.SmallBlocks`. They must be zero on entry.
     buffers
         As from `make_buffers`.
 
@@ -408,8 +409,8 @@ def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
     return n_runs
 
 
-def _or_row(calib: NDArray[Any], value: float, image: NDArray[np.float32]) -> NDArray[Any]:
-    """Return a calib, or a row with the same value everywhere if it is empty. Read-only: one type for all."""
+def _calib_or_constant(calib: NDArray[Any], value: float, image: NDArray[np.float32]) -> NDArray[Any]:
+    """Return a calib, or a constant row if it is empty. The row is read-only, so that both have the same numba type."""
     if calib.size:
         return calib
     row = np.full((1, image.shape[1]), value, dtype=calib.dtype)
@@ -422,13 +423,13 @@ def calibrate(  # type: ignore[no-untyped-def] # noqa: ANN201
     bias, dark, dark_scale, defects, flat, calib_rows, interpolate, image, mask, variance, binned, counts, runs,  # noqa: ANN001
     means=None, flagged=None,  # noqa: ANN001
 ):  # fmt: skip
-    """Apply all corrections to all pixels: `calibrate_rows`, also without some calibs, which are then of shape (0, 0)."""
+    """Apply all corrections with `calibrate_rows`. Missing calibs are passed as arrays of shape (0, 0)."""
     buffers = make_buffers(place, bands, unmix, amp_width=int(size[0]), width=image.shape[1])
     if means is None or flagged is None:
         shape = image.shape[0] // SIDE, image.shape[1] // SIDE
         means, flagged = np.zeros(shape, np.float32), np.zeros(shape, np.uint8)
     return calibrate_rows(
         plane, levels, parallel, place, order, bands, size, electronics, adc_max, unmix, knots, pieces, nearby, bins_per_unit,
-        _or_row(bias, 0, image), _or_row(dark, 0, image), dark_scale, _or_row(defects, 0, image), _or_row(flat, 1, image),
+        _calib_or_constant(bias, 0, image), _calib_or_constant(dark, 0, image), dark_scale, _calib_or_constant(defects, 0, image), _calib_or_constant(flat, 1, image),
         calib_rows, interpolate, image, mask, variance, binned, counts, runs, means, flagged, buffers,
     )  # fmt: skip

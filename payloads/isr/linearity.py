@@ -28,7 +28,9 @@ REGISTER = 8
 INFINITE = 0x7F800000
 """Bits of infinity in single precision, as an integer; those of a positive NaN are larger."""
 MAX_PIECES = 4
-"""Most spline pieces evaluated for each pixel of a stretch. With more, as with a dead pixel in a flat, each is searched."""
+"""Maximum number of spline pieces evaluated for each pixel of a run. If more are needed, as with a dead pixel in a
+flat, each pixel's piece is searched individually.
+"""
 
 
 @dataclass(frozen=True)
@@ -53,7 +55,7 @@ class Linearity:
     bins_per_unit: NDArray[np.float32]
 
 
-def _nodes(table: Mapping[str, Mapping[str, float]], name: str) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
+def _read_nodes(table: Mapping[str, Mapping[str, float]], name: str) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
     """Return an amp's ascending levels above 0, and their values."""
     try:
         nodes = {float(level): float(value) for level, value in table.get(name, {}).items()}
@@ -79,7 +81,7 @@ def linearity_of(table: Mapping[str, Mapping[str, float]], names: tuple[str, ...
     """
     from scipy.interpolate import Akima1DInterpolator
 
-    nodes = [_nodes(table, name) for name in names]
+    nodes = [_read_nodes(table, name) for name in names]
     n_pieces = 1 + max((len(levels) for levels, _ in nodes), default=0)
     knots = np.full((len(names), n_pieces), np.inf, dtype=np.float32)
     pieces = np.zeros((len(names), n_pieces, 4), dtype=np.float32)
@@ -136,7 +138,7 @@ def _piece_of(value, knots, nearby, bins_per_unit):  # type: ignore[no-untyped-d
 
 @kernel(allocates=False)
 def _least(bits):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Return the least of floats given as bits; negative ones count as 0.
+    """Return the minimum of floats given as bits; negative ones count as 0.
 
     The bits of non-negative floats have the same order as the floats, and their minimum needs no special case for NaN.
     """
@@ -216,7 +218,9 @@ def _correct_pixels(signal, knots, pieces, nearby, bins_per_unit):  # type: igno
 
 @kernel(allocates=False)
 def _correct_together(signal, knots, pieces, nearby, bins_per_unit, scratch):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Correct neighbouring pixels, unless the least is many pieces below the middle one; return whether it was done."""
+    """Correct neighbouring pixels together, unless the minimum is many pieces below the middle pixel; return whether
+    they were corrected.
+    """
     bits = scratch.view(np.int32)
     bits[0] = _least(signal.view(np.int32))
     least = scratch[0]

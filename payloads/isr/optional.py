@@ -1,8 +1,8 @@
 """Optional steps after the fused pass: deferred charge, brighter-fatter, cosmic rays, and stability of the levels.
 
-The first two need the charge as it was in the silicon. So flat and dark are undone before them and applied again after
-them, as in the reference. This costs extra passes over the image only if these steps are selected. All steps work in
-place.
+The first two need the charge as it was in the silicon. The flat and dark corrections are therefore undone before them
+and applied again afterwards, as in lsst.ip.isr. This costs extra passes over the image only if these steps are
+selected. All steps work in place.
 """
 
 from collections.abc import Container
@@ -63,8 +63,8 @@ def _apply_calibs(image, flat, dark, dark_scale):  # type: ignore[no-untyped-def
                 image[y, x] /= flat[y, x]
 
 
-def _plane(values: NDArray[np.float32] | None) -> NDArray[np.float32]:
-    """Return a read-only float32 plane, empty for None. The single type needs only one compiled kernel."""
+def _readonly_plane(values: NDArray[np.float32] | None) -> NDArray[np.float32]:
+    """Return a read-only float32 plane, empty for None, so that only one kernel signature is compiled."""
     view = np.ascontiguousarray(np.empty((0, 0)) if values is None else values, dtype=np.float32).view(np.ndarray)[...]
     view.flags.writeable = False
     return view
@@ -79,26 +79,26 @@ def _measure_stability(frame: Frame, inputs: IsrInputs, planes: IsrPlanes, exclu
     if has_levels:
         correlation = np.abs(correlate_levels(levels))
         np.fill_diagonal(correlation, np.nan)
-        off = np.array([name in excluded for name in layout.names])
-        correlation[off] = correlation[:, off] = np.nan
+        is_excluded = np.array([name in excluded for name in layout.names])
+        correlation[is_excluded] = correlation[:, is_excluded] = np.nan
     n_shifts = 0
-    found = find_bias_shifts(levels) if has_levels else []
+    shifts_by_amp = find_bias_shifts(levels) if has_levels else []
     if frame.strips is not None:
-        found = [without_drift(shifts, frame.strips.strip_height) for shifts in found]
-    for place, name in enumerate(layout.names):
+        shifts_by_amp = [without_drift(shifts, frame.strips.strip_height) for shifts in shifts_by_amp]
+    for index, name in enumerate(layout.names):
         is_measured = has_levels and name not in excluded
-        shifts = found[place] if is_measured else []
+        shifts = shifts_by_amp[index] if is_measured else []
         n_shifts += len(shifts)
         largest = max(shifts, key=lambda shift: abs(shift.size_adu), default=None)
-        known = correlation[place][np.isfinite(correlation[place])]
+        finite = correlation[index][np.isfinite(correlation[index])]
         frame.amps.setdefault(name, {}).update(
             n_bias_shifts=len(shifts) if is_measured else None,
             bias_shift_adu=largest.size_adu if largest else None,
-            level_correlation_max=float(known.max()) if len(known) else None,
+            level_correlation_max=float(finite.max()) if len(finite) else None,
         )
-    known = correlation[np.isfinite(correlation)]
+    finite = correlation[np.isfinite(correlation)]
     frame.metrics["n_bias_shifts"] = n_shifts if has_levels else None
-    frame.metrics["level_correlation_max"] = float(known.max()) if len(known) else None
+    frame.metrics["level_correlation_max"] = float(finite.max()) if len(finite) else None
 
 
 def apply_optional_steps(
@@ -126,7 +126,7 @@ def apply_optional_steps(
     Raises
     ------
     PayloadError
-        Raised for a calib with impossible numbers.
+        Raised for a calib with invalid values.
     """
     _measure_stability(frame, inputs, planes, excluded)
     is_charge = frame.unit == "electron"
@@ -135,7 +135,7 @@ def apply_optional_steps(
     layout = inputs.layout
     if kernel is not None or deferred is not None:
         cut = inputs.with_cut_calibs()
-        flat, dark, dark_scale = _plane(cut.flat), _plane(cut.dark), np.float32(inputs.dark_scale)
+        flat, dark, dark_scale = _readonly_plane(cut.flat), _readonly_plane(cut.dark), np.float32(inputs.dark_scale)
         _put_back(planes.image, flat, dark, dark_scale)
         if deferred is not None:
             correct_serial_cti(

@@ -23,11 +23,11 @@ N_HISTOGRAMS = 4
 """Number of histograms. Neighbouring rows often have equal residuals, and counting them in one histogram would be slow
 because each addition must wait for the previous one."""
 
-TOGETHER = 64
-"""Number of columns sorted together, few enough for the first-level cache."""
+N_COLUMNS_PER_SORT = 64
+"""Number of columns sorted together, few enough to fit into the first-level cache."""
 
 BEYOND = 1 << 40
-"""Twice the level of rows whose residuals are not counted."""
+"""Sentinel for twice the level of a row, which puts its residuals outside the histogram."""
 
 _clipped_moments = kernel(clipped_moments_of_histogram)
 
@@ -70,9 +70,9 @@ def measure_serial(serial, network, y0, y1, levels, noise):  # type: ignore[no-u
     y0, y1 : int
         Rows over which the noise is measured: the imaging rows.
     levels : ndarray of shape (n_amps, raw_height), float32, ADU
-        Written. NaN where neither a row nor its neighbours have a good pixel.
+        Output. NaN where neither a row nor its neighbours have a good pixel.
     noise : ndarray of shape (n_amps,), float64, ADU
-        Written.
+        Output.
     """
     n_amps, n_blocks, n, lanes = serial.shape
     height = levels.shape[1]
@@ -150,7 +150,7 @@ def unmixing(crosstalk: NDArray[np.float32] | None, quadratic: NDArray[np.float3
     """
     if crosstalk is None and quadratic is None:
         return np.empty((0, 0), dtype=np.float32)
-    n_amps = len(quadratic if crosstalk is None else crosstalk)  # type: ignore[arg-type] # one of them is there
+    n_amps = len(quadratic if crosstalk is None else crosstalk)  # type: ignore[arg-type] # at least one is not None
     linear = np.eye(n_amps) - (0.0 if crosstalk is None else crosstalk)
     both = linear if quadratic is None else np.hstack([linear, -quadratic])
     return np.ascontiguousarray(both, dtype=np.float32)
@@ -169,7 +169,7 @@ def unmix_row(unmix, signal, levels, corrected):  # type: ignore[no-untyped-def]
     levels : ndarray of shape (n_amps,), float32
         Levels of this row; NaN if unknown. That amp's signal is then NaN too, but must not make the others NaN.
     corrected : ndarray of shape (n_amps, width), float32
-        Written.
+        Output.
     """
     n_amps = corrected.shape[0]
     for amp in range(n_amps):
@@ -241,6 +241,8 @@ def column_medians(pixels: NDArray[np.float32]) -> NDArray[np.float32]:
     rows = np.ascontiguousarray(pixels).reshape(-1, n_rows, width)
     middle = np.empty((2, len(rows), width), dtype=np.int32)
     # Integers are sorted three times as fast as floats.
-    _find_middle(rows.view(np.int32), sorting_network(n_rows), np.zeros((n_rows, TOGETHER), dtype=np.int32), middle)
+    _find_middle(
+        rows.view(np.int32), sorting_network(n_rows), np.zeros((n_rows, N_COLUMNS_PER_SORT), dtype=np.int32), middle
+    )
     lower, upper = (middle ^ ((middle >> 31) & 0x7FFFFFFF)).view(np.float32)
     return np.asarray((lower + upper) * np.float32(0.5)).reshape(*others, width)

@@ -1,8 +1,8 @@
 """Effects of subtracting overscan medians on the noise of the overscan and of the image.
 
 A row's level is the median of its overscan pixels, so their scatter about it is too small. With three or four pixels,
-clipping at their own quartiles reduces it further. From `N_ENOUGH` pixels on, the error is below one percent and
-ignored. The noise of the medians is added to that of the image.
+clipping at their own quartiles reduces it further. With `MIN_UNBIASED_PIXELS` or more, the error is below one percent
+and is ignored. The noise of the medians adds to that of the image.
 """
 
 import math
@@ -15,15 +15,16 @@ from payloads.isr.inputs import overscan_range
 from payloads.isr.statistics import clipped_statistics
 from rapid.definitions.camera.models import Amp
 
-N_ENOUGH = 32
+MIN_UNBIASED_PIXELS = 32
 
-_READS_LOW = {
+_NOISE_BIAS = {
     4: 0.817, 5: 0.888, 6: 0.901, 7: 0.934, 8: 0.945, 9: 0.954, 10: 0.958,
     12: 0.964, 14: 0.974, 16: 0.977, 20: 0.982, 24: 0.986, 28: 0.987,
 }  # fmt: skip
 """Ratio of the noise from `payloads.isr.overscan.measure_serial` to the true one, by pixels per row.
 
-Measured with it: 6144 rows of normal noise of 2.5, 3.7, 5 and 8 ADU, in whole ADU; within 0.01.
+The values were measured on 6144 rows of Gaussian noise of 2.5, 3.7, 5 and 8 ADU, rounded to whole ADU, and agree within
+0.01.
 """
 
 
@@ -33,15 +34,15 @@ def n_used(size: int) -> int:
     return max(last - first, 1)
 
 
-def scatter_reads(amp: Amp) -> float:
+def noise_bias_factor(amp: Amp) -> float:
     """Return the ratio of the measured noise of an amp's serial overscan to the true one."""
-    n = n_used(amp.serial_overscan.width) if amp.serial_overscan is not None else N_ENOUGH
-    if n >= N_ENOUGH:
+    n = n_used(amp.serial_overscan.width) if amp.serial_overscan is not None else MIN_UNBIASED_PIXELS
+    if n >= MIN_UNBIASED_PIXELS:
         return 1.0
-    return float(np.interp(n, list(_READS_LOW), list(_READS_LOW.values())))
+    return float(np.interp(n, list(_NOISE_BIAS), list(_NOISE_BIAS.values())))
 
 
-def noise_of_rows(pixels: NDArray[Any]) -> float:
+def measure_parallel_noise(pixels: NDArray[Any]) -> float:
     """Return the read noise of an amp that has only a parallel overscan [ADU]; NaN for a single row.
 
     Parameters
@@ -64,7 +65,7 @@ def median_variance(n: int) -> float:
     >>> round(median_variance(58), 4), round(median_variance(4), 2)
     (0.0271, 0.34)
     """
-    is_few_and_even = n < N_ENOUGH / 2 and n % 2 == 0
+    is_few_and_even = n < MIN_UNBIASED_PIXELS / 2 and n % 2 == 0
     return math.pi / 2.0 / (n + (0.6 if is_few_and_even else 0.0))
 
 

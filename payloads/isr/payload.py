@@ -24,11 +24,11 @@ from payloads.isr.inputs import (
     layout_of,
 )
 from payloads.isr.optional import OptionalWorkspace, apply_optional_steps
-from payloads.isr.overscan_noise import noise_of_rows
+from payloads.isr.overscan_noise import measure_parallel_noise
 from payloads.isr.readout import Scratch, read_segments
 from payloads.isr.statistics import measure_region
 from payloads.isr.steps import run_steps
-from payloads.isr.strips import cut_inputs, segment_rows, why_all_rows
+from payloads.isr.strips import cut_inputs, full_frame_reason, segment_rows
 from payloads.plugin import Frame
 from payloads.raw.guider import measure_stamps
 from payloads.raw.segments import OpenSegments, SegmentReader
@@ -39,8 +39,8 @@ from rapid.errors import PayloadError
 
 __all__ = ["Isr", "IsrConfig"]
 
-COUNTS = ("n_saturated", "n_suspect", "n_bad", "n_cosmic_rays", "n_cosmic_ray_px")
-"""Metrics that grow with the number of rows."""
+COUNT_METRICS = ("n_saturated", "n_suspect", "n_bad", "n_cosmic_rays", "n_cosmic_ray_px")
+"""Metrics that are counts, and so scale with the number of rows."""
 
 
 class Isr:
@@ -67,8 +67,8 @@ class Isr:
             flip_x=False, flip_y=False, trimmed=Box(x0=0, y0=0, width=8, height=4), gain=1.0, read_noise=1.0, saturation=1e5,
         )  # fmt: skip
         layout = layout_of((amp,), height=4, width=8)
-        one = np.ones(1, dtype=np.float32)
-        planes = calibrate_stack(stack, IsrInputs(layout, one, one, one, one, one))
+        ones = np.ones(1, dtype=np.float32)
+        planes = calibrate_stack(stack, IsrInputs(layout, ones, ones, ones, ones, ones))
         find_cosmic_rays(planes.image, planes.variance, planes.mask, pixel_scale_arcsec=0.2)
         measure_region(planes.image, planes.mask, (slice(0, 4), slice(0, 8)))
 
@@ -91,8 +91,8 @@ class Isr:
             return
         frame.detector = raw_detector(structure, frame)
         opened = OpenSegments(structure, frame.detector)
-        off = self._corrections.switched_off(frame)
-        inputs = self._corrections.choose(frame, opened, off)
+        excluded = self._corrections.switched_off(frame)
+        inputs = self._corrections.choose(frame, opened, excluded)
         # Release an image that this frame may still have from an earlier run.
         frame.image = frame.mask = frame.variance = frame.blocks = None
         frame.strips = strips = self._choose_strips(frame)
@@ -110,16 +110,16 @@ class Isr:
             box = inputs.layout.data
             overscan_rows = stack[:, slice(*inputs.layout.parallel or (0, 0)), box.x0 : box.x1]
         if inputs.layout.serial is None and inputs.parallel_overscan:
-            planes.overscan_noise[:] = [noise_of_rows(of_amp) for of_amp in overscan_rows]
+            planes.overscan_noise[:] = [measure_parallel_noise(amp_rows) for amp_rows in overscan_rows]
         frame.unit = "electron" if self.config.gain else "ADU"
         if has_colour_filters(frame.header) and not frame.info.image_type.is_calibration:
             level_colours(planes.image)
             planes.blocks = None
             frame.applied.append("colours")
-        apply_optional_steps(frame, inputs, planes, self.config, self._optional, excluded=off)
+        apply_optional_steps(frame, inputs, planes, self.config, self._optional, excluded=excluded)
         frame.image, frame.mask, frame.variance = planes.image, planes.mask, planes.variance
         frame.binned = planes.binned
-        measure_amps(frame, inputs, planes, off)
+        measure_amps(frame, inputs, planes, excluded)
         frame.blocks = planes.blocks
         if strips is not None:
             self._report_strips(frame, strips, planes)
@@ -135,7 +135,7 @@ class Isr:
         frame.binned, frame.calibrate_again = strips.spread_binned(planes.binned), self.run
         frame.metrics["measured_fraction"] = round(strips.fraction, 3)
         for metrics in (frame.metrics, *frame.amps.values()):
-            strips.scale_counts(metrics, COUNTS)
-        if why := why_all_rows(frame, strips, planes):
+            strips.scale_counts(metrics, COUNT_METRICS)
+        if reason := full_frame_reason(frame, strips, planes):
             frame.use_all_rows()
-            frame.metrics["all_rows_note"] = why
+            frame.metrics["all_rows_note"] = reason

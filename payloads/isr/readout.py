@@ -1,8 +1,8 @@
 """Decode a raw into the arrays that signature removal uses.
 
-Each decoded row is copied while it is in the first-level cache. Imaging pixels go directly to their place in the image
-plane, which contains counts until the fused pass converts them to electrons; so no second plane is needed. Overscans go
-to separate buffers, from which all levels are measured before the pass.
+Each decoded row is copied while it is in the first-level cache. Imaging pixels go directly to their position in the
+image plane, which holds counts until the fused pass converts them to electrons, so no second plane is needed. Overscans
+go to separate buffers, from which all levels are measured before the pass.
 """
 
 from dataclasses import dataclass
@@ -126,14 +126,14 @@ def read_stack(stack: NDArray[np.int32], layout: AmpLayout, out: ReadOut) -> Non
 
 
 def read_segments(
-    found: OpenSegments, layout: AmpLayout, out: ReadOut, scratch: "Scratch", *, rows: NDArray[np.intp] | None = None
+    segments: OpenSegments, layout: AmpLayout, out: ReadOut, scratch: "Scratch", *, rows: NDArray[np.intp] | None = None
 ) -> bool:
     """Decode a raw directly from its file.
 
     Parameters
     ----------
-    found
-        Its segments.
+    segments
+        The segments of the raw.
     out
         Overwritten, except where there is no amp.
     scratch
@@ -143,8 +143,8 @@ def read_segments(
 
     Returns
     -------
-    is_whole
-        False if a segment has other values than 32-bit integers; ``out`` is then invalid.
+    is_decoded
+        False if a segment holds anything but 32-bit integers; ``out`` is then invalid.
 
     Raises
     ------
@@ -152,21 +152,21 @@ def read_segments(
         Raised, naming the segment, if one is damaged.
     """
     work = rice.make_work()
-    wanted = slice(None) if rows is None else rows
-    for amp in range(len(found)):
+    selection = slice(None) if rows is None else rows
+    for amp in range(len(segments)):
         geometry = _geometry(layout, amp)
-        tiles = found.tiles(amp)
+        tiles = segments.tiles(amp)
         if tiles is not None and tiles.rows_per_tile == 1:
             status, row = _decode_rows(
-                found.buffer, tiles.descriptors[wanted], tiles.heap, tiles.limit, tiles.byte_pix, tiles.block_size,
+                segments.buffer, tiles.descriptors[selection], tiles.heap, tiles.limit, tiles.byte_pix, tiles.block_size,
                 geometry, np.int32(tiles.zero), out.row, work, out.counts, out.serial[amp], out.parallel[amp],
             )  # fmt: skip
             tiles.check(status, int(row if rows is None else rows.take(row, mode="clip")))
             continue
-        pixels = scratch.of(found.shape)
-        if found.decode(amp, pixels) is not None:
+        pixels = scratch.of(segments.shape)
+        if segments.decode(amp, pixels) is not None:
             return False
-        _keep_rows(pixels[wanted], geometry, out.counts, out.serial[amp], out.parallel[amp])
+        _keep_rows(pixels[selection], geometry, out.counts, out.serial[amp], out.parallel[amp])
     return True
 
 

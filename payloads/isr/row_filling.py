@@ -21,7 +21,7 @@ def planes_in(mask):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
 
 @kernel(allocates=False)
 def clear_flags(mask):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
-    """Remove all flags. Stretches without any are only read, as writing a whole plane takes longer."""
+    """Clear all flags. Runs without flags are only read, because writing a whole plane takes longer."""
     for begin in range(0, mask.shape[0], STRETCH):
         part = mask[begin : begin + STRETCH]
         if planes_in(part) != 0:

@@ -1,4 +1,4 @@
-"""Running medians and means of rows of numbers. SciPy has both, but takes long to load in each worker."""
+"""Running medians and means along rows. SciPy has both, but is slow to import in each worker."""
 
 from typing import Any
 
@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 def running_median(values: NDArray[Any]) -> NDArray[Any]:
     """Return, for each value, the median of the five around it along the last axis.
 
-    The first and last value count as often as needed at the ends. NaN is ignored where other values are near.
+    The ends are padded by repeating the first and last value. NaN is ignored where other values are near.
 
     Parameters
     ----------
@@ -24,7 +24,7 @@ def running_median(values: NDArray[Any]) -> NDArray[Any]:
     n = values.shape[-1]
     padded = np.concatenate([values[..., :1]] * 2 + [values] + [values[..., -1:]] * 2, axis=-1)
     a, b, c, d, e = (padded[..., start : start + n] for start in range(5))
-    # The greatest of the two smaller, and the least of the two greater ones, enclose the median.
+    # The larger of the two minima and the smaller of the two maxima enclose the median.
     low = np.fmax(np.fmin(a, b), np.fmin(c, d))
     high = np.fmin(np.fmax(a, b), np.fmax(c, d))
     return np.asarray(np.fmax(np.fmin(low, high), np.fmin(np.fmax(low, high), e)))
@@ -33,7 +33,7 @@ def running_median(values: NDArray[Any]) -> NDArray[Any]:
 def running_mean(values: NDArray[np.float64], reach: int) -> NDArray[np.float64]:
     """Return, for each value, the mean of those at most ``reach`` away along the last axis.
 
-    The first and last value count as often as needed at the ends.
+    The ends are padded by repeating the first and last value.
 
     Examples
     --------

@@ -56,12 +56,12 @@ def _order(upper, lower):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
 
 @kernel(allocates=False)
 def sort_columns(values, network):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
-    """Sort every column in place, the least value in row 0.
+    """Sort every column in place, with the minimum in row 0.
 
     Parameters
     ----------
     values : ndarray of shape (n, n_columns), int32 or float32
-        The place of NaN is undefined, and it may replace other values.
+        The position of NaN is undefined, and it may replace other values.
     network : ndarray of shape (n_pairs, 2), int64
         `sorting_network` for n.
     """

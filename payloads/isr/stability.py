@@ -1,7 +1,7 @@
 """Measure the stability of the amps' bias levels during the read-out: sudden shifts, and correlations between amps.
 
-Both come from the serial overscan's level of every row. Shifts follow the reference's step filter (ip_isr,
-isrStatistics BIASSHIFT), with the threshold on the step's own error; the correlations correspond to its AMPCORR.
+Both come from the serial overscan level of every row. Shifts follow the step filter of ip_isr (isrStatistics
+BIASSHIFT), with a threshold on the step's own error; the correlations correspond to its AMPCORR.
 """
 
 from dataclasses import dataclass
@@ -16,21 +16,22 @@ WINDOW = 30
 """Number of rows on both sides of a step whose means are compared."""
 MIN_WINDOW = 8
 N_SIGMA = 5.0
-"""Least height of a shift in standard errors. Noise alone gives a shift in one amp of a thousand."""
+"""Minimum height of a shift in standard errors. Noise alone gives a shift in one amplifier in a thousand."""
 MIN_STEP_ADU = 0.25
-"""Least height of a shift [ADU]. Smaller ones are harmless, because the row's level removes them."""
+"""Minimum height of a shift [ADU]. Smaller ones are harmless, because subtracting the row's level removes them."""
 LEVEL_STEP_ADU = 0.5
 """Rounding of levels, which are medians of whole counts [ADU]."""
-MIN_KEPT = 0.6
+MIN_REMAINING_FRACTION = 0.6
 """Fraction of a step that must remain after the slope within the windows is subtracted, to exclude slopes and
 decays."""
-KEPT_SIGMA = 5.0
-"""Least height of the remaining step in standard errors."""
+MIN_REMAINING_SIGMA = 5.0
+"""Minimum height of the remaining step in standard errors."""
 GAP_DRIFT_ADU = 3.0
-"""Largest change of the level between two strips that counts as a slow drift [ADU]."""
+"""Maximum change of the level between two strips that counts as a slow drift [ADU]."""
 OUTLIER_SIGMA = 6.0
-"""Largest difference of a single row from its neighbours. With more, its overscan has other signal and is not a
-level."""
+"""Maximum deviation of a single row from its neighbours. Beyond it, the row's overscan is contaminated by other
+signal.
+"""
 
 
 @dataclass(frozen=True)
@@ -57,25 +58,27 @@ def find_bias_shifts(levels: NDArray[np.float32], *, window: int = WINDOW) -> li
     shifts
         Shifts of every amp, in the order of rows, at least a window apart.
     """
-    n_known = np.logical_and.accumulate(np.isfinite(levels), axis=1).sum(axis=1)
+    n_finite = np.logical_and.accumulate(np.isfinite(levels), axis=1).sum(axis=1)
     shifts: list[list[BiasShift]] = [[] for _ in levels]
-    for n in np.unique(n_known):
-        together = np.flatnonzero(n_known == n)
-        for amp, of_amp in zip(together, _find_shifts(levels[together, :n], window), strict=True):
-            shifts[amp] = of_amp
+    for n in np.unique(n_finite):
+        amps = np.flatnonzero(n_finite == n)
+        for amp, amp_shifts in zip(amps, _find_shifts(levels[amps, :n], window), strict=True):
+            shifts[amp] = amp_shifts
     return shifts
 
 
 def without_drift(shifts: list[BiasShift], strip_height: int) -> list[BiasShift]:
-    """Return the shifts of joined strips without small ones at their edges: the level has drifted in the gap.
+    """Drop small shifts at the boundaries of joined strips, where the level merely drifted in the gap.
 
     Examples
     --------
-    >>> [one.row for one in without_drift([BiasShift(60, 1.0), BiasShift(127, 1.0), BiasShift(256, 9.0)], 128)]
+    >>> [shift.row for shift in without_drift([BiasShift(60, 1.0), BiasShift(127, 1.0), BiasShift(256, 9.0)], 128)]
     [60, 256]
     """
     return [
-        one for one in shifts if (one.row + WINDOW // 2) % strip_height > WINDOW or abs(one.size_adu) > GAP_DRIFT_ADU
+        shift
+        for shift in shifts
+        if (shift.row + WINDOW // 2) % strip_height > WINDOW or abs(shift.size_adu) > GAP_DRIFT_ADU
     ]
 
 
@@ -89,46 +92,48 @@ def _find_shifts(levels: NDArray[np.float32], window: int) -> list[list[BiasShif
     # Differences between neighbouring rows give the noise, independent of slow changes. Levels are multiples of half a
     # count, and so is the median of the differences; therefore it is only used to exclude outliers.
     change = np.diff(values, axis=1)
-    usual = 1.4826 * medians(np.abs(change))[:, None]
-    is_noise = np.abs(change) <= 4.0 * np.maximum(usual, LEVEL_STEP_ADU)
+    robust_scatter = 1.4826 * medians(np.abs(change))[:, None]
+    is_noise = np.abs(change) <= 4.0 * np.maximum(robust_scatter, LEVEL_STEP_ADU)
     n_noise = np.maximum(is_noise.sum(axis=1, keepdims=True), 1)
     noise = np.sqrt((change**2 * is_noise).sum(axis=1, keepdims=True) / n_noise / 2.0)
     noise = np.maximum(noise, 1e-3)
-    near = running_median(values)
-    values = np.where(np.abs(values - near) > OUTLIER_SIGMA * noise, near, values)
+    smoothed = running_median(values)
+    values = np.where(np.abs(values - smoothed) > OUTLIER_SIGMA * noise, smoothed, values)
     error = (noise * np.sqrt(2.0 / width))[:, 0]
     total = np.concatenate((np.zeros((n_amps, 1)), np.cumsum(values, axis=1)), axis=1)
     means = (total[:, width:] - total[:, :-width]) / width
     # means[y] is the mean of one window from row y on.
     highest = np.abs(means[:, width:] - means[:, :-width]).max(axis=1)
-    least = np.maximum(N_SIGMA * error, MIN_STEP_ADU)
+    threshold = np.maximum(N_SIGMA * error, MIN_STEP_ADU)
     return [
-        _pick_steps(means[amp], width, float(error[amp]), float(least[amp])) if highest[amp] > least[amp] else []
+        _pick_steps(means[amp], width, float(error[amp]), float(threshold[amp]))
+        if highest[amp] > threshold[amp]
+        else []
         for amp in range(n_amps)
     ]
 
 
-def _pick_steps(means: NDArray[np.float64], width: int, error: float, least_height: float) -> list[BiasShift]:
+def _pick_steps(means: NDArray[np.float64], width: int, error: float, min_height: float) -> list[BiasShift]:
     """Return the steps of one amp that are not slopes, from its running means over a window."""
     n = len(means) + width - 1
-    at = np.arange(width, n - width + 1)
-    step = means[at] - means[at - width]
+    rows = np.arange(width, n - width + 1)
+    step = means[rows] - means[rows - width]
     height = np.abs(step)
     # The slope per window comes from the next windows on both sides; at the ends from one of them.
-    has_before, has_after = at >= 2 * width, at <= n - 2 * width
-    before = np.where(has_before, means[at - width] - means[np.maximum(at - 2 * width, 0)], 0.0)
-    after = np.where(has_after, means[np.minimum(at + width, n - width)] - means[np.minimum(at, n - width)], 0.0)
+    has_before, has_after = rows >= 2 * width, rows <= n - 2 * width
+    before = np.where(has_before, means[rows - width] - means[np.maximum(rows - 2 * width, 0)], 0.0)
+    after = np.where(has_after, means[np.minimum(rows + width, n - width)] - means[np.minimum(rows, n - width)], 0.0)
     n_sides = np.maximum(has_before.astype(int) + has_after, 1)
-    kept = step - (before + after) / n_sides
-    kept_error = error * np.sqrt(1.0 + 1.0 / n_sides)
-    least = np.maximum(MIN_KEPT * height, KEPT_SIGMA * kept_error)
-    is_step = (height > least_height) & (kept * np.sign(step) > least)
+    remaining = step - (before + after) / n_sides
+    remaining_error = error * np.sqrt(1.0 + 1.0 / n_sides)
+    threshold = np.maximum(MIN_REMAINING_FRACTION * height, MIN_REMAINING_SIGMA * remaining_error)
+    is_step = (height > min_height) & (remaining * np.sign(step) > threshold)
     shifts = []
-    left = np.asarray(np.where(is_step, height, 0.0))
-    while left.size and left.max() > 0.0:
-        best = int(np.argmax(left))
-        shifts.append(BiasShift(int(at[best]), float(step[best])))
-        left[max(0, best - width) : best + width + 1] = 0.0
+    candidates = np.asarray(np.where(is_step, height, 0.0))
+    while candidates.size and candidates.max() > 0.0:
+        best = int(np.argmax(candidates))
+        shifts.append(BiasShift(int(rows[best]), float(step[best])))
+        candidates[max(0, best - width) : best + width + 1] = 0.0
     return sorted(shifts, key=lambda shift: shift.row)
 
 
@@ -146,15 +151,15 @@ def correlate_levels(levels: NDArray[np.float32], *, window: int = WINDOW) -> ND
         0 with an error of 1 / sqrt(n_rows).
     """
     n_amps, n_rows = levels.shape
-    known = np.asarray(np.isfinite(levels).all(axis=1))
+    is_finite = np.asarray(np.isfinite(levels).all(axis=1))
     result = np.full((n_amps, n_amps), np.nan)
     if n_rows < 2 * MIN_WINDOW:
         return result
-    values = np.where(known[:, None], levels, 0.0).astype(np.float64)
+    values = np.where(is_finite[:, None], levels, 0.0).astype(np.float64)
     values -= running_mean(values, min(window, (n_rows - 1) // 2))
     values -= values.mean(axis=1, keepdims=True)
     norm = np.sqrt(np.sum(values**2, axis=1))
-    good = known & (norm > 1e-6 * np.sqrt(n_rows))
+    good = is_finite & (norm > 1e-6 * np.sqrt(n_rows))
     unit = values[good] / norm[good, None]
     result[np.ix_(good, good)] = unit @ unit.T
     return result

@@ -121,13 +121,13 @@ def clipped_statistics(values: NDArray[Any]) -> tuple[float, float, float] | Non
         values = values[is_finite]
     if len(values) == 0:
         return None
-    kind = np.float32 if values.dtype == np.float32 else np.float64
-    median, mean, stdev = _clipped(np.ascontiguousarray(values, dtype=kind))
+    dtype = np.float32 if values.dtype == np.float32 else np.float64
+    median, mean, stdev = _clipped(np.ascontiguousarray(values, dtype=dtype))
     return float(median), float(mean), float(stdev)
 
 
 N_END_ROWS = 100
-"""Rows at either end that tell how a level drifted."""
+"""Number of rows at either end that are used to measure the drift of a level."""
 
 
 def measure_levels(levels: NDArray[np.float32]) -> list[tuple[float, float, float] | None]:
@@ -140,16 +140,17 @@ def measure_levels(levels: NDArray[np.float32]) -> list[tuple[float, float, floa
 
     Returns
     -------
-    numbers
-        By amp; None without a known level. The drift is the mean of the last rows less that of the first.
+    statistics
+        One entry for each amplifier; None if no level is known. The drift is the mean of the last rows minus that of
+        the first.
     """
     if levels.size and not np.isnan(levels).any():
-        # All amps at once, as nearly always.
+        # In the usual case, all amplifiers can be measured at once.
         drifts = levels[:, -N_END_ROWS:].mean(axis=1) - levels[:, :N_END_ROWS].mean(axis=1)
         statistics = medians(levels), levels.std(axis=1, dtype=np.float64), drifts
         return [(float(level), float(scatter), float(drift)) for level, scatter, drift in zip(*statistics, strict=True)]
-    known = (row[~np.isnan(row)] for row in levels)
-    return [measure_levels(row[None])[0] if len(row) else None for row in known]
+    valid_rows = (row[~np.isnan(row)] for row in levels)
+    return [measure_levels(row[None])[0] if len(row) else None for row in valid_rows]
 
 
 def measure_region(

@@ -1,8 +1,7 @@
 """Signature removal step by step in numpy, as a readable definition of each correction.
 
-The steps are in the order, and in the units, of the reference (lsst.ip.isr.IsrTaskLSST). `payloads.isr.kernels`
-does the same in one pass; tests check that both agree within rounding. This version also processes the rare raws with
-floating-point pixels.
+The steps follow the order and units of lsst.ip.isr.IsrTaskLSST. `payloads.isr.kernels` does the same in one pass; tests
+check that both agree within rounding. This version also processes the rare raws with floating-point pixels.
 """
 
 import warnings
@@ -22,13 +21,13 @@ from payloads.mask import BAD, INTRP, NO_DATA, SAT, SUSPECT, UNMASKEDNAN
 Array = NDArray[np.float32]
 
 SIGMA_PER_IQR = 0.74
-"""Ratio of a Gaussian's standard deviation to its interquartile range, with two digits as in the reference."""
+"""Ratio of a Gaussian's standard deviation to its interquartile range, with two digits as in lsst.ip.isr."""
 MAX_DEVIATION_ADU = 1000
-"""Largest distance of a valid overscan pixel from its amp's level [ADU]."""
+"""Maximum deviation of a valid overscan pixel from its amplifier's level [ADU]."""
 N_FILL_ROWS = 5
 """Number of rows on both sides whose levels replace that of a row without a good overscan pixel."""
 MAX_RESIDUAL_ADU = 1024
-"""Largest residual that is used for the noise [ADU]."""
+"""Maximum residual that is used for the noise [ADU]."""
 CLIPPED_SIGMA_BIAS = 0.98658
 """Standard deviation of a unit Gaussian truncated at three sigma."""
 
@@ -43,7 +42,9 @@ BRIGHT_IMAGE = 10_000.0
 """In an image brighter than this [electron], an overscan with more than half of the image's level is invalid."""
 
 MAX_INTERPOLATED_PX = 256
-"""Longest run interpolated between its neighbours [px]. A longer one (a dead amp) gets the image's median."""
+"""Maximum length of a run that is interpolated [px]. A longer one, such as a dead amplifier, gets the image's
+median.
+"""
 NO_DATA_VARIANCE = 1e10
 WITHOUT_VALUE = BAD | SAT | UNMASKEDNAN | NO_DATA
 """Mask planes whose pixels need a value from other pixels."""
@@ -64,14 +65,14 @@ def clipped_moments_of_histogram(counts):  # type: ignore[no-untyped-def] # noqa
     q1 = -1
     q2 = -1
     q3 = -1
-    for place in range(n):
-        cumulative += counts[place]
+    for bins in range(n):
+        cumulative += counts[bins]
         if q1 < 0 and 4 * cumulative >= total:
-            q1 = place
+            q1 = bins
         if q2 < 0 and 2 * cumulative >= total:
-            q2 = place
+            q2 = bins
         if q3 < 0 and 4 * cumulative >= 3 * total:
-            q3 = place
+            q3 = bins
             break
     mean = float(q2)
     sigma = max(0.74 * (q3 - q1), 1.0)
@@ -82,10 +83,10 @@ def clipped_moments_of_histogram(counts):  # type: ignore[no-untyped-def] # noqa
         second = 0.0
         low = max(0, int(np.ceil(mean - 3.0 * sigma)))
         high = min(n - 1, int(np.floor(mean + 3.0 * sigma)))
-        for place in range(low, high + 1):
-            weight += counts[place]
-            first += counts[place] * (place - mean)
-            second += counts[place] * (place - mean) ** 2
+        for bins in range(low, high + 1):
+            weight += counts[bins]
+            first += counts[bins] * (bins - mean)
+            second += counts[bins] * (bins - mean) ** 2
         if weight == 0.0:
             return mean, 0.0
         shift = first / weight
@@ -128,8 +129,8 @@ def serial_levels(stack: NDArray[Any], columns: tuple[int, int]) -> Array:
             percentile = np.nanpercentile if np.isnan(rows).any() else np.percentile
             q1, median, q3 = percentile(rows, [25, 50, 75], axis=1)
             sigma = SIGMA_PER_IQR * (q3 - q1)
-            usual = np.nanmedian(sigma)
-            sigma = np.where(sigma > 2.0 * usual, usual, sigma)
+            typical_sigma = np.nanmedian(sigma)
+            sigma = np.where(sigma > 2.0 * typical_sigma, typical_sigma, sigma)
             inside = np.abs(rows - median[:, None]) <= 3.0 * sigma[:, None]
             clipped = np.nanmedian(np.where(inside, rows, np.nan), axis=1)
             level = np.where(np.isnan(clipped), median, clipped)
@@ -149,15 +150,15 @@ def overscan_noise(stack: NDArray[Any], levels: Array, layout: AmpLayout) -> NDA
     for amp, pixels in enumerate(stack):
         residual = pixels[y0:y1, layout.serial[0] : layout.serial[1]] - levels[amp, y0:y1, None]
         near = residual[np.abs(residual) <= MAX_RESIDUAL_ADU + 1]
-        place = np.rint(2.0 * near).astype(np.int64) + 2 * MAX_RESIDUAL_ADU
+        bins = np.rint(2.0 * near).astype(np.int64) + 2 * MAX_RESIDUAL_ADU
         n = 4 * MAX_RESIDUAL_ADU + 1
-        counts = np.bincount(place[(place >= 0) & (place < n)], minlength=n)
+        counts = np.bincount(bins[(bins >= 0) & (bins < n)], minlength=n)
         noise[amp] = 0.5 * clipped_moments_of_histogram(counts)[1]  # type: ignore[no-untyped-call] # shared with a compiled kernel
     return noise
 
 
 def correct_crosstalk(signal: Array, crosstalk: Array | None, quadratic: Array | None = None) -> Array:
-    """Subtract the crosstalk of each amp's signal in the others, at the same place in the read-out.
+    """Subtract the crosstalk of each amplifier's signal from the others, at the same position in the readout.
 
     Parameters
     ----------
@@ -175,7 +176,7 @@ def correct_crosstalk(signal: Array, crosstalk: Array | None, quadratic: Array |
     return corrected.astype(np.float32)
 
 
-def _grown(columns: NDArray[np.bool_], n: int) -> NDArray[np.bool_]:
+def _dilate(columns: NDArray[np.bool_], n: int) -> NDArray[np.bool_]:
     """Return the columns (last axis) extended by n columns on both sides."""
     grown = columns.copy()
     for shift in range(1, n + 1):
@@ -224,7 +225,7 @@ def parallel_levels(
     limit = (SATURATED_OVERSCAN * saturation)[:, None, None]
     with np.errstate(invalid="ignore"):
         saturated = np.asarray((rows >= limit).any(axis=1) | (last_rows >= limit).any(axis=1))
-        bad = _grown(saturated, GROW_SATURATED_PX)
+        bad = _dilate(saturated, GROW_SATURATED_PX)
         unknown = ~np.isfinite(rows).all(axis=1)
         bad |= unknown
         columns = medians(rows)
@@ -245,7 +246,7 @@ def parallel_levels(
                 bad[amp, x] = True
         if width >= 5:
             excess = columns - running_median(columns)
-            bad |= _grown(excess >= COLUMN_EXCESS_ADU * gain[:, None], GROW_COLUMNS_PX)
+            bad |= _dilate(excess >= COLUMN_EXCESS_ADU * gain[:, None], GROW_COLUMNS_PX)
         for amp in amps:
             if overall[amp] > MAX_OVERSCAN_FRACTION * BRIGHT_IMAGE:
                 median = image_median(int(amp))
@@ -275,10 +276,10 @@ def image_median(counts: NDArray[Any], levels: Array, gain: np.float32) -> float
 
 
 def place_amps(values: NDArray[Any], layout: AmpLayout, out: NDArray[Any]) -> None:
-    """Put each amp's imaging pixels at their place in the trimmed image, flipped as they were read."""
+    """Copy each amplifier's imaging pixels to their position in the trimmed image, applying its flips."""
     for pixels, (x0, y0, flip_x, flip_y) in zip(values, layout.place, strict=True):
-        turned = pixels[:: -1 if flip_y else 1, :: -1 if flip_x else 1]
-        out[y0 : y0 + layout.data.height, x0 : x0 + layout.data.width] = turned
+        flipped = pixels[:: -1 if flip_y else 1, :: -1 if flip_x else 1]
+        out[y0 : y0 + layout.data.height, x0 : x0 + layout.data.width] = flipped
 
 
 def interpolate_rows(image: Array, variance: Array, mask: NDArray[np.int32]) -> list[tuple[int, int, int]]:
@@ -295,7 +296,7 @@ def interpolate_rows(image: Array, variance: Array, mask: NDArray[np.int32]) -> 
     width = image.shape[1]
     for y in np.flatnonzero((mask & WITHOUT_VALUE).any(axis=1)):
         saturated = (mask[y] & SAT) != 0
-        mask[y][_grown(saturated, 1)] |= SAT
+        mask[y][_dilate(saturated, 1)] |= SAT
         bad = (mask[y] & WITHOUT_VALUE) != 0
         edges = np.flatnonzero(np.diff(np.concatenate(([0], bad.astype(np.int8), [0]))))
         for first, last in zip(edges[::2], edges[1::2], strict=True):
@@ -410,14 +411,14 @@ def run_steps(stack: NDArray[Any], inputs: IsrInputs) -> IsrPlanes:
             inverse = np.float32(1) / np.where(inputs.flat > 0, inputs.flat, np.float32(np.nan))
             image *= inverse
             variance *= inverse * inverse
-        useless = ~(np.isfinite(image) & np.isfinite(variance))
-    mask[useless & covered] |= UNMASKEDNAN
-    image[useless | ~covered] = 0.0
-    variance[useless | ~covered] = NO_DATA_VARIANCE
+        invalid = ~(np.isfinite(image) & np.isfinite(variance))
+    mask[invalid & covered] |= UNMASKEDNAN
+    image[invalid | ~covered] = 0.0
+    variance[invalid | ~covered] = NO_DATA_VARIANCE
     planes.variance[...] = variance
     for amp, (x0, y0, _, _) in enumerate(layout.place):
-        part = mask[y0 : y0 + box.height, x0 : x0 + box.width]
-        planes.counts[amp] = [np.count_nonzero(part & plane) for plane in (SAT, SUSPECT, BAD)]
+        amp_mask = mask[y0 : y0 + box.height, x0 : x0 + box.width]
+        planes.counts[amp] = [np.count_nonzero(amp_mask & plane) for plane in (SAT, SUSPECT, BAD)]
     long_runs = interpolate_rows(image, planes.variance, mask) if inputs.interpolate else []
     height, width = planes.binned.shape
     blocks = image[: 8 * height, : 8 * width].reshape(height, 8, width, 8)

@@ -1,7 +1,7 @@
 """Write rows of a large plane without reading them into the cache first.
 
-A usual store loads the old content of memory, although the kernel replaces all of it. For planes that are larger than
-the cache and written once, a store past the cache takes half of the time.
+An ordinary store first loads the old content of memory, although the kernel replaces all of it. For planes that are
+larger than the cache and written once, a non-temporal store takes half the time.
 """
 
 from typing import Any
@@ -14,9 +14,9 @@ from numba.extending import intrinsic
 from payloads.kernel import kernel
 
 LINE_PIXELS = 16
-"""Pixels of 4 bytes in a line of the cache."""
+"""Number of 4-byte pixels in a cache line."""
 REGISTER = 8
-"""Pixels in a register of the processor."""
+"""Number of pixels in a vector register."""
 
 
 @intrinsic

@@ -1,4 +1,4 @@
-"""Cut the amps to strips of rows, so that one pass calibrates part or whole, and decide whether strips are enough."""
+"""Cut the amplifiers to strips of rows, so that the same pass can calibrate them, and decide whether strips suffice."""
 
 from dataclasses import replace
 
@@ -9,8 +9,10 @@ from payloads.isr.inputs import AmpLayout, IsrInputs, IsrPlanes
 from payloads.plugin import Frame
 from payloads.row_strips import RowStrips
 
-LOST_PART = 0.1
-"""Least part of an amp that is saturated or bad for another reason than stars and defects: less than one of its strips."""
+MIN_LOST_FRACTION = 0.1
+"""Minimum saturated or bad fraction of an amplifier that stars and defects cannot explain. It is less than one
+strip.
+"""
 
 
 def segment_rows(layout: AmpLayout, strips: RowStrips, raw_height: int) -> NDArray[np.intp]:
@@ -24,26 +26,26 @@ def cut_inputs(inputs: IsrInputs, strips: RowStrips) -> IsrInputs:
     return replace(inputs, layout=_cut_layout(inputs.layout, strips), calib_rows=strips.rows)
 
 
-def why_all_rows(frame: Frame, strips: RowStrips, planes: IsrPlanes) -> str | None:
-    """Return why the gaps between calibrated strips must be seen: they may hide more shifts, or the end of a lost part."""
+def full_frame_reason(frame: Frame, strips: RowStrips, planes: IsrPlanes) -> str | None:
+    """Return the reason to process all rows, if any: the gaps may hide more shifts, or the edge of a lost region."""
     if frame.metrics.get("n_bias_shifts"):
         return "bias shifts"
     n_saturated, _, n_bad = planes.counts.T
     lost = np.maximum(n_saturated, n_bad) / (len(strips.amp_rows) * frame.detector.amps[0].data.width)
-    is_partly_lost = ((lost > LOST_PART) & (lost < 1.0 - LOST_PART)).any()
+    is_partly_lost = ((lost > MIN_LOST_FRACTION) & (lost < 1.0 - MIN_LOST_FRACTION)).any()
     if is_partly_lost or any("partly_dead" in amp for amp in frame.amps.values()):
         return "a part of an amp is saturated or empty"
     return None
 
 
 def _cut_layout(layout: AmpLayout, strips: RowStrips) -> AmpLayout:
-    n_left_out = layout.data.height - len(strips.amp_rows)
+    n_skipped = layout.data.height - len(strips.amp_rows)
     place, bands = layout.place.copy(), layout.bands.copy()
     place[:, 1], bands[:, 0] = np.searchsorted(strips.rows, place[:, 1]), np.searchsorted(strips.rows, bands[:, 0])
     return replace(
         layout,
         data=layout.data.model_copy(update={"height": len(strips.amp_rows)}),
-        parallel=layout.parallel and (layout.parallel[0] - n_left_out, layout.parallel[1] - n_left_out),
+        parallel=layout.parallel and (layout.parallel[0] - n_skipped, layout.parallel[1] - n_skipped),
         place=place,
         bands=bands,
         height=len(strips.rows),

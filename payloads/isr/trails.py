@@ -12,14 +12,14 @@ from payloads.quantiles import median, medians
 
 MAD_TO_SIGMA = 1.4826
 MIN_FADING_SIGMA = 4.0
-"""Least excess fading of a row's overscan from its first to its last quarter, compared with the usual one, in standard
-deviations."""
+"""Minimum excess of a row's overscan fading (first quarter minus last) over the typical one, in standard deviations."""
 MIN_EXCESS_SIGMA = 5.0
-"""Least excess of its level above that of neighbouring rows, in standard deviations. Noise does not cause both this and
-fading."""
+"""Minimum excess of a row's level over that of neighbouring rows, in standard deviations. Noise does not cause both
+this and fading.
+"""
 N_SAMPLE = 512
 """Number of rows, up to twice as many, from which the usual fading is measured."""
-N_NEAR = 5
+N_NEIGHBOUR_ROWS = 5
 """Number of rows on both sides that give the level."""
 
 
@@ -34,8 +34,8 @@ def measure_fading(overscan: NDArray[Any], axis: int) -> NDArray[np.float32]:
     n = overscan.shape[axis]
     quarter = max(1, n // 4)
     columns = np.moveaxis(overscan, axis, 0)
-    kind = np.int32 if overscan.dtype.kind == "i" else np.float32
-    fading = columns[:quarter].sum(axis=0, dtype=kind) - columns[n - quarter :].sum(axis=0, dtype=kind)
+    dtype = np.int32 if overscan.dtype.kind == "i" else np.float32
+    fading = columns[:quarter].sum(axis=0, dtype=dtype) - columns[n - quarter :].sum(axis=0, dtype=dtype)
     return np.asarray(fading, dtype=np.float32) / np.float32(quarter)
 
 
@@ -47,19 +47,19 @@ def level_trailed_rows(levels: NDArray[np.float32], fading: NDArray[np.float32])
     levels, fading : ndarray of shape (n_amps, n_rows), float32, ADU
     """
     sample = fading[:, :: max(1, fading.shape[1] // N_SAMPLE)]
-    usual = medians(sample)[:, None]
-    scatter = MAD_TO_SIGMA * medians(np.abs(sample - usual))[:, None]
-    suspects = fading > usual + MIN_FADING_SIGMA * scatter
+    typical = medians(sample)[:, None]
+    scatter = MAD_TO_SIGMA * medians(np.abs(sample - typical))[:, None]
+    suspects = fading > typical + MIN_FADING_SIGMA * scatter
     for amp in np.flatnonzero(suspects.any(axis=1)):
         level = levels[amp]
-        sound = np.flatnonzero(~suspects[amp] & np.isfinite(level))
-        if len(sound) < 2 * N_NEAR:
+        good_rows = np.flatnonzero(~suspects[amp] & np.isfinite(level))
+        if len(good_rows) < 2 * N_NEIGHBOUR_ROWS:
             continue
         rows = np.flatnonzero(suspects[amp])
-        first = np.clip(np.searchsorted(sound, rows) - N_NEAR, 0, len(sound) - 2 * N_NEAR)
-        near = medians(level[sound[first[:, None] + np.arange(2 * N_NEAR)]])
+        first = np.clip(np.searchsorted(good_rows, rows) - N_NEIGHBOUR_ROWS, 0, len(good_rows) - 2 * N_NEIGHBOUR_ROWS)
+        neighbour_levels = medians(level[good_rows[first[:, None] + np.arange(2 * N_NEIGHBOUR_ROWS)]])
         # Use differences of neighbours, so that a slow drift does not count as noise. Levels are medians of whole
         # counts, so differences of half a count do not count either.
-        noise = max(MAD_TO_SIGMA * median(np.abs(np.diff(level[sound]))) / np.sqrt(2.0), 0.5)
-        trailed = level[rows] - near > MIN_EXCESS_SIGMA * noise
-        level[rows[trailed]] = near[trailed]
+        noise = max(MAD_TO_SIGMA * median(np.abs(np.diff(level[good_rows]))) / np.sqrt(2.0), 0.5)
+        trailed = level[rows] - neighbour_levels > MIN_EXCESS_SIGMA * noise
+        level[rows[trailed]] = neighbour_levels[trailed]

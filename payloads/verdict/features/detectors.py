@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from payloads.isr.dead_amps import DEAD_NOISE_PART
+from payloads.isr.dead_amps import DEAD_NOISE_FRACTION
 from payloads.quality.area_grid import Array
 from payloads.verdict.features.amplifiers import find_amp_faults
 from payloads.verdict.features.inputs import DetectorLike, SummaryLike, finite_median, read_column
@@ -62,7 +62,7 @@ def measure_electronics(
         dead=faults.dead,
         noisy=faults.noisy,
         unstable=faults.jumping,
-        silent_fraction=float(np.mean(noises < DEAD_NOISE_PART * usual_noise_e)) if len(noises) else 0.0,
+        silent_fraction=float(np.mean(noises < DEAD_NOISE_FRACTION * usual_noise_e)) if len(noises) else 0.0,
         saturated_fraction=finite_median(measure_saturation(rows, camera)) or 0.0,
     )
 

@@ -6,7 +6,7 @@ from scipy import ndimage
 
 from payloads.isr.cosmic_rays import (
     MIN_RING,
-    PRESELECT,
+    PRESELECTION_FACTOR,
     QUARTILE,
     RING_PX,
     UNUSABLE,
@@ -91,7 +91,7 @@ def find_plainly(image, variance, mask, config, scale):
         total = np.roll(image, (dy, dx), (0, 1)) + np.roll(image, (-dy, -dx), (0, 1))
         np.minimum(lowest, total, out=lowest)
     excess = image - np.float32(0.5) * lowest
-    reach = np.float32(PRESELECT * config.contrast_sigma)
+    reach = np.float32(PRESELECTION_FACTOR * config.contrast_sigma)
     hot = np.zeros(image.shape, bool)
     hot[inner] = ((excess > 0) & (excess**2 > reach**2 * variance))[inner]
     new = [

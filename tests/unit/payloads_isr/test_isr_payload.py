@@ -7,7 +7,7 @@ from amp_raws import DictCalibs, amp_pixels, detector, expose, frame_of, raw_byt
 from astropy.io import fits
 
 from payloads.isr.assemble import AssembleRaw, bin_image
-from payloads.isr.corrections import N_PLANES_KEPT
+from payloads.isr.corrections import MAX_CACHED_PLANES
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.mask import INTRP, SAT, SUSPECT
 from payloads.plugin import CalibPlane
@@ -333,12 +333,12 @@ def test_what_is_derived_from_calibs_is_kept_for_those_used_last():
         return payload._corrections._derive(kind, key, make)
 
     first = derive("defects", 0)
-    for key in range(1, N_PLANES_KEPT):
+    for key in range(1, MAX_CACHED_PLANES):
         derive("defects", key)
     assert derive("defects", 0) is first
     derive("defects", "one more")
     assert derive("defects", 0) is first, "it was used after the others"
-    assert made == [("defects", key) for key in (*range(N_PLANES_KEPT), "one more")]
+    assert made == [("defects", key) for key in (*range(MAX_CACHED_PLANES), "one more")]
     derive("defects", 1)
     assert made[-1] == ("defects", 1), "the one that was not used for longest was let go of"
     derive("linearity", 0)
