@@ -49,7 +49,7 @@ def write_raws(folder, kind: str, light_e: float, *, scan: tuple[int, int], told
     ids=["no overscan", "columns", "rows", "few rows", "an edge", "few columns"],
 )
 @pytest.mark.parametrize("told", [{}, {"EGAIN": GAIN, "RDNOISE": NOISE_E}], ids=["guessed gain", "known gain"])
-def test_good_calibrations_are_certified_and_give_the_sky(tmp_path, monkeypatch, scan, told):
+def test_good_calibs_are_certified_and_recover_the_sky_level(tmp_path, monkeypatch, scan, told):
     monkeypatch.chdir(tmp_path)
     raws = {
         kind: write_raws(tmp_path, kind, light, scan=scan, told=told)
@@ -91,7 +91,7 @@ def outcome_of(test: str, raw: RawInput, kind: str, camera, calibs: Taken) -> st
     return next(one.outcome.value for one in found.results() if one.test == test)
 
 
-def test_even_dark_current_is_no_glow_of_the_corner_before_there_is_a_dark(tmp_path, monkeypatch):
+def test_uniform_dark_current_is_not_reported_as_corner_glow_without_a_dark(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     raw = write_raws(tmp_path, "dark", 8.0, scan=(0, SCAN), told={"EGAIN": GAIN, "RDNOISE": NOISE_E})[0]
     camera = load_camera(str(write_new_camera([tmp_path / "dark0.fits"])[0].resolve()))

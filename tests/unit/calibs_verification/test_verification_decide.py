@@ -53,7 +53,7 @@ def verify(kind: str = "bias", subject: Subject = Subject.EXPOSURE, *, light: fl
 
 
 @pytest.mark.parametrize(("kind", "light"), [("bias", 0.0), ("dark", 3.0), ("flat", 3000.0), ("flat", 60_000.0)])
-def test_what_has_noise_and_nothing_else_passes(kind, light):
+def test_pure_noise_passes(kind, light):
     found = verify(kind, light=light)
     assert found.outcome is Outcome.PASS, list(map(str, found.results()))
 
@@ -84,7 +84,7 @@ def test_an_ideal_flat_of_a_thousand_electrons_passes_though_it_has_read_noise()
         ("dark", {"n_hot_px": 200_000}, "HOT_PIXELS", Outcome.FAIL),
     ],
 )
-def test_each_test_sees_what_it_is_for(kind, change, test, outcome):
+def test_each_test_detects_its_fault(kind, change, test, outcome):
     found = verify(kind, **change)
     assert found.amps["C10"][test].outcome is outcome
     assert found.amps["C11"][test].outcome is Outcome.PASS
@@ -107,7 +107,7 @@ def test_the_error_of_a_mean_is_that_of_its_overscan_levels():
     assert common < error < 1.1 * common
 
 
-def test_means_scatter_by_the_error_that_is_stated_of_them():
+def test_the_scatter_of_means_matches_their_stated_error():
     """Of read noise alone, levelled as `payloads.isr` does: each row by its overscan, then each column."""
     amp = DETECTOR.amp_by_name["C10"]
     # The overscan of this amp is 54 and 46 pixels wide, of which 48 and 40 are used; fewer columns and rows are quick.
@@ -122,7 +122,7 @@ def test_means_scatter_by_the_error_that_is_stated_of_them():
     assert mean_error(small, 5.0, 96 * 64) == pytest.approx(np.std(means), rel=0.2)
 
 
-def test_a_value_that_is_missing_is_not_measured_and_keeps_a_master_from_passing():
+def test_a_missing_value_is_not_measured_and_blocks_certification():
     rows = perfect("bias")
     del rows["C10"]["residual_mean_e"]
     rows["C11"]["residual_stdev_e"] = math.nan
@@ -139,7 +139,7 @@ def test_a_value_that_is_missing_is_not_measured_and_keeps_a_master_from_passing
     ).outcome is (Outcome.NOT_MEASURED)
 
 
-def test_a_value_that_passes_outside_of_its_band_says_which_error_lets_it():
+def test_a_value_that_passes_outside_its_band_reports_the_allowed_error():
     found = verify("flat", light=20_000.0)
     one = next(one for one in found.results() if (one.amp, one.test) == ("C10", "READ_NOISE"))
     assert (one.outcome, one.by_chance) == (Outcome.PASS, "")
@@ -186,7 +186,7 @@ def test_a00_is_judged_by_the_vendor_of_the_sensor(name, a00, outcome):
     assert found.outcome is outcome
 
 
-def test_the_stored_document_is_small_and_comes_back_whole():
+def test_the_stored_document_is_small_and_round_trips():
     found = verify(residual_mean_e=9.0)
     assert Verification.from_stored(json.loads(json.dumps(found.to_stored()))) == found
     assert len(json.dumps(found.to_stored())) < 12_000
@@ -198,7 +198,7 @@ def test_the_worst_outcome_counts():
     assert worst([Outcome.NOT_MEASURED, Outcome.FAIL]) is Outcome.FAIL
 
 
-def test_the_field_s_layout():
+def test_the_layout_follows_cp_verify():
     found = verify(residual_mean_e=9.0)
     document = detector_layout(found, calib_id="x")
     assert document["AMP"]["C10"]["MEAN"] == pytest.approx(found.amps["C10"]["MEAN"].value)
@@ -209,13 +209,13 @@ def test_the_field_s_layout():
     assert yaml.safe_load(as_yaml(document)) == json.loads(as_json(document))
 
 
-def test_what_is_not_measured_is_null_in_the_layout():
+def test_unmeasured_values_are_null_in_the_layout():
     document = detector_layout(verify(residual_mean_e=None))
     assert document["AMP"]["C10"]["MEAN"] is None
     assert document["VERIFY"]["AMP"]["C10"]["MEAN"] is None
 
 
-def test_a_scatter_over_the_focal_plane_is_a_part_of_the_mean():
+def test_focal_plane_scatter_is_relative_to_the_mean():
     """cp_verify compares the scatter itself, in electrons, with 0.05."""
     flats = [verify("flat", light=20_000.0)]
     for levels, outcome in (
@@ -239,7 +239,7 @@ def test_verdicts_roll_up_to_the_exposure():
     assert roll_up([], camera=CAMERA, thresholds=THRESHOLDS) is None
 
 
-def test_a_result_names_twenty_failures_and_says_how_many_more():
+def test_a_result_lists_twenty_failures_and_counts_the_rest():
     rows = {name: {**row, "residual_mean_e": 9.0, "amp_corner_e": 99.0} for name, row in perfect("bias").items()}
     found = verify_detector(Job("LSSTCam", "bias", Subject.EXPOSURE, 1, 20261120, DETECTOR), {}, rows, THRESHOLDS)
     metrics = verdict_metrics(found)

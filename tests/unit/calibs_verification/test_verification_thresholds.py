@@ -42,11 +42,11 @@ def chosen(*entries: Threshold, at: date = date(2026, 6, 1), detector=E2V, amp=A
         pytest.param([entry(1), entry(2, subjects=["master"])], 1, id="for masters only"),
     ],
 )
-def test_the_most_particular_entry_in_force_counts(entries, high):
+def test_the_most_specific_valid_entry_takes_precedence(entries, high):
     assert chosen(*entries) == high
 
 
-def test_sensors_of_itl_are_itl_by_any_name():
+def test_all_itl_variants_match_itl():
     assert chosen(entry(1), entry(2, physical_types=["ITL"]), detector=ITL) == 2
     corner = CAMERA.by_name["R00_SW0"]
     assert chosen(entry(1), entry(2, physical_types=["ITL"]), detector=corner) == 2
@@ -66,7 +66,7 @@ def test_sensors_of_itl_are_itl_by_any_name():
         ({"limit": 3}, "Extra"),
     ],
 )
-def test_an_entry_that_makes_no_sense_is_refused(change, message):
+def test_an_inconsistent_entry_is_refused(change, message):
     with pytest.raises(ValueError, match=message):
         entry(1, **change)
 
@@ -84,7 +84,7 @@ def test_an_entry_that_makes_no_sense_is_refused(change, message):
     ],
     ids=["no YAML", "another key", "half an entry", "a test that nobody measures"],
 )
-def test_a_mistake_in_a_site_s_file_is_named(tmp_path, text, field):
+def test_an_error_in_a_site_file_is_located(tmp_path, text, field):
     path = tmp_path / "limits.yaml"
     path.write_text(text)
     with pytest.raises(ConfigurationError) as caught:
@@ -92,7 +92,7 @@ def test_a_mistake_in_a_site_s_file_is_named(tmp_path, text, field):
     assert field in caught.value.message
 
 
-def test_a_site_s_file_is_read_again_when_it_changes(tmp_path):
+def test_a_site_file_is_reloaded_when_it_changes(tmp_path):
     path, text = (
         tmp_path / "limits.yaml",
         "thresholds:\n  - {test: NOISE, kinds: [bias], error: {high: %s}, reason: x, valid_from: 2026-01-01}\n",
@@ -105,7 +105,7 @@ def test_a_site_s_file_is_read_again_when_it_changes(tmp_path):
     assert second.entries[-1].error.high == 0.25
 
 
-def test_every_entry_of_the_package_says_why_and_all_kinds_have_some():
+def test_packaged_entries_have_reasons_and_cover_all_kinds():
     found = load_thresholds()
     assert all(len(one.reason) > 20 for one in found.entries)
     assert {kind for one in found.entries for kind in one.kinds} == {
@@ -122,7 +122,7 @@ def test_the_observing_day_is_a_date():
     assert day_of(20261120) == date(2026, 11, 20)
 
 
-def test_names_of_detectors_and_amps_count_in_any_case():
+def test_detector_and_amp_names_are_case_insensitive():
     entry = Threshold(
         test="READ_NOISE", kinds=("bias",), error={"high": 4}, reason="noisy", valid_from="2026-10-02",
         detectors=("r01_s00",), amps=(" c07",),
@@ -150,13 +150,13 @@ def test_an_entry_names_its_detector_in_any_spelling(tmp_path, spelling):
         ({"detectors": ["R01_S00"], "amps": ["C77"]}, r"amps: LSSTCam has no amp C77 \(did you mean C"),
     ],
 )  # fmt: skip
-def test_an_entry_for_a_place_that_no_camera_has_is_refused(tmp_path, where, message):
+def test_an_entry_for_an_unknown_detector_or_amp_is_refused(tmp_path, where, message):
     path = write_entry(tmp_path, **where)
     with pytest.raises(ConfigurationError, match=message):
         check_places(load_thresholds(path), load_camera("LSSTCam"), file=path)
 
 
-def test_an_entry_for_another_camera_is_left_to_it(tmp_path):
+def test_an_entry_for_another_camera_is_not_checked(tmp_path):
     path = write_entry(tmp_path, detectors=["R01_S00"])
     check_places(load_thresholds(path), load_camera("LATISS"), file=path)
 

@@ -36,7 +36,7 @@ def build(payload, inputs, **config):
     return frame
 
 
-def test_bias_is_found_again_and_cosmic_rays_are_not():
+def test_bias_is_recovered_and_cosmic_rays_are_rejected():
     rng = np.random.default_rng(22)
     images = [BIAS.copy() for _ in range(8)]
     for image in images:
@@ -56,7 +56,7 @@ def test_bias_is_found_again_and_cosmic_rays_are_not():
     assert 0.8 < pulls.std() < 1.3
 
 
-def test_dark_is_per_second_with_the_bias_taken_off():
+def test_dark_is_per_second_and_bias_subtracted():
     rng = np.random.default_rng(23)
     calibs = DictCalibs(bias=CalibPlane("bias-1", BIAS.astype(np.float32)))
     inputs = [
@@ -87,7 +87,7 @@ def test_a_new_kind_needs_only_its_entry_and_is_the_mean_of_inputs_corrected_by_
     assert abs((frame.image - fringes).mean()) < 1.0
 
 
-def test_flat_has_mean_one_whatever_the_lamp_did():
+def test_flat_has_unit_mean_regardless_of_lamp_level():
     rng = np.random.default_rng(24)
     calibs = DictCalibs(
         bias=CalibPlane("bias-1", BIAS.astype(np.float32)), dark=CalibPlane("dark-1", DARK.astype(np.float32))
@@ -105,7 +105,7 @@ def test_flat_has_mean_one_whatever_the_lamp_did():
         assert abs(frame.amps[amp.name]["gain_pair_ratio"] - 1) < 0.2
 
 
-def test_pairs_tell_a_wrong_gain():
+def test_pairs_reveal_a_wrong_gain():
     rng = np.random.default_rng(25)
     wrong = {"C03": 1.5, "C12": 0.7}
     inputs = [
@@ -118,7 +118,7 @@ def test_pairs_tell_a_wrong_gain():
     assert frame.amps["C05"]["gain_pair_electron_per_adu"] == pytest.approx(DET.amp_by_name["C05"].gain, rel=0.1)
 
 
-def test_gains_alone_are_measured_against_the_cameras_own_though_a_ptc_is_certified():
+def test_gains_only_mode_uses_nominal_gains_even_with_a_certified_ptc():
     rng = np.random.default_rng(25)
     calibs = DictCalibs(
         ptc=CalibPlane("ptc-1", np.empty((0, 0), np.float32), table={"C05": {"gain": 9.0, "read_noise": 5.0}})
@@ -133,7 +133,7 @@ def test_gains_alone_are_measured_against_the_cameras_own_though_a_ptc_is_certif
     assert frame.metrics["n_inputs"] == 4
 
 
-def test_pixel_that_no_exposure_measured_changes_nothing():
+def test_an_unmeasured_pixel_gets_a_neutral_value():
     rng = np.random.default_rng(26)
     image = np.zeros(SIZE)
     image[40:42, 50:52] = 1e6  # saturated in every exposure
@@ -155,7 +155,7 @@ def test_pixel_that_no_exposure_measured_changes_nothing():
     ],
     ids=["dark without time", "dark of zero seconds", "flat in another filter", "flat without light", "other detector"],
 )
-def test_inputs_that_do_not_belong_are_refused(payload, facts, message):
+def test_mismatched_inputs_are_refused(payload, facts, message):
     rng = np.random.default_rng(27)
     inputs = [input_of(np.full(SIZE, -50.0), rng, seq_num=i, **facts) for i in (1, 2)]
     with pytest.raises(PayloadError, match=message):
@@ -168,7 +168,7 @@ def test_too_few_inputs(n):
         build(BuildBias, [input_of(BIAS, np.random.default_rng(1))] * n)
 
 
-def test_inputs_calibrated_unlike_each_other_are_refused():
+def test_differently_calibrated_inputs_are_refused():
     rng = np.random.default_rng(28)
     calibs = DictCalibs(bias=CalibPlane("bias-1", BIAS.astype(np.float32)))
     inputs = [input_of(BIAS + 100, rng, seq_num=1, calibs=calibs), input_of(BIAS + 100, rng, seq_num=2)]

@@ -70,7 +70,7 @@ def test_mean_and_variance_of_clean_noise(n_exposures):
     assert abs(variance.mean() / (25 / n_exposures) - 1) < 0.05
 
 
-def test_stack_combines_by_strips_what_it_was_given():
+def test_stack_combines_its_images_in_strips():
     det = load_camera("TestCam205").by_id[0]
     layout = layout_of(det.amps, height=det.height, width=det.width)
     rng = np.random.default_rng(2)

@@ -37,7 +37,7 @@ def warp_affine(image, shape, matrix, offset, *, quality=None, variance=None, ou
     [(0.0, 1.0), (17.0, 1.0), (90.0, 0.8), (203.0, 1.3)],
     ids=["shift", "turn", "shrink", "grow"],
 )
-def test_a_star_keeps_flux_place_and_width_through_a_warp(angle_deg, scale) -> None:
+def test_a_warp_preserves_flux_position_and_width(angle_deg, scale) -> None:
     cos, sin = np.cos(np.radians(angle_deg)), np.sin(np.radians(angle_deg))
     matrix = scale * np.array([[cos, -sin], [sin, cos]])
     # The star is at the middle of either image, off a pixel's centre in both.
@@ -67,7 +67,7 @@ def test_a_warp_agrees_with_scipys_spline_away_from_edges() -> None:
     assert np.abs(out / np.linalg.det(matrix) - spline)[good].max() < 0.02 * image.std()
 
 
-def test_what_is_there_already_stays_and_bad_pixels_are_carried_along() -> None:
+def test_a_warp_keeps_existing_pixels_and_propagates_bad_ones() -> None:
     image, quality = np.ones((40, 40), np.float32), np.zeros((40, 40), np.uint8)
     quality[10, 10], quality[20, 20], quality[30, 30] = BAD, SATURATED, NOTHING
     there = np.full((40, 40), NOTHING, np.uint8)
@@ -82,13 +82,13 @@ def test_what_is_there_already_stays_and_bad_pixels_are_carried_along() -> None:
     assert out[15, 15] == pytest.approx(1.0, abs=1e-6)
 
 
-def test_nodes_that_are_no_numbers_give_nothing() -> None:
+def test_nan_nodes_give_no_data() -> None:
     out, _, quality = warp_affine(np.ones((40, 40), np.float32), (30, 30), np.eye(2), np.array([np.nan, 0.0]))
     assert (quality == NOTHING).all()
     assert (out == 0).all()
 
 
-def test_blocks_are_summed_and_bad_pixels_made_up_from_their_block() -> None:
+def test_blocks_are_summed_and_bad_pixels_replaced_by_the_block_mean() -> None:
     rng = np.random.default_rng(2)
     image, variance = rng.normal(10, 1, (9, 13)).astype(np.float32), rng.uniform(1, 2, (9, 13)).astype(np.float32)
     mask = np.zeros((9, 13), np.int32)
@@ -109,7 +109,7 @@ def test_blocks_are_summed_and_bad_pixels_made_up_from_their_block() -> None:
             )
 
 
-def test_holes_get_the_mean_of_what_is_next_to_them() -> None:
+def test_holes_get_the_mean_of_their_neighbours() -> None:
     image, quality = np.arange(25, dtype=np.float32).reshape(5, 5), np.zeros((5, 5), np.uint8)
     quality[2, 2] = BAD
     image[2, 2] = 1e6
@@ -145,7 +145,7 @@ def combine_all(values, *, quality=None, variances=None, weights=None, least=1):
     return out[0], variance[0], found[0], counts[0]
 
 
-def test_what_is_in_one_image_only_is_left_out_of_the_mean() -> None:
+def test_a_transient_in_one_image_is_clipped_from_the_mean() -> None:
     out, variance, quality, counts = combine_all([[1, 100, 1], [2, 103, 2], [300, 98, 3]], weights=[1, 2, 1])
     np.testing.assert_allclose(out, [5 / 3, 101.0, 2.0], rtol=1e-6)
     np.testing.assert_allclose(variance, [5 / 9, 6 / 16, 6 / 16], rtol=1e-6)
@@ -153,13 +153,13 @@ def test_what_is_in_one_image_only_is_left_out_of_the_mean() -> None:
     assert (quality == GOOD).all()
 
 
-def test_of_two_images_the_fainter_is_right_where_they_differ() -> None:
+def test_the_fainter_of_two_images_is_used_where_they_differ() -> None:
     out, *_, counts = combine_all([[0.0, 50.0], [90.0, 52.0]])
     np.testing.assert_allclose(out, [0.0, 51.0])
     assert counts.tolist() == [1, 2]
 
 
-def test_pixels_of_too_few_images_are_not_there() -> None:
+def test_pixels_with_too_few_images_have_no_data() -> None:
     quality = [[GOOD, NOTHING, SATURATED, BAD], [GOOD, GOOD, SATURATED, BAD], [NOTHING, NOTHING, SATURATED, GOOD]]
     out, _, found, counts = combine_all([[1, 1, 1, 1], [1, 1, 1, 1], [9, 9, 9, 7]], quality=quality, least=2)
     assert found.tolist() == [GOOD, NOTHING, SATURATED, GOOD]

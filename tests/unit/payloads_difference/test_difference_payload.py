@@ -66,7 +66,7 @@ def places(exposure):
     ],
     ids=["as the templates", "better seeing", "worse seeing and cloud", "upside down", "other shape"],
 )
-def test_what_is_new_is_found_where_it_is_and_as_bright(sky, templates, facts) -> None:
+def test_a_transient_is_detected_with_its_position_and_flux(sky, templates, facts) -> None:
     exposure = Exposure(50, new=new_sources(), **facts)
     frame = subtract_from(templates, take(sky, exposure))
     metrics, table = frame.metrics, frame.tables["difference_sources"]
@@ -87,7 +87,7 @@ def test_what_is_new_is_found_where_it_is_and_as_bright(sky, templates, facts) -
     assert all(np.array(table["is_positive"])[nearest[found]])
 
 
-def test_a_sky_that_has_not_changed_leaves_nothing_over(sky, templates) -> None:
+def test_an_unchanged_sky_gives_no_sources(sky, templates) -> None:
     n_sources = 0
     for number, seeing in ((60, 0.8), (61, 0.65), (62, 1.2)):
         frame = subtract_from(templates, take(sky, Exposure(number, seeing_arcsec=seeing)))
@@ -97,14 +97,14 @@ def test_a_sky_that_has_not_changed_leaves_nothing_over(sky, templates) -> None:
     assert n_sources <= 2
 
 
-def test_what_passed_through_one_of_the_exposures_is_not_in_the_template(sky, templates) -> None:
+def test_a_transient_in_one_input_is_not_in_the_template(sky, templates) -> None:
     frame = subtract_from(templates, take(sky, Exposure(63)))
     table = frame.tables["difference_sources"]
     x, y = to_pixels(boresight_of(Exposure(63)), np.array(PASSING[:1]), np.array(PASSING[1:2]))
     assert not any(np.hypot(a - x[0], b - y[0]) < 10 for a, b in zip(table["x"], table["y"], strict=True))
 
 
-def test_what_has_gone_is_found_with_a_negative_flux(sky, templates) -> None:
+def test_a_vanished_source_has_a_negative_flux(sky, templates) -> None:
     x, y = to_pixels(boresight_of(Exposure(64)), sky.ra_deg, sky.dec_deg)
     inside = (np.abs(x - SIZE[1] / 2) < 350) & (np.abs(y - SIZE[0] / 2) < 400)
     alone = np.sort(np.hypot(x[:, None] - x, y[:, None] - y), axis=1)[:, 1] > 30
@@ -124,7 +124,7 @@ def test_what_has_gone_is_found_with_a_negative_flux(sky, templates) -> None:
     assert frame.metrics["n_difference_negative"] >= 1
 
 
-def test_a_header_that_points_beside_the_field_is_put_right_by_the_stars(sky, templates) -> None:
+def test_a_pointing_offset_is_corrected_by_the_stars(sky, templates) -> None:
     exposure = Exposure(65, header_error_arcsec=(14.0, -9.0), new=[(CENTRE[0] + 0.004, CENTRE[1] + 0.006, 15_000.0)])
     frame = subtract_from(templates, take(sky, exposure))
     table = frame.tables["difference_sources"]
@@ -134,7 +134,7 @@ def test_a_header_that_points_beside_the_field_is_put_right_by_the_stars(sky, te
     assert table["dec_deg"][0] == pytest.approx(exposure.new[0][1], abs=5e-5)
 
 
-def test_the_binned_difference_is_kept_and_has_what_is_new_in_it(sky, templates) -> None:
+def test_the_binned_difference_is_stored_and_shows_the_transient(sky, templates) -> None:
     exposure = Exposure(66, new=[(CENTRE[0] + 0.004, CENTRE[1] + 0.006, 40_000.0)])
     frame = subtract_from(templates, take(sky, exposure))
     kept = frame.files["difference"]
@@ -148,7 +148,7 @@ def test_the_binned_difference_is_kept_and_has_what_is_new_in_it(sky, templates)
     assert 64 * image[y - 3 : y + 4, x - 3 : x + 4].sum() == pytest.approx(40_000.0, rel=0.1)
 
 
-def test_saturated_stars_and_bad_columns_are_no_sources(templates, tmp_path) -> None:
+def test_saturated_stars_and_bad_columns_are_not_detected_as_sources(templates, tmp_path) -> None:
     bright = make_stars(n=200, bright=12.5, faint=22.0, seed=9)
     build(tmp_path / "store", [take(bright, exposure) for exposure in MADE_OF])
     frame = subtract_from(tmp_path / "store", take(bright, Exposure(67)))
@@ -168,7 +168,7 @@ def test_saturated_stars_and_bad_columns_are_no_sources(templates, tmp_path) -> 
     ],
     ids=["another band", "another field", "few stars", "no folder"],
 )
-def test_without_a_template_it_says_so_and_is_no_failure(sky, templates, tmp_path, facts, config, why) -> None:
+def test_a_missing_template_is_noted_and_is_not_a_failure(sky, templates, tmp_path, facts, config, why) -> None:
     if "templates" in config:
         config = {"templates": tmp_path / config["templates"]}
     frame = take(sky, Exposure(70, **facts))
@@ -180,7 +180,7 @@ def test_without_a_template_it_says_so_and_is_no_failure(sky, templates, tmp_pat
         assert frame.metrics["template_fraction"] == 0.0
 
 
-def test_without_a_folder_it_says_how_to_name_one(sky, monkeypatch) -> None:
+def test_without_a_folder_the_note_explains_how_to_set_one(sky, monkeypatch) -> None:
     monkeypatch.delenv("RAPID_TEMPLATES", raising=False)
     frame = take(sky, Exposure(71))
     SubtractTemplate(DifferenceConfig()).run(frame)

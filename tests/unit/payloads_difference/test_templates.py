@@ -55,7 +55,7 @@ def folder(frames, tmp_path_factory):
     return found
 
 
-def test_every_place_lies_well_inside_the_image_of_its_tile() -> None:
+def test_every_position_lies_well_inside_the_image_of_its_tile() -> None:
     rng = np.random.default_rng(1)
     places = [(float(rng.uniform(0, 360)), float(np.degrees(np.arcsin(rng.uniform(-1, 1))))) for _ in range(500)]
     places += [(0.0, 90.0), (359.99, -90.0), (0.0, 0.0), (-0.001, 0.25), (12.0, 89.9), (200.0, -89.76)]
@@ -88,7 +88,7 @@ def test_the_world_coordinates_in_a_file_are_those_of_its_tile(folder) -> None:
 
 
 @pytest.mark.parametrize("name", ["LSSTCam", "LATISS"])
-def test_pixels_go_to_the_sky_and_back(name) -> None:
+def test_pixel_to_sky_conversion_round_trips(name) -> None:
     camera = load_camera(name)
     rng = np.random.default_rng(2)
     for detector in camera.detectors[:: max(1, len(camera.detectors) // 5)]:
@@ -104,7 +104,7 @@ def test_pixels_go_to_the_sky_and_back(name) -> None:
         assert separation_deg(*(c[0] for c in corner), *(c[:1] for c in sky_map.to_sky([0.0], [0.0])))[0] * 3600 < 1e-3
 
 
-def test_stars_that_do_not_tell_where_a_detector_looks_are_refused() -> None:
+def test_stars_that_do_not_constrain_the_sky_map_are_refused() -> None:
     told = {"ra_deg": 10.0, "dec_deg": -20.0}
     with pytest.raises(PayloadError, match="no pointing"):
         sky_map_of(CAMERA, DETECTOR, ra_deg=None, dec_deg=1.0, stars={})
@@ -120,7 +120,7 @@ def test_stars_that_do_not_tell_where_a_detector_looks_are_refused() -> None:
         sky_map_of(CAMERA, DETECTOR, **told, stars=noise)
 
 
-def test_a_ring_of_tiles_has_all_that_a_turning_detector_can_lie_on() -> None:
+def test_a_ring_of_tiles_covers_a_detector_at_any_rotation() -> None:
     ring = set(tiles_around(*CENTRE, 1.0, 1.3))
     for angle in range(0, 360, 15):
         for away in (1.02, 1.28):
@@ -131,7 +131,7 @@ def test_a_ring_of_tiles_has_all_that_a_turning_detector_can_lie_on() -> None:
     assert tiles_around(*CENTRE, 0.0, 0.5)[0] == tile_of(*CENTRE)
 
 
-def test_the_same_exposures_make_the_same_bytes_and_no_new_version(folder, frames, tmp_path) -> None:
+def test_the_same_exposures_give_identical_bytes_and_no_new_version(folder, frames, tmp_path) -> None:
     again = build(folder, frames)
     assert [(report.version, report.is_new) for report in again] == [(1, False)] * len(again)
     build(tmp_path / "other", frames[::-1])
@@ -140,7 +140,7 @@ def test_the_same_exposures_make_the_same_bytes_and_no_new_version(folder, frame
         assert other.read_bytes() == record.path.read_bytes()
 
 
-def test_a_newer_template_replaces_the_older_which_stays_for_one_more(frames, tmp_path) -> None:
+def test_a_new_template_replaces_the_old_one_which_is_kept_for_one_version(frames, tmp_path) -> None:
     for n in (1, 2, 3):
         reports = build(tmp_path / "store", frames[:n], min_exposures=1)
         assert {report.version for report in reports if report.reason == ""} == {n}
@@ -159,7 +159,7 @@ def test_too_few_exposures_make_no_template(frames, tmp_path) -> None:
     assert TemplateStore(tmp_path / "store").records() == []
 
 
-def test_an_image_that_is_not_where_it_says_is_left_out(frames) -> None:
+def test_an_image_with_a_wrong_pointing_is_rejected(frames) -> None:
     elsewhere = take(make_stars(n=160, seed=77), Exposure(9))
     aligned, left_out = align([contribution_of(frame) for frame in (*frames, elsewhere)])
     assert len(aligned) == 3
@@ -176,7 +176,7 @@ def test_templates_of_a_mirrored_sky_are_not_used(frames, tmp_path) -> None:
     assert frame.metrics["difference_note"] == "the templates here have a mirrored sky: build them again"
 
 
-def test_what_is_wrong_with_a_folder_is_said(tmp_path, folder) -> None:
+def test_an_invalid_folder_is_reported(tmp_path, folder) -> None:
     with pytest.raises(ConfigurationError, match="cannot be read"):
         TemplateStore(tmp_path)
     (tmp_path / "notes.txt").write_text("mine")
@@ -190,7 +190,7 @@ def test_what_is_wrong_with_a_folder_is_said(tmp_path, folder) -> None:
         TemplateStore(tmp_path / "bad")
 
 
-def test_a_damaged_template_is_told_and_stops_no_quick_look(frames, tmp_path) -> None:
+def test_a_damaged_template_is_reported_and_does_not_stop_the_quick_look(frames, tmp_path) -> None:
     build(tmp_path / "store", frames)
     for record in TemplateStore(tmp_path / "store").records():
         record.path.write_bytes(record.path.read_bytes()[:9000])
@@ -217,7 +217,7 @@ def reads(monkeypatch):
     return seen
 
 
-def test_what_is_announced_is_read_before_the_exposure_and_let_go_after(folder, frames, reads) -> None:
+def test_announced_templates_are_preloaded_and_then_released(folder, frames, reads) -> None:
     payload = SubtractTemplate(DifferenceConfig(templates=folder))
     pointing = boresight_of(Exposure(1))
     sky, bands = (pointing.ra_deg, pointing.dec_deg), frozenset({"r", "z"})
@@ -240,7 +240,7 @@ def test_what_is_announced_is_read_before_the_exposure_and_let_go_after(folder, 
 
 
 @pytest.mark.parametrize("told", [{}, {"camera": CAMERA, "detector": DETECTOR}], ids=["the field", "no angle"])
-def test_without_an_angle_or_a_detector_what_may_be_needed_is_read(folder, reads, told) -> None:
+def test_without_an_angle_or_detector_all_candidate_tiles_are_preloaded(folder, reads, told) -> None:
     payload = SubtractTemplate(DifferenceConfig(templates=folder))
     payload.preload(CENTRE, frozenset({"r"}), **told)
     assert {path.parent.name for path in reads} == {record.tile.name for record in TemplateStore(folder).records()}
@@ -257,7 +257,7 @@ def test_memory_for_templates_is_bounded(folder, frames, reads) -> None:
     assert len(store.held) == 1
 
 
-def test_a_newer_version_is_read_and_one_that_was_removed_forgotten(frames, tmp_path, reads) -> None:
+def test_a_newer_version_is_read_and_a_removed_one_is_evicted(frames, tmp_path, reads) -> None:
     build(tmp_path / "store", frames[:2], min_exposures=1)
     store, tile = TemplateStore(tmp_path / "store"), tile_of(*CENTRE)
     assert store.get(tile, "r").version == store.get(tile, "r").version == 1

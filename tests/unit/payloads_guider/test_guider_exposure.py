@@ -44,7 +44,7 @@ def make_stars(
     return stars
 
 
-def test_a_known_motion_is_taken_apart():
+def test_a_known_motion_is_decomposed():
     stars = make_stars(drift_altaz=(0.3, -0.2), turn_arcsec=4.0, dimming_mag=0.5)
     found = exposure_metrics(stars, axes=AXES, scale_arcsec_per_mm=SCALE)
     assert found["guider_az_drift_arcsec"] == pytest.approx(0.3, abs=0.02)
@@ -57,14 +57,14 @@ def test_a_known_motion_is_taken_apart():
     assert found["guider_length_s"] == LENGTH_S
 
 
-def test_a_drift_of_the_telescope_is_no_rotation_and_rest_is_no_drift():
+def test_drift_is_not_reported_as_rotation_nor_rest_as_drift():
     found = exposure_metrics(make_stars(drift_altaz=(2.0, 0.0)), axes=AXES, scale_arcsec_per_mm=SCALE)
     assert abs(found["guider_rotator_drift_arcsec"]) < 0.5
     assert found["guider_az_drift_significance"] > 20
     assert found["guider_alt_drift_significance"] < 5
 
 
-def test_without_times_pointing_or_stars_there_are_fewer_numbers():
+def test_metrics_are_omitted_without_times_pointing_or_stars():
     assert exposure_metrics([], axes=AXES, scale_arcsec_per_mm=SCALE)["guider_n_stars"] == 0
     found = exposure_metrics(make_stars(lost=30), axes=None, scale_arcsec_per_mm=SCALE)
     assert found["guider_measured_fraction"] == 0.5
@@ -74,7 +74,7 @@ def test_without_times_pointing_or_stars_there_are_fewer_numbers():
 
 @pytest.mark.parametrize("segment", ["Segment10", "Segment03"])
 @pytest.mark.parametrize("guider", ["R00_SG0", "R04_SG0", "R44_SG0", "R40_SG0"])
-def test_stamps_and_places_are_turned_alike_as_the_detector_lies(guider, segment):
+def test_stamps_and_positions_follow_the_detector_orientation(guider, segment):
     """A star that moves along the focal plane's x does so in every guider, whichever amp reads it."""
     detector = CAMERA.by_name[guider]
     view = StampView.of(detector, {"ROISEG": segment})

@@ -45,7 +45,7 @@ def path(drift_px_per_s: float = 0.0, jitter_px: float = 0.0, *, step_s: float =
     return np.asarray(x), np.full(N, 51.7)
 
 
-def test_centroid_light_and_width_are_those_of_the_star():
+def test_centroid_flux_and_fwhm_match_the_star():
     x, y = path(0.1)
     frame = run(make_guider_raw(make_stamps(x, y, sigma_px=2.1)))
     table, metrics = frame.tables["guider_star"], frame.metrics
@@ -60,7 +60,7 @@ def test_centroid_light_and_width_are_those_of_the_star():
     assert metrics["guider_jitter_x_arcsec"] < 0.01
 
 
-def test_jitter_is_told_from_drift_and_both_widen_the_image():
+def test_jitter_is_separated_from_drift_and_both_broaden_the_psf():
     x, y = path(0.1, 0.8)
     metrics = run(make_guider_raw(make_stamps(x, y))).metrics
     rest = x - np.polyval(np.polyfit(np.arange(N), x, 1), np.arange(N))
@@ -68,7 +68,7 @@ def test_jitter_is_told_from_drift_and_both_widen_the_image():
     assert metrics["guider_motion_fwhm_arcsec"] == pytest.approx(2.3548 * np.sqrt(x.var() / 2) * SCALE, rel=0.05)
 
 
-def test_clouds_are_seen_as_a_slope_of_light():
+def test_clouds_appear_as_a_flux_slope():
     x, y = path()
     stamps = np.concatenate([
         make_stamps(x[k : k + 1], y[k : k + 1], flux_adu=20_000 * (1 - 0.5 * k / N), seed=k) for k in range(N)
@@ -103,7 +103,7 @@ def test_a_movie_has_a_frame_for_each_stamp():
     ],
     ids=["noise alone", "nothing but zeros", "one stamp", "two stamps"],
 )
-def test_what_cannot_be_measured_is_none(stamps, n_with_star):
+def test_unmeasurable_metrics_are_none(stamps, n_with_star):
     metrics = run(make_guider_raw(stamps)).metrics
     assert metrics["guider_n_with_star"] == n_with_star
     assert metrics["guider_jitter_x_arcsec"] is None
@@ -111,7 +111,7 @@ def test_what_cannot_be_measured_is_none(stamps, n_with_star):
     json.dumps(metrics, allow_nan=False)
 
 
-def test_a_cosmic_ray_is_no_star():
+def test_a_cosmic_ray_is_not_taken_for_a_star():
     stamps = make_stamps(np.full(6, 25.0), np.full(6, 50.0), flux_adu=0.0)
     stamps[2, 20:23, 10:13] += 30_000
     assert find_star(stamps.astype(np.float32)) is None
@@ -126,7 +126,7 @@ def test_a_stamp_that_lost_the_star_is_left_out():
     assert frame.metrics["guider_n_with_star"] == N - 1
 
 
-def test_stamps_that_do_not_say_when_have_no_slopes():
+def test_stamps_without_times_give_no_slopes():
     x, y = path(0.1)
     metrics = run(make_guider_raw(make_stamps(x, y), said=False)).metrics
     assert metrics["guider_drift_x_arcsec_per_min"] is None
@@ -138,16 +138,16 @@ def test_stamps_that_do_not_say_when_have_no_slopes():
     [[61000.0, "2026-11-21T03:00:00", 61000.1], [61000.0, float("inf"), 61000.1], [61000.0, None, 61000.1]],
     ids=["two clocks", "never", "one does not say"],
 )
-def test_times_that_make_no_series_are_none(times):
+def test_invalid_stamp_times_give_none(times):
     assert read_stamp_times([Stamp(np.zeros((2, 2), dtype=np.float32), time) for time in times]) is None
 
 
-def test_a_star_that_is_not_there_is_not_measured():
+def test_an_absent_star_is_not_measured():
     empty = np.zeros((30, 30), dtype=np.float32)
     assert measure_star(empty, (15.0, 15.0)) is None
 
 
-def test_no_guider_file_is_refused():
+def test_a_raw_that_is_not_a_guider_file_is_refused():
     frame = frame_of(make_guider_raw(make_stamps(*path())))
     frame.info = frame.info.model_copy(update={"is_guider": False})
     with pytest.raises(PayloadError, match="guider file"):
@@ -156,7 +156,7 @@ def test_no_guider_file_is_refused():
         run(make_guider_raw(np.zeros((0, 4, 4), dtype=np.int32)))
 
 
-def test_the_command_shows_it_for_a_file(tmp_path):
+def test_the_command_reports_guider_metrics_for_a_file(tmp_path):
     file = tmp_path / GUIDER_NAME
     file.write_bytes(make_guider_raw(make_stamps(*path(0.1))))
     answer = CliRunner().invoke(app, ["process", str(file)])

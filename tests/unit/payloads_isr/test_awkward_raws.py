@@ -27,7 +27,7 @@ def run(det, stack, **facts):
 @pytest.mark.parametrize(
     ("level", "noise"), [(100, 1.0), (23_000, 4.0), (0, 0.0)], ids=["no bias level", "no light", "all zero"]
 )
-def test_an_amp_that_delivers_nothing_is_masked_named_and_left_out(level, noise):
+def test_a_dead_amp_is_masked_reported_and_omitted_from_statistics(level, noise):
     det = detector()
     stack, rng = sky_stack(det)
     whole = run(det, stack)
@@ -48,7 +48,7 @@ def test_an_amp_that_delivers_nothing_is_masked_named_and_left_out(level, noise)
     assert "n_dead_amps" not in whole.metrics
 
 
-def test_the_part_of_an_amp_that_delivers_nothing_is_masked():
+def test_the_dead_region_of_an_amp_is_masked():
     det = detector()
     stack, rng = sky_stack(det)
     amp = det.amp_by_name["C10"]
@@ -65,7 +65,7 @@ def test_the_part_of_an_amp_that_delivers_nothing_is_masked():
     assert [name for name, row in frame.amps.items() if "partly_dead" in row] == ["C10"]
 
 
-def test_a_calibration_exposure_keeps_it_for_the_verification_to_find():
+def test_a_dead_amp_is_not_masked_in_a_calibration_exposure():
     det = detector()
     stack, _ = sky_stack(det)
     stack[3] = 100
@@ -74,7 +74,7 @@ def test_a_calibration_exposure_keeps_it_for_the_verification_to_find():
 
 
 @pytest.mark.parametrize("fading_px", [2.0, 5.0, 15.0])
-def test_charge_left_over_in_the_overscan_is_not_subtracted_from_its_rows(fading_px):
+def test_residual_charge_in_the_overscan_is_not_subtracted_from_its_rows(fading_px):
     det = detector()
     stack, _ = sky_stack(det)
     plain = run(det, stack).image
@@ -95,7 +95,7 @@ def test_a_level_that_jumps_without_fading_is_a_bias_level():
 
 
 @pytest.mark.parametrize("top", [65_535, 262_143])
-def test_a_frame_at_the_end_of_its_converter_is_saturated_not_empty(top):
+def test_a_frame_at_the_adc_maximum_is_saturated_not_empty(top):
     det = detector()
     stack, _ = sky_stack(det)
     stack[:] = top

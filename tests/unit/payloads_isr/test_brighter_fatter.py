@@ -46,7 +46,7 @@ def shape_of(image):
 
 
 @pytest.mark.parametrize("flux", [2e4, 4e5, 1.2e6])
-def test_a_star_gets_its_width_and_shape_back(flux):
+def test_the_width_and_shape_of_a_star_are_restored(flux):
     kernel, light = make_kernel(), make_star(flux)
     seen = expose(light, kernel)
     image = seen.astype(np.float32)
@@ -58,7 +58,7 @@ def test_a_star_gets_its_width_and_shape_back(flux):
     assert back_e1 == pytest.approx(e1, abs=1e-4)
 
 
-def test_no_charge_is_made_or_lost_and_the_flat_sky_stays():
+def test_charge_is_conserved_and_a_flat_sky_is_unchanged():
     rng = np.random.default_rng(1)
     image = rng.uniform(100, 60_000, (60, 70)).astype(np.float32)
     total = image.sum(dtype=float)
@@ -69,7 +69,7 @@ def test_no_charge_is_made_or_lost_and_the_flat_sky_stays():
     np.testing.assert_allclose(flat, 30_000, rtol=1e-6)
 
 
-def test_one_round_is_the_divergence_in_numpy():
+def test_one_iteration_matches_the_divergence_in_numpy():
     rng = np.random.default_rng(2)
     image = rng.uniform(100, 40_000, (33, 41)).astype(np.float32)
     kernel = make_kernel(5)
@@ -89,7 +89,7 @@ def test_one_round_is_the_divergence_in_numpy():
     assert found.change_electron == pytest.approx(np.abs(0.5 * divergence).mean(), rel=1e-3)
 
 
-def test_a_flats_variance_comes_back():
+def test_the_variance_of_a_flat_is_restored():
     rng = np.random.default_rng(3)
     kernel = make_kernel()
     seen = expose(rng.poisson(50_000, (250, 250)).astype(float), kernel, n_steps=10)
@@ -105,7 +105,7 @@ def test_a_flats_variance_comes_back():
     [np.zeros((4, 4)), np.zeros((3, 5)), np.full((3, 3), np.nan), np.zeros((41, 41)), np.zeros(9)],
     ids=["even", "oblong", "NaN", "larger than the image", "a row"],
 )
-def test_what_is_no_kernel_is_refused(kernel):
+def test_an_invalid_kernel_is_refused(kernel):
     with pytest.raises(PayloadError, match="kernel"):
         correct_brighter_fatter(np.ones((31, 31), np.float32), kernel.astype(np.float32))
 

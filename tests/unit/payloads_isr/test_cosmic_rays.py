@@ -120,7 +120,7 @@ def find_plainly(image, variance, mask, config, scale):
 
 
 @pytest.mark.parametrize(("fwhm", "seed"), [(0.6, 1), (1.0, 2)])
-def test_the_compiled_search_finds_the_pixels_of_the_plain_one(fwhm, seed):
+def test_the_compiled_search_matches_the_numpy_reference(fwhm, seed):
     image, variance, _, _ = make_image(fwhm, seed=seed, shape=(300, 317), n_stars=60, n_tracks=25)
     mask = np.zeros(image.shape, np.int32)
     mask[40:46, 100:140], mask[:, 200], mask[150:170, 50:60], mask[-4:, -30:] = BAD, BAD, SAT, NO_DATA
@@ -136,7 +136,7 @@ def test_the_compiled_search_finds_the_pixels_of_the_plain_one(fwhm, seed):
 
 @pytest.mark.parametrize("sharpest", [0.3, 0.5, 1.5])
 @pytest.mark.parametrize("sky", [0.0, 30.0, 300.0, 3000.0])
-def test_hits_at_the_limit_are_those_of_the_plain_search(sky, sharpest):
+def test_marginal_hits_match_the_numpy_reference(sky, sharpest):
     rng = np.random.default_rng(int(sky))
     noise = np.sqrt(sky + READ_NOISE**2)
     image = rng.poisson(sky, (240, 250)) + rng.normal(0, READ_NOISE, (240, 250))
@@ -174,7 +174,7 @@ def test_a_field_of_bright_sharp_stars_and_no_tracks_is_left_alone():
     assert find_cosmic_rays(image, variance, mask, pixel_scale_arcsec=SCALE).n_pixels <= 1
 
 
-def test_repaired_pixels_have_the_sky_and_say_so():
+def test_repaired_pixels_have_the_sky_level_and_are_flagged():
     image, variance, light, charge = make_image(0.8, seed=5, n_stars=1)
     mask = np.zeros(image.shape, np.int32)
     find_cosmic_rays(image, variance, mask, pixel_scale_arcsec=SCALE, config=CosmicRayConfig(repair=True))
@@ -198,7 +198,7 @@ def test_an_image_full_of_spikes_is_left_as_it_was():
     assert not mask.any()
 
 
-def test_too_many_only_after_growing_is_undone_too():
+def test_exceeding_the_limit_while_growing_is_also_undone():
     image = np.random.default_rng(7).normal(1000, 30, (100, 100)).astype(np.float32)
     image[50, 20:60] += 3000
     image[51, 20:60] += 900
@@ -214,20 +214,20 @@ def test_too_many_only_after_growing_is_undone_too():
 
 
 @pytest.mark.parametrize("shape", [(1, 1), (2, 9), (3, 3), (8, 8)])
-def test_tiny_and_constant_images_hold_none(shape):
+def test_tiny_and_constant_images_have_no_hits(shape):
     mask = np.zeros(shape, np.int32)
     ones = np.ones(shape, np.float32)
     assert find_cosmic_rays(7 * ones, ones, mask, pixel_scale_arcsec=SCALE).n_pixels == 0
 
 
-def test_planes_of_different_sizes_are_the_callers_mistake():
+def test_planes_of_different_sizes_are_refused():
     with pytest.raises(ValueError, match="differ in shape"):
         find_cosmic_rays(
             np.ones((4, 4), np.float32), np.ones((4, 5), np.float32), np.zeros((4, 4), np.int32), pixel_scale_arcsec=1
         )
 
 
-def test_hits_beside_those_of_an_earlier_search_are_counted_alone():
+def test_hits_next_to_earlier_ones_are_counted_separately():
     """A long track that is flagged already, and one new pixel beside it: nothing is written past the end."""
     rng = np.random.default_rng(8)
     image = rng.normal(1000.0, 32.0, (300, 300)).astype(np.float32)

@@ -37,7 +37,7 @@ def place_of(*, flip_x):
 
 @pytest.mark.parametrize("flip_x", [False, True], ids=["read from the left", "read from the right"])
 @pytest.mark.parametrize("cti", [1e-6, 1e-5])
-def test_a_row_shifted_out_pixel_by_pixel_comes_back(cti, flip_x):
+def test_a_simulated_serial_transfer_is_inverted(cti, flip_x):
     rng = np.random.default_rng(1)
     rows = rng.poisson(800, (3, 200)).astype(float)
     rows[:, 60], rows[:, 150:155] = 90_000, 30_000
@@ -53,7 +53,7 @@ def test_a_row_shifted_out_pixel_by_pixel_comes_back(cti, flip_x):
     np.testing.assert_allclose(back, rows, atol=0.02 + 90_000 * (210 * cti) ** 2)
 
 
-def test_the_amplifiers_memory_is_taken_off():
+def test_the_amplifier_offset_is_removed():
     rng = np.random.default_rng(2)
     numbers = {"offset_scale": 5e-4, "offset_decay_px": 12.0, "offset_max_electron": 60_000.0}
     rows = rng.poisson(500, (4, 300)).astype(float)
@@ -68,7 +68,7 @@ def test_the_amplifiers_memory_is_taken_off():
     np.testing.assert_allclose(image, rows, rtol=1e-6, atol=0.02)
 
 
-def test_the_trail_into_the_overscan_is_what_was_missing():
+def test_the_overscan_trail_equals_the_missing_charge():
     row = np.full(100, 50_000.0)
     cti = 1e-5
     register_total = row.sum()
@@ -108,6 +108,6 @@ def test_every_amp_is_read_towards_its_own_amplifier():
     ("parameter", "value"),
     [("cti", -1e-6), ("cti", 0.5), ("offset_scale", 0.5), ("offset_decay_px", 0.0), ("offset_max_electron", np.nan)],
 )
-def test_an_impossible_number_names_its_amp(parameter, value):
+def test_an_invalid_parameter_names_its_amp(parameter, value):
     with pytest.raises(PayloadError, match=f"C01: {parameter}"):
         cti_parameters({"C01": {parameter: value}}, ["C00", "C01"])

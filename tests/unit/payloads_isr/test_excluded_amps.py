@@ -27,7 +27,7 @@ def run(raw, off=None, *, calibs=None, detector_id=94, **facts):
     return frame
 
 
-def test_its_pixels_are_bad_and_no_others():
+def test_only_the_pixels_of_an_excluded_amp_are_bad():
     det = detector()
     raw = sky_raw(det)
     frame, plain = run(raw, OFF), run(raw)
@@ -40,7 +40,7 @@ def test_its_pixels_are_bad_and_no_others():
     assert abs(np.median(frame.image[box]) - 900) < 30, "what stands in for it is the level of the others"
 
 
-def test_it_has_no_numbers_but_a_reason_and_the_detector_has_those_of_the_others():
+def test_an_excluded_amp_has_a_reason_and_contributes_no_metrics():
     det = detector()
     raw = sky_raw(det)
     frame, plain = run(raw, OFF), run(raw)
@@ -60,7 +60,7 @@ def test_it_has_no_numbers_but_a_reason_and_the_detector_has_those_of_the_others
     assert "n_excluded_amps" not in plain.metrics
 
 
-def test_known_defects_stay_masked_beside_it():
+def test_known_defects_stay_masked_beside_an_excluded_amp():
     det = detector()
     defects = np.zeros((det.height, det.width), np.float32)
     defects[3, 4:9] = 1
@@ -82,7 +82,7 @@ def test_amps_of_the_same_name_in_other_detectors_are_untouched():
 
 
 @pytest.mark.parametrize("kind", [ImageType.BIAS, ImageType.DARK, ImageType.FLAT])
-def test_checks_of_calibration_exposures_pass_over_it(kind):
+def test_calibration_checks_skip_an_excluded_amp(kind):
     det = detector()
     raw = sky_raw(det, level=500.0)
     frame, plain = run(raw, OFF, image_type=kind), run(raw, image_type=kind)

@@ -24,7 +24,7 @@ PLANES = ("image", "mask", "variance", "binned", "levels", "overscan_noise", "pa
 
 @pytest.mark.parametrize("compressed", [True, False], ids=["Rice", "plain"])
 @pytest.mark.parametrize("detector_id", [0, 94, 204], ids=["ITL", "E2V", "half-size wavefront"])
-def test_from_the_file_is_as_from_decoded_counts(detector_id, compressed):
+def test_reading_from_the_file_matches_decoded_counts(detector_id, compressed):
     rng = np.random.default_rng(detector_id)
     det = detector(detector_id=detector_id)
     stack, inputs = troubled_stack(det, rng), full_inputs(det, rng)
@@ -67,7 +67,7 @@ def test_amps_that_fill_the_same_pixels_are_refused():
         layout_of((det.amps[0], twice, *det.amps[2:]), height=det.height, width=det.width)
 
 
-def test_memory_is_used_again_only_once_no_view_of_it_is_left():
+def test_memory_is_reused_only_when_no_view_of_it_remains():
     pool = PlanePool()
     plane = pool.array("image", (5, 7), np.float32)
     place, rows = plane.ctypes.data, plane[1:3]

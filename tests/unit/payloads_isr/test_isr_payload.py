@@ -27,7 +27,7 @@ def det(request):
     return detector(detector_id=request.param)
 
 
-def test_sky_comes_back_in_electrons_with_unit_pulls(det):
+def test_sky_is_recovered_in_electrons_with_unit_pulls(det):
     rng = np.random.default_rng(11)
     sky = rng.poisson(900, (det.height, det.width)).astype(float)
     frame = frame_of(raw_bytes(det, expose(det, sky, rng=rng)), detector_id=det.id)
@@ -45,7 +45,7 @@ def test_sky_comes_back_in_electrons_with_unit_pulls(det):
         assert abs(frame.amps[amp.name]["image_mean_electron"] - 900) < 10
 
 
-def test_calibs_are_undone_to_the_sky(det):
+def test_applying_calibs_recovers_the_sky(det):
     """Sky through flat, dark, bias and crosstalk, in the order of physics; the payload takes them off again."""
     rng = np.random.default_rng(12)
     size = (det.height, det.width)
@@ -74,7 +74,7 @@ def test_calibs_are_undone_to_the_sky(det):
     assert "defects" not in frame.applied
 
 
-def test_quadratic_crosstalk_is_undone_where_the_configuration_asks():
+def test_quadratic_crosstalk_is_corrected_when_configured():
     rng = np.random.default_rng(21)
     det = detector()
     sky = np.full((det.height, det.width), 1000.0)
@@ -113,7 +113,7 @@ def test_quadratic_crosstalk_is_undone_where_the_configuration_asks():
     assert "crosstalk" not in frame.applied
 
 
-def test_numbers_of_calibs_that_are_none():
+def test_calibs_with_invalid_values():
     det = detector()
     raw = raw_bytes(det, expose(det, np.full((det.height, det.width), 500.0), rng=np.random.default_rng(3)))
     one, other = det.amps[0].name, det.amps[1].name
@@ -128,7 +128,7 @@ def test_numbers_of_calibs_that_are_none():
     assert frame.metrics["image_median_electron"] == pytest.approx(500, abs=3)
 
 
-def test_a_kernel_that_is_none_leaves_the_image_uncorrected_and_says_so():
+def test_an_invalid_kernel_leaves_the_image_uncorrected_and_is_reported():
     det = detector()
     raw = raw_bytes(det, expose(det, np.full((det.height, det.width), 500.0), rng=np.random.default_rng(3)))
     kernel = CalibPlane("bf-1", np.full((5, 5), -1.0, np.float32))
@@ -140,7 +140,7 @@ def test_a_kernel_that_is_none_leaves_the_image_uncorrected_and_says_so():
     assert frame.metrics["image_median_electron"] == pytest.approx(500, abs=3)
 
 
-def test_parallel_overscan_takes_a_column_structure_off():
+def test_parallel_overscan_removes_column_structure():
     det = detector()
     rng = np.random.default_rng(13)
     stack = expose(det, np.full((det.height, det.width), 500.0), rng=rng)
@@ -322,7 +322,7 @@ def test_guider_stamps(payload):
     assert frame.image is None
 
 
-def test_what_is_derived_from_calibs_is_kept_for_those_used_last():
+def test_values_derived_from_recent_calibs_are_cached():
     payload, made = plain_isr(), []
 
     def derive(kind, key):
@@ -345,7 +345,7 @@ def test_what_is_derived_from_calibs_is_kept_for_those_used_last():
     assert made[-1] == ("linearity", 0), "each kind has its own"
 
 
-def test_detectors_that_alternate_are_each_calibrated_with_their_own():
+def test_alternating_detectors_each_use_their_own_calibs():
     rng = np.random.default_rng(5)
     raws, found = {}, {}
     for number in (0, 94):
@@ -384,7 +384,7 @@ def test_detectors_that_alternate_are_each_calibrated_with_their_own():
     ],
     ids=["a file of 16 bits", "the camera says it", "the setting has the last word", "nobody says it"],
 )
-def test_a_pixel_cut_off_by_the_converter_is_saturated(of_camera, setting, dtype, n_saturated):
+def test_a_pixel_clipped_by_the_adc_is_saturated(of_camera, setting, dtype, n_saturated):
     det = detector()
     stack = expose(det, np.full((det.height, det.width), 100.0), rng=np.random.default_rng(3))
     box = det.amps[0].data

@@ -117,7 +117,7 @@ def test_both_implementations_agree(detector_id, switches):
     compare(troubled_stack(det, rng), dataclasses.replace(full_inputs(det, rng), **switches))
 
 
-def test_a_saturated_pixel_is_bridged_at_every_column():
+def test_a_saturated_pixel_is_interpolated_at_every_column():
     """Rows are searched in stretches: a star at the end of one flags a pixel of the next."""
     rng = np.random.default_rng(5)
     det = detector()
@@ -176,7 +176,7 @@ def test_amps_that_leave_a_gap():
     assert (planes.mask[det.amps[-1].trimmed.slices] & NO_DATA).all()
 
 
-def test_bad_values_of_calibs_are_masked_and_bridged():
+def test_bad_calib_values_are_masked_and_interpolated():
     rng = np.random.default_rng(6)
     det = detector()
     planes = compare(expose(det, np.full((det.height, det.width), 500.0), rng=rng), full_inputs(det, rng))
@@ -208,7 +208,7 @@ def test_narrow_overscans_skip_less(size, used):
     assert first >= 100
 
 
-def test_one_amp_with_other_overscan_is_refused():
+def test_an_amp_with_a_different_overscan_is_refused():
     det = detector()
     odd = det.amps[3].model_copy(update={"serial_overscan": None})
     from rapid.errors import PayloadError

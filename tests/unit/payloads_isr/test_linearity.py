@@ -70,6 +70,6 @@ def test_table_with_thousands_of_nodes():
 
 
 @pytest.mark.parametrize("table", [{"A": {"many": 1.0}}, {"A": {"100": float("nan")}}, {"A": {"inf": 1.0}}])
-def test_impossible_table_names_the_amp(table):
+def test_invalid_table_names_the_amp(table):
     with pytest.raises(PayloadError, match="A"):
         linearity_of(table, ("A",))

@@ -19,7 +19,7 @@ from payloads.isr.matrix import multiply
         (1, 1, 1),
     ],
 )
-def test_a_product_is_numpys(n_rows, n_sources, width):
+def test_the_product_matches_numpy(n_rows, n_sources, width):
     rng = np.random.default_rng(width)
     matrix = rng.normal(0, 1, (n_rows, n_sources)).astype(np.float32)
     values = rng.normal(900, 30, (n_sources, width)).astype(np.float32)

@@ -45,7 +45,7 @@ def test_cosmic_rays_are_flagged_counted_and_left_in_the_image():
     assert frame.applied[-1] == "cosmic_rays"
 
 
-def test_repaired_rays_leave_the_binned_image_too():
+def test_repaired_rays_are_also_removed_from_the_binned_image():
     rng = np.random.default_rng(2)
     sky = rng.poisson(900, SIZE).astype(float)
     sky[40, 48:56] = 60_000
@@ -56,7 +56,7 @@ def test_repaired_rays_leave_the_binned_image_too():
     np.testing.assert_allclose(frame.binned, bin_image(frame.image, 8), rtol=1e-5)
 
 
-def test_in_an_image_of_spikes_none_is_flagged_and_the_step_is_not_said_to_be_applied():
+def test_too_many_hits_flag_nothing_and_the_step_is_not_recorded():
     rng = np.random.default_rng(3)
     sky = rng.poisson(900, SIZE).astype(float)
     sky[rng.random(SIZE) < 0.03] += 8000
@@ -66,13 +66,13 @@ def test_in_an_image_of_spikes_none_is_flagged_and_the_step_is_not_said_to_be_ap
     assert frame.metrics["n_cosmic_rays"] is None
 
 
-def test_without_the_step_there_is_no_number():
+def test_without_the_step_there_is_no_metric():
     rng = np.random.default_rng(4)
     frame = run(expose(DET, np.full(SIZE, 900.0), rng=rng), cosmic_rays=False)
     assert "n_cosmic_rays" not in frame.metrics
 
 
-def test_charge_steps_are_off_without_being_asked_for():
+def test_charge_steps_are_off_by_default():
     rng = np.random.default_rng(5)
     calibs = {"brighter_fatter": CalibPlane("bf-1", kernel()), "serial_cti": CalibPlane("cti-1", EMPTY, table={})}
     frame = run(expose(DET, scene(rng), rng=rng), calibs=calibs)
@@ -118,7 +118,7 @@ def test_brighter_fatter_and_deferred_charge_act_on_charge_before_the_flat_and_l
     np.testing.assert_allclose(both.binned, bin_image(both.image, 8), rtol=1e-5)
 
 
-def test_a_kernel_that_is_none_is_an_error():
+def test_an_invalid_kernel_is_an_error():
     rng = np.random.default_rng(8)
     calibs = {"brighter_fatter": CalibPlane("bf-2", np.zeros((4, 4), np.float32))}
     with pytest.raises(PayloadError, match="odd"):

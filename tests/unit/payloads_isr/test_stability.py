@@ -22,7 +22,7 @@ def test_a_step_is_found_with_its_row_and_size(size, row):
     assert shift.size_adu == pytest.approx(size, abs=0.6)
 
 
-def test_two_steps_are_two():
+def test_two_steps_are_both_found():
     levels = noise(2)
     levels[500:900] += 4
     ((up, down),) = find_bias_shifts(levels[None])
@@ -31,12 +31,12 @@ def test_two_steps_are_two():
     assert down.size_adu == pytest.approx(-4, abs=0.5)
 
 
-def test_noise_alone_shows_none():
+def test_noise_alone_gives_no_shift():
     assert sum(len(found) for found in find_bias_shifts(np.stack([noise(seed) for seed in range(200)]))) <= 2
 
 
 @pytest.mark.parametrize("sigma", [0.3, 0.45, 0.65, 0.85])
-def test_levels_in_half_counts_show_none_either(sigma):
+def test_half_count_quantisation_gives_no_shift(sigma):
     levels = np.round(2 * np.stack([noise(seed, sigma=sigma) for seed in range(200)])) / 2
     assert sum(len(found) for found in find_bias_shifts(levels.astype(np.float32))) <= 2
 
@@ -50,13 +50,13 @@ def test_levels_in_half_counts_show_none_either(sigma):
         pytest.param(lambda y: 200.0 * (y == 800), id="one bad row"),
     ],
 )
-def test_what_is_no_step_is_none(drift):
+def test_other_level_changes_are_not_steps(drift):
     levels = noise(3) + drift(np.arange(2048)).astype(np.float32)
     assert find_bias_shifts(levels[None]) == [[]]
 
 
 @pytest.mark.parametrize("levels", [np.zeros(0), np.zeros(20), np.zeros(500), np.full(500, np.nan)])
-def test_nothing_to_look_at_has_no_steps(levels):
+def test_insufficient_data_give_no_steps(levels):
     assert find_bias_shifts(levels.astype(np.float32)[None]) == [[]]
 
 
@@ -68,7 +68,7 @@ def test_rows_after_one_without_level_are_left_out():
     assert abs(shift.row - 300) <= 1
 
 
-def test_each_amp_is_told_its_own_steps():
+def test_steps_are_attributed_to_their_own_amp():
     levels = np.stack([noise(seed, sigma=0.4 + 0.2 * seed) for seed in range(5)])
     levels[1, 600:] += 6
     levels[3, 600:] += 6
@@ -94,7 +94,7 @@ def test_amps_that_move_together_correlate():
     assert np.isnan(correlate_levels(np.zeros((2, 5), np.float32))).all()
 
 
-def test_the_payload_tells_of_shifts_and_correlations():
+def test_the_payload_reports_shifts_and_correlations():
     det, rng = detector(), np.random.default_rng(6)
     stack = expose(det, np.full((det.height, det.width), 300.0), rng=rng)
     stack[4, 60:] += 200

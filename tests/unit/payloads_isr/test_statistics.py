@@ -25,14 +25,14 @@ def by_numpy(values):
 
 @pytest.mark.parametrize("dtype", [np.float32, np.float64, np.int32])
 @pytest.mark.parametrize("n", [1, 2, 3, 4, 7, 100, 30_001])
-def test_as_in_numpy(n, dtype):
+def test_statistics_match_numpy(n, dtype):
     rng = np.random.default_rng(n)
     values = rng.normal(900, 30, n).astype(dtype)
     values[:: max(n // 7, 2)] = 50_000
     np.testing.assert_allclose(clipped_statistics(values), by_numpy(values), rtol=1e-6, atol=1e-3)
 
 
-def test_hits_and_stars_move_nothing():
+def test_hits_and_stars_do_not_bias_the_statistics():
     values = np.random.default_rng(1).normal(900, 30, 100_000).astype(np.float32)
     values[:2000] += 1e5
     median, mean, stdev = clipped_statistics(values)
@@ -42,11 +42,11 @@ def test_hits_and_stars_move_nothing():
 
 
 @pytest.mark.parametrize("values", [np.full(10, 7.0), np.array([7.0] * 30 + [8.0])])
-def test_pixels_that_are_alike(values):
+def test_identical_pixels(values):
     np.testing.assert_allclose(clipped_statistics(values), by_numpy(values), atol=1e-12)
 
 
-def test_nothing_has_no_statistics():
+def test_empty_input_has_no_statistics():
     assert clipped_statistics(np.empty(0, np.float32)) is None
 
 
@@ -70,7 +70,7 @@ def test_any_distribution_gives_exact_medians(values, dtype):
 
 @pytest.mark.parametrize("dtype", [np.float32, np.float64])
 @pytest.mark.parametrize("odd", [np.nan, np.inf, -np.inf, 3e38, -3e38], ids=str)
-def test_what_is_no_number_or_hardly_one_is_no_reason_to_crash(odd, dtype):
+def test_non_finite_and_extreme_values_do_not_crash(odd, dtype):
     values = np.random.default_rng(4).normal(900, 30, 20_000).astype(dtype)
     values[::3] = odd
     found = clipped_statistics(values)

@@ -48,7 +48,7 @@ def test_strips_have_the_pixels_of_the_whole_image(fraction, compress):
     assert (part.metrics, part.amps, part.applied) == (whole.metrics, whole.amps, whole.applied)
 
 
-def test_calibration_exposures_are_whole():
+def test_calibration_exposures_use_all_rows():
     assert calibrate(make_raw(), 0.25, image_type=ImageType.DARK).strips is None
 
 
@@ -61,7 +61,7 @@ def test_a_bias_shift_in_a_gap_is_measured_in_the_whole_image():
 
 
 @pytest.mark.parametrize("name", ["R22_S11", "R01_S00"], ids=["E2V", "ITL"])
-def test_no_gap_is_a_tenth_of_a_ccd_and_positions_come_back(name):
+def test_gaps_are_below_a_tenth_of_a_ccd_and_positions_round_trip(name):
     detector = load_camera("LSSTCam").by_name[name]
     strips = RowStrips.of(detector, 0.25)
     assert np.diff([0, *strips.rows, detector.height]).max() < detector.height / 10
@@ -70,7 +70,7 @@ def test_no_gap_is_a_tenth_of_a_ccd_and_positions_come_back(name):
     assert np.isnan(strips.to_image(np.array([-5.0, 500.0, 9000.0]), edge_px=0)).all()
 
 
-def test_small_ccds_are_whole():
+def test_small_ccds_use_all_rows():
     assert RowStrips.of(load_camera("TestCam205").by_id[94], 0.25) is None
 
 

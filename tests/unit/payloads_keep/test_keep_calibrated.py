@@ -44,7 +44,7 @@ def keep(frame: Frame, **config: float) -> bytes:
     return file.data
 
 
-def test_what_is_kept_is_read_back_to_a_fraction_of_the_noise(frame):
+def test_the_stored_image_round_trips_within_a_fraction_of_the_noise(frame):
     found = read_calibrated(keep(frame))
     assert np.abs(found.image - frame.image).max() < NOISE / 16
     assert found.image[10, 20] == 0.0
@@ -62,11 +62,11 @@ def test_with_a_fraction_of_zero_every_bit_is_kept(frame):
         np.testing.assert_array_equal(read_plane(data, plane), getattr(frame, plane))
 
 
-def test_the_same_image_makes_the_same_file(frame):
+def test_the_same_image_gives_an_identical_file(frame):
     assert keep(frame) == keep(frame)
 
 
-def test_any_reader_of_fits_finds_image_mask_and_variance_in_this_order(frame, tmp_path):
+def test_the_fits_file_has_image_mask_and_variance_in_this_order(frame, tmp_path):
     path = tmp_path / "calibrated.fits.fz"
     path.write_bytes(keep(frame))
     with fits.open(path) as hdus:
@@ -74,7 +74,7 @@ def test_any_reader_of_fits_finds_image_mask_and_variance_in_this_order(frame, t
         assert hdus["MASK"].header["MP_SAT"] == MASK_PLANES["SAT"]
 
 
-def test_without_a_calibrated_image_it_says_where_it_belongs(frame):
+def test_without_a_calibrated_image_the_error_explains_the_payload_order(frame):
     frame.variance = None
     with pytest.raises(PayloadError, match="after isr"):
         keep(frame)

@@ -37,7 +37,7 @@ def test_the_trace_is_found_straight_or_tilted():
         assert trace.fwhm_px == pytest.approx(2.3548 * SIGMA, rel=0.15)
 
 
-def test_the_light_is_that_of_the_star_line_and_all():
+def test_the_extracted_flux_matches_the_star_including_its_line():
     image = make_image()
     found = extract(image, find_trace(image))
     rows = np.arange(NY)
@@ -57,7 +57,7 @@ def test_the_zeroth_order_is_not_taken_for_the_spectrum():
     [make_image(flux=0.0), np.zeros((NY, NX), np.float32), make_image(flux=0.0, zeroth=50_000.0)],
     ids=["noise", "zeros", "a star alone"],
 )
-def test_where_no_spectrum_is_none_is_found(image):
+def test_an_image_without_a_spectrum_has_no_trace(image):
     assert find_trace(image) is None
 
 
@@ -73,7 +73,7 @@ def frame_of(image) -> Frame:
 
 
 @pytest.mark.parametrize("axis", ["y", "x"])
-def test_the_payload_writes_table_and_numbers(axis):
+def test_the_payload_writes_table_and_metrics(axis):
     image = make_image()
     frame = frame_of(image if axis == "y" else np.ascontiguousarray(image.T))
     SpectrumQuickLook(SpectrumQuickLook.Config(dispersion=axis)).run(frame)
@@ -102,7 +102,7 @@ def test_the_zeroth_order_on_the_line_of_the_trace_is_found():
 
 
 @pytest.mark.parametrize("peak", [0.0, 2000.0], ids=["none", "fainter than the spectrum"])
-def test_what_is_no_zeroth_order_is_not_taken_for_it(peak):
+def test_other_features_are_not_taken_for_the_zeroth_order(peak):
     image = image_with_zero_order(peak=peak)
     trace = find_trace(image)
     assert find_zero_order(extract(image, trace).flux, fwhm_px=trace.fwhm_px) is None
@@ -121,7 +121,7 @@ def test_with_a_dispersion_rows_have_wavelengths(settings):
     assert table["wavelength_nm"][10] is None, "on the other side"
 
 
-def test_a_negative_dispersion_counts_the_other_way():
+def test_a_negative_dispersion_reverses_the_wavelengths():
     found = assign_wavelengths(100, zero_order_px=90.0, nm_per_px=-2.0)
     assert found[40] == 100.0
     assert np.isnan(found[95])
@@ -138,7 +138,7 @@ def test_without_a_dispersion_or_a_zeroth_order_there_are_no_wavelengths():
     assert "wavelength_nm" not in frame.tables["spectrum"]
 
 
-def test_without_a_spectrum_numbers_are_none():
+def test_without_a_spectrum_metrics_are_none():
     frame = frame_of(make_image(flux=0.0))
     SpectrumQuickLook(SpectrumQuickLook.Config()).run(frame)
     assert frame.metrics["spectrum_found"] is False
@@ -152,7 +152,7 @@ def test_without_a_spectrum_numbers_are_none():
 @pytest.mark.parametrize(
     ("filter_name", "pipeline"), [("empty_1~holo4_003", "spectrum"), ("SDSSr_65mm~empty_1", "quicklook")]
 )
-def test_dispersed_images_of_latiss_are_told_by_their_filter(filter_name, pipeline):
+def test_dispersed_latiss_images_are_recognised_by_their_filter(filter_name, pipeline):
     info = frame_of(make_image(flux=0.0)).info
     purpose = load_camera("LATISS").detectors[0].purpose
     assert choose_pipeline(info, {"FILTER": filter_name}, default_book(), purpose=purpose).name == pipeline

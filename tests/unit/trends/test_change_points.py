@@ -18,7 +18,7 @@ def changes(values, *, noise=1.0, min_size=0.5, threshold=8.0):
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_noise_is_no_change(seed):
+def test_noise_gives_no_change(seed):
     assert changes(series(seed)) == []
 
 
@@ -31,13 +31,13 @@ def test_a_step_is_dated_and_sized(day):
     assert found.before == pytest.approx(0.0, abs=1.5)
 
 
-def test_a_step_waits_for_three_numbers():
+def test_a_step_needs_three_values():
     for n_after, n_found in ((1, 0), (2, 0), (3, 1)):
         values = series() + np.where(days >= 120 - n_after, 12.0, 0.0)
         assert len(changes(values)) == n_found
 
 
-def test_a_very_large_step_waits_for_two():
+def test_a_very_large_step_needs_only_two_values():
     assert changes(series() + np.where(days >= 119, 100.0, 0.0)) == []
     (found,) = changes(series() + np.where(days >= 118, 100.0, 0.0))
     assert found.onset == 118
@@ -58,7 +58,7 @@ def test_a_drift_is_dated_by_where_it_began(slope, within):
     assert found.size == pytest.approx(found.slope * (119 - found.onset))
 
 
-def test_a_step_and_a_later_drift_are_told_apart():
+def test_a_step_and_a_later_drift_are_distinguished():
     values = series() + np.where(days >= 30, 8.0, 0.0) + 0.5 * np.maximum(days - 80, 0.0)
     first, second = changes(values)
     assert (first.shape, second.shape) == (Shape.STEP, Shape.DRIFT)
@@ -68,16 +68,16 @@ def test_a_step_and_a_later_drift_are_told_apart():
     assert np.std(left) < 1.3
 
 
-def test_what_does_not_matter_is_no_change():
+def test_a_change_below_the_minimum_size_is_ignored():
     assert changes(series(noise=0.01) + np.where(days >= 60, 0.1, 0.0), noise=0.01, min_size=0.2) == []
 
 
-def test_few_or_no_numbers_are_no_change():
+def test_too_few_values_give_no_change():
     assert changes(np.full(120, np.nan)) == []
     assert find_changes(days[:9], np.r_[np.zeros(7), 50.0, 50.0], noise=1.0, threshold=8.0, min_size=0.0) == []
 
 
-def test_lone_bad_numbers_are_taken_out_and_the_rest_kept():
+def test_isolated_outliers_are_removed_and_other_values_kept():
     values = np.stack([series(1), series(2)], axis=1)
     values[40, 0] = 50.0
     values[70:72, 1] = -40.0
@@ -88,14 +88,14 @@ def test_lone_bad_numbers_are_taken_out_and_the_rest_kept():
     assert sigma == pytest.approx([1.0, 1.0], abs=0.3)
 
 
-def test_a_step_is_not_taken_for_bad_numbers_and_does_not_widen_the_noise():
+def test_a_step_is_not_taken_for_outliers_and_does_not_inflate_the_noise():
     values = (series() + np.where(days >= 60, 30.0, 0.0))[:, None]
     cleaned, sigma, _ = clean_columns(values)
     assert np.isfinite(cleaned[57:63, 0]).all()
     assert sigma[0] == pytest.approx(1.0, abs=0.3)
 
 
-def test_slow_wander_shows_as_such():
+def test_slow_wander_is_measured():
     rng = np.random.default_rng(3)
     slow = np.repeat(rng.standard_normal((24, 1)), 5, axis=0)
     _, _, wander = clean_columns(slow + 0.3 * rng.standard_normal((120, 1)))
@@ -103,7 +103,7 @@ def test_slow_wander_shows_as_such():
     assert wander[0] > 2.0 > white[0]
 
 
-def test_medians_leave_out_what_was_not_measured():
+def test_medians_ignore_missing_values():
     rng = np.random.default_rng(4)
     values = rng.standard_normal((30, 40))
     values[rng.random(values.shape) < 0.2] = np.nan

@@ -7,7 +7,7 @@ from payloads.trend.find_alarms import without_excluded
 from payloads.trend.models import SeriesKey, SeriesNumbers
 
 
-def test_what_is_excluded_has_no_numbers():
+def test_excluded_values_become_nan():
     places = [(1, ""), (1, "C00"), (2, ""), (2, "C00"), (3, "C00")]
     channels = Channels([Channel(place, number, f"R22_S0{number}", amp) for place, (number, amp) in enumerate(places)])
     key = SeriesKey(camera="LSSTCam", metric="mean_e", image_type="bias", pipeline="bias")

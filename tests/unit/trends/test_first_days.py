@@ -17,7 +17,7 @@ def numbers_of(values: np.ndarray, per_day: int) -> Numbers:
 @pytest.mark.parametrize("n_days", [1, 2])
 @pytest.mark.parametrize("seed", range(5))
 @pytest.mark.parametrize("rounded", [False, True])
-def test_a_few_biases_of_the_first_days_raise_nothing(n_days, seed, rounded):
+def test_a_few_biases_of_the_first_days_raise_no_alarm(n_days, seed, rounded):
     rng = np.random.default_rng(seed)
     values = rng.normal(5.0, 0.3, (5 * n_days, len(DETECTORS)))
     if rounded:
@@ -26,7 +26,7 @@ def test_a_few_biases_of_the_first_days_raise_nothing(n_days, seed, rounded):
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_a_count_that_is_nearly_always_the_same_raises_nothing(seed):
+def test_a_nearly_constant_count_raises_no_alarm(seed):
     rng = np.random.default_rng(seed)
     values = 4000.0 - (rng.random((60, len(DETECTORS))) < 0.2)
     found = search(numbers_of(values, 10), Scale.DIFFERENCE, SearchConfig())
@@ -44,7 +44,7 @@ def test_a_bad_exposure_of_an_amp_is_found_once_there_are_enough():
 
 @pytest.mark.parametrize("n_before", [2, 3, 5, 7, 13, 14])
 @pytest.mark.parametrize("n_days", [16, 40])
-def test_a_step_near_either_end_has_its_date_and_size_and_no_good_day_is_called_bad(n_before, n_days):
+def test_a_step_near_either_end_is_dated_and_sized_without_false_outliers(n_before, n_days):
     values = 20_000.0 * np.exp(np.random.default_rng(n_before).normal(0.0, 0.001, (n_days, 16)))
     values[n_before:] *= 0.9
     one_ccd = Numbers(values, np.arange(n_days), np.zeros(16, int))
@@ -53,7 +53,7 @@ def test_a_step_near_either_end_has_its_date_and_size_and_no_good_day_is_called_
     assert np.expm1(found.size) == pytest.approx(-0.1, abs=0.001)
 
 
-def test_a_first_day_unlike_all_others_is_not_called_bad():
+def test_an_atypical_first_day_is_not_an_outlier():
     values = np.random.default_rng(1).normal(5.0, 0.3, (30, len(DETECTORS)))
     values[0] += 30.0
     assert search(numbers_of(values, 1), Scale.DIFFERENCE, SearchConfig()) == []

@@ -63,14 +63,14 @@ def bias():
     return make_summary(pipeline="bias", image_type="bias")
 
 
-async def test_what_came_while_nobody_watched_is_searched_after_the_start(results, follow, monkeypatch):
+async def test_results_stored_while_stopped_are_searched_at_startup(results, follow, monkeypatch):
     results.put_result(make_result(pipeline="bias", image_type="bias"))
     searches = Searches(monkeypatch)
     follow(0.01)
     assert await searches.one() == "LSSTCam"
 
 
-async def test_a_calibration_wakes_it_and_a_sky_image_does_not(results, follow, monkeypatch):
+async def test_a_calibration_triggers_a_search_and_a_sky_image_does_not(results, follow, monkeypatch):
     searches = Searches(monkeypatch)
     follower = follow(1000.0)
     await asyncio.create_task(asyncio.to_thread(lambda: None))  # its own task has begun before this one
@@ -80,7 +80,7 @@ async def test_a_calibration_wakes_it_and_a_sky_image_does_not(results, follow, 
     assert searches.begun.empty()
 
 
-async def test_what_comes_during_a_search_is_one_more_search(results, follow, monkeypatch):
+async def test_results_during_a_search_trigger_one_more_search(results, follow, monkeypatch):
     searches = Searches(monkeypatch)
     searches.may_go.clear()
     follower = follow(0.01)
@@ -92,7 +92,7 @@ async def test_what_comes_during_a_search_is_one_more_search(results, follow, mo
     assert searches.begun.empty()
 
 
-async def test_a_failed_search_does_not_end_it(results, follow, monkeypatch):
+async def test_a_failed_search_does_not_stop_later_ones(results, follow, monkeypatch):
     searches = Searches(monkeypatch)
     searches.errors = [StoreError("away"), ValueError("odd")]
     follower = follow(0.01)

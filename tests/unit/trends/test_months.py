@@ -81,7 +81,7 @@ def test_months_in_which_nothing_happens_raise_no_alarm(months):
     assert months.alarms() == []
 
 
-def test_a_slow_gain_drift_is_dated_and_laid_at_its_amp(months, channels):
+def test_a_slow_gain_drift_is_dated_and_attributed_to_its_amp(months, channels):
     def truth(values):
         values[:, 40] *= 1.0 - 4e-4 * np.maximum(T - 60, 0)
 
@@ -135,7 +135,7 @@ def test_a_fading_lamp_is_one_alarm_of_the_camera(months):
     assert alarm.relative == pytest.approx(np.expm1(-0.002 * 49), rel=0.05)
 
 
-def test_a_dead_amp_is_told_from_a_low_one_also_under_a_fading_lamp(months, channels):
+def test_a_dead_amp_is_distinguished_from_a_low_one_even_with_a_fading_lamp(months, channels):
     def truth(values):
         values *= np.exp(-0.002 * np.maximum(T - 70, 0))[:, None]
         values[90:, 33] = 0.0
@@ -163,7 +163,7 @@ def test_an_amp_that_cannot_be_measured_any_more_is_missing(months, channels):
     assert days_off(alarm, 90) == 0
 
 
-def test_a_bad_flat_is_the_exposures_and_the_detectors(months, channels):
+def test_a_bad_flat_is_attributed_to_its_exposure_and_detector(months, channels):
     own = channels.detectors == channels.rows[32].detector
 
     def truth(values):
@@ -216,7 +216,7 @@ def test_a_whole_raft_is_one_alarm(tmp_path):
     months.results.close()
 
 
-def test_searching_again_makes_no_second_alarm_and_keeps_what_was_acknowledged(months):
+def test_searching_again_adds_no_alarm_and_keeps_acknowledgements(months):
     def truth(values):
         values[80:, 100] += 1.0
 
@@ -239,7 +239,7 @@ def test_searching_again_makes_no_second_alarm_and_keeps_what_was_acknowledged(m
     assert store.n_open("LSSTCam") == len(months.alarms(state=AlarmState.OPEN))
 
 
-def test_each_day_the_same_change_moves_its_alarm(months, channels):
+def test_the_same_change_updates_its_alarm_each_day(months, channels):
     rng = np.random.default_rng(2)
     metric = METRIC["mean_e"]
     quiet = metric.__class__(**{**metric.__dict__, "bad": 0.0})
