@@ -9,7 +9,7 @@ from pydantic import Field
 
 from payloads.calibration.ptc import TABLE_IMAGE
 from payloads.calibration.sequence import Member, With, calibrated, load_members
-from payloads.isr.inputs import layout_of
+from payloads.isr.inputs import make_amp_layout
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.plugin import CalibPlane, Frame, PayloadConfig
 from payloads.quality.crosstalk import THRESHOLD_ELECTRON, Crosstalk, measure_crosstalk
@@ -121,7 +121,7 @@ class BuildCrosstalk:
         if exposure.image is None or exposure.mask is None:
             raise PayloadError(f"exposure {exposure.info.exposure_id} has no image", exposure=exposure.info.exposure_id)
         det = exposure.detector
-        layout = layout_of(det.amps, height=det.height, width=det.width)
+        layout = make_amp_layout(det.amps, height=det.height, width=det.width)
         return measure_crosstalk(
             exposure.image, exposure.mask, layout, threshold_electron=self.config.threshold_electron
         )

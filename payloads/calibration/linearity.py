@@ -10,7 +10,7 @@ from pydantic import Field
 
 from payloads.calibration.ptc import TABLE_IMAGE
 from payloads.calibration.sequence import calibrated, load_members
-from payloads.isr.linearity import correct, linearity_of
+from payloads.isr.linearity import correct, make_linearity_splines
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.isr.statistics import clipped_statistics
 from payloads.mask import CR, NOT_FOR_STATISTICS
@@ -172,7 +172,9 @@ def _measure_residual(
     bright = tested[(levels[tested] > MIN_LEVEL_FRACTION * levels.max()) & (levels[tested] <= nodes[-1])]
     if not len(bright):
         return None
-    curve = linearity_of({"amp": {repr(float(x)): float(y) for x, y in zip(nodes, corrections, strict=True)}}, ("amp",))
+    curve = make_linearity_splines(
+        {"amp": {repr(float(x)): float(y) for x, y in zip(nodes, corrections, strict=True)}}, ("amp",)
+    )
     corrected = correct(levels[None, None, bright].astype(np.float32), curve)[0, 0]
     return float(100.0 * np.max(np.abs(corrected / expected[bright] - 1.0)))
 

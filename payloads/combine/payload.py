@@ -20,7 +20,7 @@ from payloads.combine.pairs import measure_pair_gains, measure_pair_scatter
 from payloads.combine.stack import ImageStack
 from payloads.isr.assemble import bin_image
 from payloads.isr.colours import grey_sample, has_colour_filters
-from payloads.isr.inputs import AmpLayout, layout_of
+from payloads.isr.inputs import AmpLayout, make_amp_layout
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.isr.statistics import clipped_statistics, measure_region
 from payloads.isr.steps import WITHOUT_VALUE
@@ -132,7 +132,7 @@ class _Build:
                     raise PayloadError(f"exposure {exposure.info.exposure_id} has no image to combine")
                 if stack is None or layout is None:
                     stack = ImageStack((exposure.detector.height, exposure.detector.width))
-                    layout = layout_of(
+                    layout = make_amp_layout(
                         exposure.detector.amps, height=exposure.detector.height, width=exposure.detector.width
                     )
                     frame.detector = exposure.detector

@@ -14,7 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.spatial import cKDTree
 
-from payloads.difference.sky_map import SkyMap, tiles_below
+from payloads.difference.sky_map import SkyMap, find_overlapping_tiles
 from payloads.difference.tiles import Tile
 from payloads.quality.astrometry import match_points, project
 from rapid.definitions.camera.models import Camera, Detector
@@ -90,7 +90,7 @@ class Aligned:
     @cached_property
     def tiles(self) -> list[Tile]:
         """The tiles that the image overlaps."""
-        return tiles_below(self.sky_map)
+        return find_overlapping_tiles(self.sky_map)
 
     def facts(self) -> dict[str, Any]:
         """Return the image's entry in the provenance."""

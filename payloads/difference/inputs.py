@@ -10,7 +10,7 @@ from typing import Any, Protocol
 from astropy.io import fits
 
 from payloads.difference.align import Contribution, LeftOut, Pixels, star_rows
-from payloads.difference.sky_map import sky_map_of
+from payloads.difference.sky_map import fit_sky_map
 from payloads.keep.calibrated import read_calibrated
 from payloads.mask import MASK_PLANES
 from payloads.measured import MeasuredDetector, Products
@@ -137,7 +137,7 @@ def _make_contribution(
         camera=camera,
         detector=detector,
         exposure_time_s=result.exposure_time_s,
-        sky_map=sky_map_of(camera, detector, ra_deg=header["RA"], dec_deg=header["DEC"], stars=table),
+        sky_map=fit_sky_map(camera, detector, ra_deg=header["RA"], dec_deg=header["DEC"], stars=table),
         stars=star_rows(table, aperture_loss_mag=loss if isinstance(loss, float) else None),
         fwhm_arcsec=fwhm,
         load=_make_loader(products, result.products["calibrated"]),

@@ -24,7 +24,7 @@ from payloads.difference.planes import (
     prepare_planes,
     warp_to_detector,
 )
-from payloads.difference.sky_map import SkyMap, sky_map_of, sky_map_of_pointing, tiles_below
+from payloads.difference.sky_map import SkyMap, find_overlapping_tiles, fit_sky_map, make_sky_map_from_pointing
 from payloads.difference.store import TemplateStore
 from payloads.difference.subtract import Difference, StarList, subtract
 from payloads.difference.template_file import Template
@@ -314,7 +314,7 @@ class _NoDifferenceError(Exception):
 
 def _sky_map(frame: Frame) -> SkyMap:
     info = frame.info
-    return sky_map_of(
+    return fit_sky_map(
         frame.camera, frame.detector, ra_deg=info.ra_deg, dec_deg=info.dec_deg, stars=frame.tables.get("stars")
     )
 
@@ -335,8 +335,8 @@ def announced_tiles(
         return tiles_around(*sky, 0.0, FIELD_RADIUS_DEG)
     if angle_deg is not None:
         margin_px = margin_arcsec / (camera.plate_scale_arcsec_per_mm * detector.pixel_mm)
-        return tiles_below(
-            sky_map_of_pointing(camera, detector, Pointing(*sky, angle_deg, camera.parity)), margin_px=margin_px
+        return find_overlapping_tiles(
+            make_sky_map_from_pointing(camera, detector, Pointing(*sky, angle_deg, camera.parity)), margin_px=margin_px
         )
     scale_deg = camera.plate_scale_arcsec_per_mm / 3600.0
     middle = math.hypot(detector.x_mm, detector.y_mm) * scale_deg
@@ -346,7 +346,7 @@ def announced_tiles(
 
 def _load_overlapping_templates(store: TemplateStore, sky_map: SkyMap, band: str) -> list[Template]:
     try:
-        stored = [store.get(tile, band) for tile in tiles_below(sky_map)]
+        stored = [store.get(tile, band) for tile in find_overlapping_tiles(sky_map)]
     except StoreError as error:
         raise _NoDifferenceError(error.message) from error
     templates = [template for template in stored if template is not None]

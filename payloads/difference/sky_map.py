@@ -106,7 +106,7 @@ def _to_focal_plane(
     return x_deg * stretch, y_deg * stretch
 
 
-def sky_map_of(
+def fit_sky_map(
     camera: Camera,
     detector: Detector,
     *,
@@ -157,19 +157,19 @@ def sky_map_of(
     return SkyMap(camera, detector, ra_deg, dec_deg, matrix, solution[2] - matrix @ middle, distortion)
 
 
-def sky_map_of_pointing(camera: Camera, detector: Detector, pointing: Pointing) -> SkyMap:
+def make_sky_map_from_pointing(camera: Camera, detector: Detector, pointing: Pointing) -> SkyMap:
     """Return the sky map of a detector for a pointing of the camera."""
     matrix = pointing.to_plane([1.0, 0.0], [0.0, 1.0]).T
     return SkyMap(camera, detector, pointing.ra_deg, pointing.dec_deg, matrix, np.zeros(2))
 
 
-def sky_map_of_wcs(camera: Camera, detector: Detector, wcs: RawWcs) -> SkyMap:
+def make_sky_map_from_wcs(camera: Camera, detector: Detector, wcs: RawWcs) -> SkyMap:
     """Return the sky map of a raw's WCS."""
     affine = fit_to_wcs(camera, detector, wcs)
     return SkyMap(camera, detector, *wcs.boresight_deg, *affine, distortion_of_wcs(camera, detector, wcs))
 
 
-def tiles_below(sky_map: SkyMap, *, margin_px: float = 0.0) -> list[Tile]:
+def find_overlapping_tiles(sky_map: SkyMap, *, margin_px: float = 0.0) -> list[Tile]:
     """Return the tiles that a detector overlaps, with a margin on every side."""
     detector = sky_map.detector
     x, y = (np.linspace(-0.5 - margin_px, size - 0.5 + margin_px, N_GRID) for size in (detector.width, detector.height))

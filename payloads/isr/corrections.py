@@ -13,9 +13,9 @@ from payloads.isr.inputs import (
     AmpLayout,
     IsrInputs,
     crosstalk_matrix,
-    layout_of,
+    make_amp_layout,
 )
-from payloads.isr.linearity import linearity_of
+from payloads.isr.linearity import make_linearity_splines
 from payloads.plugin import EXCLUDED, CalibPlane, Frame
 from payloads.raw.segments import OpenSegments
 from rapid.definitions.camera.models import Amp
@@ -74,7 +74,7 @@ class Corrections:
         maximum = int(min(camera_max or default_max, segments.largest_count))
         return maximum if is_set or camera_max or maximum != UINT16_MAX else MAX_SHIFTED_COUNT
 
-    def switched_off(self, frame: Frame) -> dict[str, str]:
+    def find_excluded_amps(self, frame: Frame) -> dict[str, str]:
         """Return the amplifiers that are masked and not measured, with the reason: excluded ones, and those without
         calibs.
 
@@ -123,7 +123,7 @@ class Corrections:
 
     def _from_calibs(self, frame: Frame, amps: tuple[Amp, ...], excluded: Collection[str]) -> IsrInputs:
         config = self.config
-        layout = layout_of(amps, height=frame.detector.height, width=frame.detector.width)
+        layout = make_amp_layout(amps, height=frame.detector.height, width=frame.detector.width)
         names = layout.names
         ptc = self._calib(frame, "ptc", enabled=True)
         table = ptc.table if ptc else {}
@@ -183,7 +183,7 @@ class Corrections:
         noise_variance += self._amp_variance("bias", bias, layout)
         noise_variance += self._amp_variance("dark", dark, layout) * (dark_time_s or 0.0) ** 2
         curves = (
-            self._derive("linearity", linearity.calib_id, lambda: linearity_of(linearity.table, names))
+            self._derive("linearity", linearity.calib_id, lambda: make_linearity_splines(linearity.table, names))
             if linearity
             else None
         )

@@ -80,7 +80,7 @@ class AmpLayout:
         return bool((np.diff(starts) >= self.data.height).all())
 
 
-def layout_of(amps: tuple[Amp, ...], *, height: int, width: int) -> AmpLayout:
+def make_amp_layout(amps: tuple[Amp, ...], *, height: int, width: int) -> AmpLayout:
     """Return the layout of a detector's amps.
 
     Raises

@@ -68,7 +68,7 @@ def _read_nodes(table: Mapping[str, Mapping[str, float]], name: str) -> tuple[ND
     return levels, values
 
 
-def linearity_of(table: Mapping[str, Mapping[str, float]], names: tuple[str, ...]) -> Linearity:
+def make_linearity_splines(table: Mapping[str, Mapping[str, float]], names: tuple[str, ...]) -> Linearity:
     """Return the splines of a calib's ``{amp: {level [electron]: correction [electron]}}``.
 
     The Akima spline goes through the nodes and zero, and is constant beyond the last node. Fewer than three points give

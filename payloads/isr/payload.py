@@ -21,7 +21,7 @@ from payloads.isr.fused import PlanePool, calibrate_stack, run_kernels
 from payloads.isr.inputs import (
     IsrInputs,
     IsrPlanes,
-    layout_of,
+    make_amp_layout,
 )
 from payloads.isr.optional import OptionalWorkspace, apply_optional_steps
 from payloads.isr.overscan_noise import measure_parallel_noise
@@ -66,7 +66,7 @@ class Isr:
             serial_overscan=Box(x0=8, y0=0, width=8, height=4), parallel_overscan=Box(x0=0, y0=4, width=8, height=4),
             flip_x=False, flip_y=False, trimmed=Box(x0=0, y0=0, width=8, height=4), gain=1.0, read_noise=1.0, saturation=1e5,
         )  # fmt: skip
-        layout = layout_of((amp,), height=4, width=8)
+        layout = make_amp_layout((amp,), height=4, width=8)
         ones = np.ones(1, dtype=np.float32)
         planes = calibrate_stack(stack, IsrInputs(layout, ones, ones, ones, ones, ones))
         find_cosmic_rays(planes.image, planes.variance, planes.mask, pixel_scale_arcsec=0.2)
@@ -91,7 +91,7 @@ class Isr:
             return
         frame.detector = raw_detector(structure, frame)
         opened = OpenSegments(structure, frame.detector)
-        excluded = self._corrections.switched_off(frame)
+        excluded = self._corrections.find_excluded_amps(frame)
         inputs = self._corrections.choose(frame, opened, excluded)
         # Release an image that this frame may still have from an earlier run.
         frame.image = frame.mask = frame.variance = frame.blocks = None

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from payloads.isr.linearity import correct, linearity_of
+from payloads.isr.linearity import correct, make_linearity_splines
 from payloads.verification.models import Verification
 from rapid.errors import PayloadError
 from rapid.stores.results.models import CalibState
@@ -49,7 +49,7 @@ def test_linearity_takes_out_what_was_put_in(lab, linearity):
     assert linearity.metrics["calib_state"] == "certified"
     assert linearity.metrics["n_levels"] == len(LEVELS)
     names = tuple(amp.name for amp in lab.detector.amps)
-    curves = linearity_of(table_of(lab, linearity), names)
+    curves = make_linearity_splines(table_of(lab, linearity), names)
     light = np.array([2000.0, 10_000.0, 30_000.0, 60_000.0, 100_000.0])
     for place, name in enumerate(names):
         # In electrons of the nominal gain, as the raws of this bench are calibrated.

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from payloads.combine.payload import BuildConfig, BuildFlat
-from payloads.isr.inputs import layout_of
+from payloads.isr.inputs import make_amp_layout
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.mask import CR
 from payloads.quality.crosstalk import measure_crosstalk
@@ -172,7 +172,7 @@ def test_crosstalk_is_that_of_the_electronics_and_none_is_left_once_corrected(ob
     if not corrected:
         del calibs["crosstalk"]
     det = observatory.detector
-    layout = layout_of(det.amps, height=det.height, width=det.width)
+    layout = make_amp_layout(det.amps, height=det.height, width=det.width)
     values, weights = [], []
     for exposure in observatory.plan({"kind": "flat", "n": 2, "physical_filter": FILTER}, first_seq_num=700):
         frame, _ = make_frame(RawInput("spots", observatory.project_spots(exposure)), camera=observatory.camera)

@@ -10,7 +10,7 @@ import pytest
 from payloads.combine.pairs import measure_pair_gains
 from payloads.combine.stack import ImageStack
 from payloads.focus.sweep import fit_focus_sweep
-from payloads.isr.inputs import layout_of
+from payloads.isr.inputs import make_amp_layout
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.plugin import CalibPlane
 from payloads.quality.calibration_checks import CalibrationStatistics, CalibrationStatisticsConfig
@@ -163,7 +163,7 @@ def test_the_maker_of_a_ccd_is_known_in_any_spelling(spelling):
 def test_gains_of_faint_flats_have_the_read_noise_taken_off(tmp_path):
     """The read-noise term of a pair's gain is g^2/2 where it should be 1/(2 g^2)."""
     rng = np.random.default_rng(11)
-    layout = layout_of(DET.amps, height=DET.height, width=DET.width)
+    layout = make_amp_layout(DET.amps, height=DET.height, width=DET.width)
     true_over_used, read_noise, level = 1.25, 15.0, 150.0
     with ImageStack(SIZE) as stack:
         for _ in range(12):

@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 from pydantic import Field
 
-from payloads.difference.sky_map import SkyMap, sky_map_of, sky_map_of_pointing, sky_map_of_wcs
+from payloads.difference.sky_map import SkyMap, fit_sky_map, make_sky_map_from_pointing, make_sky_map_from_wcs
 from payloads.quality.astrometry import Pointing, project, unproject
 from payloads.quality.distortion import fit_distortion
 from rapid.definitions.camera.geometry import focal_plane_to_detector
@@ -41,19 +41,19 @@ class SkyPlane(FixedDocument):
 def header_map(camera: Camera, detector: Detector, info: Mapping[str, Any], wcs: RawWcs | None) -> SkyMap | None:
     """Return a detector's map by its raw's WCS, otherwise by the exposure's pointing; None without either."""
     if wcs is not None:
-        return sky_map_of_wcs(camera, detector, wcs)
+        return make_sky_map_from_wcs(camera, detector, wcs)
     ra_deg, dec_deg = info.get("ra_deg"), info.get("dec_deg")
     if not isinstance(ra_deg, int | float) or not isinstance(dec_deg, int | float):
         return None
     pointing = Pointing(ra_deg, dec_deg, info.get("rotator_angle_deg") or 0.0, camera.parity)
-    return sky_map_of_pointing(camera, detector, pointing)
+    return make_sky_map_from_pointing(camera, detector, pointing)
 
 
 def fitted_to_stars(header: SkyMap, stars: Mapping[str, Any]) -> SkyMap:
     """Return the map that gave a star table its positions; with too few stars, the header's."""
     centre = {"ra_deg": header.centre_ra_deg, "dec_deg": header.centre_dec_deg}
     try:
-        return sky_map_of(header.camera, header.detector, **centre, stars=stars)
+        return fit_sky_map(header.camera, header.detector, **centre, stars=stars)
     except (PayloadError, ValueError):
         return header
 

@@ -3,7 +3,7 @@ import pytest
 
 from payloads.combine.kernels import combine_clipped
 from payloads.combine.stack import ImageStack
-from payloads.isr.inputs import layout_of
+from payloads.isr.inputs import make_amp_layout
 from rapid.definitions.camera.store import load_camera
 
 
@@ -72,7 +72,7 @@ def test_mean_and_variance_of_clean_noise(n_exposures):
 
 def test_stack_combines_its_images_in_strips():
     det = load_camera("TestCam205").by_id[0]
-    layout = layout_of(det.amps, height=det.height, width=det.width)
+    layout = make_amp_layout(det.amps, height=det.height, width=det.width)
     rng = np.random.default_rng(2)
     images = rng.normal(10, 1, (6, det.height, det.width)).astype(np.float32)
     images[:, 70, 33] = np.nan

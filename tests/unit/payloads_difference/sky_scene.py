@@ -7,7 +7,7 @@ import numpy as np
 from payloads.difference.align import Contribution, align, star_rows
 from payloads.difference.build import build_templates
 from payloads.difference.payload import DifferenceConfig, SubtractTemplate
-from payloads.difference.sky_map import sky_map_of
+from payloads.difference.sky_map import fit_sky_map
 from payloads.difference.store import make_store
 from payloads.mask import BAD, CR, INTRP, SAT
 from payloads.plugin import Frame
@@ -169,7 +169,7 @@ def contribution_of(frame: Frame) -> Contribution:
         camera=frame.camera,
         detector=frame.detector,
         exposure_time_s=info.exposure_time_s,
-        sky_map=sky_map_of(frame.camera, frame.detector, ra_deg=info.ra_deg, dec_deg=info.dec_deg, stars=stars),
+        sky_map=fit_sky_map(frame.camera, frame.detector, ra_deg=info.ra_deg, dec_deg=info.dec_deg, stars=stars),
         stars=star_rows(stars, aperture_loss_mag=loss),
         fwhm_arcsec=frame.metrics["psf_fwhm_arcsec"],
         load=lambda: (frame.image, frame.variance, frame.mask),

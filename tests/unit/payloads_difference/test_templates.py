@@ -23,7 +23,7 @@ from sky_scene import (
 from payloads.difference.align import align
 from payloads.difference.build import build_templates
 from payloads.difference.payload import DifferenceConfig, SubtractTemplate
-from payloads.difference.sky_map import sky_map_of, sky_map_of_pointing, tiles_below
+from payloads.difference.sky_map import find_overlapping_tiles, fit_sky_map, make_sky_map_from_pointing
 from payloads.difference.store import TemplateStore, make_store
 from payloads.difference.tiles import (
     N_ZONES,
@@ -93,13 +93,13 @@ def test_pixel_to_sky_conversion_round_trips(name) -> None:
     rng = np.random.default_rng(2)
     for detector in camera.detectors[:: max(1, len(camera.detectors) // 5)]:
         pointing = boresight_of(Exposure(1, angle_deg=33.0))
-        sky_map = sky_map_of_pointing(camera, detector, pointing)
+        sky_map = make_sky_map_from_pointing(camera, detector, pointing)
         x, y = rng.uniform(0, detector.width, 20), rng.uniform(0, detector.height, 20)
         ra, dec = sky_map.to_sky(x, y)
         np.testing.assert_allclose(sky_map.to_px(ra, dec), (x, y), atol=1e-6)
         centre = {"ra_deg": pointing.ra_deg, "dec_deg": pointing.dec_deg}
         table = {"x": x.tolist(), "y": y.tolist(), "ra_deg": ra.tolist(), "dec_deg": dec.tolist()}
-        fitted = sky_map_of(camera, detector, **centre, stars=table)
+        fitted = fit_sky_map(camera, detector, **centre, stars=table)
         corner = fitted.to_sky([0.0, detector.width], [0.0, detector.height])
         assert separation_deg(*(c[0] for c in corner), *(c[:1] for c in sky_map.to_sky([0.0], [0.0])))[0] * 3600 < 1e-3
 
@@ -107,17 +107,17 @@ def test_pixel_to_sky_conversion_round_trips(name) -> None:
 def test_stars_that_do_not_constrain_the_sky_map_are_refused() -> None:
     told = {"ra_deg": 10.0, "dec_deg": -20.0}
     with pytest.raises(PayloadError, match="no pointing"):
-        sky_map_of(CAMERA, DETECTOR, ra_deg=None, dec_deg=1.0, stars={})
+        fit_sky_map(CAMERA, DETECTOR, ra_deg=None, dec_deg=1.0, stars={})
     with pytest.raises(PayloadError, match="only 0 stars"):
-        sky_map_of(CAMERA, DETECTOR, **told, stars=None)
+        fit_sky_map(CAMERA, DETECTOR, **told, stars=None)
     line = {"x": [1.0, 2.0, 3.0, 4.0], "y": [1.0, 2.0, 3.0, 4.0], "ra_deg": [10.0] * 4, "dec_deg": [-20.0] * 4}
     with pytest.raises(PayloadError, match="on a line"):
-        sky_map_of(CAMERA, DETECTOR, **told, stars=line)
+        fit_sky_map(CAMERA, DETECTOR, **told, stars=line)
     rng = np.random.default_rng(3)
     noise = {"x": rng.uniform(0, 900, 9).tolist(), "y": rng.uniform(0, 900, 9).tolist()}
     noise |= {"ra_deg": (10 + rng.normal(0, 0.01, 9)).tolist(), "dec_deg": (-20 + rng.normal(0, 0.01, 9)).tolist()}
     with pytest.raises(PayloadError, match="differ by"):
-        sky_map_of(CAMERA, DETECTOR, **told, stars=noise)
+        fit_sky_map(CAMERA, DETECTOR, **told, stars=noise)
 
 
 def test_a_ring_of_tiles_covers_a_detector_at_any_rotation() -> None:
@@ -222,7 +222,7 @@ def test_announced_templates_are_preloaded_and_then_released(folder, frames, rea
     pointing = boresight_of(Exposure(1))
     sky, bands = (pointing.ra_deg, pointing.dec_deg), frozenset({"r", "z"})
     payload.preload(sky, bands, camera=CAMERA, detector=DETECTOR, angle_deg=pointing.angle_deg)
-    below = tiles_below(sky_map_of_pointing(CAMERA, DETECTOR, pointing))
+    below = find_overlapping_tiles(make_sky_map_from_pointing(CAMERA, DETECTOR, pointing))
     n_read = len(reads)
     assert n_read >= len(below) >= 2
     payload.run(frames[1])

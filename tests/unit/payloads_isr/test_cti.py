@@ -5,7 +5,7 @@ import pytest
 from amp_raws import detector
 
 from payloads.isr.cti import correct_serial_cti, cti_parameters
-from payloads.isr.inputs import layout_of
+from payloads.isr.inputs import make_amp_layout
 from rapid.errors import PayloadError
 
 
@@ -85,7 +85,7 @@ def test_the_overscan_trail_equals_the_missing_charge():
 
 def test_every_amp_is_read_towards_its_own_amplifier():
     det = detector()
-    layout = layout_of(det.amps, height=det.height, width=det.width)
+    layout = make_amp_layout(det.amps, height=det.height, width=det.width)
     rng = np.random.default_rng(3)
     truth = rng.poisson(2000, (det.height, det.width)).astype(float)
     box, seen = layout.data, np.empty((det.height, det.width))

@@ -9,7 +9,7 @@ from test_isr_steps_and_kernels import full_inputs, troubled_stack
 
 from payloads.aligned import CACHE_LINE
 from payloads.isr.fused import PlanePool, calibrate_stack, run_kernels
-from payloads.isr.inputs import layout_of
+from payloads.isr.inputs import make_amp_layout
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.isr.readout import Scratch, read_segments
 from payloads.isr.steps import run_steps
@@ -64,7 +64,7 @@ def test_amps_that_fill_the_same_pixels_are_refused():
     det = detector()
     twice = det.amps[1].model_copy(update={"trimmed": det.amps[0].trimmed})
     with pytest.raises(PayloadError, match="same pixels"):
-        layout_of((det.amps[0], twice, *det.amps[2:]), height=det.height, width=det.width)
+        make_amp_layout((det.amps[0], twice, *det.amps[2:]), height=det.height, width=det.width)
 
 
 def test_memory_is_reused_only_when_no_view_of_it_remains():

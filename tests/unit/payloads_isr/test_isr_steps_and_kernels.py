@@ -7,8 +7,8 @@ import pytest
 from amp_raws import detector, expose
 
 from payloads.isr.fused import PlanePool, run_kernels
-from payloads.isr.inputs import IsrInputs, layout_of, overscan_range
-from payloads.isr.linearity import Linearity, linearity_of
+from payloads.isr.inputs import IsrInputs, make_amp_layout, overscan_range
+from payloads.isr.linearity import Linearity, make_linearity_splines
 from payloads.isr.readout import read_stack
 from payloads.isr.steps import WITHOUT_VALUE, run_steps
 from payloads.mask import BAD, INTRP, NO_DATA, SAT, UNMASKEDNAN
@@ -18,11 +18,13 @@ from payloads.small_blocks import SIDE
 def full_inputs(det, rng):
     """Every correction, with some impossible values among the calibs."""
     n = len(det.amps)
-    layout = layout_of(det.amps, height=det.height, width=det.width)
+    layout = make_amp_layout(det.amps, height=det.height, width=det.width)
     size = (det.height, det.width)
     crosstalk = rng.normal(0, 2e-4, (n, n)).astype(np.float32)
     np.fill_diagonal(crosstalk, 0)
-    curves = linearity_of({amp.name: {"1000": 1.0, "50000": 30.0, "100000": 100.0} for amp in det.amps}, layout.names)
+    curves = make_linearity_splines(
+        {amp.name: {"1000": 1.0, "50000": 30.0, "100000": 100.0} for amp in det.amps}, layout.names
+    )
     flat = rng.normal(1, 0.01, size).astype(np.float32)
     flat[5, 5], flat[6, 6], flat[7, 7] = 0.0, np.nan, -1.0
     bias = rng.normal(0, 1, size).astype(np.float32)
@@ -164,7 +166,7 @@ def test_amps_that_leave_a_gap():
     det = detector()
     stack = troubled_stack(det, rng)
     inputs = full_inputs(det, rng)
-    layout = layout_of(det.amps[:-2], height=det.height, width=det.width)
+    layout = make_amp_layout(det.amps[:-2], height=det.height, width=det.width)
     parts = {
         name: getattr(inputs, name)[:-2] for name in ("gain", "photon_gain", "noise_variance", "saturation", "suspect")
     }
@@ -214,4 +216,4 @@ def test_an_amp_with_a_different_overscan_is_refused():
     from rapid.errors import PayloadError
 
     with pytest.raises(PayloadError, match="read differently"):
-        layout_of((*det.amps[:3], odd, *det.amps[4:]), height=det.height, width=det.width)
+        make_amp_layout((*det.amps[:3], odd, *det.amps[4:]), height=det.height, width=det.width)
