@@ -157,7 +157,9 @@ def fit_kernel(
     """
     if len(x) < min_stars:
         return None
-    basis = make_basis(max(sigma_px, MIN_SIGMA_PX), DEGREES if len(x) >= MIN_STARS_FOR_FULL_DEGREES else REDUCED_DEGREES)
+    basis = make_basis(
+        max(sigma_px, MIN_SIGMA_PX), DEGREES if len(x) >= MIN_STARS_FOR_FULL_DEGREES else REDUCED_DEGREES
+    )
     radius = len(basis[0][0]) // 2
     size = 2 * half_px + 1
     target = cut_stamps(smoothed, x, y, half_px).astype(np.float64)
