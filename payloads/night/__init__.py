@@ -1,1 +1,1 @@
-"""How a night was used, and how good its images are."""
+"""Statistics of a night: observing efficiency, image quality and lost time."""

@@ -1,12 +1,12 @@
-"""The verdicts on a night's calibration exposures and masters, equal ones together."""
+"""Summarize the verification of a night's calibration exposures and masters."""
 
 from collections.abc import Iterable
 from typing import Protocol
 
-from payloads.night.exposures import NightExposure, filter_of
+from payloads.night.exposures import NightExposure, get_filter
 from payloads.night.models import CalibVerdict
 
-N_FAILED_NAMES = 12
+MAX_FAILURES_SHOWN = 12
 
 
 class Master(Protocol):
@@ -23,40 +23,42 @@ class Master(Protocol):
         """Whether it is certified, rejected or withdrawn."""
 
 
-def verdicts_on_exposures(summaries: Iterable[NightExposure]) -> list[CalibVerdict]:
-    """Return calibration exposures by kind, filter and outcome; each one that failed has a line of its own."""
+def summarize_calib_exposures(summaries: Iterable[NightExposure]) -> list[CalibVerdict]:
+    """Group calibration exposures by kind, filter and outcome. Each failed exposure gets its own line."""
     lines: list[CalibVerdict] = []
-    together: dict[tuple[str, str | None, str | None], int] = {}
+    counts: dict[tuple[str, str | None, str | None], int] = {}
     for summary in sorted(summaries, key=lambda summary: summary.exposure):
         if summary.is_sky:
             continue
         outcome = summary.metrics.get("verify_outcome")
-        word = str(outcome) if outcome else None
-        if word == "fail":
+        outcome_name = str(outcome) if outcome else None
+        if outcome_name == "fail":
             failures = [part.strip() for part in str(summary.metrics.get("verify_failures") or "").split(",")]
             lines.append(
                 CalibVerdict(
                     subject="exposure",
                     name=f"{summary.seq_num:06d}",
                     kind=summary.image_type,
-                    physical_filter=filter_of(summary),
-                    outcome=word,
-                    failures=[failure for failure in failures if failure][:N_FAILED_NAMES],
+                    physical_filter=get_filter(summary),
+                    outcome=outcome_name,
+                    failures=[failure for failure in failures if failure][:MAX_FAILURES_SHOWN],
                 )
             )
         else:
-            key = (summary.image_type, filter_of(summary), word)
-            together[key] = together.get(key, 0) + 1
-    for (kind, physical_filter, word), n in together.items():
+            key = (summary.image_type, get_filter(summary), outcome_name)
+            counts[key] = counts.get(key, 0) + 1
+    for (kind, physical_filter, outcome_name), n in counts.items():
         name = f"{n} exposure{'' if n == 1 else 's'}"
         lines.append(
-            CalibVerdict(subject="exposure", name=name, kind=kind, physical_filter=physical_filter, outcome=word, n=n)
+            CalibVerdict(
+                subject="exposure", name=name, kind=kind, physical_filter=physical_filter, outcome=outcome_name, n=n
+            )
         )
     return lines
 
 
-def verdicts_on_masters(calibs: Iterable[Master]) -> list[CalibVerdict]:
-    """Return masters by kind, filter, state and outcome: one line for all detectors with the same ones."""
+def summarize_masters(calibs: Iterable[Master]) -> list[CalibVerdict]:
+    """Group masters by kind, filter, state and outcome, with one line for all detectors of a group."""
     grouped: dict[tuple[str, str | None, str, str | None], list[Master]] = {}
     for calib in calibs:
         key = (calib.kind, calib.physical_filter or None, str(calib.state), calib.outcome)
@@ -64,13 +66,13 @@ def verdicts_on_masters(calibs: Iterable[Master]) -> list[CalibVerdict]:
     return [
         CalibVerdict(
             subject="master",
-            name=f"{len(of)} detector{'' if len(of) == 1 else 's'}",
+            name=f"{len(members)} detector{'' if len(members) == 1 else 's'}",
             kind=kind,
             physical_filter=physical_filter,
             outcome=outcome,
             state=state,
-            n=len(of),
-            failures=[f"{c.detector}: {failure}" for c in of for failure in c.failures][:N_FAILED_NAMES],
+            n=len(members),
+            failures=[f"{c.detector}: {failure}" for c in members for failure in c.failures][:MAX_FAILURES_SHOWN],
         )
-        for (kind, physical_filter, state, outcome), of in sorted(grouped.items(), key=lambda item: str(item[0]))
+        for (kind, physical_filter, state, outcome), members in sorted(grouped.items(), key=lambda item: str(item[0]))
     ]

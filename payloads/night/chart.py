@@ -1,4 +1,4 @@
-"""Plot a number through the night as SVG inside the report: the report stays one file and prints sharply."""
+"""Plot a night's time series as inline SVG, so that the report stays one file and prints sharply."""
 
 import math
 from collections.abc import Sequence
@@ -9,7 +9,7 @@ from markupsafe import Markup, escape
 from payloads.night.models import Series
 
 WIDTH, HEIGHT = 720.0, 190.0
-LEFT, RIGHT, TOP, FOOT = 56.0, 12.0, 14.0, 26.0
+LEFT, RIGHT, TOP, BOTTOM = 56.0, 12.0, 14.0, 26.0
 
 SHAPES = {"u": "triangle", "g": "square", "r": "circle", "i": "diamond", "z": "triangle", "y": "square"}
 """Marker of each band: filters differ by shape as well as by colour."""
@@ -25,11 +25,11 @@ def chart(series: Series, *, begin: datetime | None, end: datetime | None) -> Ma
     """
     times = [point.at for point in series.points]
     first, last = min(times), max(times)
-    slack = max((last - first) * 0.02, timedelta(minutes=3))
-    first, last = first - slack, last + slack
+    time_margin = max((last - first) * 0.02, timedelta(minutes=3))
+    first, last = first - time_margin, last + time_margin
     lows = sorted(point.value - (point.error or 0.0) for point in series.points)
     highs = sorted(point.value + (point.error or 0.0) for point in series.points)
-    low, high = without_far(lows, highs)
+    low, high = robust_limits(lows, highs)
     pad = (high - low) * 0.08 or abs(high) * 0.05 or 1.0
     low, high = low - pad, high + pad
     span_s = (last - first).total_seconds()
@@ -38,21 +38,23 @@ def chart(series: Series, *, begin: datetime | None, end: datetime | None) -> Ma
         return LEFT + (at - first).total_seconds() / span_s * (WIDTH - LEFT - RIGHT)
 
     def y(value: float) -> float:
-        return HEIGHT - FOOT - min(max((value - low) / (high - low), 0.0), 1.0) * (HEIGHT - FOOT - TOP)
+        return HEIGHT - BOTTOM - min(max((value - low) / (high - low), 0.0), 1.0) * (HEIGHT - BOTTOM - TOP)
 
     parts = []
     for tick in round_ticks(low, high, 5):
         parts.append(f'<line class="grid" x1="{LEFT}" x2="{WIDTH - RIGHT}" y1="{y(tick):.1f}" y2="{y(tick):.1f}"/>')
-        parts.append(f'<text class="end" x="{LEFT - 6}" y="{y(tick) + 4:.1f}">{_text(tick, low, high)}</text>')
-    for at in _hours(first, last):
+        parts.append(f'<text class="end" x="{LEFT - 6}" y="{y(tick) + 4:.1f}">{_format_tick(tick, low, high)}</text>')
+    for at in _time_ticks(first, last):
         parts.append(
-            f'<line class="tick" x1="{x(at):.1f}" x2="{x(at):.1f}" y1="{HEIGHT - FOOT}" y2="{HEIGHT - FOOT + 4}"/>'
+            f'<line class="tick" x1="{x(at):.1f}" x2="{x(at):.1f}" y1="{HEIGHT - BOTTOM}" y2="{HEIGHT - BOTTOM + 4}"/>'
         )
         parts.append(f'<text class="middle" x="{x(at):.1f}" y="{HEIGHT - 8}">{at:%H:%M}</text>')
-    for edge, word in ((begin, "sun −12°"), (end, "sun −12°")):
+    for edge, edge_label in ((begin, "sun −12°"), (end, "sun −12°")):
         if edge is not None and first < edge < last:
-            parts.append(f'<line class="edge" x1="{x(edge):.1f}" x2="{x(edge):.1f}" y1="{TOP}" y2="{HEIGHT - FOOT}"/>')
-            parts.append(f'<text x="{x(edge) + 4:.1f}" y="{TOP + 8}">{word}</text>')
+            parts.append(
+                f'<line class="edge" x1="{x(edge):.1f}" x2="{x(edge):.1f}" y1="{TOP}" y2="{HEIGHT - BOTTOM}"/>'
+            )
+            parts.append(f'<text x="{x(edge) + 4:.1f}" y="{TOP + 8}">{edge_label}</text>')
     for point in series.points:
         band = (point.physical_filter or "").removeprefix("SDSS").strip()[:1].lower()
         px, py = x(point.at), y(point.value)
@@ -62,32 +64,32 @@ def chart(series: Series, *, begin: datetime | None, end: datetime | None) -> Ma
         )
         error = point.error or 0.0
         bar = f'<line x1="{px:.1f}" x2="{px:.1f}" y1="{y(point.value - error):.1f}" y2="{y(point.value + error):.1f}"/>'
-        is_far = not low <= point.value <= high
-        shape = _arrow(px, py, is_up=point.value > high) if is_far else _shape(SHAPES.get(band, "circle"), px, py)
+        is_outlier = not low <= point.value <= high
+        shape = _arrow(px, py, is_up=point.value > high) if is_outlier else _shape(SHAPES.get(band, "circle"), px, py)
         parts.append(
             f'<g class="band-{band or "none"}"><title>{escape(title)}</title>{bar if error else ""}{shape}</g>'
         )
     label = f"{series.title} through the night, {len(series.points)} exposures"
-    return Markup(  # noqa: S704 - numbers of ours; the one text is escaped
+    return Markup(  # noqa: S704 - only numbers and escaped text
         f'<svg viewBox="0 0 {WIDTH:.0f} {HEIGHT:.0f}" role="img" aria-label="{escape(label)}">{"".join(parts)}</svg>'
     )
 
 
-def without_far(lows: Sequence[float], highs: Sequence[float]) -> tuple[float, float]:
-    """Return the range of a chart, from the sorted lower and upper ends of its points.
+def robust_limits(lows: Sequence[float], highs: Sequence[float]) -> tuple[float, float]:
+    """Return the axis limits of a chart, given the sorted lower and upper ends of its error bars.
 
-    A few points that are far out, a twentieth at either end, do not flatten the others. They are drawn at the edge.
+    Outliers, up to 5% of the points at either end, do not widen the range. They are drawn at the edge.
 
     Examples
     --------
     >>> values = [0.98, 0.99, 0.99, 1.0, 1.0, 2.46]
-    >>> [round(end, 3) for end in without_far(values, values)]
+    >>> [round(end, 3) for end in robust_limits(values, values)]
     [0.98, 1.025]
     """
-    few = 0 if len(lows) < 4 else math.ceil(0.05 * len(lows))
-    low, high = lows[few], highs[-1 - few]
-    reach = max(high - low, 0.05 * abs(high)) / 2
-    return max(lows[0], low - reach), min(highs[-1], high + reach)
+    n_clipped = 0 if len(lows) < 4 else math.ceil(0.05 * len(lows))
+    low, high = lows[n_clipped], highs[-1 - n_clipped]
+    margin = max(high - low, 0.05 * abs(high)) / 2
+    return max(lows[0], low - margin), min(highs[-1], high + margin)
 
 
 def round_ticks(low: float, high: float, n: int) -> Sequence[float]:
@@ -98,20 +100,20 @@ def round_ticks(low: float, high: float, n: int) -> Sequence[float]:
     >>> [round(tick, 6) for tick in round_ticks(0.71, 1.02, 4)]
     [0.8, 0.9, 1.0]
     """
-    rough = (high - low) / n
-    power = 10.0 ** math.floor(math.log10(rough))
-    step = next(factor * power for factor in (1.0, 2.0, 5.0, 10.0) if factor * power >= rough * 0.999)
+    rough_step = (high - low) / n
+    power = 10.0 ** math.floor(math.log10(rough_step))
+    step = next(factor * power for factor in (1.0, 2.0, 5.0, 10.0) if factor * power >= rough_step * 0.999)
     first = math.ceil(low / step - 1e-9)
     return [k * step for k in range(first, first + 20) if k * step <= high + 1e-9 * step]
 
 
-def _text(value: float, low: float, high: float) -> str:
+def _format_tick(value: float, low: float, high: float) -> str:
     decimals = max(0, -math.floor(math.log10((high - low) / 5.0)))
     text = f"{value:.{min(decimals, 6)}f}"
     return text.replace("-", "−") if float(text) else text.replace("-", "")
 
 
-def _hours(first: datetime, last: datetime) -> list[datetime]:
+def _time_ticks(first: datetime, last: datetime) -> list[datetime]:
     minutes = (last - first).total_seconds() / 60.0
     step = next((m for m in (1, 2, 5, 10, 15, 30, 60, 120, 180, 240) if minutes / m <= 9), 360)
     start = math.ceil(first.timestamp() / 60.0 / step) * step
@@ -120,7 +122,7 @@ def _hours(first: datetime, last: datetime) -> list[datetime]:
 
 
 def _arrow(x: float, y: float, *, is_up: bool) -> str:
-    """Return a mark for a point beyond the edge."""
+    """Return the marker for a point outside the axis limits."""
     base = y + 8 if is_up else y - 8
     return f'<path d="M{x - 4:.1f} {base:.1f}L{x + 4:.1f} {base:.1f}L{x:.1f} {y:.1f}Z"/>'
 

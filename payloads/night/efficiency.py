@@ -1,29 +1,29 @@
-"""How much of a night's dark hours the exposures used."""
+"""Compute the observing efficiency of a night: the fraction of the dark time with the shutter open."""
 
 import statistics
 from collections.abc import Iterable
 from datetime import timedelta
 from itertools import pairwise
 
-from payloads.night.exposures import NightExposure, begin_utc, seconds_of
+from payloads.night.exposures import NightExposure, begin_utc, get_exposure_time
 from payloads.night.models import Efficiency, Gap
-from payloads.night.sun import night_between
+from payloads.night.sun import find_night_limits
 from rapid.definitions.camera.models import Camera
 
 LONG_GAP_S = 120.0
 N_LONG_GAPS = 5
 
 
-def efficiency_of(camera: Camera, day_obs: int, sky: Iterable[NightExposure]) -> Efficiency:
-    """Return how much of the dark hours sky exposures used."""
+def compute_efficiency(camera: Camera, day_obs: int, sky: Iterable[NightExposure]) -> Efficiency:
+    """Return how much of the dark time the sky exposures used."""
     sky = list(sky)
     spans = sorted(
-        (begin, begin + timedelta(seconds=seconds_of(summary)), seconds_of(summary), summary.seq_num)
+        (begin, begin + timedelta(seconds=get_exposure_time(summary)), get_exposure_time(summary), summary.seq_num)
         for summary in sky
         if (begin := begin_utc(summary)) is not None
     )
     site = (camera.latitude_deg, camera.longitude_deg)
-    night = night_between(day_obs, latitude_deg=site[0], longitude_deg=site[1]) if any(site) else None
+    night = find_night_limits(day_obs, latitude_deg=site[0], longitude_deg=site[1]) if any(site) else None
     gaps = [((after[0] - before[1]).total_seconds(), before[3], before[1]) for before, after in pairwise(spans)]
     long_gaps = sorted((gap for gap in gaps if gap[0] > LONG_GAP_S), reverse=True)[:N_LONG_GAPS]
     open_s = sum(seconds for _, _, seconds, _ in spans)

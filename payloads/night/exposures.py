@@ -1,4 +1,4 @@
-"""The facts about an exposure that reports of a night need."""
+"""The fields of an exposure that night reports need."""
 
 from datetime import datetime
 from typing import Protocol
@@ -9,7 +9,7 @@ from rapid.definitions.exposure.times import utc_of_tai
 
 
 class NightExposure(MeasuredExposure, Protocol):
-    """An exposure with its numbers; summaries have these fields."""
+    """An exposure with its metrics, as in a summary."""
 
     is_complete: bool
     verdict: Verdict | None
@@ -21,15 +21,15 @@ class NightExposure(MeasuredExposure, Protocol):
 
 
 def begin_utc(summary: NightExposure) -> datetime | None:
-    """Return when an exposure started, UTC; None if its header does not say."""
+    """Return the start of an exposure in UTC, or None if its header has no time."""
     return utc_of_tai(summary.facts.begin)
 
 
-def seconds_of(summary: NightExposure) -> float:
-    """Return how long the shutter was open [s]; 0 if the header does not say."""
+def get_exposure_time(summary: NightExposure) -> float:
+    """Return the exposure time [s], or 0 if the header has none."""
     return summary.facts.exposure_time_s or 0.0
 
 
-def filter_of(summary: NightExposure) -> str | None:
-    """Return the filter as the header has it."""
+def get_filter(summary: NightExposure) -> str | None:
+    """Return the physical filter from the header."""
     return summary.facts.physical_filter or None

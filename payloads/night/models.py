@@ -1,4 +1,4 @@
-"""The numbers of a night."""
+"""The data models of a night report."""
 
 from datetime import datetime
 
@@ -8,20 +8,20 @@ from rapid.documents import Document
 
 
 class Part(Document):
-    """A part of a report."""
+    """Base class for the sections of a night report."""
 
 
 class Count(Part):
-    """Exposures of a kind."""
+    """The number of exposures of one image type and filter."""
 
     image_type: str
     physical_filter: str | None = None
     n: int
-    exposure_time_s: float = Field(description="In all.")
+    exposure_time_s: float = Field(description="Total exposure time [s].")
 
 
 class Gap(Part):
-    """A time in which the shutter stayed closed."""
+    """An interval during which the shutter stayed closed."""
 
     after_seq_num: int
     begin: datetime = Field(description="UTC.")
@@ -29,7 +29,7 @@ class Gap(Part):
 
 
 class Efficiency(Part):
-    """How the dark hours were used."""
+    """The observing efficiency of a night."""
 
     night_begin: datetime | None = Field(default=None, description="Sun at -12 degrees in the evening, UTC.")
     night_end: datetime | None = Field(default=None, description="Sun at -12 degrees in the morning, UTC.")
@@ -39,7 +39,9 @@ class Efficiency(Part):
     n_sky: int = Field(description="Number of sky exposures.")
     open_hours: float = Field(description="Time with the shutter open on the sky [h].")
     open_fraction: float | None = Field(default=None, description="Fraction of the night with the shutter open.")
-    open_fraction_between: float | None = Field(default=None, description="The same, from first to last exposure.")
+    open_fraction_between: float | None = Field(
+        default=None, description="Fraction of the time between the first and last exposure with the shutter open."
+    )
     typical_gap_s: float | None = Field(
         default=None, description="Median time from the end of one exposure to the start of the next."
     )
@@ -50,14 +52,14 @@ class LostTime(Part):
     """Exposures and hours lost to one cause."""
 
     cause: str = Field(description="Kind of the main cause, as in verdicts; empty if none was found.")
-    text: str = Field(description="The cause in words.")
+    text: str = Field(description="Title of the cause.")
     n_bad: int = Field(description="Bad exposures, which must be taken again.")
     n_usable: int = Field(description="Exposures that are worse because of it, but usable.")
     hours: float = Field(description="Open-shutter time of the bad exposures [h].")
 
 
 class Spread(Part):
-    """The distribution of a number over the exposures of a filter."""
+    """The distribution of a metric over the exposures in one filter."""
 
     quantity: str
     title: str
@@ -73,7 +75,7 @@ class Spread(Part):
 
 
 class SeriesPoint(Part):
-    """An exposure in a plot."""
+    """One exposure's value in a time series."""
 
     exposure_id: int
     seq_num: int
@@ -84,7 +86,7 @@ class SeriesPoint(Part):
 
 
 class Series(Part):
-    """A number through the night."""
+    """The time series of a metric during a night."""
 
     quantity: str
     title: str
@@ -101,6 +103,6 @@ class CalibVerdict(Part):
     kind: str
     physical_filter: str | None = None
     outcome: str | None = Field(default=None, description="pass, warn, fail; None: not verified.")
-    state: str | None = Field(default=None, description="Of a master: certified, rejected, withdrawn.")
+    state: str | None = Field(default=None, description="State of a master: certified, rejected or withdrawn.")
     n: int = Field(default=1, description="Number of exposures or detectors in this line.")
     failures: list[str] = Field(default_factory=list)

@@ -1,4 +1,4 @@
-"""The numbers of a night's images: how they spread, and their course through the night."""
+"""Compute the distributions and time series of a night's image metrics."""
 
 import statistics
 from collections.abc import Iterable
@@ -6,22 +6,22 @@ from datetime import datetime
 from typing import Any
 
 from payloads.measured import number_of
-from payloads.night.exposures import NightExposure, begin_utc, filter_of, seconds_of
+from payloads.night.exposures import NightExposure, begin_utc, get_exposure_time, get_filter
 from payloads.night.models import Count, Series, SeriesPoint, Spread
 from payloads.night.totals import OUT_OF_FOCUS, Night
 from rapid.definitions.metrics import MetricFacts, metric_catalogue, summary_name, symbol_of
 
 
-def reported() -> dict[str, MetricFacts]:
-    """Return the numbers shown in reports of a night, by their names in a summary."""
-    return {summary_name(name): facts for name, facts in metric_catalogue().items() if facts.report is not None}
+def get_reported_metrics() -> dict[str, MetricFacts]:
+    """Return the metrics shown in night reports, keyed by their names in a summary."""
+    return {summary_name(name): metric for name, metric in metric_catalogue().items() if metric.report is not None}
 
 
-def counts_of(main: Iterable[NightExposure]) -> list[Count]:
-    """Return the number of exposures of each kind and filter, the largest first."""
+def count_exposures(exposures: Iterable[NightExposure]) -> list[Count]:
+    """Count the exposures by image type and filter, with the largest group first."""
     counts: dict[tuple[str, str | None], list[float]] = {}
-    for summary in main:
-        counts.setdefault((summary.image_type, filter_of(summary)), []).append(seconds_of(summary))
+    for summary in exposures:
+        counts.setdefault((summary.image_type, get_filter(summary)), []).append(get_exposure_time(summary))
     return [
         Count(image_type=image_type, physical_filter=physical_filter, n=len(times), exposure_time_s=sum(times))
         for (image_type, physical_filter), times in sorted(
@@ -30,19 +30,23 @@ def counts_of(main: Iterable[NightExposure]) -> list[Count]:
     ]
 
 
-def quality_of(exposures: Iterable[NightExposure]) -> list[Spread]:
-    """Return the spreads of all numbers that reports show."""
-    main = tuple(exposures)
-    return [spread for name, facts in reported().items() for spread in spreads_of(main, **_names(name, facts))]
+def summarize_quality(exposures: Iterable[NightExposure]) -> list[Spread]:
+    """Return the distributions of all metrics that reports show."""
+    main_summaries = tuple(exposures)
+    return [
+        spread
+        for name, metric in get_reported_metrics().items()
+        for spread in compute_spreads(main_summaries, **_label_fields(name, metric))
+    ]
 
 
-def spreads_of(sky: Iterable[NightExposure], quantity: str, title: str, unit: str, decimals: int) -> list[Spread]:
-    """Return the spread of a quantity by filter and over all filters; an empty list if it was not measured."""
+def compute_spreads(sky: Iterable[NightExposure], quantity: str, title: str, unit: str, decimals: int) -> list[Spread]:
+    """Return the distribution of a quantity per filter and over all filters; empty if it was not measured."""
     by_filter = Night(tuple(sky)).values_of(quantity)
-    every = [value for values in by_filter.values() for value in values]
-    groups = [*by_filter.items(), (None, every)] if len(by_filter) > 1 else list(by_filter.items())
-    in_report = reported().get(quantity, MetricFacts()).report
-    ends = (max, min) if in_report is not None and in_report.better == "larger" else (min, max)
+    all_values = [value for values in by_filter.values() for value in values]
+    groups = [*by_filter.items(), (None, all_values)] if len(by_filter) > 1 else list(by_filter.items())
+    in_report = get_reported_metrics().get(quantity, MetricFacts()).report
+    best_and_worst = (max, min) if in_report is not None and in_report.better == "larger" else (min, max)
     return [
         Spread(
             quantity=quantity,
@@ -52,50 +56,52 @@ def spreads_of(sky: Iterable[NightExposure], quantity: str, title: str, unit: st
             physical_filter=physical_filter,
             n=len(values),
             median=statistics.median(values),
-            p10=_tenth(values, 1),
-            p90=_tenth(values, 9),
-            best=ends[0](values),
-            worst=ends[1](values),
+            p10=_decile(values, 1),
+            p90=_decile(values, 9),
+            best=best_and_worst[0](values),
+            worst=best_and_worst[1](values),
         )
         for physical_filter, values in groups
     ]
 
 
-def _tenth(values: list[float], n: int) -> float:
+def _decile(values: list[float], n: int) -> float:
     return statistics.quantiles(values, n=10, method="inclusive")[n - 1] if len(values) > 1 else values[0]
 
 
-def _names(name: str, facts: MetricFacts) -> dict[str, Any]:
-    title = (facts.report.title if facts.report else "") or facts.title
-    return {"quantity": name, "title": title, "unit": facts.symbol, "decimals": facts.decimals or 0}
+def _label_fields(name: str, metric: MetricFacts) -> dict[str, Any]:
+    title = (metric.report.title if metric.report else "") or metric.title
+    return {"quantity": name, "title": title, "unit": metric.symbol, "decimals": metric.decimals or 0}
 
 
-def courses_of(exposures: Iterable[NightExposure], summaries: Iterable[NightExposure]) -> list[Series]:
-    """Return the courses of the numbers that reports plot, and of the focus; those without any value are left out.
+def make_time_series(exposures: Iterable[NightExposure], summaries: Iterable[NightExposure]) -> list[Series]:
+    """Return the time series of the plotted metrics and of the focus. Empty series are omitted.
 
     Parameters
     ----------
     exposures
         The main summary of each exposure.
     summaries
-        Those of all pipelines: a focus sweep has one of its own.
+        The summaries of all pipelines, because a focus sweep has its own pipeline.
     """
     night = Night(tuple(exposures))
-    plotted = ((name, facts) for name, facts in reported().items() if facts.report and facts.report.is_plotted)
-    courses = [*(_series(night, name, facts) for name, facts in plotted), _focus(summaries)]
-    return [one for one in courses if one.points]
+    plotted = (
+        (name, metric) for name, metric in get_reported_metrics().items() if metric.report and metric.report.is_plotted
+    )
+    all_series = [*(_series(night, name, metric) for name, metric in plotted), _focus_series(summaries)]
+    return [series for series in all_series if series.points]
 
 
-def _series(night: Night[NightExposure], name: str, facts: MetricFacts) -> Series:
+def _series(night: Night[NightExposure], name: str, metric: MetricFacts) -> Series:
     points = [
         _point(summary, at, value)
         for summary, value in night.course_of(name)
         if summary.is_sky and summary.image_type not in OUT_OF_FOCUS and (at := begin_utc(summary)) is not None
     ]
-    return Series(**_names(name, facts), points=points)
+    return Series(**_label_fields(name, metric), points=points)
 
 
-def _focus(summaries: Iterable[NightExposure]) -> Series:
+def _focus_series(summaries: Iterable[NightExposure]) -> Series:
     """Return best focus minus commanded focus through the night, from focus sweeps and wavefronts."""
     points = []
     for summary in sorted(summaries, key=lambda summary: summary.exposure):
@@ -117,7 +123,7 @@ def _point(summary: NightExposure, at: datetime, value: float, error: float | No
         exposure_id=summary.exposure,
         seq_num=summary.seq_num,
         at=at,
-        physical_filter=filter_of(summary),
+        physical_filter=get_filter(summary),
         value=value,
         error=error,
     )

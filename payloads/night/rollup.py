@@ -1,4 +1,4 @@
-"""The numbers of a night for scripts: one document per night."""
+"""A machine-readable summary of a night, as one document per night."""
 
 import statistics
 from collections import Counter
@@ -6,14 +6,14 @@ from collections.abc import Mapping
 
 from pydantic import Field
 
-from payloads.night.exposures import NightExposure, filter_of, seconds_of
-from payloads.night.quality import reported
+from payloads.night.exposures import NightExposure, get_exposure_time, get_filter
+from payloads.night.quality import get_reported_metrics
 from payloads.night.totals import Night
 from rapid.documents import FixedDocument
 
 
 class Spread(FixedDocument):
-    """The distribution of a number over a night's exposures."""
+    """The five-number summary of a metric: minimum, lower quartile, median, upper quartile and maximum."""
 
     n: int
     least: float
@@ -24,7 +24,7 @@ class Spread(FixedDocument):
 
 
 class NightRollup(FixedDocument):
-    """The numbers of a night."""
+    """The exposure counts and metric distributions of a night."""
 
     camera: str
     day_obs: int
@@ -42,18 +42,21 @@ class NightRollup(FixedDocument):
     metrics: dict[str, Spread] = Field(default_factory=dict)
 
 
-def add_up(
+def make_rollup(
     camera: str, day_obs: int, night: Night[NightExposure], *, run: str, missing: Mapping[str, int]
 ) -> NightRollup:
-    """Return the numbers of a night.
+    """Return the rollup of a night.
 
     Parameters
     ----------
     missing
         Number of detectors without a result, by reason; the most frequent reasons first.
     """
-    begins = sorted(str(begin) for one in night.exposures if (begin := one.info.get("begin")) is not None)
-    values = {name: [value for found in night.values_of(name).values() for value in found] for name in reported()}
+    begins = sorted(str(begin) for exposure in night.exposures if (begin := exposure.info.get("begin")) is not None)
+    values = {
+        name: [value for samples in night.values_of(name).values() for value in samples]
+        for name in get_reported_metrics()
+    }
     return NightRollup(
         camera=camera,
         day_obs=day_obs,
@@ -62,23 +65,23 @@ def add_up(
         n_complete=night.n_complete,
         n_partial=night.n_partial,
         n_failed=night.n_failed,
-        n_by_type=dict(sorted(Counter(one.image_type for one in night.exposures).items())),
-        n_by_filter=dict(sorted(Counter(filter_of(one) or "none" for one in night.sky).items())),
-        open_shutter_s=round(sum(map(seconds_of, night.sky)), 3),
+        n_by_type=dict(sorted(Counter(exposure.image_type for exposure in night.exposures).items())),
+        n_by_filter=dict(sorted(Counter(get_filter(exposure) or "none" for exposure in night.sky).items())),
+        open_shutter_s=round(sum(map(get_exposure_time, night.sky)), 3),
         first_begin=begins[0] if begins else None,
         last_begin=begins[-1] if begins else None,
         missing_by_reason=dict(missing),
-        metrics={name: _spread(found) for name, found in values.items() if found},
+        metrics={name: _five_number_summary(samples) for name, samples in values.items() if samples},
     )
 
 
-def _spread(values: list[float]) -> Spread:
-    quarters = statistics.quantiles(values, n=4, method="inclusive") if len(values) > 1 else values * 3
+def _five_number_summary(values: list[float]) -> Spread:
+    quartiles = statistics.quantiles(values, n=4, method="inclusive") if len(values) > 1 else values * 3
     return Spread(
         n=len(values),
         least=min(values),
-        quarter=quarters[0],
-        median=quarters[1],
-        three_quarters=quarters[2],
+        quarter=quartiles[0],
+        median=quartiles[1],
+        three_quarters=quartiles[2],
         most=max(values),
     )

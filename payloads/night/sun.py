@@ -1,4 +1,4 @@
-"""Start and end of the night at a site, from the sun's altitude, to a few seconds. Pure."""
+"""Compute the start and end of the night at a site from the sun's altitude, to a few seconds."""
 
 import math
 from datetime import UTC, datetime, timedelta
@@ -47,7 +47,7 @@ def sun_altitude_deg(moment: datetime, *, latitude_deg: float, longitude_deg: fl
     return math.degrees(math.asin(max(-1.0, min(1.0, sine))))
 
 
-def night_between(
+def find_night_limits(
     day_obs: int, *, latitude_deg: float, longitude_deg: float, altitude_deg: float = NAUTICAL_DEG
 ) -> tuple[datetime, datetime] | None:
     """Return when the sun crossed an altitude downwards in the evening and upwards in the morning.
@@ -73,10 +73,10 @@ def night_between(
 
     # Search from local noon to local noon: at a site in the west, the observing day starts in the morning.
     start = -(longitude_deg / 360.0) * 1440.0
-    heights = [(start + 10.0 * k, height(start + 10.0 * k)) for k in range(145)]
-    falls = [a for (a, above), (_, below) in pairwise(heights) if above >= 0.0 > below]
-    rises = [a for (a, below), (_, above) in pairwise(heights) if below < 0.0 <= above]
-    if not falls or not rises:
+    samples = [(start + 10.0 * k, height(start + 10.0 * k)) for k in range(145)]
+    sunsets = [a for (a, above), (_, below) in pairwise(samples) if above >= 0.0 > below]
+    sunrises = [a for (a, below), (_, above) in pairwise(samples) if below < 0.0 <= above]
+    if not sunsets or not sunrises:
         return None
 
     def cross(low: float) -> datetime:
@@ -86,4 +86,4 @@ def night_between(
             low, high = (middle, high) if sign * height(middle) >= 0.0 else (low, middle)
         return (noon + timedelta(minutes=0.5 * (low + high))).replace(microsecond=0)
 
-    return cross(falls[0]), cross(rises[-1])
+    return cross(sunsets[0]), cross(sunrises[-1])

@@ -7,7 +7,7 @@ from functools import cached_property
 from typing import Generic, TypeVar
 
 from payloads.measured import number_of
-from payloads.night.exposures import NightExposure, filter_of, seconds_of
+from payloads.night.exposures import NightExposure, get_exposure_time, get_filter
 from payloads.night.models import LostTime
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.verdict import Judgement, find_explanation
@@ -16,31 +16,31 @@ from rapid.definitions.exposure.models import ImageType
 OUT_OF_FOCUS = frozenset({ImageType.FOCUS.value, ImageType.CWFS.value})
 """Exposures out of focus on purpose: their star sizes do not measure the seeing."""
 
-WANTING = frozenset({Judgement.BAD, Judgement.USABLE})
-"""Verdicts on exposures that are not good."""
+DEGRADED_GRADES = frozenset({Judgement.BAD, Judgement.USABLE})
+"""The grades that are worse than Good."""
 
-OBSERVERS = "observers"
-"""Stands for the cause of an exposure that only observers called bad."""
+OBSERVER_OVERRIDE = "observers"
+"""The cause recorded for an exposure that is bad only because of an observer override."""
 
 
-def cause_in_words(cause: str) -> str:
+def format_cause(cause: str) -> str:
     """Return the title of a cause.
 
     Examples
     --------
-    >>> cause_in_words("patchy_clouds"), cause_in_words("")
+    >>> format_cause("patchy_clouds"), format_cause("")
     ('Patchy cloud', 'No cause found')
     """
-    if cause == OBSERVERS:
+    if cause == OBSERVER_OVERRIDE:
         return "Observer override"
     return CauseKind(cause).spec.title if cause else "No cause found"
 
 
-One = TypeVar("One", bound=NightExposure, covariant=True)
+ExposureT = TypeVar("ExposureT", bound=NightExposure, covariant=True)
 
 
 @dataclass(frozen=True)
-class Night(Generic[One]):
+class Night(Generic[ExposureT]):
     """The exposures of a night.
 
     Attributes
@@ -48,30 +48,30 @@ class Night(Generic[One]):
     exposures
         In the order in which they were taken.
     observed
-        Verdicts of observers by exposure; they replace those of the system.
+        Observer overrides by exposure id. They replace the computed grades.
     """
 
-    exposures: tuple[One, ...]
+    exposures: tuple[ExposureT, ...]
     observed: Mapping[int, Judgement] = field(default_factory=dict)
 
     @cached_property
-    def sky(self) -> list[One]:
+    def sky(self) -> list[ExposureT]:
         """Exposures of the sky."""
         return [summary for summary in self.exposures if summary.is_sky]
 
     def judgement_of(self, exposure: NightExposure) -> Judgement | None:
-        """Return the verdict that counts: an observer's, otherwise the system's; None without any."""
-        own = None if exposure.verdict is None else exposure.verdict.judgement
-        return self.observed.get(exposure.exposure, own)
+        """Return the effective grade: the observer override, else the computed grade, else None."""
+        computed = None if exposure.verdict is None else exposure.verdict.judgement
+        return self.observed.get(exposure.exposure, computed)
 
     def cause_of(self, exposure: NightExposure) -> str:
-        """Return the main cause of an exposure that is not good; `OBSERVERS` if only they found it wanting."""
+        """Return the main cause of an exposure that is not good, or `OBSERVER_OVERRIDE` if only an override downgraded it."""
         verdict = exposure.verdict
         if exposure.exposure in self.observed and (verdict is None or verdict.judgement is Judgement.GOOD):
-            return OBSERVERS
+            return OBSERVER_OVERRIDE
         if verdict is None or verdict.main_cause is None:
             return ""
-        # A verdict leads with the largest loss, which need not be the cause that has made the exposure bad.
+        # A verdict starts with the largest loss, which need not be the cause that made the exposure bad.
         failed = (
             find_explanation(check, verdict.causes) for check in verdict.checks if check.judgement is Judgement.BAD
         )
@@ -82,41 +82,41 @@ class Night(Generic[One]):
     @property
     def verdicts(self) -> dict[str, int]:
         """Number of sky exposures with each verdict; exposures without a verdict are left out."""
-        judgements = (self.judgement_of(one) for one in self.sky)
+        judgements = (self.judgement_of(exposure) for exposure in self.sky)
         return dict(Counter(judgement.value for judgement in judgements if judgement is not None))
 
     @property
     def lost(self) -> list[LostTime]:
         """Lost exposures and hours by main cause, the largest loss first."""
-        by_cause: dict[str, list[One]] = {}
-        for one in self.sky:
-            if self.judgement_of(one) in WANTING:
-                by_cause.setdefault(self.cause_of(one), []).append(one)
+        by_cause: dict[str, list[ExposureT]] = {}
+        for exposure in self.sky:
+            if self.judgement_of(exposure) in DEGRADED_GRADES:
+                by_cause.setdefault(self.cause_of(exposure), []).append(exposure)
         lost = []
-        for cause, of in by_cause.items():
-            bad = [one for one in of if self.judgement_of(one) is Judgement.BAD]
-            hours = sum(seconds_of(one) for one in bad) / 3600
-            text = cause_in_words(cause)
-            lost.append(LostTime(cause=cause, text=text, n_bad=len(bad), n_usable=len(of) - len(bad), hours=hours))
-        return sorted(lost, key=lambda one: (-one.hours, -one.n_usable, one.cause))
+        for cause, members in by_cause.items():
+            bad = [exposure for exposure in members if self.judgement_of(exposure) is Judgement.BAD]
+            hours = sum(get_exposure_time(exposure) for exposure in bad) / 3600
+            text = format_cause(cause)
+            lost.append(LostTime(cause=cause, text=text, n_bad=len(bad), n_usable=len(members) - len(bad), hours=hours))
+        return sorted(lost, key=lambda entry: (-entry.hours, -entry.n_usable, entry.cause))
 
     @property
     def n_complete(self) -> int:
-        """Exposures with a result of every expected detector."""
+        """Number of exposures with a result from every expected detector."""
         return sum(summary.is_complete and not _has_failed(summary) for summary in self.exposures)
 
     @property
     def n_failed(self) -> int:
-        """Exposures without a single finished detector."""
+        """Number of exposures without any finished detector."""
         return sum(_has_failed(summary) for summary in self.exposures)
 
     @property
     def n_partial(self) -> int:
-        """The others."""
+        """Number of exposures that are neither complete nor failed."""
         return len(self.exposures) - self.n_complete - self.n_failed
 
-    def course_of(self, quantity: str) -> list[tuple[One, float]]:
-        """Return the exposures with a value of a quantity, and the value."""
+    def course_of(self, quantity: str) -> list[tuple[ExposureT, float]]:
+        """Return the exposures that have a value of a quantity, each with that value."""
         return [
             (summary, value)
             for summary in self.exposures
@@ -124,12 +124,16 @@ class Night(Generic[One]):
         ]
 
     def values_of(self, quantity: str) -> dict[str | None, list[float]]:
-        """Return values by filter, of sky exposures in focus; of calibrations if only they have the quantity."""
-        course = self.course_of(quantity)
-        sky = [(one, value) for one, value in course if one.is_sky and one.image_type not in OUT_OF_FOCUS]
+        """Return a quantity's values by filter, from in-focus sky exposures or, failing that, from calibrations."""
+        series = self.course_of(quantity)
+        sky = [
+            (exposure, value)
+            for exposure, value in series
+            if exposure.is_sky and exposure.image_type not in OUT_OF_FOCUS
+        ]
         by_filter: dict[str | None, list[float]] = {}
-        for summary, value in sky or [(one, value) for one, value in course if not one.is_sky]:
-            by_filter.setdefault(filter_of(summary), []).append(value)
+        for summary, value in sky or [(exposure, value) for exposure, value in series if not exposure.is_sky]:
+            by_filter.setdefault(get_filter(summary), []).append(value)
         return dict(sorted(by_filter.items(), key=lambda item: str(item[0])))
 
 

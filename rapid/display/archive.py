@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from payloads.night.rollup import NightRollup
-from payloads.night.totals import cause_in_words
+from payloads.night.totals import format_cause
 from payloads.verdict.models import CauseKind
 from payloads.verdict.verdict import Judgement
 from rapid.base.runtime.recent import Recent
@@ -376,6 +376,6 @@ def camera_view(camera: Camera, settings: DisplaySettings) -> CameraView:
         units=unit_endings(),
         columns=first_columns(),
         tiles=tiles_with(settings.tolerances),
-        cause_titles={kind.value: cause_in_words(kind.value) for kind in CauseKind},
+        cause_titles={kind.value: format_cause(kind.value) for kind in CauseKind},
         image_viewer=settings.image_viewer,
     )

@@ -10,7 +10,7 @@ from datetime import datetime, timedelta
 from functools import lru_cache
 from typing import Any
 
-from payloads.night.sun import night_between
+from payloads.night.sun import find_night_limits
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.stored_facts import StoredFacts
 from rapid.definitions.exposure.times import day_obs_of_exposure, utc_of_tai
@@ -83,4 +83,4 @@ def _night_after(moment: datetime, day_obs: int, camera: Camera | None, *, is_sk
 
 @lru_cache(maxsize=64)
 def _night(day_obs: int, latitude_deg: float, longitude_deg: float) -> tuple[datetime, datetime] | None:
-    return night_between(day_obs, latitude_deg=latitude_deg, longitude_deg=longitude_deg)
+    return find_night_limits(day_obs, latitude_deg=latitude_deg, longitude_deg=longitude_deg)

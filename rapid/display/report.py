@@ -3,7 +3,7 @@
 from fastapi import APIRouter, Request, Response
 from starlette.responses import HTMLResponse
 
-from payloads.night.story import Chapter, story_of
+from payloads.night.story import Chapter, make_chapters
 from rapid.display.api import ERRORS, DayObs
 from rapid.display.page_addresses import page_address
 from rapid.display.reader import Reader
@@ -36,7 +36,7 @@ def report_routes(reader: Reader, results: ResultsStore, products: ProductsStore
 
         def read_story() -> list[Chapter]:
             entries = log.entries(reader.camera.name, day_obs=day_obs)
-            return story_of(Night.of(summaries, observed=verdicts_of_observers(entries)))
+            return make_chapters(Night.of(summaries, observed=verdicts_of_observers(entries)))
 
         return await reader.ask_results(read_story)
 

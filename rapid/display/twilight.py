@@ -2,7 +2,7 @@
 
 from functools import lru_cache
 
-from payloads.night.sun import night_between
+from payloads.night.sun import find_night_limits
 from rapid.display.models import SunCrossing
 
 SUN_ALTITUDES_DEG = (-0.83, -12.0, -18.0)
@@ -21,7 +21,7 @@ def find_sun_crossings(day_obs: int, latitude_deg: float, longitude_deg: float) 
     if not (latitude_deg or longitude_deg):
         return ()
     site = {"latitude_deg": latitude_deg, "longitude_deg": longitude_deg}
-    nights = ((altitude, night_between(day_obs, altitude_deg=altitude, **site)) for altitude in SUN_ALTITUDES_DEG)
+    nights = ((altitude, find_night_limits(day_obs, altitude_deg=altitude, **site)) for altitude in SUN_ALTITUDES_DEG)
     return tuple(
         SunCrossing(altitude_deg=altitude, dusk=night[0], dawn=night[1]) for altitude, night in nights if night
     )

@@ -13,7 +13,7 @@ import numpy as np
 from pydantic import Field
 
 from payloads.focal_plane.sky_angles import moon_metrics
-from payloads.night.sun import night_between
+from payloads.night.sun import find_night_limits
 from rapid.definitions.camera.geometry import corners_mm
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.translate import band_of
@@ -107,7 +107,7 @@ class SkySimulator:
     ) -> None:
         self._sky, self._camera, self._detectors, self._seed = sky, camera, detectors, (seed, day_obs)
         site = {"latitude_deg": camera.latitude_deg, "longitude_deg": camera.longitude_deg}
-        night = night_between(day_obs, altitude_deg=ASTRONOMICAL_TWILIGHT_DEG, **site)
+        night = find_night_limits(day_obs, altitude_deg=ASTRONOMICAL_TWILIGHT_DEG, **site)
         if night is None:
             raise ConfigurationError("sky", f"the site of {camera.name} has no astronomical night on {day_obs}")
         dusk, self._dawn = (time.replace(tzinfo=None) for time in night)

@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from payloads.focal_plane.course_plot import plot_course
-from payloads.night.efficiency import efficiency_of
+from payloads.night.efficiency import compute_efficiency
 from payloads.night.exposures import begin_utc
-from payloads.night.quality import reported
+from payloads.night.quality import get_reported_metrics
 from rapid.definitions.camera.models import Camera
 from rapid.stores.nightlog.night import Night
 from rapid.stores.results.models import DetectorState, ExposureSummary
@@ -39,7 +39,7 @@ def _about(night: Night, *, camera: Camera, day_obs: int) -> str:
     bands = Counter(summary.facts.band or "no filter" for summary in night.sky)
     if bands:
         lines.append("On the sky, by band: " + ", ".join(f"{band} {n}" for band, n in sorted(bands.items())))
-    used = efficiency_of(camera, day_obs, night.sky)
+    used = compute_efficiency(camera, day_obs, night.sky)
     if used.n_sky > 1 and used.first is not None and used.last is not None:
         lines.append(f"First on the sky {used.first:%H:%M:%S} UTC, last until {used.last:%H:%M:%S} UTC")
         share = (
@@ -51,7 +51,7 @@ def _about(night: Night, *, camera: Camera, day_obs: int) -> str:
 
 def _quality(night: Night) -> str:
     lines = []
-    for name, facts in reported().items():
+    for name, facts in get_reported_metrics().items():
         by_filter = night.values_of(name)
         values = sorted(value for of_filter in by_filter.values() for value in of_filter)
         if values:
@@ -115,7 +115,7 @@ class NightFigure:
 def figures() -> Sequence[NightFigure]:
     """Return the plots defined in `rapid.definitions.metrics`."""
     figures: dict[str, NightFigure] = {}
-    for metric, facts in reported().items():
+    for metric, facts in get_reported_metrics().items():
         plot = facts.report.plot if facts.report is not None else ""
         if plot in figures:
             known = figures[plot]

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 from functools import lru_cache
 
 from payloads.night import totals
-from payloads.night.quality import reported
+from payloads.night.quality import get_reported_metrics
 from payloads.verdict.verdict import Judgement
 from rapid.definitions.exposure.times import order_taken
 from rapid.definitions.pipeline.models import is_build
@@ -65,5 +65,5 @@ def lean_summaries(results: ResultsStore, camera: str, day_obs: int, *, run: str
 
 def for_a_night(summary: ExposureSummary) -> ExposureSummary:
     """Return a summary with only the numbers that reports of a night show."""
-    metrics = {name: summary.metrics[name] for name in reported() if name in summary.metrics}
+    metrics = {name: summary.metrics[name] for name in get_reported_metrics() if name in summary.metrics}
     return lean(summary).model_copy(update={"metrics": metrics, "products": {}, "control": {}, "timings": {}})

@@ -3,10 +3,10 @@
 from datetime import UTC, datetime
 from typing import Any
 
-from payloads.night.calibrations import verdicts_on_exposures, verdicts_on_masters
-from payloads.night.efficiency import efficiency_of
-from payloads.night.quality import counts_of, courses_of, quality_of
-from payloads.night.story import story_of
+from payloads.night.calibrations import summarize_calib_exposures, summarize_masters
+from payloads.night.efficiency import compute_efficiency
+from payloads.night.quality import count_exposures, make_time_series, summarize_quality
+from payloads.night.story import make_chapters
 from rapid import __version__
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.read_out import detectors_not_read_out
@@ -44,7 +44,7 @@ def night_report(
     calibs = [calib for calib in near if _night_of_calib(calib) == day_obs]
     night = Night.of(summaries, observed=verdicts_of_observers(comments))
     names = {detector.id: detector.name for detector in camera.detectors}
-    spreads = quality_of(night.exposures)
+    spreads = summarize_quality(night.exposures)
     totals = {spread.quantity: spread for spread in spreads}  # the last one of a quantity is over all filters
     for spread in spreads:
         if spread.physical_filter is None and spread is not totals[spread.quantity]:
@@ -61,25 +61,25 @@ def night_report(
         n_complete=night.n_complete,
         n_partial=night.n_partial,
         n_failed=night.n_failed,
-        efficiency=efficiency_of(camera, day_obs, night.sky),
+        efficiency=compute_efficiency(camera, day_obs, night.sky),
         verdicts=night.verdicts,
         lost=night.lost,
-        story=story_of(night),
+        story=make_chapters(night),
         corrected=observer_verdicts(results, camera.name, day_obs=day_obs, run=run),
         alerts=alerts,
         handover=make_handover(
             camera, night.exposures, summaries, alerts=alerts, exclusions=exclusions, entries=comments
         ),
-        counts=counts_of(night.exposures),
+        counts=count_exposures(night.exposures),
         quality=spreads,
-        series=courses_of(night.exposures, summaries),
+        series=make_time_series(night.exposures, summaries),
         missing=[line for summary in night.exposures for line in missing_of(summary, names)],
         not_read_out=[line for summary in night.exposures for line in not_read_out(summary, names, camera)],
         failures=_failures(failures),
         quarantined=[f"{raw.uri.rsplit('/', 1)[-1]}: {raw.reason}" for raw in raws],
         calibrations=[
-            *verdicts_on_exposures(one for one in summaries if not is_build(one.pipeline)),
-            *verdicts_on_masters(calibs),
+            *summarize_calib_exposures(one for one in summaries if not is_build(one.pipeline)),
+            *summarize_masters(calibs),
         ],
         comments=comments,
         flags=flags_of(comments),

@@ -3,7 +3,7 @@
 from collections import Counter
 from collections.abc import Iterable
 
-from payloads.night.rollup import NightRollup, add_up
+from payloads.night.rollup import NightRollup, make_rollup
 from rapid.stores.nightlog.night import NOT_MISSING, Night, for_a_night
 from rapid.stores.results.models import ExposureSummary
 
@@ -23,4 +23,4 @@ def roll_up(camera: str, day_obs: int, summaries: Iterable[ExposureSummary], *, 
         for status in one.detectors.values()
         if status.state not in NOT_MISSING
     )
-    return add_up(camera, day_obs, night, run=run, missing=dict(missing.most_common(20)))
+    return make_rollup(camera, day_obs, night, run=run, missing=dict(missing.most_common(20)))

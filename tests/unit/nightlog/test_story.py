@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from payloads.night.story import story_of
+from payloads.night.story import make_chapters
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Check, Judgement, Verdict
 from rapid.stores.nightlog.corrections import observer_verdicts, verdicts_as_csv
@@ -33,7 +33,7 @@ def taken(seq_num, *kinds, judgement=Judgement.BAD, minutes=0):
 def test_clouds_with_gaps_are_one_chapter_with_its_time_and_pictures():
     clouds = CauseKind.CLOUDS
     night = Night.of(taken(n, *([] if n in {0, 10, 11, 56} else [clouds])) for n in range(57))
-    (chapter,) = story_of(night)
+    (chapter,) = make_chapters(night)
     assert chapter.line == "02:26–02:44 cloud, 53 exposures"
     assert [picture.seq_num for picture in chapter.pictures] == [1, 29, 55]
     assert (chapter.n_bad, chapter.hours) == (53, pytest.approx(53 * 15 / 3600))
@@ -46,7 +46,7 @@ def test_what_costs_good_exposures_much_is_a_chapter_and_a_faint_streak_is_none(
         return taken(seq_num).model_copy(update={"verdict": verdict})
 
     night = [good_but(1, CauseKind.STREAKS, 0.004), *(good_but(n, CauseKind.FOCUS, 0.3) for n in (2, 3))]
-    (chapter,) = story_of(Night.of(night))
+    (chapter,) = make_chapters(Night.of(night))
     assert chapter.line == "02:26–02:27 defocus, 2 exposures"
     assert (chapter.n_bad, chapter.n_usable, chapter.hours, len(chapter.pictures)) == (0, 0, 0, 2)
 
@@ -60,7 +60,7 @@ def test_an_exposure_is_lost_once_and_to_what_made_it_bad():
     one.verdict = one.verdict.model_copy(update={"causes": (focus, clouds)})
     night = Night.of([one])
     assert [lost.cause for lost in night.lost] == ["clouds"]
-    assert {one.cause: 3600 * one.hours for one in story_of(night)} == {"clouds": pytest.approx(15), "focus": 0}
+    assert {one.cause: 3600 * one.hours for one in make_chapters(night)} == {"clouds": pytest.approx(15), "focus": 0}
 
 
 def test_a_cause_that_is_not_reported_has_no_chapter():
@@ -70,7 +70,7 @@ def test_a_cause_that_is_not_reported_has_no_chapter():
     new = Cause(kind=CauseKind.BLUR, unit="″", text="", cost=0.7, evidence=(Evidence(what="A number", value=1.0),))
     one = taken(1)
     one.verdict = Verdict(judgement=Judgement.BAD, causes=(new, air))
-    assert [chapter.cause for chapter in story_of(Night.of([one]))] == ["blur"]
+    assert [chapter.cause for chapter in make_chapters(Night.of([one]))] == ["blur"]
 
 
 def test_other_troubles_and_later_ones_have_chapters_of_their_own():
@@ -84,7 +84,7 @@ def test_other_troubles_and_later_ones_have_chapters_of_their_own():
             taken(8, clouds, minutes=120),
         ]
     )
-    told = [(one.cause, one.first, one.last, one.n_usable) for one in story_of(night)]
+    told = [(one.cause, one.first, one.last, one.n_usable) for one in make_chapters(night)]
     assert told == [("clouds", 1, 2, 0), ("focus", 2, 2, 0), ("clouds", 7, 7, 1), ("clouds", 8, 8, 0)]
 
 

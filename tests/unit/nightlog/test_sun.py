@@ -9,7 +9,7 @@ from astropy.coordinates import AltAz, EarthLocation, get_sun
 from astropy.time import Time
 from astropy.utils import iers
 
-from payloads.night.sun import night_between, sun_altitude_deg
+from payloads.night.sun import find_night_limits, sun_altitude_deg
 
 PACHON = {"latitude_deg": -30.244639, "longitude_deg": -70.749417}
 
@@ -33,7 +33,7 @@ def test_the_sun_stands_where_astropy_says(month):
 
 @pytest.mark.parametrize("day_obs", [20260120, 20260620, 20261120])
 def test_the_night_begins_and_ends_at_the_height_asked_for(day_obs):
-    begin, end = night_between(day_obs, **PACHON)
+    begin, end = find_night_limits(day_obs, **PACHON)
     for moment in (begin, end):
         assert sun_altitude_deg(moment, **PACHON) == pytest.approx(-12.0, abs=0.01)
     assert timedelta(hours=7) < end - begin < timedelta(hours=13)
@@ -42,8 +42,8 @@ def test_the_night_begins_and_ends_at_the_height_asked_for(day_obs):
 
 
 def test_a_summer_without_a_night_has_none():
-    assert night_between(20260621, latitude_deg=65.0, longitude_deg=20.0) is None
+    assert find_night_limits(20260621, latitude_deg=65.0, longitude_deg=20.0) is None
 
 
 def test_what_is_no_date_has_no_night():
-    assert night_between(20261399, **PACHON) is None
+    assert find_night_limits(20261399, **PACHON) is None
