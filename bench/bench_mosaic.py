@@ -24,7 +24,7 @@ from astropy.io import fits  # noqa: E402
 from astropy.visualization import AsinhStretch, ImageNormalize, ZScaleInterval  # noqa: E402
 from PIL import Image  # noqa: E402
 
-from payloads.focal_plane.binned_images import read_binned, without_sky  # noqa: E402
+from payloads.focal_plane.binned_images import read_binned, subtract_sky  # noqa: E402
 from payloads.focal_plane.mosaic import draw_mosaic  # noqa: E402
 from payloads.focal_plane.pyramid import draw_pyramid  # noqa: E402
 from payloads.focal_plane.stretch import choose_stretch  # noqa: E402
@@ -63,7 +63,7 @@ def ours(pieces: dict[int, bytes]) -> dict[str, float]:
     mark("post-ISR mosaic at 8x8")
     drawn = draw_pyramid(CAMERA, mosaic, stretch)
     mark("its JPEG and all tiles")
-    images = {number: without_sky(image, factor=1.5) for number, image in images.items()}
+    images = {number: subtract_sky(image, factor=1.5) for number, image in images.items()}
     mark("sky taken out, scaled")
     stretch = choose_stretch(images.values(), sky=True)
     draw_pyramid(CAMERA, draw_mosaic(CAMERA, images, stretch), stretch)

@@ -1,4 +1,4 @@
-"""The binned images of a mosaic: as workers stored them, or with sky subtracted and throughput corrected."""
+"""Read the binned images of a mosaic, subtract their sky and correct their throughput."""
 
 import math
 from collections.abc import Callable, Mapping
@@ -19,24 +19,24 @@ if TYPE_CHECKING:
 else:
     cv2, kernels = lazy_module("cv2"), lazy_module("payloads.focal_plane.kernels")
 
-CARD, BLOCK = 80, 2880
+CARD_BYTES, BLOCK_BYTES = 80, 2880
 """A FITS header has cards of 80 bytes, in blocks of 2880."""
 CELL_PX = 64
 """Side of the cells for the sky measurement [binned px]: 512 detector pixels, much larger than a star's halo."""
 NJY_ZERO_MAG = 31.4
 """AB magnitude of one nanojansky."""
 MAX_ZERO_POINT_ERROR_MAG = 0.05
-"""A detector with a larger error of its zero point uses that of the focal plane."""
+"""Maximum zero-point error. A detector with a larger error uses the median zero point of the focal plane."""
 
-Empty = Callable[[tuple[int, int]], NDArray[np.float32]]
-"""A function that returns an array of a shape, with arbitrary content."""
+Allocator = Callable[[tuple[int, int]], NDArray[np.float32]]
+"""An allocator: a function that returns an uninitialized array of a given shape."""
 
 
-def _new(shape: tuple[int, int]) -> NDArray[np.float32]:
+def _allocate(shape: tuple[int, int]) -> NDArray[np.float32]:
     return np.empty(shape, np.float32)
 
 
-def read_binned(data: bytes, empty: Empty = _new) -> NDArray[np.float32]:
+def read_binned(data: bytes, empty: Allocator = _allocate) -> NDArray[np.float32]:
     """Return the image of a binned FITS product.
 
     Reads only the format that workers write: a primary image of 32-bit floats without scaling. A general reader takes
@@ -51,23 +51,23 @@ def read_binned(data: bytes, empty: Empty = _new) -> NDArray[np.float32]:
     ValueError
         Raised for any other format, and for an incomplete file.
     """
-    facts: dict[str, str] = {}
-    for at in range(0, len(data) - CARD + 1, CARD):
-        card = data[at : at + CARD]
+    header: dict[str, str] = {}
+    for offset in range(0, len(data) - CARD_BYTES + 1, CARD_BYTES):
+        card = data[offset : offset + CARD_BYTES]
         if card[:8] == b"END     ":
             break
         if card[8:10] == b"= ":
-            facts[card[:8].decode("ascii", "replace").rstrip()] = (
+            header[card[:8].decode("ascii", "replace").rstrip()] = (
                 card[10:].decode("ascii", "replace").split("/")[0].strip()
             )
     else:
         raise ValueError("no image: the FITS header has no end")
-    if facts.get("SIMPLE") != "T" or facts.get("BITPIX") != "-32" or facts.get("NAXIS") != "2":
+    if header.get("SIMPLE") != "T" or header.get("BITPIX") != "-32" or header.get("NAXIS") != "2":
         raise ValueError("no image of 32-bit floats")
-    if "BSCALE" in facts or "BZERO" in facts:
+    if "BSCALE" in header or "BZERO" in header:
         raise ValueError("a scaled image")
-    width, height = int(facts["NAXIS1"]), int(facts["NAXIS2"])
-    begin = (at // BLOCK + 1) * BLOCK
+    width, height = int(header["NAXIS1"]), int(header["NAXIS2"])
+    begin = (offset // BLOCK_BYTES + 1) * BLOCK_BYTES
     if width <= 0 or height <= 0 or len(data) < begin + 4 * width * height:
         raise ValueError(f"{len(data)} bytes are too few for an image of {width} x {height}")
     pixels = np.frombuffer(data, ">f4", width * height, begin).reshape(height, width)
@@ -93,7 +93,7 @@ def sky_mesh(image: NDArray[np.float32], *, cell_px: int = CELL_PX) -> NDArray[n
     return mesh
 
 
-def bin_further(image: NDArray[np.float32], n: int, empty: Empty = _new) -> NDArray[np.float32]:
+def bin_further(image: NDArray[np.float32], n: int, empty: Allocator = _allocate) -> NDArray[np.float32]:
     """Return the means of whole blocks of ``n`` by ``n`` pixels; ``empty`` gives the array for a shape."""
     height, width = (max(side // n, 1) for side in image.shape)
     blocks = image[: n * height, : n * width]
@@ -102,8 +102,8 @@ def bin_further(image: NDArray[np.float32], n: int, empty: Empty = _new) -> NDAr
     )
 
 
-def with_sky_in_gaps(image: NDArray[np.float32]) -> NDArray[np.float32]:
-    """Return an image with smooth sky in the rows between measured strips: dark stripes would hide shadows and clouds."""
+def fill_gaps_with_sky(image: NDArray[np.float32]) -> NDArray[np.float32]:
+    """Fill the rows between measured strips with smooth sky, because dark stripes would hide shadows and cloud."""
     is_gap = np.isnan(image[:, 0]) & np.isnan(image[:, -1])
     if not is_gap.any() or is_gap.all():
         return image
@@ -113,7 +113,7 @@ def with_sky_in_gaps(image: NDArray[np.float32]) -> NDArray[np.float32]:
     return filled
 
 
-def without_sky(
+def subtract_sky(
     image: NDArray[np.float32], *, factor: float = 1.0, out: NDArray[np.float32] | None = None, cell_px: int = CELL_PX
 ) -> NDArray[np.float32]:
     """Return a binned image with its sky subtracted, times a factor.
@@ -125,7 +125,7 @@ def without_sky(
     factor
         E.g. nanojansky per electron.
     out : ndarray of the image's shape, float32
-        Takes the result; new memory if None.
+        Output array; a new one is allocated if None.
     cell_px
         As for `sky_mesh`.
     """
@@ -139,7 +139,7 @@ def without_sky(
 
 @dataclass(frozen=True)
 class FluxScale:
-    """The flux of one electron, by detector.
+    """The flux that corresponds to one electron on each detector.
 
     Attributes
     ----------
@@ -154,7 +154,7 @@ class FluxScale:
 
 
 def flux_scale(metrics: Mapping[int, Mapping[str, Metric]], *, exposure_time_s: float | None) -> FluxScale:
-    """Return the scales that bring all detectors to one flux.
+    """Return the factors that bring all detectors to a common flux scale.
 
     Parameters
     ----------
@@ -162,19 +162,21 @@ def flux_scale(metrics: Mapping[int, Mapping[str, Metric]], *, exposure_time_s: 
         By detector; ``zero_point_mag`` is the magnitude of one electron per second. A detector without a good one uses
         the median of the others; without any good one, all images stay in electrons.
     """
-    own: dict[int, float] = {}
+    zero_points: dict[int, float] = {}
     systems = set()
-    for number, of_detector in metrics.items():
-        value, error = of_detector.get("zero_point_mag"), of_detector.get("zero_point_error_mag")
+    for number, detector_metrics in metrics.items():
+        value, error = detector_metrics.get("zero_point_mag"), detector_metrics.get("zero_point_error_mag")
         if _is_number(value) and (not _is_number(error) or float(error or 0) <= MAX_ZERO_POINT_ERROR_MAG):
-            own[number] = float(value)  # type: ignore[arg-type]  # _is_number has checked it
-            systems.add(of_detector.get("zero_point_system"))
-    if not own:
+            zero_points[number] = float(value)  # type: ignore[arg-type]  # _is_number has checked it
+            systems.add(detector_metrics.get("zero_point_system"))
+    if not zero_points:
         return FluxScale("e⁻", dict.fromkeys(metrics, 1.0))
-    typical = float(np.median(list(own.values())))
+    median_zero_point = float(np.median(list(zero_points.values())))
     is_absolute = systems == {"AB"} and exposure_time_s is not None and exposure_time_s > 0
-    zero, seconds = (NJY_ZERO_MAG, exposure_time_s) if is_absolute and exposure_time_s else (typical, 1.0)
-    factors = {number: 10 ** (0.4 * (zero - own.get(number, typical))) / seconds for number in metrics}
+    zero, seconds = (NJY_ZERO_MAG, exposure_time_s) if is_absolute and exposure_time_s else (median_zero_point, 1.0)
+    factors = {
+        number: 10 ** (0.4 * (zero - zero_points.get(number, median_zero_point))) / seconds for number in metrics
+    }
     return FluxScale("nJy" if is_absolute else "e⁻", factors)
 
 

@@ -1,4 +1,4 @@
-"""Draw the course of a number over a night, by band."""
+"""Plot the time series of a metric during a night, by band."""
 
 import io
 from collections.abc import Iterable, Mapping
@@ -8,18 +8,18 @@ from typing import Any
 BAND_COLOURS = {"u": "#0c71ff", "g": "#49be61", "r": "#c61c00", "i": "#ffc200", "z": "#f341a2", "y": "#5d0000"}
 """Colours of the bands from the Rubin plotting guide."""
 
-NO_BAND = "#555555"
+DEFAULT_COLOUR = "#555555"
 
 
-def plot_course(points: Mapping[str, Iterable[tuple[datetime, float]]], *, title: str, label: str) -> bytes:
-    """Return a PNG.
+def plot_time_series(points: Mapping[str, Iterable[tuple[datetime, float]]], *, title: str, label: str) -> bytes:
+    """Return the plot of a time series as a PNG.
 
     Parameters
     ----------
     points
         By band: start of an exposure [UTC] and value.
     label
-        Name and unit of the number.
+        Name and unit of the metric.
     """
     from matplotlib.backends.backend_agg import FigureCanvasAgg
     from matplotlib.dates import DateFormatter
@@ -29,10 +29,10 @@ def plot_course(points: Mapping[str, Iterable[tuple[datetime, float]]], *, title
     FigureCanvasAgg(figure)
     axes = figure.subplots()
     markers = dict(zip("ugrizy", "^osD*v", strict=True))
-    for band, of_band in sorted(points.items()):
-        dates: list[Any] = [begin for begin, _ in of_band]
-        values = [value for _, value in of_band]
-        axes.plot(dates, values, markers.get(band, "x"), color=BAND_COLOURS.get(band, NO_BAND), ms=5, label=band)
+    for band, band_points in sorted(points.items()):
+        dates: list[Any] = [begin for begin, _ in band_points]
+        values = [value for _, value in band_points]
+        axes.plot(dates, values, markers.get(band, "x"), color=BAND_COLOURS.get(band, DEFAULT_COLOUR), ms=5, label=band)
     axes.xaxis.set_major_formatter(DateFormatter("%H:%M"))  # type: ignore[no-untyped-call]  # matplotlib's own
     axes.set_xlabel("start of the exposure, UTC")
     axes.set_ylabel(label)

@@ -30,8 +30,8 @@ _PURPOSE_FACES = {Purpose.GUIDER: "#2e7d5b", Purpose.WAVEFRONT: "#7a4594"}
 _OTHER_FACE = "#555b66"
 
 FORMATS = ("png", "svg", "pdf")
-MAX_TITLE = 240
-"""Characters of a title: three lines."""
+MAX_TITLE_LENGTH = 240
+"""Maximum number of characters in a title, which is three lines."""
 
 
 def plot_camera(camera: Camera, *, dpi: int = 150) -> bytes:
@@ -50,11 +50,11 @@ def plot_camera(camera: Camera, *, dpi: int = 150) -> bytes:
     _draw(axes, camera, lambda detector: kinds[detector.id][1], edge=_TEXT)
     points_per_mm = 12.6 * 72 / _width_mm(camera)
     for detector in camera.detectors:
-        wide_mm, high_mm = detector.focal_plane_size_mm
+        width_mm, height_mm = detector.focal_plane_size_mm
         # Seven letters of 0.62 em each and a margin must fit the longer side, three lines the shorter.
-        size = points_per_mm * min(max(wide_mm, high_mm) / 5.5, min(wide_mm, high_mm) / 3.0)
-        turn = 90 if high_mm > 1.5 * wide_mm else 0
-        _write(axes, detector, f"{detector.name}\n{detector.id}", min(size, 26.0), color=_TEXT, rotation=turn)
+        size = points_per_mm * min(max(width_mm, height_mm) / 5.5, min(width_mm, height_mm) / 3.0)
+        rotation = 90 if height_mm > 1.5 * width_mm else 0
+        _write(axes, detector, f"{detector.name}\n{detector.id}", min(size, 26.0), color=_TEXT, rotation=rotation)
     axes.set_xlabel("focal plane x [mm]", color=_TEXT, fontsize=12)
     axes.set_ylabel("focal plane y [mm]", color=_TEXT, fontsize=12)
     axes.tick_params(colors=_TEXT, labelsize=11)
@@ -69,7 +69,7 @@ def plot_camera(camera: Camera, *, dpi: int = 150) -> bytes:
         labelcolor=_TEXT,
         fontsize=12,
     )
-    return _saved(figure, "png")
+    return _encode_figure(figure, "png")
 
 
 def _kind(detector: Detector) -> tuple[str, str]:
@@ -80,7 +80,7 @@ def _kind(detector: Detector) -> tuple[str, str]:
     return f"science {vendor}", _VENDOR_FACES.get(vendor, _OTHER_FACE)
 
 
-def plot_pattern(camera: Camera, ids: Collection[int], title: str, *, format: str = "png", dpi: int = 120) -> bytes:  # noqa: A002 - matplotlib's word
+def plot_pattern(camera: Camera, ids: Collection[int], title: str, *, format: str = "png", dpi: int = 120) -> bytes:  # noqa: A002 - matplotlib's name
     """Draw the focal plane with the selected detectors in colour, all with their numbers.
 
     Parameters
@@ -99,16 +99,16 @@ def plot_pattern(camera: Camera, ids: Collection[int], title: str, *, format: st
         size = points_per_mm * min(min(detector.focal_plane_size_mm) / 2.2, max(detector.focal_plane_size_mm) / 2.6)
         style = {"color": "#14161b", "fontweight": "bold"} if detector.id in ids else {"color": _FAINT}
         _write(axes, detector, str(detector.id), min(size, 22.0), **style)
-    short = title if len(title) <= MAX_TITLE else f"{title[:MAX_TITLE]}..."
+    short = title if len(title) <= MAX_TITLE_LENGTH else f"{title[:MAX_TITLE_LENGTH]}..."
     axes.set_title(fill(short, 80), color=_TEXT, fontsize=15, pad=14, parse_math=False)
     axes.set_xlabel(_counts(camera, ids), color=_TEXT, fontsize=12, labelpad=10)
-    return _saved(figure, format)
+    return _encode_figure(figure, format)
 
 
-def plot_sheet(camera: Camera, named: Mapping[str, str] | None = None, *, format: str = "png", dpi: int = 110) -> bytes:  # noqa: A002 - matplotlib's word
+def plot_sheet(camera: Camera, named: Mapping[str, str] | None = None, *, format: str = "png", dpi: int = 110) -> bytes:  # noqa: A002 - matplotlib's name
     """Draw every pattern of a camera, built-in and saved, with all its phases, small on one sheet."""
     saved = {} if named is None else named
-    names = [known.name for known in list_patterns(camera) if not known.needs_arguments] + sorted(saved)
+    names = [pattern.name for pattern in list_patterns(camera) if not pattern.needs_arguments] + sorted(saved)
     panels = []
     for name in names:
         cycle = parse_pattern(name).cycle(camera, saved)
@@ -123,11 +123,11 @@ def plot_sheet(camera: Camera, named: Mapping[str, str] | None = None, *, format
     for axes, (name, ids) in zip(grid.flat, panels, strict=False):
         _draw_selected(axes, camera, ids)
         axes.set_title(f"{name}\n{len(ids)}", color=_TEXT, fontsize=10, parse_math=False)
-    return _saved(figure, format)
+    return _encode_figure(figure, format)
 
 
 def sketch(camera: Camera, ids: Collection[int]) -> str:
-    """Return the science detectors as letters in their places, ``#`` on and ``.`` off, top row first.
+    """Return a text map of the science detectors, top row first: ``#`` is selected and ``.`` is not.
 
     Examples
     --------
@@ -142,11 +142,11 @@ def sketch(camera: Camera, ids: Collection[int]) -> str:
     cells = [["  "] * grid.n_columns for _ in range(grid.n_rows)]
     starts_row: set[int] = set()
     starts_column: set[int] = set()
-    for detector_id, place in ((i, layout.place(i)) for i in sorted(layout.science)):
-        cells[place.row][place.column] = "# " if detector_id in ids else ". "
+    for detector_id, position in ((i, layout.place(i)) for i in sorted(layout.science)):
+        cells[position.row][position.column] = "# " if detector_id in ids else ". "
         within = layout.place_in_raft(detector_id)
-        starts_row |= {place.row} if within.row == 0 else set()
-        starts_column |= {place.column} if within.column == 0 else set()
+        starts_row |= {position.row} if within.row == 0 else set()
+        starts_column |= {position.column} if within.column == 0 else set()
     lines = []
     for row in reversed(range(grid.n_rows)):
         # A blank before each raft but the first, unless every raft has one detector.
@@ -172,7 +172,7 @@ def _figure(width: float, height: float, dpi: int) -> "Figure":
     return figure
 
 
-def _saved(figure: "Figure", format: str) -> bytes:  # noqa: A002 - matplotlib's word
+def _encode_figure(figure: "Figure", format: str) -> bytes:  # noqa: A002 - matplotlib's name
     buffer = BytesIO()
     figure.savefig(buffer, format=format, facecolor=_BACKGROUND)
     return buffer.getvalue()

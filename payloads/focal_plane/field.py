@@ -1,4 +1,4 @@
-"""Fit a tilted, curved surface to a number over the focal plane.
+"""Fit a tilted, curved surface to a metric over the focal plane.
 
 Pure functions of detectors' metrics. A tilt in FWHM indicates a tilted camera, a curvature in FWHM a wrong distance of
 the correctors, and a gradient of the zero point clouds or a wrong flat.
@@ -15,10 +15,10 @@ from payloads.measured import Metric
 from rapid.definitions.camera.geometry import focal_plane_to_field_angle
 from rapid.definitions.camera.models import Camera, Purpose
 
-N_CLIP = 4.0
+CLIP_SIGMA = 4.0
 """Detectors farther from the surface than this many robust standard deviations are left out of the fit."""
-SPARE = 2
-"""A fit needs this many more detectors than terms, otherwise its errors are meaningless."""
+MIN_DEGREES_OF_FREEDOM = 2
+"""Minimum number of detectors in excess of the fitted terms. With fewer, the errors are meaningless."""
 
 
 @dataclass(frozen=True)
@@ -69,17 +69,17 @@ def fit_surface(x_deg: ArrayLike, y_deg: ArrayLike, values: ArrayLike) -> Surfac
     for terms in (curved, curved[:, :3]):
         surface = _fit(terms, v)
         if surface is not None:
-            c, e, scatter, n = surface
-            has_curvature = len(c) == 4
+            coefficients, errors, scatter, n = surface
+            has_curvature = len(coefficients) == 4
             return Surface(
-                centre=float(c[0]),
-                tilt_x=float(c[1]),
-                tilt_y=float(c[2]),
-                curvature=float(c[3]) if has_curvature else None,
-                centre_error=float(e[0]),
-                tilt_x_error=float(e[1]),
-                tilt_y_error=float(e[2]),
-                curvature_error=float(e[3]) if has_curvature else None,
+                centre=float(coefficients[0]),
+                tilt_x=float(coefficients[1]),
+                tilt_y=float(coefficients[2]),
+                curvature=float(coefficients[3]) if has_curvature else None,
+                centre_error=float(errors[0]),
+                tilt_x_error=float(errors[1]),
+                tilt_y_error=float(errors[2]),
+                curvature_error=float(errors[3]) if has_curvature else None,
                 scatter=scatter,
                 n=n,
             )
@@ -93,7 +93,7 @@ def _fit(
     keep = np.ones(len(values), dtype=bool)
     # Normalise every column, so that rank and inverse do not depend on the field's size.
     norm = np.sqrt((terms**2).sum(axis=0))
-    if len(values) < n_terms + SPARE or not (norm > 0).all():
+    if len(values) < n_terms + MIN_DEGREES_OF_FREEDOM or not (norm > 0).all():
         return None
     scaled = terms / norm
     for _ in range(5):
@@ -101,9 +101,9 @@ def _fit(
             return None
         solution = np.linalg.lstsq(scaled[keep], values[keep], rcond=None)[0]
         residual = values - scaled @ solution
-        spread = 1.4826 * float(np.median(np.abs(residual[keep] - np.median(residual[keep]))))
-        inside = np.abs(residual) <= max(N_CLIP * spread, 1e-9 * float(np.abs(values).max()))
-        if (inside == keep).all() or np.count_nonzero(inside) < n_terms + SPARE:
+        sigma = 1.4826 * float(np.median(np.abs(residual[keep] - np.median(residual[keep]))))
+        inside = np.abs(residual) <= max(CLIP_SIGMA * sigma, 1e-9 * float(np.abs(values).max()))
+        if (inside == keep).all() or np.count_nonzero(inside) < n_terms + MIN_DEGREES_OF_FREEDOM:
             break
         keep = inside
     n = int(np.count_nonzero(keep))
@@ -120,32 +120,32 @@ def field_metrics(camera: Camera, metrics: Mapping[int, Mapping[str, Metric]]) -
     metrics
         By detector number. Only science detectors are used, because the others are not in the focal plane.
     """
-    numbers: dict[str, Metric] = {}
-    if (fwhm := _surface_of(camera, metrics, "psf_fwhm_arcsec")) is not None:
-        numbers |= _named(fwhm, "fwhm_field", "arcsec")
-    if (zero_point := _surface_of(camera, metrics, "zero_point_mag")) is not None:
-        numbers |= _named(zero_point, "zero_point_field", "mag")
-    return numbers
+    summary: dict[str, Metric] = {}
+    if (fwhm := _fit_metric(camera, metrics, "psf_fwhm_arcsec")) is not None:
+        summary |= _surface_metrics(fwhm, "fwhm_field", "arcsec")
+    if (zero_point := _fit_metric(camera, metrics, "zero_point_mag")) is not None:
+        summary |= _surface_metrics(zero_point, "zero_point_field", "mag")
+    return summary
 
 
-def _surface_of(camera: Camera, metrics: Mapping[int, Mapping[str, Metric]], key: str) -> Surface | None:
-    places, values = [], []
-    for number, of_detector in metrics.items():
+def _fit_metric(camera: Camera, metrics: Mapping[int, Mapping[str, Metric]], key: str) -> Surface | None:
+    positions, values = [], []
+    for number, detector_metrics in metrics.items():
         detector = camera.by_id.get(number)
-        value = of_detector.get(key)
+        value = detector_metrics.get(key)
         if detector is None or detector.purpose is not Purpose.SCIENCE or isinstance(value, bool):
             continue
         if isinstance(value, int | float):
-            places.append((detector.x_mm, detector.y_mm))
+            positions.append((detector.x_mm, detector.y_mm))
             values.append(float(value))
     if not values:
         return None
-    x_mm, y_mm = np.array(places).T
+    x_mm, y_mm = np.array(positions).T
     return fit_surface(*focal_plane_to_field_angle(camera, x_mm, y_mm), values)
 
 
-def _named(surface: Surface, prefix: str, unit: str) -> dict[str, Metric]:
-    numbers: dict[str, Metric] = {
+def _surface_metrics(surface: Surface, prefix: str, unit: str) -> dict[str, Metric]:
+    summary: dict[str, Metric] = {
         f"{prefix}_centre_{unit}": surface.centre,
         f"{prefix}_centre_error_{unit}": surface.centre_error,
         f"{prefix}_tilt_x_{unit}_per_deg": surface.tilt_x,
@@ -156,6 +156,6 @@ def _named(surface: Surface, prefix: str, unit: str) -> dict[str, Metric]:
         f"n_detectors_{prefix}": surface.n,
     }
     if surface.curvature is not None:
-        numbers[f"{prefix}_curvature_{unit}_per_deg2"] = surface.curvature
-        numbers[f"{prefix}_curvature_error_{unit}_per_deg2"] = surface.curvature_error
-    return numbers
+        summary[f"{prefix}_curvature_{unit}_per_deg2"] = surface.curvature
+        summary[f"{prefix}_curvature_error_{unit}_per_deg2"] = surface.curvature_error
+    return summary

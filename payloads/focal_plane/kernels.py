@@ -48,7 +48,7 @@ def cell_medians(image: NDArray[np.float32], cell: int, mesh: NDArray[np.float32
 
 
 def prepare() -> None:
-    """Load the loops before the first picture is needed; compile them if there is no compiled copy yet."""
+    """Load the kernels before the first picture is needed, and compile them if they are not cached."""
     image = np.zeros((2, 2), np.float32)
     look_up(image, np.zeros(2, np.uint8), 0.0, 1.0, np.empty((2, 2), np.uint8))
     cell_medians(image, 2, np.empty((1, 1), np.float32))

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.focal_plane.binned_images import with_sky_in_gaps
+from payloads.focal_plane.binned_images import fill_gaps_with_sky
 from payloads.focal_plane.stretch import BACKGROUND, Stretch
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.definitions.camera.geometry import extent_mm, rotate_to_focal_plane
@@ -25,7 +25,7 @@ else:
 MISSING = np.float32(np.nan)
 
 MAX_SIDE = 4096
-"""Longest side of a mosaic shown without tiles [px]."""
+"""Maximum side length of a mosaic shown without tiles [px]."""
 BINNING = 8
 
 _Pixel = TypeVar("_Pixel", np.float32, np.uint8)
@@ -36,7 +36,7 @@ def native_scale(camera: Camera, *, binning: int = BINNING) -> float:
     return 1.0 / (camera.detectors[0].pixel_mm * binning)
 
 
-def place_of(
+def locate_detector(
     detector: Detector, *, x_min_mm: float, y_max_mm: float, pixels_per_mm: float
 ) -> tuple[int, int, int, int]:
     """Return a detector's rectangle in a mosaic: left, top, width and height [px], row 0 at the top (largest y)."""
@@ -77,9 +77,9 @@ def make_mosaic(
     mosaic : ndarray of shape (ny, nx), type of the images
         Row 0 is the top of the focal plane (largest y).
     """
-    kind = next((image.dtype for image in images.values()), np.dtype(np.float32))
-    mosaic: NDArray[Any] = np.full(_shape_of(camera, pixels_per_mm), ground, dtype=kind)
-    _put(mosaic, camera, images.items(), pixels_per_mm=pixels_per_mm)
+    dtype = next((image.dtype for image in images.values()), np.dtype(np.float32))
+    mosaic: NDArray[Any] = np.full(_shape_at_scale(camera, pixels_per_mm), ground, dtype=dtype)
+    _paste(mosaic, camera, images.items(), pixels_per_mm=pixels_per_mm)
     return mosaic
 
 
@@ -91,12 +91,12 @@ def picture_binning(camera: Camera, *, is_sketch: bool = False) -> int:
     return 2 * binning if is_sketch and binning > BINNING else binning
 
 
-def _shape_of(camera: Camera, pixels_per_mm: float) -> tuple[int, int]:
+def _shape_at_scale(camera: Camera, pixels_per_mm: float) -> tuple[int, int]:
     x0, x1, y0, y1 = extent_mm(camera)
     return max(int(np.ceil((y1 - y0) * pixels_per_mm)), 1), max(int(np.ceil((x1 - x0) * pixels_per_mm)), 1)
 
 
-def _put(
+def _paste(
     mosaic: NDArray[Any],
     camera: Camera,
     images: Iterable[tuple[int, NDArray[Any]]],
@@ -104,23 +104,23 @@ def _put(
     pixels_per_mm: float,
     corner: tuple[int, int] = (0, 0),
 ) -> None:
-    """Put binned images, with their detectors' numbers, into a mosaic, or into its part from an upper left corner."""
+    """Paste (detector number, binned image) pairs into a mosaic, or into the region that starts at ``corner``."""
     x0, _, _, y1 = extent_mm(camera)
     height, width = mosaic.shape
     for number, image in images:
         detector = camera.by_id[number]
-        turned: NDArray[Any] = upright(image, detector)
-        left, top, w, h = place_of(detector, x_min_mm=x0, y_max_mm=y1, pixels_per_mm=pixels_per_mm)
+        rotated: NDArray[Any] = upright(image, detector)
+        left, top, w, h = locate_detector(detector, x_min_mm=x0, y_max_mm=y1, pixels_per_mm=pixels_per_mm)
         left, top = left - corner[0], top - corner[1]
-        if abs(turned.shape[1] - w) > 1 or abs(turned.shape[0] - h) > 1:
+        if abs(rotated.shape[1] - w) > 1 or abs(rotated.shape[0] - h) > 1:
             # At the native scale, a difference of one pixel comes from the rounding of the binning: do not resample.
-            shrinks = turned.shape[1] > w
-            turned = cv2.resize(
-                np.ascontiguousarray(turned), (w, h), interpolation=cv2.INTER_AREA if shrinks else cv2.INTER_NEAREST
+            shrinks = rotated.shape[1] > w
+            rotated = cv2.resize(
+                np.ascontiguousarray(rotated), (w, h), interpolation=cv2.INTER_AREA if shrinks else cv2.INTER_NEAREST
             )
-        bottom, right = min(top + turned.shape[0], height), min(left + turned.shape[1], width)
+        bottom, right = min(top + rotated.shape[0], height), min(left + rotated.shape[1], width)
         if bottom > max(top, 0) and right > max(left, 0):
-            mosaic[max(top, 0) : bottom, max(left, 0) : right] = turned[
+            mosaic[max(top, 0) : bottom, max(left, 0) : right] = rotated[
                 max(-top, 0) : bottom - top, max(-left, 0) : right - left
             ]
 
@@ -142,16 +142,16 @@ def draw_mosaic(
     out
         An earlier mosaic of this camera, which is overwritten: new memory costs more than the drawing.
     binning
-        Of the images.
+        Binning factor of the images.
     """
     scale = native_scale(camera, binning=binning)
-    mosaic = np.empty(_shape_of(camera, scale), np.uint8) if out is None else out
+    mosaic = np.empty(_shape_at_scale(camera, scale), np.uint8) if out is None else out
     mosaic[...] = BACKGROUND
-    # One after the other, for the same reason.
-    _put(
+    # Stretch one image at a time, because allocating memory is slow.
+    _paste(
         mosaic,
         camera,
-        ((number, stretch.levels(with_sky_in_gaps(image))) for number, image in images.items()),
+        ((number, stretch.levels(fill_gaps_with_sky(image))) for number, image in images.items()),
         pixels_per_mm=scale,
     )
     return mosaic
@@ -159,7 +159,7 @@ def draw_mosaic(
 
 def mosaic_shape(camera: Camera, *, binning: int = BINNING) -> tuple[int, int]:
     """Return height and width of the mosaic at the binned images' own scale [px]."""
-    return _shape_of(camera, native_scale(camera, binning=binning))
+    return _shape_at_scale(camera, native_scale(camera, binning=binning))
 
 
 def draw_square(
@@ -171,7 +171,7 @@ def draw_square(
     side_px: int,
     binning: int = BINNING,
 ) -> NDArray[np.uint8]:
-    """Return a square of what `draw_mosaic` draws; smaller at the mosaic's edges.
+    """Return a square region of the mosaic that `draw_mosaic` draws, clipped at the mosaic's edges.
 
     Parameters
     ----------
@@ -181,14 +181,14 @@ def draw_square(
         Left and top [px].
     """
     scale, (x0, _, _, y1) = native_scale(camera, binning=binning), extent_mm(camera)
-    height, width = _shape_of(camera, scale)
+    height, width = _shape_at_scale(camera, scale)
     square = np.full((min(side_px, height - corner[1]), min(side_px, width - corner[0])), BACKGROUND, np.uint8)
     for detector in camera.detectors:
-        left, top, w, h = place_of(detector, x_min_mm=x0, y_max_mm=y1, pixels_per_mm=scale)
+        left, top, w, h = locate_detector(detector, x_min_mm=x0, y_max_mm=y1, pixels_per_mm=scale)
         is_inside = -w <= left - corner[0] < side_px and -h <= top - corner[1] < side_px
         if is_inside and (image := image_of(detector)) is not None:
-            levels = stretch.levels(with_sky_in_gaps(image))
-            _put(square, camera, [(detector.id, levels)], pixels_per_mm=scale, corner=corner)
+            levels = stretch.levels(fill_gaps_with_sky(image))
+            _paste(square, camera, [(detector.id, levels)], pixels_per_mm=scale, corner=corner)
     return square
 
 

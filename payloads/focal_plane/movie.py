@@ -19,18 +19,18 @@ from payloads.movie import encode
 from rapid.documents import FixedDocument
 
 SIDE_PX = 720
-"""Longest side of a frame; with it a movie of a thousand frames has some 30 MB."""
-FOOT_PX = 40
+"""Maximum side length of a frame. A movie of a thousand frames then takes about 30 MB."""
+CAPTION_HEIGHT_PX = 40
 """Height of the line of text below the mosaic."""
 MAX_FRAMES = 3000
-MAX_S = 100.0
-"""Longest movie; a longer night plays faster."""
-LEAST_RATE, MOST_RATE = 4, 20
+MAX_DURATION_S = 100.0
+"""Maximum duration of a movie [s]. A longer night plays faster."""
+MIN_FRAME_RATE, MAX_FRAME_RATE = 4, 20
 BACKGROUND = 14
 
 
 class MovieInfo(FixedDocument):
-    """Facts about the movie for a player."""
+    """The metadata of a movie, for a player."""
 
     frames_per_s: int
     exposures: list[int] = Field(description="Exposure id of each frame.")
@@ -43,7 +43,7 @@ def make_frame(mosaic_jpeg: bytes, *, words: str) -> NDArray[np.uint8]:
 
     Returns
     -------
-    frame : ndarray of shape (SIDE_PX + FOOT_PX, SIDE_PX), uint8
+    frame : ndarray of shape (SIDE_PX + CAPTION_HEIGHT_PX, SIDE_PX), uint8
 
     Raises
     ------
@@ -54,20 +54,20 @@ def make_frame(mosaic_jpeg: bytes, *, words: str) -> NDArray[np.uint8]:
     image = cv2.imdecode(encoded, cv2.IMREAD_GRAYSCALE) if encoded.size else None
     if image is None:
         raise ValueError("not a picture")
-    frame = np.full((SIDE_PX + FOOT_PX, SIDE_PX), BACKGROUND, np.uint8)
+    frame = np.full((SIDE_PX + CAPTION_HEIGHT_PX, SIDE_PX), BACKGROUND, np.uint8)
     scale = SIDE_PX / max(image.shape)
     width, height = (max(round(side * scale), 1) for side in image.shape[::-1])
     small = cv2.resize(image, (width, height), interpolation=cv2.INTER_AREA if scale < 1 else cv2.INTER_NEAREST)
     top, left = (SIDE_PX - height) // 2, (SIDE_PX - width) // 2
     frame[top : top + height, left : left + width] = small
-    place = (12, SIDE_PX + FOOT_PX - 13)
-    ascii_words = words.encode("ascii", "replace").decode()  # OpenCV's font has only ASCII
-    cv2.putText(frame, ascii_words, place, cv2.FONT_HERSHEY_SIMPLEX, 0.55, 225, 1, cv2.LINE_AA)
+    position = (12, SIDE_PX + CAPTION_HEIGHT_PX - 13)
+    ascii_caption = words.encode("ascii", "replace").decode()  # OpenCV's font has only ASCII
+    cv2.putText(frame, ascii_caption, position, cv2.FONT_HERSHEY_SIMPLEX, 0.55, 225, 1, cv2.LINE_AA)
     return frame
 
 
-def words_of(summary: MeasuredExposure) -> str:
-    """Return the text below a frame."""
+def format_caption(summary: MeasuredExposure) -> str:
+    """Return the caption of a frame."""
     fwhm = summary.metrics.get("psf_fwhm_arcsec_median")
     parts = [
         f"{summary.day_obs} {summary.seq_num:06d}",
@@ -80,28 +80,29 @@ def words_of(summary: MeasuredExposure) -> str:
     return "  ".join(part for part in parts if part)
 
 
-def rate_of(n_frames: int) -> int:
+def choose_frame_rate(n_frames: int) -> int:
     """Return the frames per second for a movie with this number of frames."""
-    return min(max(LEAST_RATE, round(n_frames / MAX_S)), MOST_RATE)
+    return min(max(MIN_FRAME_RATE, round(n_frames / MAX_DURATION_S)), MAX_FRAME_RATE)
 
 
 class FrameStore:
     """Stores frames between two versions of a movie.
 
-    Uses a file without a name: a night's frames would need 200 MB of memory, and the file vanishes with its process.
+    It uses an anonymous temporary file: a night's frames would need 200 MB of memory, and the file is deleted when the
+    process ends.
     """
 
     def __init__(self) -> None:
         self._file = tempfile.TemporaryFile(prefix="rapid-frames-")  # noqa: SIM115 - as long as the store
-        self._places: dict[str, tuple[int, int]] = {}
+        self._extents: dict[str, tuple[int, int]] = {}
         weakref.finalize(self, self._file.close)
 
     def __contains__(self, key: str) -> bool:
-        return key in self._places
+        return key in self._extents
 
     def put(self, key: str, frame: bytes) -> None:
         """Store a frame under a name."""
-        self._places[key] = (self._file.seek(0, os.SEEK_END), len(frame))
+        self._extents[key] = (self._file.seek(0, os.SEEK_END), len(frame))
         self._file.write(frame)
 
     def read(self, keys: Iterable[str]) -> Iterator[bytes]:
@@ -113,15 +114,15 @@ class FrameStore:
             Raised if there is no frame with this name.
         """
         for key in keys:
-            begin, length = self._places[key]
+            begin, length = self._extents[key]
             self._file.seek(begin)
             yield self._file.read(length)
 
     def keep_only(self, keys: Iterable[str]) -> None:
-        """Forget all frames but these. The file shrinks only when no frame is left, as after a night."""
+        """Drop all other frames. The file shrinks only when no frame is left, as after a night."""
         kept = set(keys)
-        self._places = {key: place for key, place in self._places.items() if key in kept}
-        if not self._places:
+        self._extents = {key: position for key, position in self._extents.items() if key in kept}
+        if not self._extents:
             self._file.truncate(0)
 
 
@@ -131,7 +132,7 @@ def encode_movie(frames: Iterable[bytes], *, frames_per_s: int) -> bytes:
     Parameters
     ----------
     frames
-        Encoded pictures of one size, as from `keep_frame`; read one at a time.
+        Encoded pictures of one size, as from `encode_frame`; read one at a time.
 
     Raises
     ------
@@ -139,11 +140,11 @@ def encode_movie(frames: Iterable[bytes], *, frames_per_s: int) -> bytes:
         Raised if there are no frames.
     """
     pictures = (
-        np.asarray(cv2.imdecode(np.frombuffer(one, np.uint8), cv2.IMREAD_GRAYSCALE), np.uint8) for one in frames
+        np.asarray(cv2.imdecode(np.frombuffer(frame, np.uint8), cv2.IMREAD_GRAYSCALE), np.uint8) for frame in frames
     )
-    return encode(pictures, height=SIDE_PX + FOOT_PX, width=SIDE_PX, frames_per_s=frames_per_s, quality=24)
+    return encode(pictures, height=SIDE_PX + CAPTION_HEIGHT_PX, width=SIDE_PX, frames_per_s=frames_per_s, quality=24)
 
 
-def keep_frame(frame: NDArray[np.uint8]) -> bytes:
-    """Return a frame encoded for storage, with a tenth of its size in memory."""
+def encode_frame(frame: NDArray[np.uint8]) -> bytes:
+    """Encode a frame for storage, at about a tenth of its size in memory."""
     return bytes(cv2.imencode(".jpg", frame, [cv2.IMWRITE_JPEG_QUALITY, 92])[1].tobytes())

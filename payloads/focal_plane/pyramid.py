@@ -46,7 +46,7 @@ class Level(BaseModel):
 
 
 class PyramidInfo(BaseModel):
-    """Facts about a pyramid for a viewer."""
+    """The metadata of a pyramid, for a viewer."""
 
     model_config = ConfigDict(frozen=True)
 
@@ -60,7 +60,7 @@ class PyramidInfo(BaseModel):
 
 
 @dataclass(frozen=True)
-class Drawn:
+class RenderedMosaic:
     """The stored forms of a mosaic: one picture of the whole, and the tiles."""
 
     picture: bytes
@@ -75,7 +75,7 @@ def draw_pyramid(
     unit: str = "",
     factors: dict[int, float] | None = None,
     binning: int = BINNING,
-) -> Drawn:
+) -> RenderedMosaic:
     """Cut a mosaic at the binned scale into tiles of every scale.
 
     Parameters
@@ -113,7 +113,7 @@ def draw_pyramid(
             factors=factors or {},
         )
         _write(archive, INFO, info.model_dump_json().encode())
-    return Drawn(picture=picture if picture is not None else to_jpeg(image), tiles=buffer.getvalue())
+    return RenderedMosaic(picture=picture if picture is not None else to_jpeg(image), tiles=buffer.getvalue())
 
 
 def _write(archive: zipfile.ZipFile, name: str, data: bytes) -> None:

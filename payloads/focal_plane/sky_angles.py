@@ -56,10 +56,10 @@ def zenith_angle_deg(
     return (parity * (math.degrees(parallactic) - rotator_angle_deg) + 180.0) % 360.0 - 180.0
 
 
-def zenith_of(info: Mapping[str, Any], camera: Camera) -> float | None:
-    """Return `zenith_angle_deg` for an exposure's facts; None if they are incomplete."""
-    facts = StoredFacts(info)
-    azimuth, elevation, rotator = facts.azimuth_deg, facts.elevation_deg, facts.rotator_angle_deg
+def find_zenith_direction(info: Mapping[str, Any], camera: Camera) -> float | None:
+    """Return `zenith_angle_deg` from an exposure's metadata, or None if a value is missing."""
+    metadata = StoredFacts(info)
+    azimuth, elevation, rotator = metadata.azimuth_deg, metadata.elevation_deg, metadata.rotator_angle_deg
     if azimuth is None or elevation is None or rotator is None or not camera.latitude_deg:
         return None
     return zenith_angle_deg(
@@ -92,8 +92,8 @@ def altaz_axes(zenith_deg: float, parity: int) -> NDArray[np.float64]:
     return np.array([[-parity * math.cos(psi), parity * math.sin(psi)], [math.sin(psi), math.cos(psi)]])
 
 
-def turn_ellipticity(e1: float, e2: float, axes: NDArray[np.float64]) -> tuple[float, float]:
-    """Return an ellipticity in other axes, which may be mirrored.
+def rotate_ellipticity(e1: float, e2: float, axes: NDArray[np.float64]) -> tuple[float, float]:
+    """Transform an ellipticity to other axes, which may be mirrored.
 
     Parameters
     ----------
@@ -105,7 +105,7 @@ def turn_ellipticity(e1: float, e2: float, axes: NDArray[np.float64]) -> tuple[f
     Examples
     --------
     >>> quarter_turn = np.array([[0.0, 1.0], [-1.0, 0.0]])
-    >>> [round(value, 6) + 0.0 for value in turn_ellipticity(0.1, 0.02, quarter_turn)]
+    >>> [round(value, 6) + 0.0 for value in rotate_ellipticity(0.1, 0.02, quarter_turn)]
     [-0.1, -0.02]
     """
     moments = axes @ np.array([[1.0 + e1, e2], [e2, 1.0 - e1]]) @ axes.T
@@ -139,22 +139,22 @@ def moon_metrics(info: Mapping[str, Any], camera: Camera | None = None) -> dict[
     For a camera with a known site, also the altitudes of moon and sun. Positions are geocentric: at the site the moon
     is up to one degree away from them.
     """
-    facts = StoredFacts(info)
-    begin, ra, dec = facts.begin, facts.ra_deg, facts.dec_deg
+    metadata = StoredFacts(info)
+    begin, ra, dec = metadata.begin, metadata.ra_deg, metadata.dec_deg
     if begin is None or ra is None or dec is None:
         return {}
     mjd = (begin.replace(tzinfo=None) - MJD_0) / timedelta(days=1)
-    target, moon, sun = _seen_from_earth(mjd, ra_deg=ra, dec_deg=dec)
-    lit = 0.5 * (1.0 - math.cos(erfa.sepp(moon, sun)))
-    numbers: dict[str, Metric] = {
+    target, moon, sun = _geocentric_directions(mjd, ra_deg=ra, dec_deg=dec)
+    illuminated = 0.5 * (1.0 - math.cos(erfa.sepp(moon, sun)))
+    metrics: dict[str, Metric] = {
         "moon_separation_deg": math.degrees(erfa.sepp(target, moon)),
-        "moon_illuminated_fraction": lit,
+        "moon_illuminated_fraction": illuminated,
     }
     if camera is not None and camera.latitude_deg:
         for name, body in (("moon", moon), ("sun", sun)):
             body_ra, body_dec = map(math.degrees, erfa.c2s(body))
-            numbers[f"{name}_altitude_deg"] = altitude_deg(body_ra, body_dec, mjd=mjd, camera=camera)
-    return numbers
+            metrics[f"{name}_altitude_deg"] = altitude_deg(body_ra, body_dec, mjd=mjd, camera=camera)
+    return metrics
 
 
 def sky_brightness(
@@ -181,10 +181,11 @@ def sky_brightness(
     return {"sky_brightness_mag_arcsec2": magnitude}
 
 
-def _seen_from_earth(mjd: float, *, ra_deg: float, dec_deg: float) -> tuple[NDArray[np.float64], ...]:
+def _geocentric_directions(mjd: float, *, ra_deg: float, dec_deg: float) -> tuple[NDArray[np.float64], ...]:
     """Return the directions of a star, the moon and the sun from the Earth's centre, to two arcseconds.
 
-    From the functions that astropy calls, too: loading its coordinates would delay the first summary by half a second.
+    It calls ERFA directly, as astropy does: importing astropy's coordinates would delay the first summary by half a
+    second.
 
     Parameters
     ----------
@@ -192,14 +193,14 @@ def _seen_from_earth(mjd: float, *, ra_deg: float, dec_deg: float) -> tuple[NDAr
         In atomic time (TAI).
     """
     day = 2400000.5, mjd + erfa.TTMTAI / erfa.DAYSEC
-    around_sun, around_barycentre = erfa.epv00(*day)
-    sun_au, sun = erfa.pn(-around_sun["p"])
-    velocity = around_barycentre["v"] * erfa.AULT / erfa.DAYSEC  # in units of that of light
-    slowing = math.sqrt(1.0 - float(velocity @ velocity))
+    heliocentric, barycentric = erfa.epv00(*day)
+    sun_au, sun = erfa.pn(-heliocentric["p"])
+    velocity = barycentric["v"] * erfa.AULT / erfa.DAYSEC  # in units of the speed of light
+    inverse_lorentz_factor = math.sqrt(1.0 - float(velocity @ velocity))
     star = erfa.s2c(math.radians(ra_deg), math.radians(dec_deg))
     # The moon has no aberration, because it moves with the Earth.
     return (
-        erfa.ab(star, velocity, sun_au, slowing),
+        erfa.ab(star, velocity, sun_au, inverse_lorentz_factor),
         erfa.pn(erfa.moon98(*day)["p"])[1],
-        erfa.ab(sun, velocity, sun_au, slowing),
+        erfa.ab(sun, velocity, sun_au, inverse_lorentz_factor),
     )

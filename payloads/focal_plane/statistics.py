@@ -1,4 +1,4 @@
-"""Numbers over the focal plane: median and scatter of every metric of the detectors."""
+"""Compute the median and scatter of every detector metric over the focal plane."""
 
 from collections.abc import Mapping
 
@@ -6,7 +6,7 @@ from payloads.measured import Metric, number_of
 
 
 def _median(ordered: list[float]) -> float:
-    """Return the median of ascending numbers."""
+    """Return the median of a sorted list."""
     middle = len(ordered) // 2
     return ordered[middle] if len(ordered) % 2 else 0.5 * (ordered[middle - 1] + ordered[middle])
 
@@ -32,15 +32,15 @@ def focal_plane_metrics(results: Mapping[int, Mapping[str, Metric]]) -> dict[str
             if (number := number_of(value)) is not None:
                 values.setdefault(name, []).append(number)
     summary: dict[str, Metric] = {}
-    for name, of_metric in sorted(values.items()):
-        median = _median(sorted(of_metric))
+    for name, samples in sorted(values.items()):
+        median = _median(sorted(samples))
         summary[f"{name}_median"] = median
-        summary[f"{name}_scatter"] = 1.4826 * _median(sorted([abs(value - median) for value in of_metric]))
-        if len(of_metric) < len(results):
-            summary[f"n_detectors_{name}"] = len(of_metric)
+        summary[f"{name}_scatter"] = 1.4826 * _median(sorted([abs(value - median) for value in samples]))
+        if len(samples) < len(results):
+            summary[f"n_detectors_{name}"] = len(samples)
     for name in ("n_stars", "n_saturated_px"):
         if name in values:
             summary[f"{name}_total"] = int(sum(values[name]))
-    if parts := values.get("measured_fraction"):
-        summary["measured_fraction"] = (sum(parts) + len(results) - len(parts)) / len(results)
+    if fractions := values.get("measured_fraction"):
+        summary["measured_fraction"] = (sum(fractions) + len(results) - len(fractions)) / len(results)
     return summary

@@ -24,8 +24,8 @@ else:
 
 BACKGROUND = 14
 """Grey level between detectors, the same as the display's background."""
-DARKEST, BRIGHTEST = 30, 255
-"""Levels of pixels. Only the background is darker, so that a missing detector does not look like faint sky."""
+MIN_LEVEL, MAX_LEVEL = 30, 255
+"""Range of grey levels for pixels. The background is darker, so a missing detector does not look like faint sky."""
 N_STEPS = 1 << 15
 """Entries in the table of the curve: steps far below the noise, and small enough for the processor's cache."""
 N_SAMPLE = 1 << 18
@@ -42,7 +42,7 @@ class Curve(StrEnum):
 class Stretch(FixedDocument):
     """The conversion from values to grey levels.
 
-    Values up to ``low`` become `DARKEST`, values from ``high`` on `BRIGHTEST`. An asinh curve is linear up to about
+    Values up to ``low`` become `MIN_LEVEL`, values from ``high`` on `MAX_LEVEL`. An asinh curve is linear up to about
     ``softening`` above ``low``, then logarithmic.
     """
 
@@ -54,11 +54,11 @@ class Stretch(FixedDocument):
     @cached_property
     def table(self) -> NDArray[np.uint8]:
         """Levels at `N_STEPS` equal steps from ``low`` to ``high``."""
-        part = np.linspace(0.0, 1.0, N_STEPS)
+        fraction = np.linspace(0.0, 1.0, N_STEPS)
         if self.curve is Curve.ASINH:
-            reach = (self.high - self.low) / self.softening
-            part = np.arcsinh(part * reach) / np.arcsinh(reach)
-        return np.rint(DARKEST + part * (BRIGHTEST - DARKEST)).astype(np.uint8)
+            span = (self.high - self.low) / self.softening
+            fraction = np.arcsinh(fraction * span) / np.arcsinh(span)
+        return np.rint(MIN_LEVEL + fraction * (MAX_LEVEL - MIN_LEVEL)).astype(np.uint8)
 
     def levels(self, image: NDArray[np.float32]) -> NDArray[np.uint8]:
         """Return an image as grey levels.

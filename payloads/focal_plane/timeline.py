@@ -1,4 +1,4 @@
-"""When the detectors of an exposure were processed, as a picture."""
+"""Plot when each detector of an exposure was processed."""
 
 import io
 from collections.abc import Sequence
@@ -19,20 +19,26 @@ def timeline_picture(summary: MeasuredExposure, results: Sequence[MeasuredDetect
     from matplotlib.backends.backend_agg import FigureCanvasAgg
     from matplotlib.figure import Figure
 
-    timed = [(r, r.finished_at) for r in results if r.finished_at is not None and "total_s" in r.timings]
+    timed = [
+        (result, result.finished_at)
+        for result in results
+        if result.finished_at is not None and "total_s" in result.timings
+    ]
     if not timed:
         return None
-    zero = utc_of_tai(summary.facts.end)
-    first = min(at - timedelta(seconds=r.timings["total_s"]) for r, at in timed)
-    # A replayed night has other dates than the clock: then count from the first detector.
-    is_live = zero is not None and abs((first - zero).total_seconds()) < 3600
-    origin = zero if is_live and zero is not None else first
+    shutter_closed = utc_of_tai(summary.facts.end)
+    first = min(at - timedelta(seconds=result.timings["total_s"]) for result, at in timed)
+    # The dates of a replayed night differ from the clock, so its times count from the first detector.
+    is_live = shutter_closed is not None and abs((first - shutter_closed).total_seconds()) < 3600
+    origin = shutter_closed if is_live and shutter_closed is not None else first
     figure = Figure(figsize=(11, 6), layout="constrained")
     FigureCanvasAgg(figure)
     axes = figure.subplots()
     order = sorted(timed, key=lambda entry: entry[1])
-    begins = [(at - origin).total_seconds() - r.timings["total_s"] for r, at in order]
-    axes.barh(range(len(order)), [r.timings["total_s"] for r, _ in order], left=begins, height=0.9, color="#2a9fb0")
+    begins = [(at - origin).total_seconds() - result.timings["total_s"] for result, at in order]
+    axes.barh(
+        range(len(order)), [result.timings["total_s"] for result, _ in order], left=begins, height=0.9, color="#2a9fb0"
+    )
     if summary.gathered_at is not None:
         gathered = (summary.gathered_at - origin).total_seconds()
         axes.axvline(gathered, color="#d07a1f", label=f"summary version {summary.version}: {gathered:.1f} s")

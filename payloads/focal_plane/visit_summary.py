@@ -11,12 +11,21 @@ from typing import Any
 import numpy as np
 from astropy.table import MaskedColumn, Table
 
-from payloads.focal_plane.sky_angles import zenith_of
+from payloads.focal_plane.sky_angles import find_zenith_direction
 from payloads.measured import MeasuredDetector, MeasuredExposure, Metric
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.metrics import unit_of
 
-FACTS = ("physical_filter", "object_name", "begin", "end", "exposure_time_s", "airmass", "azimuth_deg", "elevation_deg")
+METADATA_KEYS = (
+    "physical_filter",
+    "object_name",
+    "begin",
+    "end",
+    "exposure_time_s",
+    "airmass",
+    "azimuth_deg",
+    "elevation_deg",
+)
 
 
 def make_visit_summary(camera: Camera, summary: MeasuredExposure, results: Iterable[MeasuredDetector]) -> bytes:
@@ -35,31 +44,31 @@ def make_visit_summary(camera: Camera, summary: MeasuredExposure, results: Itera
     bytes
         UTF-8. Columns: ``detector``, ``detector_name``, ``detector_type``, ``x_mm`` and ``y_mm`` (centre in the focal
         plane), ``state``, ``reason``, then every metric by name, with its unit. Numbers that are not finite are masked. The
-        header's ``meta`` has the exposure, the version, n of m, the pointing's facts, and the zenith's direction in
+        header's ``meta`` has the exposure, the version, n of m, the pointing, and the zenith's direction in
         the focal plane, clockwise from +y [deg].
     """
     by_detector = {r.detector: r.metrics for r in results if r.detector in summary.detectors}
     rows = sorted(summary.detectors.items())
     metrics = [by_detector.get(number, {}) if status.state == "finished" else {} for number, status in rows]
-    places = [camera.by_id.get(number) for number, _ in rows]
+    detectors = [camera.by_id.get(number) for number, _ in rows]
     table = Table(meta=_meta(camera, summary))
     table["detector"] = np.array([number for number, _ in rows], dtype=np.int64)
-    table["detector_name"] = [place.name if place else "" for place in places]
-    table["detector_type"] = [place.purpose.value if place else "" for place in places]
+    table["detector_name"] = [detector.name if detector else "" for detector in detectors]
+    table["detector_type"] = [detector.purpose.value if detector else "" for detector in detectors]
     for axis in ("x_mm", "y_mm"):
-        table[axis] = _column(axis, [getattr(place, axis) if place else None for place in places])
+        table[axis] = _column(axis, [getattr(detector, axis) if detector else None for detector in detectors])
     table["state"] = [status.state.value for _, status in rows]
-    table["reason"] = [_line(status.reason or "") for _, status in rows]
-    for key in sorted({key for one in metrics for key in one} - set(table.colnames)):
-        table[key] = _column(key, [one.get(key) for one in metrics])
+    table["reason"] = [_single_line(status.reason or "") for _, status in rows]
+    for key in sorted({key for row_metrics in metrics for key in row_metrics} - set(table.colnames)):
+        table[key] = _column(key, [row_metrics.get(key) for row_metrics in metrics])
     out = io.StringIO()
     table.write(out, format="ascii.ecsv")
     return out.getvalue().encode()
 
 
 def _meta(camera: Camera, summary: MeasuredExposure) -> dict[str, Any]:
-    facts = {key: value for key in FACTS if (value := summary.info.get(key)) is not None}
-    zenith = zenith_of(summary.info, camera)
+    metadata = {key: value for key in METADATA_KEYS if (value := summary.info.get(key)) is not None}
+    zenith = find_zenith_direction(summary.info, camera)
     return {
         "camera": summary.camera,
         "exposure_id": summary.exposure,
@@ -71,31 +80,34 @@ def _meta(camera: Camera, summary: MeasuredExposure) -> dict[str, Any]:
         "version": summary.version,
         "n_finished": summary.n_finished,
         "n_expected": summary.n_expected,
-        **{key: value if isinstance(value, int | float) else _line(str(value)) for key, value in facts.items()},
+        **{
+            key: value if isinstance(value, int | float) else _single_line(str(value))
+            for key, value in metadata.items()
+        },
         **({} if zenith is None else {"zenith_deg": zenith}),
     }
 
 
 def _column(name: str, values: list[Metric]) -> MaskedColumn:
-    """Return values as a column of the smallest type for all; missing and non-finite values are masked."""
+    """Return values as a column of the narrowest type that holds them. Missing and non-finite values are masked."""
     mask = [value is None or (isinstance(value, float) and not math.isfinite(value)) for value in values]
-    known = {type(value) for value, is_missing in zip(values, mask, strict=True) if not is_missing}
+    types = {type(value) for value, is_missing in zip(values, mask, strict=True) if not is_missing}
     blank: Metric
     dtype: np.dtype[Any]
-    if known == {bool}:
+    if types == {bool}:
         blank, dtype, unit = False, np.dtype(bool), None
-    elif known == {int}:
+    elif types == {int}:
         blank, dtype, unit = 0, np.dtype(np.int64), unit_of(name) or None
-    elif known <= {int, float}:
+    elif types <= {int, float}:
         blank, dtype, unit = 0.0, np.dtype(np.float64), unit_of(name) or None
     else:
         blank, unit = "", None
-        values = [value if value is None else _line(str(value)) for value in values]
+        values = [value if value is None else _single_line(str(value)) for value in values]
         dtype = np.dtype(f"U{max(len(str(value or '')) for value in values) or 1}")
     filled = [blank if is_missing else value for value, is_missing in zip(values, mask, strict=True)]
     return MaskedColumn(np.array(filled, dtype=dtype), name=name, mask=mask, unit=unit)
 
 
-def _line(text: str) -> str:
+def _single_line(text: str) -> str:
     """Return a text as one line, because astropy ends a row at a line break, even within quotes."""
     return " ".join(text.split())

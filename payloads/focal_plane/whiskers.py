@@ -13,7 +13,7 @@ import structlog
 from numpy.typing import NDArray
 from pydantic import Field
 
-from payloads.focal_plane.sky_angles import altaz_axes, detector_axes, turn_ellipticity, zenith_of
+from payloads.focal_plane.sky_angles import altaz_axes, detector_axes, find_zenith_direction, rotate_ellipticity
 from payloads.measured import MeasuredDetector, Products
 from rapid.definitions.camera.geometry import detector_to_focal_plane
 from rapid.definitions.camera.models import Camera, Detector
@@ -23,12 +23,12 @@ from rapid.errors import RapidError
 log = structlog.get_logger()
 
 Axes = NDArray[np.float64]
-"""As from `altaz_axes`."""
+"""A matrix from focal-plane to alt-az axes, as `altaz_axes` returns it."""
 
 MIN_STARS = 3
-"""Smallest number of stars in a cell; the median of fewer is too noisy."""
+"""Minimum number of stars in a cell. The median of fewer is too noisy."""
 GRIDS = ((1, 8), (9, 4), (21, 3), (80, 2))
-"""(Number of detectors up to which it applies, cells to a side of a detector); larger cameras have one cell."""
+"""Pairs of (maximum number of detectors, cells per detector side). Larger cameras have one cell per detector."""
 
 
 class Whisker(FixedDocument):
@@ -55,9 +55,9 @@ class PsfMap(FixedDocument):
     whiskers: list[Whisker] = Field(default_factory=list)
 
 
-def grid_of(n_detectors: int) -> int:
+def choose_grid_size(n_detectors: int) -> int:
     """Return the number of cells to a side of a detector, for a map with this number of detectors."""
-    return next((side for most, side in GRIDS if n_detectors <= most), 1)
+    return next((side for max_detectors, side in GRIDS if n_detectors <= max_detectors), 1)
 
 
 def make_psf_map(
@@ -72,32 +72,32 @@ def make_psf_map(
     products
         The store with their star tables. If a table cannot be read, the detector's own medians are used.
     info
-        The exposure's facts, for the direction of the zenith.
+        The exposure's metadata, for the direction of the zenith.
     """
     with_psf = [result for result in results if isinstance(result.metrics.get("psf_fwhm_arcsec"), float)]
-    zenith = zenith_of(info, camera)
+    zenith = find_zenith_direction(info, camera)
     axes = None if zenith is None else altaz_axes(zenith, camera.parity)
-    side = grid_of(len(with_psf))
+    side = choose_grid_size(len(with_psf))
     whiskers = []
     for result in with_psf:
         detector = camera.by_id.get(result.detector)
         if detector is not None:
-            whiskers += _cells_of(detector, result, products, side=side, axes=axes)
+            whiskers += _make_detector_whiskers(detector, result, products, side=side, axes=axes)
     return PsfMap(zenith_deg=zenith, parity=camera.parity, whiskers=whiskers)
 
 
-def _cells_of(
+def _make_detector_whiskers(
     detector: Detector, result: MeasuredDetector, products: Products, *, side: int, axes: Axes | None
 ) -> list[Whisker]:
-    stars = _stars_of(result, products) if side > 1 else None
+    stars = _read_psf_stars(result, products) if side > 1 else None
     cells = [] if stars is None else _cells_with_stars(detector, stars, side=side, axes=axes)
     if cells:
         return cells
-    # One for the detector as a whole: also where so few stars were found that no cell has enough.
+    # Use one whisker for the whole detector. This also applies if no cell has enough stars.
     middle = ((detector.width - 1) / 2, (detector.height - 1) / 2)
-    m = result.metrics
-    medians = [m.get(key) for key in ("psf_fwhm_arcsec", "psf_e1", "psf_e2")]
-    n_stars = m.get("n_psf_stars")
+    metrics = result.metrics
+    medians = [metrics.get(key) for key in ("psf_fwhm_arcsec", "psf_e1", "psf_e2")]
+    n_stars = metrics.get("n_psf_stars")
     return [_whisker(detector, *middle, medians, int(n_stars) if isinstance(n_stars, int) else 0, axes)]
 
 
@@ -107,12 +107,12 @@ def _cells_with_stars(detector: Detector, stars: dict[str, Any], *, side: int, a
     cells = []
     for row in range(side):
         for column in range(side):
-            here = (rows == row) & (columns == column)
-            n = int(np.count_nonzero(here))
+            in_cell = (rows == row) & (columns == column)
+            n = int(np.count_nonzero(in_cell))
             if n >= MIN_STARS:
-                medians = [float(np.median(stars[key][here])) for key in ("fwhm_arcsec", "e1", "e2")]
+                medians = [float(np.median(stars[key][in_cell])) for key in ("fwhm_arcsec", "e1", "e2")]
                 x, y = (
-                    (place + 0.5) / side * size for place, size in ((column, detector.width), (row, detector.height))
+                    (index + 0.5) / side * size for index, size in ((column, detector.width), (row, detector.height))
                 )
                 cells.append(_whisker(detector, x, y, medians, n, axes))
     return cells
@@ -122,8 +122,8 @@ def _whisker(
     detector: Detector, x_px: float, y_px: float, medians: list[Any], n_stars: int, axes: Axes | None
 ) -> Whisker:
     fwhm, *shape = (float(value) if isinstance(value, int | float) else 0.0 for value in medians)
-    e1, e2 = turn_ellipticity(shape[0], shape[1], detector_axes(detector.n_quarter))
-    altaz = turn_ellipticity(e1, e2, axes) if axes is not None else (None, None)
+    e1, e2 = rotate_ellipticity(shape[0], shape[1], detector_axes(detector.n_quarter))
+    altaz = rotate_ellipticity(e1, e2, axes) if axes is not None else (None, None)
     x_mm, y_mm = detector_to_focal_plane(detector, x_px, y_px)
     return Whisker(
         detector=detector.id,
@@ -138,7 +138,7 @@ def _whisker(
     )
 
 
-def _stars_of(result: MeasuredDetector, products: Products) -> dict[str, Any] | None:
+def _read_psf_stars(result: MeasuredDetector, products: Products) -> dict[str, Any] | None:
     key = result.products.get("stars")
     if key is None:
         return None

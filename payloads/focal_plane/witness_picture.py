@@ -1,4 +1,4 @@
-"""The picture of a single detector that stands for the whole camera."""
+"""Draw the witness detector: a single detector that represents the whole camera."""
 
 import io
 
@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 JPEG_QUALITY = 85
 
 MAX_SIDE = 2000
-"""Longest side of the witness's picture [px]: enough for a screen."""
+"""Maximum side length of the picture [px], which is enough for a screen."""
 
 
 def witness_picture(binned: bytes, *, title: str) -> bytes:

@@ -11,7 +11,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.focal_plane.sky_angles import zenith_of
+from payloads.focal_plane.sky_angles import find_zenith_direction
 from payloads.focus.joint_documents import JointReport, SiteWavefront
 from payloads.focus.optics import intrinsic_zernikes_m
 from rapid.definitions.camera.models import Camera, Detector, Purpose
@@ -36,7 +36,7 @@ def physical_rotator_deg(info: Mapping[str, Any], camera: Camera) -> float | Non
 
     As in ``donut_viz``, it is the parallactic angle minus the camera's position angle on the sky, minus 90 degrees.
     """
-    zenith_deg = zenith_of(info, camera)
+    zenith_deg = find_zenith_direction(info, camera)
     return None if zenith_deg is None else (camera.parity * zenith_deg - 90.0 + 180.0) % 360.0 - 180.0
 
 

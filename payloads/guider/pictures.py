@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 import structlog
 
-from payloads.focal_plane.sky_angles import altaz_axes, zenith_of
+from payloads.focal_plane.sky_angles import altaz_axes, find_zenith_direction
 from payloads.guider.exposure import GuideStar
 from payloads.measured import MeasuredDetector, MeasuredExposure, Products
 from rapid.definitions.camera.models import Camera
@@ -70,7 +70,7 @@ def draw_guiding(
     stars = [star for star in read_stars(camera, results, products) if star.is_seen.any()]
     if not stars or not any(np.isfinite(star.time_s).any() for star in stars):
         return
-    zenith = zenith_of(summary.info, camera)
+    zenith = find_zenith_direction(summary.info, camera)
     axes = np.eye(2) if zenith is None else altaz_axes(zenith, camera.parity)
     names = ("x", "y") if zenith is None else ("azimuth", "altitude")
     offsets = [star.moved_arcsec @ axes.T for star in stars]

@@ -5,7 +5,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from payloads.focal_plane.sky_angles import zenith_of
+from payloads.focal_plane.sky_angles import find_zenith_direction
 from payloads.measured import number_of
 from payloads.verdict.models import CauseKind
 from payloads.verdict.verdict import Require
@@ -94,7 +94,7 @@ def make_row(
         airmass=facts.airmass,
         azimuth_deg=facts.azimuth_deg,
         elevation_deg=facts.elevation_deg,
-        zenith_deg=zenith_of(info, camera) if camera is not None else None,
+        zenith_deg=find_zenith_direction(info, camera) if camera is not None else None,
         focus_z_mm=number_of(info.get("focus_z_mm")),
         headline=headline,
         checks=_checked_values(summary),

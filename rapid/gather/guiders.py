@@ -3,7 +3,7 @@
 Movies and plots are made by `rapid.gather.plot_process` once the summary is out.
 """
 
-from payloads.focal_plane.sky_angles import altaz_axes, zenith_of
+from payloads.focal_plane.sky_angles import altaz_axes, find_zenith_direction
 from payloads.guider.exposure import exposure_metrics
 from payloads.guider.pictures import TABLE, read_stars
 from rapid.definitions.camera.store import load_camera
@@ -21,7 +21,7 @@ def add_guiding(summary: ExposureSummary, results: ResultsStore, products: Produ
     if not found:
         return
     camera = load_camera(summary.camera)
-    zenith = zenith_of(summary.info, camera)
+    zenith = find_zenith_direction(summary.info, camera)
     summary.metrics |= exposure_metrics(
         read_stars(camera, found, products),
         axes=None if zenith is None else altaz_axes(zenith, camera.parity),

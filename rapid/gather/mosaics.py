@@ -9,7 +9,7 @@ import structlog
 from numpy.typing import NDArray
 
 from payloads.array_pool import ArrayPool
-from payloads.focal_plane.binned_images import CELL_PX, FluxScale, bin_further, flux_scale, read_binned, without_sky
+from payloads.focal_plane.binned_images import CELL_PX, FluxScale, bin_further, flux_scale, read_binned, subtract_sky
 from payloads.focal_plane.mosaic import BINNING, draw_mosaic, mosaic_shape, picture_binning
 from payloads.focal_plane.pyramid import draw_pyramid
 from payloads.focal_plane.stretch import choose_stretch
@@ -57,7 +57,7 @@ def add_mosaics(
         seconds = summary.facts.exposure_time_s
         flux = flux_scale({result.detector: result.metrics for result in found}, exposure_time_s=seconds)
         for number, image in images.items():
-            without_sky(image, factor=flux.factors.get(number, 1.0), out=image, cell_px=CELL_PX * BINNING // binning)
+            subtract_sky(image, factor=flux.factors.get(number, 1.0), out=image, cell_px=CELL_PX * BINNING // binning)
         draw("mosaic_calibrated", flux)
     summary.timings["mosaic_s"] = time.perf_counter() - begin - summary.timings["load_s"]
 

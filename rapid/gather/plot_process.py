@@ -20,16 +20,16 @@ from datetime import UTC, datetime
 import structlog
 
 from payloads.focal_plane.movie import (
-    FOOT_PX,
+    CAPTION_HEIGHT_PX,
     MAX_FRAMES,
     SIDE_PX,
     FrameStore,
     MovieInfo,
+    choose_frame_rate,
+    encode_frame,
     encode_movie,
-    keep_frame,
+    format_caption,
     make_frame,
-    rate_of,
-    words_of,
 )
 from payloads.focal_plane.plots import plot_map, plot_whiskers
 from payloads.focal_plane.visit_summary import make_visit_summary
@@ -170,7 +170,9 @@ class PlotMaker:
             for summary in each_summary(self._results, task.camera, day_obs=task.day_obs, run=task.run):
                 known = shots.get(summary.exposure)  # of several pipelines, take the one with most detectors
                 if "mosaic" in summary.products and (known is None or summary.n_expected >= known.n_expected):
-                    shots[summary.exposure] = _Shot(summary.products["mosaic"], words_of(summary), summary.n_expected)
+                    shots[summary.exposure] = _Shot(
+                        summary.products["mosaic"], format_caption(summary), summary.n_expected
+                    )
                 yield summary
 
         rollup = roll_up(task.camera, task.day_obs, each(), run=task.run)
@@ -192,9 +194,11 @@ class PlotMaker:
         self._frames.keep_only(exposures)  # removes those of other nights and older versions
         if not exposures:
             return {}
-        rate = rate_of(len(exposures))
+        rate = choose_frame_rate(len(exposures))
         movie = encode_movie(self._frames.read(exposures), frames_per_s=rate)
-        info = MovieInfo(frames_per_s=rate, exposures=list(exposures.values()), width=SIDE_PX, height=SIDE_PX + FOOT_PX)
+        info = MovieInfo(
+            frames_per_s=rate, exposures=list(exposures.values()), width=SIDE_PX, height=SIDE_PX + CAPTION_HEIGHT_PX
+        )
         return {
             "movie": self._put_night(task, "movie", "mp4", movie, "video/mp4"),
             "movie_info": self._put_night(task, "movie", "json", info.model_dump_json().encode(), "application/json"),
@@ -202,7 +206,7 @@ class PlotMaker:
 
     def _frame(self, key: str, words: str) -> bytes | None:
         try:
-            return keep_frame(make_frame(self._products.get(key), words=words))
+            return encode_frame(make_frame(self._products.get(key), words=words))
         except (RapidError, ValueError) as error:
             log.warning("frame left out of the movie", key=key, error=str(error))
             return None

@@ -6,7 +6,7 @@ import re
 import pytest
 from playwright.sync_api import expect
 
-from payloads.focal_plane.sky_angles import zenith_of
+from payloads.focal_plane.sky_angles import find_zenith_direction
 from rapid.board.dispatch.models import EventKind
 from rapid.stores.results.models import DetectorState, DetectorStatus, QuarantineRecord
 from tests.display.stage import DAY_OBS, serve_display
@@ -324,7 +324,7 @@ def test_the_focal_plane_turns_to_alt_az_where_the_headers_tell_the_zenith(open_
     expect(altaz).to_have_attribute("aria-pressed", "true")
     assert page.url.endswith("?frame=altaz")
     row = page.request.get(f"{address}/api/now").json()["exposure"]["row"]
-    assert row["zenith_deg"] == pytest.approx(zenith_of(POINTING, stage.camera))
+    assert row["zenith_deg"] == pytest.approx(find_zenith_direction(POINTING, stage.camera))
     # What has no pointing is shown as the camera sees it; the wish stays for the next that has one.
     stage.info = told
     stage.post(3)
@@ -343,7 +343,7 @@ def test_in_alt_az_the_pointer_and_the_keys_find_the_detector_that_is_seen(open_
     stage.post(1)
     page = open_page(f"{url}/?frame=altaz")
     plane_says(page, "azimuth to the right and altitude up")
-    zenith = math.radians(zenith_of(POINTING, stage.camera))
+    zenith = math.radians(find_zenith_direction(POINTING, stage.camera))
 
     places = page.request.get(f"{url}/api/camera").json()["detectors"]
 

@@ -16,7 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.difference.sky_map import SkyMap
-from payloads.focal_plane.binned_images import FluxScale, read_binned, without_sky
+from payloads.focal_plane.binned_images import FluxScale, read_binned, subtract_sky
 from payloads.focal_plane.mosaic import BINNING
 from payloads.quality.mirrored_tables import right_positions
 from rapid.base.runtime.recent import Recent
@@ -126,7 +126,7 @@ class Pictures:
             if (bins := self._bins(source)) is None:
                 return None
             if correction.is_calibrated:
-                bins = without_sky(bins, factor=task.flux_factor)
+                bins = subtract_sky(bins, factor=task.flux_factor)
             return cut_tile(bins, None, binning=scale // BINNING, column=column, row=row)
 
         data = await asyncio.to_thread(from_bins) if scale >= BINNING and correction.has_stored_bins else None

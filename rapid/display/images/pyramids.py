@@ -5,7 +5,7 @@ import threading
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.focal_plane.binned_images import CELL_PX, bin_further, read_binned, without_sky
+from payloads.focal_plane.binned_images import CELL_PX, bin_further, read_binned, subtract_sky
 from payloads.focal_plane.mosaic import BINNING, draw_square, mosaic_shape, to_jpeg
 from payloads.focal_plane.pyramid import QUALITY, TILE_PX, Level, Pyramid, PyramidInfo
 from payloads.focal_plane.stretch import BACKGROUND
@@ -56,7 +56,7 @@ class Pyramids:
                 return None  # left out, as in the stored scales
             if not key.rpartition("/")[2].startswith("mosaic_calibrated"):
                 return image
-            return without_sky(image, factor=info.factors.get(detector.id, 1.0), cell_px=CELL_PX * BINNING // scale)
+            return subtract_sky(image, factor=info.factors.get(detector.id, 1.0), cell_px=CELL_PX * BINNING // scale)
 
         corner = column * TILE_PX, row * TILE_PX
         levels = draw_square(self._camera, image_of, info.stretch, corner=corner, side_px=TILE_PX, binning=scale)

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from payloads.focal_plane.course_plot import plot_course
+from payloads.focal_plane.course_plot import plot_time_series
 from payloads.night.efficiency import compute_efficiency
 from payloads.night.exposures import begin_utc
 from payloads.night.quality import get_reported_metrics
@@ -132,4 +132,4 @@ def draw_figure(figure_of: NightFigure, night: Night, *, camera: str, day_obs: i
     for summary, begin, value in figure_of.points_of(night):
         by_band.setdefault(summary.facts.band or "none", []).append((begin, value))
     title, unit = figure_of.title, f" [{figure_of.unit}]" if figure_of.unit else ""
-    return plot_course(by_band, title=f"{title}: {camera}, night of {day_obs}", label=f"{title}{unit}")
+    return plot_time_series(by_band, title=f"{title}: {camera}, night of {day_obs}", label=f"{title}{unit}")

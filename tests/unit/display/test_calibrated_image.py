@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from payloads.focal_plane.binned_images import without_sky
+from payloads.focal_plane.binned_images import subtract_sky
 from rapid.display.images.calibrated import calibrate
 
 
@@ -26,7 +26,7 @@ def test_binned_it_is_what_the_mosaic_shows(shape):
     found = calibrate(image, binned, factor=2.5)
     assert found.shape == image.shape
     assert found.dtype == np.float32
-    np.testing.assert_allclose(binned_of(found), without_sky(binned, factor=2.5), atol=0.2)
+    np.testing.assert_allclose(binned_of(found), subtract_sky(binned, factor=2.5), atol=0.2)
     star = found[shape[0] // 2, shape[1] // 3]
     assert star == pytest.approx(2.5 * 5000.0, rel=0.01)
     assert abs(float(np.median(found))) < 1.0

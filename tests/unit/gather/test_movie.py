@@ -8,14 +8,14 @@ import numpy as np
 import pytest
 
 from payloads.focal_plane.movie import (
-    FOOT_PX,
+    CAPTION_HEIGHT_PX,
     SIDE_PX,
     FrameStore,
+    choose_frame_rate,
+    encode_frame,
     encode_movie,
-    keep_frame,
+    format_caption,
     make_frame,
-    rate_of,
-    words_of,
 )
 from payloads.movie import cut_end
 from tests.support.records import make_summary
@@ -27,21 +27,21 @@ def jpeg(level: int, shape=(300, 400)) -> bytes:
 
 def test_frames_come_back_in_order_and_in_their_own_grey():
     levels = [30, 90, 150, 210, 60]
-    frames = [keep_frame(make_frame(jpeg(level), words=f"frame {level}")) for level in levels]
+    frames = [encode_frame(make_frame(jpeg(level), words=f"frame {level}")) for level in levels]
     movie = encode_movie(frames, frames_per_s=4)
     assert movie[4:8] == b"ftyp"
     assert movie.find(b"moov") < movie.find(b"mdat"), "a player would have to load all of it first"
     with av.open(io.BytesIO(movie)) as container:
         shown = [frame.to_ndarray(format="gray") for frame in container.decode(video=0)]
         assert float(container.streams.video[0].average_rate) == 4.0
-    assert [frame.shape for frame in shown] == [(SIDE_PX + FOOT_PX, SIDE_PX)] * len(levels)
+    assert [frame.shape for frame in shown] == [(SIDE_PX + CAPTION_HEIGHT_PX, SIDE_PX)] * len(levels)
     found = [int(np.median(frame[SIDE_PX // 2 - 50 : SIDE_PX // 2 + 50])) for frame in shown]
     assert np.abs(np.array(found) - levels).max() < 12
 
 
 def test_the_end_of_a_movie_has_its_last_frames():
     levels = [30, 90, 150, 210, 60, 120, 180, 40, 100]
-    frames = [keep_frame(make_frame(jpeg(level), words="")) for level in levels]
+    frames = [encode_frame(make_frame(jpeg(level), words="")) for level in levels]
     end = cut_end(encode_movie(frames, frames_per_s=4), n_frames=3)
     with av.open(io.BytesIO(end)) as container:
         shown = [int(np.median(frame.to_ndarray(format="gray"))) for frame in container.decode(video=0)]
@@ -53,7 +53,7 @@ def test_the_end_of_a_movie_has_its_last_frames():
 
 @pytest.mark.parametrize("shape", [(300, 400), (4000, 900), (2, 2), (1, 50)])
 def test_any_mosaic_fits_a_frame(shape):
-    assert make_frame(jpeg(100, shape), words="r_57 — ″").shape == (SIDE_PX + FOOT_PX, SIDE_PX)
+    assert make_frame(jpeg(100, shape), words="r_57 — ″").shape == (SIDE_PX + CAPTION_HEIGHT_PX, SIDE_PX)
 
 
 @pytest.mark.parametrize("data", [b"", b"no picture", jpeg(10)[:40]])
@@ -69,12 +69,12 @@ def test_no_frames_are_no_movie():
 
 @pytest.mark.parametrize(("n", "rate"), [(1, 4), (400, 4), (1000, 10), (3000, 20)])
 def test_a_long_night_plays_faster(n, rate):
-    assert rate_of(n) == rate
+    assert choose_frame_rate(n) == rate
 
 
 def test_the_words_name_what_is_missing():
     summary = make_summary(7, n_finished=3, n_expected=9, info={"physical_filter": "r_57", "object_name": "DEEP"})
-    assert words_of(summary) == "20261120 000007  science  r_57  DEEP  FWHM 0.80 arcsec  3/9"
+    assert format_caption(summary) == "20261120 000007  science  r_57  DEEP  FWHM 0.80 arcsec  3/9"
 
 
 def test_frames_are_kept_until_they_are_let_go():

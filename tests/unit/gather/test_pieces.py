@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from astropy.io import fits
 
-from payloads.focal_plane.binned_images import flux_scale, read_binned, sky_mesh, without_sky
+from payloads.focal_plane.binned_images import flux_scale, read_binned, sky_mesh, subtract_sky
 
 
 def as_fits(image, **cards) -> bytes:
@@ -46,7 +46,7 @@ def test_the_sky_is_taken_out_and_a_star_stays():
     x = np.mgrid[:509, :500][1]
     image = (900 + 0.05 * x + rng.normal(0, 4, x.shape)).astype(np.float32)
     image[250:254, 300:304] += 5000
-    flat = without_sky(image, factor=2.0)
+    flat = subtract_sky(image, factor=2.0)
     assert abs(np.median(flat)) < 1.0
     assert abs(np.median(flat[:, :50]) - np.median(flat[:, -50:])) < 3.0
     assert flat[251, 301] == pytest.approx(10_000, rel=0.01)

@@ -11,11 +11,11 @@ from payloads.focal_plane.sky_angles import (
     altaz_axes,
     altitude_deg,
     detector_axes,
+    find_zenith_direction,
     moon_metrics,
+    rotate_ellipticity,
     sky_brightness,
-    turn_ellipticity,
     zenith_angle_deg,
-    zenith_of,
 )
 from payloads.quality.astrometry import Pointing, unproject
 from rapid.definitions.camera.store import load_camera
@@ -77,19 +77,19 @@ def test_at_the_pole_there_is_no_north():
 def test_headers_that_do_not_tell_give_no_zenith(missing):
     info = {"azimuth_deg": 119.0, "elevation_deg": 68.0, "rotator_angle_deg": 3.0}
     camera = load_camera("LSSTCam")
-    assert zenith_of(info, camera) is not None
-    assert zenith_of({**info, missing: None}, camera) is None
+    assert find_zenith_direction(info, camera) is not None
+    assert find_zenith_direction({**info, missing: None}, camera) is None
 
 
 @pytest.mark.parametrize("quarter", [0, 1, 2, 3])
 def test_an_ellipse_turns_with_its_detector(quarter):
     # Long along the detector's x: after an odd number of quarter turns, along the focal plane's y.
-    e1, e2 = turn_ellipticity(0.1, 0.0, detector_axes(quarter))
+    e1, e2 = rotate_ellipticity(0.1, 0.0, detector_axes(quarter))
     assert (e1, e2) == pytest.approx((0.1 if quarter % 2 == 0 else -0.1, 0.0))
 
 
 def test_a_mirror_changes_the_sign_of_the_diagonal():
-    assert turn_ellipticity(0.1, 0.05, np.diag([-1.0, 1.0])) == pytest.approx((0.1, -0.05))
+    assert rotate_ellipticity(0.1, 0.05, np.diag([-1.0, 1.0])) == pytest.approx((0.1, -0.05))
 
 
 def test_the_moon_is_full_and_where_it_was():

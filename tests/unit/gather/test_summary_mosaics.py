@@ -9,10 +9,10 @@ import pytest
 from astropy.io import fits
 
 from payloads.array_pool import ArrayPool
-from payloads.focal_plane.binned_images import without_sky
+from payloads.focal_plane.binned_images import subtract_sky
 from payloads.focal_plane.mosaic import draw_mosaic
 from payloads.focal_plane.pyramid import TILE_PX, Pyramid, draw_pyramid
-from payloads.focal_plane.stretch import DARKEST
+from payloads.focal_plane.stretch import MIN_LEVEL
 from payloads.row_strips import RowStrips
 from rapid.definitions.camera.store import load_camera
 from rapid.display.images.pyramids import Pyramids
@@ -63,7 +63,7 @@ def test_a_picture_has_no_dark_stripes_and_a_sketch_has_all_scales_on_request(tm
         picture = cv2.imdecode(np.frombuffer(products.get(summary.products[kind]), np.uint8), cv2.IMREAD_GRAYSCALE)
         assert len(picture) == pytest.approx(63_360 / scale, abs=30)
         middle = slice(len(picture) // 2 - 1600 // scale, len(picture) // 2 + 1600 // scale)
-        assert picture[middle, middle].mean(axis=1).min() > DARKEST + 30
+        assert picture[middle, middle].mean(axis=1).min() > MIN_LEVEL + 30
 
 
 @pytest.mark.parametrize("kind", ["mosaic", "mosaic_calibrated"])
@@ -78,7 +78,7 @@ def test_tiles_drawn_on_request_are_those_of_the_whole_mosaic(tmp_path, kind):
     pyramids = Pyramids(products, CAMERA)
     info = pyramids.info(key)
     if kind == "mosaic_calibrated":
-        images = {number: without_sky(image, factor=info.factors[number]) for number, image in images.items()}
+        images = {number: subtract_sky(image, factor=info.factors[number]) for number, image in images.items()}
     whole = Pyramid(draw_pyramid(CAMERA, draw_mosaic(CAMERA, images, info.stretch), info.stretch).tiles)
     assert info.levels == whole.info.levels
     places = list(np.ndindex(info.levels[0].columns, info.levels[0].rows))

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 from payloads.focal_plane.plots import plot_map, plot_whiskers
-from payloads.focal_plane.whiskers import grid_of, make_psf_map
+from payloads.focal_plane.whiskers import choose_grid_size, make_psf_map
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.products.store import open_products
 from tests.support.records import make_result
@@ -44,7 +44,7 @@ def test_a_single_detector_gets_a_grid_and_a_whole_camera_a_whisker_each(product
     one = make_psf_map(
         load_camera("LATISS"), [with_stars(products, stars(3000), detector=0, camera="LATISS")], products, {}
     )
-    assert len(one.whiskers) == grid_of(1) ** 2 == 64
+    assert len(one.whiskers) == choose_grid_size(1) ** 2 == 64
     assert sum(w.n_stars for w in one.whiskers) == 2950, "stars that are no PSF stars were used"
     many = make_psf_map(LSSTCAM, [make_result(1, d, metrics=METRICS) for d in range(189)], products, INFO)
     assert len(many.whiskers) == 189
