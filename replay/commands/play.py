@@ -72,7 +72,7 @@ def play(
 ) -> None:
     """Play a recorded night. Example: rapid replay play night.zip --to raws --redis redis://127.0.0.1 --speed 10"""
     from replay.playing.clock import NightClock
-    from replay.playing.player import end_of
+    from replay.playing.player import find_end_time
     from replay.recording.events import RawsEvent
     from replay.recording.files import read_recording
 
@@ -85,7 +85,7 @@ def play(
     if not any(isinstance(event, RawsEvent) for event in night.events):
         raise ConfigurationError("recording", f"no raw arrives in {recording}: there is nothing to play")
     clock = NightClock(_rate(speed), stepping=step)
-    clock.ends_at_s = end_of(night)
+    clock.ends_at_s = find_end_time(night)
     if begin:
         clock.seek(begin)
     if system is not None:
@@ -142,14 +142,14 @@ def _known_camera(night: "Recording") -> Iterator[None]:
 def _as_faults_make_it(night: "Recording") -> "Recording":
     """Return a night with its faults of raws; those of processes need --system, and are left out."""
     from replay.playing.fault_check import check_exposures
-    from replay.playing.faults import RawFault, faults_of, spoil_night
+    from replay.playing.faults import RawFault, apply_raw_faults, list_faults
     from replay.recording.events import FaultEvent
 
     check_exposures(night)
-    for _, fault in faults_of(night):
+    for _, fault in list_faults(night):
         if not isinstance(fault, RawFault):
             print(f"rapid: fault {fault.kind} is left out: it needs a system of its own, --system", file=sys.stderr)
-    spoilt = spoil_night(night)
+    spoilt = apply_raw_faults(night)
     spoilt.events = [event for event in spoilt.events if not isinstance(event, FaultEvent)]
     return spoilt
 
@@ -211,7 +211,7 @@ def _door(night: "Recording", redis: str | None, data: Path | None) -> "SystemTa
 
 
 def _run(player: "Player", clock: "NightClock", control: Path) -> None:
-    from replay.playing.control import KEYS, ControlSocket, keys_of_terminal
+    from replay.playing.control import KEY_HELP, ControlSocket, read_terminal_keys
 
     def status() -> dict[str, Any]:
         done = player.progress
@@ -224,9 +224,9 @@ def _run(player: "Player", clock: "NightClock", control: Path) -> None:
             "last": done.last,
         }
 
-    with ControlSocket(control, clock, status), keys_of_terminal(clock) as has_keys, _Line(player, clock):
+    with ControlSocket(control, clock, status), read_terminal_keys(clock) as has_keys, _Line(player, clock):
         if has_keys:
-            print(KEYS)
+            print(KEY_HELP)
         try:
             player.run()
         except KeyboardInterrupt:
@@ -285,8 +285,8 @@ def _play_in_system(
     max_gap_s: float | None,
     control: Path,
 ) -> None:
-    from replay.playing.clock import Playing
-    from replay.playing.control import ControlSocket, keys_of_terminal
+    from replay.playing.clock import ClockState
+    from replay.playing.control import ControlSocket, read_terminal_keys
     from replay.playing.system import replay_night
     from replay.recording.files import write_recording
 
@@ -297,7 +297,7 @@ def _play_in_system(
         if done.n_done % 50 == 0 or done.n_done == done.n_steps:
             print(f"{done.position_s:8.1f} of {done.duration_s:.0f} s  {done.n_raws} raws  {done.last}", flush=True)
 
-    with ControlSocket(control, clock, lambda: dict(state)), keys_of_terminal(clock), _ended_by_ctrl_c(clock):
+    with ControlSocket(control, clock, lambda: dict(state)), read_terminal_keys(clock), _ended_by_ctrl_c(clock):
         replayed = replay_night(
             night,
             folder,
@@ -316,7 +316,7 @@ def _play_in_system(
     for name, problems in broken.items():
         for problem in problems:
             print(f"rapid: {name}: {problem}", file=sys.stderr)
-    if clock.state is Playing.STOPPED:
+    if clock.state is ClockState.STOPPED:
         print(f"rapid: the night was ended after {state.get('steps', 0)} of its steps", file=sys.stderr)
     if broken:
         raise typer.Exit(1)

@@ -1,4 +1,4 @@
-"""Follow the board's events, also through outages, and keep the facts for the report."""
+"""Follow the job queue's events, also through outages, and keep their history for the report."""
 
 import contextlib
 import threading
@@ -29,7 +29,7 @@ class Milestone(NamedTuple):
 
 @dataclass
 class BoardHistory:
-    """Facts from the board's events."""
+    """The history of jobs and exposures, collected from the job queue's events."""
 
     kinds: Counter[str] = field(default_factory=Counter)
     starts: dict[tuple[str, int], list[tuple[int, str]]] = field(default_factory=dict)
@@ -39,22 +39,22 @@ class BoardHistory:
     """Exposure and detector of finished and failed jobs."""
 
     settled_of: dict[int, set[int]] = field(default_factory=dict)
-    """The same by exposure; raws that were quarantined are in it too."""
+    """Settled detectors by exposure, including those whose raws were quarantined."""
 
     milestones: set[Milestone] = field(default_factory=set)
     """Progress of the exposures, for each pipeline and for any; quarantined raws."""
 
     @property
     def n_redone(self) -> int:
-        """Repeated starts of jobs."""
+        """Number of times that a job was started again."""
         return sum(len(starts) - 1 for starts in self.starts.values())
 
     def add_event(self, event: Event) -> None:
-        """Take in an event."""
+        """Record an event."""
         self.kinds[event.kind.value] += 1
-        self._mark(event)
+        self._record_milestones(event)
         if event.kind is EventKind.SUMMARY_READY and event.data.get("is_complete") and event.exposure_id:
-            # Also of detectors that were settled before this witness listened, or are excluded.
+            # Include detectors that were excluded, or settled before this follower started.
             self.settled_of.setdefault(event.exposure_id, set()).update(range(event.data.get("n_expected") or 0))
         if event.batch_id is None or event.detector is None:
             return
@@ -66,7 +66,7 @@ class BoardHistory:
             self.settled.add((event.exposure_id or 0, event.detector))
             self.settled_of.setdefault(event.exposure_id or 0, set()).add(event.detector)
 
-    def _mark(self, event: Event) -> None:
+    def _record_milestones(self, event: Event) -> None:
         if event.kind is EventKind.RAW_QUARANTINED:
             raw = parse_name(str(event.data.get("uri", "")))
             if raw is not None and raw.exposure_id is not None:
@@ -85,7 +85,7 @@ class BoardHistory:
             reached = ["summary", "complete"] if event.data.get("is_complete") else ["summary"]
         pipeline = BatchKey.parse(event.batch_id).pipeline
         for name in reached:
-            self.milestones |= {Milestone(name, event.exposure_id, place) for place in (pipeline, "")}
+            self.milestones |= {Milestone(name, event.exposure_id, scope) for scope in (pipeline, "")}
 
 
 class BoardFollower:
@@ -94,16 +94,16 @@ class BoardFollower:
     Parameters
     ----------
     url, instrument
-        Of the board; outages of any length are allowed.
+        Address of the job queue; outages of any length are allowed.
     also
-        Called with every event, in the witness's thread.
+        Called with every event, in the follower's thread.
     """
 
     def __init__(self, url: str, instrument: str, *, also: Callable[[Event], None] = lambda _event: None) -> None:
         self.heard = BoardHistory()
-        self._also = also
+        self._on_event = also
         self._board = Board(url, instrument, outage_s=600.0)
-        self._last = "0"
+        self._last_event_id = "0"
         self._stopped = threading.Event()
         self._changed = threading.Condition()
         self._thread = threading.Thread(target=self._follow, name="witness", daemon=True)
@@ -132,12 +132,12 @@ class BoardFollower:
         while not self._stopped.is_set():
             events: list[Event] = []
             with contextlib.suppress(StoreError, OSError, ValueError):
-                events = self._board.events(self._last, timeout_s=2.0)
+                events = self._board.events(self._last_event_id, timeout_s=2.0)
             if self._stopped.is_set():
                 return
             with self._changed:
                 for event in events:
-                    self._last = event.event_id
+                    self._last_event_id = event.event_id
                     self.heard.add_event(event)
-                    self._also(event)
+                    self._on_event(event)
                 self._changed.notify_all()

@@ -18,7 +18,7 @@ from rapid.stores.products.s3 import is_s3_uri, parse_store_url
 from rapid.stores.products.store import open_products
 
 START_TIMEOUT_S = 30.0
-PIECE = 1 << 16
+CHUNK_BYTES = 1 << 16
 
 
 class BucketProxy:
@@ -48,7 +48,7 @@ class BucketProxy:
         self._ready = threading.Event()
         self._open = threading.Event()
         self._open.set()
-        self._shut_until_s = 0.0
+        self._closed_until_s = 0.0
         self._writers: set[asyncio.StreamWriter] = set()
         # Bound at once, so that roles that start later can have its address.
         self._socket = socket.create_server(("127.0.0.1", 0))
@@ -58,16 +58,16 @@ class BucketProxy:
     @property
     def url(self) -> str:
         """The bucket's URL through the proxy."""
-        place = self._place
+        location = self._place
         endpoint_url = f"http://127.0.0.1:{self._socket.getsockname()[1]}"
-        options = {"endpoint_url": endpoint_url, "region": place.region, "profile": place.profile}
-        said = urlencode({name: value for name, value in options.items() if value})
-        return f"s3://{'/'.join(part for part in (place.bucket, place.path) if part)}?{said}"
+        options = {"endpoint_url": endpoint_url, "region": location.region, "profile": location.profile}
+        query = urlencode({name: value for name, value in options.items() if value})
+        return f"s3://{'/'.join(part for part in (location.bucket, location.path) if part)}?{query}"
 
     def __enter__(self) -> Self:
         self._thread.start()
         if not self._ready.wait(START_TIMEOUT_S):
-            raise StoreError(f"the gate before {self._host}:{self._port} did not open in {START_TIMEOUT_S:.0f} s")
+            raise StoreError(f"the proxy for {self._host}:{self._port} did not start in {START_TIMEOUT_S:.0f} s")
         return self
 
     def __exit__(
@@ -77,9 +77,9 @@ class BucketProxy:
         self._thread.join(START_TIMEOUT_S)
 
     def cut(self, for_s: float) -> None:
-        """Close for some time, from any thread; a longer outage continues."""
+        """Close the proxy for some time. Any thread may call this, and it never shortens an outage."""
         self._open.clear()
-        self._loop.call_soon_threadsafe(self._shut, for_s)
+        self._loop.call_soon_threadsafe(self._begin_outage, for_s)
 
     def wait_until_open(self, timeout_s: float) -> bool:
         """Wait until it is open; return whether it is."""
@@ -95,61 +95,61 @@ class BucketProxy:
             self._loop.run_forever()
         finally:
             server.close()
-            self._break_off()
+            self._abort_connections()
             tasks = asyncio.all_tasks(self._loop)
             for task in tasks:
                 task.cancel()
             self._loop.run_until_complete(asyncio.gather(*tasks, return_exceptions=True))
             self._loop.close()
 
-    def _shut(self, for_s: float) -> None:
-        self._shut_until_s = max(self._shut_until_s, time.monotonic() + for_s)
+    def _begin_outage(self, for_s: float) -> None:
+        self._closed_until_s = max(self._closed_until_s, time.monotonic() + for_s)
         self._open.clear()
         self.n_refused += len(self._writers) // 2
-        self._break_off()
+        self._abort_connections()
         self._loop.call_later(for_s, self._open_if_over)
 
     def _open_if_over(self) -> None:
-        left_s = self._shut_until_s - time.monotonic()
-        if left_s <= 0:
+        remaining_s = self._closed_until_s - time.monotonic()
+        if remaining_s <= 0:
             self._open.set()
         elif not self._open.is_set():
-            self._loop.call_later(left_s, self._open_if_over)
+            self._loop.call_later(remaining_s, self._open_if_over)
 
-    def _break_off(self) -> None:
+    def _abort_connections(self) -> None:
         for writer in self._writers:
             writer.transport.abort()
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        ours = [writer]
+        writers = [writer]
         self._writers.add(writer)
         try:
             if not self._open.is_set():
                 self.n_refused += 1
                 return
             with contextlib.suppress(OSError):
-                there, onward = await asyncio.open_connection(self._host, self._port)
-                ours.append(onward)
-                self._writers.add(onward)
+                upstream_reader, upstream_writer = await asyncio.open_connection(self._host, self._port)
+                writers.append(upstream_writer)
+                self._writers.add(upstream_writer)
                 if not self._open.is_set():
                     return
-                await asyncio.gather(_pass(reader, onward), _pass(there, writer))
+                await asyncio.gather(_forward(reader, upstream_writer), _forward(upstream_reader, writer))
         finally:
-            for one in ours:
-                self._writers.discard(one)
-                one.transport.abort()
+            for stream in writers:
+                self._writers.discard(stream)
+                stream.transport.abort()
 
 
-async def _pass(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+async def _forward(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
     with contextlib.suppress(OSError):
-        while piece := await reader.read(PIECE):
-            writer.write(piece)
+        while chunk := await reader.read(CHUNK_BYTES):
+            writer.write(chunk)
             await writer.drain()
         if writer.can_write_eof():
             writer.write_eof()
 
 
-def gate_before(url: str) -> BucketProxy | None:
+def make_bucket_proxy(url: str) -> BucketProxy | None:
     """Return a proxy for a bucket; None for a folder, or for a bucket without plain HTTP.
 
     Raises

@@ -1,7 +1,7 @@
-"""The clock of a playing night: it runs, stops, jumps, or goes in steps.
+"""The clock of a replayed night: it runs, pauses, seeks or steps.
 
-The player waits on it for the next event. Keys, a control socket or a test control it, from any thread. The board's
-clock gets the same speed (`replay.playing.targets.SystemTarget`), so that time-outs fit the night.
+The player waits on it for the next event. Keys, a control socket or a test control it, from any thread. The job queue's
+clock gets the same speed (`replay.playing.targets.SystemTarget`), so that timeouts fit the night.
 """
 
 import math
@@ -17,7 +17,7 @@ MAX_RATE = 1000.0
 """Above this speed the night is played as fast as possible."""
 
 
-class Playing(StrEnum):
+class ClockState(StrEnum):
     """States of the clock."""
 
     RUNNING = "running"
@@ -29,7 +29,7 @@ class Playing(StrEnum):
 
 
 @dataclass(frozen=True)
-class Due:
+class WaitResult:
     """The reason for which the clock lets the player continue.
 
     Attributes
@@ -67,19 +67,19 @@ class NightClock:
         self._changed = threading.Condition()
         self._at_s = 0.0
         self._since_s = now_s()
-        self._rate = _checked(rate)
-        self._state = Playing.STEPPING if stepping else Playing.RUNNING
+        self._rate = _validate_rate(rate)
+        self._state = ClockState.STEPPING if stepping else ClockState.RUNNING
         self._steps = 0
         self._sought_s: float | None = None
         self._is_held = False
         self.ends_at_s = math.inf
         """End of the night; jumps beyond it are refused."""
         self.on_rate: Callable[[float], None] = lambda _rate: None
-        """Called with the speed after each change; 0 while the clock stands."""
+        """Called with the speed after each change; 0 while the clock is paused."""
 
     @property
-    def state(self) -> Playing:
-        """Its behaviour."""
+    def state(self) -> ClockState:
+        """Whether the clock is running, paused, stepping or stopped."""
         return self._state
 
     @property
@@ -89,8 +89,8 @@ class NightClock:
 
     @property
     def board_rate(self) -> float:
-        """Speed for the board's clock: that of the night, or 1 if the night is played as fast as possible."""
-        if self._state in {Playing.PAUSED, Playing.STEPPING}:
+        """Speed for the job queue's clock: that of the night, or 1 if the night is played as fast as possible."""
+        if self._state in {ClockState.PAUSED, ClockState.STEPPING}:
             return 0.0
         return self._rate if math.isfinite(self._rate) else 1.0
 
@@ -101,21 +101,21 @@ class NightClock:
             return self._position()
 
     def late_s(self, at_s: float) -> float:
-        """Return the real time since a time of the night [s]; 0 while the clock stands, or without a fixed speed."""
+        """Return the real time since a time of the night [s]; 0 while paused, or without a fixed speed."""
         with self._changed:
-            if self._state is not Playing.RUNNING or not math.isfinite(self._rate):
+            if self._state is not ClockState.RUNNING or not math.isfinite(self._rate):
                 return 0.0
             return max((self._position() - at_s) / self._rate, 0.0)
 
     def _position(self) -> float:
-        if self._state is Playing.RUNNING and math.isfinite(self._rate) and not self._is_held:
+        if self._state is ClockState.RUNNING and math.isfinite(self._rate) and not self._is_held:
             return self._at_s + (self._now_s() - self._since_s) * self._rate
         return self._at_s
 
     def hold(self) -> None:
         """Stop until `begin` is called, while the night is prepared."""
         with self._changed:
-            self._stand_at(self._at_s)
+            self._set_position(self._at_s)
             self._is_held = True
 
     def begin(self) -> None:
@@ -124,53 +124,53 @@ class NightClock:
             self._is_held = False
             self._since_s = self._now_s()
 
-    def _stand_at(self, at_s: float) -> None:
+    def _set_position(self, at_s: float) -> None:
         self._at_s, self._since_s = at_s, self._now_s()
 
-    def wait_until(self, at_s: float) -> Due:
+    def wait_until(self, at_s: float) -> WaitResult:
         """Wait for a time of the night, a step or a jump."""
         with self._changed:
             while True:
-                if self._state is Playing.STOPPED:
-                    return Due(stopped=True)
+                if self._state is ClockState.STOPPED:
+                    return WaitResult(stopped=True)
                 if self._sought_s is not None:
                     sought_s, self._sought_s = self._sought_s, None
-                    return Due(sought_s=sought_s)
-                if self._state is Playing.STEPPING and self._steps > 0:
+                    return WaitResult(sought_s=sought_s)
+                if self._state is ClockState.STEPPING and self._steps > 0:
                     self._steps -= 1
-                    self._stand_at(max(at_s, self._at_s))
-                    return Due()
+                    self._set_position(max(at_s, self._at_s))
+                    return WaitResult()
                 wait_s = self._wait_s(at_s)
                 if wait_s is not None and wait_s <= 0:
                     if not math.isfinite(self._rate):
-                        self._stand_at(max(at_s, self._at_s))
-                    return Due()
+                        self._set_position(max(at_s, self._at_s))
+                    return WaitResult()
                 self._changed.wait(wait_s)
 
     def _wait_s(self, at_s: float) -> float | None:
         """Return how long to wait for a time; None for no limit."""
-        if self._state is not Playing.RUNNING:
+        if self._state is not ClockState.RUNNING:
             return None
         if not math.isfinite(self._rate):
             return 0.0
         return (at_s - self._position()) / self._rate
 
-    def _change(self, do: Callable[[], None]) -> None:
+    def _change(self, apply: Callable[[], None]) -> None:
         with self._changed:
-            if self._state is Playing.STOPPED:
+            if self._state is ClockState.STOPPED:
                 return
-            self._stand_at(self._position())
-            do()
+            self._set_position(self._position())
+            apply()
             self._changed.notify_all()
         self.on_rate(self.board_rate)
 
     def pause(self) -> None:
-        """Stand still."""
-        self._change(lambda: self._become(Playing.PAUSED))
+        """Pause the clock."""
+        self._change(lambda: self._set_state(ClockState.PAUSED))
 
     def resume(self) -> None:
         """Continue at the same speed."""
-        self._change(lambda: self._become(Playing.RUNNING))
+        self._change(lambda: self._set_state(ClockState.RUNNING))
 
     def step(self, n: int = 1) -> None:
         """Play the next events, and stop.
@@ -184,14 +184,14 @@ class NightClock:
             raise ConfigurationError("steps", f"{n} is less than one")
 
         def take() -> None:
-            self._become(Playing.STEPPING)
+            self._set_state(ClockState.STEPPING)
             self._steps += n
 
         self._change(take)
 
     def set_rate(self, rate: float) -> None:
         """Change the speed."""
-        checked = _checked(rate)
+        checked = _validate_rate(rate)
 
         def change() -> None:
             self._rate = checked
@@ -218,24 +218,24 @@ class NightClock:
     def skip_to(self, at_s: float) -> None:
         """Skip idle time up to a later time of the night."""
         with self._changed:
-            if self._state is Playing.RUNNING and self._sought_s is None and at_s > self._position():
-                self._stand_at(at_s)
+            if self._state is ClockState.RUNNING and self._sought_s is None and at_s > self._position():
+                self._set_position(at_s)
                 self._changed.notify_all()
 
     def stop(self) -> None:
         """End the night."""
         with self._changed:
-            self._stand_at(self._position())
-            self._state = Playing.STOPPED
+            self._set_position(self._position())
+            self._state = ClockState.STOPPED
             self._changed.notify_all()
 
-    def _become(self, state: Playing) -> None:
+    def _set_state(self, state: ClockState) -> None:
         self._state = state
-        if state is not Playing.STEPPING:
+        if state is not ClockState.STEPPING:
             self._steps = 0
 
 
-def _checked(rate: float) -> float:
+def _validate_rate(rate: float) -> float:
     if math.isnan(rate) or rate <= 0:
         raise ConfigurationError("speed", f"{rate:g} is not positive")
     return rate if rate <= MAX_RATE else math.inf

@@ -1,4 +1,4 @@
-"""Control a playing night with keys, or from another terminal over a local socket.
+"""Control a replay with keys, or from another terminal over a local socket.
 
 One line in, one line of JSON out: ``pause``, ``resume``, ``seek 120``, ``step 3``, ``speed 10``, ``status``, ``stop``.
 """
@@ -17,9 +17,9 @@ from pathlib import Path
 from rapid.errors import ConfigurationError, StoreError
 from replay.playing.clock import NightClock
 
-MAX_LINE = 200
-ANSWER_TIMEOUT_S = 5.0
-KEYS = "space: pause or continue   . : one step   + -: twice or half the speed   < >: 60 s back or forward   q: end"
+MAX_LINE_BYTES = 200
+RESPONSE_TIMEOUT_S = 5.0
+KEY_HELP = "space: pause or continue   . : one step   + -: twice or half the speed   < >: 60 s back or forward   q: end"
 
 
 def run_command(clock: NightClock, line: str) -> None:
@@ -30,35 +30,37 @@ def run_command(clock: NightClock, line: str) -> None:
     ConfigurationError
         Raised for an unknown command; the message names the mistake.
     """
-    word, _, rest = line.strip().partition(" ")
+    command, _, argument = line.strip().partition(" ")
     simple: dict[str, Callable[[], None]] = {
         "pause": clock.pause,
         "resume": clock.resume,
         "stop": clock.stop,
         "status": lambda: None,
     }
-    if word in simple:
-        if rest:
-            raise ConfigurationError("command", f"{word} takes nothing; got {rest!r}")
-        simple[word]()
-    elif word == "step":
-        clock.step(_whole(rest or "1"))
-    elif word == "seek":
-        clock.seek(_number(rest, "seek 120, a time of the night [s]"))
-    elif word == "speed":
-        clock.set_rate(math.inf if rest == "max" else _number(rest, "speed 10, or speed max"))
+    if command in simple:
+        if argument:
+            raise ConfigurationError("command", f"{command} takes nothing; got {argument!r}")
+        simple[command]()
+    elif command == "step":
+        clock.step(_parse_int(argument or "1"))
+    elif command == "seek":
+        clock.seek(_parse_float(argument, "seek 120, a time of the night [s]"))
+    elif command == "speed":
+        clock.set_rate(math.inf if argument == "max" else _parse_float(argument, "speed 10, or speed max"))
     else:
-        raise ConfigurationError("command", f"{word[:20]!r} is none of pause, resume, seek, step, speed, status, stop")
+        raise ConfigurationError(
+            "command", f"{command[:20]!r} is none of pause, resume, seek, step, speed, status, stop"
+        )
 
 
-def _number(text: str, example: str) -> float:
+def _parse_float(text: str, example: str) -> float:
     try:
         return float(text)
     except ValueError as error:
         raise ConfigurationError("command", f"{text[:20]!r} is not a number: {example}") from error
 
 
-def _whole(text: str) -> int:
+def _parse_int(text: str) -> int:
     try:
         return int(text)
     except ValueError as error:
@@ -73,7 +75,7 @@ class ControlSocket:
     path
         Created at the start and removed at the end; only its owner may use it.
     status
-        Further facts for the answers, which also have state, position and speed.
+        Returns further fields for the responses, which always have state, position and speed.
     """
 
     def __init__(self, path: Path, clock: NightClock, status: Callable[[], dict[str, object]]) -> None:
@@ -87,7 +89,7 @@ class ControlSocket:
     def __enter__(self) -> "ControlSocket":
         with contextlib.suppress(FileNotFoundError):
             if self._path.is_socket():
-                self._path.unlink()  # of one that was killed
+                self._path.unlink()  # left behind by a killed replay
         try:
             self._server.bind(str(self._path))
         except OSError as error:
@@ -99,9 +101,9 @@ class ControlSocket:
 
     def __exit__(self, *_: object) -> None:
         self._wake.send(b"x")
-        self._thread.join(ANSWER_TIMEOUT_S)
-        for one in (self._server, self._wake, self._woken):
-            one.close()
+        self._thread.join(RESPONSE_TIMEOUT_S)
+        for endpoint in (self._server, self._wake, self._woken):
+            endpoint.close()
         self._path.unlink(missing_ok=True)
 
     def _serve(self) -> None:
@@ -114,27 +116,27 @@ class ControlSocket:
                         return
                     client, _ = self._server.accept()
                     with client, contextlib.suppress(OSError):
-                        client.settimeout(ANSWER_TIMEOUT_S)
-                        self._answer(client)
+                        client.settimeout(RESPONSE_TIMEOUT_S)
+                        self._respond(client)
 
-    def _answer(self, client: socket.socket) -> None:
-        line = client.recv(MAX_LINE).decode(errors="replace").split("\n", 1)[0]
-        facts: dict[str, object] = {}
+    def _respond(self, client: socket.socket) -> None:
+        line = client.recv(MAX_LINE_BYTES).decode(errors="replace").split("\n", 1)[0]
+        response: dict[str, object] = {}
         try:
             run_command(self._clock, line)
         except ConfigurationError as error:
-            facts["error"] = error.message
-        facts |= {
+            response["error"] = error.message
+        response |= {
             "state": self._clock.state.value,
             "position_s": round(self._clock.position_s, 3),
             "speed": self._clock.rate if self._clock.rate < float("inf") else None,
             **self._status(),
         }
-        client.sendall(json.dumps(facts).encode() + b"\n")
+        client.sendall(json.dumps(response).encode() + b"\n")
 
 
 def send_command(path: Path, line: str) -> dict[str, object]:
-    """Send a command to a playing night, and return the answer.
+    """Send a command to a running replay and return the response.
 
     Raises
     ------
@@ -145,22 +147,22 @@ def send_command(path: Path, line: str) -> dict[str, object]:
     """
     try:
         with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as client:
-            client.settimeout(ANSWER_TIMEOUT_S)
+            client.settimeout(RESPONSE_TIMEOUT_S)
             client.connect(str(path))
             client.sendall(line.encode() + b"\n")
             data = b""
-            while piece := client.recv(4096):
-                data += piece
-        answer: dict[str, object] = json.loads(data)
+            while chunk := client.recv(4096):
+                data += chunk
+        response: dict[str, object] = json.loads(data)
     except (OSError, ValueError) as error:
         raise StoreError(f"no night is played at {path}: {error}") from error
-    if "error" in answer:
-        raise ConfigurationError("command", str(answer["error"]).removeprefix("command: "))
-    return answer
+    if "error" in response:
+        raise ConfigurationError("command", str(response["error"]).removeprefix("command: "))
+    return response
 
 
-def press(clock: NightClock, key: str) -> None:
-    """Carry out the command of a key; other keys do nothing."""
+def handle_key(clock: NightClock, key: str) -> None:
+    """Run the command bound to a key. Other keys do nothing."""
     if key == " ":
         (clock.pause if clock.state.value == "running" else clock.resume)()
     elif key in {".", "n"}:
@@ -178,7 +180,7 @@ def press(clock: NightClock, key: str) -> None:
 
 
 @contextlib.contextmanager
-def keys_of_terminal(clock: NightClock) -> Iterator[bool]:
+def read_terminal_keys(clock: NightClock) -> Iterator[bool]:
     """Read keys while a block runs; yields whether there is a terminal."""
     if not sys.stdin.isatty():
         yield False
@@ -186,29 +188,29 @@ def keys_of_terminal(clock: NightClock) -> Iterator[bool]:
     import termios
     import tty
 
-    number = sys.stdin.fileno()
-    before = termios.tcgetattr(number)
+    fd = sys.stdin.fileno()
+    saved_attributes = termios.tcgetattr(fd)
     wake, woken = socket.socketpair()
 
     def listen() -> None:
         with selectors.DefaultSelector() as selector:
-            selector.register(number, selectors.EVENT_READ)
+            selector.register(fd, selectors.EVENT_READ)
             selector.register(woken, selectors.EVENT_READ)
             while True:
                 for key, _ in selector.select():
                     if key.fileobj is woken:
                         return
                     with contextlib.suppress(ConfigurationError):
-                        press(clock, os.read(number, 1).decode(errors="replace"))
+                        handle_key(clock, os.read(fd, 1).decode(errors="replace"))
 
     thread = threading.Thread(target=listen, name="keys", daemon=True)
     try:
-        tty.setcbreak(number)
+        tty.setcbreak(fd)
         thread.start()
         yield True
     finally:
         wake.send(b"x")
-        thread.join(ANSWER_TIMEOUT_S)
-        termios.tcsetattr(number, termios.TCSADRAIN, before)
+        thread.join(RESPONSE_TIMEOUT_S)
+        termios.tcsetattr(fd, termios.TCSADRAIN, saved_attributes)
         wake.close()
         woken.close()

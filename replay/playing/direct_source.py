@@ -67,15 +67,17 @@ class DirectSource:
                 yield arrival
 
     def _inspect(self, path: str) -> Arrival | None:
-        look = inspect_file(path, kind=kind_of(path, self._camera), camera=self._camera)
-        return None if look is None else self._arrival(path, look)
+        snapshot = inspect_file(path, kind=kind_of(path, self._camera), camera=self._camera)
+        return None if snapshot is None else self._arrival(path, snapshot)
 
-    def _arrival(self, path: str, look: Look) -> Arrival | None:
-        if look.problem is not None:
-            return quarantined(path, look.problem, look.stamp.size_bytes)
-        if look.header is not None:
-            return self._filter.admit(look.header, Content(path, look.stamp.size_bytes, str(look.stamp.modified_ns)))
-        return expected_sensors(path, look.sensors or frozenset(), self._camera)
+    def _arrival(self, path: str, snapshot: Look) -> Arrival | None:
+        if snapshot.problem is not None:
+            return quarantined(path, snapshot.problem, snapshot.stamp.size_bytes)
+        if snapshot.header is not None:
+            return self._filter.admit(
+                snapshot.header, Content(path, snapshot.stamp.size_bytes, str(snapshot.stamp.modified_ns))
+            )
+        return expected_sensors(path, snapshot.sensors or frozenset(), self._camera)
 
     def read(self, uri: str) -> bytes:
         """Return a raw's bytes."""
@@ -83,10 +85,10 @@ class DirectSource:
 
     def read_header(self, uri: str) -> RawHeader:
         """Return the identity of a raw; see `rapid.outside.arrival.source.RawSource`."""
-        look = inspect_file(uri, kind=FileKind.RAW, camera=self._camera)
-        if look is None or look.header is None:
-            raise (look.problem if look is not None and look.problem else NotFoundError("raw", uri))
-        return look.header
+        snapshot = inspect_file(uri, kind=FileKind.RAW, camera=self._camera)
+        if snapshot is None or snapshot.header is None:
+            raise (snapshot.problem if snapshot is not None and snapshot.problem else NotFoundError("raw", uri))
+        return snapshot.header
 
 
 class HeadThread:
@@ -131,6 +133,6 @@ class HeadThread:
 
         try:
             asyncio.run(serve())
-        except Exception as error:  # noqa: BLE001 - told to who waits for it
+        except Exception as error:  # noqa: BLE001 - stored for the waiting thread
             self.error = error
             self._started.set()

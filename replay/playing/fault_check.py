@@ -16,28 +16,28 @@ from replay.playing.faults import (
     RawFault,
     S3Outage,
     Slow,
-    faults_of,
+    list_faults,
 )
 from replay.recording.events import FaultEvent, RawsEvent
 from replay.recording.models import Recording
 
 
 def check_exposures(night: Recording) -> None:
-    """Refuse a fault of raws that concerns no raw, or names an exposure that the night does not have.
+    """Refuse a raw fault that matches no raw, or that names an exposure which the night does not have.
 
     Raises
     ------
     ConfigurationError
         Raised, naming the fault's field.
     """
-    known = {event.exposure for event in night.events if isinstance(event, RawsEvent)}
-    for field, exposure in _named(night):
-        if exposure not in known and exposure not in {number % 100_000 for number in known}:
+    exposure_ids = {event.exposure for event in night.events if isinstance(event, RawsEvent)}
+    for field, exposure in _named_exposures(night):
+        if exposure not in exposure_ids and exposure not in {number % 100_000 for number in exposure_ids}:
             raise ConfigurationError(field, f"no raw of {exposure} arrives in this night")
     arrivals = [event for event in night.events if isinstance(event, RawsEvent)]
-    for from_s, fault in faults_of(night):
+    for from_s, fault in list_faults(night):
         if isinstance(fault, RawFault | PayloadFault) and not any(
-            _touches(fault, from_s, event, by_raw=isinstance(fault, RawFault)) for event in arrivals
+            _affects(fault, from_s, event, by_raw=isinstance(fault, RawFault)) for event in arrivals
         ):
             until = "" if fault.until_s is None else f" to {fault.until_s:g} s"
             raise ConfigurationError(
@@ -45,9 +45,9 @@ def check_exposures(night: Recording) -> None:
             )
 
 
-def _named(night: Recording) -> Iterator[tuple[str, int]]:
+def _named_exposures(night: Recording) -> Iterator[tuple[str, int]]:
     """Yield the exposures that faults name, each with its field."""
-    for _, fault in faults_of(night):
+    for _, fault in list_faults(night):
         if isinstance(fault, RawFault | PayloadFault):
             yield from ((f"fault {fault.kind}: exposures", exposure) for exposure in fault.exposures)
         elif isinstance(fault, PowerCut) and fault.lost_since:
@@ -57,7 +57,7 @@ def _named(night: Recording) -> Iterator[tuple[str, int]]:
             yield f"{AWAIT}: exposure", Await.model_validate(event.fault).exposure
 
 
-def _touches(fault: RawFault | PayloadFault, from_s: float, event: RawsEvent, *, by_raw: bool) -> bool:
+def _affects(fault: RawFault | PayloadFault, from_s: float, event: RawsEvent, *, by_raw: bool) -> bool:
     last_s = float("inf") if fault.until_s is None else fault.until_s
     return any(
         from_s <= event.at_s + (after_ms / 1000 if by_raw else 0.0) <= last_s
@@ -72,7 +72,7 @@ def check_targets(night: Recording, roles: Collection[str], *, has_bucket: bool)
     Parameters
     ----------
     roles
-        Names of its processes, the board's server left out.
+        Names of its processes, without the broker.
     has_bucket
         Whether its raws are in a bucket that can be made unreachable.
 
@@ -81,7 +81,7 @@ def check_targets(night: Recording, roles: Collection[str], *, has_bucket: bool)
     ConfigurationError
         Raised, naming the fault's field.
     """
-    for _, fault in faults_of(night):
+    for _, fault in list_faults(night):
         if isinstance(fault, S3Outage):
             if not has_bucket:
                 raise ConfigurationError(

@@ -31,20 +31,20 @@ def load_faults(path: Path) -> list[FaultEvent]:
     document = read_yaml(path, field="faults") or []
     if not isinstance(document, list):
         raise ConfigurationError("faults", f"{path} is not a list of faults")
-    return [_event(facts, f"faults.{place}") for place, facts in enumerate(document)]
+    return [_parse_entry(entry, f"faults.{index}") for index, entry in enumerate(document)]
 
 
-def _event(facts: Any, where: str) -> FaultEvent:
-    if not isinstance(facts, dict):
-        raise ConfigurationError(where, "is not a fault: at_s, kind, ...")
+def _parse_entry(entry: Any, location: str) -> FaultEvent:
+    if not isinstance(entry, dict):
+        raise ConfigurationError(location, "is not a fault: at_s, kind, ...")
     try:
-        timed = _TimedFault.model_validate({str(name): value for name, value in facts.items()})
-        said = timed.model_extra or {}
-        if said.get("kind") == AWAIT:
-            return fault_event(timed.at_s, Await.model_validate(said))
-        return fault_event(timed.at_s, parse_fault(said))
+        timed = _TimedFault.model_validate({str(name): value for name, value in entry.items()})
+        fields = timed.model_extra or {}
+        if fields.get("kind") == AWAIT:
+            return fault_event(timed.at_s, Await.model_validate(fields))
+        return fault_event(timed.at_s, parse_fault(fields))
     except ValidationError as error:
         field, reason = first_fault(error, with_value=True)
-        raise ConfigurationError(f"{where}: {field}", reason) from error
+        raise ConfigurationError(f"{location}: {field}", reason) from error
     except ConfigurationError as error:
-        raise ConfigurationError(where, error.message) from error
+        raise ConfigurationError(location, error.message) from error

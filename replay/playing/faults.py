@@ -3,14 +3,14 @@
 Each is a `FaultEvent` of a recording, or a line of a YAML file beside it (`replay.playing.fault_files`). There are three
 kinds:
 
-* Faults of raws (drop, delay, duplicate, truncate, corrupt) change the night before it is played (`spoil_night`). They
+* Faults of raws (drop, delay, duplicate, truncate, corrupt) change the night before it is played (`apply_raw_faults`). They
   work with every target, and the delivered raws are known.
 * Faults of processes and servers (kill, freeze, slow, outages, power cut, full disk, clock skew) need a system of the
   replay's own (`replay.playing.inject_faults`).
 * Faults of payloads (crash, die, hang, leak, slow) come from a payload that is added to the night's pipelines
   (`replay.playing.misbehaving_payload`).
 
-A fault with a probability happens at the same places in every replay, by the recording's seed.
+A fault with a probability happens at the same points in every replay, because it uses the recording's seed.
 """
 
 import random
@@ -27,11 +27,11 @@ from replay.recording.models import Recording
 
 VALKEY = "valkey"
 AWAIT = "await"
-ROLE = r"^(valkey|(head|worker|gather|display|publish)(-[a-z0-9-]+)?)$"
-MAX_S = 86_400.0
+TARGET_PATTERN = r"^(valkey|(head|worker|gather|display|publish)(-[a-z0-9-]+)?)$"
+MAX_DURATION_S = 86_400.0
 BAD_HEADER = "raw_corrupt"
-CUT_OFF = "raw_truncated"
-NO_FITS = "raw_not_fits"
+TRUNCATED = "raw_truncated"
+NOT_FITS = "raw_not_fits"
 
 
 class _Fault(FixedDocument):
@@ -43,7 +43,7 @@ class _Fault(FixedDocument):
 class _BusyFault(_Fault):
     """A fault of a process, optionally during a job."""
 
-    target: str = Field(pattern=ROLE, description="Name of a role's process, `worker-0`, or valkey.")
+    target: str = Field(pattern=TARGET_PATTERN, description="Name of a role's process, `worker-0`, or valkey.")
     busy: bool = Field(default=False, description="Wait until it has a job.")
 
     @model_validator(mode="after")
@@ -54,7 +54,7 @@ class _BusyFault(_Fault):
 
 
 class Kill(_BusyFault):
-    """SIGKILL."""
+    """A process is killed with SIGKILL."""
 
     kind: Literal["kill"] = "kill"
     what: Literal["role", "all", "payload"] = Field(
@@ -74,14 +74,14 @@ class Freeze(_BusyFault):
     """SIGSTOP to a role and its child processes, SIGCONT later."""
 
     kind: Literal["freeze"] = "freeze"
-    for_s: float = Field(gt=0, le=MAX_S, description="Of real time [s].")
+    for_s: float = Field(gt=0, le=MAX_DURATION_S, description="Duration in real time [s].")
     what: Literal["all", "role"] = Field(
         default="all", description="role: the role's process alone; its payload continues."
     )
     given_away: bool = Field(
         default=False,
-        description="Only with a job in hand, and thawed once that was given to another worker: its report is surely "
-        "late. for_s is then how long to wait for that at most.",
+        description="Freeze the worker during a job and resume it once another worker has that job, so that its result is "
+        "late. for_s is then the timeout of that wait.",
     )
 
     @model_validator(mode="after")
@@ -92,34 +92,34 @@ class Freeze(_BusyFault):
 
 
 class Slow(_Fault):
-    """A role runs only a share of the time."""
+    """A role runs for only a fraction of the time."""
 
     kind: Literal["slow"] = "slow"
-    target: str = Field(pattern=ROLE)
-    for_s: float = Field(gt=0, le=MAX_S, description="Of real time [s].")
-    share: float = Field(default=0.2, gt=0, lt=1, description="Share of the time that it runs.")
+    target: str = Field(pattern=TARGET_PATTERN)
+    for_s: float = Field(gt=0, le=MAX_DURATION_S, description="Duration in real time [s].")
+    share: float = Field(default=0.2, gt=0, lt=1, description="Fraction of the time that the role runs.")
 
 
 class Outage(_Fault):
-    """The board's server, or a role, is killed and stays down."""
+    """The broker or a role is killed and stays down."""
 
     kind: Literal["outage"] = "outage"
-    target: str = Field(default=VALKEY, pattern=ROLE)
-    for_s: float = Field(gt=0, le=MAX_S, description="Of real time [s].")
+    target: str = Field(default=VALKEY, pattern=TARGET_PATTERN)
+    for_s: float = Field(gt=0, le=MAX_DURATION_S, description="Duration in real time [s].")
 
 
 class S3Outage(_Fault):
-    """The bucket of raws does not answer the system; raws written meanwhile are there afterwards."""
+    """The bucket of raws is unreachable for the system. Raws written meanwhile are there afterwards."""
 
     kind: Literal["s3_outage"] = "s3_outage"
-    for_s: float = Field(gt=0, le=MAX_S, description="Of real time [s].")
+    for_s: float = Field(gt=0, le=MAX_DURATION_S, description="Duration in real time [s].")
 
 
 class PowerCut(_Fault):
     """The Valkey is killed, and its last writes are lost because they were not on the disk."""
 
     kind: Literal["power_cut"] = "power_cut"
-    for_s: float = Field(default=0.5, gt=0, le=MAX_S, description="Of real time [s].")
+    for_s: float = Field(default=0.5, gt=0, le=MAX_DURATION_S, description="Duration in real time [s].")
     lost_bytes: int = Field(default=0, ge=0, description="Bytes removed from the end of the append-only file.")
     lost_since: int = Field(default=0, ge=0, description="An exposure id: all writes since its post are lost.")
 
@@ -135,18 +135,18 @@ class FullDisk(_Fault):
 
     kind: Literal["full_disk"] = "full_disk"
     target: str = Field(pattern=r"^(head|worker|gather|display|publish)(-[a-z0-9-]+)?$")
-    for_s: float = Field(gt=0, le=MAX_S, description="Of real time [s].")
+    for_s: float = Field(gt=0, le=MAX_DURATION_S, description="Duration in real time [s].")
 
 
 class ClockSkew(_Fault):
-    """The server's clock jumps ahead, which changes leases and time-outs, but not results."""
+    """The server's clock jumps ahead, which changes leases and timeouts, but not results."""
 
     kind: Literal["clock_skew"] = "clock_skew"
-    by_s: float = Field(gt=0, le=7 * MAX_S)
+    by_s: float = Field(gt=0, le=7 * MAX_DURATION_S)
 
 
 class _RawFault(_Fault):
-    """A fault of raws, from its time on."""
+    """A fault that affects the raws which arrive after its time."""
 
     exposures: tuple[int, ...] = Field(default=(), description="Ids, or sequence numbers; all from here on if empty.")
     detectors: tuple[int | str, ...] = Field(default=(), description="Names, numbers or rafts; all if empty.")
@@ -159,16 +159,16 @@ class _RawFault(_Fault):
 
 
 class Drop(_RawFault):
-    """A raw never comes."""
+    """A raw never arrives."""
 
     kind: Literal["drop"] = "drop"
 
 
 class Delay(_RawFault):
-    """A raw comes late."""
+    """A raw arrives late."""
 
     kind: Literal["delay"] = "delay"
-    by_s: float = Field(gt=0, le=MAX_S, description="Of the night [s].")
+    by_s: float = Field(gt=0, le=MAX_DURATION_S, description="Delay in the night's time [s].")
     after_summary: bool = Field(
         default=False, description="Deliver it after the exposure's first summary, at the earliest."
     )
@@ -178,22 +178,25 @@ class Duplicate(_RawFault):
     """A raw is written again under its name."""
 
     kind: Literal["duplicate"] = "duplicate"
-    by_s: float = Field(default=1.0, ge=0, le=MAX_S, description="How long after the first [s of the night].")
+    by_s: float = Field(default=1.0, ge=0, le=MAX_DURATION_S, description="How long after the first [s of the night].")
 
 
 class Truncate(_RawFault):
-    """A raw is cut off in the middle of its pixels."""
+    """A raw is truncated in the middle of its pixels."""
 
     kind: Literal["truncate"] = "truncate"
     mended_after_s: float | None = Field(
-        default=None, gt=0, le=MAX_S, description="Delay until the whole raw comes [s of the night]; never if left out."
+        default=None,
+        gt=0,
+        le=MAX_DURATION_S,
+        description="Delay until the whole raw comes [s of the night]; never if left out.",
     )
     after_quarantine: bool = Field(
         default=False, description="Deliver the whole raw after the quarantine of the damaged one, at the earliest."
     )
 
     @model_validator(mode="after")
-    def _is_mended(self) -> "Truncate":
+    def _has_replacement(self) -> "Truncate":
         if self.after_quarantine and self.mended_after_s is None:
             raise ValueError("after_quarantine: nothing is mended without mended_after_s")
         return self
@@ -215,10 +218,10 @@ class PayloadFault(_RawFault):
     )
     pipelines: tuple[str, ...] = Field(default=("quicklook",), min_length=1)
     times: int = Field(default=0, ge=0, description="Number of affected attempts of each job; all if 0.")
-    for_s: float = Field(default=1.0, gt=0, le=MAX_S, description="Additional time of a slow payload [s].")
+    for_s: float = Field(default=1.0, gt=0, le=MAX_DURATION_S, description="Additional time of a slow payload [s].")
     leak_mb: int = Field(default=64, gt=0, le=4096, description="Memory that each job leaks [MB].")
     time_limit_s: float | None = Field(
-        default=None, gt=0, le=MAX_S, description="Hard limit of the pipelines' jobs meanwhile [s]."
+        default=None, gt=0, le=MAX_DURATION_S, description="Hard limit of the pipelines' jobs meanwhile [s]."
     )
 
 
@@ -253,7 +256,7 @@ class Await(FixedDocument):
     until: Literal["posted", "result", "summary", "complete", "quarantined"] = Field(
         default="summary",
         description="Its first batch is posted; it has a result, a summary, or a complete summary; a raw "
-        "of it was set aside.",
+        "of it was quarantined.",
     )
     pipeline: str = Field(
         default="", description="Only under this pipeline; any if empty. `build_flat` waits for the calibs."
@@ -266,7 +269,7 @@ class Await(FixedDocument):
         return self.detector if self.until == "quarantined" else self.pipeline
 
 
-def parse_fault(facts: Mapping[str, Any]) -> Fault:
+def parse_fault(fields: Mapping[str, Any]) -> Fault:
     """Read a fault.
 
     Raises
@@ -275,15 +278,15 @@ def parse_fault(facts: Mapping[str, Any]) -> Fault:
         Raised, naming the field, if it is not a valid fault.
     """
     try:
-        return _FAULT.validate_python(dict(facts))
+        return _FAULT.validate_python(dict(fields))
     except ValidationError as error:
         first = error.errors(include_url=False)[0]
-        # The place starts with the kind; the message should name the field.
-        where = ".".join(str(part) for part in first["loc"][1:]) or ("" if first["loc"] else "kind")
-        kind = facts.get("kind")
+        # The error's location starts with the kind, but the message should name the field.
+        location = ".".join(str(part) for part in first["loc"][1:]) or ("" if first["loc"] else "kind")
+        kind = fields.get("kind")
         message = first["msg"].removeprefix("Value error, ") if kind in KINDS else f"is one of {', '.join(KINDS)}"
         raise ConfigurationError(
-            ": ".join(part for part in (f"fault {kind or ''}".strip(), where) if part), message
+            ": ".join(part for part in (f"fault {kind or ''}".strip(), location) if part), message
         ) from error
 
 
@@ -300,13 +303,13 @@ def is_power_cut(event: NightEvent) -> bool:
 def with_faults(recording: Recording, faults: Iterable[FaultEvent]) -> Recording:
     """Return a night with more faults."""
     changed = recording.with_manifest()
-    # Stable: a fault at the moment of an arrival comes after it.
+    # The sort is stable, so a fault at the moment of an arrival comes after it.
     changed.events = sorted([*recording.events, *faults], key=lambda event: event.at_s)
     return changed
 
 
-def faults_of(recording: Recording) -> list[tuple[float, Fault]]:
-    """Return the faults of a night in time.
+def list_faults(recording: Recording) -> list[tuple[float, Fault]]:
+    """Return the faults of a night with their times, in order.
 
     Raises
     ------
@@ -321,34 +324,34 @@ def faults_of(recording: Recording) -> list[tuple[float, Fault]]:
         fault = parse_fault(event.fault)
         if isinstance(fault, _RawFault):
             try:
-                named = [one.name for name in fault.detectors for one in find_detectors(name, camera)]
+                names = [detector.name for name in fault.detectors for detector in find_detectors(name, camera)]
             except ValueError as error:
                 raise ConfigurationError(f"fault {fault.kind}: detectors", str(error)) from None
-            fault = fault.model_copy(update={"detectors": tuple(dict.fromkeys(named))})
+            fault = fault.model_copy(update={"detectors": tuple(dict.fromkeys(names))})
         faults.append((event.at_s, fault))
     return faults
 
 
-def spoil_night(recording: Recording) -> Recording:
-    """Return the night with its faults of raws applied.
+def apply_raw_faults(recording: Recording) -> Recording:
+    """Return the night with its raw faults applied.
 
-    Faults of processes stay in it as events; those of raws and payloads, and those that the random numbers exclude, do
-    not. So a second call changes nothing.
+    Process faults remain as events. Raw and payload faults, and faults that the random draw excludes, are removed, so
+    this function is idempotent.
     """
-    timed_faults = faults_of(recording)
+    timed_faults = list_faults(recording)
     seed = recording.manifest.seed
     raws = [(at_s, fault) for at_s, fault in timed_faults if isinstance(fault, RawFault)]
     events: list[NightEvent] = []
-    place = 0
+    index = 0
     for event in recording.events:
         if isinstance(event, FaultEvent) and event.fault.get("kind") != AWAIT:
-            fault = timed_faults[place][1]
-            is_drawn = isinstance(fault, ProcessFault) and chance_of(seed, place, 0, "") < fault.probability
-            place += 1
+            fault = timed_faults[index][1]
+            is_drawn = isinstance(fault, ProcessFault) and draw_random(seed, index, 0, "") < fault.probability
+            index += 1
             if is_drawn:
                 events.append(event)
         elif isinstance(event, RawsEvent):
-            events += _spoil_arrival(event, raws, seed)
+            events += _apply_to_arrival(event, raws, seed)
         else:
             events.append(event)
     changed = recording.with_manifest()
@@ -356,12 +359,12 @@ def spoil_night(recording: Recording) -> Recording:
     return changed
 
 
-def chance_of(seed: int, place: int, exposure: int, detector: str) -> float:
-    """Draw a number between 0 and 1: the same for the same fault and raw."""
-    return random.Random(f"{seed} {place} {exposure} {detector}").random()
+def draw_random(seed: int, index: int, exposure: int, detector: str) -> float:
+    """Return a random number between 0 and 1 that is reproducible for a given fault and raw."""
+    return random.Random(f"{seed} {index} {exposure} {detector}").random()
 
 
-def _spoil_arrival(event: RawsEvent, faults: list[tuple[float, RawFault]], seed: int) -> list[NightEvent]:
+def _apply_to_arrival(event: RawsEvent, faults: list[tuple[float, RawFault]], seed: int) -> list[NightEvent]:
     kept: list[tuple[str, int]] = []
     quarantined = dict(event.quarantined)
     later: list[NightEvent] = []
@@ -370,11 +373,11 @@ def _spoil_arrival(event: RawsEvent, faults: list[tuple[float, RawFault]], seed:
         fault = next(
             (
                 fault
-                for place, (from_s, fault) in enumerate(faults)
+                for index, (from_s, fault) in enumerate(faults)
                 if from_s <= at_s
                 and (fault.until_s is None or at_s <= fault.until_s)
                 and fault.touches(event.exposure, detector)
-                and chance_of(seed, place, event.exposure, detector) < fault.probability
+                and draw_random(seed, index, event.exposure, detector) < fault.probability
             ),
             None,
         )
@@ -385,22 +388,22 @@ def _spoil_arrival(event: RawsEvent, faults: list[tuple[float, RawFault]], seed:
                 continue
             case Delay():
                 quarantined.pop(detector, None)
-                late = _one(event.exposure, detector, at_s + fault.by_s, problem)
+                late = _single_raw_event(event.exposure, detector, at_s + fault.by_s, problem)
                 later += [fault_event(late.at_s, Await(exposure=event.exposure))] if fault.after_summary else []
                 later.append(late)
                 continue
             case Duplicate():
-                later.append(_one(event.exposure, detector, at_s + fault.by_s, problem))
+                later.append(_single_raw_event(event.exposure, detector, at_s + fault.by_s, problem))
             case Truncate():
-                quarantined[detector] = CUT_OFF
+                quarantined[detector] = TRUNCATED
                 if fault.mended_after_s is not None:
-                    mended = _one(event.exposure, detector, at_s + fault.mended_after_s, problem)
+                    replacement = _single_raw_event(event.exposure, detector, at_s + fault.mended_after_s, problem)
                     if fault.after_quarantine:
-                        seen = Await(exposure=event.exposure, until="quarantined", detector=detector)
-                        later.append(fault_event(mended.at_s, seen))
-                    later.append(mended)
+                        quarantine = Await(exposure=event.exposure, until="quarantined", detector=detector)
+                        later.append(fault_event(replacement.at_s, quarantine))
+                    later.append(replacement)
             case Corrupt():
-                quarantined[detector] = BAD_HEADER if fault.what == "header" else NO_FITS
+                quarantined[detector] = BAD_HEADER if fault.what == "header" else NOT_FITS
         kept.append((detector, after_ms))
     if not kept:
         return later
@@ -414,7 +417,7 @@ def _spoil_arrival(event: RawsEvent, faults: list[tuple[float, RawFault]], seed:
     return [arrived, *later]
 
 
-def _one(exposure: int, detector: str, at_s: float, problem: str) -> RawsEvent:
+def _single_raw_event(exposure: int, detector: str, at_s: float, problem: str) -> RawsEvent:
     quarantined = {detector: problem} if problem else {}
     return RawsEvent(
         at_s=round(at_s, 3), exposure=exposure, detectors=(detector,), after_ms=(0,), quarantined=quarantined

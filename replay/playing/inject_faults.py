@@ -1,4 +1,4 @@
-"""Carry out the faults of a night on a system's processes, server and bucket."""
+"""Inject the faults of a night into a system's processes, broker and bucket."""
 
 import signal
 import threading
@@ -30,12 +30,12 @@ from replay.playing.faults import (
 from replay.recording.events import FaultEvent
 
 START_TIMEOUT_S = 120.0
-"""Longest restart of a process; after it the night has failed."""
+"""Timeout for the restart of a process. If it expires, the night has failed."""
 
-PATIENCE_S = 120.0
-"""Longest wait for a worker's job, or for a summary."""
+WAIT_TIMEOUT_S = 120.0
+"""Timeout for a worker to take a job, or for a summary to appear."""
 
-ZOMBIE_TRIES = 5
+MAX_FREEZE_ATTEMPTS = 5
 """Attempts to freeze a worker during a job, because the job may end at that moment."""
 
 
@@ -43,26 +43,26 @@ class Bucket(Protocol):
     """A bucket that can be made unreachable."""
 
     def cut(self, for_s: float) -> None:
-        """Do not answer for some time."""
+        """Become unreachable for some time."""
         ...
 
     def wait_until_open(self, timeout_s: float) -> bool:
-        """Wait for an answer; return whether there is one."""
+        """Wait until the bucket is reachable, and return whether it is."""
         ...
 
 
 @dataclass
-class Committer:
-    """Carries out faults one after the other, and continues frozen processes.
+class FaultInjector:
+    """Injects faults one after the other, and resumes frozen processes.
 
     Attributes
     ----------
     bucket
         The bucket of raws, if it can be made unreachable.
     timeout_s, patience_s
-        Longest start of a process; longest wait for the condition of a fault [s].
+        Timeouts for the start of a process and for the condition of a fault [s].
     problems
-        Faults that could not be carried out.
+        Faults that could not be injected.
     """
 
     supervisor: Supervisor
@@ -70,26 +70,26 @@ class Committer:
     follower: BoardFollower
     bucket: Bucket | None = None
     timeout_s: float = START_TIMEOUT_S
-    patience_s: float = PATIENCE_S
+    patience_s: float = WAIT_TIMEOUT_S
     committed: list[tuple[datetime, ProcessFault]] = field(default_factory=list)
     problems: list[str] = field(default_factory=list)
     _ends: list[Callable[[], object]] = field(default_factory=list)
 
     def __call__(self, event: FaultEvent) -> None:
-        """Carry out the fault of an event; record a failure as a problem, and continue the night."""
+        """Inject the fault of an event. A failure is recorded as a problem, and the night continues."""
         if event.fault.get("kind") == AWAIT:
             self._await(Await.model_validate(event.fault))
             return
         fault = parse_fault(event.fault)
         if not isinstance(fault, ProcessFault):
-            return  # part of the night itself, or of its payloads
+            return  # raw and payload faults are applied elsewhere
         try:
             self.commit(fault)
         except (StoreError, ConfigurationError, OSError, ValueError) as error:
             self.problems.append(f"fault {fault.kind} at {event.at_s:g} s: {error}")
 
     def commit(self, fault: ProcessFault) -> None:
-        """Carry out a fault when its process runs.
+        """Inject a fault as soon as its process is running.
 
         Raises
         ------
@@ -103,19 +103,19 @@ class Committer:
         elif isinstance(fault, S3Outage):
             self._cut_off(fault)
         else:
-            self._commit_on_process(fault)
+            self._inject_into_process(fault)
         self.committed.append((datetime.now(UTC), fault))
 
     def finish(self) -> None:
-        """Wait until all processes continue."""
+        """Wait until all temporary faults have ended."""
         for end in self._ends:
             end()
         self._ends.clear()
 
-    def _commit_on_process(self, fault: Kill | Freeze | Slow | Outage | PowerCut | FullDisk) -> None:
+    def _inject_into_process(self, fault: Kill | Freeze | Slow | Outage | PowerCut | FullDisk) -> None:
         name = VALKEY if isinstance(fault, PowerCut) else fault.target
         if isinstance(fault, Freeze) and fault.given_away:
-            self._make_zombie(fault)
+            self._freeze_until_reassigned(fault)
             return
         if isinstance(fault, Kill | Freeze) and fault.busy:
             self._await_job(name)
@@ -152,29 +152,29 @@ class Committer:
         bucket.cut(fault.for_s)
         self._ends.append(lambda: bucket.wait_until_open(fault.for_s + self.timeout_s))
 
-    def _make_zombie(self, fault: Freeze) -> None:
+    def _freeze_until_reassigned(self, fault: Freeze) -> None:
         """Freeze a worker during a job until another worker has the job, so that its report comes late."""
         send = processes.signal_one if fault.what == "role" else processes.signal_group
-        for _ in range(ZOMBIE_TRIES):
+        for _ in range(MAX_FREEZE_ATTEMPTS):
             self._await_job(fault.target)
             pid = self.supervisor.wait_for_process(fault.target, timeout_s=self.timeout_s)
             send(pid, signal.SIGSTOP)
             try:
-                if self._wait_until_another_has(jobs_of(self.follower.heard, fault.target), fault):
+                if self._wait_until_another_has(find_running_jobs(self.follower.heard, fault.target), fault):
                     return
             finally:
                 processes.signal_group(pid, signal.SIGCONT)
-        raise StoreError(f"{fault.target} ended its job before it was frozen, {ZOMBIE_TRIES} times")
+        raise StoreError(f"{fault.target} ended its job before it was frozen, {MAX_FREEZE_ATTEMPTS} times")
 
     def _wait_until_another_has(self, held: frozenset[tuple[str, int]], fault: Freeze) -> bool:
         """Return whether another worker got the job; False if it had ended before the freeze."""
-        heard = self.follower.heard
+        history = self.follower.heard
 
         def is_given_away() -> bool:
-            return any(heard.starts[job][-1][1] != fault.target for job in held)
+            return any(history.starts[job][-1][1] != fault.target for job in held)
 
         def is_decided() -> bool:
-            return is_given_away() or not held & jobs_of(heard, fault.target)
+            return is_given_away() or not held & find_running_jobs(history, fault.target)
 
         if not self.follower.wait_until(is_decided, timeout_s=min(fault.for_s, self.patience_s)):
             raise StoreError(f"no other worker got the job of {fault.target} in {fault.for_s:g} s")
@@ -194,15 +194,15 @@ class Committer:
             self.problems.append(f"exposure {what} was not {awaited.until} in {self.patience_s:.0f} s")
 
 
-def jobs_of(heard: BoardHistory, worker: str) -> frozenset[tuple[str, int]]:
+def find_running_jobs(history: BoardHistory, worker: str) -> frozenset[tuple[str, int]]:
     """Return the jobs that a worker has started and that have not ended, by batch and detector."""
     return frozenset(
         job
-        for job, starts in heard.starts.items()
-        if starts[-1][1] == worker and heard.ends.get(job, -1) < starts[-1][0]
+        for job, starts in history.starts.items()
+        if starts[-1][1] == worker and history.ends.get(job, -1) < starts[-1][0]
     )
 
 
-def has_job(heard: BoardHistory, worker: str) -> bool:
+def has_job(history: BoardHistory, worker: str) -> bool:
     """Whether a worker has started a job that has not ended."""
-    return bool(jobs_of(heard, worker))
+    return bool(find_running_jobs(history, worker))

@@ -4,17 +4,17 @@ import time
 
 import numpy as np
 
-ROUNDS = 5
-SIZE = 200_000
+N_ROUNDS = 5
+ARRAY_SIZE = 200_000
 
 
-def measure_loop_s(rounds: int = ROUNDS) -> float:
+def measure_loop_s(rounds: int = N_ROUNDS) -> float:
     """Return the median time of a loop with typical work of payloads: arithmetic on arrays, a sort, some Python [s].
 
     About 30 ms on a core of 2024.
     """
-    values = np.random.default_rng(1).standard_normal(SIZE)
-    taken = []
+    values = np.random.default_rng(1).standard_normal(ARRAY_SIZE)
+    durations = []
     for _ in range(rounds):
         begin = time.perf_counter()
         work = values.copy()
@@ -24,5 +24,5 @@ def measure_loop_s(rounds: int = ROUNDS) -> float:
         total = 0
         for number in range(100_000):
             total += number & 7
-        taken.append(time.perf_counter() - begin)
-    return float(np.median(taken))
+        durations.append(time.perf_counter() - begin)
+    return float(np.median(durations))

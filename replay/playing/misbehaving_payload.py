@@ -16,25 +16,25 @@ from pydantic import Field
 
 from payloads.plugin import Frame, PayloadConfig
 from rapid.errors import PayloadError
-from replay.playing.faults import PayloadFault, chance_of
+from replay.playing.faults import PayloadFault, draw_random
 
 NAME = "misbehave"
 HANG_S = 3600.0
 """Longer than any pipeline's time limit, which ends the payload first."""
 
-_kept: list[NDArray[np.uint8]] = []
+_leaked: list[NDArray[np.uint8]] = []
 """Memory that this process has leaked."""
 
 
 class PlannedFault(PayloadConfig):
-    """A payload's fault, with its place in the night for the random numbers."""
+    """A payload fault, with its index in the night (``place``), which seeds its random draws."""
 
     place: int
     fault: PayloadFault
 
 
 class Misbehave:
-    """Carries out the faults of its configuration, on the raws that they name."""
+    """Injects the configured faults into the raws that they name."""
 
     name: ClassVar[str] = NAME
     version: ClassVar[str] = "1"
@@ -56,14 +56,14 @@ class Misbehave:
             fault = planned.fault
             if not fault.touches(exposure, detector):
                 continue
-            if chance_of(self.config.seed, planned.place, exposure, detector) >= fault.probability:
+            if draw_random(self.config.seed, planned.place, exposure, detector) >= fault.probability:
                 continue
             if fault.times and self._attempt(planned.place, exposure, detector) > fault.times:
                 continue
-            self._do(fault, exposure, detector)
+            self._inject(fault, exposure, detector)
             return
 
-    def _attempt(self, place: int, exposure: int, detector: str) -> int:
+    def _attempt(self, index: int, exposure: int, detector: str) -> int:
         """Count an attempt, and return its number."""
         folder = Path(self.config.folder)
         folder.mkdir(parents=True, exist_ok=True)
@@ -71,12 +71,12 @@ class Misbehave:
         while True:
             number += 1
             try:
-                (folder / f"{place}-{exposure}-{detector}-{number}").touch(exist_ok=False)
+                (folder / f"{index}-{exposure}-{detector}-{number}").touch(exist_ok=False)
             except FileExistsError:
-                continue  # of an earlier attempt
+                continue  # created by an earlier attempt
             return number
 
-    def _do(self, fault: PayloadFault, exposure: int, detector: str) -> None:
+    def _inject(self, fault: PayloadFault, exposure: int, detector: str) -> None:
         match fault.does:
             case "fail":
                 raise PayloadError(f"a fault of this night: fails on {exposure} {detector}")
@@ -87,6 +87,6 @@ class Misbehave:
             case "slow":
                 threading.Event().wait(fault.for_s)
             case "leak":
-                _kept.append(
+                _leaked.append(
                     np.ones(fault.leak_mb << 20, np.uint8)
                 )  # written to, so that the system really provides it

@@ -1,23 +1,23 @@
-"""Convert between real time and the time of the night, because the board's clock may run faster or stand still.
+"""Convert between real time and night time, because the job queue's clock may run faster or be paused.
 
-Arrivals have the machine's time, changes and decisions the board's. Every event of the board has both, in its id and
-in ``at_ms``. Between two events the clock is assumed to run evenly.
+Arrivals carry the machine's time; changes and decisions carry the job queue's. Every queue event has both, in its id
+and in ``at_ms``. Between two events the clock is assumed to run at a constant rate.
 """
 
 import math
 from bisect import bisect_right
 
-KEPT_EVERY_MS = 250
-"""Events that do not change the relation of the clocks are dropped, because a night has a million."""
+MIN_SAMPLE_SPACING_MS = 250
+"""Minimum spacing of stored samples. Redundant ones are dropped, because a night has a million events."""
 
-EVEN_MS = 5
-"""The board's time is in whole milliseconds, and read a moment after the stream's."""
+OFFSET_TOLERANCE_MS = 5
+"""Tolerance for a constant offset. The queue's time is in whole milliseconds and read just after the stream's."""
 
-SLOPE_OVER_MS = 2000
-"""Least time from which the speed before the first event or after the last one is measured."""
+MIN_SLOPE_SPAN_MS = 2000
+"""Minimum time span for measuring the rate before the first event or after the last one."""
 
-SAME_S = 2.0
-"""Smaller differences of the clocks count as none."""
+CLOCK_TOLERANCE_S = 2.0
+"""Differences between the clocks below this count as zero."""
 
 
 class NightTime:
@@ -27,61 +27,64 @@ class NightTime:
         self._ours_ms: list[float] = []
         self._board_ms: list[float] = []
 
-    def add(self, ours_ms: float, board_ms: float) -> None:
-        """Record the board's time at a real time [ms since the epoch], in any order."""
-        ours, board = self._ours_ms, self._board_ms
-        if ours and ours_ms < ours[-1]:
-            place = bisect_right(ours, ours_ms)
-            ours.insert(place, ours_ms)
-            board.insert(place, board_ms)
+    def add(self, real_ms: float, board_ms: float) -> None:
+        """Record the job queue's time at a real time [ms since the epoch], in any order."""
+        real, board = self._ours_ms, self._board_ms
+        if real and real_ms < real[-1]:
+            index = bisect_right(real, real_ms)
+            real.insert(index, real_ms)
+            board.insert(index, board_ms)
             return
-        if len(ours) > 1 and self._goes_on(ours_ms, board_ms):
-            ours.pop()
+        if len(real) > 1 and self._is_redundant(real_ms, board_ms):
+            real.pop()
             board.pop()
-        ours.append(ours_ms)
+        real.append(real_ms)
         board.append(board_ms)
 
-    def _goes_on(self, ours_ms: float, board_ms: float) -> bool:
-        """Whether the newest pair follows from its neighbours."""
+    def _is_redundant(self, real_ms: float, board_ms: float) -> bool:
+        """Return whether the newest sample can be interpolated from its neighbours."""
         (a, b), (a_board, b_board) = self._ours_ms[-2:], self._board_ms[-2:]
-        if ours_ms - a < KEPT_EVERY_MS:
+        if real_ms - a < MIN_SAMPLE_SPACING_MS:
             return True
-        ahead = {round((board - ours) / EVEN_MS) for ours, board in ((a, a_board), (b, b_board), (ours_ms, board_ms))}
-        return len(ahead) == 1
+        offsets = {
+            round((board - real) / OFFSET_TOLERANCE_MS)
+            for real, board in ((a, a_board), (b, b_board), (real_ms, board_ms))
+        }
+        return len(offsets) == 1
 
     @property
     def is_moved(self) -> bool:
-        """Whether the board's clock ever differed from real time."""
+        """Whether the job queue's clock ever differed from real time."""
         pairs = zip(self._ours_ms, self._board_ms, strict=True)
-        return any(abs(board - ours) > SAME_S * 1000 for ours, board in pairs)
+        return any(abs(board - real) > CLOCK_TOLERANCE_S * 1000 for real, board in pairs)
 
     @property
     def begins_s(self) -> float:
         """Start of the known relation [s since the epoch]; minus infinity without any record."""
         return self._ours_ms[0] / 1000 if self._ours_ms else -math.inf
 
-    def board_s(self, ours_s: float) -> float:
-        """Return the board's time at a real time [s since the epoch]; the same time without any record."""
-        ours, board = self._ours_ms, self._board_ms
-        if not ours:
-            return ours_s
-        at = ours_s * 1000
-        place = bisect_right(ours, at)
-        if place == 0:
-            return (board[0] - (ours[0] - at) * self._slope(first=True)) / 1000
-        if place == len(ours):
-            return (board[-1] + (at - ours[-1]) * self._slope(first=False)) / 1000
-        before, after = ours[place - 1], ours[place]
-        share = (at - before) / (after - before) if after > before else 1.0
-        return (board[place - 1] + share * (board[place] - board[place - 1])) / 1000
+    def board_s(self, real_s: float) -> float:
+        """Return the job queue's time at a real time [s since the epoch]; the same time if there are no samples."""
+        real, board = self._ours_ms, self._board_ms
+        if not real:
+            return real_s
+        at = real_s * 1000
+        index = bisect_right(real, at)
+        if index == 0:
+            return (board[0] - (real[0] - at) * self._slope(first=True)) / 1000
+        if index == len(real):
+            return (board[-1] + (at - real[-1]) * self._slope(first=False)) / 1000
+        before, after = real[index - 1], real[index]
+        fraction = (at - before) / (after - before) if after > before else 1.0
+        return (board[index - 1] + fraction * (board[index] - board[index - 1])) / 1000
 
     def _slope(self, *, first: bool) -> float:
-        """Return the speed outside the known time: that of its start or end, or 1 if the known time is short."""
-        ours, board = self._ours_ms, self._board_ms
-        places = range(1, len(ours)) if first else range(len(ours) - 2, -1, -1)
+        """Return the rate for extrapolation: that at the start or end of the samples, or 1 if their span is short."""
+        real, board = self._ours_ms, self._board_ms
+        indices = range(1, len(real)) if first else range(len(real) - 2, -1, -1)
         end = 0 if first else -1
-        for place in places:
-            span_ms = abs(ours[place] - ours[end])
-            if span_ms >= SLOPE_OVER_MS:
-                return max((board[place] - board[end]) / (ours[place] - ours[end]), 0.0)
+        for index in indices:
+            span_ms = abs(real[index] - real[end])
+            if span_ms >= MIN_SLOPE_SPAN_MS:
+                return max((board[index] - board[end]) / (real[index] - real[end]), 0.0)
         return 1.0

@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from pydantic import ValidationError
 
 from rapid.errors import RapidError
-from replay.playing.clock import NightClock, Playing
+from replay.playing.clock import ClockState, NightClock
 from replay.playing.targets import RawTarget, SystemTarget
 from replay.recording.delivered import Delivered, Delivery
 from replay.recording.events import (
@@ -33,8 +33,8 @@ from replay.recording.events import (
 from replay.recording.models import Recording
 from replay.recording.regenerate import Raw, Regenerator
 
-AHEAD = 24
-"""Raws rendered in advance, for each thread; a CCD at full size takes a third of a second."""
+N_PREFETCHED = 24
+"""Number of raws that each thread renders in advance. A full-size CCD takes a third of a second."""
 
 
 @dataclass(frozen=True)
@@ -44,7 +44,7 @@ class Step:
     Attributes
     ----------
     detector
-        Of a raw; empty for any other event.
+        The detector of a raw; empty for any other event.
     problem
         Code of the error that the recorded raw was quarantined with.
     """
@@ -57,17 +57,17 @@ class Step:
 
     @property
     def label(self) -> str:
-        """The event in one or two words."""
+        """A short label for the step."""
         name = self.event.kind
         return f"{name} {self.exposure} {self.detector}".strip() if self.exposure else name
 
 
-def end_of(recording: Recording) -> float:
+def find_end_time(recording: Recording) -> float:
     """Return the time of a night's last event [s]."""
-    return max((step.at_s for step in steps_of(recording.events)), default=0.0)
+    return max((step.at_s for step in make_steps(recording.events)), default=0.0)
 
 
-def steps_of(events: Iterable[NightEvent], *, seed: int | None = None) -> list[Step]:
+def make_steps(events: Iterable[NightEvent], *, seed: int | None = None) -> list[Step]:
     """Return the steps of a night in order.
 
     Parameters
@@ -75,7 +75,7 @@ def steps_of(events: Iterable[NightEvent], *, seed: int | None = None) -> list[S
     seed
         Shuffle the raws of each exposure among the times at which they came.
     """
-    chance = random.Random(seed)
+    rng = random.Random(seed)
     steps: list[Step] = []
     for event in events:
         if isinstance(event, NoteEvent):
@@ -85,7 +85,7 @@ def steps_of(events: Iterable[NightEvent], *, seed: int | None = None) -> list[S
             continue
         detectors = list(event.detectors)
         if seed is not None:
-            chance.shuffle(detectors)
+            rng.shuffle(detectors)
         for detector, after_ms in zip(detectors, event.after_ms, strict=True):
             steps.append(
                 Step(
@@ -96,7 +96,7 @@ def steps_of(events: Iterable[NightEvent], *, seed: int | None = None) -> list[S
                     event.quarantined.get(detector, ""),
                 )
             )
-    # Stable: events of one time keep their order.
+    # The sort is stable, so simultaneous events keep their order.
     return sorted(steps, key=lambda step: step.at_s)
 
 
@@ -109,14 +109,14 @@ class PlayProgress:
     """Steps of this round."""
 
     n_raws: int = 0
-    """Of all rounds."""
+    """Number of raws delivered in all rounds."""
 
     n_loops: int = 0
     """Rounds that have started."""
 
     position_s: float = 0.0
     late_s: float = 0.0
-    """Largest delay of a step, in real time [s]; raws were rendered or taken too slowly."""
+    """Maximum delay of a step in real time [s], caused by raws that were rendered or accepted too slowly."""
 
     duration_s: float = 0.0
     last: str = ""
@@ -135,13 +135,13 @@ class Player:
     clock
         The time of the night.
     seed
-        See `steps_of`.
+        See `make_steps`.
     loops
         How often the night is played; 0 for ever. Raws of a later round are the same files again.
     max_gap_s
         Skip longer pauses between two events [s of the night]; None for no limit.
     n_threads
-        Raws made at a time.
+        Number of raws rendered in parallel.
     may_begin
         Called with an exposure before its first raw; it may wait, so that a system is not overrun.
     on_fault
@@ -173,8 +173,8 @@ class Player:
         self.delivered = Delivered()
         self._recording = recording
         self._target = target
-        self._door = door
-        self._steps = steps_of(recording.events, seed=seed)
+        self._system = door
+        self._steps = make_steps(recording.events, seed=seed)
         self._loops = loops
         self._max_gap_s = max_gap_s
         self._n_threads = n_threads
@@ -187,7 +187,7 @@ class Player:
         self._restore_rate = restore_rate
         self._sidecars = Regenerator(recording, compress=compress)
         self._begun: set[int] = set()
-        self.progress = PlayProgress(n_steps=len(self._steps), duration_s=end_of(recording))
+        self.progress = PlayProgress(n_steps=len(self._steps), duration_s=find_end_time(recording))
         self.clock.ends_at_s = self.progress.duration_s
 
     def run(self) -> Delivered:
@@ -196,16 +196,16 @@ class Player:
         Raises
         ------
         ConfigurationError
-            Raised if the recording has no facts about an exposure that arrives.
+            Raised if the recording has no metadata for an exposure that arrives.
         StoreError
             Raised if the target does not accept files.
         """
-        if self._door is not None:
-            self.clock.on_rate = self._door.set_rate
+        if self._system is not None:
+            self.clock.on_rate = self._system.set_rate
         try:
             with ThreadPoolExecutor(self._n_threads, thread_name_prefix="raws") as pool:
                 n = 0
-                while self.clock.state is not Playing.STOPPED and (self._loops == 0 or n < self._loops):
+                while self.clock.state is not ClockState.STOPPED and (self._loops == 0 or n < self._loops):
                     if n:
                         self.clock.seek(0.0)
                         self._begun.clear()
@@ -214,102 +214,102 @@ class Player:
                     self.progress.n_done = 0
                     if n == 1:
                         self.clock.hold()
-                        self._get_ready(pool)
+                        self._warm_up(pool)
                         self.clock.begin()
-                        if self._door is not None:
-                            self._door.set_rate(self.clock.board_rate)
+                        if self._system is not None:
+                            self._system.set_rate(self.clock.board_rate)
                     if not self._play(pool):
                         break
         finally:
-            if self._door is not None:
+            if self._system is not None:
                 self.clock.on_rate = lambda _rate: None
                 # The board's clock must run, also after a night in steps, so that the last exposures can be finished.
-                goes_on = self.clock.rate if math.isfinite(self.clock.rate) else 1.0
-                self._door.set_rate(1.0 if self._restore_rate else goes_on)
+                final_rate = self.clock.rate if math.isfinite(self.clock.rate) else 1.0
+                self._system.set_rate(1.0 if self._restore_rate else final_rate)
         return self.delivered
 
     def _play(self, pool: ThreadPoolExecutor) -> bool:
         """Play once; False if the clock was stopped."""
-        place = 0
-        made: deque[tuple[int, Future[Raw]]] = deque()
+        index = 0
+        pending: deque[tuple[int, Future[Raw]]] = deque()
         try:
-            while place < len(self._steps):
-                step = self._steps[place]
-                self._make_ahead(pool, made, place)
-                if self._max_gap_s is not None and place:
+            while index < len(self._steps):
+                step = self._steps[index]
+                self._prefetch(pool, pending, index)
+                if self._max_gap_s is not None and index:
                     # Never before the time of a jump: the clock does not go back by itself.
                     self.clock.skip_to(step.at_s - self._max_gap_s)
                 due = self.clock.wait_until(step.at_s)
                 if due.stopped:
                     return False
                 if due.sought_s is not None:
-                    place = self._first_after(due.sought_s)
-                    _drop(made)
+                    index = self._first_after(due.sought_s)
+                    _cancel_pending(pending)
                     continue
-                self._do(step, made)
+                self._play_step(step, pending)
                 self.progress.late_s = max(self.progress.late_s, self.clock.late_s(step.at_s))
-                place += 1
+                index += 1
                 self.progress.n_done += 1
                 self.progress.position_s = step.at_s
                 self.progress.last = step.label
                 self._on_step(self.progress)
             return True
         finally:
-            _drop(made)
+            _cancel_pending(pending)
 
-    def _get_ready(self, pool: ThreadPoolExecutor) -> None:
+    def _warm_up(self, pool: ThreadPoolExecutor) -> None:
         """Render a raw that is not delivered, because the first one takes seconds to compile the kernels."""
         first = next((step for step in self._steps if step.detector), None)
         if first is not None and math.isfinite(self.clock.rate):
-            pool.submit(self._make, first).result()
+            pool.submit(self._render, first).result()
 
     def _first_after(self, at_s: float) -> int:
-        return next((place for place, step in enumerate(self._steps) if step.at_s >= at_s), len(self._steps))
+        return next((index for index, step in enumerate(self._steps) if step.at_s >= at_s), len(self._steps))
 
-    def _make_ahead(self, pool: ThreadPoolExecutor, made: deque[tuple[int, Future[Raw]]], place: int) -> None:
+    def _prefetch(self, pool: ThreadPoolExecutor, pending: deque[tuple[int, Future[Raw]]], index: int) -> None:
         """Start to render raws that are due soon, so that they are not late."""
-        next_place = made[-1][0] + 1 if made else place
-        while len(made) < AHEAD * self._n_threads and next_place < len(self._steps):
-            if self._steps[next_place].detector:
-                made.append((next_place, pool.submit(self._make, self._steps[next_place])))
-            next_place += 1
+        next_index = pending[-1][0] + 1 if pending else index
+        while len(pending) < N_PREFETCHED * self._n_threads and next_index < len(self._steps):
+            if self._steps[next_index].detector:
+                pending.append((next_index, pool.submit(self._render, self._steps[next_index])))
+            next_index += 1
 
-    def _make(self, step: Step) -> Raw:
+    def _render(self, step: Step) -> Raw:
         if not hasattr(self._local, "regenerator"):
             self._local.regenerator = Regenerator(self._recording, compress=self._compress)
         raw: Raw = self._local.regenerator.raw(step.exposure, step.detector, problem=step.problem)
         return raw
 
-    def _do(self, step: Step, made: deque[tuple[int, Future[Raw]]]) -> None:
+    def _play_step(self, step: Step, pending: deque[tuple[int, Future[Raw]]]) -> None:
         event = step.event
         if step.detector:
-            self._deliver(step, made.popleft()[1].result())
+            self._deliver(step, pending.popleft()[1].result())
         elif isinstance(event, SidecarEvent):
             self._begin(event.exposure)
             sidecar = self._sidecars.sidecar(event.exposure, event.detectors)
             self._target.put(sidecar.key, sidecar.data)
         elif isinstance(event, FaultEvent):
             self._on_fault(event)
-        elif self._door is not None:
+        elif self._system is not None:
             try:
-                self._ask(event, self._door)
+                self._ask(event, self._system)
             except (RapidError, ValidationError) as error:
                 # The recorded system accepted it; the report shows that this one does not.
                 self.progress.problems.append(f"{event.kind} at {event.at_s:g} s: {error}")
 
-    def _ask(self, event: NightEvent, door: SystemTarget) -> None:
+    def _ask(self, event: NightEvent, system: SystemTarget) -> None:
         if isinstance(event, ControlEvent):
-            door.change_control(event)
+            system.change_control(event)
         elif isinstance(event, RequestEvent):
-            door.ask(event)
+            system.ask(event)
         elif isinstance(event, CancelEvent):
-            door.cancel(event)
+            system.cancel(event)
         elif isinstance(event, VisitEvent):
-            door.announce(event)
+            system.announce(event)
         elif isinstance(event, VisitCanceledEvent):
-            door.cancel_visit(event)
+            system.cancel_visit(event)
         elif isinstance(event, ExclusionEvent):
-            door.exclude(event)
+            system.exclude(event)
 
     def _begin(self, exposure: int) -> None:
         if exposure not in self._begun:
@@ -326,6 +326,6 @@ class Player:
         self.progress.n_raws += 1
 
 
-def _drop(made: "deque[tuple[int, Future[Raw]]]") -> None:
-    while made:
-        made.pop()[1].cancel()
+def _cancel_pending(pending: "deque[tuple[int, Future[Raw]]]") -> None:
+    while pending:
+        pending.pop()[1].cancel()

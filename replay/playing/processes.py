@@ -1,4 +1,4 @@
-"""Kill, freeze or slow processes, or take their disk away, with signals and limits."""
+"""Kill, freeze or slow down processes, or simulate a full disk, with signals and resource limits."""
 
 import contextlib
 import os
@@ -27,7 +27,7 @@ def signal_group(pid: int, number: signal.Signals) -> None:
         os.killpg(pid, number)
 
 
-def children_of(pid: int) -> list[int]:
+def list_children(pid: int) -> list[int]:
     """Return the child processes of a process."""
     try:
         return [child.pid for child in psutil.Process(pid).children()]
@@ -37,7 +37,7 @@ def children_of(pid: int) -> list[int]:
 
 def kill_payload(pid: int) -> None:
     """Kill a worker's payload processes, or the worker itself if it has none yet."""
-    for child in children_of(pid) or [pid]:
+    for child in list_children(pid) or [pid]:
         signal_one(child, signal.SIGKILL)
 
 
@@ -51,7 +51,7 @@ def freeze(pid: int, for_s: float, *, alone: bool = False) -> threading.Timer:
 
 
 def slow_down(pid: int, share: float, for_s: float) -> threading.Thread:
-    """Let a role run only a share of the time, for a while; return the running thread."""
+    """Let a role run for only a fraction of the time, for a while. Return the running thread."""
     over = threading.Event()
 
     def alternate() -> None:
@@ -70,7 +70,7 @@ def slow_down(pid: int, share: float, for_s: float) -> threading.Thread:
     return thread
 
 
-def _family(pid: int) -> Iterator[psutil.Process]:
+def _process_tree(pid: int) -> Iterator[psutil.Process]:
     with contextlib.suppress(psutil.NoSuchProcess):
         process = psutil.Process(pid)
         yield process
@@ -79,19 +79,19 @@ def _family(pid: int) -> Iterator[psutil.Process]:
 
 def fill_disk(pid: int, for_s: float) -> threading.Timer:
     """Refuse all writes of a role and its child processes for a while, as on a full disk."""
-    before: dict[int, tuple[int, int]] = {}
-    for process in _family(pid):
+    saved_limits: dict[int, tuple[int, int]] = {}
+    for process in _process_tree(pid):
         with contextlib.suppress(psutil.Error, OSError):
             limits = resource.prlimit(process.pid, resource.RLIMIT_FSIZE)
-            before[process.pid] = limits
+            saved_limits[process.pid] = limits
             resource.prlimit(process.pid, resource.RLIMIT_FSIZE, (0, limits[1]))
 
     def make_room() -> None:
         # Processes started in the meantime have inherited the limit.
-        for process in _family(pid):
+        for process in _process_tree(pid):
             with contextlib.suppress(psutil.Error, OSError, ProcessLookupError):
                 hard = resource.prlimit(process.pid, resource.RLIMIT_FSIZE)[1]
-                soft = before.get(process.pid, (hard, hard))[0]
+                soft = saved_limits.get(process.pid, (hard, hard))[0]
                 resource.prlimit(process.pid, resource.RLIMIT_FSIZE, (soft, hard))
 
     timer = threading.Timer(for_s, make_room)

@@ -1,4 +1,4 @@
-"""Measure the progress of a night, from the deliveries and the board's events."""
+"""Track the progress of a night from the deliveries and the job queue's events."""
 
 import time
 from dataclasses import dataclass, field
@@ -54,14 +54,14 @@ class NightProgress:
         return time.monotonic() - self.begin_s
 
     def delivered(self, exposure_id: int) -> None:
-        """Note a raw that was delivered."""
+        """Record the delivery of a raw."""
         exposure = self.exposures[exposure_id]
         exposure.n_delivered += 1
         if exposure.n_delivered == exposure.n_detectors:
             exposure.delivered_s = self.elapsed_s()
 
     def add_event(self, event: Event) -> None:
-        """Take in one event of the board."""
+        """Record an event of the job queue."""
         if event.kind is EventKind.RAW_QUARANTINED:
             self.quarantined.append(str(event.data.get("uri")))
             return

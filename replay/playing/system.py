@@ -27,13 +27,13 @@ from rapid.system.supervisor import Supervisor
 from replay.checking.invariant_questions import Started, check_promises
 from replay.checking.invariants import NAMED_WITHIN_S, FateChecker, Interruption, afterburners_to_come, one_each
 from replay.playing.board_events import BoardFollower
-from replay.playing.bucket_proxy import gate_before
+from replay.playing.bucket_proxy import make_bucket_proxy
 from replay.playing.clock import NightClock
 from replay.playing.direct_source import DirectSource, HeadThread
 from replay.playing.exposure_limit import ExposureLimit
 from replay.playing.fault_check import check_exposures, check_targets
-from replay.playing.faults import FullDisk, Kill, ProcessFault, is_power_cut, spoil_night
-from replay.playing.inject_faults import Committer
+from replay.playing.faults import FullDisk, Kill, ProcessFault, apply_raw_faults, is_power_cut
+from replay.playing.inject_faults import FaultInjector
 from replay.playing.machine_speed import measure_loop_s
 from replay.playing.player import Player, PlayProgress
 from replay.playing.targets import BucketTarget, DirectoryTarget, RawTarget, SystemTarget
@@ -46,7 +46,7 @@ from replay.recording.outcome import read_outcome
 from replay.recording.settings_of_night import surroundings
 
 MAX_OPEN = 3
-"""Most exposures in work if a night is played as fast as possible."""
+"""Maximum number of exposures in progress when a night is played as fast as possible."""
 
 STALL_S = 180.0
 """A night without progress for this time has failed."""
@@ -60,8 +60,8 @@ START_TIMEOUT_S = 300.0
 
 OUTAGE_S = 60.0
 
-FORGOT_MS = 10_000
-"""Time for which a server may have lost data in a power cut, its downtime included."""
+DATA_LOSS_WINDOW_MS = 10_000
+"""Period for which the broker may have lost data in a power cut, including its downtime."""
 
 
 @dataclass
@@ -77,7 +77,7 @@ class SystemOptions:
     settings
         Role settings other than the defaults, beside those of the night.
     start_timeout_s
-        Longest start of head and workers [s].
+        Timeout for the start of the head and the workers [s].
 
     Raises
     ------
@@ -101,7 +101,7 @@ class SystemOptions:
             )
 
     def under(self, system: NightSystem) -> "SystemOptions":
-        """Return the options, completed by those of a night."""
+        """Return these options, with missing values taken from a night's system."""
         return replace(
             self,
             n_workers=self.n_workers or system.n_workers,
@@ -133,11 +133,13 @@ class ReplaySystem:
         self.raws.mkdir(parents=True, exist_ok=True)
         self.camera: Camera = adopt_camera(camera)
         self.options = (options or SystemOptions()).under(NightSystem())
-        self.bucket_proxy = gate_before(self.options.raws)
+        self.bucket_proxy = make_bucket_proxy(self.options.raws)
         """The proxy for the bucket of raws, if outages of it can be simulated."""
         raws = self.bucket_proxy.url if self.bucket_proxy is not None else self.options.raws or str(self.raws)
-        given = {"camera": self.camera.name, "raws": raws, "data": self.folder / "data", "port": 0}
-        self.settings: RoleSettings = make_settings(joins_running=False, **(given | dict(self.options.settings or {})))
+        defaults = {"camera": self.camera.name, "raws": raws, "data": self.folder / "data", "port": 0}
+        self.settings: RoleSettings = make_settings(
+            joins_running=False, **(defaults | dict(self.options.settings or {}))
+        )
         self.supervisor = Supervisor(
             self.settings,
             n_workers=self.options.n_workers or 1,
@@ -149,16 +151,16 @@ class ReplaySystem:
             restart_pause_s=0.1,
             restart_pause_max_s=1.0,
         )
-        self._door_source = DirectSource(self.raws, self.camera) if self.options.straight else None
+        self._direct_source = DirectSource(self.raws, self.camera) if self.options.straight else None
         self._head: HeadThread | None = None
         self.interruptions: list[Interruption] = []
         """Interruptions of gathers: the plots of that moment belong to no row."""
-        self.supervisor.on_restart = self._note_end
+        self.supervisor.on_restart = self._record_restart
         self.heard = Started()
-        self._loops: list[float] = []
+        self._loop_times_s: list[float] = []
 
     def __enter__(self) -> Self:
-        self._loops.append(measure_loop_s())
+        self._loop_times_s.append(measure_loop_s())
         if self.bucket_proxy is not None:
             self.bucket_proxy.__enter__()
         self.supervisor.start()
@@ -170,11 +172,11 @@ class ReplaySystem:
             self.control = ControlStore(self.board.connection, self.camera, default_book())
             self.follower = BoardFollower(self.supervisor.redis_url, self.camera.name, also=self.heard.add_event)
             self.follower.start()
-            if self._door_source is not None:
-                self._head = self._start_head(self._door_source)
+            if self._direct_source is not None:
+                self._head = self._start_head(self._direct_source)
         except BaseException:
             self.supervisor.stop()
-            self._close_gate()
+            self._close_proxy()
             raise
         return self
 
@@ -186,10 +188,10 @@ class ReplaySystem:
         self.follower.stop()
         self.board.close()
         self.supervisor.stop()
-        self._close_gate()
+        self._close_proxy()
         self.results.close()
 
-    def _close_gate(self) -> None:
+    def _close_proxy(self) -> None:
         if self.bucket_proxy is not None:
             self.bucket_proxy.__exit__(None, None, None)
 
@@ -208,22 +210,22 @@ class ReplaySystem:
         """Target for the raws; a bucket is written to without the proxy."""
         if self.options.raws:
             return BucketTarget(self.options.raws)
-        return self._door_source or DirectoryTarget(self.raws)
+        return self._direct_source or DirectoryTarget(self.raws)
 
     def wait_until_up(self) -> None:
-        """Wait until a head leads and the workers are ready, before the night starts.
+        """Wait until a head is the leader and the workers are ready, before the night starts.
 
         Raises
         ------
         StoreError
             Raised, with the end of the logs, if they do not start.
         """
-        wanted = self.options.n_workers or 1
+        n_workers = self.options.n_workers or 1
 
         def is_up() -> bool:
             status = self.board.status()
-            # A worker on the board may still compile its kernels; it is ready when it waits for jobs.
-            return bool(status.leader) and sum(worker.state == PARKED for worker in status.workers) >= wanted
+            # A registered worker may still be compiling its kernels. It is ready when it waits for jobs.
+            return bool(status.leader) and sum(worker.state == PARKED for worker in status.workers) >= n_workers
 
         timeout_s = self.options.start_timeout_s
         if not self._wait(is_up, timeout_s=timeout_s):
@@ -234,13 +236,13 @@ class ReplaySystem:
         logs = sorted((self.folder / "data" / "logs").glob("*.log"))
         return "\n".join(f"{path.name}: {path.read_text(errors='replace')[-n_chars:]}" for path in logs)
 
-    def _note_end(self, name: str, _status: int) -> None:
+    def _record_restart(self, name: str, _status: int) -> None:
         if name.startswith(GATHER):
             self.interruptions.append(Interruption(now_s := datetime.now(UTC).timestamp(), now_s))
 
-    def record_faults(self, committed: Iterable[tuple[datetime, ProcessFault]]) -> None:
+    def record_faults(self, injected: Iterable[tuple[datetime, ProcessFault]]) -> None:
         """Record faults of gathers, except their end, which is noticed anyway."""
-        for at, fault in committed:
+        for at, fault in injected:
             if isinstance(fault, Kill | FullDisk) and fault.target.startswith(GATHER):
                 begin_s = at.timestamp()
                 for_s = fault.for_s if isinstance(fault, FullDisk) else 0.0
@@ -265,7 +267,7 @@ class ReplaySystem:
         return until_s
 
     def wait_until_settled(self, delivered: Delivered, door: SystemTarget, *, stall_s: float = STALL_S) -> list[str]:
-        """Wait until everything is finished; return the open points if there is no progress for too long."""
+        """Wait until everything is finished. If progress stalls, return what is still unfinished."""
         fate_checker = self.fate_checker(delivered)
 
         def unsettled() -> Iterator[str]:
@@ -278,31 +280,31 @@ class ReplaySystem:
         return one_each(unsettled())
 
     def _wait(self, condition: Callable[[], bool], *, timeout_s: float | None, stall_s: float | None = None) -> bool:
-        """Wait for a condition, and check it after every event of the board and every second."""
-        begin_s = moved_s = time.monotonic()
-        n_heard = -1
+        """Wait for a condition, checking it after every queue event and every second."""
+        begin_s = progress_s = time.monotonic()
+        n_seen = -1
         while True:
             with contextlib.suppress(RapidError):
                 if condition():
                     return True
             now_s = time.monotonic()
             n_now = sum(self.follower.heard.kinds.values())
-            if n_now != n_heard:
-                n_heard, moved_s = n_now, now_s
+            if n_now != n_seen:
+                n_seen, progress_s = n_now, now_s
             if timeout_s is not None and now_s - begin_s > timeout_s:
                 return False
-            if stall_s is not None and now_s - moved_s > stall_s:
+            if stall_s is not None and now_s - progress_s > stall_s:
                 return False
             self.follower.wait_for_news(1.0)
 
     def outcome(self, recording: Recording, delivered: Delivered, *, door: SystemTarget | None = None) -> Recording:
         """Return the recording with the results of this system."""
-        self._loops.append(measure_loop_s())
+        self._loop_times_s.append(measure_loop_s())
         tables, summaries = read_outcome(
             self.results, self.camera.name, delivered.raws, last_raw_s=delivered.last_raw_s
         )
         fate_checker = self.fate_checker(delivered)
-        promises = check_promises(
+        violations = check_promises(
             camera=self.camera.name,
             fate_checker=fate_checker,
             delivered=delivered,
@@ -310,32 +312,34 @@ class ReplaySystem:
             heard=self.heard,
             redis_url=self.supervisor.redis_url,
             has_faults=any(isinstance(event, FaultEvent) for event in recording.events),
-            forgot_ms=FORGOT_MS if any(is_power_cut(event) for event in recording.events) else 0,
+            forgot_ms=DATA_LOSS_WINDOW_MS if any(is_power_cut(event) for event in recording.events) else 0,
             plots_until_s=self._wait_for_plots(fate_checker),
         )
-        asked = door.asked() if door is not None else {}
-        found = recording.with_manifest(
-            # The slower of the two, because other work on the machine also affects the latencies.
-            loop_s=max(self._loops),
-            invariants=promises,
+        requests = door.asked() if door is not None else {}
+        result = recording.with_manifest(
+            # Use the slower of the two measurements, because other work on the machine also affects the latencies.
+            loop_s=max(self._loop_times_s),
+            invariants=violations,
             settings={
                 name: value
                 for name, value in self.settings.model_dump(mode="json").items()
                 if name.endswith(("_s", "_ms"))
             },
         )
-        if (was := recording.manifest.incident) is not None:
-            run = next((record.run for record in asked.values()), "")
-            again = incident_again(was, self.camera.name, self.results, delivered, run=run)
-            found = found.with_manifest(incident=again.model_dump())
-        found.results, found.summaries = tables, summaries
-        found.events = [
-            event.model_copy(update={"ended": asked[event.request_id].state.value, "run": asked[event.request_id].run})
-            if isinstance(event, RequestEvent) and event.request_id in asked
+        if (incident := recording.manifest.incident) is not None:
+            run = next((record.run for record in requests.values()), "")
+            replayed = incident_again(incident, self.camera.name, self.results, delivered, run=run)
+            result = result.with_manifest(incident=replayed.model_dump())
+        result.results, result.summaries = tables, summaries
+        result.events = [
+            event.model_copy(
+                update={"ended": requests[event.request_id].state.value, "run": requests[event.request_id].run}
+            )
+            if isinstance(event, RequestEvent) and event.request_id in requests
             else event
             for event in recording.events
         ]
-        return found
+        return result
 
 
 def replay_night(
@@ -357,13 +361,13 @@ def replay_night(
     Parameters
     ----------
     folder
-        Empty, or not there.
+        Must be empty or not exist.
     rate
         Seconds of the night per second; as fast as possible by default.
     options
         Missing ones are taken from the night.
     max_open
-        Most exposures in work if it is played as fast as possible; the night's by default.
+        Maximum number of exposures in progress at unlimited speed; the night's by default.
     max_gap_s
         Skip longer pauses between two events [s].
     around
@@ -385,7 +389,7 @@ def replay_night(
     camera = camera_file(recording, folder)
     adopt_camera(camera)
     check_exposures(recording)
-    night = spoil_night(recording)
+    night = apply_raw_faults(recording)
     options = (options or SystemOptions()).under(recording.manifest.system)
     with contextlib.ExitStack() as stack:
         stack.enter_context(surroundings(recording, folder))
@@ -397,7 +401,7 @@ def replay_night(
         exposure_limit = ExposureLimit(
             system.follower, night, max_open=max_open or recording.manifest.system.max_open, stall_s=stall_s
         )
-        committer = Committer(
+        injector = FaultInjector(
             system.supervisor, system.board, system.follower, bucket=system.bucket_proxy, patience_s=stall_s
         )
         player = Player(
@@ -410,7 +414,7 @@ def replay_night(
             n_threads=max((os.cpu_count() or 2) // 2, 1),
             compress=False,
             may_begin=exposure_limit if not math.isfinite(night_clock.rate) else lambda _exposure: None,
-            on_fault=committer,
+            on_fault=injector,
             on_step=on_step,
             # The end of the night is decided on the night's own clock.
             restore_rate=False,
@@ -418,14 +422,14 @@ def replay_night(
         try:
             delivered = player.run()
         finally:
-            committer.finish()
-        system.record_faults(committer.committed)
-        open_ = system.wait_until_settled(delivered, door, stall_s=stall_s)
-        found = system.outcome(recording, delivered, door=door)
-        problems = [*player.progress.problems, *committer.problems, *open_]
+            injector.finish()
+        system.record_faults(injector.committed)
+        unfinished = system.wait_until_settled(delivered, door, stall_s=stall_s)
+        result = system.outcome(recording, delivered, door=door)
+        problems = [*player.progress.problems, *injector.problems, *unfinished]
         if problems:
-            found = found.with_manifest(invariants=found.manifest.invariants | {"played": problems})
-        return found
+            result = result.with_manifest(invariants=result.manifest.invariants | {"played": problems})
+        return result
 
 
 def camera_file(recording: Recording, folder: Path) -> str:

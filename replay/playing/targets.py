@@ -1,4 +1,4 @@
-"""The targets of a playing night: a directory, a bucket or a head for the raws, and the board for the rest.
+"""The targets of a replay: a directory, a bucket or a head for the raws, and the job queue for other events.
 
 A target receives keys and bytes. Targets that damage, delay or lose raws wrap another target.
 """
@@ -57,12 +57,12 @@ class DirectoryTarget:
         Raises
         ------
         StoreError
-            Raised if the directory takes nothing.
+            Raised if the file cannot be written.
         """
         try:
             write_whole(self._root / key.split("/", 1)[1], data)
         except OSError as error:
-            raise StoreError(f"{self._root} takes no raws: {error}") from error
+            raise StoreError(f"{self._root} is not writable: {error}") from error
 
 
 class BucketTarget:
@@ -124,10 +124,10 @@ class BucketTarget:
             headers={"Content-Type": "application/json"},
         )
         try:
-            with urllib.request.urlopen(request, timeout=NOTIFY_TIMEOUT_S) as answer:  # noqa: S310
-                answer.read()
+            with urllib.request.urlopen(request, timeout=NOTIFY_TIMEOUT_S) as response:  # noqa: S310
+                response.read()
         except OSError as error:
-            raise StoreError(f"{self._notify_url} takes no notification: {error}") from error
+            raise StoreError(f"{self._notify_url} did not accept the notification: {error}") from error
 
 
 class SystemTarget:
@@ -153,7 +153,7 @@ class SystemTarget:
         self._requests = RequestBoard(board.connection, camera.name)
         self._exclusions = ExclusionStore(results.engine) if results is not None else None
         self.tickets: dict[str, str] = {}
-        """Ids of the played requests, by those of the recorded ones."""
+        """Ids of the replayed requests, keyed by the ids of the recorded ones."""
 
     def set_rate(self, rate: float) -> None:
         """Let the system's clock run as fast as the night; 0 stops it."""
@@ -181,17 +181,17 @@ class SystemTarget:
 
     def announce(self, event: VisitEvent) -> None:
         """Announce exposures for the recorded time."""
-        talk = visits.announce(self._board.prefix, event.visit, life_s=event.life_s, now_ms=self._board.now_ms())
-        self._board.connection.run(talk)
+        operation = visits.announce(self._board.prefix, event.visit, life_s=event.life_s, now_ms=self._board.now_ms())
+        self._board.connection.run(operation)
 
     def cancel_visit(self, event: VisitCanceledEvent) -> None:
-        """Take an announcement back."""
+        """Cancel an announcement."""
         self._board.ask(visits.cancel, event.group)
 
     def exclude(self, event: ExclusionEvent) -> None:
-        """Switch a detector or an amp off."""
+        """Exclude a detector or an amplifier."""
         if self._exclusions is None:
-            raise ConfigurationError("exclusions", "this target takes none: give it the results store")
+            raise ConfigurationError("exclusions", "this target needs the results store to accept exclusions")
         detector = self._camera.by_name.get(event.detector)
         if detector is None:
             raise ConfigurationError("exclusions", f"{self._camera.name} has no detector {event.detector}")
@@ -210,13 +210,13 @@ class SystemTarget:
             return  # the night is played again
 
     def unsettled(self) -> Iterator[str]:
-        """Return the requests that have not ended; those that wait for exposures may never end."""
+        """Yield the requests that have not ended, except those that wait for exposures and may never end."""
         for recorded, record in self.asked().items():
             if not (record.state.is_final or record.state is RequestState.WAITING):
                 yield f"request {recorded} is {record.state.value}"
 
     def asked(self) -> Mapping[str, RequestRecord]:
-        """Return the played requests by the recorded ids, without those that the board has forgotten."""
+        """Return the replayed requests by their recorded ids, without those that have expired from the job queue."""
         records: dict[str, RequestRecord] = {}
         for recorded, ticket in self.tickets.items():
             with contextlib.suppress(NotFoundError):

@@ -23,7 +23,7 @@ from rapid.outside.arrival.source import read_raw
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.results.control_log import ControlLog
 from rapid.stores.results.store import ResultsStore
-from replay.playing.night_time import SAME_S, NightTime
+from replay.playing.night_time import CLOCK_TOLERANCE_S, NightTime
 from replay.recording.announced_visits import LEAD_S, SeenVisit, visit_events, visits_of_night
 from replay.recording.arrivals import Seen, SeenRaw, SeenSensors, day_of, list_raw_store
 from replay.recording.events import (
@@ -199,7 +199,7 @@ class Recorder:
             record.version: record.changed_ms / 1000
             for record in ControlLog(self._results.engine).changes(self._camera.name, limit=MANY)
         }
-        if any(at_s > before_s + SAME_S for at_s, before_s in self._in_force(changed_s, exposures)):
+        if any(at_s > before_s + CLOCK_TOLERANCE_S for at_s, before_s in self._in_force(changed_s, exposures)):
             raise ConfigurationError(
                 "redis",
                 "a control change is dated after a summary that was made under it: the board's clock was not ours; say where "

@@ -17,7 +17,7 @@ from rapid.base.runtime.plugins import entries_of
 from rapid.definitions.pipeline.store import default_book
 from rapid.errors import ConfigurationError
 from replay.playing import misbehaving_payload
-from replay.playing.faults import PayloadFault, faults_of
+from replay.playing.faults import PayloadFault, list_faults
 from replay.recording.events import RawsEvent
 from replay.recording.models import Recording
 
@@ -88,7 +88,7 @@ def _payload_faults(recording: Recording) -> list[misbehaving_payload.PlannedFau
     """Return the faults of payloads, each with the exposures that it concerns."""
     arrivals = [event for event in recording.events if isinstance(event, RawsEvent)]
     planned = []
-    for place, (from_s, fault) in enumerate(faults_of(recording)):
+    for place, (from_s, fault) in enumerate(list_faults(recording)):
         if not isinstance(fault, PayloadFault):
             continue
         exposures = {

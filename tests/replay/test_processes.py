@@ -87,7 +87,7 @@ def test_nothing_happens_to_what_has_ended(writer):
     processes.signal_one(writer.pid, signal.SIGKILL)
     processes.signal_group(writer.pid, signal.SIGKILL)
     processes.fill_disk(writer.pid, 0.01).join(60)
-    assert processes.children_of(writer.pid) == []
+    assert processes.list_children(writer.pid) == []
 
 
 def test_the_end_of_the_newest_log_is_cut_off(tmp_path):

@@ -11,7 +11,7 @@ from rapid.outside.arrival.models import ExpectedSensors, RawArrived, RawQuarant
 from rapid.outside.arrival.source import open_source
 from rapid.outside.arrival.webhook import notify_router
 from rapid.stores.products.store import open_products
-from replay.playing.bucket_proxy import BucketProxy, gate_before
+from replay.playing.bucket_proxy import BucketProxy, make_bucket_proxy
 from replay.playing.clock import NightClock
 from replay.playing.direct_source import DirectSource, HeadThread
 from replay.playing.player import Player
@@ -131,11 +131,11 @@ def test_raws_of_a_system_of_its_own_go_to_an_empty_place_in_a_bucket(s3):
     url = s3.make_bucket("used")
     open_products(url).put("old.fits", b"x")
     with pytest.raises(ConfigurationError, match=r"not empty: old\.fits"):
-        gate_before(url)
+        make_bucket_proxy(url)
     with pytest.raises(ConfigurationError, match="is not a bucket"):
-        gate_before("raws")
+        make_bucket_proxy("raws")
     with pytest.raises(ConfigurationError, match="only a bucket behind"):
         BucketProxy("s3://raws?endpoint_url=https://there")
-    assert gate_before("") is None
-    with gate_before(s3.make_bucket("fresh")) as gate:
+    assert make_bucket_proxy("") is None
+    with make_bucket_proxy(s3.make_bucket("fresh")) as gate:
         assert list(open_products(gate.url).list()) == []

@@ -6,7 +6,7 @@ import signal
 import pytest
 
 from replay.commands.play import _ended_by_ctrl_c
-from replay.playing.clock import NightClock, Playing
+from replay.playing.clock import ClockState, NightClock
 
 
 def press_ctrl_c() -> None:
@@ -18,7 +18,7 @@ def test_once_ends_the_night_and_twice_leaves_it(capsys):
     clock = NightClock(1.0)
     with _ended_by_ctrl_c(clock):
         press_ctrl_c()
-        assert clock.state is Playing.STOPPED
+        assert clock.state is ClockState.STOPPED
         assert "Press Ctrl-C again to stop at once" in capsys.readouterr().err
         with pytest.raises(KeyboardInterrupt):
             press_ctrl_c()

@@ -11,10 +11,10 @@ from replay.playing.faults import (
     Drop,
     Kill,
     PayloadFault,
+    apply_raw_faults,
     fault_event,
-    faults_of,
+    list_faults,
     parse_fault,
-    spoil_night,
     with_faults,
 )
 from replay.recording.events import FaultEvent, RawsEvent
@@ -32,7 +32,7 @@ def night():
 
 
 def spoilt(night, *faults, at_s=0.0):
-    return spoil_night(with_faults(night, [fault_event(at_s, parse_fault(fault)) for fault in faults]))
+    return apply_raw_faults(with_faults(night, [fault_event(at_s, parse_fault(fault)) for fault in faults]))
 
 
 def arrivals(night):
@@ -113,7 +113,7 @@ def test_only_faults_of_processes_stay_in_a_night(night):
         night, {"kind": "kill", "target": "worker-0"}, {"kind": "payload", "does": "fail"}, {"kind": "duplicate"}
     )
     assert [event.fault["kind"] for event in made.events if isinstance(event, FaultEvent)] == ["kill"]
-    assert spoil_night(made).events == made.events
+    assert apply_raw_faults(made).events == made.events
 
 
 @pytest.mark.parametrize(
@@ -147,12 +147,12 @@ def test_what_is_no_fault_is_refused_with_its_field(facts, complaint):
 
 def test_a_detector_that_the_camera_does_not_have_is_refused(night):
     with pytest.raises(ConfigurationError, match="R99_S99"):
-        faults_of(with_faults(night, [fault_event(0, Drop(detectors=("R99_S99",)))]))
+        list_faults(with_faults(night, [fault_event(0, Drop(detectors=("R99_S99",)))]))
 
 
 def test_detectors_are_named_as_anywhere(night):
     one = night.camera().detectors[0]
-    ((_, fault),) = faults_of(with_faults(night, [fault_event(0, Drop(detectors=(one.id, one.name.lower())))]))
+    ((_, fault),) = list_faults(with_faults(night, [fault_event(0, Drop(detectors=(one.id, one.name.lower())))]))
     assert fault.detectors == (one.name,)
 
 

@@ -8,8 +8,8 @@ import threading
 import pytest
 
 from rapid.errors import ConfigurationError, StoreError
-from replay.playing.clock import NightClock, Playing
-from replay.playing.control import ControlSocket, press, run_command, send_command
+from replay.playing.clock import ClockState, NightClock
+from replay.playing.control import ControlSocket, handle_key, run_command, send_command
 
 
 class Hands:
@@ -117,7 +117,7 @@ def test_stopping_ends_every_wait():
     clock.stop()
     assert outcome().stopped
     clock.resume()
-    assert clock.state is Playing.STOPPED
+    assert clock.state is ClockState.STOPPED
 
 
 def test_idle_time_is_passed_only_forward(hands):
@@ -152,7 +152,7 @@ def test_a_command_that_is_none_changes_nothing(line):
     clock = NightClock(1.0)
     with pytest.raises(ConfigurationError):
         run_command(clock, line)
-    assert (clock.state, clock.rate) == (Playing.RUNNING, 1.0)
+    assert (clock.state, clock.rate) == (ClockState.RUNNING, 1.0)
 
 
 def test_as_fast_as_possible_is_a_speed_too():
@@ -165,17 +165,17 @@ def test_as_fast_as_possible_is_a_speed_too():
 
 def test_keys_steer_the_night():
     clock = NightClock(1.0)
-    press(clock, " ")
-    assert clock.state is Playing.PAUSED
-    press(clock, " ")
-    press(clock, "+")
-    assert (clock.state, clock.rate) == (Playing.RUNNING, 2.0)
-    press(clock, "-")
-    press(clock, ">")
+    handle_key(clock, " ")
+    assert clock.state is ClockState.PAUSED
+    handle_key(clock, " ")
+    handle_key(clock, "+")
+    assert (clock.state, clock.rate) == (ClockState.RUNNING, 2.0)
+    handle_key(clock, "-")
+    handle_key(clock, ">")
     assert (clock.rate, clock.wait_until(1e6).sought_s) == (1.0, pytest.approx(60, abs=30))
-    press(clock, "?")
-    press(clock, "q")
-    assert clock.state is Playing.STOPPED
+    handle_key(clock, "?")
+    handle_key(clock, "q")
+    assert clock.state is ClockState.STOPPED
 
 
 @pytest.fixture
@@ -195,7 +195,7 @@ def test_a_night_is_steered_over_its_socket(listening):
         "steps": 3,
         "of": 9,
     }
-    assert clock.state is Playing.PAUSED
+    assert clock.state is ClockState.PAUSED
     send_command(path, "seek 120")
     assert clock.position_s == 120.0
     assert send_command(path, "speed inf")["speed"] is None
@@ -214,7 +214,7 @@ def test_rubbish_on_the_socket_is_answered_and_harms_nothing(listening):
     with socket.socket(socket.AF_UNIX) as client:
         client.connect(str(path))  # and goes without a word
     assert send_command(path, "status")["state"] == "running"
-    assert clock.state is Playing.RUNNING
+    assert clock.state is ClockState.RUNNING
 
 
 def test_where_nobody_listens_is_said(tmp_path):

@@ -9,7 +9,7 @@ import pytest
 
 from rapid.definitions.exposure.fits_header import scan
 from rapid.errors import ConfigurationError
-from replay.playing.player import steps_of
+from replay.playing.player import make_steps
 from replay.recording.events import ControlEvent, NoteEvent, RawsEvent
 from replay.recording.files import read_recording, write_recording
 from replay.recording.kept_pixels import keep, read_binned, read_stamps
@@ -83,7 +83,7 @@ def test_raws_made_from_a_recording_are_those_that_were_simulated(recording, raw
     read = read_recording(tmp_path / "night.zip")
     regenerator = Regenerator(read)
     made = {}
-    for step in steps_of(read.events):
+    for step in make_steps(read.events):
         if step.detector:
             raw = regenerator.raw(step.exposure, step.detector)
             made[raw.key] = raw.data
@@ -200,13 +200,13 @@ def test_raws_come_in_their_order_or_shuffled_alike_for_a_seed():
     event = RawsEvent(
         at_s=1.0, exposure=7, detectors=tuple("ABCDEFGH"), after_ms=tuple(range(8)), quarantined={"C": "x"}
     )
-    steps = steps_of([NoteEvent(at_s=0.0, name="seen"), event])
+    steps = make_steps([NoteEvent(at_s=0.0, name="seen"), event])
     assert "".join(step.detector for step in steps) == "ABCDEFGH"
     assert [step.problem for step in steps] == ["", "", "x", "", "", "", "", ""]
-    shuffled = ["".join(step.detector for step in steps_of([event], seed=seed)) for seed in (1, 1, 2)]
+    shuffled = ["".join(step.detector for step in make_steps([event], seed=seed)) for seed in (1, 1, 2)]
     assert shuffled[0] == shuffled[1] != shuffled[2]
     assert sorted(shuffled[0]) == list("ABCDEFGH")
-    assert [step.at_s for step in steps_of([event], seed=1)] == [step.at_s for step in steps]
+    assert [step.at_s for step in make_steps([event], seed=1)] == [step.at_s for step in steps]
 
 
 def test_a_quarantined_raw_is_spoilt_again(recording):
