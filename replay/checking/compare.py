@@ -23,7 +23,7 @@ from rapid.documents import FixedDocument
 from rapid.errors import ConfigurationError
 from rapid.stores.results.models import Scalar
 from replay.checking.same_requests import AskedTwice, Runs, comparable_runs, pair_requests
-from replay.recording.dead_letters import not_again
+from replay.recording.dead_letters import find_unreproduced_errors
 from replay.recording.models import Recording, ResultTable, SummaryFacts
 
 
@@ -367,7 +367,7 @@ def _compare_requests(pairs: Iterable[AskedTwice]) -> Iterator[Finding]:
 def _compare_incidents(expected: Recording, found: Recording) -> Iterator[Finding]:
     then, now = expected.manifest.incident, found.manifest.incident
     if then is not None and now is not None and then.subject == now.subject:
-        for job, problem in not_again(then.errors, now.errors):
+        for job, problem in find_unreproduced_errors(then.errors, now.errors):
             yield Finding(Kind.FAILURE, job, problem)
 
 

@@ -53,7 +53,7 @@ def record(
     from rapid.stores.results.store import open_results
     from rapid.system.camera import adopt_camera
     from rapid.system.settings import make_settings
-    from replay.recording.recorder import Recorder, save, see_stored
+    from replay.recording.recorder import Recorder, read_stored_arrivals, save
 
     given = {"camera": camera, "redis_url": redis, "data": data, "results_url": results, "raws": raws}
     settings = make_settings(joins_running=True, **given)
@@ -65,7 +65,7 @@ def record(
         raise ConfigurationError("out", f"{out} exists already; --overwrite replaces a recording")
     known = adopt_camera(settings.camera)
     if from_results is not None:
-        seen = see_stored(settings.raws, camera=known, day_obs=from_results)
+        seen = read_stored_arrivals(settings.raws, camera=known, day_obs=from_results)
         if redis is not None:
             _read_board_events(redis, known.name, seen)
     else:
@@ -113,7 +113,7 @@ def _read_board_events(url: str, camera: str, seen: "NightNotes") -> None:
 
     from rapid.board.dispatch.board import Board
     from rapid.board.next_visit import store as visits
-    from replay.recording.announced_visits import seen_visits
+    from replay.recording.announced_visits import read_announcements
 
     with Board(url, camera, outage_s=5.0) as board:
         last = "0"
@@ -123,7 +123,7 @@ def _read_board_events(url: str, camera: str, seen: "NightNotes") -> None:
         last = "0-0"
         while news := board.ask(visits.follow, last, timeout_s=0.01):
             last = news[-1].entry_id
-            seen.visits += seen_visits(news)
+            seen.visits += read_announcements(news)
         seen.times.add(datetime.now(UTC).timestamp() * 1000, board.now_ms())
 
 

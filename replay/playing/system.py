@@ -40,7 +40,7 @@ from replay.playing.targets import BucketTarget, DirectoryTarget, RawTarget, Sys
 from replay.recording.delivered import Delivered
 from replay.recording.events import FaultEvent, RequestEvent
 from replay.recording.files import MANIFEST
-from replay.recording.incident import incident_again
+from replay.recording.incident import describe_replayed_incident
 from replay.recording.models import NightSystem, Recording
 from replay.recording.outcome import read_outcome
 from replay.recording.settings_of_night import surroundings
@@ -328,7 +328,7 @@ class ReplaySystem:
         )
         if (incident := recording.manifest.incident) is not None:
             run = next((record.run for record in requests.values()), "")
-            replayed = incident_again(incident, self.camera.name, self.results, delivered, run=run)
+            replayed = describe_replayed_incident(incident, self.camera.name, self.results, delivered, run=run)
             result = result.with_manifest(incident=replayed.model_dump())
         result.results, result.summaries = tables, summaries
         result.events = [

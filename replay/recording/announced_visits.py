@@ -1,4 +1,4 @@
-"""Read the announced visits of a night from the board, and write them as events of a recording.
+"""Read the announced visits of a night from the broker, and convert them to events of a recording.
 
 A fan-out service announces each detector separately; announcements of one visit within a short time become one event.
 """
@@ -11,11 +11,11 @@ from rapid.board.next_visit.store import VisitNews
 from replay.playing.night_time import NightTime
 from replay.recording.events import VisitCanceledEvent, VisitEvent
 
-LEAD_S = 300.0
-"""Longest time between the start of a night and its first raw; earlier announcements are moved to the start."""
+MAX_LEAD_TIME_S = 300.0
+"""Maximum time from the start of a night to its first raw. Earlier announcements are moved to the start."""
 
-TOGETHER_S = 10.0
-"""Time in which a fan-out service announces all detectors."""
+MERGE_WINDOW_S = 10.0
+"""Time within which a fan-out service announces all detectors of a visit."""
 
 
 class SeenVisit(NamedTuple):
@@ -33,38 +33,38 @@ class SeenVisit(NamedTuple):
 
     @property
     def until_s(self) -> float:
-        """End of its validity."""
+        """Time at which the announcement expires."""
         return self.at_s + (self.visit.life_s(now_s=self.at_s) if self.visit is not None else 0.0)
 
 
-def seen_visits(news: Iterable[VisitNews]) -> Iterator[SeenVisit]:
-    """Yield the announcements on the board's stream; the id of an entry has its time."""
-    for one in news:
-        written_ms = one.entry_id.partition("-")[0]
+def read_announcements(news: Iterable[VisitNews]) -> Iterator[SeenVisit]:
+    """Yield the announcements on the broker's stream. The id of an entry contains its time."""
+    for entry in news:
+        written_ms = entry.entry_id.partition("-")[0]
         if written_ms.isdecimal():
-            yield SeenVisit(int(written_ms) / 1000, one.group_id, one.visit)
+            yield SeenVisit(int(written_ms) / 1000, entry.group_id, entry.visit)
 
 
-def visits_of_night(seen: Iterable[SeenVisit], first_s: float, last_s: float) -> list[SeenVisit]:
+def select_night_visits(seen: Iterable[SeenVisit], first_s: float, last_s: float) -> list[SeenVisit]:
     """Return the announcements that were valid during a night.
 
     Examples
     --------
     >>> visit = NextVisit(groupId="g", instrument="LSSTCam")
-    >>> [one.at_s for one in visits_of_night([SeenVisit(t, "g", visit) for t in (0.0, 900.0, 2000.0)], 1000.0, 1500.0)]
+    >>> [v.at_s for v in select_night_visits([SeenVisit(t, "g", visit) for t in (0.0, 900.0, 2000.0)], 1000.0, 1500.0)]
     [900.0]
     """
     kept: list[SeenVisit] = []
-    for one in sorted(seen, key=lambda one: one.at_s):
-        if one.at_s > last_s:
+    for announcement in sorted(seen, key=lambda announcement: announcement.at_s):
+        if announcement.at_s > last_s:
             continue
-        if one.visit is not None:
-            if one.until_s >= first_s:
-                kept.append(one)
-        elif one.at_s < first_s:
-            kept = [other for other in kept if other.group != one.group]
-        elif any(other.group == one.group for other in kept):
-            kept.append(one)
+        if announcement.visit is not None:
+            if announcement.until_s >= first_s:
+                kept.append(announcement)
+        elif announcement.at_s < first_s:
+            kept = [other for other in kept if other.group != announcement.group]
+        elif any(other.group == announcement.group for other in kept):
+            kept.append(announcement)
     return kept
 
 
@@ -74,21 +74,23 @@ def visit_events(seen: Iterable[SeenVisit], times: NightTime, begin_s: float) ->
     Parameters
     ----------
     begin_s
-        The night's start by the board's clock [s since the epoch].
+        The night's start by the job queue's clock [s since the epoch].
     """
     events: list[VisitEvent | VisitCanceledEvent] = []
-    places: dict[str, tuple[int, float]] = {}
-    for one in seen:
-        at_s = round(max(times.board_s(one.at_s) - begin_s, 0.0), 3)
-        if one.visit is None:
-            places.pop(one.group, None)
-            events.append(VisitCanceledEvent(at_s=at_s, group=one.group))
+    latest: dict[str, tuple[int, float]] = {}
+    for announcement in seen:
+        at_s = round(max(times.board_s(announcement.at_s) - begin_s, 0.0), 3)
+        if announcement.visit is None:
+            latest.pop(announcement.group, None)
+            events.append(VisitCanceledEvent(at_s=at_s, group=announcement.group))
             continue
-        place, begun_s = places.get(one.group, (-1, 0.0))
-        before = events[place] if place >= 0 and one.at_s - begun_s <= TOGETHER_S else None
-        if isinstance(before, VisitEvent) and before.visit.said == one.visit.said:
-            events[place] = before.model_copy(update={"visit": one.visit.joined_to(before.visit)})
+        index, begun_s = latest.get(announcement.group, (-1, 0.0))
+        before = events[index] if index >= 0 and announcement.at_s - begun_s <= MERGE_WINDOW_S else None
+        if isinstance(before, VisitEvent) and before.visit.said == announcement.visit.said:
+            events[index] = before.model_copy(update={"visit": announcement.visit.joined_to(before.visit)})
             continue
-        places[one.group] = (len(events), one.at_s)
-        events.append(VisitEvent(at_s=at_s, visit=one.visit, life_s=round(one.until_s - one.at_s, 3)))
+        latest[announcement.group] = (len(events), announcement.at_s)
+        events.append(
+            VisitEvent(at_s=at_s, visit=announcement.visit, life_s=round(announcement.until_s - announcement.at_s, 3))
+        )
     return events

@@ -55,18 +55,18 @@ class SeenSensors:
 Seen = SeenRaw | SeenSensors
 
 
-def day_of(exposure: int) -> int:
-    """Return the observing day of an exposure id, as it counts in the id."""
+def extract_day_obs(exposure: int) -> int:
+    """Return the `day_obs` that is encoded in an exposure id."""
     return exposure // 100_000
 
 
 def list_raw_store(url: str, *, camera: Camera, day_obs: int | None = None) -> Iterator[Seen]:
-    """Yield the files of a raw store, with the times of their writing.
+    """Yield the files of a raw store with their modification times.
 
     Raises
     ------
     StoreError
-        Raised if a bucket does not answer.
+        Raised if a bucket does not respond.
     """
     if is_s3_uri(url):
         yield from _list_bucket(url, camera, day_obs)
@@ -79,33 +79,33 @@ def list_raw_store(url: str, *, camera: Camera, day_obs: int | None = None) -> I
             kind = kind_of(str(path), camera)
             if kind is FileKind.OTHER or not _is_of_day(name, day_obs):
                 continue
-            look = inspect_file(str(path), kind=kind, camera=camera)
-            if look is None:
+            snapshot = inspect_file(str(path), kind=kind, camera=camera)
+            if snapshot is None:
                 continue
-            at_s = look.stamp.modified_ns / 1e9
+            at_s = snapshot.stamp.modified_ns / 1e9
             if kind is FileKind.EXPECTED_SENSORS:
-                yield from _sensors(str(path), look.sensors or frozenset(), at_s)
-            elif look.header is not None:
-                yield _raw(str(path), look.header.info, look.header.header, at_s)
-            elif look.problem is not None:
-                yield from _spoilt(str(path), look.problem.code, at_s)
+                yield from _sensors(str(path), snapshot.sensors or frozenset(), at_s)
+            elif snapshot.header is not None:
+                yield _raw(str(path), snapshot.header.info, snapshot.header.header, at_s)
+            elif snapshot.problem is not None:
+                yield from _damaged_raw(str(path), snapshot.problem.code, at_s)
 
 
 def _list_bucket(url: str, camera: Camera, day_obs: int | None) -> Iterator[Seen]:
-    place = parse_store_url(url)
-    source = BucketSource(place, camera=camera)
+    location = parse_store_url(url)
+    source = BucketSource(location, camera=camera)
     for listed in source.sweep():
         if not _is_of_day(listed.key, day_obs):
             continue
         seen = source.inspect(listed)
-        about = client_for(place).head_object(Bucket=place.bucket, Key=listed.key)
-        at_s, uri = about["LastModified"].timestamp(), place.uri(listed.key)
+        object_metadata = client_for(location).head_object(Bucket=location.bucket, Key=listed.key)
+        at_s, uri = object_metadata["LastModified"].timestamp(), location.uri(listed.key)
         if seen.sensors is not None:
             yield from _sensors(uri, seen.sensors, at_s)
         elif seen.header is not None:
             yield _raw(uri, seen.header.info, seen.header.header, at_s)
         elif seen.problem is not None:
-            yield from _spoilt(uri, seen.problem.code, at_s)
+            yield from _damaged_raw(uri, seen.problem.code, at_s)
 
 
 async def follow(url: str, *, camera: Camera, day_obs: int | None = None) -> AsyncIterator[Seen]:
@@ -114,41 +114,41 @@ async def follow(url: str, *, camera: Camera, day_obs: int | None = None) -> Asy
     arrivals: Any = source.arrivals()
     try:
         async for arrival in arrivals:
-            for seen in seen_of(arrival, source):
-                if day_obs is None or day_of(seen.exposure) == day_obs:
+            for seen in describe_arrival(arrival, source):
+                if day_obs is None or extract_day_obs(seen.exposure) == day_obs:
                     yield seen
     finally:
         await arrivals.aclose()
 
 
-def seen_of(arrival: Arrival, source: RawSource) -> Iterator[Seen]:
-    """Yield the recorder's facts about an arrival; nothing if it names no exposure."""
-    written_s = _written_s(arrival.uri)
+def describe_arrival(arrival: Arrival, source: RawSource) -> Iterator[Seen]:
+    """Yield the recorder's entry for an arrival, or nothing if it names no exposure."""
+    written_s = _read_modified_s(arrival.uri)
     if isinstance(arrival, ExpectedSensors):
         if written_s is not None:
             yield SeenSensors(arrival.exposure_id, tuple(sorted(arrival.detector_names)), written_s)
         return
     if not isinstance(arrival, RawArrived):
-        yield from _spoilt(arrival.uri, arrival.code, written_s or arrival.quarantined_at.timestamp())
+        yield from _damaged_raw(arrival.uri, arrival.code, written_s or arrival.quarantined_at.timestamp())
         return
     try:
         header = header_of(arrival, source)
     except RapidError:
-        return  # gone again
+        return  # the file has been removed
     yield _raw(arrival.uri, header.info, header.header, written_s or arrival.arrived_at.timestamp())
 
 
-def _written_s(uri: str) -> float | None:
+def _read_modified_s(uri: str) -> float | None:
     """Return when a file, or an object, was written [s since the epoch]; None if it is gone."""
     try:
         if is_s3_uri(uri):
             from rapid.stores.products.s3 import parse_object_uri
 
-            place = parse_object_uri(uri)
-            about = client_for(place).head_object(Bucket=place.bucket, Key=place.path)
-            return float(about["LastModified"].timestamp())
+            location = parse_object_uri(uri)
+            object_metadata = client_for(location).head_object(Bucket=location.bucket, Key=location.path)
+            return float(object_metadata["LastModified"].timestamp())
         return path_of(uri).stat().st_mtime if "://" in uri else Path(uri).stat().st_mtime
-    except Exception:  # noqa: BLE001 - whatever a store says: the door's own time stands then
+    except Exception:  # noqa: BLE001 - on any error of the store, the arrival time is used
         return None
 
 
@@ -156,7 +156,7 @@ def _is_of_day(name: str, day_obs: int | None) -> bool:
     if day_obs is None:
         return True
     parsed = parse_name(name) or name_of_sidecar(name)
-    return parsed is None or parsed.exposure_id is None or day_of(parsed.exposure_id) == day_obs
+    return parsed is None or parsed.exposure_id is None or extract_day_obs(parsed.exposure_id) == day_obs
 
 
 def _raw(uri: str, info: ExposureInfo, header: dict[str, Any], at_s: float) -> SeenRaw:
@@ -169,7 +169,7 @@ def _sensors(uri: str, names: frozenset[str], at_s: float) -> Iterator[SeenSenso
         yield SeenSensors(parsed.exposure_id, tuple(sorted(names)), at_s)
 
 
-def _spoilt(uri: str, code: str, at_s: float) -> Iterator[SeenRaw]:
+def _damaged_raw(uri: str, code: str, at_s: float) -> Iterator[SeenRaw]:
     parsed = parse_name(uri)
     if parsed is not None and parsed.exposure_id is not None and parsed.detector_name is not None:
         yield SeenRaw(uri, parsed.exposure_id, parsed.detector_name, at_s, problem=code)

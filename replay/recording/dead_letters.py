@@ -1,4 +1,4 @@
-"""The dead letters of an incident, and whether a replay has the same ones."""
+"""Read the failed jobs (dead letters) of an incident, and check whether a replay reproduces them."""
 
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
@@ -6,10 +6,10 @@ from typing import Any
 from rapid.stores.results.store import ResultsStore
 from replay.recording.incident_subject import Subject
 
-MANY = 100_000
-KEPT = 20
-MAX_TEXT = 4000
-"""Most characters of a message or traceback, to keep the recording small."""
+QUERY_LIMIT = 100_000
+MAX_ERRORS = 20
+MAX_TEXT_LENGTH = 4000
+"""Maximum number of characters of a message or traceback, to keep the recording small."""
 
 
 def dead_letters(results: ResultsStore, camera: str, subject: Subject, *, run: str = "") -> list[dict[str, Any]]:
@@ -18,11 +18,11 @@ def dead_letters(results: ResultsStore, camera: str, subject: Subject, *, run: s
     Parameters
     ----------
     run
-        The run of a replay, if it has another than the subject.
+        The run of a replay, if it differs from the subject's run.
     """
     rows = [
         row
-        for row in results.failures(camera, exposure=subject.exposure, limit=MANY)
+        for row in results.failures(camera, exposure=subject.exposure, limit=QUERY_LIMIT)
         if subject.is_of(row["pipeline"])
         and subject.detector in {None, row["detector"]}
         and str(row["job_id"]).startswith(f"{run or subject.run}.")
@@ -30,37 +30,38 @@ def dead_letters(results: ResultsStore, camera: str, subject: Subject, *, run: s
     return sorted(rows, key=lambda row: str(row["job_id"]))
 
 
-def errors_of(rows: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
-    """Return dead letters as a recording keeps them."""
+def serialize_errors(rows: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    """Convert failed jobs to the form that a recording stores."""
     return [
         {
             "job_id": row["job_id"],
             "attempts": row["attempts"],
             "code": row["code"],
-            "message": row["message"][:MAX_TEXT],
-            "traceback": str(row["document"].get("traceback", ""))[-MAX_TEXT:],
+            "message": row["message"][:MAX_TEXT_LENGTH],
+            "traceback": str(row["document"].get("traceback", ""))[-MAX_TEXT_LENGTH:],
         }
-        for row in list(rows)[:KEPT]
+        for row in list(rows)[:MAX_ERRORS]
     ]
 
 
-def not_again(then: Iterable[Mapping[str, Any]], now: Iterable[Mapping[str, Any]]) -> Iterator[tuple[str, str]]:
-    """Yield the jobs that do not fail in a replay, or fail differently, with the difference; runs may have other
-    names.
+def find_unreproduced_errors(
+    recorded: Iterable[Mapping[str, Any]], replayed: Iterable[Mapping[str, Any]]
+) -> Iterator[tuple[str, str]]:
+    """Yield each job that succeeds or fails differently in a replay, with the difference. Run names may differ.
 
     Examples
     --------
-    >>> list(not_again([{"job_id": "prompt.7.quicklook.094", "code": "raw_truncated"}], []))
+    >>> list(find_unreproduced_errors([{"job_id": "prompt.7.quicklook.094", "code": "raw_truncated"}], []))
     [('7.quicklook.094', 'did not fail; then: raw_truncated')]
     """
-    codes = {_job(error): str(error["code"]) for error in now}
-    for error in then:
-        job, code = _job(error), str(error["code"])
+    codes = {_job_without_run(error): str(error["code"]) for error in replayed}
+    for error in recorded:
+        job, code = _job_without_run(error), str(error["code"])
         if job not in codes:
             yield job, f"did not fail; then: {code}"
         elif codes[job] != code:
             yield job, f"failed with {codes[job]} instead of {code}"
 
 
-def _job(error: Mapping[str, Any]) -> str:
+def _job_without_run(error: Mapping[str, Any]) -> str:
     return str(error["job_id"]).partition(".")[2]

@@ -49,10 +49,10 @@ class Delivered:
 
     @property
     def n_raws(self) -> int:
-        """Raws, duplicates left out."""
+        """Number of raws, without duplicates."""
         return sum(len(raws) for raws in self.raws.values())
 
     @property
     def last_raw_s(self) -> dict[int, float]:
         """By exposure, when its last raw was delivered [s since the epoch]."""
-        return {exposure: max(one.at_s for one in raws.values()) for exposure, raws in self.raws.items()}
+        return {exposure: max(delivery.at_s for delivery in raws.values()) for exposure, raws in self.raws.items()}

@@ -55,7 +55,7 @@ class ControlEvent(_Event):
 
 
 class RequestEvent(_Event):
-    """A request."""
+    """A request was submitted."""
 
     kind: Literal["request"] = "request"
     request_id: str = Field(description="Id in the recorded night; a replay has another one.")
@@ -75,7 +75,7 @@ class CancelEvent(_Event):
 
 
 class VisitEvent(_Event):
-    """Announced exposures."""
+    """Exposures were announced."""
 
     kind: Literal["visit"] = "visit"
     visit: NextVisit = Field(description="The announcement; its start_time is that of the recorded night.")
@@ -90,7 +90,7 @@ class VisitCanceledEvent(_Event):
 
 
 class ExclusionEvent(_Event):
-    """A detector, or an amp of it, was switched off."""
+    """A detector, or one of its amplifiers, was excluded."""
 
     kind: Literal["exclusion"] = "exclusion"
     detector: str
@@ -102,7 +102,7 @@ class ExclusionEvent(_Event):
 
 
 class NoteEvent(_Event):
-    """An event of the board; a replay causes it again by itself."""
+    """An event of the job queue. It is not replayed, because the system causes it again by itself."""
 
     kind: Literal["note"] = "note"
     name: str
@@ -111,7 +111,7 @@ class NoteEvent(_Event):
 
 
 class FaultEvent(_Event):
-    """A fault."""
+    """A fault to inject."""
 
     kind: Literal["fault"] = "fault"
     fault: dict[str, Any]

@@ -6,7 +6,7 @@ A folder, or the same files in a ``.zip``, all text but the pixels:
 ``recording.json``     format, version, camera, seed, how pixels are kept: `Manifest`
 ``events.jsonl``       arrivals, control changes, requests, ... one a line, in time: `replay.recording.events`
 ``headers.txt``        primary headers as FITS cards, without repetitions: `replay.simulated.headers`
-``exposures.jsonl``    facts of the exposures, as in a plan; pixels are made from them and the seed
+``exposures.jsonl``    parameters of the exposures, as in a plan; pixels are made from them and the seed
 ``results.jsonl``      results to compare with: a table of detectors for each exposure and pipeline
 ``summaries.jsonl``    newest summary of each exposure and pipeline
 ``pixels/KEY``         raws, if they were kept
@@ -41,10 +41,10 @@ FILES = {MANIFEST, "events.jsonl", "headers.txt", "exposures.jsonl", "results.js
 """Files of a recording in its folder."""
 
 MAX_FILE_BYTES = 1 << 30
-"""Largest file of a recording, unpacked. The longest night has less."""
+"""Maximum unpacked size of a file in a recording. The longest night needs less."""
 
 MAX_EXPANSION, SMALL_BYTES = 100, 1 << 24
-"""How many times as large as the whole zip file one of its files may be, unless it is small."""
+"""Maximum ratio of an unpacked file to the whole zip file, and the size below which this limit does not apply."""
 
 MAX_LINES, MAX_LINE_BYTES = 2_000_000, 1 << 24
 """A night of LSSTCam has 200 000 raws; the longest line has the results of one exposure."""
@@ -73,7 +73,7 @@ class _FolderFiles:
         return path.read_bytes()
 
     def close(self) -> None:
-        """Nothing is open."""
+        """Do nothing, because no file is kept open."""
 
 
 class _ZipFiles:
@@ -105,15 +105,15 @@ class _ZipFiles:
         self._zip.close()
 
 
-def _installed(path: Path) -> Path:
-    """Return one of the nights that come with the package, for its name or its place in a checkout; otherwise the path itself."""
+def _resolve_packaged(path: Path) -> Path:
+    """Resolve the name or checkout path of a packaged night. Any other path is returned unchanged."""
     packaged = NIGHTS / path.name
     is_named = path.parts[:-1] in {(), ("replay", "nights")}
     return packaged if is_named and not path.exists() and (packaged / MANIFEST).is_file() else path
 
 
 def _open(path: Path) -> _Files:
-    path = _installed(path)
+    path = _resolve_packaged(path)
     if path.is_dir():
         return _FolderFiles(path)
     try:
@@ -129,31 +129,33 @@ def _read_manifest(files: _Files, path: Path) -> Manifest:
     if data is None:
         raise ConfigurationError("recording", f"{path} holds no {MANIFEST}")
     try:
-        facts = load_json(data)
+        fields = load_json(data)
     except ValueError as error:
         raise ConfigurationError(MANIFEST, why_unreadable(error)) from error
-    if not isinstance(facts, dict) or facts.get("format") != FORMAT:
+    if not isinstance(fields, dict) or fields.get("format") != FORMAT:
         raise ConfigurationError(MANIFEST, f"{path} is no {FORMAT}")
-    version = facts.get("version")
+    version = fields.get("version")
     if isinstance(version, int) and version > VERSION:
         raise ConfigurationError(
             f"{MANIFEST}: version", f"is {version}; this release reads up to {VERSION}: play it with a newer one"
         )
     try:
-        return Manifest.model_validate(facts)
+        return Manifest.model_validate(fields)
     except ValidationError as error:
         raise ConfigurationError(MANIFEST, fault_in_words(error)) from error
 
 
-def _text(files: _Files, name: str) -> bytes:
+def _read_text(files: _Files, name: str) -> bytes:
     data = files.read(name) or b""
     if max(data.count(b"\n"), data.count(b"\r")) > MAX_LINES:
         raise ConfigurationError(name, f"has more than {MAX_LINES} lines")
     return data
 
 
-def _lines(files: _Files, name: str, read: Callable[[str], Any]) -> Iterator[Any]:
-    for number, line in enumerate(io.TextIOWrapper(io.BytesIO(_text(files, name)), "utf-8-sig", "replace"), start=1):
+def _parse_lines(files: _Files, name: str, read: Callable[[str], Any]) -> Iterator[Any]:
+    for number, line in enumerate(
+        io.TextIOWrapper(io.BytesIO(_read_text(files, name)), "utf-8-sig", "replace"), start=1
+    ):
         _check_size(f"{name}, line {number},", len(line), MAX_LINE_BYTES)
         if not line.strip():
             continue
@@ -174,15 +176,15 @@ def read_recording(path: Path) -> Recording:
     files = _open(path)
     try:
         manifest = _read_manifest(files, path)
-        headers = _text(files, "headers.txt").decode("ascii", "replace")
-        exposures = _lines(files, "exposures.jsonl", PlannedExposure.model_validate_json)
+        headers = _read_text(files, "headers.txt").decode("ascii", "replace")
+        exposures = _parse_lines(files, "exposures.jsonl", PlannedExposure.model_validate_json)
         return Recording(
             manifest=manifest,
-            events=sorted(_lines(files, "events.jsonl", EVENT.validate_json), key=lambda event: event.at_s),
+            events=sorted(_parse_lines(files, "events.jsonl", EVENT.validate_json), key=lambda event: event.at_s),
             headers=NightHeaders.from_text(headers, manifest.header_order),
             exposures={exposure.exposure_id: exposure for exposure in exposures},
-            results=list(_lines(files, "results.jsonl", ResultTable.model_validate_json)),
-            summaries=list(_lines(files, "summaries.jsonl", SummaryFacts.model_validate_json)),
+            results=list(_parse_lines(files, "results.jsonl", ResultTable.model_validate_json)),
+            summaries=list(_parse_lines(files, "summaries.jsonl", SummaryFacts.model_validate_json)),
             source=path,
         )
     finally:
@@ -200,7 +202,7 @@ def read_pixels(recording: Recording, key: str) -> bytes | None:
         files.close()
 
 
-def _texts(recording: Recording) -> Iterator[tuple[str, str]]:
+def _serialize(recording: Recording) -> Iterator[tuple[str, str]]:
     """Yield name and text of every file but the pixels."""
 
     def lines(models: Iterable[BaseModel]) -> str:
@@ -243,7 +245,7 @@ def write_recording(
     Raises
     ------
     ConfigurationError
-        Raised if the place is taken, or cannot be written.
+        Raised if the path already exists, or cannot be written.
     """
     try:
         _write(recording, path, pixels, overwrite=overwrite)
@@ -277,7 +279,7 @@ def _write(recording: Recording, path: Path, pixels: Iterable[tuple[str, bytes]]
 
 
 def _contents(recording: Recording, pixels: Iterable[tuple[str, bytes]]) -> Iterator[tuple[str, bytes]]:
-    for name, text in _texts(recording):
+    for name, text in _serialize(recording):
         yield name, text.encode()
     for key, data in pixels:
         yield f"{PIXELS}/{key}", data

@@ -22,8 +22,8 @@ from rapid.stores.results.control_log import ControlLog
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 from replay.checking.same_requests import asked_again
-from replay.recording.arrivals import Seen, SeenRaw, SeenSensors, day_of, list_raw_store
-from replay.recording.dead_letters import dead_letters, errors_of
+from replay.recording.arrivals import Seen, SeenRaw, SeenSensors, extract_day_obs, list_raw_store
+from replay.recording.dead_letters import dead_letters, serialize_errors
 from replay.recording.delivered import Delivered
 from replay.recording.events import ControlEvent, NightEvent, RawsEvent, SidecarEvent
 from replay.recording.incident_subject import Subject, parse_subject
@@ -37,13 +37,13 @@ from replay.recording.models import (
     SummaryFacts,
     Wait,
 )
-from replay.recording.queueing import JobRun, Span, count_workers, find_queue, has_waited, own_s
+from replay.recording.queueing import JobRun, Span, count_workers, estimate_unqueued_s, find_queue, was_delayed
 from replay.recording.recorder import NightNotes, Recorder, control_difference
 
-MANY = 100_000
+QUERY_LIMIT = 100_000
 
-WHOLE = frozenset({"total_s", "cpu_s", "worker_s"})
-"""Timings of a job that belong to no step."""
+WHOLE_JOB_TIMINGS = frozenset({"total_s", "cpu_s", "worker_s"})
+"""Timings that cover a whole job rather than one step."""
 
 N_SLOWEST = 5
 
@@ -79,60 +79,63 @@ def record_incident(
     """
     subject = parse_subject(text)
     if subject.detector is not None and subject.detector not in camera.by_id:
-        raise NotFoundError("detector", str(subject.detector), f"{camera.name} has none such")
+        raise NotFoundError("detector", str(subject.detector), f"{camera.name} has no such detector")
     failures = dead_letters(results, camera.name, subject)
-    ended = [
+    job_results = [
         result
         for result in results.results(subject.exposure, camera=camera.name, detector=subject.detector, run=subject.run)
         if subject.is_of(result.pipeline)
     ]
     # Campaigns and requests may have added later results of the same exposure.
-    versions = [one for one in results.summary_versions(camera.name, subject.exposure) if one.run == subject.run]
-    if not failures and not ended and not versions:
+    versions = [item for item in results.summary_versions(camera.name, subject.exposure) if item.run == subject.run]
+    if not failures and not job_results and not versions:
         raise NotFoundError("incident", text, f"the results store of {camera.name} knows nothing of it")
-    request = _request(subject, camera, results) if subject.is_asked_for else None
+    request = _find_request(subject, camera, results) if subject.is_asked_for else None
     combined = request.members if request is not None and request.spec is not None and request.spec.combine else ()
-    days = sorted({day_of(exposure) for exposure in (subject.exposure, *combined)})
-    every = [one for day_obs in days for one in list_raw_store(raws, camera=camera, day_obs=day_obs)]
+    days = sorted({extract_day_obs(exposure) for exposure in (subject.exposure, *combined)})
+    arrivals = [item for day_obs in days for item in list_raw_store(raws, camera=camera, day_obs=day_obs)]
     # A request may come days after the exposure.
     is_alone = alone or subject.detector is not None or request is not None
-    wait = None if is_alone else _wait(subject.exposure, camera, results, every)
+    wait = None if is_alone else _measure_wait(subject.exposure, camera, results, arrivals)
     others = combined if wait is None else wait.others
-    seen = _seen(subject, camera, raws, every, others)
-    # The exposure has its control state; times are not reliable, because the board's clock may have been moved.
+    seen = _select_arrivals(subject, camera, raws, arrivals, others)
+    # The exposure records its control state. Times are unreliable, because the queue's clock may have been moved.
     night = Recorder(camera, results).record(seen, truth=truth, title=f"incident {text}", is_timed=False)
-    night.events = list(_events(night.events, _control(camera, results, versions, seen)))
+    night.events = list(_select_events(night.events, _find_control_event(camera, results, versions, seen)))
     if request is not None:
         name = camera.by_id[subject.detector].name if subject.detector is not None else ""
         night.events.append(asked_again(request, subject.exposure, name, at_s=night.manifest.duration_s))
     incident = Incident(
         subject=text,
-        pipeline=subject.pipeline or (failures[0]["pipeline"] if failures else ended[0].pipeline if ended else ""),
-        errors=errors_of(failures),
-        calibs=_calibs(subject, ended, camera, results, seen),
-        seconds=_seconds(versions, subject, ended),
-        slowest=slowest_jobs(ended),
+        pipeline=subject.pipeline
+        or (failures[0]["pipeline"] if failures else job_results[0].pipeline if job_results else ""),
+        errors=serialize_errors(failures),
+        calibs=_find_calibs(subject, job_results, camera, results, seen),
+        seconds=_measure_durations(versions, subject, job_results),
+        slowest=slowest_jobs(job_results),
         wait=wait,
     )
     system = NightSystem(pipelines=_definitions(incident.pipeline, seen, is_chosen=request is None))
     if wait is not None:
-        # Played as fast as possible, all come at once.
+        # At unlimited speed all exposures must be able to arrive at once.
         system = system.model_copy(update={"n_workers": wait.n_workers, "max_open": len(others) + 1})
     recording = night.with_manifest(
         incident=incident.model_dump(),
-        story=_story(text, incident),
+        story=_describe(text, incident),
         system=system.model_dump(),
-        software_version=next((result.provenance.software_version for result in ended), ""),
+        software_version=next((result.provenance.software_version for result in job_results), ""),
     )
     recording.events = night.events
-    recording.results = [table for table in (_table(one, subject) for one in night.results) if table is not None]
+    recording.results = [
+        table for table in (_restrict_table(item, subject) for item in night.results) if table is not None
+    ]
     recording.summaries = [
-        one for one in (_summary(summary, subject) for summary in night.summaries) if one is not None
+        item for item in (_restrict_summary(summary, subject) for summary in night.summaries) if item is not None
     ]
     return recording, seen
 
 
-def _request(subject: Subject, camera: Camera, results: ResultsStore) -> RequestRecord:
+def _find_request(subject: Subject, camera: Camera, results: ResultsStore) -> RequestRecord:
     """Return the request that caused a run."""
     record = RequestArchive(results.engine).by_run(camera.name, subject.run)
     if record is None or record.spec is None:
@@ -140,40 +143,48 @@ def _request(subject: Subject, camera: Camera, results: ResultsStore) -> Request
     return record
 
 
-def _seen(subject: Subject, camera: Camera, raws: str, every: Sequence[Seen], others: Sequence[int]) -> NightNotes:
+def _select_arrivals(
+    subject: Subject, camera: Camera, raws: str, arrivals: Sequence[Seen], others: Sequence[int]
+) -> NightNotes:
     """Return the raws of the incident (one raw, or those of an exposure or a build) and of the other exposures."""
-    wanted = {subject.exposure, *others}
+    exposure_ids = {subject.exposure, *others}
     name = None if subject.detector is None else camera.by_id[subject.detector].name
     if subject.is_build:
-        groups = {one.exposure: one.info.group_id for one in every if isinstance(one, SeenRaw) and one.info is not None}
+        groups = {
+            arrival.exposure: arrival.info.group_id
+            for arrival in arrivals
+            if isinstance(arrival, SeenRaw) and arrival.info is not None
+        }
         group = groups.get(subject.exposure)
-        wanted |= {exposure for exposure, other in groups.items() if group is not None and other == group}
+        exposure_ids |= {exposure for exposure, other in groups.items() if group is not None and other == group}
     notes = NightNotes()
-    for one in every:
-        if one.exposure not in wanted:
+    for arrival in arrivals:
+        if arrival.exposure not in exposure_ids:
             continue
-        if isinstance(one, SeenSensors):
-            # The others are not part of the incident.
-            notes.add_arrival(SeenSensors(one.exposure, one.detectors if name is None else (name,), one.at_s))
-        elif name in {None, one.detector}:
-            notes.add_arrival(one)
+        if isinstance(arrival, SeenSensors):
+            # The other detectors are not part of the incident.
+            notes.add_arrival(
+                SeenSensors(arrival.exposure, arrival.detectors if name is None else (name,), arrival.at_s)
+            )
+        elif name in {None, arrival.detector}:
+            notes.add_arrival(arrival)
     if not any(raw.exposure == subject.exposure for raw in notes.raws):
         raise NotFoundError("raw", subject.name, f"nothing of it lies in {raws}")
     return notes
 
 
-def _wait(exposure: int, camera: Camera, results: ResultsStore, every: Iterable[Seen]) -> Wait | None:
+def _measure_wait(exposure: int, camera: Camera, results: ResultsStore, arrivals: Iterable[Seen]) -> Wait | None:
     """Return the duration of an exposure and the exposures that delayed it; None without a delay."""
     times: dict[int, list[float]] = {}
-    for one in every:
-        if isinstance(one, SeenRaw):
-            times.setdefault(one.exposure, []).append(one.at_s)
+    for arrival in arrivals:
+        if isinstance(arrival, SeenRaw):
+            times.setdefault(arrival.exposure, []).append(arrival.at_s)
     jobs = {exposure: _runs(results.results(exposure, camera=camera.name, run=PROMPT))}
     if exposure not in times or not jobs[exposure]:
         return None
     ends_s = {
         summary.exposure: summary.gathered_at.timestamp()
-        for summary in results.summaries(camera.name, day_obs=day_of(exposure), limit=MANY)
+        for summary in results.summaries(camera.name, day_obs=extract_day_obs(exposure), limit=QUERY_LIMIT)
         if summary.gathered_at is not None
     }
     ends_s[exposure] = max(job.end_s for job in jobs[exposure])
@@ -182,66 +193,70 @@ def _wait(exposure: int, camera: Camera, results: ResultsStore, every: Iterable[
     for other in others:
         jobs[other] = _runs(results.results(other, camera=camera.name, run=PROMPT))
     n_workers = min(count_workers(run for runs in jobs.values() for run in runs), MAX_WORKERS)
-    took_s, alone_s = spans[exposure].took_s, own_s(jobs[exposure], n_workers)
-    if not others or not has_waited(took_s, alone_s):
+    took_s, alone_s = spans[exposure].took_s, estimate_unqueued_s(jobs[exposure], n_workers)
+    if not others or not was_delayed(took_s, alone_s):
         return None
     return Wait(took_s=round(took_s, 3), alone_s=round(alone_s, 3), n_workers=n_workers, others=others)
 
 
-def _runs(ended: Iterable[DetectorResult]) -> list[JobRun]:
+def _runs(job_results: Iterable[DetectorResult]) -> list[JobRun]:
     runs = []
-    for result in ended:
+    for result in job_results:
         if result.finished_at is not None:
             end_s = result.finished_at.timestamp()
             runs.append(JobRun(end_s - result.timings.get("total_s", 0.0), end_s))
     return runs
 
 
-def wait_again(was: Wait, ended: Iterable[DetectorResult], last_raw_s: float) -> Wait:
-    """Return the duration of an exposure in a replay, with the recorded one."""
-    runs = _runs(ended)
+def measure_replayed_wait(recorded: Wait, job_results: Iterable[DetectorResult], last_raw_s: float) -> Wait:
+    """Return the recorded wait, updated with the exposure's duration in a replay."""
+    runs = _runs(job_results)
     took_s = max((run.end_s for run in runs), default=last_raw_s) - last_raw_s
-    alone_s = own_s(runs, was.n_workers)
-    return was.model_copy(update={"took_s": round(max(took_s, 0.0), 3), "alone_s": round(alone_s, 3)})
+    alone_s = estimate_unqueued_s(runs, recorded.n_workers)
+    return recorded.model_copy(update={"took_s": round(max(took_s, 0.0), 3), "alone_s": round(alone_s, 3)})
 
 
-def incident_again(
-    was: Incident, camera: str, results: ResultsStore, delivered: Delivered, *, run: str = ""
+def describe_replayed_incident(
+    recorded: Incident, camera: str, results: ResultsStore, delivered: Delivered, *, run: str = ""
 ) -> Incident:
-    """Return the result of an incident in a replay, with the recorded one.
+    """Return the recorded incident, updated with its result in a replay.
 
     Parameters
     ----------
     run
         The run of its request in the replay, if it has one; it differs from the recorded run.
     """
-    subject = parse_subject(was.subject)
-    ended = [one for exposure in delivered.raws for one in results.results(exposure, camera=camera, run=run or PROMPT)]
-    now: dict[str, Any] = {"slowest": slowest_jobs(ended)}
-    now["errors"] = errors_of(dead_letters(results, camera, subject, run=run))
-    if was.wait is not None:
-        mine = [one for one in ended if one.exposure == subject.exposure]
-        now["wait"] = wait_again(was.wait, mine, delivered.last_raw_s.get(subject.exposure, 0.0))
-        now["slowest"] = slowest_jobs(mine)
-    return was.model_copy(update=now)
+    subject = parse_subject(recorded.subject)
+    job_results = [
+        result for exposure in delivered.raws for result in results.results(exposure, camera=camera, run=run or PROMPT)
+    ]
+    changes: dict[str, Any] = {"slowest": slowest_jobs(job_results)}
+    changes["errors"] = serialize_errors(dead_letters(results, camera, subject, run=run))
+    if recorded.wait is not None:
+        subject_results = [result for result in job_results if result.exposure == subject.exposure]
+        changes["wait"] = measure_replayed_wait(
+            recorded.wait, subject_results, delivered.last_raw_s.get(subject.exposure, 0.0)
+        )
+        changes["slowest"] = slowest_jobs(subject_results)
+    return recorded.model_copy(update=changes)
 
 
-def _control(
+def _find_control_event(
     camera: Camera, results: ResultsStore, versions: Iterable[ExposureSummary], seen: NightNotes
 ) -> ControlEvent | None:
     """Return the change that sets the control state of the exposure."""
-    known = {summary.control.get("version") for summary in versions if summary.control}
+    control_versions = {summary.control.get("version") for summary in versions if summary.control}
     first_ms = min(raw.at_s for raw in seen.raws) * 1000
-    for record in ControlLog(results.engine).changes(camera.name, limit=MANY):  # newest first
+    for record in ControlLog(results.engine).changes(camera.name, limit=QUERY_LIMIT):  # newest first
         # Without a summary, the time decides.
-        if record.version in known or (not known and record.changed_ms <= first_ms):
+        if record.version in control_versions or (not control_versions and record.changed_ms <= first_ms):
             change = control_difference({}, record.state)
             by, door = record.changed_by, record.door
             return ControlEvent(at_s=0.0, change=change, by=by, door=door, reason=record.reason) if change else None
     return None
 
 
-def _events(events: Sequence[NightEvent], control: ControlEvent | None) -> Iterable[NightEvent]:
+def _select_events(events: Sequence[NightEvent], control: ControlEvent | None) -> Iterable[NightEvent]:
     """Keep the events that the incident needs: arrivals, its control state, exclusions."""
     if control is not None:
         yield control
@@ -250,30 +265,30 @@ def _events(events: Sequence[NightEvent], control: ControlEvent | None) -> Itera
             yield event
 
 
-def _calibs(
-    subject: Subject, ended: list[DetectorResult], camera: Camera, results: ResultsStore, seen: NightNotes
+def _find_calibs(
+    subject: Subject, job_results: list[DetectorResult], camera: Camera, results: ResultsStore, seen: NightNotes
 ) -> dict[str, list[str]]:
     """Return ids of calibs by kind: those of the results, otherwise those that were valid."""
     calibs: dict[str, set[str]] = {}
-    for result in ended:
+    for result in job_results:
         for kind, calib_id in result.provenance.calibs.items():
             calibs.setdefault(kind, set()).add(calib_id)
     if not calibs:
         begins = [raw.info.begin for raw in seen.raws if raw.exposure == subject.exposure and raw.info is not None]
         at = next((begin for begin in begins if begin is not None), None)
         for record in (
-            results.calibs(camera.name, detector=subject.detector, at=at, limit=MANY) if at is not None else []
+            results.calibs(camera.name, detector=subject.detector, at=at, limit=QUERY_LIMIT) if at is not None else []
         ):
             # The preferred one comes first.
             calibs.setdefault(record.kind, {record.calib_id})
     return {kind: sorted(ids) for kind, ids in sorted(calibs.items())}
 
 
-def slowest_jobs(ended: Iterable[DetectorResult]) -> list[SlowJob]:
+def slowest_jobs(job_results: Iterable[DetectorResult]) -> list[SlowJob]:
     """Return the jobs that took longest, longest first."""
     jobs = []
-    for result in ended:
-        steps = {name: took_s for name, took_s in result.timings.items() if name not in WHOLE}
+    for result in job_results:
+        steps = {name: took_s for name, took_s in result.timings.items() if name not in WHOLE_JOB_TIMINGS}
         step = max(steps, key=lambda name: steps[name], default="")
         jobs.append(
             SlowJob(
@@ -287,29 +302,33 @@ def slowest_jobs(ended: Iterable[DetectorResult]) -> list[SlowJob]:
     return sorted(jobs, key=lambda job: -job.total_s)[:N_SLOWEST]
 
 
-def _seconds(
-    versions: Iterable[ExposureSummary], subject: Subject, ended: Sequence[DetectorResult]
+def _measure_durations(
+    versions: Iterable[ExposureSummary], subject: Subject, job_results: Sequence[DetectorResult]
 ) -> dict[str, float]:
     """Return how long the exposure took, from its first summary to its last, and what one of its jobs took."""
-    mine = [one for one in versions if subject.pipeline in {None, one.pipeline} and one.gathered_at is not None]
-    times = sorted(one.gathered_at.timestamp() for one in mine if one.gathered_at is not None)
+    summaries = [
+        summary
+        for summary in versions
+        if subject.pipeline in {None, summary.pipeline} and summary.gathered_at is not None
+    ]
+    times = sorted(summary.gathered_at.timestamp() for summary in summaries if summary.gathered_at is not None)
     durations = {"first_to_last_summary_s": round(times[-1] - times[0], 3)} if times else {}
-    took = [result.timings["total_s"] for result in ended if "total_s" in result.timings]
-    return durations | ({"median_job_s": round(statistics.median(took), 3)} if took else {})
+    job_durations = [result.timings["total_s"] for result in job_results if "total_s" in result.timings]
+    return durations | ({"median_job_s": round(statistics.median(job_durations), 3)} if job_durations else {})
 
 
-def _story(text: str, incident: Incident) -> str:
+def _describe(text: str, incident: Incident) -> str:
     if incident.errors:
         first = incident.errors[0]
         story = f"{text} failed with {first['code']} after {first['attempts']} attempts: {first['message']}"
     else:
         story = f"{text} as it was processed; made to look into why it took so long."
     if (wait := incident.wait) is not None:
-        many = "exposure" if len(wait.others) == 1 else "exposures"
+        noun = "exposure" if len(wait.others) == 1 else "exposures"
         workers = "worker" if wait.n_workers == 1 else "workers"
         story = (
             f"{story.rstrip('.')}. It took {wait.took_s:g} s from its last raw, its own jobs {wait.alone_s:g} s on "
-            f"{wait.n_workers} {workers}: it waited for {len(wait.others)} other {many}."
+            f"{wait.n_workers} {workers}: it waited for {len(wait.others)} other {noun}."
         )
     if not incident.slowest:
         return story
@@ -333,25 +352,25 @@ def _definitions(name: str, seen: NightNotes, *, is_chosen: bool) -> str:
     return yaml.safe_dump(document, sort_keys=False)
 
 
-def _table(table: ResultTable, subject: Subject) -> ResultTable | None:
+def _restrict_table(table: ResultTable, subject: Subject) -> ResultTable | None:
     if table.exposure != subject.exposure and not subject.is_build:
         return None  # it only delayed the incident
     if not subject.is_of(table.pipeline) or table.run != subject.run:
         return None
     if subject.detector is None:
         return table
-    places = [place for place, detector in enumerate(table.detectors) if detector == subject.detector]
-    if not places:
+    indices = [index for index, detector in enumerate(table.detectors) if detector == subject.detector]
+    if not indices:
         return None
     return table.model_copy(
         update={
             "detectors": (subject.detector,),
-            "metrics": {metric: (values[places[0]],) for metric, values in table.metrics.items()},
+            "metrics": {metric: (values[indices[0]],) for metric, values in table.metrics.items()},
         }
     )
 
 
-def _summary(summary: SummaryFacts, subject: Subject) -> SummaryFacts | None:
+def _restrict_summary(summary: SummaryFacts, subject: Subject) -> SummaryFacts | None:
     if summary.run != subject.run:
         return None
     if summary.exposure != subject.exposure and not subject.is_build:
@@ -360,17 +379,17 @@ def _summary(summary: SummaryFacts, subject: Subject) -> SummaryFacts | None:
         return None
     if subject.detector is None:
         return summary
-    mine = {
+    not_finished = {
         state: (subject.detector,) for state, numbers in summary.not_finished.items() if subject.detector in numbers
     }
-    n_finished = int(not mine)
-    # Numbers of the focal plane include other detectors.
+    n_finished = int(not not_finished)
+    # The focal-plane metrics include other detectors, so they are dropped.
     return summary.model_copy(
         update={
             "n_finished": n_finished,
             "n_expected": 1,
             "is_complete": bool(n_finished),
-            "not_finished": mine,
+            "not_finished": not_finished,
             "metrics": {},
             "latency_s": None,
         }

@@ -8,8 +8,8 @@ from rapid.board.requests.models import PROMPT
 from rapid.definitions.pipeline.models import base_of
 from rapid.errors import ConfigurationError
 
-EXPOSURE = re.compile(r"[0-9]{9,16}")
-BUILD = "build_"
+EXPOSURE_ID_PATTERN = re.compile(r"[0-9]{9,16}")
+BUILD_PREFIX = "build_"
 
 
 @dataclass(frozen=True)
@@ -31,11 +31,11 @@ class Subject:
     @property
     def is_build(self) -> bool:
         """Whether a calib was being built."""
-        return self.pipeline is not None and self.pipeline.startswith(BUILD)
+        return self.pipeline is not None and self.pipeline.startswith(BUILD_PREFIX)
 
     @property
     def is_asked_for(self) -> bool:
-        """Whether it was part of a request, and not of the night's own processing."""
+        """Whether the subject belongs to a request rather than to the night's prompt processing."""
         return self.run != PROMPT
 
     def is_of(self, pipeline: str) -> bool:
@@ -51,7 +51,7 @@ def parse_subject(text: str) -> Subject:
     ConfigurationError
         Raised for anything else.
     """
-    if EXPOSURE.fullmatch(text):
+    if EXPOSURE_ID_PATTERN.fullmatch(text):
         return Subject(text, int(text))
     batch, last = text, ""
     if text.count(".") == 3:

@@ -1,7 +1,7 @@
 """Keep the pixels of a raw in a recording: all of them, binned, or stamps of the brightest sources.
 
-A replay fills the missing pixels with noise of the amp's level and width. So it runs the same steps of instrument
-signature removal and measures nearly the same values.
+A replay fills the missing pixels with noise that has the amplifier's level and standard deviation. It therefore runs
+the same steps of instrument signature removal and measures nearly the same values.
 """
 
 import io
@@ -20,7 +20,7 @@ N_STAMPS = 48
 STAMP_PX = 32
 MAD_TO_SIGMA = 1.4826
 ADC_MAX = (1 << 18) - 1
-"""Counts of an 18-bit converter."""
+"""Maximum count of an 18-bit converter."""
 
 
 def keep_rice(structure: FitsStructure, data: bytes, detector: Detector) -> bytes:
@@ -34,11 +34,11 @@ def keep_rice(structure: FitsStructure, data: bytes, detector: Detector) -> byte
         if key not in {"SIMPLE", "BITPIX", "NAXIS", "EXTEND", "COMMENT", "HISTORY", ""}
         and isinstance(value, str | int | float | bool | None)
     }
-    return raw_bytes(primary, _standard(segments, detector), detector)
+    return raw_bytes(primary, _to_standard_layout(segments, detector), detector)
 
 
 def keep_binned(structure: FitsStructure, detector: Detector, n: int) -> bytes:
-    """Return means over squares of ``n`` pixels, with level and noise of each amp."""
+    """Return the means of ``n`` by ``n`` blocks, with the level and noise of each amplifier."""
     segments = _read(structure, detector)
     blocks, levels = [], []
     for pixels, amp in zip(segments.pixels, segments.amps, strict=True):
@@ -47,12 +47,12 @@ def keep_binned(structure: FitsStructure, detector: Detector, n: int) -> bytes:
         means = padded.reshape(padded.shape[0] // n, n, padded.shape[1] // n, n).mean(axis=(1, 3))
         blocks.append(np.rint(means * 4).astype(np.int32))
         expanded = np.repeat(np.repeat(means, n, axis=0), n, axis=1)[: data.shape[0], : data.shape[1]]
-        levels.append((*_bias(pixels, amp), _width(data - expanded)))
+        levels.append((*_measure_bias(pixels, amp), _robust_sigma(data - expanded)))
     return _pack(n=np.int32(n), blocks=np.stack(blocks), levels=np.array(levels, dtype=np.float32))
 
 
 def read_binned(data: bytes, detector: Detector, rng: np.random.Generator) -> NDArray[np.int32]:
-    """Return counts whose means over squares are the kept ones.
+    """Return counts whose block means are the stored ones.
 
     Returns
     -------
@@ -60,100 +60,102 @@ def read_binned(data: bytes, detector: Detector, rng: np.random.Generator) -> ND
     """
     kept = _unpack(data, detector, "blocks", "levels", "n")
     n = int(kept["n"])
-    stack = _level(kept["levels"][:, :2], detector, rng)
-    for place, amp in enumerate(detector.amps):
-        means = kept["blocks"][place].astype(np.float32) / 4
+    stack = _simulate_bias(kept["levels"][:, :2], detector, rng)
+    for amp_index, amp in enumerate(detector.amps):
+        means = kept["blocks"][amp_index].astype(np.float32) / 4
         expanded = np.repeat(np.repeat(means, n, axis=0), n, axis=1)[: amp.data.height, : amp.data.width]
-        noise = rng.standard_normal(expanded.shape, dtype=np.float32) * kept["levels"][place, 2]
-        stack[place][amp.data.slices] = expanded + noise
-    return _counts(stack)
+        noise = rng.standard_normal(expanded.shape, dtype=np.float32) * kept["levels"][amp_index, 2]
+        stack[amp_index][amp.data.slices] = expanded + noise
+    return _to_counts(stack)
 
 
 def keep_stamps(structure: FitsStructure, detector: Detector) -> bytes:
     """Return stamps of the brightest sources, with level and noise of each amp."""
     segments = _read(structure, detector)
-    levels, found = [], []
-    for place, (pixels, amp) in enumerate(zip(segments.pixels, segments.amps, strict=True)):
+    levels, candidates = [], []
+    for amp_index, (pixels, amp) in enumerate(zip(segments.pixels, segments.amps, strict=True)):
         data = np.asarray(pixels[amp.data.slices], dtype=np.float32)
         sky = float(np.median(data))
-        levels.append((*_bias(pixels, amp), sky, _width(data - sky)))
+        levels.append((*_measure_bias(pixels, amp), sky, _robust_sigma(data - sky)))
         tiles = np.pad(data, ((0, -data.shape[0] % STAMP_PX), (0, -data.shape[1] % STAMP_PX)), constant_values=sky)
         peaks = tiles.reshape(tiles.shape[0] // STAMP_PX, STAMP_PX, tiles.shape[1] // STAMP_PX, STAMP_PX).max(
             axis=(1, 3)
         )
-        found += [
-            (float(peaks[row, column]) - sky, place, row * STAMP_PX, column * STAMP_PX)
+        candidates += [
+            (float(peaks[row, column]) - sky, amp_index, row * STAMP_PX, column * STAMP_PX)
             for row, column in np.ndindex(peaks.shape)
         ]
-    found.sort(reverse=True)
-    places, stamps = [], []
-    for _, place, row, column in found[:N_STAMPS]:
-        data = np.asarray(segments.pixels[place][segments.amps[place].data.slices], dtype=np.int32)
+    candidates.sort(reverse=True)
+    positions, stamps = [], []
+    for _, amp_index, row, column in candidates[:N_STAMPS]:
+        data = np.asarray(segments.pixels[amp_index][segments.amps[amp_index].data.slices], dtype=np.int32)
         stamp = data[row : row + STAMP_PX, column : column + STAMP_PX]
-        places.append((place, row, column))
+        positions.append((amp_index, row, column))
         stamps.append(np.pad(stamp, ((0, STAMP_PX - stamp.shape[0]), (0, STAMP_PX - stamp.shape[1]))))
     return _pack(
-        places=np.array(places, dtype=np.int32),
+        places=np.array(positions, dtype=np.int32),
         stamps=np.stack(stamps),
         levels=np.array(levels, dtype=np.float32),
     )
 
 
 def read_stamps(data: bytes, detector: Detector, rng: np.random.Generator) -> NDArray[np.int32]:
-    """Return counts with the kept sources on a level of noise.
+    """Return counts with the stored stamps on a noisy background.
 
     Returns
     -------
     stack : ndarray of shape (n_amps, raw_height, raw_width), int32, ADU
     """
     kept = _unpack(data, detector, "places", "stamps", "levels")
-    stack = _level(kept["levels"][:, :2], detector, rng)
-    for place, amp in enumerate(detector.amps):
+    stack = _simulate_bias(kept["levels"][:, :2], detector, rng)
+    for amp_index, amp in enumerate(detector.amps):
         shape = (amp.data.height, amp.data.width)
-        sky, width = kept["levels"][place, 2:]
-        stack[place][amp.data.slices] = sky + width * rng.standard_normal(shape, dtype=np.float32)
-    for (place, row, column), stamp in zip(kept["places"], kept["stamps"], strict=True):
-        target = stack[place][detector.amps[place].data.slices][row : row + STAMP_PX, column : column + STAMP_PX]
+        sky, sigma = kept["levels"][amp_index, 2:]
+        stack[amp_index][amp.data.slices] = sky + sigma * rng.standard_normal(shape, dtype=np.float32)
+    for (amp_index, row, column), stamp in zip(kept["places"], kept["stamps"], strict=True):
+        target = stack[amp_index][detector.amps[amp_index].data.slices][
+            row : row + STAMP_PX, column : column + STAMP_PX
+        ]
         target[...] = stamp[: target.shape[0], : target.shape[1]]
-    return _counts(stack)
+    return _to_counts(stack)
 
 
 def _read(structure: FitsStructure, detector: Detector) -> Segments:
     segments = SegmentReader().read(structure, detector)
-    return Segments(_standard(segments, detector), detector.amps)
+    return Segments(_to_standard_layout(segments, detector), detector.amps)
 
 
-def _standard(segments: Segments, detector: Detector) -> NDArray[np.int32]:
+def _to_standard_layout(segments: Segments, detector: Detector) -> NDArray[np.int32]:
     """Return the counts in the layout of the camera's definition; the raw may have another overscan."""
     first = detector.amps[0]
     if segments.pixels.shape[1:] == (first.raw_height, first.raw_width):
         return np.asarray(segments.pixels, dtype=np.int32)
     stack = np.empty((len(detector.amps), first.raw_height, first.raw_width), dtype=np.int32)
-    for place, (pixels, amp) in enumerate(zip(segments.pixels, segments.amps, strict=True)):
-        stack[place] = round(_bias(pixels, amp)[0])
-        stack[place][detector.amps[place].data.slices] = pixels[amp.data.slices]
+    for amp_index, (pixels, amp) in enumerate(zip(segments.pixels, segments.amps, strict=True)):
+        stack[amp_index] = round(_measure_bias(pixels, amp)[0])
+        stack[amp_index][detector.amps[amp_index].data.slices] = pixels[amp.data.slices]
     return stack
 
 
-def _bias(pixels: NDArray[Any], amp: Amp) -> tuple[float, float]:
+def _measure_bias(pixels: NDArray[Any], amp: Amp) -> tuple[float, float]:
     """Return level and noise of an amp's overscan [ADU]."""
     overscan = amp.serial_overscan or amp.parallel_overscan
     values = np.asarray(pixels[overscan.slices] if overscan is not None else pixels, dtype=np.float32)
     level = float(np.median(values))
-    return level, _width(values - level)
+    return level, _robust_sigma(values - level)
 
 
-def _width(values: NDArray[np.floating]) -> float:
+def _robust_sigma(values: NDArray[np.floating]) -> float:
     return float(MAD_TO_SIGMA * np.median(np.abs(values - np.median(values))))
 
 
-def _level(levels: NDArray[np.float32], detector: Detector, rng: np.random.Generator) -> NDArray[np.float32]:
+def _simulate_bias(levels: NDArray[np.float32], detector: Detector, rng: np.random.Generator) -> NDArray[np.float32]:
     first = detector.amps[0]
     shape = (len(detector.amps), first.raw_height, first.raw_width)
     return rng.standard_normal(shape, dtype=np.float32) * levels[:, 1, None, None] + levels[:, 0, None, None]
 
 
-def _counts(stack: NDArray[np.float32]) -> NDArray[np.int32]:
+def _to_counts(stack: NDArray[np.float32]) -> NDArray[np.int32]:
     return np.clip(np.rint(stack), 0, ADC_MAX).astype(np.int32)
 
 

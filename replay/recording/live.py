@@ -1,4 +1,4 @@
-"""Record a night live, from the arrivals and the board's events, until it is over or the recorder is stopped."""
+"""Record a night live, from the arrivals and the job queue's events, until it ends or the recorder is stopped."""
 
 import asyncio
 import contextlib
@@ -10,22 +10,22 @@ from rapid.board.dispatch.board import AsyncBoard
 from rapid.board.next_visit import store as visits
 from rapid.definitions.camera.models import Camera
 from rapid.errors import StoreError
-from replay.recording.announced_visits import seen_visits
+from replay.recording.announced_visits import read_announcements
 from replay.recording.arrivals import follow
 from replay.recording.recorder import NightNotes
 
-EVENTS_WAIT_S = 5.0
+EVENTS_TIMEOUT_S = 5.0
 
 
 class LiveRecorder:
-    """Follows one system.
+    """Follows the arrivals and events of a running system.
 
     Parameters
     ----------
     raws
         Directory or bucket, as for the head.
     board
-        Its board; None to record without the board's events.
+        The system's job queue; None to record without its events.
     day_obs
         Record only this night; all if None.
     idle_s
@@ -83,22 +83,22 @@ class LiveRecorder:
                 return
 
     async def _follow_visits(self, board: AsyncBoard) -> None:
-        last = "0-0"
+        last_id = "0-0"
         while True:
             with contextlib.suppress(StoreError):
-                news = await board.ask(visits.follow, last, timeout_s=EVENTS_WAIT_S)
-                if news:
-                    last = news[-1].entry_id
-                    self.notes.visits += seen_visits(news)
+                entries = await board.ask(visits.follow, last_id, timeout_s=EVENTS_TIMEOUT_S)
+                if entries:
+                    last_id = entries[-1].entry_id
+                    self.notes.visits += read_announcements(entries)
 
     async def _follow_board(self, board: AsyncBoard) -> None:
-        last = "0"
+        last_id = "0"
         while True:
-            with contextlib.suppress(StoreError):  # the board may return after an outage; it keeps its events
-                if last == "0":
+            with contextlib.suppress(StoreError):  # the broker may return after an outage, and it keeps its events
+                if last_id == "0":
                     time = await board.time()
                     self.notes.times.add(datetime.now(UTC).timestamp() * 1000, time.now_ms)
-                events = await board.events(last, timeout_s=EVENTS_WAIT_S)
+                events = await board.events(last_id, timeout_s=EVENTS_TIMEOUT_S)
                 if events:
-                    last = events[-1].event_id
+                    last_id = events[-1].event_id
                     self.notes.add_events(events)

@@ -17,27 +17,27 @@ from replay.simulated.plan import PlannedExposure
 FORMAT: Literal["rapid-recording"] = "rapid-recording"
 VERSION = 2
 MAX_WORKERS = 64
-"""Most workers of a replay's own system, which runs on one machine."""
+"""Maximum number of workers of a replay's own system, which runs on one machine."""
 
 
 class PixelKind(StrEnum):
     """Kinds of kept pixels."""
 
     SEED = "seed"
-    """None; a replay simulates them from the facts of the exposures and the seed."""
+    """No pixels. A replay simulates them from the exposures' parameters and the seed."""
 
     RICE = "rice"
     """All pixels, with lossless compression."""
 
     BINNED = "binned"
-    """Means over squares; a replay adds noise."""
+    """Block means. A replay adds noise."""
 
     STAMPS = "stamps"
     """The brightest sources; a replay fills the rest with level and noise of each amp."""
 
 
 SETTINGS = frozenset({"build_calibs", "wavefront_pairs"})
-"""Recorded role settings beside the times, ``*_s`` and ``*_ms``. They contain no paths or addresses."""
+"""Role settings that are recorded besides the times (``*_s``, ``*_ms``). They contain no paths or addresses."""
 
 
 class NightSystem(FixedDocument):
@@ -46,13 +46,13 @@ class NightSystem(FixedDocument):
     n_workers: int = Field(default=2, ge=1, le=MAX_WORKERS)
     n_heads: int = Field(default=1, ge=1, le=4)
     n_gathers: int = Field(default=1, ge=1, le=4)
-    max_open: int = Field(default=3, ge=1, description="Most exposures in work if it is played as fast as possible.")
+    max_open: int = Field(default=3, ge=1, description="Maximum number of exposures in progress at unlimited speed.")
     settings: dict[str, Any] = Field(default_factory=dict, description="Role settings other than the defaults.")
-    pipelines: str = Field(default="", description="Pipelines of this night's own, YAML.")
+    pipelines: str = Field(default="", description="Pipelines defined for this night, as YAML.")
 
     @field_validator("settings")
     @classmethod
-    def _only_how(cls, settings: dict[str, Any]) -> dict[str, Any]:
+    def _check_settings(cls, settings: dict[str, Any]) -> dict[str, Any]:
         for name in settings:
             if name not in SETTINGS and not name.endswith(("_s", "_ms")):
                 raise ValueError(f"{name} is none that a night may set: times, {', '.join(sorted(SETTINGS))}")
@@ -110,7 +110,7 @@ class Manifest(FixedDocument):
     is_exact: bool = Field(
         default=True, description="Whether a replay has the recorded pixels, so that numbers can be compared."
     )
-    binning: int = Field(default=8, ge=2, le=64, description="Of binned pixels.")
+    binning: int = Field(default=8, ge=2, le=64, description="Binning factor of binned pixels.")
     software_version: str = ""
     system: NightSystem = NightSystem()
     incident: Incident | None = None
@@ -172,10 +172,10 @@ class Recording:
         return sum(len(event.detectors) for event in self.events if isinstance(event, RawsEvent))
 
     def with_manifest(self, **changes: Any) -> "Recording":
-        """Return the recording with some facts of its manifest changed."""
-        facts = self.manifest.model_dump() | changes
+        """Return the recording with some fields of its manifest changed."""
+        fields = self.manifest.model_dump() | changes
         return Recording(
-            Manifest.model_validate(facts),
+            Manifest.model_validate(fields),
             self.events,
             self.headers,
             self.exposures,

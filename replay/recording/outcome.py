@@ -7,19 +7,19 @@ from rapid.stores.results.models import DetectorResult, DetectorState, ExposureS
 from rapid.stores.results.store import ResultsStore
 from replay.recording.models import ResultTable, SummaryFacts
 
-DIGITS = 7
+SIGNIFICANT_DIGITS = 7
 """Significant digits in a recording: more than any tolerance needs, and half of a float's."""
 
 
-OPEN = frozenset({DetectorState.WAITING, DetectorState.QUEUED, DetectorState.RUNNING})
-MANY = 100_000
+UNFINISHED_STATES = frozenset({DetectorState.WAITING, DetectorState.QUEUED, DetectorState.RUNNING})
+QUERY_LIMIT = 100_000
 
 
 def rounded(value: Scalar) -> Scalar:
-    """Return a number with as many digits as are kept."""
+    """Round a number to the digits that a recording stores."""
     if isinstance(value, bool) or not isinstance(value, float):
         return value
-    return float(f"{value:.{DIGITS}g}") if math.isfinite(value) else None
+    return float(f"{value:.{SIGNIFICANT_DIGITS}g}") if math.isfinite(value) else None
 
 
 def result_tables(results: Iterable[DetectorResult]) -> Iterator[ResultTable]:
@@ -27,8 +27,8 @@ def result_tables(results: Iterable[DetectorResult]) -> Iterator[ResultTable]:
     by_batch: dict[tuple[str, str], list[DetectorResult]] = {}
     for result in results:
         by_batch.setdefault((result.run, result.pipeline), []).append(result)
-    for (run, pipeline), of_batch in sorted(by_batch.items()):
-        rows = sorted(of_batch, key=lambda result: result.detector)
+    for (run, pipeline), members in sorted(by_batch.items()):
+        rows = sorted(members, key=lambda result: result.detector)
         names = sorted({name for row in rows for name in row.metrics})
         yield ResultTable(
             exposure=rows[0].exposure,
@@ -39,7 +39,7 @@ def result_tables(results: Iterable[DetectorResult]) -> Iterator[ResultTable]:
         )
 
 
-def summary_facts(
+def condense_summaries(
     versions: Iterable[ExposureSummary],
     last_raw_s: float | None = None,
     *,
@@ -54,16 +54,16 @@ def summary_facts(
     last_raw_s
         When its last raw arrived, seconds since the Unix epoch.
     failed
-        Run, pipeline and detector of jobs that failed for good.
+        Run, pipeline and detector of jobs that failed permanently.
     """
     by_batch: dict[tuple[str, str], list[ExposureSummary]] = {}
     for summary in versions:
         by_batch.setdefault((summary.run, summary.pipeline), []).append(summary)
-    for _, of_batch in sorted(by_batch.items()):
-        newest = max(of_batch, key=lambda summary: summary.version)
+    for _, members in sorted(by_batch.items()):
+        newest = max(members, key=lambda summary: summary.version)
         # The first version with as many detectors as the newest one; later versions do not count for the latency.
-        whole = [s for s in of_batch if s.n_finished == newest.n_finished and s.gathered_at is not None]
-        first = min(whole, key=lambda summary: summary.version, default=None)
+        complete = [s for s in members if s.n_finished == newest.n_finished and s.gathered_at is not None]
+        first = min(complete, key=lambda summary: summary.version, default=None)
         latency_s = None
         if first is not None and first.gathered_at is not None and last_raw_s is not None:
             latency_s = round(first.gathered_at.timestamp() - last_raw_s, 3)
@@ -88,7 +88,7 @@ def _not_finished(summary: ExposureSummary, failed: Collection[tuple[str, str, i
     for detector, status in sorted(summary.detectors.items()):
         state = status.state
         # A job that failed after the last summary causes no new one, but its state is known.
-        if state in OPEN and (summary.run, summary.pipeline, detector) in failed:
+        if state in UNFINISHED_STATES and (summary.run, summary.pipeline, detector) in failed:
             state = DetectorState.FAILED
         if state is not DetectorState.FINISHED:
             by_state.setdefault(state.value, []).append(detector)
@@ -105,8 +105,8 @@ def read_outcome(
         tables += result_tables(results.results(exposure, camera=camera))
         failed = {
             (str(row["job_id"]).partition(".")[0], row["pipeline"], row["detector"])
-            for row in results.failures(camera, exposure=exposure, limit=MANY)
+            for row in results.failures(camera, exposure=exposure, limit=QUERY_LIMIT)
         }
         versions = results.summary_versions(camera, exposure)
-        summaries += summary_facts(versions, (last_raw_s or {}).get(exposure), failed=failed)
+        summaries += condense_summaries(versions, (last_raw_s or {}).get(exposure), failed=failed)
     return tables, summaries

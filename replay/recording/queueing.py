@@ -7,11 +7,11 @@ its own jobs, a replay also needs the exposures that delayed it.
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
-MOST = 40
-"""Most other exposures in the recording of an incident; a backlog may go back to the start of the night."""
+MAX_OTHER_EXPOSURES = 40
+"""Maximum number of other exposures in an incident's recording. A backlog may reach back to the night's start."""
 
-FACTOR, SLACK_S = 1.5, 2.0
-"""An exposure was delayed if it took longer than its own jobs by this factor, and by this time [s]."""
+DELAY_FACTOR, SLACK_S = 1.5, 2.0
+"""An exposure was delayed if it took longer than its own jobs times this factor, plus this slack [s]."""
 
 
 @dataclass(frozen=True)
@@ -30,7 +30,7 @@ class Span:
 
     @property
     def took_s(self) -> float:
-        """From its last raw to the end of its last job [s]."""
+        """Time from the exposure's last raw to the end of its last job [s]."""
         return max(self.end_s - self.last_raw_s, 0.0)
 
 
@@ -43,48 +43,49 @@ class JobRun:
 
 
 def count_workers(jobs: Iterable[JobRun]) -> int:
-    """Return the largest number of simultaneous jobs, which is the number of workers; 1 without jobs."""
+    """Return the maximum number of simultaneous jobs, which is the number of workers; 1 without jobs."""
     edges = sorted(edge for job in jobs for edge in ((job.begin_s, 1), (job.end_s, -1)))
-    busy = most = 0
+    busy = max_busy = 0
     for _, change in edges:  # at equal times an end comes before a begin
         busy += change
-        most = max(most, busy)
-    return max(most, 1)
+        max_busy = max(max_busy, busy)
+    return max(max_busy, 1)
 
 
-def own_s(jobs: Iterable[JobRun], n_workers: int) -> float:
+def estimate_unqueued_s(jobs: Iterable[JobRun], n_workers: int) -> float:
     """Return the duration of an exposure's jobs on idle workers [s]."""
-    took = [max(job.end_s - job.begin_s, 0.0) for job in jobs]
-    return max(sum(took) / n_workers, max(took, default=0.0))
+    durations = [max(job.end_s - job.begin_s, 0.0) for job in jobs]
+    return max(sum(durations) / n_workers, max(durations, default=0.0))
 
 
-def has_waited(took_s: float, alone_s: float) -> bool:
+def was_delayed(took_s: float, alone_s: float) -> bool:
     """Whether an exposure took much longer than its own jobs."""
-    return took_s > FACTOR * alone_s + SLACK_S
+    return took_s > DELAY_FACTOR * alone_s + SLACK_S
 
 
-def find_queue(subject: int, spans: Mapping[int, Span], *, most: int = MOST) -> tuple[int, ...]:
-    """Return the other exposures of a busy period: those in the system at the same time, and those before them without
-    a gap.
+def find_queue(subject: int, spans: Mapping[int, Span], *, most: int = MAX_OTHER_EXPOSURES) -> tuple[int, ...]:
+    """Return the other exposures of the busy period that contains an exposure.
+
+    They were in the system at the same time, or before it without a gap.
 
     Exposures after the end of its last job are left out.
 
     Parameters
     ----------
     most
-        Largest number; the last ones are returned.
+        Maximum number of exposures; the latest ones are returned.
     """
     begin_s, end_s = spans[subject].first_raw_s, spans[subject].end_s
-    found: set[int] = set()
+    overlapping: set[int] = set()
     while True:
         more = {
             exposure
             for exposure, span in spans.items()
-            if exposure not in found and exposure != subject and span.first_raw_s < end_s and span.end_s > begin_s
+            if exposure not in overlapping and exposure != subject and span.first_raw_s < end_s and span.end_s > begin_s
         }
         if not more:
             break
-        found |= more
+        overlapping |= more
         begin_s = min(begin_s, *(spans[exposure].first_raw_s for exposure in more))
-    nearest = sorted(found, key=lambda exposure: spans[exposure].first_raw_s)[-most:]
+    nearest = sorted(overlapping, key=lambda exposure: spans[exposure].first_raw_s)[-most:]
     return tuple(sorted(nearest))

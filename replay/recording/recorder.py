@@ -1,7 +1,7 @@
 """Record a night of a running system, live or afterwards.
 
-Arrivals come from the raw store. Requests, changes and results come from the results store. Only the board's events
-tell about workers that came and went, and about returned jobs.
+Arrivals come from the raw store. Requests, changes and results come from the results store. Only the job queue's events
+show workers joining and leaving, and returned jobs.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -24,8 +24,8 @@ from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.results.control_log import ControlLog
 from rapid.stores.results.store import ResultsStore
 from replay.playing.night_time import CLOCK_TOLERANCE_S, NightTime
-from replay.recording.announced_visits import LEAD_S, SeenVisit, visit_events, visits_of_night
-from replay.recording.arrivals import Seen, SeenRaw, SeenSensors, day_of, list_raw_store
+from replay.recording.announced_visits import MAX_LEAD_TIME_S, SeenVisit, select_night_visits, visit_events
+from replay.recording.arrivals import Seen, SeenRaw, SeenSensors, extract_day_obs, list_raw_store
 from replay.recording.events import (
     CancelEvent,
     ControlEvent,
@@ -40,12 +40,12 @@ from replay.recording.files import write_recording
 from replay.recording.kept_pixels import keep
 from replay.recording.models import Manifest, PixelKind, Recording
 from replay.recording.outcome import read_outcome
-from replay.recording.regenerate import exposure_of_info
+from replay.recording.regenerate import plan_exposure_from_header
 from replay.simulated.headers import NightHeaders, RawFacts
 from replay.simulated.night import read_truth
 from replay.simulated.plan import PlannedExposure
 
-NOTED = frozenset(
+RECORDED_EVENT_KINDS = frozenset(
     {
         EventKind.JOB_FAILED,
         EventKind.JOB_RETURNED,
@@ -56,40 +56,40 @@ NOTED = frozenset(
         EventKind.SUMMARY_READY,
     }
 )
-"""Kinds of the board's events in a recording: those about the system, not those about each of 200 000 jobs."""
+"""Kinds of queue events that are recorded: those about the system, not those about each of 200 000 jobs."""
 
-MANY = 100_000
+QUERY_LIMIT = 100_000
 
-UNREPORTED_S = 60.0
-"""Longest time between a night's first raw and the board's first event."""
+MAX_UNREPORTED_S = 60.0
+"""Maximum time between a night's first raw and the job queue's first event."""
 
 
 @dataclass
 class NightNotes:
-    """All notes about a night."""
+    """The arrivals, announcements and queue events collected during a night."""
 
     raws: list[SeenRaw] = field(default_factory=list)
     sensors: list[SeenSensors] = field(default_factory=list)
     notes: list[Event] = field(default_factory=list)
     visits: list[SeenVisit] = field(default_factory=list)
     times: NightTime = field(default_factory=NightTime)
-    """Times of the board's clock, if there are any."""
+    """The relation between the job queue's clock and real time, if it is known."""
 
     def add_arrival(self, seen: Seen) -> None:
-        """Note an arrival."""
+        """Record an arrival."""
         if isinstance(seen, SeenRaw):
             self.raws.append(seen)
         else:
             self.sensors.append(seen)
 
     def add_events(self, events: Iterable[Event]) -> None:
-        """Record events of the board with the times of both clocks."""
+        """Record events of the job queue with the times of both clocks."""
         events = list(events)
         for event in events:
             written_ms = event.event_id.partition("-")[0]
             if written_ms.isdecimal():
                 self.times.add(float(written_ms), event.at_ms)
-        self.notes += [event for event in events if event.kind in NOTED]
+        self.notes += [event for event in events if event.kind in RECORDED_EVENT_KINDS]
 
     @property
     def last_raw_s(self) -> dict[int, float]:
@@ -106,7 +106,7 @@ class Recorder:
     Parameters
     ----------
     results
-        Those of the recorded system.
+        The results store of the recorded system.
     """
 
     def __init__(self, camera: Camera, results: ResultsStore) -> None:
@@ -143,15 +143,15 @@ class Recorder:
         first_s, last_s = min(times_s), max(times_s)
         if is_timed:
             self._check_times(times, first_s, {raw.exposure for raw in seen.raws})
-        visits = visits_of_night(seen.visits, first_s, last_s)
-        first_s = min([first_s, *(one.at_s for one in visits if one.at_s >= first_s - LEAD_S)])
+        visits = select_night_visits(seen.visits, first_s, last_s)
+        first_s = min([first_s, *(visit.at_s for visit in visits if visit.at_s >= first_s - MAX_LEAD_TIME_S)])
         begin_s = times.board_s(first_s)
         ids = {raw.exposure for raw in seen.raws}
         tables, summaries = read_outcome(self._results, self._camera.name, ids, last_raw_s=seen.last_raw_s)
         events = [
             *self._arrivals(seen, begin_s),
             *self._controls(begin_s),
-            *self._requests(begin_s, {day_of(exposure) for exposure in ids}, times),
+            *self._requests(begin_s, {extract_day_obs(exposure) for exposure in ids}, times),
             *self._exclusions(first_s, last_s, times),
             *visit_events(visits, times, begin_s),
             *self._notes(seen.notes, begin_s),
@@ -184,20 +184,20 @@ class Recorder:
         Raises
         ------
         ConfigurationError
-            Raised if the board's clock differed from real time, and its times during the night are not known.
+            Raised if the job queue's clock differed from real time, and its times during the night are not known.
         """
         if times.is_moved:
-            if times.begins_s > first_s + UNREPORTED_S:
+            if times.begins_s > first_s + MAX_UNREPORTED_S:
                 since = datetime.fromtimestamp(times.begins_s, UTC)
                 raise ConfigurationError(
                     "redis",
                     f"the board's clock was moved, and what it tells goes back to {since:%Y-%m-%d %H:%M:%S} only, after the "
-                    "night's first raw: when things were changed and asked for cannot be told",
+                    "night's first raw: the times of changes and requests are unknown",
                 )
             return
         changed_s = {
             record.version: record.changed_ms / 1000
-            for record in ControlLog(self._results.engine).changes(self._camera.name, limit=MANY)
+            for record in ControlLog(self._results.engine).changes(self._camera.name, limit=QUERY_LIMIT)
         }
         if any(at_s > before_s + CLOCK_TOLERANCE_S for at_s, before_s in self._in_force(changed_s, exposures)):
             raise ConfigurationError(
@@ -207,7 +207,7 @@ class Recorder:
             )
 
     def _in_force(self, changed_s: Mapping[int, float], exposures: Iterable[int]) -> Iterator[tuple[float, float]]:
-        """Yield the times of control changes by the board's clock, with the latest possible real times."""
+        """Yield the times of control changes by the queue's clock, with the latest possible real times."""
         if not changed_s:
             return
         yield max(changed_s.values()), datetime.now(UTC).timestamp()
@@ -218,7 +218,7 @@ class Recorder:
                     yield at_s, summary.gathered_at.timestamp()
 
     def _at(self, board_ms: float, begin_s: float) -> float:
-        """Return a time of the board's clock as seconds since the night's first event, at least 0."""
+        """Convert a time of the queue's clock to seconds since the night's first event, at least 0."""
         return round(max(board_ms / 1000 - begin_s, 0.0), 3)
 
     def _arrivals(self, seen: NightNotes, begin_s: float) -> Iterator[NightEvent]:
@@ -243,7 +243,7 @@ class Recorder:
         """Yield the changes of the night, after a first one with the initial state."""
         last: Mapping[str, Any] = {}
         before: ControlEvent | None = None
-        for record in ControlLog(self._results.engine).changes(self._camera.name, limit=MANY)[::-1]:
+        for record in ControlLog(self._results.engine).changes(self._camera.name, limit=QUERY_LIMIT)[::-1]:
             is_before = record.changed_ms / 1000 < begin_s
             change = control_difference({} if is_before else last, record.state)
             last = record.state
@@ -266,11 +266,11 @@ class Recorder:
             yield before
 
     def _requests(self, begin_s: float, days: set[int], times: NightTime) -> Iterator[NightEvent]:
-        for record in RequestArchive(self._results.engine).recent(self._camera.name, MANY):
-            is_of_night = any(day_of(member) in days for member in record.members)
+        for record in RequestArchive(self._results.engine).recent(self._camera.name, QUERY_LIMIT):
+            belongs_to_night = any(extract_day_obs(member) in days for member in record.members)
             # A request's id has the server's real time, whatever the speed of the night.
             created_s = times.board_s(record.created_ms / 1000)
-            if record.spec is None or not (is_of_night or created_s >= begin_s):
+            if record.spec is None or not (belongs_to_night or created_s >= begin_s):
                 continue
             yield RequestEvent(
                 at_s=self._at(created_s * 1000, begin_s),
@@ -321,9 +321,9 @@ class Recorder:
             if raw.exposure in truths:
                 exposures[raw.exposure] = truths[raw.exposure]
             elif raw.info is not None and raw.info.begin is not None:
-                known = (self._camera.by_name.get(name) for name in read_out[raw.exposure])
-                numbers = tuple(sorted(detector.id for detector in known if detector is not None))
-                exposures[raw.exposure] = exposure_of_info(raw.info, numbers, self._camera)
+                detectors = (self._camera.by_name.get(name) for name in read_out[raw.exposure])
+                numbers = tuple(sorted(detector.id for detector in detectors if detector is not None))
+                exposures[raw.exposure] = plan_exposure_from_header(raw.info, numbers, self._camera)
         return exposures
 
 
@@ -353,7 +353,7 @@ def _values(header: Mapping[str, Any]) -> dict[str, str | int | float | bool | N
     return {key: value for key, value in header.items() if isinstance(value, str | int | float | bool | None)}
 
 
-def see_stored(url: str, *, camera: Camera, day_obs: int) -> NightNotes:
+def read_stored_arrivals(url: str, *, camera: Camera, day_obs: int) -> NightNotes:
     """Return the arrivals of one day in a raw store.
 
     Raises
@@ -363,7 +363,7 @@ def see_stored(url: str, *, camera: Camera, day_obs: int) -> NightNotes:
     """
     notes = NightNotes()
     for seen in list_raw_store(url, camera=camera, day_obs=day_obs):
-        if day_of(seen.exposure) == day_obs:
+        if extract_day_obs(seen.exposure) == day_obs:
             notes.add_arrival(seen)
     if not notes.raws:
         raise ConfigurationError("raws", f"nothing of {day_obs} lies in {url}")

@@ -1,4 +1,4 @@
-"""Make the raws of a recording: from the kept pixels, or simulated from the exposure's facts and the seed.
+"""Regenerate the raws of a recording from the stored pixels, or simulate them from the exposure and the seed.
 
 The primary header is always the recorded one.
 """
@@ -20,12 +20,12 @@ from replay.simulated.plan import PlannedExposure
 from replay.simulated.render import Renderer
 from replay.simulated.truth import rng_of
 
-CUT_AT = 0.6
+TRUNCATION_FRACTION = 0.6
 """Fraction of a truncated raw that is delivered: more than its header, less than all pixels."""
 
 SKY_E_S = 30.0
 FLAT_E = 20_000.0
-"""Light of exposures of which only the header is known [electron/px/s, electron/px]."""
+"""Sky and flat levels for exposures of which only the header is known [electron/px/s, electron/px]."""
 
 STARS_PER_MM2 = 0.08
 """Density of stars for exposures of which only the header is known: about 130 on a CCD of 4 cm."""
@@ -40,8 +40,8 @@ class Raw:
     is_whole: bool = True
 
 
-def exposure_of_info(info: ExposureInfo, detectors: tuple[int, ...], camera: Camera) -> PlannedExposure:
-    """Return the planned facts of an exposure from its header.
+def plan_exposure_from_header(info: ExposureInfo, detectors: tuple[int, ...], camera: Camera) -> PlannedExposure:
+    """Return the simulation parameters of an exposure from its header.
 
     Raises
     ------
@@ -80,14 +80,14 @@ def exposure_of_info(info: ExposureInfo, detectors: tuple[int, ...], camera: Cam
         focus_z_mm=info.focus_z_mm or 0.0,
         defocus_mm=(info.focus_z_mm or 0.0) if is_donut else 0.0,
         # The field follows from the pointing, so exposures of one field have the same stars.
-        field_seed=hash_of(info.object_name or info.group_id or info.obs_id),
+        field_seed=stable_hash(info.object_name or info.group_id or info.obs_id),
         stars_per_detector=max(round(STARS_PER_MM2 * area_mm2), 12) if sees_sky else 0,
         detectors=detectors,
     )
 
 
-def hash_of(text: str) -> int:
-    """Return a number for a text, the same in every process."""
+def stable_hash(text: str) -> int:
+    """Return a hash of a text that is the same in every process."""
     return int.from_bytes(text.encode()[-6:].rjust(6, b"\0"), "big") % (1 << 31)
 
 
@@ -108,17 +108,17 @@ class Regenerator:
         self._compress = compress
 
     def exposure(self, exposure_id: int) -> PlannedExposure:
-        """Return the facts of an exposure.
+        """Return the simulation parameters of an exposure.
 
         Raises
         ------
         ConfigurationError
-            Raised for an exposure without facts in the recording.
+            Raised if the recording does not describe the exposure.
         """
         planned = self.recording.exposures.get(exposure_id)
         if planned is None:
             raise ConfigurationError(
-                "exposures.jsonl", f"exposure {exposure_id} arrives, but the recording has no facts about it"
+                "exposures.jsonl", f"exposure {exposure_id} arrives, but the recording does not describe it"
             )
         return planned
 
@@ -143,7 +143,7 @@ class Regenerator:
         if not problem and not self.recording.headers.has(exposure_id, detector_name):
             raise ConfigurationError("headers.txt", f"nothing is said of exposure {exposure_id}")
         data = self._bytes(exposure, detector, key, is_kept=not problem)
-        return Raw(key, spoil(data, problem), is_whole=False) if problem else Raw(key, data)
+        return Raw(key, damage_raw(data, problem), is_whole=False) if problem else Raw(key, data)
 
     def _detector(self, name: str) -> Detector:
         detector = self.camera.by_name.get(name)
@@ -171,12 +171,12 @@ class Regenerator:
         return self.recording.headers.header_of(exposure.exposure_id, exposure.obs_id, detector.name)
 
 
-def spoil(data: bytes, problem: str) -> bytes:
-    """Return a raw with a damage that causes the given error code, if that is possible."""
+def damage_raw(data: bytes, problem: str) -> bytes:
+    """Damage a raw so that it causes the given error code, if that is possible."""
     if problem == "raw_empty":
         return b""
     if problem == "raw_not_fits":
         return b"no FITS file\n" * 300
     if problem == "raw_corrupt":
         return data[:80] + b"\0" * 80 + data[160:]
-    return data[: int(len(data) * CUT_AT)]
+    return data[: int(len(data) * TRUNCATION_FRACTION)]

@@ -21,7 +21,7 @@ from replay.playing.faults import PayloadFault, list_faults
 from replay.recording.events import RawsEvent
 from replay.recording.models import Recording
 
-DEFINITIONS = "definitions"
+DEFINITIONS_FOLDER = "definitions"
 """Folder below the night's folder."""
 
 
@@ -36,16 +36,18 @@ def surroundings(recording: Recording, folder: Path) -> Iterator[None]:
     ConfigurationError
         Raised, naming the field, for pipelines or faults that are not valid.
     """
-    root = folder / DEFINITIONS
+    root = folder / DEFINITIONS_FOLDER
     root.mkdir(parents=True, exist_ok=True)
     before = {name: os.environ.get(name) for name in ("RAPID_PIPELINE_PATH", "PYTHONPATH")}
     try:
         if recording.manifest.system.pipelines:
-            _write_book(root / "night", recording.manifest.system.pipelines)
+            _write_pipelines(root / "night", recording.manifest.system.pipelines)
         faults = _payload_faults(recording)
         if faults:
             _register(root)
-            _write_book(root / "faulty", _faulty_book(faults, recording.manifest.seed, root / "attempts"))
+            _write_pipelines(
+                root / "faulty", _make_faulty_pipelines(faults, recording.manifest.seed, root / "attempts")
+            )
         default_book()  # reports mistakes before the system starts
         yield
     finally:
@@ -59,7 +61,7 @@ def surroundings(recording: Recording, folder: Path) -> Iterator[None]:
             entries_of.cache_clear()
 
 
-def _write_book(folder: Path, text: str) -> None:
+def _write_pipelines(folder: Path, text: str) -> None:
     folder.mkdir(exist_ok=True)
     (folder / "night.yaml").write_text(text, encoding="utf-8")
     _prepend("RAPID_PIPELINE_PATH", str(folder))
@@ -72,10 +74,12 @@ def _prepend(variable: str, folder: str) -> None:
 
 def _register(root: Path) -> None:
     """Register the misbehaving payload like that of an installed package, only for this night."""
-    facts = root / "rapid_night_faults-0.dist-info"
-    facts.mkdir(exist_ok=True)
-    (facts / "METADATA").write_text("Metadata-Version: 2.1\nName: rapid-night-faults\nVersion: 0\n", encoding="utf-8")
-    (facts / "entry_points.txt").write_text(
+    dist_info = root / "rapid_night_faults-0.dist-info"
+    dist_info.mkdir(exist_ok=True)
+    (dist_info / "METADATA").write_text(
+        "Metadata-Version: 2.1\nName: rapid-night-faults\nVersion: 0\n", encoding="utf-8"
+    )
+    (dist_info / "entry_points.txt").write_text(
         f"[rapid.payloads]\n{misbehaving_payload.NAME} = {misbehaving_payload.__name__}:{misbehaving_payload.Misbehave.__name__}\n",
         encoding="utf-8",
     )
@@ -88,7 +92,7 @@ def _payload_faults(recording: Recording) -> list[misbehaving_payload.PlannedFau
     """Return the faults of payloads, each with the exposures that it concerns."""
     arrivals = [event for event in recording.events if isinstance(event, RawsEvent)]
     planned = []
-    for place, (from_s, fault) in enumerate(list_faults(recording)):
+    for index, (from_s, fault) in enumerate(list_faults(recording)):
         if not isinstance(fault, PayloadFault):
             continue
         exposures = {
@@ -96,36 +100,36 @@ def _payload_faults(recording: Recording) -> list[misbehaving_payload.PlannedFau
             for event in arrivals
             if from_s <= event.at_s and (fault.until_s is None or event.at_s <= fault.until_s)
         }
-        wanted = tuple(
+        affected = tuple(
             sorted(number for number in exposures if fault.model_copy(update={"detectors": ()}).touches(number, ""))
         )
-        if wanted:
+        if affected:
             planned.append(
-                misbehaving_payload.PlannedFault(place=place, fault=fault.model_copy(update={"exposures": wanted}))
+                misbehaving_payload.PlannedFault(place=index, fault=fault.model_copy(update={"exposures": affected}))
             )
     return planned
 
 
-def _faulty_book(faults: list[misbehaving_payload.PlannedFault], seed: int, attempts: Path) -> str:
+def _make_faulty_pipelines(faults: list[misbehaving_payload.PlannedFault], seed: int, attempts: Path) -> str:
     """Return definitions of the pipelines that faults name, with the misbehaving payload as their first step."""
-    book = default_book()
+    registry = default_book()
     definitions: list[dict[str, Any]] = []
     for name in dict.fromkeys(name for planned in faults for name in planned.fault.pipelines):
-        pipeline = book.get(name)
+        pipeline = registry.get(name)
         if pipeline is None:
             raise ConfigurationError("fault payload: pipelines", f"{name} is not defined")
-        mine = [planned for planned in faults if name in planned.fault.pipelines]
+        own_faults = [planned for planned in faults if name in planned.fault.pipelines]
         step = {
             "payload": misbehaving_payload.NAME,
             "config": {
-                "faults": [planned.model_dump(mode="json") for planned in mine],
+                "faults": [planned.model_dump(mode="json") for planned in own_faults],
                 "seed": seed,
                 "folder": str(attempts),
             },
         }
         definition = pipeline.model_dump(mode="json")
         definition["steps"] = [step, *definition["steps"]]
-        limits = [planned.fault.time_limit_s for planned in mine if planned.fault.time_limit_s is not None]
+        limits = [planned.fault.time_limit_s for planned in own_faults if planned.fault.time_limit_s is not None]
         if limits:
             definition["time_limit_s"] = min(limits)
         definitions.append(definition)

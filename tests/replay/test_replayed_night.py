@@ -15,7 +15,7 @@ from replay.playing.system import SystemOptions, replay_night
 from replay.recording.events import ControlEvent, ExclusionEvent, RawsEvent, RequestEvent, SidecarEvent
 from replay.recording.files import read_recording
 from replay.recording.models import PixelKind
-from replay.recording.recorder import Recorder, save, see_stored
+from replay.recording.recorder import Recorder, read_stored_arrivals, save
 from replay.recording.regenerate import Regenerator
 from tests.replay.conftest import make_night
 
@@ -93,7 +93,7 @@ def test_control_changes_and_requests_were_played(played, empty_folder):
 def recorded(played, mini_camera, empty_folder):
     """The system's night, recorded afterwards from its stores."""
     results = open_results(str(empty_folder / "data" / "results.sqlite"))
-    seen = see_stored(str(empty_folder / "raws"), camera=mini_camera, day_obs=20261120)
+    seen = read_stored_arrivals(str(empty_folder / "raws"), camera=mini_camera, day_obs=20261120)
     made = Recorder(mini_camera, results).record(seen)
     yield made, seen
     results.close()

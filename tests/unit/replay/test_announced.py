@@ -5,7 +5,7 @@ import pytest
 from rapid.board.next_visit.models import NextVisit
 from rapid.board.next_visit.store import VisitNews
 from replay.playing.night_time import NightTime
-from replay.recording.announced_visits import SeenVisit, seen_visits, visit_events, visits_of_night
+from replay.recording.announced_visits import SeenVisit, read_announcements, select_night_visits, visit_events
 from replay.recording.events import VisitCanceledEvent, VisitEvent
 
 T_S = 1_790_000_000.0
@@ -21,12 +21,12 @@ def seen(at_s, one=None, *, group="g"):
 
 
 def kept(*told, first_s=1000.0, last_s=2000.0):
-    return [(one.at_s - T_S, one.group) for one in visits_of_night(told, T_S + first_s, T_S + last_s)]
+    return [(one.at_s - T_S, one.group) for one in select_night_visits(told, T_S + first_s, T_S + last_s)]
 
 
 def test_times_are_those_at_which_the_server_took_them():
     news = [VisitNews("1790000000500-3", "g", visit()), VisitNews("1790000001000-0", "g", None)]
-    assert list(seen_visits(news)) == [seen(0.5, visit()), seen(1.0)]
+    assert list(read_announcements(news)) == [seen(0.5, visit()), seen(1.0)]
 
 
 def test_what_was_over_before_the_night_or_came_after_it_is_none_of_it():

@@ -9,7 +9,7 @@ from rapid.errors import ConfigurationError
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary
 from replay.cli import replay_app
 from replay.recording.files import write_recording
-from replay.recording.outcome import summary_facts
+from replay.recording.outcome import condense_summaries
 from replay.simulated.plan import make_plan
 from replay.simulated.recording_of_plan import recording_of_plan
 
@@ -26,12 +26,12 @@ EXPOSURE = 2026112000001
 )
 def test_a_job_that_failed_after_the_last_summary_has_failed(state, expected):
     summary = make_summary(state)
-    (facts,) = summary_facts([summary], failed={("prompt", "quicklook", 4)})
+    (facts,) = condense_summaries([summary], failed={("prompt", "quicklook", 4)})
     assert facts.not_finished == expected
 
 
 def test_a_job_of_another_pipeline_that_failed_is_another():
-    (facts,) = summary_facts([make_summary(DetectorState.RUNNING)], failed={("prompt", "other", 4)})
+    (facts,) = condense_summaries([make_summary(DetectorState.RUNNING)], failed={("prompt", "other", 4)})
     assert facts.not_finished == {"running": (4,)}
 
 

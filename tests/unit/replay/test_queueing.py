@@ -2,7 +2,7 @@
 
 import pytest
 
-from replay.recording.queueing import JobRun, Span, count_workers, find_queue, has_waited, own_s
+from replay.recording.queueing import JobRun, Span, count_workers, estimate_unqueued_s, find_queue, was_delayed
 
 SPANS = {
     1: Span(0.0, 1.0, 9.0),  # gone before 3 came, but 2 waited for it
@@ -41,15 +41,15 @@ def test_workers_are_counted_by_what_ran_at_one_time(runs, workers):
 
 
 def test_own_jobs_take_as_long_as_the_longest_at_least():
-    assert own_s([JobRun(0, 4), JobRun(0, 1), JobRun(1, 2)], 2) == 4
-    assert own_s([JobRun(0, 2), JobRun(2, 4)], 1) == 4
-    assert own_s([], 3) == 0
+    assert estimate_unqueued_s([JobRun(0, 4), JobRun(0, 1), JobRun(1, 2)], 2) == 4
+    assert estimate_unqueued_s([JobRun(0, 2), JobRun(2, 4)], 1) == 4
+    assert estimate_unqueued_s([], 3) == 0
 
 
 def test_an_exposure_has_waited_only_if_it_took_much_longer_than_its_jobs():
-    assert has_waited(20.0, 4.0)
-    assert not has_waited(6.0, 4.0)
-    assert not has_waited(1.9, 0.1)
+    assert was_delayed(20.0, 4.0)
+    assert not was_delayed(6.0, 4.0)
+    assert not was_delayed(1.9, 0.1)
 
 
 def test_what_took_no_time_after_its_last_raw_took_none():

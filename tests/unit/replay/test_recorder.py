@@ -22,7 +22,7 @@ from rapid.stores.results.models import (
 from rapid.stores.results.store import open_results
 from replay.recording.arrivals import SeenRaw
 from replay.recording.events import ControlEvent, RawsEvent
-from replay.recording.incident import record_incident, wait_again
+from replay.recording.incident import measure_replayed_wait, record_incident
 from replay.recording.recorder import NightNotes, Recorder
 from replay.simulated.night import NightSimulator, directory_sink
 from replay.simulated.plan import make_plan
@@ -298,7 +298,7 @@ def test_an_incident_begins_with_the_control_state_of_its_own_summary(results, r
 
 def test_a_replay_of_an_incident_tells_how_long_it_took_this_time(one_worker, raws):
     was = record(one_worker, raws, 1).manifest.incident.wait
-    again = wait_again(was, one_worker.results(FIRST + 2, camera="TestCam205"), EPOCH_S + 1.0)
+    again = measure_replayed_wait(was, one_worker.results(FIRST + 2, camera="TestCam205"), EPOCH_S + 1.0)
     assert (again.took_s, again.alone_s, again.others) == (9.0, 5.0, was.others)
     # Nothing of it came out.
-    assert wait_again(was, [], EPOCH_S + 1.0).took_s == 0.0
+    assert measure_replayed_wait(was, [], EPOCH_S + 1.0).took_s == 0.0
