@@ -29,7 +29,7 @@ import numpy as np
 import psutil
 
 from rapid.definitions.camera.store import load_camera
-from replay.checking.golden_nights import LIGHT
+from replay.checking.golden_nights import LIGHT_PIPELINES
 from replay.playing.player import PlayProgress
 from replay.playing.system import SystemOptions, replay_night
 from replay.playing.targets import RawTarget
@@ -232,7 +232,7 @@ def main() -> int:
         }
     )
     settings = {"build_calibs": False, "backlog_age_s": 86_400.0, "board_memory_s": arguments.board_memory}
-    system = {"settings": settings, "pipelines": "" if arguments.science else LIGHT}
+    system = {"settings": settings, "pipelines": "" if arguments.science else LIGHT_PIPELINES}
     # Every detector of every exposure, however fast they come.
     calm = ControlEvent(at_s=0.0, change={"shedding": {"enabled": False}}, by="bench", reason="all detectors")
     night = recording_of_plan(plan, title="a long night", extra=[calm]).with_manifest(system=system)

@@ -74,7 +74,7 @@ def compare(
     from rapid.board.requests.archive import RequestArchive
     from replay.checking.compare import Tolerance, Tolerances, load_tolerances
     from replay.checking.compare_runs import compare_runs, compare_verdicts
-    from replay.checking.report import render_html, render_text, report_facts
+    from replay.checking.report import render_html, render_text, serialize_report
 
     with Stores(camera, data=data) as stores:
         known, results = stores.camera, stores.results
@@ -94,7 +94,7 @@ def compare(
             raise ConfigurationError("html", f"{html}: {error.strerror}") from error
     if as_json:
         words = {"n_verdicts": len(verdicts), "other_verdicts": [asdict(pair) for pair in other]}
-        print_json({"before": before, "after": after, "nights": nights, **words, **report_facts(report)})
+        print_json({"before": before, "after": after, "nights": nights, **words, **serialize_report(report)})
     else:
         print(render_text(report).replace("the replay", f"run {after}", 1))
         if verdicts:

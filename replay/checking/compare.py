@@ -22,26 +22,26 @@ from rapid.definitions.exposure.site_fields import MetricPattern
 from rapid.documents import FixedDocument
 from rapid.errors import ConfigurationError
 from rapid.stores.results.models import Scalar
-from replay.checking.same_requests import AskedTwice, Runs, comparable_runs, pair_requests
+from replay.checking.same_requests import RequestPair, Runs, comparable_runs, pair_requests
 from replay.recording.dead_letters import find_unreproduced_errors
 from replay.recording.models import Recording, ResultTable, SummaryFacts
 
 
 class Tolerance(FixedDocument):
-    """Allowed difference of a metric: the larger of both values."""
+    """The allowed difference of a metric: the larger of a relative and an absolute tolerance."""
 
-    rel: float = Field(default=0.0, ge=0, allow_inf_nan=False, description="Part of the expected value.")
+    rel: float = Field(default=0.0, ge=0, allow_inf_nan=False, description="Fraction of the expected value.")
     abs: float = Field(default=0.0, ge=0, allow_inf_nan=False, description="In the metric's unit.")
 
-    def covers(self, expected: float, found: float) -> bool:
+    def covers(self, expected: float, actual: float) -> bool:
         """Whether a value is within the tolerance."""
-        return abs(found - expected) <= max(self.abs, self.rel * abs(expected))
+        return abs(actual - expected) <= max(self.abs, self.rel * abs(expected))
 
-    def excess(self, expected: float, found: float) -> float:
+    def excess(self, expected: float, actual: float) -> float:
         """Return a difference as a multiple of the allowed one."""
         allowed = max(self.abs, self.rel * abs(expected))
-        off = abs(found - expected)
-        return off / allowed if allowed else (math.inf if off else 0.0)
+        difference = abs(actual - expected)
+        return difference / allowed if allowed else (math.inf if difference else 0.0)
 
 
 class LatencyBudget(FixedDocument):
@@ -89,8 +89,8 @@ def load_tolerances(path: Path) -> Tolerances:
         raise ConfigurationError(field or "tolerances", f"{path}: {reason}") from error
 
 
-class Kind(StrEnum):
-    """The kind of fault."""
+class FindingKind(StrEnum):
+    """The kind of a finding."""
 
     MISSING_EXPOSURE = "missing exposure"
     EXTRA_EXPOSURE = "extra exposure"
@@ -112,7 +112,7 @@ class Kind(StrEnum):
 class Finding:
     """One difference or problem."""
 
-    kind: Kind
+    kind: FindingKind
     where: str
     message: str
     excess: float = 0.0
@@ -134,7 +134,7 @@ class MetricDifferences:
     def worst(self) -> float:
         """Largest difference, as a multiple of the allowed one."""
         pairs = zip(self.expected, self.found, strict=True)
-        return max((self.tolerance.excess(one, other) for one, other in pairs), default=0.0)
+        return max((self.tolerance.excess(expected, actual) for expected, actual in pairs), default=0.0)
 
 
 @dataclass
@@ -193,162 +193,178 @@ def check(expected: Recording, found: Recording, tolerances: Tolerances | None =
         raise ConfigurationError("camera", f"{expected.manifest.camera} and {found.manifest.camera} cannot be compared")
     if not expected.summaries and not expected.results:
         raise ConfigurationError("results.jsonl", "the expected recording has no results to compare with")
-    rules = tolerances or Tolerances()
-    _check_names(expected, rules)
-    # Other pixels give other numbers; only the user knows the allowed difference.
+    limits = tolerances or Tolerances()
+    _check_names(expected, limits)
+    # Different pixels give different metrics, and only the user knows the allowed difference.
     is_numeric = tolerances is not None or expected.manifest.is_exact
-    report = CheckReport(expected, found, has_numbers=is_numeric, unused=_unused(expected, rules))
+    report = CheckReport(expected, found, has_numbers=is_numeric, unused=_find_unused_tolerances(expected, limits))
     pairs = pair_requests(expected.events, found.events)
     report.runs = comparable_runs(pairs)
-    report.findings += _compare_exposures(report, rules)
-    _compare_summaries(report, rules)
-    _compare_results(report, rules)
+    report.findings += _compare_exposures(report, limits)
+    _compare_summaries(report, limits)
+    _compare_results(report, limits)
     report.findings += _compare_requests(pairs)
     report.findings += _compare_incidents(expected, found)
-    _compare_latencies(report, rules)
+    _compare_latencies(report, limits)
     report.invariants = dict(found.manifest.invariants)
     report.findings += [
-        Finding(Kind.INVARIANT, name, problem) for name, problems in report.invariants.items() for problem in problems
+        Finding(FindingKind.INVARIANT, name, problem)
+        for name, problems in report.invariants.items()
+        for problem in problems
     ]
     return report
 
 
-def _check_names(expected: Recording, rules: Tolerances) -> None:
-    """Refuse tolerances for unknown pipelines or facts, because nothing would be compared and the night would pass."""
-    known = {one.pipeline for one in expected.summaries} | {one.pipeline for one in expected.results}
-    for name in rules.pipelines:
-        if name not in known:
-            raise ConfigurationError("pipelines", f"nothing of {name} is expected, but of {', '.join(sorted(known))}")
-    told = {name for summary in expected.summaries for name in summary.control}
-    for name in rules.control:
-        if name not in told:
+def _check_names(expected: Recording, limits: Tolerances) -> None:
+    """Refuse tolerances for unknown pipelines or control fields: nothing would be compared, so the night would pass."""
+    pipelines = {record.pipeline for record in expected.summaries} | {record.pipeline for record in expected.results}
+    for name in limits.pipelines:
+        if name not in pipelines:
             raise ConfigurationError(
-                "control", f"no summary tells its {name}, but {', '.join(sorted(told)) or 'nothing'}"
+                "pipelines", f"nothing of {name} is expected, but of {', '.join(sorted(pipelines))}"
+            )
+    control_fields = {name for summary in expected.summaries for name in summary.control}
+    for name in limits.control:
+        if name not in control_fields:
+            raise ConfigurationError(
+                "control", f"no summary tells its {name}, but {', '.join(sorted(control_fields)) or 'nothing'}"
             )
 
 
-def _unused(expected: Recording, rules: Tolerances) -> tuple[str, ...]:
+def _find_unused_tolerances(expected: Recording, limits: Tolerances) -> tuple[str, ...]:
     """Return the names in the tolerances that match no metric, perhaps because of a spelling mistake."""
-    metrics = {metric for one in expected.summaries for metric in one.metrics}
-    metrics |= {metric for one in expected.results for metric in one.metrics}
-    return tuple(key for key in rules.metrics if not fnmatch.filter(metrics, key))
+    metrics = {metric for record in expected.summaries for metric in record.metrics}
+    metrics |= {metric for record in expected.results for metric in record.metrics}
+    return tuple(key for key in limits.metrics if not fnmatch.filter(metrics, key))
 
 
-def _summaries(report: CheckReport, rules: Tolerances) -> tuple[dict[Batch, SummaryFacts], dict[Batch, SummaryFacts]]:
+def _summaries(report: CheckReport, limits: Tolerances) -> tuple[dict[Batch, SummaryFacts], dict[Batch, SummaryFacts]]:
     """Return the summaries to compare, of both nights."""
-    then = _by_batch(report.expected.summaries, report.runs.then, rules)
-    return then, _by_batch(report.found.summaries, report.runs.now, rules)
+    recorded = _by_batch(report.expected.summaries, report.runs.then, limits)
+    return recorded, _by_batch(report.found.summaries, report.runs.now, limits)
 
 
-def _tables(report: CheckReport, rules: Tolerances) -> tuple[dict[Batch, ResultTable], dict[Batch, ResultTable]]:
+def _tables(report: CheckReport, limits: Tolerances) -> tuple[dict[Batch, ResultTable], dict[Batch, ResultTable]]:
     """Return the tables of results to compare, of both nights."""
-    then = _by_batch(report.expected.results, report.runs.then, rules)
-    return then, _by_batch(report.found.results, report.runs.now, rules)
+    recorded = _by_batch(report.expected.results, report.runs.then, limits)
+    return recorded, _by_batch(report.found.results, report.runs.now, limits)
 
 
-def _by_batch(found: Iterable[T], runs: Mapping[str, str], rules: Tolerances) -> dict[Batch, T]:
+def _by_batch(records: Iterable[T], runs: Mapping[str, str], limits: Tolerances) -> dict[Batch, T]:
     return {
-        (one.exposure, runs[one.run], one.pipeline): one
-        for one in found
-        if one.run in runs and (not rules.pipelines or one.pipeline in rules.pipelines)
+        (record.exposure, runs[record.run], record.pipeline): record
+        for record in records
+        if record.run in runs and (not limits.pipelines or record.pipeline in limits.pipelines)
     }
 
 
-def _name(batch: Batch) -> str:
+def _format_batch(batch: Batch) -> str:
     exposure, run, pipeline = batch
     return f"{exposure} {pipeline}" if run == PROMPT else f"{exposure} {pipeline} of {run}"
 
 
-def _compare_exposures(report: CheckReport, rules: Tolerances) -> Iterator[Finding]:
-    then, now = _summaries(report, rules)
-    for batch in sorted(then.keys() - now.keys()):
-        yield Finding(Kind.MISSING_EXPOSURE, _name(batch), "has no summary")
+def _compare_exposures(report: CheckReport, limits: Tolerances) -> Iterator[Finding]:
+    recorded, replayed = _summaries(report, limits)
+    for batch in sorted(recorded.keys() - replayed.keys()):
+        yield Finding(FindingKind.MISSING_EXPOSURE, _format_batch(batch), "has no summary")
     # The recording of an incident has only the results of its subject.
-    if not rules.extra and report.expected.manifest.incident is None:
-        for batch in sorted(now.keys() - then.keys()):
-            yield Finding(Kind.EXTRA_EXPOSURE, _name(batch), "had no summary then")
+    if not limits.extra and report.expected.manifest.incident is None:
+        for batch in sorted(replayed.keys() - recorded.keys()):
+            yield Finding(FindingKind.EXTRA_EXPOSURE, _format_batch(batch), "had no summary in the recording")
 
 
-def _compare_summaries(report: CheckReport, rules: Tolerances) -> None:
-    then, now = _summaries(report, rules)
-    for batch in sorted(then.keys() & now.keys()):
-        old, new = then[batch], now[batch]
-        where = _name(batch)
+def _compare_summaries(report: CheckReport, limits: Tolerances) -> None:
+    recorded, replayed = _summaries(report, limits)
+    for batch in sorted(recorded.keys() & replayed.keys()):
+        old, new = recorded[batch], replayed[batch]
+        location = _format_batch(batch)
         if old.is_complete and not new.is_complete:
-            report.findings.append(Finding(Kind.INCOMPLETE, where, f"{new.n_finished} of {new.n_expected} detectors"))
+            report.findings.append(
+                Finding(FindingKind.INCOMPLETE, location, f"{new.n_finished} of {new.n_expected} detectors")
+            )
         for state in sorted({*old.not_finished, *new.not_finished}):
             before, after = set(old.not_finished.get(state, ())), set(new.not_finished.get(state, ()))
             if before != after:
                 report.findings.append(
-                    Finding(Kind.STATE, where, f"{state}: {_listed(after)} instead of {_listed(before)}")
+                    Finding(
+                        FindingKind.STATE,
+                        location,
+                        f"{state}: {_format_detectors(after)} instead of {_format_detectors(before)}",
+                    )
                 )
-        for name in rules.control:
+        for name in limits.control:
             if old.control.get(name) != new.control.get(name):
                 message = f"{name}: {new.control.get(name)!r} instead of {old.control.get(name)!r}"
-                report.findings.append(Finding(Kind.CONTROL, where, message))
-        if rules.versions and old.n_versions != new.n_versions:
+                report.findings.append(Finding(FindingKind.CONTROL, location, message))
+        if limits.versions and old.n_versions != new.n_versions:
             message = f"{new.n_versions} summaries instead of {old.n_versions}"
-            report.findings.append(Finding(Kind.VERSIONS, where, message))
-        _compare_values(report, rules, where, old.metrics, new.metrics)
+            report.findings.append(Finding(FindingKind.VERSIONS, location, message))
+        _compare_values(report, limits, location, old.metrics, new.metrics)
 
 
-def _listed(detectors: Iterable[int]) -> str:
+def _format_detectors(detectors: Iterable[int]) -> str:
     numbers = sorted(detectors)
     text = ", ".join(str(number) for number in numbers[:12])
     return (f"{text} and {len(numbers) - 12} more" if len(numbers) > 12 else text) or "none"
 
 
-def _compare_results(report: CheckReport, rules: Tolerances) -> None:
-    then, now = _tables(report, rules)
-    for batch in sorted(then):
-        old, new = then[batch], now.get(batch)
-        where = _name(batch)
-        here = set(new.detectors) if new is not None else set()
-        if missing := set(old.detectors) - here:
-            report.findings.append(Finding(Kind.MISSING_DETECTOR, where, f"no result of {_listed(missing)}"))
+def _compare_results(report: CheckReport, limits: Tolerances) -> None:
+    recorded, replayed = _tables(report, limits)
+    for batch in sorted(recorded):
+        old, new = recorded[batch], replayed.get(batch)
+        location = _format_batch(batch)
+        present = set(new.detectors) if new is not None else set()
+        if missing := set(old.detectors) - present:
+            report.findings.append(
+                Finding(FindingKind.MISSING_DETECTOR, location, f"no result of {_format_detectors(missing)}")
+            )
         if new is None:
             continue
-        if not rules.extra and (extra := here - set(old.detectors)):
-            report.findings.append(Finding(Kind.EXTRA_DETECTOR, where, f"results of {_listed(extra)}"))
-        rows = {detector: _row(new, place) for place, detector in enumerate(new.detectors)}
-        for place, detector in enumerate(old.detectors):
+        if not limits.extra and (extra := present - set(old.detectors)):
+            report.findings.append(
+                Finding(FindingKind.EXTRA_DETECTOR, location, f"results of {_format_detectors(extra)}")
+            )
+        rows = {detector: _row(new, index) for index, detector in enumerate(new.detectors)}
+        for index, detector in enumerate(old.detectors):
             if detector in rows:
-                _compare_values(report, rules, f"{where} detector {detector}", _row(old, place), rows[detector])
+                _compare_values(report, limits, f"{location} detector {detector}", _row(old, index), rows[detector])
 
 
-def _row(table: ResultTable, place: int) -> dict[str, Scalar]:
-    return {name: values[place] for name, values in table.metrics.items()}
+def _row(table: ResultTable, index: int) -> dict[str, Scalar]:
+    return {name: values[index] for name, values in table.metrics.items()}
 
 
 def _compare_values(
-    report: CheckReport, rules: Tolerances, where: str, old: Mapping[str, Scalar], new: Mapping[str, Scalar]
+    report: CheckReport, limits: Tolerances, location: str, old: Mapping[str, Scalar], new: Mapping[str, Scalar]
 ) -> None:
     for metric, expected in old.items() if report.has_numbers else ():
-        tolerance = rules.of(metric)
+        tolerance = limits.of(metric)
         if tolerance is None:
             continue
         report.n_values += 1
-        found = new.get(metric)
-        if expected is None and found is None:
+        actual = new.get(metric)
+        if expected is None and actual is None:
             continue
-        if not _is_number(expected) or not _is_number(found):
-            if type(expected) is not type(found) or expected != found:
-                kind = Kind.MISSING_METRIC if found is None else Kind.METRIC
-                report.findings.append(Finding(kind, where, f"{metric}: {found!r} instead of {expected!r}", math.inf))
+        if not _is_number(expected) or not _is_number(actual):
+            if type(expected) is not type(actual) or expected != actual:
+                kind = FindingKind.MISSING_METRIC if actual is None else FindingKind.METRIC
+                report.findings.append(
+                    Finding(kind, location, f"{metric}: {actual!r} instead of {expected!r}", math.inf)
+                )
             continue
-        before, after = float(expected or 0), float(found or 0)
-        seen = report.differences.setdefault(metric, MetricDifferences(metric, tolerance))
-        seen.expected.append(before)
-        seen.found.append(after)
-        seen.where.append(where)
+        before, after = float(expected or 0), float(actual or 0)
+        differences = report.differences.setdefault(metric, MetricDifferences(metric, tolerance))
+        differences.expected.append(before)
+        differences.found.append(after)
+        differences.where.append(location)
         if not tolerance.covers(before, after):
-            seen.n_outside += 1
+            differences.n_outside += 1
             excess = tolerance.excess(before, after)
-            message = f"{metric}: {after:.6g} instead of {before:.6g}, {_times(excess)} what is allowed"
-            report.findings.append(Finding(Kind.METRIC, where, message, excess))
+            message = f"{metric}: {after:.6g} instead of {before:.6g}, {_format_excess(excess)} what is allowed"
+            report.findings.append(Finding(FindingKind.METRIC, location, message, excess))
 
 
-def _times(excess: float) -> str:
+def _format_excess(excess: float) -> str:
     return f"{excess:.3g} times" if math.isfinite(excess) else "more than"
 
 
@@ -356,45 +372,45 @@ def _is_number(value: Any) -> bool:
     return isinstance(value, int | float) and not isinstance(value, bool)
 
 
-def _compare_requests(pairs: Iterable[AskedTwice]) -> Iterator[Finding]:
-    for then, now in pairs:
-        after = now.ended if now is not None else ""
-        if then.ended and after != then.ended:
-            message = f"ended as {after or 'nothing'} instead of {then.ended}"
-            yield Finding(Kind.REQUEST, then.request_id, message)
+def _compare_requests(pairs: Iterable[RequestPair]) -> Iterator[Finding]:
+    for recorded, replayed in pairs:
+        after = replayed.ended if replayed is not None else ""
+        if recorded.ended and after != recorded.ended:
+            message = f"ended as {after or 'nothing'} instead of {recorded.ended}"
+            yield Finding(FindingKind.REQUEST, recorded.request_id, message)
 
 
-def _compare_incidents(expected: Recording, found: Recording) -> Iterator[Finding]:
-    then, now = expected.manifest.incident, found.manifest.incident
-    if then is not None and now is not None and then.subject == now.subject:
-        for job, problem in find_unreproduced_errors(then.errors, now.errors):
-            yield Finding(Kind.FAILURE, job, problem)
+def _compare_incidents(expected: Recording, actual: Recording) -> Iterator[Finding]:
+    recorded, replayed = expected.manifest.incident, actual.manifest.incident
+    if recorded is not None and replayed is not None and recorded.subject == replayed.subject:
+        for job, problem in find_unreproduced_errors(recorded.errors, replayed.errors):
+            yield Finding(FindingKind.FAILURE, job, problem)
 
 
-def _compare_latencies(report: CheckReport, rules: Tolerances) -> None:
-    then, now = _summaries(report, rules)
+def _compare_latencies(report: CheckReport, limits: Tolerances) -> None:
+    recorded, replayed = _summaries(report, limits)
     pairs = [
-        (_name(batch), old, new)
-        for batch in sorted(then.keys() & now.keys())
+        (_format_batch(batch), old, new)
+        for batch in sorted(recorded.keys() & replayed.keys())
         # Results of requests may come long after the raws.
         if batch[1] == PROMPT
-        and (old := then[batch].latency_s) is not None
-        and (new := now[batch].latency_s) is not None
+        and (old := recorded[batch].latency_s) is not None
+        and (new := replayed[batch].latency_s) is not None
     ]
     report.latencies = pairs
-    loop_then, loop_now = report.expected.manifest.loop_s, report.found.manifest.loop_s
-    if rules.latency is None or not pairs or loop_then is None or loop_now is None:
+    recorded_loop_s, replayed_loop_s = report.expected.manifest.loop_s, report.found.manifest.loop_s
+    if limits.latency is None or not pairs or recorded_loop_s is None or replayed_loop_s is None:
         return
-    speed = loop_now / loop_then
-    for name, over, factor in (
-        ("the median", statistics.median, rules.latency.median),
-        ("the slowest", max, rules.latency.worst),
+    speed = replayed_loop_s / recorded_loop_s
+    for name, statistic, factor in (
+        ("the median", statistics.median, limits.latency.median),
+        ("the slowest", max, limits.latency.worst),
     ):
-        before, after = over([old for _, old, _ in pairs]), over([new for _, _, new in pairs])
-        budget_s = before * speed * factor + rules.latency.slack_s * max(speed, 1.0)
+        before, after = statistic([old for _, old, _ in pairs]), statistic([new for _, _, new in pairs])
+        budget_s = before * speed * factor + limits.latency.slack_s * max(speed, 1.0)
         if after > budget_s:
             message = (
-                f"{after:.2f} s, {after / loop_now:.0f} loops; then {before:.2f} s, {before / loop_then:.0f} loops; "
+                f"{after:.2f} s, {after / replayed_loop_s:.0f} loops; then {before:.2f} s, {before / recorded_loop_s:.0f} loops; "
                 f"the budget is {budget_s:.2f} s"
             )
-            report.findings.append(Finding(Kind.LATENCY, name, message, after / budget_s))
+            report.findings.append(Finding(FindingKind.LATENCY, name, message, after / budget_s))

@@ -9,14 +9,14 @@ from rapid.errors import FieldError, StoreError
 from rapid.stores.results.store import open_results
 from replay.checking.compare import Tolerance, Tolerances
 from replay.checking.compare_runs import compare_runs
-from replay.checking.report import render_html, report_facts
+from replay.checking.report import render_html, serialize_report
 
 NICENESS = 5
-"""The running night goes first."""
+"""Lowers the priority of this process, so that the running night is not slowed down."""
 
 
 def compare(task: CompareTask) -> CompareAnswer:
-    """Return the differences of two runs, or why there are none to show."""
+    """Return the differences between two runs, or the reason why they cannot be compared."""
     tolerances = Tolerances(default=Tolerance(rel=task.rel, abs=1e-6 if task.rel else 0.0))
     runs = task.model_dump(mode="json", include={"before", "after", "nights"})
     try:
@@ -27,7 +27,7 @@ def compare(task: CompareTask) -> CompareAnswer:
     except StoreError as error:
         return CompareAnswer(reason=error.message)
     return CompareAnswer(
-        comparison=RunComparison.model_validate(runs | report_facts(report)),
+        comparison=RunComparison.model_validate(runs | serialize_report(report)),
         page=render_html(report, title=f"{task.after} beside {task.before}"),
     )
 

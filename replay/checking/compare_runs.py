@@ -34,21 +34,21 @@ def compare_runs(
     ConfigurationError
         Raised if one of the runs has no results in these nights, or no exposure in common with the other.
     """
-    listed = sorted(set(nights))
-    of_before = _exposures(results, camera, before, listed)
-    of_after = _exposures(results, camera, after, listed)
-    for run, found in ((before, of_before), (after, of_after)):
-        if not found:
+    sorted_nights = sorted(set(nights))
+    before_exposures = _exposures(results, camera, before, sorted_nights)
+    after_exposures = _exposures(results, camera, after, sorted_nights)
+    for run, exposures in ((before, before_exposures), (after, after_exposures)):
+        if not exposures:
             raise ConfigurationError(
-                "run", f"there is no result of run {run} in {', '.join(map(str, listed)) or 'any night'}"
+                "run", f"there is no result of run {run} in {', '.join(map(str, sorted_nights)) or 'any night'}"
             )
-    both = sorted(of_before & of_after)
-    if not both:
+    common = sorted(before_exposures & after_exposures)
+    if not common:
         raise ConfigurationError("run", f"runs {before} and {after} have no exposure in common")
-    tables, summaries = read_outcome(results, camera, both)
+    tables, summaries = read_outcome(results, camera, common)
     # Pipelines that the campaign did not run do not count as differences.
     pipelines = {(table.exposure, table.pipeline) for table in tables if table.run == after}
-    pipelines |= {(one.exposure, one.pipeline) for one in summaries if one.run == after}
+    pipelines |= {(summary.exposure, summary.pipeline) for summary in summaries if summary.run == after}
     rules = tolerances or Tolerances()
     return check(
         _as_recording(camera, before, tables, summaries, pipelines),
@@ -75,15 +75,15 @@ def compare_verdicts(
     for day_obs in sorted(set(nights)):
         old, new = (
             {
-                one.exposure: one.verdict
-                for one in each_summary(results, camera, day_obs=day_obs, run=run)
-                if one.verdict
+                item.exposure: item.verdict
+                for item in each_summary(results, camera, day_obs=day_obs, run=run)
+                if item.verdict
             }
             for run in (before, after)
         )
         pairs += [
-            VerdictPair(one, old[one].text, new[one].text, old[one].judgement is new[one].judgement)
-            for one in sorted(old.keys() & new.keys())
+            VerdictPair(item, old[item].text, new[item].text, old[item].judgement is new[item].judgement)
+            for item in sorted(old.keys() & new.keys())
         ]
     return pairs
 
@@ -108,8 +108,8 @@ def _as_recording(
             if table.run == run and (table.exposure, table.pipeline) in pipelines
         ],
         summaries=[
-            one.model_copy(update={"run": AS_PROMPT})
-            for one in summaries
-            if one.run == run and (one.exposure, one.pipeline) in pipelines
+            summary.model_copy(update={"run": AS_PROMPT})
+            for summary in summaries
+            if summary.run == run and (summary.exposure, summary.pipeline) in pipelines
         ],
     )

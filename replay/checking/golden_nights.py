@@ -34,7 +34,7 @@ NIGHTS = Path(__file__).parents[1] / "nights"
 STORIES = NIGHTS / "stories"
 TOLERANCES = "tolerances.yaml"
 
-LIGHT = """\
+LIGHT_PIPELINES = """\
 pipelines:
   - {name: quicklook, version: light, description: Assemble only., steps: [{payload: assemble}]}
   - {name: donut, version: light, description: Assemble only., steps: [{payload: assemble}]}
@@ -95,22 +95,22 @@ def record_story(story: Story, folder: Path) -> Recording:
         path = folder / f"{name}.yaml"
         path.write_text(story.camera_yaml, encoding="utf-8")
         adopt_camera(str(path))
-    extra = [_event(facts) for facts in story.events]
+    extra = [_parse_event(fields) for fields in story.events]
     night = recording_of_plan(
         NightPlan.model_validate(story.plan), title=story.title, story=story.story.strip(), extra=extra
     )
-    system = story.system.model_copy(update={"pipelines": LIGHT}) if story.light else story.system
+    system = story.system.model_copy(update={"pipelines": LIGHT_PIPELINES}) if story.light else story.system
     return night.with_manifest(camera_yaml=story.camera_yaml, system=system.model_dump())
 
 
-def _event(facts: dict[str, Any]) -> NightEvent:
+def _parse_event(fields: dict[str, Any]) -> NightEvent:
     """Read an event; ``fault`` and ``await`` have a short form."""
-    at_s = float(facts["at_s"])
-    if "fault" in facts:
-        return fault_event(at_s, parse_fault(facts["fault"]))
-    if facts.get("kind") == AWAIT:
-        return fault_event(at_s, Await.model_validate({k: v for k, v in facts.items() if k != "at_s"}))
-    return EVENT.validate_python(facts)
+    at_s = float(fields["at_s"])
+    if "fault" in fields:
+        return fault_event(at_s, parse_fault(fields["fault"]))
+    if fields.get("kind") == AWAIT:
+        return fault_event(at_s, Await.model_validate({k: v for k, v in fields.items() if k != "at_s"}))
+    return EVENT.validate_python(fields)
 
 
 def remake(name: str) -> Recording:
@@ -137,8 +137,8 @@ def main() -> int:
     parser = argparse.ArgumentParser(
         prog="python -m replay.checking.golden_nights", description=__doc__.splitlines()[0] if __doc__ else None
     )
-    known = sorted(path.stem for path in STORIES.glob("*.yaml"))
-    parser.add_argument("names", nargs="*", default=known, help=", ".join(known))
+    names = sorted(path.stem for path in STORIES.glob("*.yaml"))
+    parser.add_argument("names", nargs="*", default=names, help=", ".join(names))
     status = 0
     for name in parser.parse_args().names:
         night = remake(name)

@@ -1,7 +1,7 @@
-"""Check the invariants of a system after a night, by their numbers.
+"""Check the numbered invariants of a system after a night.
 
-`replay.checking.invariants` checks stores and board, this module events and summaries. I5 (newest first) and I8 (one
-head leads) follow from the order of started jobs and posted exposures.
+`replay.checking.invariants` checks the stores and the job queue; this module checks events and summaries. I5 (newest
+first) and I8 (one head is the leader) follow from the order of started jobs and posted exposures.
 """
 
 import math
@@ -15,20 +15,22 @@ from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.definitions.pipeline.models import is_build
 from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
-from replay.checking.invariants import RUN, FateChecker, one_each
+from replay.checking.invariants import RUN, FateChecker, truncate_problems
 from replay.recording.delivered import Delivered
 
 SLACK_MS = 15_000
-"""Time on the board's clock in which a job of an older exposure may still start after a newer exposure was queued.
-A job waits 1.5 s for the worker with its calibs, and short jobs are claimed together."""
+"""Time on the queue's clock for which an older exposure's job may still start after a newer exposure was queued.
 
-OTHER_KEYS = ("RUBINTV_", "LSSTCam-FROM-OCS", "-FROM-OCS_")
+A job waits 1.5 s for the worker with its calibs, and short jobs are claimed together.
+"""
+
+FOREIGN_KEYS = ("RUBINTV_", "LSSTCam-FROM-OCS", "-FROM-OCS_")
 """Keys of other programs in the same Redis: lists and readbacks."""
 
 
 @dataclass
-class Started:
-    """Facts about a night's jobs from the board's events."""
+class JobHistory:
+    """The history of a night's jobs, collected from the job queue's events."""
 
     posted_ms: dict[str, int] = field(default_factory=dict)
     reposted: list[tuple[str, int]] = field(default_factory=list)
@@ -42,7 +44,7 @@ class Started:
     lost: list[str] = field(default_factory=list)
 
     def add_event(self, event: Event) -> None:
-        """Take in an event."""
+        """Record an event."""
         if event.kind is EventKind.EXPOSURE_POSTED and event.batch_id:
             if event.batch_id in self.posted_ms:
                 self.reposted.append((event.batch_id, event.at_ms - self.posted_ms[event.batch_id]))
@@ -60,13 +62,13 @@ class Started:
             self.ends.setdefault(job, event.at_ms)
 
 
-def check_promises(
+def check_invariants(
     *,
     camera: str,
     fate_checker: FateChecker,
     delivered: Delivered,
     results: ResultsStore,
-    heard: Started,
+    heard: JobHistory,
     redis_url: str,
     has_faults: bool = False,
     forgot_ms: int = 0,
@@ -79,12 +81,12 @@ def check_promises(
     has_faults
         The night has faults, so workers may be lost.
     forgot_ms
-        Time for which the board's server may have lost data in a power cut. Jobs that ended in this time may start
-        again before the head has restored the board, and batches may be posted again.
+        Time for which the broker may have lost data in a power cut. Jobs that ended in this time may start
+        again before the head has restored the job queue, and batches may be posted again.
     plots_until_s
-        Later plots may still be in work [s since the epoch].
+        Later plots may still be in progress [s since the epoch].
     """
-    versions = [one for exposure in delivered.raws for one in results.summary_versions(camera, exposure)]
+    versions = [summary for exposure in delivered.raws for summary in results.summary_versions(camera, exposure)]
     violations: dict[str, Iterable[str]] = {
         "I1": [*fate_checker.unsettled(), *fate_checker.unaccounted()],
         "I2": (f"{job} was begun again after it was done" for job, after_ms in heard.redone if after_ms > forgot_ms),
@@ -94,28 +96,29 @@ def check_promises(
         "I6": unknown_keys(redis_url, camera),
         "I8": (f"{batch} was posted as new once more" for batch, after_ms in heard.reposted if after_ms > forgot_ms),
         "I9": changed_controls(versions),
-        "I10": inconsistent(versions),
+        "I10": find_inconsistent_summaries(versions),
     }
     if not has_faults:
-        violations["I7"] = (f"worker {worker} was given up, though nothing happened to it" for worker in heard.lost)
+        violations["I7"] = (f"worker {worker} was declared lost, though no fault was injected" for worker in heard.lost)
     return {
-        name: one_each(problems) for name, problems in sorted(violations.items(), key=lambda item: int(item[0][1:]))
+        name: truncate_problems(problems)
+        for name, problems in sorted(violations.items(), key=lambda item: int(item[0][1:]))
     }
 
 
-def late_starts(heard: Started) -> Iterator[str]:
+def late_starts(history: JobHistory) -> Iterator[str]:
     """I5: no job of an older exposure starts while one of a newer exposure waits, for the same pipeline."""
     by_pipeline: dict[str, list[tuple[int, int, str, int]]] = {}
-    for (batch, detector), starts in heard.starts.items():
+    for (batch, detector), starts in history.starts.items():
         key = BatchKey.parse(batch)
-        if key.run == RUN and batch in heard.posted_ms and not is_build(key.pipeline):
+        if key.run == RUN and batch in history.posted_ms and not is_build(key.pipeline):
             by_pipeline.setdefault(key.pipeline, []).append((starts[0], key.exposure_id, batch, detector))
     for started in by_pipeline.values():
         started.sort()
         # The first start long after the post of each exposure; until then some of its jobs may wait.
-        for place, (at_ms, exposure, batch, detector) in enumerate(started):
-            for later_ms, newer, newer_batch, _ in started[place + 1 : place + 400]:
-                waited_ms = at_ms - heard.posted_ms[newer_batch]
+        for index, (at_ms, exposure, batch, detector) in enumerate(started):
+            for later_ms, newer, newer_batch, _ in started[index + 1 : index + 400]:
+                waited_ms = at_ms - history.posted_ms[newer_batch]
                 # Late raws are queued late, so only exposures count of which a job had started before.
                 if (
                     newer > exposure
@@ -135,13 +138,13 @@ def _had_started(started: list[tuple[int, int, str, int]], exposure: int, before
 
 
 def unknown_keys(url: str, camera: str) -> Iterator[str]:
-    """I6: the table of keys knows every key on the board, with its expiry."""
+    """I6: every key in the broker is listed in the table of keys, with its expiry."""
     prefix = keys.prefix(camera)
     with redis.Redis.from_url(url) as client:
         for raw in client.scan_iter(count=1000):
             name = raw.decode(errors="replace")
             if not name.startswith(prefix):
-                if not any(word in name for word in OTHER_KEYS):
+                if not any(fragment in name for fragment in FOREIGN_KEYS):
                     yield f"key {name} is not of our instrument"
             elif keys.find_key(name.removeprefix(prefix)) is None:
                 yield f"key {name} is in no table"
@@ -154,20 +157,20 @@ def changed_controls(versions: Iterable[ExposureSummary]) -> Iterator[str]:
         if summary.run != RUN or is_build(summary.pipeline):
             continue
         if "version" not in summary.control:
-            yield f"{summary.exposure} {summary.pipeline}: its summary tells no control state"
+            yield f"{summary.exposure} {summary.pipeline}: its summary records no control state"
             continue
-        said = first.setdefault((summary.exposure, summary.pipeline), summary.control)
-        if said != summary.control:
+        first_control = first.setdefault((summary.exposure, summary.pipeline), summary.control)
+        if first_control != summary.control:
             yield f"{summary.exposure} {summary.pipeline}: its control state changed with version {summary.version}"
 
 
-def inconsistent(versions: Iterable[ExposureSummary]) -> Iterator[str]:
+def find_inconsistent_summaries(versions: Iterable[ExposureSummary]) -> Iterator[str]:
     """I10: the counts of a summary match its lists, and missing detectors have a reason."""
     for summary in versions:
         name = f"{summary.exposure} {summary.pipeline} version {summary.version}"
         finished = [n for n, status in summary.detectors.items() if status.state is DetectorState.FINISHED]
-        aside = {DetectorState.EXCLUDED, DetectorState.SUPERSEDED}
-        n_expected = sum(status.state not in aside for status in summary.detectors.values())
+        not_expected = {DetectorState.EXCLUDED, DetectorState.SUPERSEDED}
+        n_expected = sum(status.state not in not_expected for status in summary.detectors.values())
         if len(finished) != summary.n_finished or n_expected != summary.n_expected:
             yield (
                 f"{name} says {summary.n_finished} of {summary.n_expected}, but lists {len(finished)} of {n_expected}"
@@ -175,4 +178,4 @@ def inconsistent(versions: Iterable[ExposureSummary]) -> Iterator[str]:
         for number, status in sorted(summary.detectors.items()):
             is_open = status.state not in {DetectorState.FINISHED, DetectorState.RUNNING}
             if is_open and not status.reason:
-                yield f"{name}: detector {number} is {status.state.value}, and nobody says why"
+                yield f"{name}: detector {number} is {status.state.value}, without a reason"

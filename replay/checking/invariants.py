@@ -1,7 +1,7 @@
-"""Check after a night that every raw has exactly one fate, from the stores and the board.
+"""Check after a night that every raw has exactly one fate (final state), using the stores and the job queue.
 
-These are the invariants of docs/architecture.md as checks of the stores and the board. They compare the delivered raws
-with the data that displays read, and never ask the process that is checked.
+These are the invariants of docs/architecture.md. The checks compare the delivered raws with the data that displays
+read, and never query the process that is checked.
 """
 
 import io
@@ -37,14 +37,14 @@ SETTLED = frozenset(
 )
 
 
-SETTLED_WELL = frozenset({"finished", "failed", "superseded", "excluded"})
+INTACT_RAW_FATES = frozenset({"finished", "failed", "superseded", "excluded"})
 """Possible fates of a raw that was delivered whole."""
 
 RUN = "prompt"
-BATCHES = 5000
-"""Time after which the board may forget an exposure."""
+MAX_BATCHES = 5000
+"""Maximum number of recent batches that are read from the job queue."""
 
-MANY = 100_000
+QUERY_LIMIT = 100_000
 
 
 @dataclass
@@ -83,13 +83,19 @@ class Fates:
         return {d for fates in self.by_pipeline.values() for d in fates.get("finished", ())}
 
 
-LATER = ("visit_summary.", "fwhm_map.", "psf_whiskers_camera.", "psf_whiskers_altaz.", "zero_point_map.", "psf_map.")
+LATE_PRODUCT_PREFIXES = (
+    "visit_summary.",
+    "fwhm_map.",
+    "psf_whiskers_camera.",
+    "psf_whiskers_altaz.",
+    "zero_point_map.",
+    "psf_map.",
+)
 """Products that are written after the summary. The row of the summary names them a moment later, or never if the
 gather ends in between."""
 
-NAMED_WITHIN_S = 60.0
-"""Longest time between the first of these files and their row; plots take seconds, on a busy machine tens of
-seconds."""
+PLOT_TIMEOUT_S = 60.0
+"""Maximum time from the first of these files to their row. Plots take seconds, or tens on a busy machine."""
 
 
 @dataclass(frozen=True)
@@ -101,7 +107,7 @@ class Interruption:
 
     def explains(self, written_s: float) -> bool:
         """Whether a file of that time may be without a row for this reason."""
-        return self.begin_s <= written_s + NAMED_WITHIN_S and written_s <= self.end_s
+        return self.begin_s <= written_s + PLOT_TIMEOUT_S and written_s <= self.end_s
 
 
 class FateChecker:
@@ -114,7 +120,7 @@ class FateChecker:
     interruptions
         Interruptions of gathers: unfinished plots of that time belong to no row. Read again at each check.
     memory_s
-        How long the board remembers an exposure; older ones are checked in the results store only.
+        How long the job queue keeps an exposure; older ones are checked in the results store only.
     """
 
     def __init__(
@@ -136,14 +142,14 @@ class FateChecker:
         self._interruptions = interruptions
         self._memory_s = memory_s
 
-    def _may_be_forgotten(self) -> frozenset[int]:
-        """Exposures that the board may have forgotten because of their age."""
+    def _possibly_expired(self) -> frozenset[int]:
+        """Return the exposures that are old enough to have expired from the job queue."""
         since_s = datetime.now(UTC).timestamp() - self._memory_s
         return frozenset(exposure for exposure, last_s in self._delivered.last_raw_s.items() if last_s < since_s)
 
     def _batches(self) -> dict[int, list[BatchState]]:
-        """Return the board's batches by exposure, without builds of calibs, which have several exposures."""
-        states = [self._board.state(key) for key in self._board.recent(BATCHES)]
+        """Return the job queue's batches by exposure, without calib builds, which have several exposures."""
+        states = [self._board.state(key) for key in self._board.recent(MAX_BATCHES)]
         batches: dict[int, list[BatchState]] = {}
         for state in states:
             if state is not None and not is_build(state.key.pipeline):
@@ -153,35 +159,35 @@ class FateChecker:
     def fates(self) -> dict[int, Fates]:
         """Return the fates of the raws by exposure."""
         fates = {exposure_id: Fates() for exposure_id in self._delivered.raws}
-        for exposure_id, found in fates.items():
+        for exposure_id, exposure_fates in fates.items():
             for pipeline, detectors in self._results.finished_detectors(self._camera, exposure_id).items():
                 if not is_build(pipeline):
-                    found.note(pipeline, "finished", detectors)
-        for row in self._results.failures(self._camera, limit=MANY):
+                    exposure_fates.note(pipeline, "finished", detectors)
+        for row in self._results.failures(self._camera, limit=QUERY_LIMIT):
             if not is_build(row["pipeline"]):
                 fates.setdefault(row["exposure"], Fates()).note(row["pipeline"], "failed", [row["detector"]])
-        for record in self._results.quarantined(self._camera, limit=MANY):
+        for record in self._results.quarantined(self._camera, limit=QUERY_LIMIT):
             if record.exposure in fates and record.detector is not None:
                 fates[record.exposure].quarantined.add(record.detector)
         for exposure_id, states in self._batches().items():
             for state in states:
-                found = fates.setdefault(exposure_id, Fates())
+                exposure_fates = fates.setdefault(exposure_id, Fates())
                 pipeline = state.key.pipeline
                 for detector, status in state.detectors.items():
-                    is_left = status.state in {DetectorState.SUPERSEDED, DetectorState.EXCLUDED}
-                    if is_left and state.key.run == RUN and not found.has(pipeline, "finished", detector):
-                        found.note(pipeline, status.state.value, [detector])
+                    is_skipped = status.state in {DetectorState.SUPERSEDED, DetectorState.EXCLUDED}
+                    if is_skipped and state.key.run == RUN and not exposure_fates.has(pipeline, "finished", detector):
+                        exposure_fates.note(pipeline, status.state.value, [detector])
         return fates
 
     def unsettled(self) -> Iterator[str]:
-        """Open points, in a quick check that can be repeated."""
+        """Yield what is still unfinished. This check is quick and can be repeated."""
         fates = self.fates()
         for exposure_id, raws in self._delivered.raws.items():
             missing = sorted(detector for detector in raws if not fates[exposure_id].of(detector))
             if missing:
                 yield f"exposure {exposure_id}: nothing became of detectors {missing}"
         batches = self._batches()
-        for exposure_id in self._delivered.raws.keys() - self._may_be_forgotten():
+        for exposure_id in self._delivered.raws.keys() - self._possibly_expired():
             is_readable = any(delivery.is_whole for delivery in self._delivered.raws[exposure_id].values())
             if exposure_id not in batches and is_readable:
                 yield f"exposure {exposure_id} is not on the board"
@@ -191,7 +197,7 @@ class FateChecker:
         status = self._board.status()
         for name in ("running", "delayed", "gathers_due", "gathers_running"):
             if getattr(status, name):
-                yield f"the board has {getattr(status, name)} {name}"
+                yield f"the job queue has {getattr(status, name)} {name}"
         for queue in status.queues:
             if queue.current or queue.backlog:
                 yield f"pool {queue.pool} has {queue.current} + {queue.backlog} queued"
@@ -202,44 +208,46 @@ class FateChecker:
         n_failed = 0
         for exposure_id, raws in self._delivered.raws.items():
             for detector, delivery in raws.items():
-                of_detector = fates[exposure_id].each(detector)
-                n_failed += sum(fate == ["failed"] for fate in of_detector.values())
-                wanted = SETTLED_WELL if delivery.is_whole else {"quarantined"}
-                if not of_detector or any(len(fate) != 1 or fate[0] not in wanted for fate in of_detector.values()):
+                detector_fates = fates[exposure_id].each(detector)
+                n_failed += sum(fate == ["failed"] for fate in detector_fates.values())
+                allowed = INTACT_RAW_FATES if delivery.is_whole else {"quarantined"}
+                if not detector_fates or any(
+                    len(fate) != 1 or fate[0] not in allowed for fate in detector_fates.values()
+                ):
                     kind = "whole" if delivery.is_whole else "truncated"
-                    said = fates[exposure_id].of(detector) or "lost"
-                    yield f"{exposure_id} detector {detector}, delivered {kind}: {said}"
-            invented = fates[exposure_id].finished - set(raws)
-            if invented:
-                yield f"{exposure_id}: results of raws that never came: {sorted(invented)}"
-        letters = [letter for letter in self._board.dead_letters(MANY) if letter.detector is not None]
-        if len(letters) != len(self._results.failures(self._camera, limit=MANY)):
-            yield f"{len(letters)} dead letters, but not as many failures in the results store"
+                    actual = fates[exposure_id].of(detector) or "lost"
+                    yield f"{exposure_id} detector {detector}, delivered {kind}: {actual}"
+            unexpected = fates[exposure_id].finished - set(raws)
+            if unexpected:
+                yield f"{exposure_id}: results of raws that never came: {sorted(unexpected)}"
+        failed_jobs = [job for job in self._board.dead_letters(QUERY_LIMIT) if job.detector is not None]
+        if len(failed_jobs) != len(self._results.failures(self._camera, limit=QUERY_LIMIT)):
+            yield f"{len(failed_jobs)} dead letters, but not as many failures in the results store"
 
     def wrong_batches(self, *, may_forget: bool = False) -> Iterator[str]:
-        """I4: the board's sets match the results store, and each completion counts once.
+        """I4: the job queue's sets match the results store, and each completion counts once.
 
         Parameters
         ----------
         may_forget
-            The board's server lost its last writes in a power cut, with some counts of completions; the board has
+            The broker lost its last writes in a power cut, with some counts of completions; the queue has
             their detectors from the results store.
         """
-        n_finished, known = 0, set()
-        for key in self._board.recent(BATCHES):
+        n_finished, queued = 0, set()
+        for key in self._board.recent(MAX_BATCHES):
             state = self._board.state(key)
             if state is None:
                 continue
-            known.add((key.exposure_id, key.pipeline))
+            queued.add((key.exposure_id, key.pipeline))
             n_finished += len(state.finished)
-            odd = sorted(state.finished ^ self._stored(key))
-            if odd:
-                yield f"{key.id}: board and results store differ about detectors {odd}"
-        for exposure_id in sorted(self._may_be_forgotten()):
+            mismatched = sorted(state.finished ^ self._stored(key))
+            if mismatched:
+                yield f"{key.id}: job queue and results store differ about detectors {mismatched}"
+        for exposure_id in sorted(self._possibly_expired()):
             for pipeline, stored_detectors in self._results.finished_detectors(self._camera, exposure_id).items():
-                n_finished += len(stored_detectors) if (exposure_id, pipeline) not in known else 0
+                n_finished += len(stored_detectors) if (exposure_id, pipeline) not in queued else 0
                 summary = self._results.latest_summary(self._camera, exposure_id, pipeline=pipeline)
-                if summary is not None and (exposure_id, pipeline + AFTER) not in known:
+                if summary is not None and (exposure_id, pipeline + AFTER) not in queued:
                     n_finished += summary.n_afterburned
         counters = self._board.status().counters
         counted = counters.get("finished", 0) - counters.get("results_replaced", 0)
@@ -265,19 +273,19 @@ class FateChecker:
                 if (base := base_of(state.key.pipeline)) is not None:
                     yield from self._wrong_afterburner(state, base)
                     continue
-                mine = [
+                summaries = [
                     summary
                     for summary in self._results.summary_versions(self._camera, state.key.exposure_id)
                     if summary.pipeline == state.key.pipeline and summary.run == state.key.run
                 ]
-                yield from _wrong_versions(state, sorted(mine, key=lambda summary: summary.version))
+                yield from _wrong_versions(state, sorted(summaries, key=lambda summary: summary.version))
 
     def _wrong_afterburner(self, state: BatchState, base: str) -> Iterator[str]:
         key = state.key
         summary = self._results.latest_summary(self._camera, key.exposure_id, pipeline=base, run=key.run)
-        n_told = summary.n_afterburned if summary is not None else 0
-        if n_told != len(state.finished):
-            yield f"{key.id} has finished {len(state.finished)} detectors, the summary of {base} tells of {n_told}"
+        n_reported = summary.n_afterburned if summary is not None else 0
+        if n_reported != len(state.finished):
+            yield f"{key.id} has finished {len(state.finished)} detectors, the summary of {base} tells of {n_reported}"
 
     def unnamed_plots(self, *, until_s: float = math.inf) -> list[str]:
         """Return the keys of plots and tables that belong to no row without an interruption of a gather.
@@ -285,9 +293,9 @@ class FateChecker:
         Parameters
         ----------
         until_s
-            Check only older files [s since the epoch]; newer ones may still be in work.
+            Check only older files [s since the epoch]; newer ones may still be in progress.
         """
-        named = {
+        referenced = {
             key
             for exposure_id in self._delivered.raws
             for summary in self._results.summary_versions(self._camera, exposure_id)
@@ -296,17 +304,17 @@ class FateChecker:
         return [
             key
             for key, written_s in self._later_files()
-            if key not in named
+            if key not in referenced
             and written_s < until_s
-            and not any(one.explains(written_s) for one in self._interruptions)
+            and not any(interruption.explains(written_s) for interruption in self._interruptions)
         ]
 
     def _later_files(self) -> list[tuple[str, float]]:
-        """Return the keys of products that follow a summary, with the times of their writing [s since the epoch]."""
+        """Return the keys of products that follow a summary, with their modification times [s since the epoch]."""
         return [
             (str(path.relative_to(self._products.root)), path.stat().st_mtime)
             for path in sorted(self._products.root.rglob("*"))
-            if path.name.startswith(LATER) and path.is_file()
+            if path.name.startswith(LATE_PRODUCT_PREFIXES) and path.is_file()
         ]
 
     def wrong_products(self, *, until_s: float = math.inf) -> Iterator[str]:
@@ -317,10 +325,10 @@ class FateChecker:
         until_s
             Only older plots must belong to a row [s since the epoch].
         """
-        named: set[str] = set()
+        referenced: set[str] = set()
         for exposure_id, raws in self._delivered.raws.items():
             for result in self._results.results(exposure_id, camera=self._camera):
-                named |= set(result.products.values())
+                referenced |= set(result.products.values())
                 delivery = raws.get(result.detector)
                 if (
                     delivery is not None
@@ -330,7 +338,7 @@ class FateChecker:
                     yield f"{exposure_id} detector {result.detector}: result of another raw"
                 yield from self._wrong_result(result)
             for summary in self._results.summary_versions(self._camera, exposure_id):
-                named |= set(summary.products.values())
+                referenced |= set(summary.products.values())
                 for key in summary.products.values():
                     if not self._products.exists(key):
                         yield f"{key} is not there"
@@ -344,7 +352,11 @@ class FateChecker:
                 yield f"{key} is left of a product half-written"
             elif path.suffix == ".json" and not _is_json(path):
                 yield f"{key} is not JSON"
-            elif key not in named and path.parts[-3] != "night" and not path.name.startswith(("summary.", *LATER)):
+            elif (
+                key not in referenced
+                and path.parts[-3] != "night"
+                and not path.name.startswith(("summary.", *LATE_PRODUCT_PREFIXES))
+            ):
                 yield f"{key} belongs to no result"
         for key in self.unnamed_plots(until_s=until_s):
             yield f"{key} belongs to no summary, and no gather ended while it was made"
@@ -368,16 +380,16 @@ class FateChecker:
             yield f"{key} cannot be read: {error}"
 
 
-def afterburners_to_come(
+def find_pending_afterburners(
     board: Board, results: ResultsStore, camera: Camera, pipelines: Iterable[Pipeline]
 ) -> Iterator[str]:
-    """Name the afterburners that the head has not posted yet.
+    """Yield the afterburners that the head has not posted yet.
 
-    The head posts an afterburner after its exposure's summary, so for a moment nothing on the board shows it.
+    The head posts an afterburner after its exposure's summary, so for a moment the job queue does not show it.
     """
     afterburners = {pipeline.name: pipeline.after for pipeline in pipelines if pipeline.after is not None}
     plans = RunPlans(camera, results)
-    for key in board.recent(BATCHES) if afterburners else ():
+    for key in board.recent(MAX_BATCHES) if afterburners else ():
         after = afterburners.get(key.pipeline)
         state = board.state(key)
         if after is None or state is None or not state.finished:
@@ -390,8 +402,8 @@ def afterburners_to_come(
             yield f"{key.id}: its afterburner is not on the board"
 
 
-def unsettled_batch(state: BatchState, came: Container[int]) -> Iterator[str]:
-    """Return the open points of a batch.
+def unsettled_batch(state: BatchState, delivered: Container[int]) -> Iterator[str]:
+    """Yield what is still unfinished in a batch.
 
     Parameters
     ----------
@@ -404,7 +416,7 @@ def unsettled_batch(state: BatchState, came: Container[int]) -> Iterator[str]:
         number
         for number, status in state.detectors.items()
         if status.state not in SETTLED
-        and not (was_gathered and status.state is DetectorState.WAITING and number not in came)
+        and not (was_gathered and status.state is DetectorState.WAITING and number not in delivered)
     )
     if waiting:
         yield f"{state.key.id} waits for detectors {waiting}"
@@ -412,15 +424,15 @@ def unsettled_batch(state: BatchState, came: Container[int]) -> Iterator[str]:
         yield f"{state.key.id} has a gather to come"
 
 
-def _wrong_versions(state: BatchState, mine: list[ExposureSummary]) -> Iterator[str]:
-    versions = [summary.version for summary in mine]
-    if not mine or versions != list(range(1, len(mine) + 1)):
+def _wrong_versions(state: BatchState, summaries: list[ExposureSummary]) -> Iterator[str]:
+    versions = [summary.version for summary in summaries]
+    if not summaries or versions != list(range(1, len(summaries) + 1)):
         yield f"{state.key.id} has summaries of versions {versions}"
         return
-    last = mine[-1]
+    last = summaries[-1]
     if last.version != state.version:
         yield f"{state.key.id}: the board knows version {state.version}, the results store {last.version}"
-    sizes = [summary.n_finished for summary in mine]
+    sizes = [summary.n_finished for summary in summaries]
     if sizes != sorted(sizes):
         yield f"{state.key.id}: detectors vanished between versions: {sizes}"
     shown = frozenset(n for n, status in last.detectors.items() if status.state is DetectorState.FINISHED)
@@ -436,7 +448,7 @@ def _is_json(path: Path) -> bool:
     return True
 
 
-def one_each(problems: Iterable[str], limit: int = 20) -> list[str]:
-    """Return the first problems, and how many more there are."""
+def truncate_problems(problems: Iterable[str], limit: int = 20) -> list[str]:
+    """Return the first problems, followed by the number of the remaining ones."""
     listed = list(problems)
     return listed[:limit] + ([f"and {len(listed) - limit} more"] if len(listed) > limit else [])

@@ -1,4 +1,4 @@
-"""Show a comparison as text for a terminal, as one HTML file, or as facts for programs."""
+"""Render a comparison as text for a terminal, as one HTML file, or as JSON for programs."""
 
 import html
 import math
@@ -9,12 +9,12 @@ from typing import Any
 from replay.checking.compare import CheckReport, Finding, MetricDifferences
 from replay.recording.models import PixelKind
 
-N_FIRST = 12
-"""Most findings before the plots; missing results come first, values may be hundreds."""
+MAX_LEADING_FINDINGS = 12
+"""Maximum number of findings before the plots. Missing results come first; there may be hundreds of values."""
 
 MAX_FINDINGS = 200
 MAX_LISTED = 1000
-"""Most findings in the facts for programs."""
+"""Maximum number of findings in the JSON report."""
 
 MAX_PLOTS = 24
 WIDTH, HEIGHT, MARGIN = 360, 130, 34
@@ -51,7 +51,7 @@ def render_text(report: CheckReport, *, limit: int = 40) -> str:
     Parameters
     ----------
     limit
-        Most findings that are listed.
+        Maximum number of findings to list.
     """
     lines = [_headline(report), _scope(report)]
     if report.invariants:
@@ -65,8 +65,8 @@ def render_text(report: CheckReport, *, limit: int = 40) -> str:
     if report.differences:
         lines += ["", f"{'metric':36}{'values':>8}{'outside':>9}{'worst / allowed':>17}"]
         lines += [
-            f"{one.metric:36}{len(one.expected):>8}{one.n_outside:>9}{_number(one.worst):>17}"
-            for one in _worst_first(report.differences.values())[:12]
+            f"{difference.metric:36}{len(difference.expected):>8}{difference.n_outside:>9}{_format_excess(difference.worst):>17}"
+            for difference in _worst_first(report.differences.values())[:12]
         ]
     if report.findings:
         lines += ["", *(_finding_line(finding) for finding in _sorted(report.findings)[:limit])]
@@ -101,46 +101,48 @@ def _finding_line(finding: Finding) -> str:
     return f"{finding.kind.value:17} {finding.where}: {finding.message}"
 
 
-def _number(value: float) -> str:
+def _format_excess(value: float) -> str:
     return f"{value:.3g}" if math.isfinite(value) else "nothing allowed"
 
 
 def _sorted(findings: Iterable[Finding]) -> list[Finding]:
     # Missing results first, then values, the worst first.
-    return sorted(findings, key=lambda one: (one.excess > 0, -one.excess, one.kind.value, one.where))
+    return sorted(
+        findings, key=lambda finding: (finding.excess > 0, -finding.excess, finding.kind.value, finding.where)
+    )
 
 
 def _worst_first(differences: Iterable[MetricDifferences]) -> list[MetricDifferences]:
-    return sorted(differences, key=lambda one: (-one.n_outside, -one.worst, one.metric))
+    return sorted(differences, key=lambda difference: (-difference.n_outside, -difference.worst, difference.metric))
 
 
-def report_facts(report: CheckReport) -> dict[str, Any]:
-    """Return a comparison as JSON facts: findings, the largest first, and a row for every metric."""
-    changes = [one for one in report.differences.values() if one.expected]
-    changes.sort(key=lambda one: (-one.n_outside, -one.worst, one.metric))
-    findings = sorted(report.findings, key=lambda one: (one.excess > 0, -one.excess, one.where))
+def serialize_report(report: CheckReport) -> dict[str, Any]:
+    """Return a comparison as JSON data: the findings, largest first, and a row for every metric."""
+    changes = [item for item in report.differences.values() if item.expected]
+    changes.sort(key=lambda item: (-item.n_outside, -item.worst, item.metric))
+    findings = sorted(report.findings, key=lambda item: (item.excess > 0, -item.excess, item.where))
     return {
         "is_good": report.is_good,
-        "n_exposures": len({one.exposure for one in report.found.summaries}),
+        "n_exposures": len({item.exposure for item in report.found.summaries}),
         "n_values": report.n_values,
         "counts": report.count(),
         "metrics": [
             {
-                "metric": one.metric,
-                "n": len(one.expected),
-                "n_outside": one.n_outside,
+                "metric": item.metric,
+                "n": len(item.expected),
+                "n_outside": item.n_outside,
                 # None if no difference was allowed.
-                "worst": one.worst if math.isfinite(one.worst) else None,
-                "median_before": statistics.median(one.expected),
-                "median_after": statistics.median(one.found),
+                "worst": item.worst if math.isfinite(item.worst) else None,
+                "median_before": statistics.median(item.expected),
+                "median_after": statistics.median(item.found),
                 "median_change": statistics.median(
-                    after - before for before, after in zip(one.expected, one.found, strict=True)
+                    after - before for before, after in zip(item.expected, item.found, strict=True)
                 ),
             }
-            for one in changes
+            for item in changes
         ],
         "findings": [
-            {"kind": one.kind.value, "where": one.where, "message": one.message} for one in findings[:MAX_LISTED]
+            {"kind": item.kind.value, "where": item.where, "message": item.message} for item in findings[:MAX_LISTED]
         ],
     }
 
@@ -176,7 +178,7 @@ def _body(report: CheckReport, title: str) -> Iterator[str]:
     findings = _sorted(report.findings)
     if findings:
         yield "<h2>Findings</h2>"
-        yield from _finding_table(findings[:N_FIRST])
+        yield from _finding_table(findings[:MAX_LEADING_FINDINGS])
     if report.invariants:
         yield "<h2>Invariants</h2>"
         yield from _table(
@@ -192,32 +194,34 @@ def _body(report: CheckReport, title: str) -> Iterator[str]:
     if report.differences:
         yield "<h2>Differences</h2>"
         yield '<div class="plots">'
-        yield from (_metric_plot(one) for one in _worst_first(report.differences.values())[:MAX_PLOTS])
+        yield from (_metric_plot(difference) for difference in _worst_first(report.differences.values())[:MAX_PLOTS])
         yield "</div>"
         yield from _metric_table(report)
-    if len(findings) > N_FIRST:
+    if len(findings) > MAX_LEADING_FINDINGS:
         yield "<h2>More findings</h2>"
-        yield from _finding_table(findings[N_FIRST:MAX_FINDINGS])
+        yield from _finding_table(findings[MAX_LEADING_FINDINGS:MAX_FINDINGS])
     if len(findings) > MAX_FINDINGS:
         yield f"<p>and {len(findings) - MAX_FINDINGS} more</p>"
 
 
 def _finding_table(findings: Iterable[Finding]) -> Iterator[str]:
-    yield from _table(("what", "where", "how"), ([one.kind.value, one.where, one.message] for one in findings))
+    yield from _table(
+        ("what", "where", "how"), ([finding.kind.value, finding.where, finding.message] for finding in findings)
+    )
 
 
 def _problems(n: int) -> str:
     return f"{n} {'problem' if n == 1 else 'problems'}" if n else "holds"
 
 
-def _table(heads: Iterable[str], rows: Iterable[list[str]], n_from: int | None = None) -> Iterator[str]:
+def _table(headings: Iterable[str], rows: Iterable[list[str]], n_from: int | None = None) -> Iterator[str]:
     def cells(tag: str, texts: Iterable[str]) -> str:
         return "".join(
-            f"<{tag}{' class=n' if n_from is not None and place >= n_from else ''}>{html.escape(text)}</{tag}>"
-            for place, text in enumerate(texts)
+            f"<{tag}{' class=n' if n_from is not None and index >= n_from else ''}>{html.escape(text)}</{tag}>"
+            for index, text in enumerate(texts)
         )
 
-    yield f"<table><thead><tr>{cells('th', heads)}</tr></thead><tbody>"
+    yield f"<table><thead><tr>{cells('th', headings)}</tr></thead><tbody>"
     for row in rows:
         yield f"<tr>{cells('td', row)}</tr>"
     yield "</tbody></table>"
@@ -227,37 +231,43 @@ def _metric_table(report: CheckReport) -> Iterator[str]:
     yield from _table(
         ("metric", "values", "outside", "worst / allowed", "allowed"),
         (
-            [one.metric, str(len(one.expected)), str(one.n_outside), _number(one.worst), _allowed(one)]
-            for one in _worst_first(report.differences.values())
+            [
+                difference.metric,
+                str(len(difference.expected)),
+                str(difference.n_outside),
+                _format_excess(difference.worst),
+                _format_tolerance(difference),
+            ]
+            for difference in _worst_first(report.differences.values())
         ),
         n_from=1,
     )
 
 
-def _allowed(one: MetricDifferences) -> str:
+def _format_tolerance(difference: MetricDifferences) -> str:
     parts = []
-    if one.tolerance.rel:
-        parts.append(f"{one.tolerance.rel:.3g} of it")
-    if one.tolerance.abs:
-        parts.append(f"{one.tolerance.abs:.3g}")
+    if difference.tolerance.rel:
+        parts.append(f"{difference.tolerance.rel:.3g} of it")
+    if difference.tolerance.abs:
+        parts.append(f"{difference.tolerance.abs:.3g}")
     return " or ".join(parts) or "nothing"
 
 
-def _metric_plot(one: MetricDifferences) -> str:
+def _metric_plot(difference: MetricDifferences) -> str:
     """Return differences of a metric as multiples of the tolerance, in the order of the night."""
     values = []
-    for before, after in zip(one.expected, one.found, strict=True):
-        excess = one.tolerance.excess(before, after) * (1.0 if after >= before else -1.0)
+    for before, after in zip(difference.expected, difference.found, strict=True):
+        excess = difference.tolerance.excess(before, after) * (1.0 if after >= before else -1.0)
         values.append(excess if math.isfinite(excess) else math.copysign(10.0, excess))
     top = max(1.5, max((abs(value) for value in values), default=0.0) * 1.1)
     middle, scale = HEIGHT / 2, (HEIGHT / 2 - 8) / top
     step = (WIDTH - MARGIN - 8) / max(len(values), 1)
     dots = "".join(
-        f'<circle class="dot{" out" if abs(value) > 1 else ""}" cx="{MARGIN + (place + 0.5) * step:.1f}" '
+        f'<circle class="dot{" out" if abs(value) > 1 else ""}" cx="{MARGIN + (index + 0.5) * step:.1f}" '
         f'cy="{middle - value * scale:.1f}" r="{2.2 if len(values) < 400 else 1.2}"><title>'
         f"{html.escape(where)}: {after:.6g} instead of {before:.6g}</title></circle>"
-        for place, (value, where, before, after) in enumerate(
-            zip(values, one.where, one.expected, one.found, strict=True)
+        for index, (value, where, before, after) in enumerate(
+            zip(values, difference.where, difference.expected, difference.found, strict=True)
         )
     )
     limits = "".join(
@@ -266,47 +276,51 @@ def _metric_plot(one: MetricDifferences) -> str:
         for sign in (-1, 1)
     )
     return (
-        f"<figure><figcaption>{html.escape(one.metric)}: difference over what is allowed</figcaption>"
-        f'<svg viewBox="0 0 {WIDTH} {HEIGHT}" role="img" aria-label="{html.escape(one.metric)}">'
+        f"<figure><figcaption>{html.escape(difference.metric)}: difference over what is allowed</figcaption>"
+        f'<svg viewBox="0 0 {WIDTH} {HEIGHT}" role="img" aria-label="{html.escape(difference.metric)}">'
         f'<line class="axis" x1="{MARGIN}" x2="{WIDTH}" y1="{middle}" y2="{middle}"/>{limits}'
-        f'<text x="2" y="{middle + 3}">0</text>{_marks(top, middle, scale)}{dots}</svg></figure>'
+        f'<text x="2" y="{middle + 3}">0</text>{_axis_labels(top, middle, scale)}{dots}</svg></figure>'
     )
 
 
-def _marks(top: float, middle: float, scale: float) -> str:
+def _axis_labels(top: float, middle: float, scale: float) -> str:
     """Return the numbers beside a plot: the tolerance, or the largest difference if the plot has no room for it."""
     worst = top / 1.1
     mark = 1.0 if scale >= TEXT_PX else worst
-    said = "1" if scale >= TEXT_PX else f"{worst:.2g}"
+    label = "1" if scale >= TEXT_PX else f"{worst:.2g}"
     return "".join(
-        f'<text x="2" y="{middle - sign * mark * scale + 3:.1f}">{"+" if sign > 0 else "-"}{said}</text>'
+        f'<text x="2" y="{middle - sign * mark * scale + 3:.1f}">{"+" if sign > 0 else "-"}{label}</text>'
         for sign in (1, -1)
     )
 
 
 def _latency_plot(report: CheckReport) -> str:
     """Return the latencies of both nights by exposure, in calibration loops if both were measured."""
-    loop_then, loop_now = report.expected.manifest.loop_s, report.found.manifest.loop_s
-    in_loops = loop_then is not None and loop_now is not None
+    recorded_loop_s, replayed_loop_s = report.expected.manifest.loop_s, report.found.manifest.loop_s
+    in_loops = recorded_loop_s is not None and replayed_loop_s is not None
     unit = "calibration loops" if in_loops else "s"
     points = [
-        (name, then / (loop_then or 1.0) if in_loops else then, now / (loop_now or 1.0) if in_loops else now)
-        for name, then, now in report.latencies
+        (
+            name,
+            recorded / (recorded_loop_s or 1.0) if in_loops else recorded,
+            replayed / (replayed_loop_s or 1.0) if in_loops else replayed,
+        )
+        for name, recorded, replayed in report.latencies
     ]
     width, height = 2 * WIDTH, HEIGHT + 20
-    top = max(max(then, now) for _, then, now in points) * 1.1 or 1.0
+    top = max(max(recorded, replayed) for _, recorded, replayed in points) * 1.1 or 1.0
     step = (width - 50) / max(len(points), 1)
 
     def y(value: float) -> float:
         return height - 18 - (height - 30) * max(value, 0.0) / top
 
     marks = "".join(
-        f'<line class="axis" x1="{45 + (place + 0.5) * step:.1f}" x2="{45 + (place + 0.5) * step:.1f}" '
-        f'y1="{y(then):.1f}" y2="{y(now):.1f}"/>'
-        f'<circle class="axis" fill="none" cx="{45 + (place + 0.5) * step:.1f}" cy="{y(then):.1f}" r="2.5"/>'
-        f'<circle class="dot" cx="{45 + (place + 0.5) * step:.1f}" cy="{y(now):.1f}" r="2.5"><title>'
-        f"{html.escape(name)}: {now:.3g}, then {then:.3g} {unit}</title></circle>"
-        for place, (name, then, now) in enumerate(points)
+        f'<line class="axis" x1="{45 + (index + 0.5) * step:.1f}" x2="{45 + (index + 0.5) * step:.1f}" '
+        f'y1="{y(recorded):.1f}" y2="{y(replayed):.1f}"/>'
+        f'<circle class="axis" fill="none" cx="{45 + (index + 0.5) * step:.1f}" cy="{y(recorded):.1f}" r="2.5"/>'
+        f'<circle class="dot" cx="{45 + (index + 0.5) * step:.1f}" cy="{y(replayed):.1f}" r="2.5"><title>'
+        f"{html.escape(name)}: {replayed:.3g}, then {recorded:.3g} {unit}</title></circle>"
+        for index, (name, recorded, replayed) in enumerate(points)
     )
     return (
         f"<figure><figcaption>From the last raw to the summary [{unit}]; open: then, filled: now</figcaption>"

@@ -13,44 +13,44 @@ from rapid.board.requests.models import PROMPT, RequestRecord, RequestSpec, Requ
 from rapid.errors import ConfigurationError
 from replay.recording.events import NightEvent, RequestEvent
 
-SETTINGS = {"pipeline", "config", "combine", "priority", "run", "label"}
-"""Fields of a request about the processing of exposures."""
+PROCESSING_FIELDS = {"pipeline", "config", "combine", "priority", "run", "label"}
+"""Fields of a request that control how its exposures are processed."""
 
-WHICH_DETECTORS = {"detectors", "guaranteed"}
+DETECTOR_FIELDS = {"detectors", "guaranteed"}
 
 
-class AskedTwice(NamedTuple):
+class RequestPair(NamedTuple):
     """A request of the expected night, and the same one of the other night, or None."""
 
     then: RequestEvent
     now: RequestEvent | None
 
 
-def pair_requests(expected: Iterable[NightEvent], found: Iterable[NightEvent]) -> list[AskedTwice]:
-    """Return the requests of a night with those of another."""
-    there = dict(_known_again(found))
-    return [AskedTwice(event, there.get(key)) for key, event in _known_again(expected)]
+def pair_requests(expected: Iterable[NightEvent], actual: Iterable[NightEvent]) -> list[RequestPair]:
+    """Pair each request of a night with the same request of another night."""
+    actual_by_key = dict(_key_requests(actual))
+    return [RequestPair(event, actual_by_key.get(key)) for key, event in _key_requests(expected)]
 
 
-def _known_again(events: Iterable[NightEvent]) -> Iterator[tuple[tuple[str, int], RequestEvent]]:
-    seen: dict[str, int] = {}
+def _key_requests(events: Iterable[NightEvent]) -> Iterator[tuple[tuple[str, int], RequestEvent]]:
+    counts: dict[str, int] = {}
     for event in events:
         if isinstance(event, RequestEvent):
-            what = _asked(event.spec)
-            seen[what] = seen.get(what, 0) + 1
-            yield (what, seen[what]), event
+            content = _canonical_spec(event.spec)
+            counts[content] = counts.get(content, 0) + 1
+            yield (content, counts[content]), event
 
 
-def _asked(spec: Mapping[str, Any]) -> str:
-    """Return the content of a request in a fixed form: 3000 seconds are 3000.0."""
+def _canonical_spec(spec: Mapping[str, Any]) -> str:
+    """Return the content of a request in a canonical form, in which 3000 and 3000.0 are equal."""
     try:
-        known = RequestSpec.model_validate_json(json.dumps(spec)).model_dump(mode="json", exclude_defaults=True)
+        fields = RequestSpec.model_validate_json(json.dumps(spec)).model_dump(mode="json", exclude_defaults=True)
     except ValidationError:
-        known = dict(spec)  # of a release with other kinds of requests
-    return json.dumps(known, sort_keys=True)
+        fields = dict(spec)  # from a release with other kinds of requests
+    return json.dumps(fields, sort_keys=True)
 
 
-def asked_again(record: RequestRecord, exposure: int, detector: str, *, at_s: float) -> RequestEvent:
+def narrow_request(record: RequestRecord, exposure: int, detector: str, *, at_s: float) -> RequestEvent:
     """Return the request reduced to one of its exposures; a request that combines exposures keeps all of them.
 
     Parameters
@@ -69,11 +69,11 @@ def asked_again(record: RequestRecord, exposure: int, detector: str, *, at_s: fl
     if spec is None or "run" not in spec.select.kind.allows:
         raise ConfigurationError("incident", f"request {record.request_id} processed nothing under a run of its own")
     exposures = record.members if spec.combine is not None else (exposure,)
-    facts = spec.model_dump(mode="json", include=SETTINGS)
+    fields = spec.model_dump(mode="json", include=PROCESSING_FIELDS)
     # This exposure must be processed, even if the request could do without it.
-    facts |= {"select": {"exposures": list(exposures)}, "reuse": False}
-    facts |= {"detectors": [detector]} if detector else spec.model_dump(mode="json", include=WHICH_DETECTORS)
-    narrowed = RequestSpec.model_validate_json(json.dumps(facts))
+    fields |= {"select": {"exposures": list(exposures)}, "reuse": False}
+    fields |= {"detectors": [detector]} if detector else spec.model_dump(mode="json", include=DETECTOR_FIELDS)
+    narrowed = RequestSpec.model_validate_json(json.dumps(fields))
     return RequestEvent(
         at_s=at_s,
         request_id=record.request_id,
@@ -91,16 +91,20 @@ class Runs(NamedTuple):
     now: dict[str, str]
 
 
-def comparable_runs(pairs: Iterable[AskedTwice]) -> Runs:
+def comparable_runs(pairs: Iterable[RequestPair]) -> Runs:
     """Return the night's own run, and those of requests that were completed in both nights.
 
     The progress of a cancelled or expired request differs from night to night.
     """
     runs = Runs({PROMPT: PROMPT}, {PROMPT: PROMPT})
-    for then, now in pairs:
-        if now is None or not (then.ended == now.ended == RequestState.DONE.value) or not (then.run and now.run):
+    for recorded, replayed in pairs:
+        if (
+            replayed is None
+            or not (recorded.ended == replayed.ended == RequestState.DONE.value)
+            or not (recorded.run and replayed.run)
+        ):
             continue
-        name = then.run if then.run == now.run else f"request {then.request_id}"
-        runs.then.setdefault(then.run, name)
-        runs.now.setdefault(now.run, name)
+        name = recorded.run if recorded.run == replayed.run else f"request {recorded.request_id}"
+        runs.then.setdefault(recorded.run, name)
+        runs.now.setdefault(replayed.run, name)
     return runs

@@ -24,8 +24,14 @@ from rapid.system.pools import own_pools
 from rapid.system.run import run_head
 from rapid.system.settings import RoleSettings, make_settings
 from rapid.system.supervisor import Supervisor
-from replay.checking.invariant_questions import Started, check_promises
-from replay.checking.invariants import NAMED_WITHIN_S, FateChecker, Interruption, afterburners_to_come, one_each
+from replay.checking.invariant_questions import JobHistory, check_invariants
+from replay.checking.invariants import (
+    PLOT_TIMEOUT_S,
+    FateChecker,
+    Interruption,
+    find_pending_afterburners,
+    truncate_problems,
+)
 from replay.playing.board_events import BoardFollower
 from replay.playing.bucket_proxy import make_bucket_proxy
 from replay.playing.clock import NightClock
@@ -156,7 +162,7 @@ class ReplaySystem:
         self.interruptions: list[Interruption] = []
         """Interruptions of gathers: the plots of that moment belong to no row."""
         self.supervisor.on_restart = self._record_restart
-        self.heard = Started()
+        self.heard = JobHistory()
         self._loop_times_s: list[float] = []
 
     def __enter__(self) -> Self:
@@ -263,7 +269,7 @@ class ReplaySystem:
     def _wait_for_plots(self, fate_checker: FateChecker) -> float:
         """Wait for the gather's plots; return the time up to which they are complete [s since the epoch]."""
         until_s = datetime.now(UTC).timestamp()
-        self._wait(lambda: not fate_checker.unnamed_plots(until_s=until_s), timeout_s=NAMED_WITHIN_S)
+        self._wait(lambda: not fate_checker.unnamed_plots(until_s=until_s), timeout_s=PLOT_TIMEOUT_S)
         return until_s
 
     def wait_until_settled(self, delivered: Delivered, door: SystemTarget, *, stall_s: float = STALL_S) -> list[str]:
@@ -273,11 +279,11 @@ class ReplaySystem:
         def unsettled() -> Iterator[str]:
             yield from door.unsettled()
             yield from fate_checker.unsettled()
-            yield from afterburners_to_come(self.board, self.results, self.camera, default_book().pipelines)
+            yield from find_pending_afterburners(self.board, self.results, self.camera, default_book().pipelines)
 
         if self._wait(lambda: not any(unsettled()), timeout_s=None, stall_s=stall_s):
             return []
-        return one_each(unsettled())
+        return truncate_problems(unsettled())
 
     def _wait(self, condition: Callable[[], bool], *, timeout_s: float | None, stall_s: float | None = None) -> bool:
         """Wait for a condition, checking it after every queue event and every second."""
@@ -304,7 +310,7 @@ class ReplaySystem:
             self.results, self.camera.name, delivered.raws, last_raw_s=delivered.last_raw_s
         )
         fate_checker = self.fate_checker(delivered)
-        violations = check_promises(
+        violations = check_invariants(
             camera=self.camera.name,
             fate_checker=fate_checker,
             delivered=delivered,

@@ -21,7 +21,7 @@ from rapid.errors import NotFoundError
 from rapid.stores.results.control_log import ControlLog
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore
-from replay.checking.same_requests import asked_again
+from replay.checking.same_requests import narrow_request
 from replay.recording.arrivals import Seen, SeenRaw, SeenSensors, extract_day_obs, list_raw_store
 from replay.recording.dead_letters import dead_letters, serialize_errors
 from replay.recording.delivered import Delivered
@@ -104,7 +104,7 @@ def record_incident(
     night.events = list(_select_events(night.events, _find_control_event(camera, results, versions, seen)))
     if request is not None:
         name = camera.by_id[subject.detector].name if subject.detector is not None else ""
-        night.events.append(asked_again(request, subject.exposure, name, at_s=night.manifest.duration_s))
+        night.events.append(narrow_request(request, subject.exposure, name, at_s=night.manifest.duration_s))
     incident = Incident(
         subject=text,
         pipeline=subject.pipeline

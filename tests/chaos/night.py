@@ -24,7 +24,7 @@ from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.camera import adopt_camera
 from rapid.system.settings import RoleSettings, make_settings
 from rapid.system.supervisor import Supervisor
-from replay.checking.invariants import NAMED_WITHIN_S, FateChecker, Interruption, one_each
+from replay.checking.invariants import PLOT_TIMEOUT_S, FateChecker, Interruption, truncate_problems
 from replay.playing.board_events import BoardFollower
 from replay.simulated.plan import NightPlan
 from tests.chaos.camera import ChaosCamera
@@ -141,14 +141,16 @@ class ChaosNight:
                 follower.wait_for_news(0.2)  # nothing ordinary happens to a site that does not work yet
             self._play_scenes(follower)
             self._wait_until_settled(fate_checker, follower, results)
-            self._problems += one_each(fate_checker.unaccounted())
+            self._problems += truncate_problems(fate_checker.unaccounted())
             may_forget = any(event.fault.kind is FaultKind.POWER_CUT for event in self.injector.committed)
-            self._problems += one_each(fate_checker.wrong_batches(may_forget=may_forget))
-            self._problems += one_each(p for p in fate_checker.wrong_summaries() if not self._was_taken_again(p))
+            self._problems += truncate_problems(fate_checker.wrong_batches(may_forget=may_forget))
+            self._problems += truncate_problems(
+                p for p in fate_checker.wrong_summaries() if not self._was_taken_again(p)
+            )
             self._problems += self._not_set_aside(results)
             self._problems += [f"two heads led at once, under token {token}" for token in self.life.shared_leads()]
             until_s = self._wait_for_plots(fate_checker, follower)
-            self._problems += one_each(fate_checker.wrong_products(until_s=until_s))
+            self._problems += truncate_problems(fate_checker.wrong_products(until_s=until_s))
             report = self._report(follower, board, results, fate_checker, time.monotonic() - begin)
             board.close()
         finally:
@@ -245,7 +247,7 @@ class ChaosNight:
             if now != before:
                 moved_at, before = time.monotonic(), now
             if time.monotonic() - moved_at > STALL_S or self._stopped.is_set():
-                self._problems += one_each([*fate_checker.unsettled(), *self._outdated(results)])
+                self._problems += truncate_problems([*fate_checker.unsettled(), *self._outdated(results)])
                 return
             follower.wait_for_news(1.0)
 
@@ -256,7 +258,7 @@ class ChaosNight:
     def _wait_for_plots(self, fate_checker: FateChecker, follower: BoardFollower) -> float:
         """Let the gather name what it has drawn; return until when [s since the epoch]. What it draws now comes later."""
         until_s = datetime.now(UTC).timestamp()
-        end_s = time.monotonic() + NAMED_WITHIN_S
+        end_s = time.monotonic() + PLOT_TIMEOUT_S
         while fate_checker.unnamed_plots(until_s=until_s) and time.monotonic() < end_s:
             follower.wait_for_news(1.0)
         return until_s

@@ -16,7 +16,7 @@ from rapid.definitions.pipeline.models import Pipeline
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from rapid.stores.results.store import open_results
-from replay.checking.invariants import NAMED_WITHIN_S, FateChecker, Interruption, afterburners_to_come
+from replay.checking.invariants import PLOT_TIMEOUT_S, FateChecker, Interruption, find_pending_afterburners
 from replay.recording.delivered import Delivered, Delivery
 from tests.support.records import WHEN, make_result, make_summary
 from tests.support.valkey import serve_valkey
@@ -182,7 +182,7 @@ def test_what_is_out_of_order_is_a_problem(night, harm, complaint):
     [
         pytest.param(0.0, True, id="a gather ended after it was written"),
         pytest.param(-5.0, False, id="a gather ended before it was written"),
-        pytest.param(10 * NAMED_WITHIN_S, False, id="a gather ended long after"),
+        pytest.param(10 * PLOT_TIMEOUT_S, False, id="a gather ended long after"),
     ],
 )
 def test_a_plot_without_a_row_is_excused_by_the_end_of_its_gather_alone(night, since_s, is_excused):
@@ -236,7 +236,7 @@ def test_what_is_being_drawn_is_not_asked_for_its_row_yet(night):
 
 def test_an_afterburner_is_to_come_until_the_head_has_posted_it(night):
     def to_come():
-        return list(afterburners_to_come(night.board, night.results, load_camera("LSSTCam"), [quicklook]))
+        return list(find_pending_afterburners(night.board, night.results, load_camera("LSSTCam"), [quicklook]))
 
     quicklook = Pipeline(name="quicklook", version="1", description="Quick look", steps=[{"payload": "assemble"}])
     assert to_come() == []

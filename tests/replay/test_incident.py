@@ -17,7 +17,7 @@ from rapid.errors import ConfigurationError, PayloadError
 from rapid.stores.results.store import open_results
 from rapid.system.camera import adopt_camera
 from rapid.worker.run import PipelineRunner, RawInput
-from replay.checking.compare import Kind, check
+from replay.checking.compare import FindingKind, check
 from replay.cli import replay_app
 from replay.playing.system import SystemOptions, replay_night
 from replay.pytest_plugin import CAMERA_YAML, play_night
@@ -224,7 +224,7 @@ def test_a_dead_letter_of_an_afterburner_or_a_request_fails_again(asked_night, t
     report = check(made, found)
     assert report.is_good, report.findings
     mended = found.with_manifest(incident=found.manifest.incident.model_copy(update={"errors": []}).model_dump())
-    assert [finding.kind for finding in check(made, mended).findings] == [Kind.FAILURE]
+    assert [finding.kind for finding in check(made, mended).findings] == [FindingKind.FAILURE]
 
 
 @pytest.mark.parametrize(

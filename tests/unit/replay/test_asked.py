@@ -4,7 +4,7 @@ import pytest
 
 from rapid.board.requests.models import RequestRecord, RequestSpec, RequestState
 from rapid.errors import ConfigurationError
-from replay.checking.same_requests import asked_again, comparable_runs, pair_requests
+from replay.checking.same_requests import comparable_runs, narrow_request, pair_requests
 from replay.recording.events import RequestEvent
 
 E = 2026112000007
@@ -24,7 +24,7 @@ def record_of(under: str = "request-5-0", /, **spec) -> RequestRecord:
 
 
 def spec_again(record: RequestRecord, detector: str = "R22_S11") -> dict:
-    event = asked_again(record, E, detector, at_s=9.0)
+    event = narrow_request(record, E, detector, at_s=9.0)
     assert (event.at_s, event.by, event.run) == (9.0, "ann", record.run)
     assert RequestSpec.model_validate(event.spec)
     return event.spec
@@ -71,7 +71,7 @@ def test_a_guaranteed_exposure_is_so_again_unless_one_detector_is_meant():
 
 def test_what_took_the_place_of_other_results_is_no_request_of_its_own():
     with pytest.raises(ConfigurationError, match="under a run of its own"):
-        asked_again(record_of(select={"affected": {"calib": "LSSTCam.bias.*"}}), E, "", at_s=1.0)
+        narrow_request(record_of(select={"affected": {"calib": "LSSTCam.bias.*"}}), E, "", at_s=1.0)
 
 
 def event_of(request_id: str, ended: str = "done", run: str = "", **spec) -> RequestEvent:

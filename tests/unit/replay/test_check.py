@@ -8,7 +8,7 @@ import pytest
 from typer.testing import CliRunner
 
 from rapid.errors import ConfigurationError
-from replay.checking.compare import Kind, Tolerance, Tolerances, check, load_tolerances
+from replay.checking.compare import FindingKind, Tolerance, Tolerances, check, load_tolerances
 from replay.checking.report import render_html, render_text
 from replay.cli import replay_app
 from replay.playing.machine_speed import measure_loop_s
@@ -94,29 +94,40 @@ def test_a_night_is_as_itself(night, replayed):
 
 
 HARMS = [
-    pytest.param(lambda r: r.summaries.pop(), Kind.MISSING_EXPOSURE, "2026112000003", id="an exposure is missing"),
-    pytest.param(add_exposure, Kind.EXTRA_EXPOSURE, "2026112000010", id="an exposure is new"),
-    pytest.param(lose_detector, Kind.MISSING_DETECTOR, "95", id="a detector is missing"),
-    pytest.param(lambda r: r.results.pop(), Kind.MISSING_DETECTOR, "94, 95", id="all detectors are missing"),
     pytest.param(
-        lambda r: change(r, is_complete=False, n_finished=1), Kind.INCOMPLETE, "1 of 2", id="a summary is partial"
+        lambda r: r.summaries.pop(), FindingKind.MISSING_EXPOSURE, "2026112000003", id="an exposure is missing"
+    ),
+    pytest.param(add_exposure, FindingKind.EXTRA_EXPOSURE, "2026112000010", id="an exposure is new"),
+    pytest.param(lose_detector, FindingKind.MISSING_DETECTOR, "95", id="a detector is missing"),
+    pytest.param(lambda r: r.results.pop(), FindingKind.MISSING_DETECTOR, "94, 95", id="all detectors are missing"),
+    pytest.param(
+        lambda r: change(r, is_complete=False, n_finished=1),
+        FindingKind.INCOMPLETE,
+        "1 of 2",
+        id="a summary is partial",
     ),
     pytest.param(
-        lambda r: change(r, not_finished={"failed": (94,)}), Kind.STATE, "failed: 94 instead of none", id="a state"
+        lambda r: change(r, not_finished={"failed": (94,)}),
+        FindingKind.STATE,
+        "failed: 94 instead of none",
+        id="a state",
     ),
     pytest.param(
-        lambda r: change_metric(r, "psf_fwhm_arcsec", (0.8, 0.95)), Kind.METRIC, "0.95 instead of 0.9", id="a value"
+        lambda r: change_metric(r, "psf_fwhm_arcsec", (0.8, 0.95)),
+        FindingKind.METRIC,
+        "0.95 instead of 0.9",
+        id="a value",
     ),
     pytest.param(
-        lambda r: change_metric(r, "psf_fwhm_arcsec", (0.8, None)), Kind.MISSING_METRIC, "None", id="no value"
+        lambda r: change_metric(r, "psf_fwhm_arcsec", (0.8, None)), FindingKind.MISSING_METRIC, "None", id="no value"
     ),
-    pytest.param(lambda r: change_metric(r, "band", ("r", "i")), Kind.METRIC, "'i' instead of 'r'", id="a word"),
+    pytest.param(lambda r: change_metric(r, "band", ("r", "i")), FindingKind.METRIC, "'i' instead of 'r'", id="a word"),
     pytest.param(
-        lambda r: change(r, metrics={}), Kind.MISSING_METRIC, "psf_fwhm_arcsec_median", id="a summary's value"
+        lambda r: change(r, metrics={}), FindingKind.MISSING_METRIC, "psf_fwhm_arcsec_median", id="a summary's value"
     ),
-    pytest.param(slow_down, Kind.LATENCY, "the budget is", id="it takes too long"),
-    pytest.param(break_promise, Kind.INVARIANT, "a raw was lost", id="an invariant is broken"),
-    pytest.param(fail_request, Kind.REQUEST, "failed instead of done", id="a request ends otherwise"),
+    pytest.param(slow_down, FindingKind.LATENCY, "the budget is", id="it takes too long"),
+    pytest.param(break_promise, FindingKind.INVARIANT, "a raw was lost", id="an invariant is broken"),
+    pytest.param(fail_request, FindingKind.REQUEST, "failed instead of done", id="a request ends otherwise"),
 ]
 
 
@@ -254,7 +265,7 @@ def test_a_request_is_known_again_however_its_numbers_are_spelt(night):
     assert check(night, found).is_good
     found.events = [found.events[0].model_copy(update={"ended": "done"})]
     (finding,) = check(night, found).findings
-    assert finding.kind is Kind.REQUEST
+    assert finding.kind is FindingKind.REQUEST
 
 
 def with_request(recording, *, ticket, ended="done", **metrics):
@@ -275,12 +286,12 @@ def test_what_a_request_gave_is_compared_though_its_run_has_another_name(night):
     brighter = with_request(night, ticket="7-7", sky_level=(100.0, *(200.0,) * (n_detectors - 1)))
     findings = check(before, brighter).findings
     assert {(one.kind, one.where.partition(" detector")[0]) for one in findings} == {
-        (Kind.METRIC, f"{E} quicklook of request 1-1")
+        (FindingKind.METRIC, f"{E} quicklook of request 1-1")
     }
     assert len(findings) == n_detectors - 1
     nothing = with_request(night, ticket="7-7", sky_level=(100.0,) * n_detectors)
     nothing.results.pop()
-    assert {one.kind for one in check(before, nothing).findings} == {Kind.MISSING_DETECTOR}
+    assert {one.kind for one in check(before, nothing).findings} == {FindingKind.MISSING_DETECTOR}
 
 
 def test_how_far_a_cancelled_request_came_is_not_compared(night):
@@ -292,7 +303,7 @@ def test_how_far_a_cancelled_request_came_is_not_compared(night):
 
 def test_numbers_of_other_pixels_are_compared_only_with_tolerances_of_the_users(night, replayed):
     change_metric(replayed, "psf_fwhm_arcsec", (2.0, 2.0))
-    assert Kind.METRIC in {finding.kind for finding in check(night, replayed).findings}
+    assert FindingKind.METRIC in {finding.kind for finding in check(night, replayed).findings}
     inexact = night.with_manifest(is_exact=False)
     report = check(inexact, replayed)
     assert report.is_good, report.findings
