@@ -1,1 +1,1 @@
-"""`rapid replay …`: the commands."""
+"""The `rapid replay` commands."""

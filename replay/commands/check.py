@@ -13,8 +13,8 @@ from rapid.errors import RapidError
 if TYPE_CHECKING:
     from replay.checking.compare import CheckReport
 
-DIFFERENT = 1
-UNUSABLE = 2
+EXIT_DIFFERENT = 1
+EXIT_UNUSABLE = 2
 """Exit status if nothing could be compared: a file is not a recording, or the tolerances are not valid."""
 
 Expected = Annotated[Path, typer.Argument(help="The expected night: a recording with results.")]
@@ -35,11 +35,11 @@ def check(
     compared = _compare(expected, found, tolerances)
     if report is not None:
         _write(report, render_html(compared))
-    print(json.dumps(_facts(compared)) if as_json else render_text(compared))
+    print(json.dumps(_serialize(compared)) if as_json else render_text(compared))
     if report is not None and not as_json:
         print(f"report    {report}")
     if not compared.is_good:
-        raise typer.Exit(DIFFERENT)
+        raise typer.Exit(EXIT_DIFFERENT)
 
 
 def report(
@@ -62,13 +62,13 @@ def _compare(expected: Path, found: Path, tolerances: Path | None) -> "CheckRepo
 
     try:
         # The test nights have tolerances beside their results.
-        own = expected / "tolerances.yaml"
-        given = tolerances or (own if own.is_file() else None)
-        rules = load_tolerances(given) if given is not None else None
+        bundled = expected / "tolerances.yaml"
+        path = tolerances or (bundled if bundled.is_file() else None)
+        rules = load_tolerances(path) if path is not None else None
         return compare(read_recording(expected), read_recording(found), rules)
     except RapidError as error:
         print(f"rapid: {error.message}", file=sys.stderr)
-        raise typer.Exit(UNUSABLE) from error
+        raise typer.Exit(EXIT_UNUSABLE) from error
 
 
 def _write(path: Path, text: str) -> None:
@@ -77,10 +77,10 @@ def _write(path: Path, text: str) -> None:
         path.write_text(text, encoding="utf-8")
     except OSError as error:
         print(f"rapid: {path} cannot be written: {error.strerror}", file=sys.stderr)
-        raise typer.Exit(UNUSABLE) from error
+        raise typer.Exit(EXIT_UNUSABLE) from error
 
 
-def _facts(report: "CheckReport") -> dict[str, object]:
+def _serialize(report: "CheckReport") -> dict[str, object]:
     return {
         "is_good": report.is_good,
         "has_numbers": report.has_numbers,
@@ -89,11 +89,11 @@ def _facts(report: "CheckReport") -> dict[str, object]:
         "invariants": report.invariants,
         "findings": [
             {
-                "kind": one.kind.value,
-                "where": one.where,
-                "message": one.message,
-                "excess": one.excess if math.isfinite(one.excess) else None,
+                "kind": finding.kind.value,
+                "where": finding.where,
+                "message": finding.message,
+                "excess": finding.excess if math.isfinite(finding.excess) else None,
             }
-            for one in report.findings
+            for finding in report.findings
         ],
     }

@@ -32,36 +32,47 @@ def incident(
     from rapid.stores.results.store import open_results
     from rapid.system.camera import adopt_camera
     from rapid.system.settings import make_settings
-    from replay.commands.record import truth_beside
+    from replay.commands.record import find_truth_folder
     from replay.recording.incident import record_incident
     from replay.recording.models import PixelKind
     from replay.recording.recorder import save
 
-    given = {"camera": camera, "data": data, "results_url": results, "raws": raws}
-    settings = make_settings(joins_running=True, **given)
+    overrides = {"camera": camera, "data": data, "results_url": results, "raws": raws}
+    settings = make_settings(joins_running=True, **overrides)
     if not settings.raws:
-        raise ConfigurationError("raws", "say where raws arrive: --raws DIR")
-    known = adopt_camera(settings.camera)
+        raise ConfigurationError("raws", "specify where raws arrive with --raws DIR")
+    camera_definition = adopt_camera(settings.camera)
     store = open_results(settings.results)
     try:
-        made, seen = record_incident(
+        recording, notes = record_incident(
             subject,
-            camera=known,
+            camera=camera_definition,
             results=store,
             raws=settings.raws,
-            truth=truth or truth_beside(settings.raws),
+            truth=truth or find_truth_folder(settings.raws),
             alone=alone,
         )
-        made = made.with_manifest(camera_yaml=portable_definition(settings.camera))
-        made = save(made, seen, known, out, pixels=PixelKind.RICE if with_raw else PixelKind.SEED, overwrite=overwrite)
+        recording = recording.with_manifest(camera_yaml=portable_definition(settings.camera))
+        recording = save(
+            recording,
+            notes,
+            camera_definition,
+            out,
+            pixels=PixelKind.RICE if with_raw else PixelKind.SEED,
+            overwrite=overwrite,
+        )
     finally:
         store.close()
-    print(f"{out}: {made.n_raws} raws of {len(made.exposures)} exposures. {made.manifest.story}")
-    if not made.manifest.is_exact and made.manifest.incident is not None and made.manifest.incident.errors:
+    print(f"{out}: {recording.n_raws} raws of {len(recording.exposures)} exposures. {recording.manifest.story}")
+    if (
+        not recording.manifest.is_exact
+        and recording.manifest.incident is not None
+        and recording.manifest.incident.errors
+    ):
         print("The recording has simulated pixels. If the failure depends on the pixels, use --with-raw.")
     # An exposure that was delayed by others is delayed again only at the original times.
-    waited = made.manifest.incident is not None and made.manifest.incident.wait is not None
-    speed = "1" if waited else "max"
+    was_delayed = recording.manifest.incident is not None and recording.manifest.incident.wait is not None
+    speed = "1" if was_delayed else "max"
     print(
         f"rapid replay play {out} --system system --speed {speed} --out again.zip && rapid replay check {out} again.zip"
     )

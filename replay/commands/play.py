@@ -23,10 +23,10 @@ if TYPE_CHECKING:
     from replay.playing.targets import RawTarget, SystemTarget
     from replay.recording.models import Recording
 
-CONTROL = Path("rapid-replay.sock")
+DEFAULT_SOCKET = Path("rapid-replay.sock")
 
-LATE_S = 2.0
-"""A raw that is delivered later than this causes a warning."""
+MAX_DELAY_S = 2.0
+"""Maximum delay of a raw before a warning is printed [s]."""
 
 
 def play(
@@ -59,7 +59,7 @@ def play(
     seed: Annotated[
         int | None, typer.Option(help="Shuffle the raws of each exposure; the same seed gives the same order.")
     ] = None,
-    loops: Annotated[int, typer.Option(min=0, help="Number of rounds; 0 for ever.")] = 1,
+    loops: Annotated[int, typer.Option(min=0, help="Number of rounds; 0 repeats forever.")] = 1,
     max_gap: Annotated[float | None, typer.Option(min=0, help="Skip longer pauses between two events [s].")] = None,
     begin: Annotated[float, typer.Option("--from", min=0, help="Start at this time of the night [s].")] = 0.0,
     workers: Annotated[
@@ -68,7 +68,7 @@ def play(
     threads: Annotated[int, typer.Option(min=1, help="Raws rendered at a time.")] = 1,
     plain: Annotated[bool, typer.Option("--plain", help="Write uncompressed segments.")] = False,
     faults: Annotated[Path | None, typer.Option(help="Additional faults, YAML; see docs/replay.md.")] = None,
-    control: Annotated[Path, typer.Option(help="Socket for `rapid replay ctl`.")] = CONTROL,
+    control: Annotated[Path, typer.Option(help="Socket for `rapid replay ctl`.")] = DEFAULT_SOCKET,
 ) -> None:
     """Play a recorded night. Example: rapid replay play night.zip --to raws --redis redis://127.0.0.1 --speed 10"""
     from replay.playing.clock import NightClock
@@ -84,7 +84,7 @@ def play(
         night = with_faults(night, load_faults(faults))
     if not any(isinstance(event, RawsEvent) for event in night.events):
         raise ConfigurationError("recording", f"no raw arrives in {recording}: there is nothing to play")
-    clock = NightClock(_rate(speed), stepping=step)
+    clock = NightClock(_parse_speed(speed), stepping=step)
     clock.ends_at_s = find_end_time(night)
     if begin:
         clock.seek(begin)
@@ -102,16 +102,16 @@ def play(
         if value:
             raise ConfigurationError(name, "is of a system of its own: --system DIR")
     if not to:
-        raise ConfigurationError("to", "say where raws go: --to DIR, --to s3://..., or --system DIR")
+        raise ConfigurationError("to", "specify where raws go: --to DIR, --to s3://..., or --system DIR")
     from replay.playing.player import Player
 
-    with _known_camera(night):
-        night = _as_faults_make_it(night)
+    with _recorded_camera(night):
+        night = _apply_faults(night)
         player = Player(
             night,
-            _target(to, notify),
+            _make_target(to, notify),
             clock,
-            door=_door(night, redis, data),
+            door=_connect_system(night, redis, data),
             seed=seed,
             loops=loops,
             max_gap_s=max_gap,
@@ -126,7 +126,7 @@ def play(
 
 
 @contextlib.contextmanager
-def _known_camera(night: "Recording") -> Iterator[None]:
+def _recorded_camera(night: "Recording") -> Iterator[None]:
     """Make the recorded camera known to this process, without writing into a folder of the user."""
     if not night.manifest.camera_yaml:
         yield
@@ -139,8 +139,8 @@ def _known_camera(night: "Recording") -> Iterator[None]:
         yield
 
 
-def _as_faults_make_it(night: "Recording") -> "Recording":
-    """Return a night with its faults of raws; those of processes need --system, and are left out."""
+def _apply_faults(night: "Recording") -> "Recording":
+    """Apply the raw faults to a night. Process faults need --system and are dropped."""
     from replay.playing.fault_check import check_exposures
     from replay.playing.faults import RawFault, apply_raw_faults, list_faults
     from replay.recording.events import FaultEvent
@@ -149,9 +149,9 @@ def _as_faults_make_it(night: "Recording") -> "Recording":
     for _, fault in list_faults(night):
         if not isinstance(fault, RawFault):
             print(f"rapid: fault {fault.kind} is left out: it needs a system of its own, --system", file=sys.stderr)
-    spoilt = apply_raw_faults(night)
-    spoilt.events = [event for event in spoilt.events if not isinstance(event, FaultEvent)]
-    return spoilt
+    faulty = apply_raw_faults(night)
+    faulty.events = [event for event in faulty.events if not isinstance(event, FaultEvent)]
+    return faulty
 
 
 def _bucket(to: str, notify: str, redis: str | None) -> str:
@@ -167,7 +167,7 @@ def _bucket(to: str, notify: str, redis: str | None) -> str:
     return to
 
 
-def _rate(text: str) -> float:
+def _parse_speed(text: str) -> float:
     if text == "max":
         return math.inf
     try:
@@ -176,7 +176,7 @@ def _rate(text: str) -> float:
         raise ConfigurationError("speed", f"{text!r} is neither a number nor max") from error
 
 
-def _target(to: str, notify: str) -> "RawTarget":
+def _make_target(to: str, notify: str) -> "RawTarget":
     from rapid.stores.products.s3 import is_s3_uri
     from rapid.stores.products.store import path_of
     from rapid.system.settings import make_settings
@@ -186,11 +186,11 @@ def _target(to: str, notify: str) -> "RawTarget":
         secret = make_settings().ingest_secret if notify else None
         return BucketTarget(to, notify_url=notify, secret=secret.get_secret_value() if secret is not None else "")
     if notify:
-        raise ConfigurationError("notify", "a directory is watched: only a bucket tells of its objects")
+        raise ConfigurationError("notify", "a directory is watched: only a bucket sends notifications")
     return DirectoryTarget(path_of(to))
 
 
-def _door(night: "Recording", redis: str | None, data: Path | None) -> "SystemTarget | None":
+def _connect_system(night: "Recording", redis: str | None, data: Path | None) -> "SystemTarget | None":
     if redis is None:
         return None
     from rapid.board.control.store import ControlStore
@@ -214,27 +214,27 @@ def _run(player: "Player", clock: "NightClock", control: Path) -> None:
     from replay.playing.control import KEY_HELP, ControlSocket, read_terminal_keys
 
     def status() -> dict[str, Any]:
-        done = player.progress
+        progress = player.progress
         return {
-            "steps": done.n_done,
-            "of": done.n_steps,
-            "raws": done.n_raws,
-            "round": done.n_loops,
-            "duration_s": done.duration_s,
-            "last": done.last,
+            "steps": progress.n_done,
+            "of": progress.n_steps,
+            "raws": progress.n_raws,
+            "round": progress.n_loops,
+            "duration_s": progress.duration_s,
+            "last": progress.last,
         }
 
-    with ControlSocket(control, clock, status), read_terminal_keys(clock) as has_keys, _Line(player, clock):
+    with ControlSocket(control, clock, status), read_terminal_keys(clock) as has_keys, _ProgressLine(player, clock):
         if has_keys:
             print(KEY_HELP)
         try:
             player.run()
         except KeyboardInterrupt:
             clock.stop()
-    done = player.progress
-    rounds = f" in {done.n_loops} rounds" if done.n_loops > 1 else ""
-    print(f"{done.n_raws} raws delivered{rounds}, {done.n_done} of {done.n_steps} steps")
-    if player.progress.late_s > LATE_S:
+    progress = player.progress
+    rounds = f" in {progress.n_loops} rounds" if progress.n_loops > 1 else ""
+    print(f"{progress.n_raws} raws delivered{rounds}, {progress.n_done} of {progress.n_steps} steps")
+    if player.progress.late_s > MAX_DELAY_S:
         print(
             f"rapid: up to {player.progress.late_s:.0f} s late, because raws are rendered or taken too slowly; "
             "use a lower --speed, or --threads",
@@ -242,13 +242,13 @@ def _run(player: "Player", clock: "NightClock", control: Path) -> None:
         )
 
 
-class _Line:
-    """The progress of the night, on one line of the terminal."""
+class _ProgressLine:
+    """Shows the progress of the night on one line of the terminal."""
 
     def __init__(self, player: "Player", clock: "NightClock") -> None:
         self._player = player
         self._clock = clock
-        self._over = threading.Event()
+        self._stopped = threading.Event()
         self._thread = threading.Thread(target=self._show_position, name="progress", daemon=True)
 
     def __enter__(self) -> None:
@@ -256,18 +256,18 @@ class _Line:
             self._thread.start()
 
     def __exit__(self, *_: object) -> None:
-        self._over.set()
+        self._stopped.set()
         if self._thread.is_alive():
             self._thread.join(2.0)
             print()
 
     def _show_position(self) -> None:
-        while not self._over.wait(0.25):
-            done = self._player.progress
+        while not self._stopped.wait(0.25):
+            progress = self._player.progress
             speed = f"{self._clock.rate:g}x" if math.isfinite(self._clock.rate) else "max"
             print(
-                f"\r\033[K{self._clock.position_s:8.1f} of {done.duration_s:.0f} s  {speed}  "
-                f"{self._clock.state.value}  {done.n_raws} raws  {done.last}",
+                f"\r\033[K{self._clock.position_s:8.1f} of {progress.duration_s:.0f} s  {speed}  "
+                f"{self._clock.state.value}  {progress.n_raws} raws  {progress.last}",
                 end="",
                 flush=True,
                 file=terminal(),
@@ -292,10 +292,13 @@ def _play_in_system(
 
     state: dict[str, Any] = {}
 
-    def report_progress(done: "PlayProgress") -> None:
-        state.update(steps=done.n_done, of=done.n_steps, raws=done.n_raws, last=done.last)
-        if done.n_done % 50 == 0 or done.n_done == done.n_steps:
-            print(f"{done.position_s:8.1f} of {done.duration_s:.0f} s  {done.n_raws} raws  {done.last}", flush=True)
+    def report_progress(progress: "PlayProgress") -> None:
+        state.update(steps=progress.n_done, of=progress.n_steps, raws=progress.n_raws, last=progress.last)
+        if progress.n_done % 50 == 0 or progress.n_done == progress.n_steps:
+            print(
+                f"{progress.position_s:8.1f} of {progress.duration_s:.0f} s  {progress.n_raws} raws  {progress.last}",
+                flush=True,
+            )
 
     with ControlSocket(control, clock, lambda: dict(state)), read_terminal_keys(clock), _ended_by_ctrl_c(clock):
         replayed = replay_night(
@@ -342,39 +345,43 @@ def _ended_by_ctrl_c(clock: "NightClock") -> Iterator[None]:
         signal.signal(signal.SIGINT, before)
 
 
-def _print_incident(night: "Recording", found: "Recording") -> None:
+def _print_incident(night: "Recording", replayed: "Recording") -> None:
     """Print the times of a slow exposure in the recording and in the replay."""
-    then, now = night.manifest.incident, found.manifest.incident
-    if then is None or now is None:
+    before, after = night.manifest.incident, replayed.manifest.incident
+    if before is None or after is None:
         return
-    if then.wait is not None and now.wait is not None:
+    if before.wait is not None and after.wait is not None:
         print(
-            f"{then.subject} took {then.wait.took_s:g} s from its last raw then, its own jobs {then.wait.alone_s:g} s; now "
-            f"{now.wait.took_s:g} s, its own jobs {now.wait.alone_s:g} s"
+            f"{before.subject} took {before.wait.took_s:g} s from its last raw then, its own jobs {before.wait.alone_s:g} s; now "
+            f"{after.wait.took_s:g} s, its own jobs {after.wait.alone_s:g} s"
         )
-    took = {(job.pipeline, job.detector): job for job in now.slowest}
-    for job in then.slowest[:1]:
-        again = took.get((job.pipeline, job.detector))
-        told = f"{again.total_s:g} s, {again.step} {again.step_s:g} s" if again else "is none of the slowest"
+    jobs = {(job.pipeline, job.detector): job for job in after.slowest}
+    for job in before.slowest[:1]:
+        replayed_job = jobs.get((job.pipeline, job.detector))
+        comparison = (
+            f"{replayed_job.total_s:g} s, {replayed_job.step} {replayed_job.step_s:g} s"
+            if replayed_job
+            else "is none of the slowest"
+        )
         print(
-            f"{job.detector} under {job.pipeline} took {job.total_s:g} s then, {job.step} {job.step_s:g} s; now {told}"
+            f"{job.detector} under {job.pipeline} took {job.total_s:g} s then, {job.step} {job.step_s:g} s; now {comparison}"
         )
 
 
 def ctl(
     command: Annotated[list[str], typer.Argument(help="pause, resume, seek S, step [N], speed X, status or stop.")],
-    control: Annotated[Path, typer.Option(help="Socket of the playing night.")] = CONTROL,
+    control: Annotated[Path, typer.Option(help="Socket of the playing night.")] = DEFAULT_SOCKET,
     as_json: Annotated[bool, typer.Option("--json", help="Print as JSON.")] = False,
 ) -> None:
     """Control a playing night. Example: rapid replay ctl seek 120"""
     from replay.playing.control import send_command
 
-    answer = send_command(control, " ".join(command))
+    response = send_command(control, " ".join(command))
     if as_json:
-        print(json.dumps(answer))
+        print(json.dumps(response))
         return
-    speed = answer.get("speed")
+    speed = response.get("speed")
     print(
-        f"{answer['state']} at {answer['position_s']} s, {'max' if speed is None else f'{speed:g}x'}, "
-        f"step {answer.get('steps', 0)} of {answer.get('of', 0)}"
+        f"{response['state']} at {response['position_s']} s, {'max' if speed is None else f'{speed:g}x'}, "
+        f"step {response.get('steps', 0)} of {response.get('of', 0)}"
     )

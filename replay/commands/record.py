@@ -55,51 +55,53 @@ def record(
     from rapid.system.settings import make_settings
     from replay.recording.recorder import Recorder, read_stored_arrivals, save
 
-    given = {"camera": camera, "redis_url": redis, "data": data, "results_url": results, "raws": raws}
-    settings = make_settings(joins_running=True, **given)
+    overrides = {"camera": camera, "redis_url": redis, "data": data, "results_url": results, "raws": raws}
+    settings = make_settings(joins_running=True, **overrides)
     if not settings.raws:
-        raise ConfigurationError("raws", "say where raws arrive: --raws DIR")
+        raise ConfigurationError("raws", "specify where raws arrive with --raws DIR")
     if truth is not None and not truth.is_dir():
         raise ConfigurationError("truth", f"{truth} is not a folder")
     if out.exists() and not overwrite:
         raise ConfigurationError("out", f"{out} exists already; --overwrite replaces a recording")
-    known = adopt_camera(settings.camera)
+    camera_definition = adopt_camera(settings.camera)
     if from_results is not None:
-        seen = read_stored_arrivals(settings.raws, camera=known, day_obs=from_results)
+        notes = read_stored_arrivals(settings.raws, camera=camera_definition, day_obs=from_results)
         if redis is not None:
-            _read_board_events(redis, known.name, seen)
+            _read_board_events(redis, camera_definition.name, notes)
     else:
-        seen = asyncio.run(_follow(settings, known, day_obs=day_obs, idle_s=until_idle))
+        notes = asyncio.run(_follow(settings, camera_definition, day_obs=day_obs, idle_s=until_idle))
     store = open_results(settings.results)
     try:
-        recorder = Recorder(known, store)
-        made = recorder.record(seen, truth=truth or truth_beside(settings.raws), title=title or out.stem)
+        recorder = Recorder(camera_definition, store)
+        recording = recorder.record(notes, truth=truth or find_truth_folder(settings.raws), title=title or out.stem)
         if no_results:
-            made.results, made.summaries = [], []
-        made = made.with_manifest(camera_yaml=portable_definition(settings.camera))
-        save(made, seen, known, out, pixels=pixels, binning=binning, overwrite=overwrite)
+            recording.results, recording.summaries = [], []
+        recording = recording.with_manifest(camera_yaml=portable_definition(settings.camera))
+        save(recording, notes, camera_definition, out, pixels=pixels, binning=binning, overwrite=overwrite)
     finally:
         store.close()
-    size = out.stat().st_size if out.is_file() else sum(one.stat().st_size for one in out.rglob("*") if one.is_file())
-    print(
-        f"{out}: {len(made.exposures)} exposures, {made.n_raws} raws, {len(made.results)} tables of results, "
-        f"{made.manifest.duration_s:.0f} s, {size / 1000:.0f} kB"
+    size = (
+        out.stat().st_size if out.is_file() else sum(path.stat().st_size for path in out.rglob("*") if path.is_file())
     )
-    if not no_results and (open_ := _unfinished(made)):
+    print(
+        f"{out}: {len(recording.exposures)} exposures, {recording.n_raws} raws, {len(recording.results)} tables of results, "
+        f"{recording.manifest.duration_s:.0f} s, {size / 1000:.0f} kB"
+    )
+    if not no_results and (unfinished := _unfinished(recording)):
         print(
-            f"rapid: {len(open_)} of them had no complete summary: {', '.join(map(str, open_[:5]))}"
-            f"{' ...' if len(open_) > 5 else ''}. If the night continues, record it again later",
+            f"rapid: {len(unfinished)} of them had no complete summary: {', '.join(map(str, unfinished[:5]))}"
+            f"{' ...' if len(unfinished) > 5 else ''}. If the night continues, record it again later",
             file=sys.stderr,
         )
 
 
-def _unfinished(made: "Recording") -> list[int]:
+def _unfinished(recording: "Recording") -> list[int]:
     """Return the exposures that have raws but no complete summary."""
-    complete = {summary.exposure for summary in made.summaries if summary.is_complete}
-    return sorted(made.exposures.keys() - complete)
+    complete = {summary.exposure for summary in recording.summaries if summary.is_complete}
+    return sorted(recording.exposures.keys() - complete)
 
 
-def truth_beside(raws: str) -> Path | None:
+def find_truth_folder(raws: str) -> Path | None:
     """Return the truth that a simulator left beside its raws."""
     if "://" in raws:
         return None
@@ -107,8 +109,8 @@ def truth_beside(raws: str) -> Path | None:
     return folder if folder.is_dir() else None
 
 
-def _read_board_events(url: str, camera: str, seen: "NightNotes") -> None:
-    """Read the events that the board still has."""
+def _read_board_events(url: str, camera: str, notes: "NightNotes") -> None:
+    """Read the events that the job queue still holds."""
     from datetime import UTC, datetime
 
     from rapid.board.dispatch.board import Board
@@ -116,15 +118,15 @@ def _read_board_events(url: str, camera: str, seen: "NightNotes") -> None:
     from replay.recording.announced_visits import read_announcements
 
     with Board(url, camera, outage_s=5.0) as board:
-        last = "0"
-        while events := board.events(last, timeout_s=0.01):
-            last = events[-1].event_id
-            seen.add_events(events)
-        last = "0-0"
-        while news := board.ask(visits.follow, last, timeout_s=0.01):
-            last = news[-1].entry_id
-            seen.visits += read_announcements(news)
-        seen.times.add(datetime.now(UTC).timestamp() * 1000, board.now_ms())
+        last_id = "0"
+        while events := board.events(last_id, timeout_s=0.01):
+            last_id = events[-1].event_id
+            notes.add_events(events)
+        last_id = "0-0"
+        while entries := board.ask(visits.follow, last_id, timeout_s=0.01):
+            last_id = entries[-1].entry_id
+            notes.visits += read_announcements(entries)
+        notes.times.add(datetime.now(UTC).timestamp() * 1000, board.now_ms())
 
 
 async def _follow(settings: "RoleSettings", camera: "Camera", *, day_obs: int | None, idle_s: float) -> "NightNotes":
@@ -146,7 +148,7 @@ async def _follow(settings: "RoleSettings", camera: "Camera", *, day_obs: int | 
         )
 
     async with AsyncBoard(settings.redis_url, camera.name, outage_s=5.0) as board:
-        await board.time()  # reports a missing board before the wait begins
+        await board.time()  # reports an unreachable broker before the wait begins
         print(f"following {settings.raws}; Ctrl-C ends the recording")
         recorder = LiveRecorder(camera, settings.raws, board, day_obs=day_obs, idle_s=idle_s, on_news=report_progress)
         notes = await recorder.run(stop)

@@ -21,11 +21,13 @@ def simulate(
     ] = None,
     plan_option: Annotated[Path | None, typer.Option("--plan", hidden=True)] = None,
     camera: Annotated[str | None, typer.Option(help="Instead of a plan: science exposures of this camera.")] = None,
-    exposures: Annotated[int, typer.Option("--exposures", "-n", min=1, help="With --camera: how many.")] = 10,
+    exposures: Annotated[
+        int, typer.Option("--exposures", "-n", min=1, help="With --camera: number of exposures.")
+    ] = 10,
     physical_filter: Annotated[
         str | None, typer.Option("--filter", help="With --camera; one of its filters of band r by default.")
     ] = None,
-    seeing: Annotated[float, typer.Option(min=0.1, help="With --camera [arcsec].")] = 0.8,
+    seeing: Annotated[float, typer.Option(min=0.1, help="With --camera: the seeing [arcsec].")] = 0.8,
     calibs: Annotated[
         int, typer.Option(min=0, help="With --camera: number of biases, of darks and of flats at the start.")
     ] = 0,
@@ -43,27 +45,27 @@ def simulate(
     from replay.demo import NIGHTS
     from replay.simulated.plan import NightPlan, load_plan, make_plan
 
-    given = plan or plan_option
-    if camera is not None and given is not None:
+    plan_path = plan or plan_option
+    if camera is not None and plan_path is not None:
         raise ConfigurationError("plan", "use a plan or --camera, not both")
     night: NightPlan
     if camera is not None:
-        night = _plan_of(camera, exposures, physical_filter, seeing, calibs, day_obs, stars, cadence)
+        night = _make_simple_plan(camera, exposures, physical_filter, seeing, calibs, day_obs, stars, cadence)
     else:
-        night = load_plan(given or NIGHTS / "every_kind.yaml")
+        night = load_plan(plan_path or NIGHTS / "every_kind.yaml")
     if seed is not None:
         night = make_plan(night.model_dump() | {"seed": seed})
     if recording is not None:
         if out is not None or s3:
-            raise ConfigurationError("recording", "a recording is written instead of raws: leave --out and --s3")
+            raise ConfigurationError("recording", "a recording is written instead of raws: omit --out and --s3")
         _write_recording(night, recording)
         return
     if out is None:
-        raise ConfigurationError("out", "say where the raws go: --out DIR, or --recording FILE")
+        raise ConfigurationError("out", "specify where the raws go: --out DIR, or --recording FILE")
     _write_raws(night, out, s3=s3, cadence=cadence, threads=threads, plain=plain)
 
 
-def _plan_of(
+def _make_simple_plan(
     camera: str,
     n: int,
     physical_filter: str | None,
@@ -76,8 +78,8 @@ def _plan_of(
     from rapid.system.camera import adopt_camera
     from replay.simulated.plan import make_plan, usual_filter
 
-    known = adopt_camera(camera)
-    physical_filter = physical_filter or usual_filter(known)
+    camera_definition = adopt_camera(camera)
+    physical_filter = physical_filter or usual_filter(camera_definition)
     blocks: list[dict[str, Any]] = []
     if calibs:
         blocks = [
@@ -86,23 +88,23 @@ def _plan_of(
             {"kind": "flat", "n": calibs, "physical_filter": physical_filter},
         ]
     blocks.append({"kind": "science", "n": n, "physical_filter": physical_filter, "seeing_arcsec": seeing})
-    facts: dict[str, Any] = {
-        "camera": known.name,
+    fields: dict[str, Any] = {
+        "camera": camera_definition.name,
         "day_obs": day_obs,
         "stars_per_detector": stars,
         "blocks": blocks,
     }
-    return make_plan(facts | ({"cadence_s": cadence} if cadence else {}))
+    return make_plan(fields | ({"cadence_s": cadence} if cadence else {}))
 
 
 def _write_recording(night: Any, path: Path) -> None:
     from replay.recording.files import write_recording
     from replay.simulated.recording_of_plan import recording_of_plan
 
-    made = recording_of_plan(night, title=path.stem)
-    write_recording(made, path, overwrite=True)
-    size = path.stat().st_size if path.is_file() else sum(one.stat().st_size for one in path.iterdir())
-    print(f"{path}: {len(made.exposures)} exposures, {made.n_raws} raws, {size / 1000:.0f} kB")
+    recording = recording_of_plan(night, title=path.stem)
+    write_recording(recording, path, overwrite=True)
+    size = path.stat().st_size if path.is_file() else sum(file.stat().st_size for file in path.iterdir())
+    print(f"{path}: {len(recording.exposures)} exposures, {recording.n_raws} raws, {size / 1000:.0f} kB")
 
 
 def _write_raws(night: Any, out: Path, *, s3: str, cadence: float, threads: int, plain: bool) -> None:
@@ -118,8 +120,8 @@ def _write_raws(night: Any, out: Path, *, s3: str, cadence: float, threads: int,
     simulator = NightSimulator(night, sink, truth_dir=out / "truth", n_threads=threads, compress=not plain)
     never = threading.Event()
     try:
-        for place, exposure in enumerate(simulator.exposures):
-            if place and cadence:
+        for index, exposure in enumerate(simulator.exposures):
+            if index and cadence:
                 never.wait(cadence)
             n = sum(1 for _ in simulator.take(exposure))
             print(f"{exposure.obs_id}  {exposure.image_type.value:8} {n} raws", flush=True)
