@@ -1,4 +1,4 @@
-"""Arrays that start where a line of the processor's cache does.
+"""Allocate arrays that are aligned to a cache line of the processor.
 
 Numpy only aligns to 16 bytes. Then half of the vector loads and stores of a kernel span two lines and take twice as long.
 """
@@ -13,13 +13,13 @@ CACHE_LINE = 64
 """Bytes that the processor reads from memory at once."""
 
 
-def memory_of(shape: tuple[int, ...], dtype: type) -> int:
+def required_bytes(shape: tuple[int, ...], dtype: type) -> int:
     """Return the memory that `aligned` needs for an array [byte]."""
     return math.prod(shape) * np.dtype(dtype).itemsize + CACHE_LINE
 
 
 def aligned(shape: tuple[int, ...], dtype: type, memory: NDArray[np.uint8] | None = None) -> NDArray[Any]:
-    """Return an array with arbitrary content, in new memory if none is given.
+    """Return an uninitialized, aligned array, in new memory if none is given.
 
     Examples
     --------
@@ -27,6 +27,6 @@ def aligned(shape: tuple[int, ...], dtype: type, memory: NDArray[np.uint8] | Non
     0
     """
     if memory is None:
-        memory = np.empty(memory_of(shape, dtype), dtype=np.uint8)
+        memory = np.empty(required_bytes(shape, dtype), dtype=np.uint8)
     begin = -memory.ctypes.data % CACHE_LINE
     return memory[begin : begin + len(memory) - CACHE_LINE].view(dtype).reshape(shape)

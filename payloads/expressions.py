@@ -1,6 +1,6 @@
-"""Expressions on measured values. Pure functions.
+"""Parse and evaluate boolean expressions on measured values.
 
-From loosest to tightest::
+From lowest to highest precedence::
 
     a or b
     a and b
@@ -40,17 +40,17 @@ _COMPARE: dict[str, Callable[[Any, Any], bool]] = {
     "==": operator.eq,
     "!=": operator.ne,
 }
-_WORDS = frozenset({"and", "or", "not", "in", "is", "null"})
+_KEYWORDS = frozenset({"and", "or", "not", "in", "is", "null"})
 
-Facts = Mapping[str, Metric]
-_Test = Callable[[Facts], bool]
+Values = Mapping[str, Metric]
+_Predicate = Callable[[Values], bool]
 
-ABOUT = frozenset({"detector", "raft", "amp", "image_type", "pipeline", "exposure", "day_obs", "seq_num"})
-"""Names of facts about an image, not of metrics."""
+METADATA_NAMES = frozenset({"detector", "raft", "amp", "image_type", "pipeline", "exposure", "day_obs", "seq_num"})
+"""Names that refer to an image's metadata rather than to metrics."""
 
 
 class ExpressionError(ValueError):
-    """An expression cannot be read; the text has the reason and the column."""
+    """An expression cannot be parsed. The message gives the reason and the column."""
 
 
 @dataclass(frozen=True)
@@ -59,16 +59,16 @@ class Expression:
 
     text: str
     names: tuple[str, ...]
-    _test: _Test
+    _test: _Predicate
 
     @property
     def metrics(self) -> tuple[str, ...]:
         """The metrics that the expression names."""
-        return tuple(name for name in self.names if name not in ABOUT and name != "detector_number")
+        return tuple(name for name in self.names if name not in METADATA_NAMES and name != "detector_number")
 
-    def meets(self, facts: Facts) -> bool:
-        """Whether facts, for example of an exposure, match the expression."""
-        return self._test(facts)
+    def meets(self, values: Values) -> bool:
+        """Return whether the values, for example those of an exposure, match the expression."""
+        return self._test(values)
 
 
 Kind = TypeVar("Kind", bound=Expression)
@@ -76,36 +76,36 @@ Kind = TypeVar("Kind", bound=Expression)
 
 def parse_expression(text: str, kind: type[Kind]) -> Kind:
     """Return an expression; raises `ExpressionError`, with the column, for an invalid one."""
-    return _Parser(text, kind).whole()
+    return _Parser(text, kind).parse()
 
 
 class _Parser(Generic[Kind]):
-    """One pass over one expression."""
+    """A single-pass recursive descent parser for one expression."""
 
     def __init__(self, text: str, kind: type[Kind]) -> None:
         self._kind = kind
         self._text = text
         if len(text) > MAX_LENGTH:
             raise ExpressionError(f"has {len(text)} characters; {MAX_LENGTH} at most")
-        self._tokens = list(self._cut())
-        self._place = 0
+        self._tokens = list(self._tokenize())
+        self._position = 0
         self._depth = 0
         self._names: dict[str, None] = {}
 
-    def _cut(self) -> Iterator[tuple[str, str, int]]:
-        place = 0
-        while place < len(self._text):
-            if self._text[place].isspace():
-                place += 1
+    def _tokenize(self) -> Iterator[tuple[str, str, int]]:
+        position = 0
+        while position < len(self._text):
+            if self._text[position].isspace():
+                position += 1
                 continue
-            match = _TOKEN.match(self._text, place)
+            match = _TOKEN.match(self._text, position)
             if match is None:
-                self._fail(f"{self._text[place]!r} means nothing here", place + 1)
+                self._fail(f"{self._text[position]!r} means nothing here", position + 1)
             kind, text = match.lastgroup or "", match.group()
-            if kind == "NAME" and text.lower() in _WORDS:
+            if kind == "NAME" and text.lower() in _KEYWORDS:
                 kind, text = "WORD", text.lower()
-            yield kind, text, place + 1
-            place = match.end()
+            yield kind, text, position + 1
+            position = match.end()
         yield "END", "", len(self._text) + 1
 
     def _fail(self, reason: str, column: int) -> NoReturn:
@@ -113,115 +113,115 @@ class _Parser(Generic[Kind]):
 
     @property
     def _next(self) -> tuple[str, str, int]:
-        return self._tokens[self._place]
+        return self._tokens[self._position]
 
     def _next_token(self) -> tuple[str, str, int]:
         token = self._next
-        self._place += token[0] != "END"
+        self._position += token[0] != "END"
         return token
 
     def _at(self, *texts: str) -> bool:
         return self._next[0] in {"WORD", "SIGN"} and self._next[1] in texts
 
-    def whole(self) -> Kind:
+    def parse(self) -> Kind:
         if self._next[0] == "END":
             self._fail("is empty", 1)
-        test = self._either()
+        test = self._parse_or()
         kind, text, column = self._next
         if kind != "END":
             self._fail(f"expected and, or, or the end, not {text[:40]!r}", column)
         return self._kind(self._text.strip(), tuple(self._names), test)
 
-    def _either(self) -> _Test:
-        tests = [self._both()]
+    def _parse_or(self) -> _Predicate:
+        tests = [self._parse_and()]
         while self._at("or"):
             self._next_token()
-            tests.append(self._both())
-        return tests[0] if len(tests) == 1 else lambda facts: any(test(facts) for test in tests)
+            tests.append(self._parse_and())
+        return tests[0] if len(tests) == 1 else lambda values: any(test(values) for test in tests)
 
-    def _both(self) -> _Test:
-        tests = [self._not()]
+    def _parse_and(self) -> _Predicate:
+        tests = [self._parse_not()]
         while self._at("and"):
             self._next_token()
-            tests.append(self._not())
-        return tests[0] if len(tests) == 1 else lambda facts: all(test(facts) for test in tests)
+            tests.append(self._parse_not())
+        return tests[0] if len(tests) == 1 else lambda values: all(test(values) for test in tests)
 
-    def _not(self) -> _Test:
+    def _parse_not(self) -> _Predicate:
         if not self._at("not", "("):
-            return self._comparison()
-        _, sign, column = self._next_token()
+            return self._parse_comparison()
+        _, symbol, column = self._next_token()
         self._depth += 1
         if self._depth > MAX_DEPTH:
             self._fail(f"more than {MAX_DEPTH} parentheses and negations within each other", column)
-        test = self._not() if sign == "not" else self._either()
+        test = self._parse_not() if symbol == "not" else self._parse_or()
         self._depth -= 1
-        if sign == "not":
-            return lambda facts: not test(facts)
+        if symbol == "not":
+            return lambda values: not test(values)
         if not self._at(")"):
             self._fail(f"expected ) to close the ( of column {column}", self._next[2])
         self._next_token()
         return test
 
-    def _operand(self) -> Callable[[Facts], Metric]:
+    def _parse_operand(self) -> Callable[[Values], Metric]:
         kind, text, column = self._next_token()
         if kind == "NUMBER":
             number = float(text)
-            return lambda facts: number  # noqa: ARG005 - a constant does not depend on facts
+            return lambda values: number  # noqa: ARG005 - a constant does not depend on the values
         if kind == "TEXT":
-            return lambda facts: text[1:-1]  # noqa: ARG005 - a constant does not depend on facts
+            return lambda values: text[1:-1]  # noqa: ARG005 - a constant does not depend on the values
         if kind == "NAME":
             self._names[text] = None
-            return lambda facts: facts.get(text)
+            return lambda values: values.get(text)
         return self._fail(f"expected a metric or a number, not {text[:40]!r}" if text else "it ends too soon", column)
 
-    def _comparison(self) -> _Test:
+    def _parse_comparison(self) -> _Predicate:
         name = self._next[1]
-        left = self._operand()
-        kind, sign, column = self._next_token()
-        if sign == "is" and kind == "WORD":
-            return self._null(left)
-        if kind == "WORD" and sign in {"in", "not"}:
-            if sign == "not" and not self._at("in"):
+        left = self._parse_operand()
+        kind, symbol, column = self._next_token()
+        if symbol == "is" and kind == "WORD":
+            return self._parse_null(left)
+        if kind == "WORD" and symbol in {"in", "not"}:
+            if symbol == "not" and not self._at("in"):
                 self._fail("expected in", self._next[2])
-            if sign == "not":
+            if symbol == "not":
                 self._next_token()
             if name not in {"detector", "raft", "image_type", "pipeline", "amp"}:
                 self._fail(f"in is for detector, raft, amp, image_type and pipeline, not {name[:40]!r}", column)
-            listed = self._listed()
+            listed = self._parse_list()
 
-            def is_among(facts: Facts) -> bool:
-                return bool(_names_of(name, facts) & listed) is (sign == "in")
+            def is_among(values: Values) -> bool:
+                return bool(_list_aliases(name, values) & listed) is (symbol == "in")
 
             return is_among
-        if sign == "=":
+        if symbol == "=":
             self._fail("to compare write ==", column)
-        compare = _COMPARE.get(sign)
+        compare = _COMPARE.get(symbol)
         if compare is None:
             self._fail(f"expected a comparison after {name[:40]!r}", column)
-        # image_type == bias: a bare word is the text where the left side is about the image.
-        if name in ABOUT and self._next[0] == "NAME":
+        # In `image_type == bias`, a bare word is a string, because the left side names metadata.
+        if name in METADATA_NAMES and self._next[0] == "NAME":
             word = self._next_token()[1]
-            return lambda facts: _compare(compare, left(facts), word)
-        right = self._operand()
-        return lambda facts: _compare(compare, left(facts), right(facts))
+            return lambda values: _compare(compare, left(values), word)
+        right = self._parse_operand()
+        return lambda values: _compare(compare, left(values), right(values))
 
-    def _null(self, left: Callable[[Facts], Metric]) -> _Test:
+    def _parse_null(self, left: Callable[[Values], Metric]) -> _Predicate:
         negated = self._at("not")
         if negated:
             self._next_token()
         if not self._at("null"):
             self._fail("expected null", self._next[2])
         self._next_token()
-        return lambda facts: (left(facts) is None) is not negated
+        return lambda values: (left(values) is None) is not negated
 
-    def _listed(self) -> frozenset[str]:
+    def _parse_list(self) -> frozenset[str]:
         if not self._at("("):
-            return frozenset({self._item()})
+            return frozenset({self._parse_item()})
         self._next_token()
-        items = [self._item()]
+        items = [self._parse_item()]
         while self._at(","):
             self._next_token()
-            items.append(self._item())
+            items.append(self._parse_item())
             if len(items) > MAX_LISTED:
                 self._fail(f"more than {MAX_LISTED} names", self._next[2])
         if not self._at(")"):
@@ -229,18 +229,18 @@ class _Parser(Generic[Kind]):
         self._next_token()
         return frozenset(items)
 
-    def _item(self) -> str:
+    def _parse_item(self) -> str:
         kind, text, column = self._next_token()
         if kind not in {"NAME", "NUMBER", "TEXT"}:
             self._fail(f"expected a name, not {text[:40]!r}", column)
         return text.strip("'\"").upper()
 
 
-def _names_of(name: str, facts: Facts) -> frozenset[str]:
-    """Return the values that a list may use for a fact: for a detector its name, number and raft."""
+def _list_aliases(name: str, values: Values) -> frozenset[str]:
+    """Return the values that match a name in a list: for a detector, its name, number and raft."""
     if name == "detector":
-        return frozenset(str(facts.get(one)).upper() for one in ("detector", "detector_number", "raft"))
-    return frozenset({str(facts.get(name)).upper()})
+        return frozenset(str(values.get(key)).upper() for key in ("detector", "detector_number", "raft"))
+    return frozenset({str(values.get(name)).upper()})
 
 
 def _compare(compare: Callable[[Any, Any], bool], left: Metric, right: Metric) -> bool:

@@ -11,14 +11,14 @@ Metric = float | int | str | bool | None
 
 
 def number_of(value: object) -> float | None:
-    """Return a measured value as a number; None for a truth value, a text, NaN and infinity."""
+    """Return a measured value as a float, or None for a boolean, a string, NaN and infinity."""
     if isinstance(value, bool) or not isinstance(value, int | float) or not math.isfinite(value):
         return None
     return float(value)
 
 
 class MeasuredDetector(Protocol):
-    """The result of a detector: numbers, keys of products, and its verification if it has one."""
+    """The result of a detector: its metrics, the keys of its products, and its verification if it has one."""
 
     detector: int
     detector_name: str
@@ -30,7 +30,7 @@ class MeasuredDetector(Protocol):
 
 
 class MeasuredExposure(Protocol):
-    """The summary of an exposure: its facts, the numbers over its detectors, and the state of each."""
+    """The summary of an exposure: its metadata, the metrics over its detectors, and the state of each detector."""
 
     camera: str
     exposure: int
@@ -49,7 +49,7 @@ class MeasuredExposure(Protocol):
 
     @property
     def facts(self) -> StoredFacts:
-        """The exposure's facts, with their types."""
+        """The exposure's typed metadata."""
 
 
 class Products(Protocol):

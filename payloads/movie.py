@@ -1,4 +1,4 @@
-"""Movies of grey pictures: H.264 in MP4, which browsers and RubinTV play while it loads."""
+"""Encode greyscale movies as H.264 in MP4, which browsers and RubinTV can play while it loads."""
 
 import io
 from collections.abc import Iterable
@@ -8,46 +8,46 @@ import numpy as np
 from numpy.typing import NDArray
 
 FAST_START = {"movflags": "faststart"}
-"""Puts the index at the front. FFmpeg reads its output again for that, and asks for another reader of it."""
+"""Puts the index at the front. To do so, FFmpeg reads its output again through a second reader."""
 
 
-class _Written(io.RawIOBase):
+class _OutputReader(io.RawIOBase):
     """A second reader of a file in memory that is still being written."""
 
     def __init__(self, file: io.BytesIO) -> None:
         self._file = file
-        self._at = 0
+        self._position = 0
 
     def readable(self) -> bool:
         return True
 
     def read(self, size: int = -1) -> bytes:
         with self._file.getbuffer() as content:
-            chunk = bytes(content[self._at : self._at + size] if size >= 0 else content[self._at :])
-        self._at += len(chunk)
+            chunk = bytes(content[self._position : self._position + size] if size >= 0 else content[self._position :])
+        self._position += len(chunk)
         return chunk
 
     def seek(self, offset: int, whence: int = io.SEEK_SET) -> int:
-        begin = {io.SEEK_SET: 0, io.SEEK_CUR: self._at, io.SEEK_END: self._file.getbuffer().nbytes}[whence]
-        self._at = begin + offset
-        return self._at
+        begin = {io.SEEK_SET: 0, io.SEEK_CUR: self._position, io.SEEK_END: self._file.getbuffer().nbytes}[whence]
+        self._position = begin + offset
+        return self._position
 
     def tell(self) -> int:
-        return self._at
+        return self._position
 
 
-def cut_end(movie: bytes, *, n_frames: int) -> bytes:
-    """Return the end of a movie, with at least so many pictures if it has them. It is cut at a key frame, not coded again."""
-    import av  # as below
+def extract_tail(movie: bytes, *, n_frames: int) -> bytes:
+    """Return the last ``n_frames`` or more frames of a movie, cut at a key frame without re-encoding."""
+    import av  # imported here for the same reason as in `encode`
 
     file = io.BytesIO()
     with (
         av.open(io.BytesIO(movie), "r") as source,
-        av.open(file, "w", format="mp4", options=FAST_START, io_open=lambda *_: _Written(file)) as target,
+        av.open(file, "w", format="mp4", options=FAST_START, io_open=lambda *_: _OutputReader(file)) as target,
     ):
         packets = [packet for packet in source.demux(video=0) if packet.dts is not None]
         last = max(len(packets) - n_frames, 0)
-        first = max(place for place, packet in enumerate(packets[: last + 1]) if packet.is_keyframe)
+        first = max(index for index, packet in enumerate(packets[: last + 1]) if packet.is_keyframe)
         stream = target.add_stream_from_template(source.streams.video[0])
         begin = packets[first].dts or 0
         for packet in packets[first:]:
@@ -59,7 +59,7 @@ def cut_end(movie: bytes, *, n_frames: int) -> bytes:
 def encode(
     pictures: Iterable[NDArray[np.uint8]], *, height: int, width: int, frames_per_s: int = 10, quality: int = 22
 ) -> bytes:
-    """Return pictures of one size as a movie, with a key frame every second: a click on its timeline shows it at once.
+    """Encode pictures of one size as a movie, with a key frame every second so that seeking is instant.
 
     Parameters
     ----------
@@ -78,7 +78,7 @@ def encode(
     import av  # here, because every worker loads this module, and few make movies
 
     file = io.BytesIO()
-    with av.open(file, "w", format="mp4", options=FAST_START, io_open=lambda *_: _Written(file)) as container:
+    with av.open(file, "w", format="mp4", options=FAST_START, io_open=lambda *_: _OutputReader(file)) as container:
         options = {"crf": str(quality), "preset": "veryfast"}
         stream = container.add_stream("libx264", rate=frames_per_s, options=options)
         stream.pix_fmt = "yuv420p"
@@ -86,14 +86,14 @@ def encode(
         stream.codec_context.time_base = Fraction(1, frames_per_s)
         stream.gop_size = frames_per_s
         stream.thread_count = 1
-        at = -1
-        for at, picture in enumerate(pictures):
+        index = -1
+        for index, picture in enumerate(pictures):
             frame = av.VideoFrame.from_ndarray(picture, format="gray")
-            frame.pts = at
+            frame.pts = index
             frame.time_base = Fraction(1, frames_per_s)
             for packet in stream.encode(frame):
                 container.mux(packet)
-        if at < 0:
+        if index < 0:
             raise ValueError("a movie needs frames")
         for packet in stream.encode(None):
             container.mux(packet)

@@ -27,7 +27,7 @@ class PayloadConfig(FixedDocument):
 
 
 class Calibs(Protocol):
-    """Gives calibs to a payload. The framework supplies it."""
+    """The source of calibs for a payload. The framework supplies it."""
 
     def get(self, kind: str) -> "CalibPlane | None":
         """Return the certified calib of a kind ("bias", "dark", "flat", ...) for this frame, or None."""
@@ -35,7 +35,7 @@ class Calibs(Protocol):
 
 
 EXCLUDED = "excluded"
-"""Column of a calib's table: 1 for an amp that was switched off in all its exposures, so the calib has no data for it."""
+"""Column of a calib's table: 1 for an amplifier that was excluded in all input exposures, and so has no data."""
 
 
 @dataclass(frozen=True)
@@ -49,7 +49,7 @@ class CalibPlane:
     image : ndarray of shape (height, width), float32
         bias: electron; dark: electron/s; flat: dimensionless, mean 1. Read-only, may be memory-mapped.
     table
-        Per-amp numbers of the calib (e.g. ``{"C00": {"gain": 1.6}}``), if it has any.
+        Per-amp values of the calib (e.g. ``{"C00": {"gain": 1.6}}``), if it has any.
     inputs
         Exposure ids of the images in it.
     bias_inputs
@@ -110,13 +110,13 @@ class Frame:
     blocks
         Means of 4x4 blocks, for the next payload only: another one may have changed image or mask.
     metrics
-        Numbers of the detector; the key carries the unit (``psf_fwhm_arcsec``).
+        Metrics of the detector; the key carries the unit (``psf_fwhm_arcsec``).
     amps
-        Numbers per amp, by amp name.
+        Metrics per amp, by amp name.
     tables
         Row-wise results by name (e.g. ``"stars"``): lists of equal length by column.
     areas
-        Numbers of equal areas of the detector, and of its brightest stars, by column: see `payloads.quality.areas`.
+        Metrics of equal areas of the detector, and of its brightest stars, by column: see `payloads.quality.areas`.
     files
         Files to keep, by name (e.g. ``"preview"``); the worker puts them into the products store.
     applied
@@ -152,7 +152,7 @@ class Frame:
     inputs: "list[Callable[[], Frame]]" = field(default_factory=list)
     """For a payload that combines exposures: functions that load the other frames, one at a time."""
     excluded_amps: Mapping[str, str] = field(default_factory=dict)
-    """Amps that were switched off during the exposure, with the reason. They are masked and not measured."""
+    """Amplifiers that were excluded during the exposure, with the reason. They are masked and not measured."""
     strips: RowStrips | None = field(default=None, kw_only=True)
     """The rows of image, mask and variance if ``isr`` has calibrated only some; None for all."""
     needs_all_rows: bool = field(default=False, kw_only=True)

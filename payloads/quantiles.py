@@ -1,4 +1,7 @@
-"""Medians and percentiles of short arrays. Numpy's own spend most of their time on checks; a quick look needs dozens."""
+"""Fast medians and percentiles of short arrays.
+
+NumPy's functions spend most of their time on checks, and a quick look needs dozens of calls.
+"""
 
 from typing import Any
 
@@ -43,9 +46,9 @@ def percentiles(values: NDArray[Any], *percents: float) -> list[float]:
     ordered = np.sort(values[np.isfinite(values)])
     if not len(ordered):
         return [np.nan] * len(percents)
-    found = []
+    results = []
     for percent in percents:
-        rank, part = divmod(percent / 100 * (len(ordered) - 1), 1)
-        below, above = float(ordered[int(rank)]), float(ordered[int(rank) + (part > 0)])
-        found.append(below + part * (above - below))
-    return found
+        rank, fraction = divmod(percent / 100 * (len(ordered) - 1), 1)
+        below, above = float(ordered[int(rank)]), float(ordered[int(rank) + (fraction > 0)])
+        results.append(below + fraction * (above - below))
+    return results

@@ -8,12 +8,12 @@ import numpy as np
 from payloads.kernel import kernel
 
 FEW = 16
-"""Number of values up to which an insertion sort is faster."""
+"""Maximum number of values for which an insertion sort is faster."""
 
 
 @kernel(allocates=False)
 def _part(values, first, last):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Move values greater than a middle value behind the smaller ones; return the ends of both parts. Values between are equal."""
+    """Partition the values around a pivot and return the ends of both parts. Values between them equal the pivot."""
     a, b, c = values[first], values[(first + last) // 2], values[last]
     middle = max(min(a, b), min(max(a, b), c))
     while first <= last:

@@ -24,7 +24,7 @@ class RowStrips:
     Attributes
     ----------
     amp_rows
-        Those among the imaging rows of every amp, in read-out order.
+        The measured rows among the imaging rows of every amp, in read-out order.
     rows
         The detector's row for each row of the image, ascending.
     strip_height, detector_height
@@ -42,10 +42,10 @@ class RowStrips:
         strips = choose_strips(detector, fraction)
         if not strips:
             return None
-        own = np.concatenate([np.arange(strip.start, strip.stop) for strip in strips])
+        amp_rows = np.concatenate([np.arange(strip.start, strip.stop) for strip in strips])
         bands = {(amp.trimmed.y1 - 1, -1) if amp.flip_y else (amp.trimmed.y0, 1) for amp in detector.amps}
-        rows = np.sort([first + direction * own for first, direction in bands], axis=None)
-        return cls(own, rows, len(strips[0]), detector.height)
+        rows = np.sort([first + direction * amp_rows for first, direction in bands], axis=None)
+        return cls(amp_rows, rows, len(strips[0]), detector.height)
 
     @property
     def fraction(self) -> float:
@@ -71,9 +71,9 @@ class RowStrips:
 
     def spread_binned(self, binned: NDArray[np.float32]) -> NDArray[np.float32]:
         """Return a binned image at the size of the detector's, with NaN in the gaps."""
-        whole = np.full((self.detector_height // BLOCK_ROWS, binned.shape[1]), np.nan, dtype=np.float32)
-        whole[self.rows[BLOCK_ROWS // 2 :: BLOCK_ROWS] // BLOCK_ROWS] = binned
-        return whole
+        full_size = np.full((self.detector_height // BLOCK_ROWS, binned.shape[1]), np.nan, dtype=np.float32)
+        full_size[self.rows[BLOCK_ROWS // 2 :: BLOCK_ROWS] // BLOCK_ROWS] = binned
+        return full_size
 
     def scale_counts(self, metrics: MutableMapping[str, Metric], names: Iterable[str]) -> None:
         """Replace some counts by estimates for all rows."""

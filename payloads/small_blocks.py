@@ -14,7 +14,7 @@ SIDE = 4
 
 @dataclass(frozen=True)
 class SmallBlocks:
-    """The means of an image.
+    """The block means of an image.
 
     Attributes
     ----------

@@ -1,4 +1,4 @@
-"""Make astropy tables of rows with measured numbers, for notebooks."""
+"""Convert rows of metrics to astropy tables, for notebooks."""
 
 import json
 import math
@@ -53,8 +53,8 @@ def as_frame(table: Table) -> Any:
 
 def _column(name: str, values: list[Any], unit: Any) -> MaskedColumn:
     mask = [value is None or (isinstance(value, float) and not math.isfinite(value)) for value in values]
-    known = [value for value, is_missing in zip(values, mask, strict=True) if not is_missing]
-    kinds = {type(value) for value in known}
+    present = [value for value, is_missing in zip(values, mask, strict=True) if not is_missing]
+    kinds = {type(value) for value in present}
     blank: Any
     dtype: np.dtype[Any]
     if kinds == {bool}:
@@ -63,14 +63,16 @@ def _column(name: str, values: list[Any], unit: Any) -> MaskedColumn:
         blank, dtype = 0, np.dtype(np.int64)
     elif kinds and kinds <= {int, float}:
         blank, dtype = math.nan, np.dtype(np.float64)
-    elif known and all(_is_time(value) for value in known):
-        values = [value if gone else _naive(value) for value, gone in zip(values, mask, strict=True)]
+    elif present and all(_is_time(value) for value in present):
+        values = [
+            value if is_masked else _parse_naive_time(value) for value, is_masked in zip(values, mask, strict=True)
+        ]
         blank, dtype, unit = datetime(1970, 1, 1), np.dtype("datetime64[us]"), None  # noqa: DTZ001 - as numpy keeps them
     else:
-        values = [value if gone else _word(value) for value, gone in zip(values, mask, strict=True)]
-        width = max([1, *(len(value) for value, gone in zip(values, mask, strict=True) if not gone)])
+        values = [value if is_masked else _to_text(value) for value, is_masked in zip(values, mask, strict=True)]
+        width = max([1, *(len(value) for value, is_masked in zip(values, mask, strict=True) if not is_masked)])
         blank, dtype, unit = "", np.dtype(f"U{width}"), None
-    filled = [blank if gone else value for value, gone in zip(values, mask, strict=True)]
+    filled = [blank if is_masked else value for value, is_masked in zip(values, mask, strict=True)]
     return MaskedColumn(np.array(filled, dtype=dtype), name=name, mask=mask, unit=unit)
 
 
@@ -84,14 +86,16 @@ def with_units(units: Mapping[str, str], endings: Mapping[str, str]) -> MetricTa
     endings
         Symbols by the end of a name.
     """
-    known = {symbol_of(unit): unit for unit in metric_table().units.values()}
-    listed = {name: known.get(symbol, symbol) for name, symbol in units.items()}
+    units_by_symbol = {symbol_of(unit): unit for unit in metric_table().units.values()}
+    listed = {name: units_by_symbol.get(symbol, symbol) for name, symbol in units.items()}
     # For an entry with a pattern, the end of the metric's name gives the unit.
-    facts = {
+    metrics = {
         name: MetricFacts(unit=unit) if unit or "*" not in name else MetricFacts() for name, unit in listed.items()
     }
-    said = MetricTable(units={end: known.get(symbol, symbol) for end, symbol in endings.items()}, metrics=facts)
-    return metric_table().with_more(said)
+    overrides = MetricTable(
+        units={end: units_by_symbol.get(symbol, symbol) for end, symbol in endings.items()}, metrics=metrics
+    )
+    return metric_table().with_more(overrides)
 
 
 def _is_time(value: object) -> bool:
@@ -104,11 +108,11 @@ def _is_time(value: object) -> bool:
     return True
 
 
-def _naive(text: str) -> datetime:
+def _parse_naive_time(text: str) -> datetime:
     return datetime.fromisoformat(text).replace(tzinfo=None)
 
 
-def _word(value: Any) -> str:
+def _to_text(value: Any) -> str:
     if isinstance(value, list):
         return " ".join(str(part) for part in value)
     return json.dumps(value) if isinstance(value, dict) else str(value)

@@ -15,7 +15,7 @@ import structlog
 
 from payloads.focal_plane.timeline import timeline_picture
 from payloads.focal_plane.witness_picture import witness_picture
-from payloads.movie import cut_end
+from payloads.movie import extract_tail
 from rapid.base.runtime.recent import Recent
 from rapid.board.publishing.status import SentRow
 from rapid.definitions.camera.models import Camera
@@ -366,7 +366,7 @@ class RubinTVPublisher:
 
     def _movie(self, day_obs: int, n_frames: int | None) -> bytes:
         whole = self._products.get(self._night_product(day_obs, "mp4"))
-        return whole if n_frames is None else cut_end(whole, n_frames=n_frames)
+        return whole if n_frames is None else extract_tail(whole, n_frames=n_frames)
 
     def _night_product(self, day_obs: int, extension: str) -> str:
         return night_key(self.camera.name, day_obs, run=self._run, kind="movie", extension=extension)

@@ -7,7 +7,7 @@ single amp fulfils the whole expression. A detector is not excluded because a me
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from payloads.expressions import ABOUT, Expression, ExpressionError, parse_expression
+from payloads.expressions import METADATA_NAMES, Expression, ExpressionError, parse_expression
 from rapid.stores.exclusions.models import ExclusionError
 from rapid.stores.results.models import DetectorResult, Scalar
 
@@ -49,7 +49,7 @@ class Rule(Expression):
         """Return the rule's match in a result, or None."""
         for amp, facts in _facts_of(result):
             if self._test(facts):
-                shown = {name: facts.get(name) for name in self.names if name not in ABOUT}
+                shown = {name: facts.get(name) for name in self.names if name not in METADATA_NAMES}
                 return Finding(
                     amp if any(name in result.amps.get(amp or "", {}) for name in self.names) else None, shown
                 )
@@ -96,7 +96,7 @@ def parse_rule(text: str, *, about_exposures: bool = False) -> Rule:
         rule = parse_expression(text, Rule)
     except ExpressionError as error:
         raise RuleError("rule", str(error)) from None
-    if not about_exposures and not set(rule.names) - ABOUT:
+    if not about_exposures and not set(rule.names) - METADATA_NAMES:
         reason = "names no metric: exposures are excluded by their number, detectors by their name (column 1)"
         raise RuleError("rule", reason)
     return rule

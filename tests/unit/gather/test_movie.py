@@ -17,7 +17,7 @@ from payloads.focal_plane.movie import (
     format_caption,
     make_frame,
 )
-from payloads.movie import cut_end
+from payloads.movie import extract_tail
 from tests.support.records import make_summary
 
 
@@ -42,13 +42,13 @@ def test_frames_come_back_in_order_and_in_their_own_grey():
 def test_the_end_of_a_movie_has_its_last_frames():
     levels = [30, 90, 150, 210, 60, 120, 180, 40, 100]
     frames = [encode_frame(make_frame(jpeg(level), words="")) for level in levels]
-    end = cut_end(encode_movie(frames, frames_per_s=4), n_frames=3)
+    end = extract_tail(encode_movie(frames, frames_per_s=4), n_frames=3)
     with av.open(io.BytesIO(end)) as container:
         shown = [int(np.median(frame.to_ndarray(format="gray"))) for frame in container.decode(video=0)]
     whole = encode_movie(frames[4:], frames_per_s=4)  # a key frame begins each second
     with av.open(io.BytesIO(whole)) as container:
         assert len(shown) == len(list(container.decode(video=0))) == 5
-    assert len(cut_end(whole, n_frames=50)) > len(end) // 2
+    assert len(extract_tail(whole, n_frames=50)) > len(end) // 2
 
 
 @pytest.mark.parametrize("shape", [(300, 400), (4000, 900), (2, 2), (1, 50)])
