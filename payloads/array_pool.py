@@ -16,7 +16,7 @@ class ArrayPool:
     """A pool of named arrays. Each reuses the memory of the previous array of its name, once that is free."""
 
     def __init__(self) -> None:
-        self._kept: dict[str, tuple[memoryview, weakref.ref[NDArray[Any]]]] = {}
+        self._buffers: dict[str, tuple[memoryview, weakref.ref[NDArray[Any]]]] = {}
 
     def array(self, name: str, shape: tuple[int, ...], dtype: type) -> NDArray[Any]:
         """Return an uninitialized array.
@@ -24,11 +24,11 @@ class ArrayPool:
         Every view of an array, direct or indirect, keeps the base array alive. Once the base array is gone, no frame
         uses the memory or any slice of it.
         """
-        memory, base_ref = self._kept.get(name, (None, None))
+        memory, base_ref = self._buffers.get(name, (None, None))
         size = required_bytes(shape, dtype)
         # The vendors' CCDs differ a little in size and alternate.
         if memory is None or not size <= len(memory) <= 2 * size or (base_ref is not None and base_ref() is not None):
             memory = np.empty(size + size // HEADROOM_DIVISOR, dtype=np.uint8).data
         base = np.frombuffer(memory, dtype=np.uint8, count=size)
-        self._kept[name] = memory, weakref.ref(base)
+        self._buffers[name] = memory, weakref.ref(base)
         return aligned(shape, dtype, base)

@@ -14,8 +14,8 @@ from payloads.difference.sky_map import fit_sky_map
 from payloads.keep.calibrated import read_calibrated
 from payloads.mask import MASK_PLANES
 from payloads.measured import MeasuredDetector, Products
-from payloads.quality.mirrored_tables import right_positions
-from payloads.quality.standard import band_of
+from payloads.quality.mirrored_tables import correct_positions
+from payloads.quality.standard import find_band
 from rapid.definitions.camera.models import Camera
 from rapid.errors import PayloadError, RapidError
 
@@ -87,7 +87,7 @@ def find_inputs(
             inputs.left_out.append(LeftOut(exposure, NO_DETECTOR, f"no result of it in run {run}"))
         for number in sorted(rows):
             result = _choose_result(rows[number])
-            name = band_of(None, result.physical_filter)
+            name = find_band(None, result.physical_filter)
             if band is not None and name != band:
                 continue
             try:
@@ -126,7 +126,7 @@ def _make_contribution(
     detector = camera.by_id.get(result.detector)
     if detector is None:
         raise PayloadError(f"{camera.name} has no detector {result.detector}")
-    table = right_positions(_read_table(products, result.products["stars"]), camera, detector)
+    table = correct_positions(_read_table(products, result.products["stars"]), camera, detector)
     header = _read_header(products, result.products["calibrated"])
     if "RA" not in header:
         raise PayloadError("its calibrated image has no position on the sky: an older version kept it")

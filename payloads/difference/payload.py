@@ -34,8 +34,8 @@ from payloads.plugin import Frame, Metric, PayloadConfig, ProductFile
 from payloads.quality.astrometry import Pointing, match_points, project
 from payloads.quality.calibrate import FIELD_RADIUS_DEG
 from payloads.quality.measure import SIGMA_TO_FWHM
-from payloads.quality.photometry import MAGNITUDE
-from payloads.quality.standard import band_of
+from payloads.quality.photometry import MAG_PER_LN
+from payloads.quality.standard import find_band
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.errors import ConfigurationError, PayloadError, StoreError
 
@@ -225,7 +225,7 @@ class SubtractTemplate:
             raise _NoDifferenceError(error.message) from error
         if store is None:
             raise _NoDifferenceError(f"no folder of templates is configured, by templates or {TEMPLATES_VARIABLE}")
-        band = band_of(frame.info.band, frame.info.physical_filter)
+        band = find_band(frame.info.band, frame.info.physical_filter)
         if band is None:
             raise _NoDifferenceError("the band of the filter is not known")
         try:
@@ -409,7 +409,7 @@ def _zero_point(frame: Frame, templates: list[Template], result: Difference) -> 
     zero_points = [template.zero_point_mag for template in templates if template.zero_point_mag is not None]
     if len(zero_points) < len(templates) or not time_s:
         return None
-    return float(np.median(np.array(zero_points, np.float64)) + MAGNITUDE * math.log(result.fit.scale / time_s))
+    return float(np.median(np.array(zero_points, np.float64)) + MAG_PER_LN * math.log(result.fit.scale / time_s))
 
 
 def _make_source_table(
@@ -425,7 +425,7 @@ def _make_source_table(
     ra, dec = sky_map.to_sky(x, y) if len(x) else (x, y)
     flux, error = (value / result.peak_fraction for value in (sources.height, sources.error))
     rate = np.abs(flux) / (frame.info.exposure_time_s or 1.0)
-    magnitude = [None if zero_point is None else zero_point - MAGNITUDE * math.log(value) for value in rate]
+    magnitude = [None if zero_point is None else zero_point - MAG_PER_LN * math.log(value) for value in rate]
     return {
         "ra_deg": ra.tolist(),
         "dec_deg": dec.tolist(),

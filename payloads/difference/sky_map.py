@@ -17,9 +17,9 @@ from payloads.difference.tiles import Tile, find_tiles
 from payloads.quality.astrometry import (
     Match,
     Pointing,
-    distortion_of_wcs,
     field_angles,
     fit_to_wcs,
+    fit_wcs_distortion,
     pixels_to_field_angle,
     project,
     unproject,
@@ -166,7 +166,7 @@ def make_sky_map_from_pointing(camera: Camera, detector: Detector, pointing: Poi
 def make_sky_map_from_wcs(camera: Camera, detector: Detector, wcs: RawWcs) -> SkyMap:
     """Return the sky map of a raw's WCS."""
     affine = fit_to_wcs(camera, detector, wcs)
-    return SkyMap(camera, detector, *wcs.boresight_deg, *affine, distortion_of_wcs(camera, detector, wcs))
+    return SkyMap(camera, detector, *wcs.boresight_deg, *affine, fit_wcs_distortion(camera, detector, wcs))
 
 
 def find_overlapping_tiles(sky_map: SkyMap, *, margin_px: float = 0.0) -> list[Tile]:

@@ -13,7 +13,7 @@ from payloads.focus.model_errors import with_model_errors
 from payloads.focus.stamps import DonutFile, FittedDonut, to_fits
 from payloads.focus.wavefront import DonutStamp, WavefrontFit, bin_stamp, fit_wavefront
 from payloads.plugin import Frame, Metric, PayloadConfig, ProductFile
-from payloads.quality.standard import band_of
+from payloads.quality.standard import find_band
 from rapid.definitions.camera.geometry import detector_to_focal_plane, focal_plane_to_field_angle, rotate_to_focal_plane
 from rapid.definitions.camera.models import Camera, Detector, Purpose
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
@@ -113,7 +113,7 @@ class Wavefront:
             danish and batoid.
         """
         assembled = frame.assembled("wavefront")
-        band = band_of(frame.info.band, frame.info.physical_filter)
+        band = find_band(frame.info.band, frame.info.physical_filter)
         if band is None:
             raise PayloadError("the wavefront fit needs the filter", physical_filter=frame.info.physical_filter)
         image = np.ascontiguousarray(assembled, dtype=np.float32) * np.float32(frame.gain)

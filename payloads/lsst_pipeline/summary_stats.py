@@ -5,8 +5,8 @@ from typing import Any
 
 from payloads.plugin import Frame, Metric
 from payloads.quality.measure import SIGMA_TO_FWHM
-from payloads.quality.standard import band_of, standardise_fwhm
-from payloads.quality.zero_point import load_reference_values, transparency_of
+from payloads.quality.standard import find_band, standardise_fwhm
+from payloads.quality.zero_point import compute_transparency, load_reference_values
 
 
 def quality_metrics(stats: Any, frame: Frame, *, gain: float, n_snaps: int) -> dict[str, Metric]:
@@ -22,7 +22,7 @@ def quality_metrics(stats: Any, frame: Frame, *, gain: float, n_snaps: int) -> d
         Exposures whose sum that image is. The metrics are those of one, like the exposure time that they are judged by.
     """
     info = frame.info
-    band = band_of(info.band, info.physical_filter)
+    band = find_band(info.band, info.physical_filter)
     fwhm = SIGMA_TO_FWHM * stats.psfSigma * frame.camera.plate_scale_arcsec_per_mm * frame.detector.pixel_mm
     size = (stats.psfIxx + stats.psfIyy) or math.nan
     e1, e2 = (stats.psfIxx - stats.psfIyy) / size, 2.0 * stats.psfIxy / size
@@ -47,7 +47,7 @@ def quality_metrics(stats: Any, frame: Frame, *, gain: float, n_snaps: int) -> d
     }
     clear = load_reference_values().of(frame.camera.name, band, info.day_obs)
     if clear is not None and info.airmass is not None:
-        numbers["transparency"] = transparency_of(
+        numbers["transparency"] = compute_transparency(
             zero_point, clear_mag=clear.zero_point_mag, extinction_mag=clear.extinction_mag, airmass=info.airmass
         )
     measured = {name: float(value) for name, value in numbers.items() if value is not None and math.isfinite(value)}

@@ -15,11 +15,11 @@ CONVERGED = 1e-6
 """The iteration ends when centroid (in widths) and moments (in widths squared) change by less than this."""
 MAX_ITERATIONS = 200
 REACH2 = 25.0
-"""Radius of the weight, in its widths, squared."""
+"""Squared radius of the weight, in units of its width."""
 MAX_MOMENT_PX2 = 8000.0
-"""Largest moments of a star [px^2]."""
+"""Maximum second moment of a star [px^2]."""
 MAX_STEP = 0.25
-"""Largest change in one step, in widths (squared), to keep the iteration stable."""
+"""Maximum change in one step, in widths (squared), to keep the iteration stable."""
 
 
 @kernel(allocates=False)
@@ -140,7 +140,7 @@ def measure_stamps(
     Parameters
     ----------
     limits : ndarray of shape (4,), float64
-        Radius of the core and inner radius of the ring [px]; largest distance of a ring from the level because of
+        Radius of the core and inner radius of the ring [px]; maximum distance of a ring from the level because of
         noise, and because of wings as a fraction of the peak.
     rows : ndarray of shape (n, 16), float64
         Filled from its start: x, y, background, peak, ixx, iyy, ixy, higher moments.

@@ -1,4 +1,7 @@
-"""The equal areas into which each CCD is divided, row by row from the lower left. Needs only numpy, because verdicts use it too."""
+"""The grid of equal areas on each CCD, numbered row by row from the lower left.
+
+It imports only NumPy, because verdicts use it too.
+"""
 
 import math
 
@@ -13,18 +16,21 @@ N_SIDE = 4
 """Areas along each side of a CCD."""
 N_AREAS = N_SIDE**2
 MIN_STARS = 3
-"""Least number of stars for the light or width of an area."""
-SURE_SNR = 30.0
-"""Expected signal-to-noise ratio from which a known star must be found."""
-LEAST_CORE = 5.0 / SURE_SNR
-"""Light in a star's core, as a part of the expected, that noise cannot give."""
-FOUND_CORE, N_SCATTERS = (0.55, 0.8), 6.0
-"""Limit of that light, relative to the stars around, below which a star is found only in part: so many scatters below 1,
-within these bounds. The scatter comes from noise, colours and errors of the catalogue."""
-NEAR_ARCSEC = 2.0
-"""Largest distance of a found star from its expected place, unless stars are wider."""
-MERGING = 3.0
-"""Distance, in widths, within which a star may not be found beside a brighter one."""
+"""Minimum number of stars for the flux or FWHM of an area."""
+MIN_DETECTABLE_SNR = 30.0
+"""Minimum expected signal-to-noise ratio at which a reference star must be detected."""
+MIN_CORE_FRACTION = 5.0 / MIN_DETECTABLE_SNR
+"""Minimum core flux, as a fraction of the expected one, that noise cannot produce."""
+DETECTION_THRESHOLD_RANGE, N_SCATTERS = (0.55, 0.8), 6.0
+"""Threshold of the core flux, relative to the surrounding stars, below which a star counts as partly detected.
+
+The threshold is `N_SCATTERS` standard deviations below 1, clipped to this range. The scatter comes from noise, colours
+and catalogue errors.
+"""
+MATCH_RADIUS_ARCSEC = 2.0
+"""Maximum distance of a detected star from its expected position, unless the PSF is wider."""
+BLEND_RADIUS_FWHM = 3.0
+"""Distance, in FWHM, within which a star may be blended with a brighter one."""
 EDGE_PX = 10
 """Distance from a CCD's edge within which no star is expected."""
 
@@ -33,12 +39,12 @@ NEIGHBOURS = (np.abs(_ROW[:, None] - _ROW) <= 1) & (np.abs(_COLUMN[:, None] - _C
 """Whether two areas touch, or are the same; of shape (N_AREAS, N_AREAS)."""
 
 
-def area_of(x_px: Array, y_px: Array, shape: tuple[int, int], *, edge_px: float = 0.0) -> NDArray[np.intp]:
-    """Return the area of each place on an image; -1 outside, or within ``edge_px`` of its edge.
+def find_area(x_px: Array, y_px: Array, shape: tuple[int, int], *, edge_px: float = 0.0) -> NDArray[np.intp]:
+    """Return the area index of each position on an image; -1 outside it, or within ``edge_px`` of its edge.
 
     Examples
     --------
-    >>> area_of(np.array([0.0, 99.0, 120.0]), np.array([0.0, 99.0, 0.0]), (100, 100)).tolist()
+    >>> find_area(np.array([0.0, 99.0, 120.0]), np.array([0.0, 99.0, 0.0]), (100, 100)).tolist()
     [0, 15, -1]
     """
     x, y = np.asarray(x_px) + 0.5, np.asarray(y_px) + 0.5
@@ -48,61 +54,65 @@ def area_of(x_px: Array, y_px: Array, shape: tuple[int, int], *, edge_px: float 
 
 
 def median_by_area(values: Array, area: NDArray[np.integer]) -> Array:
-    """Return the median of the stars in each area, with those of its neighbours if it has few; NaN if these are few too.
+    """Return the median of the stars in each area.
+
+    An area with too few stars also uses those of its neighbours. The result is NaN if these are still too few.
 
     Examples
     --------
     >>> median_by_area(np.array([1.0, 2.0, 3.0]), np.array([0, 0, 0]))[[0, 1, 2]].tolist()
     [2.0, 2.0, nan]
     """
-    counts = np.isfinite(values) & (area >= 0)
-    values, area = values[counts], area[counts]
+    is_valid = np.isfinite(values) & (area >= 0)
+    values, area = values[is_valid], area[is_valid]
     if len(values) < MIN_STARS:
         return np.full(N_AREAS, np.nan)
-    every = np.arange(N_AREAS)
-    is_own = every[:, None] == area
+    all_areas = np.arange(N_AREAS)
+    is_own = all_areas[:, None] == area
     is_used = np.where(is_own.sum(axis=1, keepdims=True) >= MIN_STARS, is_own, NEIGHBOURS[:, area])
     n, ordered = is_used.sum(axis=1), np.sort(np.where(is_used, values, np.nan), axis=1)
-    return np.where(n >= MIN_STARS, (ordered[every, (n - 1) // 2] + ordered[every, n // 2]) / 2, np.nan)
+    return np.where(n >= MIN_STARS, (ordered[all_areas, (n - 1) // 2] + ordered[all_areas, n // 2]) / 2, np.nan)
 
 
-def is_single(places: Array, *, width: float) -> NDArray[np.bool_]:
-    """Return which stars have no brighter neighbour to merge with; ``places`` has shape (n, 2), brightest first."""
-    return np.asarray(~np.tril(squared_distances(places, places) <= (MERGING * width) ** 2, k=-1).any(axis=1))
+def is_isolated(positions: Array, *, width: float) -> NDArray[np.bool_]:
+    """Return which stars have no brighter neighbour to blend with; ``positions`` has shape (n, 2), brightest first."""
+    return np.asarray(
+        ~np.tril(squared_distances(positions, positions) <= (BLEND_RADIUS_FWHM * width) ** 2, k=-1).any(axis=1)
+    )
 
 
-def squared_distances(places: Array, others: Array) -> Array:
-    """Return the squared distances, of shape (n, m), between places of shapes (n, 2) and (m, 2)."""
-    return np.asarray((places[:, :1] - others[:, 0]) ** 2 + (places[:, 1:] - others[:, 1]) ** 2)
+def squared_distances(positions: Array, others: Array) -> Array:
+    """Return the squared distances, of shape (n, m), between positions of shapes (n, 2) and (m, 2)."""
+    return np.asarray((positions[:, :1] - others[:, 0]) ** 2 + (positions[:, 1:] - others[:, 1]) ** 2)
 
 
 def tally_known_stars(area: NDArray[np.intp], *, light: Array, core: Array) -> dict[str, list[float | None]]:
     """Return the columns ``light``, ``core``, ``n_expected``, ``n_found`` and ``n_smeared`` of a CCD's areas.
 
-    A smeared star is found only in part, because its light has left its core.
+    A smeared star counts as partly detected, because its flux has spread out of its core.
 
     Parameters
     ----------
     area : ndarray of shape (n,)
         Area of each star that must be visible, by a catalogue or an earlier exposure.
     light, core : ndarray of shape (n,)
-        All its light, and that in its core, relative to the CCD's usual star. NaN if not measured; the core of a missing
+        Total flux and core flux, relative to the CCD's median star. NaN if not measured; the core of a missing
         star is 0.
     """
     is_expected = np.isfinite(core)
     area, light, core = area[is_expected], light[is_expected], core[is_expected]
-    is_visible = core > LEAST_CORE
-    usual = median_by_area(core[is_visible], area[is_visible])
-    relative = is_visible * core / np.fmin(usual, 1.0)[area]
+    is_visible = core > MIN_CORE_FRACTION
+    median_core = median_by_area(core[is_visible], area[is_visible])
+    relative = is_visible * core / np.fmin(median_core, 1.0)[area]
     scatter = 1.48 * median(np.abs(relative - 1.0)) if len(area) else 0.0
-    found = np.where(relative > np.clip(1.0 - N_SCATTERS * scatter, *FOUND_CORE), 1.0, relative**2)
-    is_smeared = is_visible & (found < 1.0) & ~(FOUND_CORE[1] * light < core)
+    detected = np.where(relative > np.clip(1.0 - N_SCATTERS * scatter, *DETECTION_THRESHOLD_RANGE), 1.0, relative**2)
+    is_smeared = is_visible & (detected < 1.0) & ~(DETECTION_THRESHOLD_RANGE[1] * light < core)
     return {
         "n_smeared": to_column(np.bincount(area[is_smeared], minlength=N_AREAS)),
         "light": to_column(median_by_area(light, area)),
-        "core": to_column(usual),
+        "core": to_column(median_core),
         "n_expected": to_column(np.bincount(area, minlength=N_AREAS)),
-        "n_found": to_column(np.bincount(area, found, minlength=N_AREAS), 1),
+        "n_found": to_column(np.bincount(area, detected, minlength=N_AREAS), 1),
     }
 
 

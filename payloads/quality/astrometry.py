@@ -32,9 +32,9 @@ VOTE_RADIUS_ARCSEC = 3.0
 """Size of the cells in which votes are counted [arcsec]: the effect across a CCD of a rotator error of half a
 degree."""
 MATCH_RADIUS_ARCSEC = (3.0, 1.5, 1.0)
-"""Largest distance of a matching catalogue star in each round of the fit [arcsec]."""
-MAX_CHANCE = 1e-6
-"""Largest probability of a random coincidence for an accepted match."""
+"""Maximum distance of a matching catalogue star in each round of the fit [arcsec]."""
+MAX_FALSE_MATCH_PROBABILITY = 1e-6
+"""Maximum probability of a chance coincidence for an accepted match."""
 MIN_MATCHES = 5
 N_STARS = 200
 N_CATALOGUE = 500
@@ -118,8 +118,8 @@ def field_angles(
     return np.asarray(angles + distortion.at(x_px, y_px))
 
 
-def distortion_of_wcs(camera: Camera, detector: Detector, wcs: RawWcs) -> Distortion | None:
-    """Return the offsets of the field angles [deg] with which the map of `fit_to_wcs` is exact; None if it is without."""
+def fit_wcs_distortion(camera: Camera, detector: Detector, wcs: RawWcs) -> Distortion | None:
+    """Return the offsets of the field angles [deg] that make `fit_to_wcs` exact; None if it needs none."""
     x, y, ra, dec = np.array(wcs.points).T
     matrix, offset = fit_to_wcs(camera, detector, wcs)
     points = project(ra, dec, centre_ra_deg=wcs.boresight_deg[0], centre_dec_deg=wcs.boresight_deg[1])
@@ -159,7 +159,7 @@ class Match:
     first, second : ndarray of shape (n,), intp
         Indices of matched pairs.
     chance
-        Probability that this many pairs agree by accident.
+        Probability that this many pairs agree by chance.
     """
 
     shift_arcsec: NDArray[np.float64]
@@ -183,7 +183,7 @@ class Match:
 def _vote(
     points: Points, others: Points, radius_arcsec: float, cell_arcsec: float
 ) -> tuple[NDArray[np.float64], float] | None:
-    """Return the offset with the most pairs, and its probability by accident; None without pairs."""
+    """Return the offset with the most pairs, and its probability by chance; None without pairs."""
     near = spatial.cKDTree(others).query_ball_point(points, radius_arcsec)
     pairs = [
         others[np.asarray(neighbours, dtype=np.intp)] - point
@@ -204,11 +204,13 @@ def _vote(
 
 def _pair(moved: Points, others: Points, radius_arcsec: float) -> tuple[NDArray[np.intp], NDArray[np.intp]]:
     """Return the pairs of mutual nearest neighbours within a radius."""
-    distance, there = (np.asarray(v) for v in spatial.cKDTree(others).query(moved, distance_upper_bound=radius_arcsec))
+    distance, nearest = (
+        np.asarray(v) for v in spatial.cKDTree(others).query(moved, distance_upper_bound=radius_arcsec)
+    )
     back = np.asarray(spatial.cKDTree(moved).query(others)[1])
     first = np.flatnonzero(np.isfinite(distance))
-    first = first[back[there[first]] == first]
-    return first, np.asarray(there[first], dtype=np.intp)
+    first = first[back[nearest[first]] == first]
+    return first, np.asarray(nearest[first], dtype=np.intp)
 
 
 def match_points(
@@ -221,7 +223,7 @@ def match_points(
     points, others : ndarray of shape (n, 2), (m, 2), arcsec
         Brightest first; the 200 and 500 brightest vote, all are matched.
     radius_arcsec
-        Largest shift that is searched.
+        Maximum shift that is searched.
     cell_arcsec
         Size of the cells in which offsets are counted; smaller ones need fewer stars, but exact positions.
 
@@ -233,10 +235,10 @@ def match_points(
     if len(points) < MIN_MATCHES or len(others) < MIN_MATCHES:
         return None
     vote = _vote(points[:N_STARS], others[:N_CATALOGUE], radius_arcsec, cell_arcsec)
-    if vote is None or vote[1] > MAX_CHANCE:
+    if vote is None or vote[1] > MAX_FALSE_MATCH_PROBABILITY:
         return None
-    none = np.zeros(0, dtype=np.intp)
-    match = Match(vote[0], 0.0, 1.0, math.nan, none, none, vote[1], points.mean(axis=0))
+    no_indices = np.zeros(0, dtype=np.intp)
+    match = Match(vote[0], 0.0, 1.0, math.nan, no_indices, no_indices, vote[1], points.mean(axis=0))
     for radius in MATCH_RADIUS_ARCSEC:
         first, second = _pair(match.apply(points), others, radius)
         if len(first) < MIN_MATCHES:
@@ -249,21 +251,21 @@ def _fit(points: Points, others: Points, match: Match) -> Match:
     """Fit the similarity to the pairs, outliers clipped once at three times their median distance."""
     first, second = match.first, match.second
     for _ in range(2):
-        here, there = points[first] - match.origin, others[second] - match.origin
-        centre, target = here.mean(axis=0), there.mean(axis=0)
-        u, v = (here - centre).T, (there - target).T
+        source, reference = points[first] - match.origin, others[second] - match.origin
+        centre, target = source.mean(axis=0), reference.mean(axis=0)
+        u, v = (source - centre).T, (reference - target).T
         norm = float(np.sum(u[0] ** 2 + u[1] ** 2))
         a = float(np.sum(u[0] * v[0] + u[1] * v[1])) / norm if norm > 0 else 1.0
         b = float(np.sum(u[0] * v[1] - u[1] * v[0])) / norm if norm > 0 else 0.0
         shift = target - np.array([a * centre[0] - b * centre[1], b * centre[0] + a * centre[1]])
         match = replace(match, shift_arcsec=shift, rotation_deg=math.degrees(math.atan2(b, a)), scale=math.hypot(a, b))
-        away = match.apply(points[first]) - others[second]
-        distance = np.hypot(*away.T)
+        residuals = match.apply(points[first]) - others[second]
+        distance = np.hypot(*residuals.T)
         near = distance <= max(3.0 * float(np.median(distance)), 1e-6)
         if near.all() or np.count_nonzero(near) < MIN_MATCHES:
             break
-        first, second, away = first[near], second[near], away[near]
-    return replace(match, first=first, second=second, rms_arcsec=float(np.sqrt(np.mean(away**2))))
+        first, second, residuals = first[near], second[near], residuals[near]
+    return replace(match, first=first, second=second, rms_arcsec=float(np.sqrt(np.mean(residuals**2))))
 
 
 @dataclass(frozen=True)
@@ -303,13 +305,13 @@ def orientations(pointing: Pointing) -> list[tuple[Pointing, str]]:
                 if (angle, parity) in seen:
                     continue
                 seen.add((angle, parity))
-                words = [
+                changes = [
                     "mirrored" if parity != pointing.parity else "",
                     "angle negated" if sign < 0 else "",
                     f"turned by {quarter} deg" if quarter else "",
                 ]
                 turned = replace(pointing, angle_deg=angle, parity=parity)
-                orientations.append((turned, ", ".join(word for word in words if word)))
+                orientations.append((turned, ", ".join(change for change in changes if change)))
     return orientations
 
 
@@ -333,7 +335,7 @@ def solve(
     stars_around
         Returns the catalogue stars around a right ascension and declination, within a radius [deg].
     radius_arcsec
-        Largest pointing error.
+        Maximum pointing error.
 
     Returns
     -------
@@ -377,14 +379,16 @@ def match_at(
     middle = pixels_to_field_angle(camera, detector, (detector.width - 1) / 2, (detector.height - 1) / 2)
     pixel_arcsec = detector.pixel_mm * camera.plate_scale_arcsec_per_mm
     unit = max(1.0, pixel_arcsec)  # the tolerances are for pixels of at most an arcsecond
-    reach_deg = (0.51 * scale * pixel_arcsec * math.hypot(detector.width, detector.height) + radius_arcsec) / 3600.0
+    search_radius_deg = (
+        0.51 * scale * pixel_arcsec * math.hypot(detector.width, detector.height) + radius_arcsec
+    ) / 3600.0
     ra_deg, dec_deg = unproject(pointing.to_plane(*middle), **centre)
-    catalogue = stars_around(float(ra_deg[0]), float(dec_deg[0]), reach_deg)
-    points, known = pointing.to_plane(*angles_deg.T), project(catalogue.ra_deg, catalogue.dec_deg, **centre) / unit
+    catalogue = stars_around(float(ra_deg[0]), float(dec_deg[0]), search_radius_deg)
+    points, references = pointing.to_plane(*angles_deg.T), project(catalogue.ra_deg, catalogue.dec_deg, **centre) / unit
     scaled, radius = points * scale / unit, max(radius_arcsec / unit, min(radius_arcsec, 20 * VOTE_RADIUS_ARCSEC))
-    match = match_points(scaled, known, radius_arcsec=radius)
+    match = match_points(scaled, references, radius_arcsec=radius)
     if match is None and is_likely:  # clouds or frost may leave few stars, which need exact positions
-        match = match_points(scaled, known, radius_arcsec=radius, cell_arcsec=MATCH_RADIUS_ARCSEC[-1])
+        match = match_points(scaled, references, radius_arcsec=radius, cell_arcsec=MATCH_RADIUS_ARCSEC[-1])
     if match is None:
         return None
     origin = match.origin * unit / scale

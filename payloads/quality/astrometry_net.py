@@ -39,7 +39,7 @@ class IdentifiedStars:
 
 
 class AstrometryNet:
-    """Runs the solver. Without index files for the size of the field it always fails, so failures make it pause."""
+    """Runs the solver, with backoff after failures: without index files for the field's size it always fails."""
 
     def __init__(self) -> None:
         self._n_failures = 0
@@ -48,7 +48,7 @@ class AstrometryNet:
     def identify(
         self, x_px: Points, y_px: Points, detector: Detector, *, pixel_arcsec: float
     ) -> IdentifiedStars | None:
-        """Return the stars that it finds anywhere on the sky; None if it fails, pauses or is not installed.
+        """Return the stars identified anywhere on the sky; None on failure, during backoff, or if it is not installed.
 
         Parameters
         ----------
@@ -73,7 +73,7 @@ def _solve(
 ) -> IdentifiedStars | None:
     from astropy.io import fits
 
-    # Its pixels count from 1.
+    # The solver's pixel coordinates start at 1.
     columns = [fits.Column(name, "D", array=pixels + 1.0) for name, pixels in (("X", x_px), ("Y", y_px))]
     fits.BinTableHDU.from_columns(columns).writeto(folder / "stars.xyls")
     options = {
@@ -88,11 +88,13 @@ def _solve(
         "--temp-dir": folder,
     }
     flags = ["--no-plots", "--no-remove-lines", "--no-tweak"]
-    command = [program, *flags, *(str(word) for option in options.items() for word in option), "stars.xyls"]
-    quiet = subprocess.DEVNULL
+    command = [program, *flags, *(str(argument) for option in options.items() for argument in option), "stars.xyls"]
+    devnull = subprocess.DEVNULL
     try:
         # Its own process group, because it starts further programs.
-        with subprocess.Popen(command, cwd=folder, stdin=quiet, stdout=quiet, stderr=quiet, process_group=0) as solver:  # noqa: S603 - only numbers are passed
+        with subprocess.Popen(  # noqa: S603 - only numbers are passed
+            command, cwd=folder, stdin=devnull, stdout=devnull, stderr=devnull, process_group=0
+        ) as solver:
             try:
                 solver.wait(TIMEOUT_S)
             except subprocess.TimeoutExpired:

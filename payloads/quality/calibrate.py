@@ -14,17 +14,17 @@ from payloads.quality.astrometry import (
     Pointing,
     Points,
     Solution,
-    distortion_of_wcs,
     field_angles,
     fit_to_wcs,
+    fit_wcs_distortion,
     pixels_to_field_angle,
     solve,
     unproject,
 )
 from payloads.quality.catalogue import (
-    FACTS,
     GAIA_BANDS,
-    CatalogueFacts,
+    METADATA_FILE,
+    CatalogueMetadata,
     CatalogueStars,
     ReferenceCatalogue,
     separation_deg,
@@ -32,17 +32,17 @@ from payloads.quality.catalogue import (
 from payloads.quality.distortion import Distortion
 from payloads.quality.measure import Quality
 from payloads.quality.mirrored_tables import BY_WCS
-from payloads.quality.photometry import MAGNITUDE
+from payloads.quality.photometry import MAG_PER_LN
 from payloads.quality.plate_solving import PlateSolver, StarsAround
-from payloads.quality.standard import photometric_band, wavelength_nm_of
+from payloads.quality.standard import find_wavelength_nm, photometric_band
 from payloads.quality.zero_point import (
     BandValues,
     ReferenceValues,
     ZeroPoint,
+    compute_transparency,
     fit_zero_point,
     load_reference_values,
     magnitude_limit,
-    transparency_of,
 )
 from rapid.definitions.camera.models import Parity
 from rapid.definitions.exposure.common_keys import is_of_rubin
@@ -71,7 +71,7 @@ CALIBRATION_METRICS = (
 _OFFSETS = ("pointing_offset_ra_arcsec", "pointing_offset_dec_arcsec")
 
 
-def pointing_of(frame: Frame) -> Pointing | None:
+def read_pointing(frame: Frame) -> Pointing | None:
     """Return the camera's pointing from the header; None if it has none."""
     info = frame.info
     if info.ra_deg is None or info.dec_deg is None:
@@ -82,7 +82,7 @@ def pointing_of(frame: Frame) -> Pointing | None:
 def aperture_loss_mag(quality: Quality) -> float:
     """Return the difference between the stars' total and aperture magnitudes; 0 without a profile."""
     enclosed = quality.profile.enclosed(quality.aperture_px) if quality.profile else 1.0
-    return -MAGNITUDE * math.log(enclosed) if 0.5 < enclosed <= 1.0 else 0.0
+    return -MAG_PER_LN * math.log(enclosed) if 0.5 < enclosed <= 1.0 else 0.0
 
 
 def learn_stars(
@@ -101,14 +101,14 @@ def learn_stars(
     -------
     ra_deg, dec_deg : ndarray of shape (n,)
     magnitudes : dict of ndarray of shape (n,)
-        Total light, -2.5 log10 of electron per second, at airmass 1; NaN in the other bands.
+        Total flux, -2.5 log10 of electron per second, at airmass 1; NaN in the other bands.
     n_frames
         Number of frames with stars.
     parity
         The camera's.
     """
-    known = values or load_reference_values()
-    places: list[tuple[float, float]] = []
+    reference_values = values or load_reference_values()
+    positions: list[tuple[float, float]] = []
     rows: list[tuple[str, float]] = []
     n_frames = 0
     parity: Parity = 1
@@ -118,10 +118,10 @@ def learn_stars(
         loss = frame.metrics.get("aperture_loss_mag")
         if info.airmass is None or not info.exposure_time_s or not isinstance(loss, float):
             continue
-        clear = known.of(info.camera, band, info.day_obs)
-        below = (clear.extinction_mag if clear else 0.0) * (info.airmass - 1.0)
+        clear = reference_values.of(info.camera, band, info.day_obs)
+        extinction_mag = (clear.extinction_mag if clear else 0.0) * (info.airmass - 1.0)
         sightings = [
-            ((ra, dec), (band, magnitude - loss - below))
+            ((ra, dec), (band, magnitude - loss - extinction_mag))
             for ra, dec, magnitude, is_psf in zip(
                 stars["ra_deg"], stars["dec_deg"], stars["instrument_mag"], stars["is_psf_star"], strict=True
             )
@@ -129,11 +129,11 @@ def learn_stars(
         ]
         n_frames += bool(sightings)
         parity = frame.camera.parity
-        places += [place for place, _ in sightings]
+        positions += [position for position, _ in sightings]
         rows += [row for _, row in sightings]
-    table = np.array(places, dtype=np.float64).reshape(-1, 2)
+    table = np.array(positions, dtype=np.float64).reshape(-1, 2)
     magnitudes = {
-        band: np.array([magnitude if own == band else np.nan for own, magnitude in rows])
+        band: np.array([magnitude if star_band == band else np.nan for star_band, magnitude in rows])
         for band in sorted({band for band, _ in rows})
     }
     return table[:, 0], table[:, 1], magnitudes, n_frames, parity
@@ -143,19 +143,19 @@ FIELD_RADIUS_DEG = 1.8
 """Field radius of the widest camera [deg]: the corners of LSSTCam's science rafts are at 1.75 degrees."""
 
 
-def _band_in(facts: CatalogueFacts, frame: Frame) -> str | None:
-    """Return the catalogue's band for a frame's filter; None if it has none. Of Gaia's bands, the nearest stands in."""
+def _choose_band(metadata: CatalogueMetadata, frame: Frame) -> str | None:
+    """Return the catalogue's band for a frame's filter, or None. For Gaia, the nearest band is used."""
     info = frame.info
     names = (info.physical_filter, photometric_band(info.band, info.physical_filter))
-    band = next((name for name in names if name in facts.bands), None)
-    if band is not None or facts.bands != GAIA_BANDS:
+    band = next((name for name in names if name in metadata.bands), None)
+    if band is not None or metadata.bands != GAIA_BANDS:
         return band
-    wavelength_nm = wavelength_nm_of(info.band, info.physical_filter) or 620.0
+    wavelength_nm = find_wavelength_nm(info.band, info.physical_filter) or 620.0
     return GAIA_BANDS[1 if wavelength_nm < 560.0 else 2 if wavelength_nm > 700.0 else 0]
 
 
-def _note_on(solution: Solution, frame: Frame) -> str | None:
-    """Return what a solution has found to be wrong in the header or in the camera's definition."""
+def _describe_discrepancy(solution: Solution, frame: Frame) -> str | None:
+    """Return a note on the error that a solution reveals in the header or in the camera's definition."""
     if solution.pointing.parity != frame.camera.parity:
         return f"stars are mirrored: parity of camera {frame.camera.name} is {solution.pointing.parity}"
     if abs(solution.match.scale - 1.0) > 0.02:
@@ -164,7 +164,7 @@ def _note_on(solution: Solution, frame: Frame) -> str | None:
 
 
 def _offset_arcsec(header: Pointing, ra_deg: Points, dec_deg: Points) -> Points:
-    """Return the way from the header's pointing to a position, to the east and to the north, for any distance."""
+    """Return the offset from the header's pointing to a position, east and north, valid for any distance."""
     ra, dec, dec0 = math.radians(ra_deg[0] - header.ra_deg), math.radians(dec_deg[0]), math.radians(header.dec_deg)
     east = math.cos(dec) * math.sin(ra)
     bearing = math.atan2(east, math.cos(dec0) * math.sin(dec) - math.sin(dec0) * math.cos(dec) * math.cos(ra))
@@ -183,7 +183,7 @@ class StarCalibrator:
     values
         Clear-sky values of the instruments.
     max_pointing_error_arcsec
-        Largest error of the header's pointing.
+        Maximum error of the header's pointing.
     use_astrometry_net
         Whether ``solve-field`` is called, if it is installed, for small telescopes' images without a match.
     """
@@ -214,7 +214,7 @@ class StarCalibrator:
         """The site's catalogue, or else the cache of Gaia stars once it exists."""
         if self._given_directory is not None or self._sky_folder is None:
             return self._given_directory
-        return self._sky_folder / GAIA_FOLDER if (self._sky_folder / GAIA_FOLDER / FACTS).is_file() else None
+        return self._sky_folder / GAIA_FOLDER if (self._sky_folder / GAIA_FOLDER / METADATA_FILE).is_file() else None
 
     def preload(self, sky: tuple[float, float], bands: frozenset[str]) -> None:
         """Read the catalogue's tiles for a field before its first exposure.
@@ -245,7 +245,7 @@ class StarCalibrator:
         metrics: dict[str, Metric] = dict.fromkeys(CALIBRATION_METRICS)
         self.solution = self.zero_point = None
         n = len(stars["x"])
-        pointing = pointing_of(frame)
+        pointing = read_pointing(frame)
         stars["ra_deg"] = [None] * n
         stars["dec_deg"] = [None] * n
         if n == 0 or not quality.has_psf:
@@ -253,7 +253,7 @@ class StarCalibrator:
         metrics["aperture_loss_mag"] = loss = aperture_loss_mag(quality)
         x_px, y_px = np.asarray(stars["x"], np.float64), np.asarray(stars["y"], np.float64)
         wcs = frame.info.wcs
-        distortion = distortion_of_wcs(frame.camera, frame.detector, wcs) if wcs else None
+        distortion = fit_wcs_distortion(frame.camera, frame.detector, wcs) if wcs else None
         solution, band = self._solve(frame, pointing, x_px, y_px, distortion, metrics)
         self.solution = solution if solution and band and np.isfinite(solution.catalogue.mag).any() else None
         angles = field_angles(frame.camera, frame.detector, x_px, y_px, distortion)
@@ -301,13 +301,13 @@ class StarCalibrator:
         """Return the match, and the catalogue's band for the zero point if it has one; add notes and counts to metrics."""
         camera, detector = frame.camera, frame.detector
         catalogue, metrics["calibration_note"] = self._open_catalogue(frame)
-        band = _band_in(catalogue.facts, frame) if catalogue else None
+        band = _choose_band(catalogue.facts, frame) if catalogue else None
         counts: list[int] = []
         stars_around: StarsAround | None = None
         if catalogue is not None:
 
             def stars_around(ra_deg: float, dec_deg: float, radius_deg: float) -> CatalogueStars:
-                # Positions need no band of the filter's own.
+                # Any band will do for the positions.
                 stars = catalogue.stars_around(ra_deg, dec_deg, radius_deg, band or catalogue.facts.bands[0])
                 counts.append(len(stars))
                 return stars
@@ -335,10 +335,10 @@ class StarCalibrator:
             elif solution is None:
                 metrics["calibration_note"] = f"stars could not be matched to catalogue {name}"
             elif band is None:
-                own = photometric_band(frame.info.band, frame.info.physical_filter)
-                metrics["calibration_note"] = f"catalogue {name} has no band {own}, so there is no zero point"
+                filter_band = photometric_band(frame.info.band, frame.info.physical_filter)
+                metrics["calibration_note"] = f"catalogue {name} has no band {filter_band}, so there is no zero point"
         if solution is not None:
-            metrics["calibration_note"] = metrics["calibration_note"] or _note_on(solution, frame)
+            metrics["calibration_note"] = metrics["calibration_note"] or _describe_discrepancy(solution, frame)
         return solution, band
 
     @staticmethod
@@ -389,12 +389,12 @@ class StarCalibrator:
         magnitude = np.array([np.nan if m is None else m for m in stars["instrument_mag"]], dtype=np.float64)
         flux, error = quality.fluxes.flux[first], quality.fluxes.error[first]
         with np.errstate(divide="ignore", invalid="ignore"):
-            error_mag = np.where(flux > 0, MAGNITUDE * error / flux, np.nan)
+            error_mag = np.where(flux > 0, MAG_PER_LN * error / flux, np.nan)
         zero_point_fit = fit_zero_point(solution.catalogue.mag[second], magnitude[first] - loss_mag, error_mag)
         self.zero_point = zero_point_fit
         if zero_point_fit is None:
             return {}
-        if band in GAIA_BANDS:  # it only stands in for the filter, whose clear-sky values do not apply
+        if band in GAIA_BANDS:  # the band only approximates the filter, so the clear-sky values do not apply
             report = self._report(zero_point_fit, None, frame, quality, gain=gain, is_relative=False)
             return report | {"zero_point_system": str(band).replace("_", " ")}
         clear = self._values.of(info.camera, band, info.day_obs)
@@ -403,23 +403,23 @@ class StarCalibrator:
 
     @staticmethod
     def _report(
-        found: ZeroPoint, clear: BandValues | None, frame: Frame, quality: Quality, *, gain: float, is_relative: bool
+        fit: ZeroPoint, clear: BandValues | None, frame: Frame, quality: Quality, *, gain: float, is_relative: bool
     ) -> dict[str, Metric]:
         airmass, time_s = frame.info.airmass, frame.info.exposure_time_s or 1.0
         extinction = clear.extinction_mag if clear else 0.0
-        zero_point: float | None = found.zero_point_mag
+        zero_point: float | None = fit.zero_point_mag
         transparency: float | None = None
         if is_relative and airmass is not None:
             # The catalogue was measured with this instrument on a good night, so any difference is lost light.
-            transparency = transparency_of(
-                found.zero_point_mag, clear_mag=0.0, extinction_mag=extinction, airmass=airmass
+            transparency = compute_transparency(
+                fit.zero_point_mag, clear_mag=0.0, extinction_mag=extinction, airmass=airmass
             )
-            zero_point = clear.zero_point_mag + found.zero_point_mag if clear else None
+            zero_point = clear.zero_point_mag + fit.zero_point_mag if clear else None
         elif is_relative:
             zero_point = None
         elif clear is not None and airmass is not None:
-            transparency = transparency_of(
-                found.zero_point_mag,
+            transparency = compute_transparency(
+                fit.zero_point_mag,
                 clear_mag=clear.zero_point_mag,
                 extinction_mag=extinction,
                 airmass=airmass,
@@ -433,10 +433,10 @@ class StarCalibrator:
             )
         return {
             "zero_point_mag": zero_point,
-            "zero_point_error_mag": found.error_mag,
+            "zero_point_error_mag": fit.error_mag,
             "zero_point_system": "instrument" if is_relative else "AB",
-            "n_zero_point_stars": found.n_stars,
+            "n_zero_point_stars": fit.n_stars,
             "transparency": transparency,
-            "transparency_error": None if transparency is None else transparency * found.error_mag / MAGNITUDE,
+            "transparency_error": None if transparency is None else transparency * fit.error_mag / MAG_PER_LN,
             "magnitude_limit_5sigma": limit,
         }

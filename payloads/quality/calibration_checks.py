@@ -71,7 +71,7 @@ class CalibrationStatistics:
             statistics = measure_region(
                 image, frame.mask, box, clip_sigma=self.config.clip_sigma, n_iterations=self.config.n_iterations
             )
-            row = rows[amp.name] = _amp_row(statistics, gain)
+            row = rows[amp.name] = _amp_metrics(statistics, gain)
             kind = frame.info.image_type
             # Without overscan and bias, the mean includes the offset of the converter.
             has_zero = amp.has_overscan or "bias" in frame.applied
@@ -101,26 +101,26 @@ class CalibrationStatistics:
         frame.metrics.update(_detector_metrics(frame.info.image_type, rows, image.size))
 
     def _dark(
-        self, frame: Frame, found: RegionStatistics | None, gain: float, box: tuple[int, int, int, int]
+        self, frame: Frame, statistics: RegionStatistics | None, gain: float, box: tuple[int, int, int, int]
     ) -> dict[str, Metric]:
         # The time of a dark runs from clear to read-out; the exposure time is the second choice.
         time_s = frame.info.dark_time_s or frame.info.exposure_time_s
-        if found is None or frame.image is None or not time_s:
+        if statistics is None or frame.image is None or not time_s:
             return {"dark_current_e_per_s": None, "n_hot_px": None}
         planes = NO_MASK if frame.mask is None else frame.mask
-        threshold = self.config.hot_e_per_s * time_s / gain + found.mean
+        threshold = self.config.hot_e_per_s * time_s / gain + statistics.mean
         return {
-            "dark_current_e_per_s": found.mean * gain / time_s,
+            "dark_current_e_per_s": statistics.mean * gain / time_s,
             "n_hot_px": int(count_above(frame.image, planes, NOT_FOR_STATISTICS, box, threshold)),
         }
 
 
-def _amp_row(found: RegionStatistics | None, gain: float) -> dict[str, Metric]:
+def _amp_metrics(statistics: RegionStatistics | None, gain: float) -> dict[str, Metric]:
     keys = ("mean_e", "stdev_e", "min_e", "max_e", "standard_error_e")
-    if found is None:
+    if statistics is None:
         return {**dict.fromkeys(keys), "n_used_px": 0}
-    values = (found.mean, found.stdev, found.minimum, found.maximum, found.standard_error)
-    return {**{key: value * gain for key, value in zip(keys, values, strict=True)}, "n_used_px": found.n_used}
+    values = (statistics.mean, statistics.stdev, statistics.minimum, statistics.maximum, statistics.standard_error)
+    return {**{key: value * gain for key, value in zip(keys, values, strict=True)}, "n_used_px": statistics.n_used}
 
 
 def _column(rows: dict[str, dict[str, Metric]], key: str) -> NDArray[np.float64]:

@@ -13,7 +13,7 @@ from payloads.quality.sky import NO_MASK
 __all__ = ["MIN_PIXELS", "NO_MASK", "RegionStatistics", "count_above", "measure_region", "moments", "sums"]
 
 MIN_PIXELS = 100
-"""Least number of good pixels for statistics."""
+"""Minimum number of good pixels for statistics."""
 
 
 @dataclass(frozen=True)
@@ -88,7 +88,7 @@ def sums(
     reject_bits
         Bits of pixels that are not good.
     box
-        ``(x0, y0, x1, y1)`` [px], its ends left out.
+        ``(x0, y0, x1, y1)`` [px], with exclusive upper bounds.
     low, high
         Range of pixel values to include, in the unit of the image.
     centre
@@ -96,7 +96,7 @@ def sums(
 
     Returns
     -------
-    n, total, squares, least, most
+    n, total, squares, minimum, maximum
         Number of pixels; sum and sum of squares, both relative to ``centre``; smallest and largest value.
     """
     x0, y0, x1, y1 = box
@@ -133,7 +133,7 @@ def count_above(
     reject_bits
         Bits of pixels that are not good.
     box
-        ``(x0, y0, x1, y1)`` [px], its ends left out.
+        ``(x0, y0, x1, y1)`` [px], with exclusive upper bounds.
     threshold
         In the unit of the image.
     """
@@ -176,8 +176,8 @@ def measure_region(
     """
     planes = NO_MASK if mask is None else mask
     x0, y0, x1, y1 = box
-    big = float(np.finfo(np.float32).max)
-    n_good, _, _, minimum, maximum = sums(image, planes, NOT_FOR_STATISTICS, box, -big, big, 0.0)
+    float_max = float(np.finfo(np.float32).max)
+    n_good, _, _, minimum, maximum = sums(image, planes, NOT_FOR_STATISTICS, box, -float_max, float_max, 0.0)
     if n_good < MIN_PIXELS:
         return None
     sample = image[y0:y1:8, x0:x1:8]
@@ -191,14 +191,14 @@ def measure_region(
         spread = float(sample.std(dtype=np.float64)) if sample.size else maximum - minimum
     mean, stdev, n_used = centre, spread, n_good
     for _ in range(n_iterations):
-        reach = clip_sigma * stdev
-        n, total, squares = moments(image, planes, NOT_FOR_STATISTICS, box, mean - reach, mean + reach, mean)
+        clip_limit = clip_sigma * stdev
+        n, total, squares = moments(image, planes, NOT_FOR_STATISTICS, box, mean - clip_limit, mean + clip_limit, mean)
         if n < 2:
             break
         shift = total / n
         variance = max((squares - n * shift * shift) / (n - 1), 0.0)
-        settled = n == n_used and abs(shift) < 1e-12
+        has_converged = n == n_used and abs(shift) < 1e-12
         mean, stdev, n_used = mean + shift, math.sqrt(variance), n
-        if settled:
+        if has_converged:
             break
     return RegionStatistics(mean, stdev, minimum, maximum, n_used, n_good)

@@ -40,17 +40,17 @@ else:
     tables = lazy_module("astropy.table")  # every worker loads this module, and few have a catalogue
 
 MAX_TILE_BYTES = 256 * 1024**2
-"""Largest tile that a worker reads: millions of stars."""
+"""Maximum size of a tile that a worker reads, which is enough for millions of stars."""
 
-N_CACHED = 64
+MAX_CACHED_TILES = 64
 """Tiles kept in memory: four fields with nine tiles each. A tile has between a few kB and a few MB."""
-FACTS = "catalogue.yaml"
+METADATA_FILE = "catalogue.yaml"
 GAIA_BANDS = ("Gaia_G", "Gaia_BP", "Gaia_RP")
-LEARNT = re.compile(r"\d+ raws, first ")
-"""Start of the source of a catalogue that `rapid catalogue learn` made."""
+LEARNED_SOURCE_PATTERN = re.compile(r"\d+ raws, first ")
+"""Matches the start of the ``source`` of a catalogue that `rapid catalogue learn` made."""
 
 
-class CatalogueFacts(FixedDocument):
+class CatalogueMetadata(FixedDocument):
     """Contents of ``catalogue.yaml``."""
 
     name: str = Field(min_length=1)
@@ -64,7 +64,7 @@ class CatalogueFacts(FixedDocument):
 
     def is_mirrored_for(self, camera: Camera) -> bool:
         """Whether `rapid catalogue learn` took the positions from this camera's exposures, with the wrong parity."""
-        return LEARNT.match(self.source) is not None and self.parity != camera.parity
+        return LEARNED_SOURCE_PATTERN.match(self.source) is not None and self.parity != camera.parity
 
 
 @dataclass(frozen=True)
@@ -79,23 +79,23 @@ class CatalogueStars:
         return len(self.ra_deg)
 
 
-def _column_of(band: str) -> str:
+def _column_name(band: str) -> str:
     """Return the name of a band's column. FITS allows only ASCII there.
 
     Examples
     --------
-    >>> _column_of("r"), _column_of("Hα 7nm")
+    >>> _column_name("r"), _column_name("Hα 7nm")
     ('mag_r', 'mag_H%CE%B1%207nm')
     """
     return f"mag_{quote(band, safe='')}"
 
 
-def tiles_of_zone(zone: int) -> int:
+def count_zone_tiles(zone: int) -> int:
     """Return the number of tiles in a zone of declination.
 
     Examples
     --------
-    >>> tiles_of_zone(0), tiles_of_zone(-30), tiles_of_zone(89)
+    >>> count_zone_tiles(0), count_zone_tiles(-30), count_zone_tiles(89)
     (360, 315, 7)
     """
     nearest = min(abs(zone), abs(zone + 1))
@@ -113,11 +113,11 @@ def tile_name(zone: int, tile: int) -> str:
     return f"d{zone:+03d}_r{tile:03d}"
 
 
-def tile_of(ra_deg: ArrayLike, dec_deg: ArrayLike) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+def find_tile(ra_deg: ArrayLike, dec_deg: ArrayLike) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
     """Return zone and tile of positions."""
     dec = np.asarray(dec_deg, dtype=np.float64)
     zone = np.clip(np.floor(dec), -90, 89).astype(np.int64)
-    n_tiles = np.array([tiles_of_zone(int(z)) for z in np.atleast_1d(zone)]).reshape(zone.shape)
+    n_tiles = np.array([count_zone_tiles(int(z)) for z in np.atleast_1d(zone)]).reshape(zone.shape)
     tile = np.floor(np.mod(np.asarray(ra_deg, dtype=np.float64), 360.0) / 360.0 * n_tiles).astype(np.int64)
     return zone, np.minimum(tile, n_tiles - 1)
 
@@ -126,10 +126,10 @@ def tiles_around(ra_deg: float, dec_deg: float, radius_deg: float) -> Iterator[t
     """Yield zone and tile of all tiles that a circle touches, and perhaps a few neighbours."""
     low, high = max(-90.0, dec_deg - radius_deg), min(89.999999, dec_deg + radius_deg)
     for zone in range(math.floor(low), math.floor(high) + 1):
-        n_tiles = tiles_of_zone(zone)
+        n_tiles = count_zone_tiles(zone)
         # The circle is widest at the zone's edge nearest to the pole. If it includes the pole, use all tiles.
-        reach = min(90.0, abs(dec_deg) + radius_deg)
-        if reach > 89.0 or radius_deg >= 90.0:
+        max_dec_deg = min(90.0, abs(dec_deg) + radius_deg)
+        if max_dec_deg > 89.0 or radius_deg >= 90.0:
             yield from ((zone, tile) for tile in range(n_tiles))
             continue
         half = math.degrees(math.asin(min(1.0, math.sin(math.radians(radius_deg)) / math.cos(math.radians(dec_deg)))))
@@ -165,13 +165,13 @@ class ReferenceCatalogue:
 
     def __init__(self, directory: Path) -> None:
         self.directory = Path(directory)
-        path = self.directory / FACTS
+        path = self.directory / METADATA_FILE
         try:
-            self.facts = CatalogueFacts.model_validate(read_yaml(path, field="reference_catalogue"))
+            self.facts = CatalogueMetadata.model_validate(read_yaml(path, field="reference_catalogue"))
         except ValidationError as error:
-            field, reason = refusal_of(error, path, CatalogueFacts)
-            raise ConfigurationError(f"{path}: {field or FACTS}", reason) from error
-        self._tiles: Recent[tuple[int, int], tables.Table | None] = Recent(N_CACHED)
+            field, reason = refusal_of(error, path, CatalogueMetadata)
+            raise ConfigurationError(f"{path}: {field or METADATA_FILE}", reason) from error
+        self._tiles: Recent[tuple[int, int], tables.Table | None] = Recent(MAX_CACHED_TILES)
 
     def stars_around(self, ra_deg: float, dec_deg: float, radius_deg: float, band: str) -> CatalogueStars:
         """Return the stars with a magnitude within a circle; missing tiles have none, and are looked for again.
@@ -185,7 +185,7 @@ class ReferenceCatalogue:
         for zone, tile in tiles_around(ra_deg, dec_deg, radius_deg):
             table = self._tile(zone, tile)
             names = () if table is None else table.colnames
-            column = next((name for name in (_column_of(band), f"mag_{band}") if name in names), None)
+            column = next((name for name in (_column_name(band), f"mag_{band}") if name in names), None)
             if table is None or column is None:
                 continue
             ras.append(np.asarray(table["ra_deg"], dtype=np.float64))
@@ -203,13 +203,13 @@ class ReferenceCatalogue:
         return table
 
     def _read(self, zone: int, tile: int) -> "tables.Table | None":
-        for ending, form in ((".fits", "fits"), (".ecsv", "ascii.ecsv")):
-            path = self.directory / "tiles" / (tile_name(zone, tile) + ending)
+        for suffix, table_format in ((".fits", "fits"), (".ecsv", "ascii.ecsv")):
+            path = self.directory / "tiles" / (tile_name(zone, tile) + suffix)
             if not path.is_file():
                 continue
             try:
                 check_table_size(path, MAX_TILE_BYTES)
-                table = tables.Table.read(path, format=form)
+                table = tables.Table.read(path, format=table_format)
             except Exception as error:
                 # astropy raises many kinds of errors; all mean that the tile is unreadable.
                 reason = str(error).partition("\n")[0]
@@ -259,23 +259,23 @@ def write_catalogue(
         raise ValueError("positions and magnitudes differ in length")
     if not (np.isfinite(ra).all() and (np.abs(dec) <= 90).all()):
         raise ValueError("a right ascension is not finite, or a declination is beyond 90 degrees")
-    facts = CatalogueFacts(
+    metadata = CatalogueMetadata(
         name=name, system=system, bands=tuple(columns), made_on=made_on, source=source, parity=parity
     )
     directory = Path(directory)
     if directory.exists() and any(directory.iterdir()):
         raise ConfigurationError("directory", f"{directory} is not empty")
     (directory / "tiles").mkdir(parents=True, exist_ok=True)
-    zones, tiles = tile_of(ra, dec)
+    zones, tiles = find_tile(ra, dec)
     # Sort once and take slices, instead of searching all stars for each tile.
     key = zones * 1000 + tiles
     order = np.argsort(key, kind="stable")
     edges = [0, *(np.flatnonzero(np.diff(key[order])) + 1).tolist(), len(key)] if len(key) else []
     for first, last in pairwise(edges):
         rows = order[first:last]
-        of_tile = {band: values[rows] for band, values in columns.items()}
-        write_tile(directory, int(zones[rows[0]]), int(tiles[rows[0]]), ra[rows], dec[rows], of_tile)
-    write_facts(directory, facts)  # last, because a directory without this file is not a catalogue
+        tile_magnitudes = {band: values[rows] for band, values in columns.items()}
+        write_tile(directory, int(zones[rows[0]]), int(tiles[rows[0]]), ra[rows], dec[rows], tile_magnitudes)
+    write_metadata(directory, metadata)  # last, because a directory without this file is not a catalogue
     return max(len(edges) - 1, 0)
 
 
@@ -296,21 +296,21 @@ def write_tile(
     dec_deg: NDArray[np.float64],
     magnitudes: Mapping[str, NDArray[np.float64]],
 ) -> None:
-    """Write one tile. Readers never see a part of it."""
+    """Write one tile atomically."""
     table = tables.Table({"ra_deg": np.mod(ra_deg, 360.0), "dec_deg": dec_deg})
     for band, values in magnitudes.items():
-        table[_column_of(band)] = values.astype(np.float32)
+        table[_column_name(band)] = values.astype(np.float32)
     path = _tile_path(directory, zone, tile)
     path.parent.mkdir(parents=True, exist_ok=True)
-    part = path.with_name(f".{path.stem}.part")
-    table.write(part, format="fits", overwrite=True)
-    part.replace(path)
+    temporary = path.with_name(f".{path.stem}.part")
+    table.write(temporary, format="fits", overwrite=True)
+    temporary.replace(path)
 
 
-def write_facts(directory: Path, facts: CatalogueFacts) -> None:
+def write_metadata(directory: Path, metadata: CatalogueMetadata) -> None:
     """Write ``catalogue.yaml``."""
     # Earlier releases know no parity, and assume the default.
-    document = facts.model_dump(mode="json", exclude=None if facts.parity == -1 else {"parity"})
-    part = directory / f".{FACTS}.part"
-    part.write_text(yaml.safe_dump(document, sort_keys=False), encoding="utf-8")
-    part.replace(directory / FACTS)
+    document = metadata.model_dump(mode="json", exclude=None if metadata.parity == -1 else {"parity"})
+    temporary = directory / f".{METADATA_FILE}.part"
+    temporary.write_text(yaml.safe_dump(document, sort_keys=False), encoding="utf-8")
+    temporary.replace(directory / METADATA_FILE)

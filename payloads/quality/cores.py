@@ -1,7 +1,7 @@
-"""Measure the light in the cores of stars.
+"""Measure the flux in the cores of stars.
 
-The square of this light is proportional to the effective exposure time at a star's place. It falls whether the star is
-dimmed, wide, trailed, double or gone, and it can be measured where a shape cannot.
+The square of this flux is proportional to the effective exposure time at a star's position. It falls whether the star
+is dimmed, blurred, trailed, doubled or missing, and it can be measured where a shape cannot.
 """
 
 import math
@@ -13,13 +13,13 @@ from numpy.typing import NDArray
 from payloads.quality.area_grid import Array
 from payloads.quality.sky import Sky, level_at
 
-REACH_SIGMA = 3.5
-"""Half side of a stamp, in widths of a star."""
-WIDER = 1.7
-"""Width of the second weight. With it, a slightly wider star loses as much in its core as the square of its spread gains."""
+STAMP_HALF_SIZE_SIGMA = 3.5
+"""Half side of a stamp, in units of a star's sigma."""
+WIDE_WEIGHT_RATIO = 1.7
+"""Relative width of the second weight, at which a slightly wider star loses as much core flux as spread² gains."""
 HALO_RINGS, SKY_RINGS = (3.5, 4.5, 5.5, 6.5, 7.5), (13.0, 14.0, 15.0)
 """Radii [FWHM] of the rings, each one FWHM wide, that sample a star's halo and the sky around it."""
-N_ON_RING = 64
+N_RING_SAMPLES = 64
 
 
 @dataclass(frozen=True)
@@ -29,9 +29,9 @@ class Cores:
     Attributes
     ----------
     flux
-        All light of a Gaussian star with this core [unit of the image].
+        Total flux of a Gaussian star with this core [unit of the image].
     spread
-        Light under a wider weight relative to that in the core; it grows with the star's width.
+        Flux under a wider weight relative to that in the core; it grows with the star's width.
     planes
         All mask planes that occur in the core.
     """
@@ -46,58 +46,65 @@ def _finite(pixels: NDArray[np.float32]) -> NDArray[np.float32]:
 
 
 def measure_cores(
-    image: NDArray[np.float32], mask: NDArray[np.int32] | None, places: Array, *, sky: Sky, sigma_px: float
+    image: NDArray[np.float32], mask: NDArray[np.int32] | None, positions: Array, *, sky: Sky, sigma_px: float
 ) -> Cores:
-    """Return the light under a Gaussian weight at places of shape (n, 2), which may be off by a pixel."""
+    """Return the Gaussian-weighted flux at positions of shape (n, 2), which may be off by a pixel."""
     sigma_px = max(sigma_px, 1.0)
-    half = math.ceil(REACH_SIGMA * sigma_px)
+    half = math.ceil(STAMP_HALF_SIZE_SIGMA * sigma_px)
     steps = np.arange(-half, half + 1)
-    x, y = places[:, :1], places[:, 1:]
+    x, y = positions[:, :1], positions[:, 1:]
     columns, rows = np.rint(x).astype(np.intp) + steps, np.rint(y).astype(np.intp) + steps
     height, width = image.shape
     pixels = (width * rows.clip(0, height - 1))[:, :, None] + columns.clip(0, width - 1)[:, None, :]
     stamps = _finite(image.take(pixels)) - level_at(sky, x[:, 0], y[:, 0])[:, None, None]
-    flux = np.zeros(len(places))
+    flux = np.zeros(len(positions))
     for _ in range(2):  # the first round finds the centre
-        across, up = (np.exp(-0.5 * (offset / sigma_px) ** 2) for offset in (columns - x, rows - y))
-        by_column, by_row = np.einsum("nr,nrc->nc", up, stamps) * across, np.einsum("nc,nrc->nr", across, stamps) * up
+        weight_x, weight_y = (np.exp(-0.5 * (offset / sigma_px) ** 2) for offset in (columns - x, rows - y))
+        by_column, by_row = (
+            np.einsum("nr,nrc->nc", weight_y, stamps) * weight_x,
+            np.einsum("nc,nrc->nr", weight_x, stamps) * weight_y,
+        )
         flux = by_column.sum(axis=1)
         # The weight pulls the centroid half way towards its own centre.
         pull = 2.0 / np.maximum(flux, 1e-9)[:, None]
         x = x + (pull * (by_column * (columns - x)).sum(axis=1, keepdims=True)).clip(-1.5, 1.5)
         y = y + (pull * (by_row * (rows - y)).sum(axis=1, keepdims=True)).clip(-1.5, 1.5)
-    across, up = (np.exp(-0.5 * (offset / (WIDER * sigma_px)) ** 2) for offset in (columns - x, rows - y))
-    spread = np.einsum("nr,nc,nrc->n", up, across, stamps) / np.maximum(flux, 1e-9)
+    weight_x, weight_y = (
+        np.exp(-0.5 * (offset / (WIDE_WEIGHT_RATIO * sigma_px)) ** 2) for offset in (columns - x, rows - y)
+    )
+    spread = np.einsum("nr,nc,nrc->n", weight_y, weight_x, stamps) / np.maximum(flux, 1e-9)
     if mask is None:
-        return Cores(2.0 * flux, spread, np.zeros(len(places), np.int32))
+        return Cores(2.0 * flux, spread, np.zeros(len(positions), np.int32))
     inner = slice(half // 2, -(half // 2))
     return Cores(2.0 * flux, spread, np.bitwise_or.reduce(mask.take(pixels[:, inner, inner]), axis=(1, 2)))
 
 
 def measure_halo(
-    image: NDArray[np.float32], places: Array, flux: Array, *, fwhm_px: float, noise: float
+    image: NDArray[np.float32], positions: Array, flux: Array, *, fwhm_px: float, noise: float
 ) -> tuple[float, float]:
-    """Return the light in the halos of bright stars relative to that in their cores, and its error.
+    """Return the flux in the halos of bright stars relative to that in their cores, and its error.
 
-    Dew and frost scatter there what they take from the core. Clouds scatter it over degrees.
+    Dew and frost scatter light from the core into the halo. Cloud scatters it over degrees.
 
     Parameters
     ----------
-    places, flux : ndarray of shapes (n, 2) and (n,)
-        Pixels of the stars, and the light in their cores [unit of the image].
+    positions, flux : ndarray of shapes (n, 2) and (n,)
+        Pixels of the stars, and the flux in their cores [unit of the image].
     noise
-        Of one pixel of the sky.
+        Noise of one sky pixel.
     """
     rings = (
-        fwhm_px * np.array([*HALO_RINGS, *SKY_RINGS])[:, None] * np.exp(2j * np.pi * np.arange(N_ON_RING) / N_ON_RING)
+        fwhm_px
+        * np.array([*HALO_RINGS, *SKY_RINGS])[:, None]
+        * np.exp(2j * np.pi * np.arange(N_RING_SAMPLES) / N_RING_SAMPLES)
     )
     columns, rows = (
-        np.rint(places[:, axis, None, None] + offset).astype(np.intp).clip(0, image.shape[1 - axis] - 1)
+        np.rint(positions[:, axis, None, None] + offset).astype(np.intp).clip(0, image.shape[1 - axis] - 1)
         for axis, offset in enumerate((rings.real, rings.imag))
     )
-    levels = np.sort(_finite(image[rows, columns]), axis=2)[:, :, N_ON_RING // 2]  # a median ignores neighbours
+    levels = np.sort(_finite(image[rows, columns]), axis=2)[:, :, N_RING_SAMPLES // 2]  # a median ignores neighbours
     n_rings, area_px = len(HALO_RINGS), 2.0 * math.pi * fwhm_px**2 * np.array(HALO_RINGS)
     halo = (levels[:, :n_rings] - levels[:, n_rings:].mean(axis=1, keepdims=True)) @ area_px
-    error = 1.25 * noise * math.sqrt((area_px @ area_px + area_px.sum() ** 2 / len(SKY_RINGS)) / N_ON_RING)
+    error = 1.25 * noise * math.sqrt((area_px @ area_px + area_px.sum() ** 2 / len(SKY_RINGS)) / N_RING_SAMPLES)
     weight = max(float(flux @ flux), 1e-9)
     return float(halo @ flux) / weight, error / math.sqrt(weight)

@@ -14,9 +14,9 @@ from payloads.isr.statistics import clipped_statistics
 from payloads.mask import CR, NOT_FOR_STATISTICS
 
 THRESHOLD_ELECTRON = 10_000.0
-"""Least brightness of source pixels [electron]: 1e-4 of it is one electron."""
+"""Minimum brightness of source pixels [electron]. A coefficient of 1e-4 then gives one electron."""
 BACKGROUND_PX = 64
-N_CLIP = 4.0
+CLIP_SIGMA = 4.0
 MIN_PIXELS = 10
 
 
@@ -32,7 +32,7 @@ class Crosstalk:
     n_pixels: NDArray[np.int64]
 
 
-def as_read(plane: NDArray[np.generic], layout: AmpLayout) -> NDArray[np.generic]:
+def to_readout_order(plane: NDArray[np.generic], layout: AmpLayout) -> NDArray[np.generic]:
     """Return the amps' pixels in the order of the read-out.
 
     Returns
@@ -70,7 +70,7 @@ def measure_crosstalk(
     layout
         Positions and read-out directions of the amps.
     threshold_electron
-        Least height of a source pixel above its amp's sky.
+        Minimum height of a source pixel above its amp's sky.
 
     Returns
     -------
@@ -81,17 +81,17 @@ def measure_crosstalk(
     The fit goes through the origin, relative to each amp's background. Outliers by more than four standard deviations,
     such as the target's own stars, are clipped three times.
     """
-    stack = as_read(image, layout).astype(np.float64)
-    useful = (as_read(mask, layout).astype(np.int64) & (NOT_FOR_STATISTICS | CR)) == 0
+    stack = to_readout_order(image, layout).astype(np.float64)
+    is_usable = (to_readout_order(mask, layout).astype(np.int64) & (NOT_FOR_STATISTICS | CR)) == 0
     n_amps = len(stack)
     sigma = np.full(n_amps, np.nan)
     for amp in range(n_amps):
-        if useful[amp].any():
-            stack[amp] -= np.median(stack[amp][useful[amp]])
+        if is_usable[amp].any():
+            stack[amp] -= np.median(stack[amp][is_usable[amp]])
     # Measure levels where no amp has bright light, because ghosts of all the others would increase them.
     dark = ~(stack > threshold_electron).any(axis=0)
     for amp in range(n_amps):
-        quiet = useful[amp] & dark
+        quiet = is_usable[amp] & dark
         if np.count_nonzero(quiet) < MIN_PIXELS:
             continue
         stack[amp] -= sep.Background(stack[amp], mask=~quiet, bw=BACKGROUND_PX, bh=BACKGROUND_PX).back()
@@ -99,25 +99,25 @@ def measure_crosstalk(
         if statistics is not None:
             sigma[amp] = max(statistics[2], 1e-6)
             # The mean level of such pixels, including wings of stars, clipped as below.
-            near = quiet & (np.abs(stack[amp]) < N_CLIP * sigma[amp])
+            near = quiet & (np.abs(stack[amp]) < CLIP_SIGMA * sigma[amp])
             stack[amp] -= stack[amp][near].mean()
     coefficient = np.full((n_amps, n_amps), np.nan)
     error = np.full((n_amps, n_amps), np.nan)
     n_pixels = np.zeros((n_amps, n_amps), dtype=np.int64)
     for source in range(n_amps):
-        bright = useful[source] & (stack[source] > threshold_electron)
+        bright = is_usable[source] & (stack[source] > threshold_electron)
         s = stack[source][bright]
         for target in range(n_amps):
             if target == source or not np.isfinite(sigma[target]):
                 continue
-            t, good = stack[target][bright], useful[target][bright]
+            t, good = stack[target][bright], is_usable[target][bright]
             if np.count_nonzero(good) < MIN_PIXELS:
                 continue
             # Start from a median, because a bright star in the target at the place of a source's star is not crosstalk.
             value = _weighted_median(t[good] / s[good], s[good])
             keep = good
             for _ in range(3):
-                keep = good & (np.abs(t - value * s) < N_CLIP * sigma[target])
+                keep = good & (np.abs(t - value * s) < CLIP_SIGMA * sigma[target])
                 if np.count_nonzero(keep) < MIN_PIXELS:
                     break
                 value = float(np.sum(s[keep] * t[keep]) / np.sum(s[keep] ** 2))

@@ -19,11 +19,11 @@ SMOOTHING = np.array([1.0, 2.0, 1.0]) / 4.0
 SMOOTHING_VARIANCE = 0.5
 """Variance that the filter adds to a source along each axis [square of a pixel]."""
 MIN_CONTRAST = 0.005
-"""Least fraction of all light that a separate source must have above the contact with its neighbour."""
-MIN_STANDING_SIGMA = 4.0
-"""The same limit in units of the smoothed noise, so that noise peaks are not sources."""
-SINGULAR = 0.00694
-"""Product of a source's variances below which it is a point or a line. The pixel size is then added."""
+"""Minimum fraction of the group's flux that a separate source must have above the saddle to its neighbour."""
+MIN_PROMINENCE_SIGMA = 4.0
+"""Minimum flux above that saddle in units of the smoothed noise, so that noise peaks are not sources."""
+MIN_DETERMINANT = 0.00694
+"""Threshold of the determinant of the moments below which a source is a point or line and gets a pixel's variance."""
 PIXEL_VARIANCE = 1.0 / 12.0
 
 
@@ -80,7 +80,7 @@ class SearchPlanes:
 
 @kernel(allocates=False)
 def _end(chain, place):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Follow a chain to its end, and shorten it."""
+    """Return the root of a union-find chain, and compress the path."""
     while chain[place] != place:
         chain[place] = chain[chain[place]]
         place = chain[place]
@@ -114,7 +114,7 @@ def _flood(places, levels, rank, stride, least, contrast, source_of, group, part
     rank : ndarray, int32
         Zeros, for all places. Written.
     least, contrast
-        Least light of a source above the contact with its neighbour: in the unit of the levels, and as a fraction of
+        Minimum flux of a source above the contact with its neighbour: in the unit of the levels, and as a fraction of
         the whole group's.
     source_of : ndarray of shape (n,), int64
         Written.
@@ -235,7 +235,7 @@ def detect(
     noise
         Noise of a pixel.
     threshold_sigma
-        Least height of a smoothed pixel, in units of a single pixel's noise.
+        Minimum height of a smoothed pixel, in units of a single pixel's noise.
     noisy : ndarray of the same shape, float32
         Noise of each pixel as a multiple of ``noise``; None if it is the same everywhere.
     planes
@@ -249,38 +249,38 @@ def detect(
     stride = width + 2
     planes = planes or SearchPlanes()
     planes.fit(height, width)
-    rimmed, smooth = planes.image, planes.smooth
-    np.copyto(rimmed[1:-1, 1:-1], image)
+    padded, smooth = planes.image, planes.smooth
+    np.copyto(padded[1:-1, 1:-1], image)
     if unusable.any():
-        rimmed[1:-1, 1:-1][unusable] = 0.0
-    cv2.sepFilter2D(rimmed, cv2.CV_32F, SMOOTHING, SMOOTHING, dst=smooth, borderType=cv2.BORDER_CONSTANT)
+        padded[1:-1, 1:-1][unusable] = 0.0
+    cv2.sepFilter2D(padded, cv2.CV_32F, SMOOTHING, SMOOTHING, dst=smooth, borderType=cv2.BORDER_CONSTANT)
     smooth[0] = smooth[-1] = smooth[:, 0] = smooth[:, -1] = 0.0
     is_bright = smooth > threshold_sigma * noise
     if noisy is not None:
         is_bright[1:-1, 1:-1] &= smooth[1:-1, 1:-1] > threshold_sigma * noise * noisy
     bright_pixels = cv2.findNonZero(is_bright.view(np.uint8))
     if bright_pixels is None:
-        nothing = np.zeros(0)
-        return Detected(*(nothing,) * 5, np.zeros(0, np.int64), np.zeros(0, np.bool_))
+        empty = np.zeros(0)
+        return Detected(*(empty,) * 5, np.zeros(0, np.int64), np.zeros(0, np.bool_))
     columns, rows = bright_pixels.reshape(-1, 2).T
-    places = rows.astype(np.int64) * stride + columns
-    levels = smooth.ravel()[places]
+    indices = rows.astype(np.int64) * stride + columns
+    levels = smooth.ravel()[indices]
     # Sort by the upper half of the floats' bits: this is accurate to one part in 128 and takes a tenth of the time.
     order = np.argsort(~(levels.view(np.uint32) >> np.uint32(16)).astype(np.uint16), kind="stable")
-    places, levels = places[order], levels[order]
-    least = MIN_STANDING_SIGMA * noise * float(np.sum(SMOOTHING**2))
-    n = len(places)
+    indices, levels = indices[order], levels[order]
+    min_flux = MIN_PROMINENCE_SIGMA * noise * float(np.sum(SMOOTHING**2))
+    n = len(indices)
     sums = np.zeros((n, 10))
     n_sources = measure_sources(
-        places, levels, rimmed.ravel()[places], planes.rank, stride, least, MIN_CONTRAST,
+        indices, levels, padded.ravel()[indices], planes.rank, stride, min_flux, MIN_CONTRAST,
         np.empty((3, n), np.int64), np.empty((4, n)), np.empty((n, 2), np.int64), sums,
     )  # fmt: skip
-    planes.rank[places] = 0
+    planes.rank[indices] = 0
     sums = sums[:n_sources]
-    n_pixels, flux, light, x, y, xx, yy, xy, n_touching, n_at_edge = sums[sums[:, 0] > 0].T
-    x, y, xx, yy, xy = (total / light for total in (x, y, xx, yy, xy))
+    n_pixels, flux, level_sum, x, y, xx, yy, xy, n_touching, n_at_edge = sums[sums[:, 0] > 0].T
+    x, y, xx, yy, xy = (total / level_sum for total in (x, y, xx, yy, xy))
     xx, yy, xy = xx - x * x, yy - y * y, xy - x * y
-    pixel = np.where(xx * yy - xy * xy < SINGULAR, PIXEL_VARIANCE, 0.0)
+    pixel = np.where(xx * yy - xy * xy < MIN_DETERMINANT, PIXEL_VARIANCE, 0.0)
     middle, half = 0.5 * (xx + yy) + pixel, np.hypot(0.5 * (xx - yy), xy)
     return Detected(
         x=x - 1.0,

@@ -12,8 +12,8 @@ TOLERANCE_ARCSEC = 0.01
 MAX_DEGREE = 7
 POINTS_PER_TERM = 1.5
 """Minimum number of points for each term of the polynomial."""
-REACH = 1.1
-"""Beyond this many half widths from the detector's centre, the polynomial is held constant, because it diverges."""
+MAX_EXTENT = 1.1
+"""Maximum distance from the detector's centre, in half widths. Beyond it the diverging polynomial is held constant."""
 
 
 @dataclass(frozen=True)
@@ -39,7 +39,7 @@ class Distortion:
 
 def _terms(detector: Detector, x_px: ArrayLike, y_px: ArrayLike, powers: NDArray[np.int64]) -> NDArray[np.float64]:
     u, v = (
-        np.clip(2 * np.ravel(np.asarray(pixels, np.float64)) / max(size - 1, 1) - 1, -REACH, REACH)[:, None]
+        np.clip(2 * np.ravel(np.asarray(pixels, np.float64)) / max(size - 1, 1) - 1, -MAX_EXTENT, MAX_EXTENT)[:, None]
         for pixels, size in ((x_px, detector.width), (y_px, detector.height))
     )
     return np.asarray(u ** powers[:, 0] * v ** powers[:, 1])

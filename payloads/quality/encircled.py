@@ -27,12 +27,12 @@ class EncircledEnergyConfig(PayloadConfig):
     """Settings for curves of growth."""
 
     n_max_stars: int = Field(default=40, ge=1, le=500, description="Number of brightest stars to measure.")
-    min_stars: int = Field(default=3, ge=1, description="Least number of stars for a result.")
+    min_stars: int = Field(default=3, ge=1, description="Minimum number of stars for a result.")
     radius_arcsec: float = Field(default=5.0, gt=0, le=20, description="Radius that contains all of the light.")
     sky_width_arcsec: float = Field(
         default=1.5, gt=0, le=10, description="Width of the ring outside, which gives the sky."
     )
-    min_snr: float = Field(default=100.0, gt=0, description="Least S/N of a star's light within the radius.")
+    min_snr: float = Field(default=100.0, gt=0, description="Minimum S/N of a star's flux within the radius.")
 
     @model_validator(mode="after")
     def _has_enough(self) -> "EncircledEnergyConfig":
@@ -79,33 +79,33 @@ def measure_growth(
     good_ring = ring & ~bad
     if bad[inside].any() or np.count_nonzero(good_ring) < max(0.5 * np.count_nonzero(ring), 8):
         return None
-    around = stamp[good_ring].astype(np.float64)
-    sky = float(np.median(around))
-    noise = 1.4826 * float(np.median(np.abs(around - sky)))
+    ring_pixels = stamp[good_ring].astype(np.float64)
+    sky = float(np.median(ring_pixels))
+    noise = 1.4826 * float(np.median(np.abs(ring_pixels - sky)))
     light = stamp[inside].astype(np.float64) - sky
-    if around.max() - sky > max(0.05 * float(light.max()), 8.0 * noise):
+    if ring_pixels.max() - sky > max(0.05 * float(light.max()), 8.0 * noise):
         return None
     radii = np.arange(0.0, radius_px + 0.5 * STEP_PX, STEP_PX)
-    shares = np.clip(radii[:, None] - distance[inside][None, :] + 0.5, 0.0, 1.0)
-    shares[0] = 0.0
-    growth = shares @ light
+    coverage = np.clip(radii[:, None] - distance[inside][None, :] + 0.5, 0.0, 1.0)
+    coverage[0] = 0.0
+    growth = coverage @ light
     if not growth[-1] > 0.0:
         return None
     n_px = math.pi * radius_px**2
     return growth / growth[-1], float(growth[-1]) / (noise * math.sqrt(n_px)) if noise > 0 else math.inf
 
 
-def radius_of(growth: NDArray[np.float64], fraction: float) -> float:
+def find_enclosing_radius(growth: NDArray[np.float64], fraction: float) -> float:
     """Return the smallest radius [px] that contains a fraction of the light.
 
     Examples
     --------
-    >>> radius_of(np.array([0.0, 0.25, 0.75, 1.0]), 0.5)
+    >>> find_enclosing_radius(np.array([0.0, 0.25, 0.75, 1.0]), 0.5)
     0.75
     """
-    at = int(np.argmax(growth >= fraction))
-    low, high = float(growth[at - 1]), float(growth[at])
-    return STEP_PX * (at - 1 + (fraction - low) / (high - low))
+    index = int(np.argmax(growth >= fraction))
+    low, high = float(growth[index - 1]), float(growth[index])
+    return STEP_PX * (index - 1 + (fraction - low) / (high - low))
 
 
 class EncircledEnergy:
@@ -136,16 +136,19 @@ class EncircledEnergy:
         scale = frame.camera.plate_scale_arcsec_per_mm * frame.detector.pixel_mm
         growth_curves = self._curves(frame, image, scale)
         curves = np.array([growth for _, _, growth in growth_curves])
-        radii = {part: np.array([radius_of(growth, part) for growth in curves]) * scale for part in FRACTIONS}
-        metrics: dict[str, Metric] = {f"ee{round(100 * part)}_radius_arcsec": None for part in FRACTIONS}
+        radii = {
+            fraction: np.array([find_enclosing_radius(growth, fraction) for growth in curves]) * scale
+            for fraction in FRACTIONS
+        }
+        metrics: dict[str, Metric] = {f"ee{round(100 * fraction)}_radius_arcsec": None for fraction in FRACTIONS}
         metrics["ee80_radius_scatter_arcsec"] = None
         metrics["n_ee_stars"] = len(growth_curves)
         metrics["ee_note"] = (
             f"too few stars ({len(growth_curves)})" if len(growth_curves) < self.config.min_stars else None
         )
         if len(growth_curves) >= self.config.min_stars:
-            for part, values in radii.items():
-                metrics[f"ee{round(100 * part)}_radius_arcsec"] = float(np.median(values))
+            for fraction, values in radii.items():
+                metrics[f"ee{round(100 * fraction)}_radius_arcsec"] = float(np.median(values))
             middle = np.median(radii[0.8])
             metrics["ee80_radius_scatter_arcsec"] = float(1.4826 * np.median(np.abs(radii[0.8] - middle)))
             frame.tables["growth"] = {
@@ -155,30 +158,30 @@ class EncircledEnergy:
         frame.metrics.update(metrics)
         for amp in frame.detector.amps:
             rows, columns = amp.trimmed.slices
-            own = [
+            amp_stars = [
                 k
                 for k, (x, y, _) in enumerate(growth_curves)
                 if rows.start <= y + 0.5 < rows.stop and columns.start <= x + 0.5 < columns.stop
             ]
-            if own:
-                numbers = frame.amps.setdefault(amp.name, {})
-                numbers["n_ee_stars"] = len(own)
-                numbers["ee80_radius_arcsec"] = float(np.median(radii[0.8][own]))
+            if amp_stars:
+                amp_metrics = frame.amps.setdefault(amp.name, {})
+                amp_metrics["n_ee_stars"] = len(amp_stars)
+                amp_metrics["ee80_radius_arcsec"] = float(np.median(radii[0.8][amp_stars]))
 
     def _curves(
         self, frame: Frame, image: NDArray[np.float32], scale: float
     ) -> list[tuple[float, float, NDArray[np.float64]]]:
         """Return position and curve of growth of the brightest isolated stars."""
-        told = self.config
+        config = self.config
         quality = measure_quality(
             image,
             frame.mask,
             pixel_scale_arcsec=scale,
             gain=frame.gain,
-            settings=Settings(n_max_stars=4 * told.n_max_stars),
+            settings=Settings(n_max_stars=4 * config.n_max_stars),
             workspace=self._workspace,
         )
-        radius, width = told.radius_arcsec / scale, told.sky_width_arcsec / scale
+        radius, width = config.radius_arcsec / scale, config.sky_width_arcsec / scale
         half = math.ceil(radius + width) + 1
         stars, sources = quality.stars, quality.sources
         curves: list[tuple[float, float, NDArray[np.float64]]] = []
@@ -191,13 +194,13 @@ class EncircledEnergy:
             others = np.hypot(sources.x - x, sources.y - y)
             if np.count_nonzero(others < radius) > 1:
                 continue
-            part = (slice(y0, y0 + 2 * half + 1), slice(x0, x0 + 2 * half + 1))
+            region = (slice(y0, y0 + 2 * half + 1), slice(x0, x0 + 2 * half + 1))
             bad = np.zeros((2 * half + 1, 2 * half + 1), dtype=bool)
             if frame.mask is not None:
-                bad = (frame.mask[part] & REJECT) != 0
-            curve = measure_growth(image[part], bad, x - x0, y - y0, radius_px=radius, sky_px=width)
-            if curve is not None and curve[1] >= told.min_snr:
+                bad = (frame.mask[region] & REJECT) != 0
+            curve = measure_growth(image[region], bad, x - x0, y - y0, radius_px=radius, sky_px=width)
+            if curve is not None and curve[1] >= config.min_snr:
                 curves.append((x, y, curve[0]))
-            if len(curves) >= told.n_max_stars:
+            if len(curves) >= config.n_max_stars:
                 break
         return curves

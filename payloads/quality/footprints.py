@@ -18,9 +18,9 @@ from payloads.quality.sky import Sky, Sources
 from payloads.quality.spikes import repair_spikes
 from payloads.quantiles import median
 
-N_TRIED = 100
+MAX_TRACED_SOURCES = 100
 """Maximum number of sources that are traced."""
-LEVEL = 0.08
+ISOPHOTE_FRACTION = 0.08
 """Isophote of a footprint as a fraction of the peak. The faint side of a lopsided donut is above it."""
 MIN_LEVEL_SIGMA = 2.5
 """Minimum isophote in units of the noise, so that noise does not join sources."""
@@ -37,7 +37,7 @@ MAX_MASKED_FRACTION = 0.2
 MAX_WORK, SMALL_HALF_PX = 3.0, 48
 """Maximum total area of all windows, in units of the image's area or of a megapixel, whichever is larger. After
 that, only windows up to this half side are used."""
-TRUNCATION = 0.88
+TRUNCATION_FACTOR = 0.88
 """Width of a Gaussian within the isophote, relative to its true width."""
 
 
@@ -159,7 +159,7 @@ class _Tracer:
             _, peak, _, (top_x, top_y) = cv2.minMaxLoc(window.light[near])
             if peak <= max(MIN_PEAK_SIGMA * window.noise, MIN_CONTRAST * window.level):
                 return None
-            is_bright = window.light > max(LEVEL * peak, MIN_LEVEL_SIGMA * window.noise)
+            is_bright = window.light > max(ISOPHOTE_FRACTION * peak, MIN_LEVEL_SIGMA * window.noise)
             labels = np.asarray(cv2.connectedComponents(is_bright.view(np.uint8))[1])
             inside = labels == labels[near][top_y, top_x]
             touches = [bool(border.any()) for border in _borders(inside)]
@@ -183,8 +183,8 @@ def _describe(window: _Window, inside: NDArray[np.bool_], *, is_cut: bool) -> Fo
     return Footprint(
         x=window.x0 + (column + 0.5) * step - 0.5,
         y=window.y0 + (row + 0.5) * step - 0.5,
-        major_px=step * math.sqrt(max(mean + difference, 1.0 / 12.0)) / TRUNCATION,
-        minor_px=step * math.sqrt(max(mean - difference, 1.0 / 12.0)) / TRUNCATION,
+        major_px=step * math.sqrt(max(mean + difference, 1.0 / 12.0)) / TRUNCATION_FACTOR,
+        minor_px=step * math.sqrt(max(mean - difference, 1.0 / 12.0)) / TRUNCATION_FACTOR,
         angle_rad=0.5 * math.atan2(2.0 * xy, xx - yy) % math.pi,
         light=window.light,
         inside=inside,
@@ -209,7 +209,7 @@ def trace_footprints(
 ) -> Iterator[Footprint]:
     """Yield the footprints of unsaturated sources, brightest first. The pieces of one source give one footprint."""
     tracer = _Tracer(image, mask, sky)
-    x, y = sources.x[:N_TRIED], sources.y[:N_TRIED]
+    x, y = sources.x[:MAX_TRACED_SOURCES], sources.y[:MAX_TRACED_SOURCES]
     is_done = np.zeros(len(x), dtype=bool)
     centres: list[tuple[float, float]] = []
     for index in range(len(x)):

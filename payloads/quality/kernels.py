@@ -15,7 +15,7 @@ from payloads.ranks import mean_of_ranks, median, sort
 MAD_TO_SIGMA = 1.4826
 """Ratio of a Gaussian's standard deviation to its median absolute deviation."""
 N_BACKGROUND_MIN = 20
-"""Least number of ring pixels for a local background."""
+"""Minimum number of ring pixels for a local background."""
 N_RING_SAMPLE = 64
 """Number of ring pixels, up to twice as many, that give the clipping limits; smaller rings are used completely."""
 

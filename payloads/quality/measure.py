@@ -22,8 +22,8 @@ SIGMA_TO_FWHM = math.sqrt(8.0 * math.log(2.0))
 """2.3548: ratio of a Gaussian's full width at half maximum to its sigma."""
 MAX_ELONGATION = 1.45
 """Ratio of the stars' longer axis to their mean width above which the flux aperture grows with that axis."""
-MANY_SPIKES = 5.0
-"""Ratio of hot pixels to other sources above which undersampled sources are taken for groups of hot pixels."""
+MAX_SPIKE_RATIO = 5.0
+"""Minimum ratio of hot pixels to other sources at which undersampled sources count as groups of hot pixels."""
 
 
 @dataclass(frozen=True)
@@ -78,9 +78,11 @@ class Quality:
 def _count_star_like(sources: Sources, stars: Stars) -> int:
     """Count the sources with the width of those at the positions of PSF stars."""
     x, y = stars.x[stars.is_psf][:50, None], stars.y[stars.is_psf][:50, None]
-    middle = median(sources.sigma_px[np.argmin((sources.x - x) ** 2 + (sources.y - y) ** 2, axis=1)])
+    median_sigma_px = median(sources.sigma_px[np.argmin((sources.x - x) ** 2 + (sources.y - y) ** 2, axis=1)])
     # Faint sources have only their cores above the threshold, so narrower sources also count as stars.
-    return int(np.count_nonzero((sources.sigma_px < 1.6 * middle) & (sources.sigma_px > 0.3 * middle)))
+    return int(
+        np.count_nonzero((sources.sigma_px < 1.6 * median_sigma_px) & (sources.sigma_px > 0.3 * median_sigma_px))
+    )
 
 
 def measure_quality(
@@ -128,19 +130,19 @@ def measure_quality(
     factor = settings.bin_factor or choose_bin_factor(pixel_scale_arcsec, *image.shape)
     sky = measure_sky(image, mask, factor=factor, workspace=workspace, blocks=blocks)
     sources = detect_sources(sky, threshold_sigma=settings.detection_sigma, workspace=workspace)
-    none = np.zeros(0)
-    nothing = measure_moments(image, mask, none, none, half_size_px=8, guess_sigma_px=1.0)
-    no_flux = Fluxes(none, none, none)
+    empty = np.zeros(0)
+    no_stars = measure_moments(image, mask, empty, empty, half_size_px=8, guess_sigma_px=1.0)
+    no_flux = Fluxes(empty, empty, empty)
     if sky.level is None:
         is_saturated = 2 * sky.n_saturated_px > image.size
         note = "no usable pixels: saturated" if is_saturated else "no usable pixels"
-        return Quality(sky, sources, nothing, no_flux, None, 0.0, 0, note)
+        return Quality(sky, sources, no_stars, no_flux, None, 0.0, 0, note)
     n_detected = len(sources)
     sources = remove_spikes(sources, image, mask, sky)
-    has_many_spikes = n_detected - len(sources) > MANY_SPIKES * len(sources)
+    has_many_spikes = n_detected - len(sources) > MAX_SPIKE_RATIO * len(sources)
     morphology = measure_morphology(image, mask, sky, sources)
     if len(sources) == 0:
-        return Quality(sky, sources, nothing, no_flux, None, 0.0, 0, "no sources detected", morphology)
+        return Quality(sky, sources, no_stars, no_flux, None, 0.0, 0, "no sources detected", morphology)
     sources = merge_pieces(sources, morphology, block_px=sky.factor)
     search = StarSearch(
         image,
@@ -172,9 +174,9 @@ def measure_quality(
     psf_stars = stars.select(stars.is_psf)
     radius = half - 1.0
     if len(psf_stars):
-        wanted = settings.aperture_fwhm * SIGMA_TO_FWHM * median(psf_stars.sigma_px)
+        aperture_px = settings.aperture_fwhm * SIGMA_TO_FWHM * median(psf_stars.sigma_px)
         elongation = median(psf_stars.major_px / psf_stars.sigma_px)
-        radius = min(wanted * max(1.0, elongation / MAX_ELONGATION), radius)
+        radius = min(aperture_px * max(1.0, elongation / MAX_ELONGATION), radius)
     fluxes = measure_fluxes(image, stars, radius_px=radius, pixel_noise=noise, gain=gain)
     if not len(psf_stars):
         return Quality(sky, sources, stars, fluxes, None, radius, 0, "too few stars (0)", morphology)

@@ -1,7 +1,7 @@
-"""Put stored tables on the true sky whose positions were measured with the wrong parity of the camera.
+"""Correct the sky positions of stored tables that were measured with the wrong camera parity.
 
-Nothing marks such a table. It does not need to be marked: with pixels and sky positions of three stars it shows itself
-whether the camera was mirrored.
+Such tables carry no marker and need none: the pixel and sky positions of three stars show whether the camera was
+mirrored.
 """
 
 from collections.abc import Mapping
@@ -17,12 +17,14 @@ COLUMNS = ("x", "y", "ra_deg", "dec_deg")
 BY_WCS = "is_placed_by_wcs"
 """Column of tables whose positions come from the raw's own WCS: they are right whatever the camera's parity."""
 MIN_SPREAD = 1e-11
-"""Smallest part of the stars' directions off their common plane, squared. Rounding errors reach 1e-15, stars on a CCD of a
-few arcminutes 1e-7."""
+"""Minimum squared fraction of the stars' directions that lies off their common plane.
+
+Rounding errors reach 1e-15, and stars on a CCD of a few arcminutes 1e-7.
+"""
 
 
-def right_positions(table: Mapping[str, Any], camera: Camera, detector: Detector) -> Mapping[str, Any]:
-    """Return a table with ``ra_deg`` and ``dec_deg`` as the camera's parity has them.
+def correct_positions(table: Mapping[str, Any], camera: Camera, detector: Detector) -> Mapping[str, Any]:
+    """Return a table with ``ra_deg`` and ``dec_deg`` corrected for the camera's parity.
 
     Parameters
     ----------
@@ -38,27 +40,27 @@ def right_positions(table: Mapping[str, Any], camera: Camera, detector: Detector
         return table
     rows = np.array([[np.nan if value is None else value for value in table[name]] for name in COLUMNS], np.float64)
     x_px, y_px, ra, dec = rows
-    seen = _seen(camera, detector, x_px, y_px)
-    known = np.asarray(np.isfinite(rows).all(axis=0))
-    if np.count_nonzero(known) < 3:
+    vectors = _pixel_directions(camera, detector, x_px, y_px)
+    is_valid = np.asarray(np.isfinite(rows).all(axis=0))
+    if np.count_nonzero(is_valid) < 3:
         return table
-    left, spread, right = np.linalg.svd(_directions(ra[known], dec[known]).T @ seen[known])
-    turn = left @ right
+    left, singular_values, right = np.linalg.svd(_sky_directions(ra[is_valid], dec[is_valid]).T @ vectors[is_valid])
+    rotation = left @ right
     # From the focal plane's x, y and outwards to the sky is a rotation, or a reflection for parity -1.
-    if spread[2] < MIN_SPREAD * spread[0] or np.linalg.det(turn) * camera.parity > 0:
+    if singular_values[2] < MIN_SPREAD * singular_values[0] or np.linalg.det(rotation) * camera.parity > 0:
         return table
-    x, y, z = turn @ (seen * (-1.0, 1.0, 1.0)).T
-    places = {"ra_deg": np.degrees(np.arctan2(y, x)) % 360.0, "dec_deg": np.degrees(np.arctan2(z, np.hypot(x, y)))}
+    x, y, z = rotation @ (vectors * (-1.0, 1.0, 1.0)).T
+    positions = {"ra_deg": np.degrees(np.arctan2(y, x)) % 360.0, "dec_deg": np.degrees(np.arctan2(z, np.hypot(x, y)))}
     return {
         **table,
         **{
-            name: [float(v) if k else None for v, k in zip(values, known, strict=True)]
-            for name, values in places.items()
+            name: [float(v) if k else None for v, k in zip(values, is_valid, strict=True)]
+            for name, values in positions.items()
         },
     }
 
 
-def _seen(
+def _pixel_directions(
     camera: Camera, detector: Detector, x_px: NDArray[np.float64], y_px: NDArray[np.float64]
 ) -> NDArray[np.float64]:
     """Return unit vectors of pixels, shape (n, 3), along the focal plane's x, y and the boresight."""
@@ -67,7 +69,7 @@ def _seen(
     return np.asarray(angles / np.linalg.norm(angles, axis=1)[:, None])
 
 
-def _directions(ra_deg: NDArray[np.float64], dec_deg: NDArray[np.float64]) -> NDArray[np.float64]:
+def _sky_directions(ra_deg: NDArray[np.float64], dec_deg: NDArray[np.float64]) -> NDArray[np.float64]:
     """Return unit vectors of sky positions, shape (n, 3)."""
     ra, dec = np.radians(ra_deg), np.radians(dec_deg)
     return np.column_stack((np.cos(dec) * np.cos(ra), np.cos(dec) * np.sin(ra), np.sin(dec)))

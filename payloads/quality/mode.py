@@ -7,7 +7,7 @@ from rapid.definitions.camera.models import Camera, Detector, Purpose
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 
 DONUT_DIAMETER_PX = 50.0
-"""Diameter from which a defocused star is measured as a donut, with a central hole."""
+"""Minimum diameter at which a defocused star is measured as a donut, with a central hole."""
 DISPERSERS = ("holo", "ronchi", "blue300", "grating", "lpmm")
 """Parts of the names of dispersers (LATISS writes ``filter~disperser``)."""
 
@@ -22,14 +22,14 @@ class Mode(StrEnum):
     """Far out of focus."""
 
     SPECTRUM = "spectrum"
-    """Behind a disperser: sky numbers only."""
+    """Behind a disperser: only the sky is measured."""
 
     SKIP = "skip"
     """No sky in the image."""
 
 
 def donuts_are_expected(info: ExposureInfo, camera: Camera, detector: Detector) -> bool:
-    """Whether stars are far out of focus by command. Positions of other observatories' focusers count from anywhere."""
+    """Return whether stars are far out of focus by command. Other observatories' focusers have an arbitrary zero."""
     # A secondary mirror's position includes the night's focus corrections, which can be as large as a donut's offset.
     if camera.headers.focus is not None or camera.name in DEFOCUS_PER_FOCUSZ:
         return False

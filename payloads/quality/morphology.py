@@ -15,16 +15,16 @@ from payloads.quality.sky import Sky, Sources, clipped_scatter, detect_sources
 from payloads.quality.stars import close_pairs
 from payloads.quality.trails import Trails, count_points, find_trails
 
-N_FOOTPRINTS = 24
+MAX_FOOTPRINTS = 24
 """Maximum number of sources that are classified."""
-N_ORDINARY, SAME_SIZE = 4, 1.3
+N_ORDINARY, MAX_SIZE_RATIO = 4, 1.3
 """If this number of the brightest sources are round, peaked and equal in size within this ratio, no more are traced."""
 MIN_SOURCES, COARSE_FACTOR = 12, 4
 """With fewer sources, wide and faint ones are searched for in blocks that are larger by this factor."""
 MIN_FAINT_RINGS = 3
 """Minimum number of rings that only this search finds. The structure of a flat field can imitate one."""
-MAJORITY = 0.5
-"""Fraction of the sources from which rings or trails describe the image."""
+MIN_DOMINANT_FRACTION = 0.5
+"""Minimum fraction of the sources for rings or trails to describe the image."""
 MERGE_SIGMA = 2.0
 """Distance in standard deviations of a star within which two detections cannot be separate stars."""
 
@@ -47,12 +47,12 @@ class Morphology:
     @property
     def is_defocused(self) -> bool:
         """Whether most sources are rings."""
-        return (self.rings.fraction or 0.0) >= MAJORITY
+        return (self.rings.fraction or 0.0) >= MIN_DOMINANT_FRACTION
 
     @property
     def is_trailed(self) -> bool:
         """Whether most sources are trails."""
-        return (self.trails.fraction or 0.0) >= MAJORITY
+        return (self.trails.fraction or 0.0) >= MIN_DOMINANT_FRACTION
 
     def to_metrics(self, scale_arcsec: float) -> dict[str, Metric]:
         """Return the metrics of rings and trails."""
@@ -84,14 +84,14 @@ def _detect_wide_sources(sky: Sky) -> Sources:
 def _are_ordinary(footprints: list[Footprint], profiles: list[RadialProfile]) -> bool:
     sizes = [footprint.sigma_px for footprint in footprints]
     is_round = all(profile.is_peaked and profile.axis_ratio < MAX_AXIS_RATIO for profile in profiles)
-    return is_round and max(sizes) < SAME_SIZE * min(sizes)
+    return is_round and max(sizes) < MAX_SIZE_RATIO * min(sizes)
 
 
 def _classify(image: NDArray[np.float32], mask: NDArray[np.int32] | None, sky: Sky, sources: Sources) -> Morphology:
     footprints: list[Footprint] = []
     profiles: list[RadialProfile] = []
     traced = trace_footprints(image, mask, sky, sources)
-    for footprint in islice(traced, N_FOOTPRINTS):
+    for footprint in islice(traced, MAX_FOOTPRINTS):
         footprints.append(footprint)
         if not footprint.is_cut:
             profiles.append(measure_radial_profile(footprint))
@@ -101,10 +101,10 @@ def _classify(image: NDArray[np.float32], mask: NDArray[np.int32] | None, sky: S
     if trails.n:
         trails = replace(trails, n_points=count_points(chain(footprints, traced), trails))
     # Blends, galaxies and nebulae are larger than stars, so the typical source is below the middle.
-    whole = sorted((footprint for footprint in footprints if not footprint.is_cut), key=lambda found: found.sigma_px)
-    if not whole:
+    uncut = sorted((footprint for footprint in footprints if not footprint.is_cut), key=lambda entry: entry.sigma_px)
+    if not uncut:
         return Morphology(rings, trails)
-    typical = whole[2 * len(whole) // 5]
+    typical = uncut[2 * len(uncut) // 5]
     return Morphology(rings, trails, typical.major_px, typical.minor_px)
 
 
@@ -139,8 +139,8 @@ def merge_pieces(sources: Sources, morphology: Morphology, *, block_px: int) -> 
         across = MERGE_SIGMA * (trails.width_px or morphology.minor_px)
     if along < 2.0 * block_px or across <= 0.0 or len(sources) < 2:
         return sources
-    turned = (sources.x + 1j * sources.y) * np.exp(-1j * angle)
-    pairs = np.sort(close_pairs(turned.imag / across, turned.real / along, 1.0), axis=1)
+    rotated = (sources.x + 1j * sources.y) * np.exp(-1j * angle)
+    pairs = np.sort(close_pairs(rotated.imag / across, rotated.real / along, 1.0), axis=1)
     owner = np.arange(len(sources))
     for brighter, fainter in sorted(pairs.tolist()):
         if owner[brighter] == brighter and owner[fainter] == fainter:

@@ -1,4 +1,4 @@
-"""Compare detectors under a new version with all others, before and after the update. Pure.
+"""Compare the detectors that run a new version (the canary) with all others, before and after the update.
 
 Sky and cadence change between exposures, and detectors differ. So the comparison uses the difference between the updated
 detectors and the others in the same exposure, and how it changes with the update.
@@ -10,12 +10,12 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 MAD_TO_SIGMA = 1.4826
-MOST_SIGMA = 5.0
-LEAST_CHANGE = 0.05
-"""Smaller relative changes are ignored, even if significant."""
+MAX_SIGMA = 5.0
+MIN_CHANGE = 0.05
+"""Minimum relative change. Smaller ones are ignored, even if they are significant."""
 
-SLOWEST = 1.5
-"""Longest run time, relative to the old version."""
+MAX_SLOWDOWN = 1.5
+"""Maximum run time relative to the old version."""
 
 
 @dataclass(frozen=True)
@@ -62,12 +62,12 @@ def compare_versions(
         findings.append(f"{n_after} exposures since the update; {least_exposures} are needed for a comparison")
     new = [row for row in after if row.detector in canary]
     old = [row for row in before if row.detector in canary]
-    failed, failed_before = _share_failed(new), _share_failed(old)
-    others_failed = _share_failed([row for row in after if row.detector not in canary])
+    failed, failed_before = _failed_fraction(new), _failed_fraction(old)
+    others_failed = _failed_fraction([row for row in after if row.detector not in canary])
     if failed > max(failed_before, others_failed) + 1.0 / max(len(new), 1):
         findings.append(f"{failed:.0%} of jobs failed; before {failed_before:.0%}, elsewhere {others_failed:.0%}")
     slowdown = _slowdown(before, after, canary)
-    if slowdown is not None and slowdown > SLOWEST:
+    if slowdown is not None and slowdown > MAX_SLOWDOWN:
         findings.append(f"jobs take {slowdown:.2f} times as long")
     for name in sorted({name for row in new for name in row.metrics}):
         finding = _finding(name, before, after, canary)
@@ -76,7 +76,7 @@ def compare_versions(
     return Comparison(not findings, tuple(findings), n_before, n_after)
 
 
-def _share_failed(rows: Sequence[Row]) -> float:
+def _failed_fraction(rows: Sequence[Row]) -> float:
     return sum(row.run_s is None for row in rows) / len(rows) if rows else 0.0
 
 
@@ -86,18 +86,18 @@ def _slowdown(before: Sequence[Row], after: Sequence[Row], canary: Collection[in
         others = [row.run_s for row in rows if row.detector not in canary and row.run_s is not None]
         return statistics.median(new) / statistics.median(others) if new and others else None
 
-    now, then = ratio(after), ratio(before)
-    return now / then if now is not None and then else None
+    ratio_after, ratio_before = ratio(after), ratio(before)
+    return ratio_after / ratio_before if ratio_after is not None and ratio_before else None
 
 
 def _finding(name: str, before: Sequence[Row], after: Sequence[Row], canary: Collection[int]) -> str:
-    then, now = _offsets(name, before, canary), _offsets(name, after, canary)
-    if len(then) < 2 or not now:
+    offsets_before, offsets_after = _offsets(name, before, canary), _offsets(name, after, canary)
+    if len(offsets_before) < 2 or not offsets_after:
         return ""
-    spread = max(_mad_sigma(then), 1e-3)
-    change = statistics.median(now) - statistics.median(then)
-    sigma = spread * math.sqrt(1 / len(then) + 1 / len(now))
-    if abs(change) > LEAST_CHANGE and abs(change) > MOST_SIGMA * sigma:
+    spread = max(_mad_sigma(offsets_before), 1e-3)
+    change = statistics.median(offsets_after) - statistics.median(offsets_before)
+    sigma = spread * math.sqrt(1 / len(offsets_before) + 1 / len(offsets_after))
+    if abs(change) > MIN_CHANGE and abs(change) > MAX_SIGMA * sigma:
         return f"{name} is {change:+.1%} off ({abs(change) / sigma:.0f} sigma)"
     return ""
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.quality.astrometry import MAX_CHANCE, MIN_MATCHES, Pointing, Points, project, unproject
+from payloads.quality.astrometry import MAX_FALSE_MATCH_PROBABILITY, MIN_MATCHES, Pointing, Points, project, unproject
 from rapid.base.runtime.lazy_modules import lazy_module
 
 if TYPE_CHECKING:
@@ -65,22 +65,24 @@ def match_triangles(points: Points, references: Points, *, tolerance_arcsec: flo
     """
     if min(len(points), len(references)) <= MIN_MATCHES:
         return None
-    stars, known = _as_complex(points[:N_CHECKED_STARS]), _as_complex(references[:N_CHECKED_REFERENCES])
+    stars, reference_stars = _as_complex(points[:N_CHECKED_STARS]), _as_complex(references[:N_CHECKED_REFERENCES])
     corners, sides = _triangles(stars[:N_TRIANGLE_STARS])
-    known_corners, known_sides = _triangles(known[:N_TRIANGLE_REFERENCES])
+    reference_corners, reference_sides = _triangles(reference_stars[:N_TRIANGLE_REFERENCES])
     is_large = sides[:, 2] > 10 * tolerance_arcsec
     corners, sides = corners[is_large], sides[is_large]
     with np.errstate(invalid="ignore"):  # a catalogue may list a star three times
-        known_shapes = np.nan_to_num(known_sides[:, 1:] / known_sides[:, :1])
-    near = spatial.cKDTree(known_shapes).query_ball_point(sides[:, 1:] / sides[:, :1], tolerance_arcsec / sides[:, 0])
+        reference_shapes = np.nan_to_num(reference_sides[:, 1:] / reference_sides[:, :1])
+    near = spatial.cKDTree(reference_shapes).query_ball_point(
+        sides[:, 1:] / sides[:, :1], tolerance_arcsec / sides[:, 0]
+    )
     first = np.repeat(np.arange(len(near)), [len(indices) for indices in near])
     second = np.array([index for indices in near for index in indices], dtype=np.intp)
-    has_scale = np.abs(known_sides[second, 0] / sides[first, 0] - 1) < MAX_SCALE_ERROR
-    here, there = corners[first[has_scale]], known_corners[second[has_scale]]
-    brightest = np.argsort(here.max(axis=1) * there.max(axis=1), kind="stable")[:MAX_CANDIDATES]
+    has_scale = np.abs(reference_sides[second, 0] / sides[first, 0] - 1) < MAX_SCALE_ERROR
+    star_triangles, reference_triangles = corners[first[has_scale]], reference_corners[second[has_scale]]
+    brightest = np.argsort(star_triangles.max(axis=1) * reference_triangles.max(axis=1), kind="stable")[:MAX_CANDIDATES]
     if not len(brightest):
         return None
-    moved = _transformed(stars, stars[here[brightest]], known[there[brightest]])
+    moved = _transformed(stars, stars[star_triangles[brightest]], reference_stars[reference_triangles[brightest]])
     tree = spatial.cKDTree(references[:N_CHECKED_REFERENCES])
     distance, nearest = (
         np.asarray(result)
@@ -90,29 +92,38 @@ def match_triangles(points: Points, references: Points, *, tolerance_arcsec: flo
     matched = np.flatnonzero(np.isfinite(distance[best]))
     # The three corners match by construction. The density is that around the match, which may lie in a cluster.
     radius = float(np.abs(moved[best] - moved[best].mean()).max())
-    n_around = np.count_nonzero(np.abs(known - moved[best].mean()) <= radius)
+    n_around = np.count_nonzero(np.abs(reference_stars - moved[best].mean()) <= radius)
     expected = len(stars) * n_around * (tolerance_arcsec / radius) ** 2
     n_distinct = len(set(nearest[best, matched].tolist()))
-    if n_distinct <= MIN_MATCHES or special.pdtrc(n_distinct - 4, expected) * len(brightest) > MAX_CHANCE:
+    if (
+        n_distinct <= MIN_MATCHES
+        or special.pdtrc(n_distinct - 4, expected) * len(brightest) > MAX_FALSE_MATCH_PROBABILITY
+    ):
         return None
     return matched, np.asarray(nearest[best, matched], dtype=np.intp)
 
 
 def _transformed(
-    stars: NDArray[np.complex128], here: NDArray[np.complex128], there: NDArray[np.complex128]
+    stars: NDArray[np.complex128], star_triangles: NDArray[np.complex128], reference_triangles: NDArray[np.complex128]
 ) -> NDArray[np.complex128]:
     """Return the stars, shape (n_candidates, n_stars), under each similarity that takes one triangle to the other."""
     areas = [
-        ((corners[:, 1] - corners[:, 0]).conj() * (corners[:, 2] - corners[:, 0])).imag for corners in (here, there)
+        ((corners[:, 1] - corners[:, 0]).conj() * (corners[:, 2] - corners[:, 0])).imag
+        for corners in (star_triangles, reference_triangles)
     ]
     is_mirrored = (areas[0] * areas[1] < 0)[:, None]
-    here, moved = np.where(is_mirrored, here.conj(), here), np.where(is_mirrored, stars.conj(), stars)
-    origin, target = here.mean(axis=1, keepdims=True), there.mean(axis=1, keepdims=True)
-    factor = ((there - target) * (here - origin).conj()).sum(axis=1) / (np.abs(here - origin) ** 2).sum(axis=1)
+    star_triangles, moved = (
+        np.where(is_mirrored, star_triangles.conj(), star_triangles),
+        np.where(is_mirrored, stars.conj(), stars),
+    )
+    origin, target = star_triangles.mean(axis=1, keepdims=True), reference_triangles.mean(axis=1, keepdims=True)
+    factor = ((reference_triangles - target) * (star_triangles - origin).conj()).sum(axis=1) / (
+        np.abs(star_triangles - origin) ** 2
+    ).sum(axis=1)
     return np.asarray((moved - origin) * factor[:, None] + target)
 
 
-def pointing_of_pairs(angles_deg: Points, ra_deg: Points, dec_deg: Points) -> tuple[Pointing, float]:
+def fit_pointing(angles_deg: Points, ra_deg: Points, dec_deg: Points) -> tuple[Pointing, float]:
     """Return the pointing that takes field angles, shape (n, 2), to sky positions, and the true over the assumed scale."""
     centre = {"centre_ra_deg": float(ra_deg[0]), "centre_dec_deg": float(dec_deg[0])}
     for _ in range(3):  # the tangent point moves to the boresight
@@ -133,7 +144,7 @@ def pointing_of_pairs(angles_deg: Points, ra_deg: Points, dec_deg: Points) -> tu
 
 @dataclass(frozen=True)
 class Orientation:
-    """How a camera lies on the sky.
+    """The orientation of a camera on the sky.
 
     Attributes
     ----------
@@ -153,7 +164,7 @@ class OrientationMemory:
 
     def __init__(self, folder: Path | None) -> None:
         self._folder = folder
-        self._known: dict[str, Orientation] = {}
+        self._orientations: dict[str, Orientation] = {}
 
     def get(self, camera: str) -> Orientation | None:
         """Return a camera's orientation; None if none was found yet."""
@@ -163,17 +174,17 @@ class OrientationMemory:
                 turn_deg, parity, scale = float(stored["turn_deg"]), stored["parity"], float(stored["scale"])
                 if math.isfinite(turn_deg) and parity in {1, -1} and 0.5 < scale < 2.0:
                     return Orientation(turn_deg, parity, scale)
-        return self._known.get(camera)
+        return self._orientations.get(camera)
 
     def put(self, camera: str, orientation: Orientation) -> None:
         """Remember a camera's orientation."""
-        self._known[camera] = orientation
+        self._orientations[camera] = orientation
         if self._folder is not None:
             with contextlib.suppress(OSError):  # this process still knows it
                 self._folder.mkdir(parents=True, exist_ok=True)
-                part = self._folder / f".{camera}.{os.getpid()}.part"
-                part.write_text(json.dumps(vars(orientation)), encoding="utf-8")
-                part.replace(self._path(self._folder, camera))
+                temporary = self._folder / f".{camera}.{os.getpid()}.part"
+                temporary.write_text(json.dumps(vars(orientation)), encoding="utf-8")
+                temporary.replace(self._path(self._folder, camera))
 
     @staticmethod
     def _path(folder: Path, camera: str) -> Path:

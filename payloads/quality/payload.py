@@ -18,11 +18,11 @@ from payloads.quality.measure import SIGMA_TO_FWHM, Quality, Settings, measure_q
 from payloads.quality.mode import Mode, choose_mode
 from payloads.quality.moves import find_moves
 from payloads.quality.overview import make_overview, measure_extended_fraction
-from payloads.quality.photometry import MAGNITUDE, measure_half_flux_radius
+from payloads.quality.photometry import MAG_PER_LN, measure_half_flux_radius
 from payloads.quality.sky import Sky, Workspace, choose_bin_factor, measure_sky
-from payloads.quality.standard import band_of, standardise_fwhm
+from payloads.quality.standard import find_band, standardise_fwhm
 from payloads.quality.streaks import find_streaks
-from payloads.quality.strips import why_all_rows
+from payloads.quality.strips import full_frame_reason
 from payloads.quality.zero_point import PACKAGED, load_reference_values
 
 PSF_METRICS = (
@@ -60,7 +60,7 @@ class QualityConfig(PayloadConfig):
     n_max_stars: int = Field(
         default=200, ge=5, description="Number of brightest candidates whose moments are measured."
     )
-    min_snr: float = Field(default=50.0, gt=0, description="Least S/N of a PSF star; lowered if too few are found.")
+    min_snr: float = Field(default=50.0, gt=0, description="Minimum S/N of a PSF star; lowered if too few are found.")
     min_psf_stars: int = Field(
         default=5, ge=3, description="Number of PSF stars below which fainter ones are used too."
     )
@@ -77,7 +77,7 @@ class QualityConfig(PayloadConfig):
         default=None, description="Clear-sky zero points and extinctions (YAML); default: those of the package."
     )
     max_pointing_error_arcsec: float = Field(
-        default=60.0, gt=0, le=600, description="Largest error of the header's pointing."
+        default=60.0, gt=0, le=600, description="Maximum error of the header's pointing."
     )
     use_astrometry_net: bool = Field(
         default=True, description="Whether astrometry.net, if it is installed, solves images that match no catalogue."
@@ -145,10 +145,10 @@ class ImageQuality:
         frame.image = np.ascontiguousarray(frame.assembled("quality"), dtype=np.float32)
         if mode is Mode.PHOTO:
             sky = self._measure_stars(frame, frame.image)
-            if why := why_all_rows(frame, sky):
+            if reason := full_frame_reason(frame, sky):
                 frame.use_all_rows()
                 self.run(frame)
-                frame.metrics["all_rows_note"] = why
+                frame.metrics["all_rows_note"] = reason
         else:
             self._measure_sky_only(frame, frame.image)
         if mode is Mode.DONUT:
@@ -204,7 +204,7 @@ class ImageQuality:
         if quality.has_psf:
             metrics |= _psf_metrics(quality, scale)
             fwhm = metrics["psf_fwhm_arcsec"]
-            band = band_of(frame.info.band, frame.info.physical_filter)
+            band = find_band(frame.info.band, frame.info.physical_filter)
             if isinstance(fwhm, float):
                 metrics["psf_fwhm_zenith_arcsec"] = standardise_fwhm(
                     fwhm, airmass=frame.info.airmass, band=band, physical_filter=frame.info.physical_filter
@@ -217,7 +217,7 @@ class ImageQuality:
         loss_mag = float(metrics["aperture_loss_mag"] or 0.0)
         if quality.has_psf:
             is_psf = quality.stars.is_psf
-            total_flux = quality.fluxes.flux[is_psf] / gain * math.exp(loss_mag / MAGNITUDE)
+            total_flux = quality.fluxes.flux[is_psf] / gain * math.exp(loss_mag / MAG_PER_LN)
             hfr_px = measure_half_flux_radius(image, quality.stars.select(is_psf), total_flux)
             metrics |= {"psf_hfr_px": hfr_px, "psf_hfr_arcsec": None if hfr_px is None else hfr_px * scale}
         metrics |= morphology.to_metrics(scale) | find_moves(quality.sources, scale_arcsec=scale, morphology=morphology)
@@ -281,7 +281,7 @@ def star_columns(
     """
     stars, fluxes = quality.stars, quality.fluxes
     rate = fluxes.flux / exposure_time_s if exposure_time_s else fluxes.flux
-    magnitude = [float(-MAGNITUDE * math.log(value)) if value > 0.0 else None for value in rate]
+    magnitude = [float(-MAG_PER_LN * math.log(value)) if value > 0.0 else None for value in rate]
     return {
         "x": stars.x.tolist(),
         "y": stars.y.tolist(),

@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 from payloads.quality.stars import Stars
 from payloads.quantiles import median
 
-MAGNITUDE = 2.5 / np.log(10.0)
+MAG_PER_LN = 2.5 / np.log(10.0)
 """Magnitudes per unit of natural logarithm."""
 N_HFR_STARS = 12
 """Number of brightest stars whose half-flux radius is measured."""

@@ -23,7 +23,7 @@ from payloads.quality.astrometry import (
 from payloads.quality.astrometry_net import AstrometryNet
 from payloads.quality.catalogue import CatalogueStars
 from payloads.quality.distortion import Distortion
-from payloads.quality.orientation import Orientation, OrientationMemory, match_triangles, pointing_of_pairs
+from payloads.quality.orientation import Orientation, OrientationMemory, fit_pointing, match_triangles
 
 StarsAround = Callable[[float, float, float], CatalogueStars]
 
@@ -79,11 +79,11 @@ class PlateSolver:
             solution = next(filter(None, (match(*candidate, stars_around) for candidate in candidates)), None)
         is_solved_before = frame.info.wcs is not None and ("A_ORDER" in frame.header or "PLTSOLVD" in frame.header)
         if solution is None and self._astrometry_net is not None and not is_solved_before:
-            known = self._astrometry_net.identify(x_px, y_px, detector, pixel_arcsec=camera.pixel_scale_arcsec)
-            if known is not None:
-                of_known = field_angles(camera, detector, known.x_px, known.y_px, distortion)
-                pointing, scale = pointing_of_pairs(of_known, known.ra_deg, known.dec_deg)
-                index = CatalogueStars(known.ra_deg, known.dec_deg, np.full(len(known.ra_deg), np.nan))
+            identified = self._astrometry_net.identify(x_px, y_px, detector, pixel_arcsec=camera.pixel_scale_arcsec)
+            if identified is not None:
+                identified_angles = field_angles(camera, detector, identified.x_px, identified.y_px, distortion)
+                pointing, scale = fit_pointing(identified_angles, identified.ra_deg, identified.dec_deg)
+                index = CatalogueStars(identified.ra_deg, identified.dec_deg, np.full(len(identified.ra_deg), np.nan))
                 solution = match(pointing, scale, stars_around) if stars_around else None
                 solution = solution or match(pointing, scale, lambda *_: index)
         if solution is not None:
@@ -103,7 +103,9 @@ class PlateSolver:
         field_arcsec = math.hypot(detector.width, detector.height) / 2 * camera.pixel_scale_arcsec
         radius_deg = (SEARCHED_RADII * field_arcsec + self._radius_arcsec) / 3600.0
         catalogue = stars_around(header.ra_deg, header.dec_deg, radius_deg)
-        known = project(catalogue.ra_deg, catalogue.dec_deg, centre_ra_deg=header.ra_deg, centre_dec_deg=header.dec_deg)
+        references = project(
+            catalogue.ra_deg, catalogue.dec_deg, centre_ra_deg=header.ra_deg, centre_dec_deg=header.dec_deg
+        )
         tolerance_arcsec = max(TOLERANCE_PX * camera.pixel_scale_arcsec, 1.5)
-        if (pairs := match_triangles(3600.0 * angles, known, tolerance_arcsec=tolerance_arcsec)) is not None:
-            yield pointing_of_pairs(angles[pairs[0]], catalogue.ra_deg[pairs[1]], catalogue.dec_deg[pairs[1]])
+        if (pairs := match_triangles(3600.0 * angles, references, tolerance_arcsec=tolerance_arcsec)) is not None:
+            yield fit_pointing(angles[pairs[0]], catalogue.ra_deg[pairs[1]], catalogue.dec_deg[pairs[1]])

@@ -14,16 +14,18 @@ from payloads.quantiles import median
 N_STARS = 24
 """Number of stacked stars: some 5000 pixels; more would not change the result."""
 MAX_STEPS = 200
-CONVERGED = 1e-10
+RELATIVE_TOLERANCE = 1e-10
 """The fit ends when a step reduces the squared residuals by less than this fraction."""
-NOTHING = 1e-12
-"""The same as a fraction of the squared values, for an image without noise."""
-LEAST_DAMPING = 1e-9
-"""Far above rounding, so that the equations of a step always have a solution: for a Gaussian, scale and index depend on
-each other."""
-LARGEST_LOG = 50.0
+ABSOLUTE_TOLERANCE = 1e-12
+"""Absolute tolerance of the fit as a fraction of the squared values, for an image without noise."""
+MIN_DAMPING = 1e-9
+"""Minimum damping. It is far above rounding errors, so that the equations of a step always have a solution.
+
+For a Gaussian, the scale and the index are degenerate.
+"""
+MAX_LOG = 50.0
 """Upper limit of logarithms, so that exponentials stay finite."""
-REACH = 3.0
+FIT_RADIUS_SIGMA = 3.0
 """Radius of the fit in adaptive sigmas: about 1.3 FWHM, which includes core and shoulders but not the wings."""
 
 
@@ -56,28 +58,28 @@ def _fit_moffat(r2: NDArray[np.float64], values: NDArray[np.float64]) -> NDArray
     p: NDArray[np.float64] = np.array([1.0, math.log(8.0), math.log(3.5)])
     change: NDArray[np.float64] = np.zeros(3)
     damping, best = 1e-3, math.inf
-    slopes = np.empty((3, len(values)))
+    jacobian = np.empty((3, len(values)))
     normal, gradient = np.eye(3), np.zeros(3)
-    light = float(values @ values)
+    sum_of_squares = float(values @ values)
     for _ in range(MAX_STEPS):
         trial = p + change
-        beta, scaled = math.exp(min(trial[2], LARGEST_LOG)), r2 * math.exp(min(-trial[1], LARGEST_LOG))
+        beta, scaled = math.exp(min(trial[2], MAX_LOG)), r2 * math.exp(min(-trial[1], MAX_LOG))
         log = np.log1p(scaled)
         shape = np.exp(-beta * log)
         profile = trial[0] * shape
-        off = profile - values
-        loss = float(off @ off)
+        residuals = profile - values
+        loss = float(residuals @ residuals)
         if not loss <= best:
             damping *= 10.0
         else:
-            is_done = best - loss <= CONVERGED * loss + NOTHING * light
-            p, best, damping = trial, loss, max(0.1 * damping, LEAST_DAMPING)
+            is_done = best - loss <= RELATIVE_TOLERANCE * loss + ABSOLUTE_TOLERANCE * sum_of_squares
+            p, best, damping = trial, loss, max(0.1 * damping, MIN_DAMPING)
             if is_done:
                 return p
-            slopes[0] = shape
-            np.multiply(profile * beta, scaled / (1.0 + scaled), out=slopes[1])
-            np.multiply(profile * -beta, log, out=slopes[2])
-            normal, gradient = slopes @ slopes.T, slopes @ off
+            jacobian[0] = shape
+            np.multiply(profile * beta, scaled / (1.0 + scaled), out=jacobian[1])
+            np.multiply(profile * -beta, log, out=jacobian[2])
+            normal, gradient = jacobian @ jacobian.T, jacobian @ residuals
         diagonal = np.diag(np.maximum(normal.diagonal(), 1e-12))
         change = np.asarray(-np.linalg.solve(normal + damping * diagonal, gradient), dtype=np.float64)
         if not np.isfinite(change).all():
@@ -90,7 +92,7 @@ def _cut_stamps(
 ) -> tuple[NDArray[np.intp], NDArray[np.float32], NDArray[np.float64], NDArray[np.float64]]:
     """Return which of the brightest stars have a stamp, these stamps without sky, and their pixels' offsets in x and y."""
     size = 2 * half_size_px + 1
-    x0, y0 = (np.rint(place[:N_STARS]).astype(np.intp) - half_size_px for place in (stars.x, stars.y))
+    x0, y0 = (np.rint(position[:N_STARS]).astype(np.intp) - half_size_px for position in (stars.x, stars.y))
     is_inside = (x0 >= 0) & (y0 >= 0) & (x0 + size <= image.shape[1]) & (y0 + size <= image.shape[0])
     stamps, ring = np.empty((len(x0), size, size), dtype=np.float32), np.full(len(x0), np.nan)
     for k in np.flatnonzero(is_inside):
@@ -128,7 +130,7 @@ def measure_profile(
     det = ixx * iyy - ixy**2
     r2 = (iyy / det * dx**2 + ixx / det * dy**2) - 2.0 * ixy / det * dx * dy
     norm = (np.exp(-0.5 * r2) * stamps).sum(axis=(1, 2), keepdims=True)
-    near = (r2 < REACH**2) & (norm > 0.0)
+    near = (r2 < FIT_RADIUS_SIGMA**2) & (norm > 0.0)
     if not near.any():
         return None
     # Divide by the amplitude of the adaptive Gaussian, so that all profiles have the same height.

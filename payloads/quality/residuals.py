@@ -21,10 +21,10 @@ from rapid.errors import PayloadError
 CORNER_PX = 200
 """Side of the measured corner [px], as in cp_verify; half the amp if that is smaller."""
 
-SAMPLED_ROWS = 16
+ROW_STEP = 16
 """Step between the rows that are used for a calib's variance."""
 
-NUMBERS = (
+RESIDUAL_METRICS = (
     "read_noise_expected_e",
     "read_noise_source",
     "amp_corner_e",
@@ -60,10 +60,10 @@ def residual_image(frame: Frame) -> NDArray[np.float32] | None:
         return None
     # The calib contains 1 / n of the exposure's own noise and faults, which are missing in the residual. Pixels that were
     # clipped in the build are not in the calib.
-    level = float(np.nanmedian(residual[::SAMPLED_ROWS])) if frame.info.image_type is ImageType.FLAT else 0.0
-    away = residual - np.float32(level)
-    is_part = np.abs(away) <= N_SIGMA * _scale(frame, level) * np.sqrt(n * calib.variance)
-    return np.where(is_part, residual + away / np.float32(n - 1), residual)
+    level = float(np.nanmedian(residual[::ROW_STEP])) if frame.info.image_type is ImageType.FLAT else 0.0
+    deviation = residual - np.float32(level)
+    is_in_calib = np.abs(deviation) <= N_SIGMA * _scale(frame, level) * np.sqrt(n * calib.variance)
+    return np.where(is_in_calib, residual + deviation / np.float32(n - 1), residual)
 
 
 def _is_input(frame: Frame, calib: CalibPlane) -> bool:
@@ -110,7 +110,7 @@ def _with_even_noise(frame: Frame, residual: NDArray[np.float32] | None) -> NDAr
     calib = frame.calibs.get("flat") if is_colour_flat else None
     if residual is None or calib is None:
         return residual
-    level = np.float32(np.nanmedian(residual[::SAMPLED_ROWS]))
+    level = np.float32(np.nanmedian(residual[::ROW_STEP]))
     return np.asarray(level + (residual - level) * np.sqrt(np.maximum(calib.image, 0)), dtype=np.float32)
 
 
@@ -128,21 +128,21 @@ def _calib_variance(frame: Frame, amp: Amp, level: float) -> float | None:
     calib = frame.calibs.get(frame.info.image_type.value)
     if calib is None or calib.variance is None or frame.image is None or calib.variance.shape != frame.image.shape:
         return None
-    found = _median_variance(calib.variance, amp) * _scale(frame, level) ** 2
+    variance = _median_variance(calib.variance, amp) * _scale(frame, level) ** 2
     if _is_input(frame, calib):
-        found *= len(calib.inputs) / (len(calib.inputs) - 1)  # that of the mean of the others
+        variance *= len(calib.inputs) / (len(calib.inputs) - 1)  # the variance of the mean of the other inputs
     bias = frame.calibs.get("bias") if "bias" in frame.applied else None
     if bias is not None and bias.variance is not None and bias.inputs and calib.bias_inputs:
         # The noise of the bias cancels out if the dark was built with the same one, and partly if exposures are in both.
         n_common = len(set(bias.inputs) & set(calib.bias_inputs))
         change = 1.0 + (len(bias.inputs) - 2 * n_common) / len(calib.bias_inputs)
-        found += change * _median_variance(bias.variance, amp)
-    return found if math.isfinite(found) else None
+        variance += change * _median_variance(bias.variance, amp)
+    return variance if math.isfinite(variance) else None
 
 
 def _median_variance(variance: NDArray[np.float32], amp: Amp) -> float:
     rows, columns = amp.trimmed.slices
-    return float(np.median(variance[rows.start : rows.stop : SAMPLED_ROWS, columns]))
+    return float(np.median(variance[rows.start : rows.stop : ROW_STEP, columns]))
 
 
 def add_residuals(frame: Frame, rows: dict[str, dict[str, Metric]], *, clip_sigma: float, n_iterations: int) -> None:
@@ -161,11 +161,11 @@ def add_residuals(frame: Frame, rows: dict[str, dict[str, Metric]], *, clip_sigm
     for amp in frame.detector.amps:
         row = rows.setdefault(amp.name, {})
         if frame.amps.get(amp.name, {}).get("excluded"):
-            row |= dict.fromkeys(NUMBERS)
+            row |= dict.fromkeys(RESIDUAL_METRICS)
             continue
-        known = ptc.table.get(amp.name, {}).get("read_noise") if ptc else None
-        if known is not None and math.isfinite(known) and known > 0:
-            row |= {"read_noise_expected_e": float(known), "read_noise_source": "ptc"}
+        ptc_noise = ptc.table.get(amp.name, {}).get("read_noise") if ptc else None
+        if ptc_noise is not None and math.isfinite(ptc_noise) and ptc_noise > 0:
+            row |= {"read_noise_expected_e": float(ptc_noise), "read_noise_source": "ptc"}
         elif not amp.has_overscan and bias is not None and (scatter := bias.table.get(amp.name, {}).get(BIAS_SCATTER)):
             row |= {"read_noise_expected_e": float(scatter), "read_noise_source": "bias"}
         else:
@@ -181,7 +181,7 @@ def add_residuals(frame: Frame, rows: dict[str, dict[str, Metric]], *, clip_sigm
         # Without overscan and bias, it includes the offset of the converter.
         has_zero = amp.has_overscan or "bias" in frame.applied or residual is not None
         row["amp_corner_e"] = corner.mean * gain if corner and has_zero else None
-        row |= dict.fromkeys(name for name in NUMBERS if name.startswith("residual_") or name == "cr_noise_e")
+        row |= dict.fromkeys(name for name in RESIDUAL_METRICS if name.startswith("residual_") or name == "cr_noise_e")
         box = (amp.trimmed.x0, amp.trimmed.y0, amp.trimmed.x1, amp.trimmed.y1)
         if residual is None:
             if corner and has_zero and frame.info.image_type is ImageType.DARK:
@@ -195,8 +195,10 @@ def add_residuals(frame: Frame, rows: dict[str, dict[str, Metric]], *, clip_sigm
         row["residual_n_px"] = statistics.n_used if statistics else 0
         row["residual_calib_variance_e2"] = _calib_variance(frame, amp, statistics.mean if statistics else 0.0)
         if statistics is not None:
-            big = float(np.finfo(np.float32).max)
+            float_max = float(np.finfo(np.float32).max)
             planes = NO_MASK if mask is None else mask
-            n, total, squares = moments(residual, planes, NOT_FOR_STATISTICS | CR, box, -big, big, statistics.mean)
+            n, total, squares = moments(
+                residual, planes, NOT_FOR_STATISTICS | CR, box, -float_max, float_max, statistics.mean
+            )
             if n >= MIN_PIXELS:
                 row["cr_noise_e"] = math.sqrt(max(squares - total * total / n, 0.0) / (n - 1)) * gain

@@ -17,7 +17,7 @@ from payloads.quantiles import median
 RADII = np.linspace(0.0, 1.6, 33)
 """Radii at which a profile is sampled, in units of the outline's radius."""
 DIRECTIONS = np.exp(2j * np.pi * np.arange(16) / 16)
-CORE, RIM = RADII < 0.18, (RADII > 0.32) & (RADII < 0.88)
+CORE_RADII, RIM_RADII = RADII < 0.18, (RADII > 0.32) & (RADII < 0.88)
 """The radii of a donut's hole, and those of its bright rim."""
 MIN_DONUT_PX, MIN_DISC_PX = 5.5, 8.0
 """Minimum diameters. In smaller sources the pixels, not the optics, set the profile."""
@@ -31,11 +31,11 @@ MIN_SHARPNESS, MAX_CONCENTRATION = 0.785, 1.73
 """Limits of `RadialProfile.sharpness` and `RadialProfile.concentration` for an edge that seeing cannot produce."""
 MIN_DISC_SIGMA = 25.0
 """Minimum peak of a disc without a hole, in units of the noise. In fainter sources noise imitates a sharp edge."""
-CLEAR_SIGMA, MIN_CLEAR = 40.0, 3
+CLEAR_SIGMA, MIN_CLEAR_SOURCES = 40.0, 3
 """Fainter sources are ignored if at least this number of sources have this peak in units of the noise."""
 BLEND_DIAMETER = 1.15
-"""Outline, relative to that of the rings, from which a source is a blend."""
-SAME_DIAMETER = 1.35
+"""Minimum diameter of a blend's outline, relative to that of the rings."""
+MAX_DIAMETER_RATIO = 1.35
 """Maximum ratio between a ring's diameter and the median."""
 
 
@@ -98,7 +98,7 @@ def measure_radial_profile(footprint: Footprint) -> RadialProfile:
     points = complex(moments["m10"], moments["m01"]) / area + radius * DIRECTIONS[:, None] * RADII
     columns, rows = points.real.astype(np.float32), points.imag.astype(np.float32)
     polar = np.asarray(cv2.remap(footprint.light, columns, rows, cv2.INTER_LINEAR), dtype=np.float64)
-    profile, core = polar.mean(axis=0), float(polar[:, CORE].mean())
+    profile, core = polar.mean(axis=0), float(polar[:, CORE_RADII].mean())
     falling = np.maximum.accumulate(profile[::-1])
     faint, low, half, high = np.interp(falling[-1] * np.array([0.05, 0.2, 0.5, 0.7]), falling, RADII[::-1])
     growth = np.maximum.accumulate(np.cumsum(profile * RADII))
@@ -107,7 +107,7 @@ def measure_radial_profile(footprint: Footprint) -> RadialProfile:
         diameter_px=2.0 * radius * footprint.step,
         edge_diameter_px=float(2.0 * half * radius * footprint.step),
         axis_ratio=math.sqrt((total + difference) / (total - difference)),
-        rim_fraction=float(np.mean(polar[:, RIM].max(axis=1) > 1.1 * core + 2.0 * footprint.noise)),
+        rim_fraction=float(np.mean(polar[:, RIM_RADII].max(axis=1) > 1.1 * core + 2.0 * footprint.noise)),
         core=core / footprint.peak,
         flatness=float(high / max(low, RADII[1])),
         sharpness=float(low / max(faint, RADII[1])),
@@ -140,18 +140,21 @@ def find_rings(profiles: list[RadialProfile]) -> Rings:
     below the camera's stated limit.
     """
     clear = [profile for profile in profiles if profile.peak_sigma >= CLEAR_SIGMA]
-    judged = clear if len(clear) >= MIN_CLEAR else profiles
+    judged = clear if len(clear) >= MIN_CLEAR_SOURCES else profiles
     if not judged:
         return Rings()
     diameters = np.array([profile.edge_diameter_px for profile in judged if profile.is_ring])
     if len(diameters):
-        usual = np.sort(diameters)[len(diameters) // 2]
-        diameters = diameters[np.abs(np.log(diameters / usual)) < math.log(SAME_DIAMETER)]
-        n_sharp = sum(profile.is_peaked and SAME_DIAMETER**2 * profile.edge_diameter_px < usual for profile in profiles)
+        median_diameter = np.sort(diameters)[len(diameters) // 2]
+        diameters = diameters[np.abs(np.log(diameters / median_diameter)) < math.log(MAX_DIAMETER_RATIO)]
+        n_sharp = sum(
+            profile.is_peaked and MAX_DIAMETER_RATIO**2 * profile.edge_diameter_px < median_diameter
+            for profile in profiles
+        )
         if n_sharp < len(diameters):
             largest = BLEND_DIAMETER * median(np.array([profile.diameter_px for profile in judged if profile.is_ring]))
             n_others = sum(not profile.is_ring and profile.diameter_px < largest for profile in judged)
             # Larger sources are overlapping rings if there are several rings, but say nothing about a single one.
-            n_judged = len(diameters) + n_others if len(diameters) >= MIN_CLEAR else len(judged)
+            n_judged = len(diameters) + n_others if len(diameters) >= MIN_CLEAR_SOURCES else len(judged)
             return Rings(len(diameters), len(diameters) / n_judged, median(diameters))
     return Rings(fraction=0.0)

@@ -17,7 +17,7 @@ MAX_SEEING_ARCSEC = 20.0
 ALLOWED_FORM = "write the columns `time` (UTC, ISO 8601) and `seeing` (arcsec), as in 2026-11-21T03:12:05Z,0.83"
 
 EPOCH_UNITS = (1e9, 1e6, 1e3, 1.0)
-"""Parts of a second in which times since 1970 are given; from 2001 on, a time has at least 1e9 seconds."""
+"""Ticks per second of Unix timestamps. From 2001 on, a timestamp is at least 1e9 seconds."""
 _MJD_EPOCH = datetime(1858, 11, 17, tzinfo=UTC)
 
 _DATE_AND_CLOCK = re.compile(
@@ -44,11 +44,11 @@ class _Columns:
             return None, None
         parts = [cells[index] for index in self.times]
         # Date and time of day may have a column each.
-        when = next(filter(None, map(_time, (*parts, " ".join(parts[:2]), " ".join(parts[1::-1])))), None)
-        return when, _seeing(cells[self.seeing], self.unit_arcsec)
+        timestamp = next(filter(None, map(_parse_time, (*parts, " ".join(parts[:2]), " ".join(parts[1::-1])))), None)
+        return timestamp, _parse_seeing(cells[self.seeing], self.unit_arcsec)
 
 
-def values_in(text: str) -> Iterator[tuple[datetime, float]]:
+def parse_seeing_values(text: str) -> Iterator[tuple[datetime, float]]:
     r"""Yield the time and seeing [arcsec] of each measurement. Rows without a valid value are left out.
 
     The time is UTC unless it has a zone: ISO 8601, a Julian or modified Julian date, or a number since 1970.
@@ -62,16 +62,16 @@ def values_in(text: str) -> Iterator[tuple[datetime, float]]:
     Examples
     --------
     >>> text = "target,time,seeing [mas]\n17 Tau,2026-11-21T03:12:05Z,830"
-    >>> [(str(when), round(seeing, 2)) for when, seeing in values_in(text)]
+    >>> [(str(when), round(seeing, 2)) for when, seeing in parse_seeing_values(text)]
     [('2026-11-21 03:12:05+00:00', 0.83)]
     """
     text = unicodedata.normalize("NFKC", plain(text).replace("″", ""))
     first_bad, has_time = None, False
-    for number, when, seeing in _json_rows(text) if text.lstrip()[:1] in {"[", "{"} else _table_rows(text):
-        has_time = has_time or when is not None
-        first_bad = first_bad or (number if when is None else None)
-        if when is not None and seeing is not None:
-            yield when, seeing
+    for number, timestamp, seeing in _json_rows(text) if text.lstrip()[:1] in {"[", "{"} else _table_rows(text):
+        has_time = has_time or timestamp is not None
+        first_bad = first_bad or (number if timestamp is None else None)
+        if timestamp is not None and seeing is not None:
+            yield timestamp, seeing
     if first_bad is not None and not has_time:
         raise ValueError(f"line {first_bad} has no time that can be read; {ALLOWED_FORM}")
 
@@ -82,15 +82,15 @@ def _table_rows(text: str) -> Iterator[tuple[int, datetime | None, float | None]
     for number, whole_line in enumerate(text.splitlines(), 1):
         line = re.sub(r"^\s*#+ *", "", whole_line)
         is_comment = line != whole_line
-        own_separator = _separator_of(line)
+        own_separator = _detect_separator(line)
         cells = _cells(line, own_separator)
         if not any(cells):
             continue
-        is_header = len(cells) > 1 and not any(_NUMBER.fullmatch(cell) or _time(cell) for cell in cells)
+        is_header = len(cells) > 1 and not any(_NUMBER.fullmatch(cell) or _parse_time(cell) for cell in cells)
         if is_header and any(_is_time_name(cell) for cell in cells) and not re.search(r"\d:\d", line):
             is_table = not is_comment and own_separator is not None
             if is_table or any(word in _SEEING_NAMES for cell in cells for word in _words(cell)):
-                columns, separator = _columns_of(cells, number), own_separator
+                columns, separator = _identify_columns(cells, number), own_separator
                 continue
         if is_comment or (is_header and columns is None and not re.search(r"\d:\d", line)):
             continue  # a title
@@ -98,15 +98,15 @@ def _table_rows(text: str) -> Iterator[tuple[int, datetime | None, float | None]
             has_clock_column = separator is None and len(columns.times) > 1
             yield number, *columns.value_in(line.split() if has_clock_column else _cells(line, separator))
         else:
-            index = next((index for index, cell in enumerate(cells) if _time(cell)), None)
+            index = next((index for index, cell in enumerate(cells) if _parse_time(cell)), None)
             after = "" if index is None or index + 1 == len(cells) else cells[index + 1]
             if after and not _NUMBER.fullmatch(after) and re.search(r"\d", " ".join(cells[(index or 0) + 2 :])):
                 raise ValueError(f"line {number}: {after[:30]!r} after the time is not a seeing; {ALLOWED_FORM}")
-            yield number, None if index is None else _time(cells[index]), _seeing(after, 1.0)
+            yield number, None if index is None else _parse_time(cells[index]), _parse_seeing(after, 1.0)
 
 
 def _json_rows(text: str) -> Iterator[tuple[int, datetime | None, float | None]]:
-    """Yield the same for each innermost object of a JSON text, which may have been cut at its beginning."""
+    """Yield the line number, time and seeing of each innermost object of a JSON text, whose start may be missing."""
     position, number = 0, 1
     for match in re.finditer(r"\{[^{}]*\}", text):
         position, number = match.start(), number + text.count("\n", position, match.start())
@@ -115,12 +115,12 @@ def _json_rows(text: str) -> Iterator[tuple[int, datetime | None, float | None]]
         except ValueError:
             continue
         if any(_is_time_name(name) for name in record):
-            yield number, *_columns_of(list(record), number).value_in([str(value) for value in record.values()])
+            yield number, *_identify_columns(list(record), number).value_in([str(value) for value in record.values()])
         else:
             yield number, None, None
 
 
-def _separator_of(line: str) -> str | None:
+def _detect_separator(line: str) -> str | None:
     """Return the separator of a line's cells; None for spaces."""
     separator = next((separator for separator in "\t;|" if separator in line), None)
     has_decimal_comma = re.fullmatch(r"[^,]*\s[+-]?\d+,\d+(\s.*)?", line) is not None
@@ -146,7 +146,7 @@ def _is_time_name(name: str) -> bool:
     return bool(words & _TIME_NAMES) and not words & {"exposure", "exp", "integration", "coherence", "start", "stop"}
 
 
-def _columns_of(names: Sequence[str], line: int) -> _Columns:
+def _identify_columns(names: Sequence[str], line: int) -> _Columns:
     times = [index for index, name in enumerate(names) if _is_time_name(name)]
     in_utc = [index for index in times if not {"local", "lt", "sidereal"} & set(_words(names[index]))]
     if not in_utc:
@@ -170,14 +170,14 @@ def _is_bare(name: str) -> bool:
     return set(_words(name)[1:]) <= {"arcsec", "arcseconds", *_ARCSEC_PER_UNIT}
 
 
-def _seeing(cell: str, unit_arcsec: float) -> float | None:
+def _parse_seeing(cell: str, unit_arcsec: float) -> float | None:
     number = _NUMBER.fullmatch(re.sub(r"\s*(arcsec|\")$", "", cell))
     seeing = float(number[0].replace(",", ".")) * unit_arcsec if number else 0.0
     return seeing if 0.0 < seeing < MAX_SEEING_ARCSEC else None
 
 
-def _time(text: str) -> datetime | None:
-    """Return the time in a cell in UTC; None if it is none."""
+def _parse_time(text: str) -> datetime | None:
+    """Return the time in a cell in UTC, or None if the cell is not a time."""
     try:
         if match := _DATE_AND_CLOCK.fullmatch(text):
             zone = (match[5] or "Z").strip().replace("UTC", "Z")

@@ -33,16 +33,16 @@ MIN_CELL_BLOCKS = 32
 give the level to a twelfth of a block's noise, in a quarter of the time."""
 NOISY_TILE_BLOCKS = 32
 """Side of the tiles whose noise is compared with that of the detector."""
-NOISY = 2.0
-"""A tile with more than this multiple of the detector's noise has its own threshold, for example in a noisy amp."""
-STEEP_PART = 0.5
-"""Largest change of the sky across a cell, as a fraction of the scatter. With more, cells half as wide are used."""
+NOISY_TILE_RATIO = 2.0
+"""Minimum ratio of a tile's noise to the detector's for the tile to get its own threshold, as in a noisy amp."""
+MAX_SLOPE_FRACTION = 0.5
+"""Maximum change of the sky across a cell, as a fraction of the scatter. With more, cells half as wide are used."""
 MAX_LIGHT_IN_NOISE = 3.0
 """Maximum ratio of a tile's scatter about the background to its noise from block to block. The rest is light."""
 N_STEP_SAMPLES = 4096
 """Number of pixels that are searched for a clipped or coarsely digitised sky."""
 MIN_USABLE_FRACTION = 0.01
-"""Least fraction of good pixels for a sky level."""
+"""Minimum fraction of good pixels for a sky level."""
 NO_MASK: NDArray[np.int32] = np.zeros((0, 0), dtype=np.int32)
 
 
@@ -133,9 +133,11 @@ def _measure_cells(
     every
         Step between the rows and columns of blocks that are used and have a value in the map.
     """
-    seen, hidden = (np.ascontiguousarray(plane[::every, ::every]) for plane in (binned, not_sky))
+    sampled, excluded = (np.ascontiguousarray(plane[::every, ::every]) for plane in (binned, not_sky))
     cell //= every
-    background = sep.Background(seen, mask=hidden, bw=min(cell, seen.shape[1]), bh=min(cell, seen.shape[0]), fw=3, fh=3)
+    background = sep.Background(
+        sampled, mask=excluded, bw=min(cell, sampled.shape[1]), bh=min(cell, sampled.shape[0]), fw=3, fh=3
+    )
     level_map = background.back(dtype=np.float32)
     half = max(1, cell // 2)
     return level_map, level_map[::half, ::half], float(background.globalrms)
@@ -205,7 +207,7 @@ def measure_sky(
     cell = max(8, box_px // factor)
     every = 2 if cell >= MIN_CELL_BLOCKS else 1
     level_map, cells, noise_in_cells = _measure_cells(binned, not_sky, cell=cell, every=every)
-    if STEEP_PART * noise_in_cells < _rise(cells):
+    if MAX_SLOPE_FRACTION * noise_in_cells < _rise(cells):
         # Otherwise each step in the map would be as large as the noise, and the slope within a cell ten times larger.
         every = 1
         level_map, cells, noise_in_cells = _measure_cells(binned, not_sky, cell=max(8, cell // 2), every=every)
@@ -215,12 +217,12 @@ def measure_sky(
     low, high = percentiles(cells, 5.0, 95.0)
     # The scatter within the cells includes the slope of the sky.
     sparse = slice(None, None, max(1, math.isqrt(binned.size // N_BLOCK_SAMPLES)))
-    about_level = clipped_scatter(binned[sparse, sparse][~not_sky[sparse, sparse]])
-    least_noise = 0.5 * _digitisation_step(image, mask)
-    block_noise = max(min(noise_in_cells, about_level or math.inf), least_noise / math.sqrt(factor))
+    scatter_about_level = clipped_scatter(binned[sparse, sparse][~not_sky[sparse, sparse]])
+    min_noise = 0.5 * _digitisation_step(image, mask)
+    block_noise = max(min(noise_in_cells, scatter_about_level or math.inf), min_noise / math.sqrt(factor))
     return Sky(
         level=median(cells),
-        noise=max(clipped_scatter(work.samples[:n]), least_noise),
+        noise=max(clipped_scatter(work.samples[:n]), min_noise),
         gradient=high - low,
         subtracted=binned,
         level_map=level_map,
@@ -257,18 +259,18 @@ def _local_noise(binned: NDArray[np.float32], unusable: NDArray[np.bool_], noise
     rows, columns = binned.shape[0] // side, binned.shape[1] // side
     if not (rows and columns and noise > 0.0):
         return None
-    seen = slice(2, rows * side, 4), slice(2, columns * side, 4)
-    values = np.where(unusable[seen], np.float32(0.0), np.abs(binned[seen]))
+    sampled = slice(2, rows * side, 4), slice(2, columns * side, 4)
+    values = np.where(unusable[sampled], np.float32(0.0), np.abs(binned[sampled]))
     values = values.reshape(rows, side // 4, columns, side // 4)
     # The median of a noisy tile is above this value, and so is half of the tile: counting is quicker.
-    n_above = np.add.reduce(values > NOISY * noise / MAD_TO_SIGMA, axis=(1, 3))
+    n_above = np.add.reduce(values > NOISY_TILE_RATIO * noise / MAD_TO_SIGMA, axis=(1, 3))
     # The filter leaves out single tiles, for example around a bright star; an amp has several.
     is_noisy = cv2.medianBlur((n_above > (side // 4) ** 2 // 2).astype(np.uint8), 3) > 0
     if not is_noisy.any():
         return None
     # A large donut or halo also lifts whole tiles, but it is smooth: it must not raise the threshold above itself.
-    left, right = (binned[seen[0], 2 + shift : columns * side : 4] for shift in (-1, 1))
-    roughness = np.abs(binned[seen] - 0.5 * (left + right)).reshape(values.shape) / math.sqrt(1.5)
+    left, right = (binned[sampled[0], 2 + shift : columns * side : 4] for shift in (-1, 1))
+    roughness = np.abs(binned[sampled] - 0.5 * (left + right)).reshape(values.shape) / math.sqrt(1.5)
     scatter = np.minimum(np.median(values, axis=(1, 3)), MAX_LIGHT_IN_NOISE * np.median(roughness, axis=(1, 3)))
     ratio = cv2.medianBlur(np.maximum(scatter * (MAD_TO_SIGMA / noise), 1.0).astype(np.float32), 3)
     ratio[~is_noisy] = 1.0
@@ -280,7 +282,7 @@ def _local_noise(binned: NDArray[np.float32], unusable: NDArray[np.bool_], noise
 
 
 def level_at(sky: Sky, x_px: NDArray[np.float64], y_px: NDArray[np.float64]) -> NDArray[np.float64]:
-    """Return the background at places of the image; NaN without a sky."""
+    """Return the background at positions in the image; NaN without a sky."""
     if sky.level is None:
         return np.full(len(x_px), np.nan)
     height, width = sky.level_map.shape
@@ -330,7 +332,7 @@ def detect_sources(
     threshold_sigma
         Height above the sky, in units of a block's noise, after smoothing over 3x3 blocks.
     min_blocks
-        Least number of connected blocks above it. None: one if a block contains most of a star, otherwise three.
+        Minimum number of connected blocks above it. None: one if a block contains most of a star, otherwise three.
     workspace
         Arrays to reuse; None creates new ones.
 

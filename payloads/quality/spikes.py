@@ -85,8 +85,8 @@ def repair_spikes(
 ) -> NDArray[np.float32]:
     """Return a copy of an image in which masked cosmic rays and single hot pixels have the median of their neighbours."""
     smooth = cv2.medianBlur(image, 3)
-    beside = cv2.dilate(image, NEIGHBOURS) - np.float32(level)
-    is_spike = image - np.float32(level) > np.maximum(beside / MAX_NEIGHBOUR_FRACTION, MIN_PEAK_SIGMA * noise)
+    neighbour_level = cv2.dilate(image, NEIGHBOURS) - np.float32(level)
+    is_spike = image - np.float32(level) > np.maximum(neighbour_level / MAX_NEIGHBOUR_FRACTION, MIN_PEAK_SIGMA * noise)
     if mask is not None:
         is_spike |= (mask & CR) != 0
     return np.where(is_spike, smooth, image).astype(np.float32, copy=False)

@@ -25,19 +25,22 @@ OTHER_FILTERS_NM: dict[str, float] = {
     "i[cj]?": 790.0,
     "z": 868.0,
 }
-"""Rough wavelength of usual filters [nm], by a word of their names. They get no band: its catalogue magnitudes differ."""
+"""Approximate wavelength of common filters [nm], by a pattern in their names.
+
+These filters get no band, because the catalogue magnitudes of that band differ.
+"""
 REFERENCE_WAVELENGTH_NM = 500.0
 AIRMASS_POWER = -0.6
 WAVELENGTH_POWER = 0.2
 """Kolmogorov turbulence: FWHM grows as airmass^0.6 and shrinks as wavelength^0.2."""
 
 
-def band_of(band: str | None, physical_filter: str | None) -> str | None:
+def find_band(band: str | None, physical_filter: str | None) -> str | None:
     """Return the band letter, if necessary from the filter's name (``r_03``, ``SDSSr_65mm~empty``).
 
     Examples
     --------
-    >>> band_of(None, "i_39"), band_of("r", None), band_of(None, "SDSSr_65mm~empty"), band_of(None, "empty")
+    >>> find_band(None, "i_39"), find_band("r", None), find_band(None, "SDSSr_65mm~empty"), find_band(None, "empty")
     ('i', 'r', 'r', None)
     """
     if band is not None and band.lower() in EFFECTIVE_WAVELENGTH_NM:
@@ -54,16 +57,16 @@ def photometric_band(band: str | None, physical_filter: str | None) -> str:
     >>> photometric_band("r", "r_57"), photometric_band(None, "R"), photometric_band("white", "Clear")
     ('r', 'R', 'white')
     """
-    return band_of(band, physical_filter) or band or physical_filter or "white"
+    return find_band(band, physical_filter) or band or physical_filter or "white"
 
 
-def wavelength_nm_of(band: str | None, physical_filter: str | None) -> float | None:
-    """Return the wavelength of a band, or else the one that a filter's name tells; None if it tells none, or several."""
+def find_wavelength_nm(band: str | None, physical_filter: str | None) -> float | None:
+    """Return the wavelength of a band, or else the one implied by a filter's name; None if unknown or ambiguous."""
     if band in EFFECTIVE_WAVELENGTH_NM:
         return EFFECTIVE_WAVELENGTH_NM[band]
     name = (physical_filter or "").lower()
-    found = [nm for word, nm in OTHER_FILTERS_NM.items() if re.search(f"(?<![a-z])(?:{word})(?![a-z])", name)]
-    return found[0] if len(found) == 1 else None
+    matches = [nm for pattern, nm in OTHER_FILTERS_NM.items() if re.search(f"(?<![a-z])(?:{pattern})(?![a-z])", name)]
+    return matches[0] if len(matches) == 1 else None
 
 
 def standardise_fwhm(
@@ -78,6 +81,6 @@ def standardise_fwhm(
     """
     if airmass is None:
         return None
-    wavelength_nm = wavelength_nm_of(band, physical_filter) or REFERENCE_WAVELENGTH_NM
+    wavelength_nm = find_wavelength_nm(band, physical_filter) or REFERENCE_WAVELENGTH_NM
     scale = (wavelength_nm / REFERENCE_WAVELENGTH_NM) ** WAVELENGTH_POWER
     return float(fwhm_arcsec * airmass**AIRMASS_POWER * scale)

@@ -27,10 +27,10 @@ MIN_SIGMA_PX = 0.3
 MIN_AGREEING = 3
 """Number of sources whose common shape shows that they are stars. Fewer must each look like a star."""
 LONE_MIN_SIGMA_PX, LONE_MAX_AXIS_RATIO, LONE_MIN_SNR = 0.6, 2.5, 15.0
-"""Minimum width, maximum axis ratio and minimum signal-to-noise ratio of such a source."""
+"""Minimum width, maximum axis ratio and minimum signal-to-noise ratio of a source that is judged on its own."""
 
 
-def _narrowed(width_px: float, factor: int) -> float:
+def _deconvolve_width(width_px: float, factor: int) -> float:
     """Return a detected source's width without what blocks and smoothing added to it."""
     added = factor**2 * (SMOOTHING_VARIANCE + 1.0 / 12.0)
     return math.sqrt(max(width_px**2 - added, 0.25 * width_px**2))
@@ -71,9 +71,9 @@ class StarSearch:
         stamps also fit the footprints of the bright sources, and they are resized until they fit the measured stars.
         """
         sources, factor = self.sources, self.sky.factor
-        lonely = np.flatnonzero(~sources.is_blended)[:N_GUESS]
-        sigma = max(1.0, _narrowed(median(sources.sigma_px[lonely]), factor)) if len(lonely) else 2.0
-        major = _narrowed(median(sources.major_px[lonely]), factor) if len(lonely) else 2.0
+        isolated = np.flatnonzero(~sources.is_blended)[:N_GUESS]
+        sigma = max(1.0, _deconvolve_width(median(sources.sigma_px[isolated]), factor)) if len(isolated) else 2.0
+        major = _deconvolve_width(median(sources.major_px[isolated]), factor) if len(isolated) else 2.0
         if MIN_STAMP_SIGMA * morphology.major_px > self._half_size(major):
             major = morphology.major_px
         traced = math.sqrt(morphology.major_px * morphology.minor_px)

@@ -17,10 +17,10 @@ from rapid.base.text.site_files import TableRow, read_table
 from rapid.errors import ConfigurationError, NotFoundError
 
 MAX_TABLE_BYTES = 64 * 1024**2
-"""Longer tables come from programs, not from spreadsheets; astropy reads them with less memory."""
+"""Maximum size of a table from a spreadsheet. Larger ones come from programs; astropy reads them with less memory."""
 
 MAX_FILE_BYTES = 8 * 1024**3
-"""Largest table of any kind: a hundred million stars."""
+"""Maximum size of a table of any kind, which is enough for a hundred million stars."""
 
 BRIGHTEST_MAG, FAINTEST_MAG = -5.0, 40.0
 """Numbers outside of this range mean that a magnitude was not measured."""
@@ -76,21 +76,21 @@ def read_stars(path: Path, *, ra: str, dec: str, magnitudes: Mapping[str, str]) 
         raise ConfigurationError("columns", f"{path} has no {missing[0]}; it has {', '.join(columns_read.colnames)}")
 
     def values(column: str) -> NDArray[np.float64]:
-        factor = _factor(path, column, columns_read[column].unit, is_angle=column in {ra, dec})
+        factor = _unit_factor(path, column, columns_read[column].unit, is_angle=column in {ra, dec})
         try:
             return factor * np.asarray(np.ma.filled(np.ma.asarray(columns_read[column]).astype(np.float64), np.nan))
         except ValueError as error:
             raise ConfigurationError(column, f"{path}: {error}") from error
 
     by_band = {band: values(column) for band, column in magnitudes.items()}
-    for given in by_band.values():
+    for band_magnitudes in by_band.values():
         # Catalogues write -99, 99.99 or 999 for missing values.
-        given[~((given > BRIGHTEST_MAG) & (given < FAINTEST_MAG))] = np.nan
+        band_magnitudes[~((band_magnitudes > BRIGHTEST_MAG) & (band_magnitudes < FAINTEST_MAG))] = np.nan
     return StarTable(values(ra), values(dec), by_band)
 
 
 def _read(path: Path, columns: Mapping[str, bool]) -> Table:
-    """Return a table; `columns` says of each whether a star may lack its number."""
+    """Read a table. `columns` maps each column to whether its values may be missing."""
     try:
         suffix = Path(path.name.lower().removesuffix(".gz")).suffix
         is_text = suffix in {".csv", ".tsv", ".txt", ".dat"}
@@ -105,7 +105,7 @@ def _read(path: Path, columns: Mapping[str, bool]) -> Table:
             rows = [row for row in rows if row is not units and not all(_RULE.fullmatch(cell) for cell in row.values())]
             if not rows:
                 raise ConfigurationError("table", f"{path} has no rows below the names of its columns")
-            table = Table({name: _numbers(rows, name, path, may_lack=lack) for name, lack in columns.items()})
+            table = Table({name: _parse_column(rows, name, path, may_lack=lack) for name, lack in columns.items()})
             for name, unit in units.items() if units else ():
                 if name in columns and unit.strip("-"):
                     table[name].unit = Unit(unit.strip("[]()"), parse_strict="silent")
@@ -146,7 +146,7 @@ def _units_row(rows: Sequence[TableRow], columns: Mapping[str, bool]) -> TableRo
     return rows[0] if is_units else None
 
 
-def _factor(path: Path, column: str, unit: UnitBase | None, *, is_angle: bool) -> float:
+def _unit_factor(path: Path, column: str, unit: UnitBase | None, *, is_angle: bool) -> float:
     """Return the factor from a column's unit to degrees or magnitudes. A column without a unit has these."""
     factors = _DEG_PER_UNIT if is_angle else _MAG_PER_UNIT
     name = "" if unit is None else str(unit).lower()
@@ -155,7 +155,7 @@ def _factor(path: Path, column: str, unit: UnitBase | None, *, is_angle: bool) -
     return factors.get(name, 1.0)
 
 
-def _numbers(rows: Sequence[TableRow], column: str, path: Path, *, may_lack: bool) -> list[float]:
+def _parse_column(rows: Sequence[TableRow], column: str, path: Path, *, may_lack: bool) -> list[float]:
     """Return the numbers of a column, with NaN for missing ones."""
     if not any(column in row for row in rows):
         raise ConfigurationError("columns", f"{path} has no {column}; it has {', '.join(rows[0])}")
@@ -167,8 +167,8 @@ def _numbers(rows: Sequence[TableRow], column: str, path: Path, *, may_lack: boo
             if not (may_lack or math.isfinite(number)):
                 raise ValueError
         except ValueError:
-            told = f"{text[:40]!r} is not a number" if text else "is missing"
-            told += "" if may_lack else "; write positions in decimal degrees"
-            raise ConfigurationError(column, f"{path} line {row.line}: {told}") from None
+            message = f"{text[:40]!r} is not a number" if text else "is missing"
+            message += "" if may_lack else "; write positions in decimal degrees"
+            raise ConfigurationError(column, f"{path} line {row.line}: {message}") from None
         numbers.append(number)
     return numbers

@@ -18,12 +18,12 @@ from payloads.quantiles import medians, percentiles
 
 REJECT = NOT_FOR_STATISTICS | CR | EDGE | SUSPECT
 """Mask planes not allowed in a star's core. Near saturation, a star's profile is already too flat."""
-SNR_OF_WIDTHS = 50.0
+LOCUS_REFERENCE_SNR = 50.0
 """Signal-to-noise ratio below which the widths of the locus grow in proportion; moments scatter by about 2 / (S/N)."""
 LOCUS_SIZE = 0.12
 """Half-width of the star locus in ln(size) in the search: the PSF varies less than this over one CCD."""
 LOCUS_E = 0.12
-"""The same in e1 and e2: three times their noise at S/N 50."""
+"""Half-width of the star locus in e1 and e2: three times their noise at S/N 50."""
 N_LOCUS = 100
 """Number of brightest stars among which the locus is searched."""
 MAX_DISTANCE = 2.2
@@ -38,16 +38,16 @@ MIN_NARROW_SNR = 20.0
 UNDERSAMPLED_PX, UNDERSAMPLED_VOTE = 0.75, 0.3
 """Sources with a smaller width have only this vote, because they may be groups of hot pixels or cosmic rays."""
 MIN_SCATTER = 0.02
-"""Least scatter of the locus for clipping outliers, so that a noiseless image keeps its stars."""
-N_CLIP = 5.0
-"""Largest distance of stars from the locus in standard deviations."""
-OWN_WINGS = 0.02
+"""Minimum scatter of the locus for clipping outliers, so that a noiseless image keeps its stars."""
+CLIP_SIGMA = 5.0
+"""Maximum distance of stars from the locus in standard deviations."""
+MAX_WING_FRACTION = 0.02
 """Excess of a ring above the sky, as a fraction of the peak, that a star's own wings can cause: a Moffat profile of
 index 2.5 at two widths."""
 MIN_UNBLENDED = 30
 """With fewer isolated candidates, those that touch only faint or distant sources are used too."""
-NEIGHBOUR_FLUX = 0.02
-"""Largest relative brightness of a neighbour in the stamp; with more, the moments change by more than 1 %."""
+MAX_NEIGHBOUR_FLUX = 0.02
+"""Maximum relative flux of a neighbour in the stamp. With more, the moments change by more than 1 %."""
 
 
 @dataclass(frozen=True)
@@ -141,10 +141,10 @@ def close_pairs(x: NDArray[np.float64], y: NDArray[np.float64], radius: float) -
     x, y = x[order], y[order]
     pairs = [np.empty((0, 2), dtype=np.intp)]
     for step in range(1, len(x)):
-        beside = x[step:] - x[:-step]
-        if beside.min() > radius:
+        dx = x[step:] - x[:-step]
+        if dx.min() > radius:
             break
-        first = np.flatnonzero(beside**2 + (y[step:] - y[:-step]) ** 2 <= radius**2)
+        first = np.flatnonzero(dx**2 + (y[step:] - y[:-step]) ** 2 <= radius**2)
         pairs.append(np.column_stack((order[first], order[first + step])))
     return np.concatenate(pairs)
 
@@ -157,7 +157,7 @@ def choose_candidates(
     Parameters
     ----------
     min_snr
-        Least signal to noise ratio, estimated from the isophotal flux and size.
+        Minimum signal-to-noise ratio, estimated from the isophotal flux and size.
     pixel_noise
         Noise of a full-resolution pixel, unit of the flux.
     half_size_px
@@ -189,7 +189,7 @@ def choose_candidates(
     if len(pairs):
         brighter, fainter = pairs.min(axis=1), pairs.max(axis=1)
         keep[fainter] = False
-        keep[brighter[sources.flux[fainter] > NEIGHBOUR_FLUX * sources.flux[brighter]]] = False
+        keep[brighter[sources.flux[fainter] > MAX_NEIGHBOUR_FLUX * sources.flux[brighter]]] = False
     unblended = np.flatnonzero(keep & ~sources.is_blended)
     return (unblended if len(unblended) >= MIN_UNBLENDED else np.flatnonzero(keep))[:n_max]
 
@@ -205,7 +205,7 @@ def measure_moments(
     level: NDArray[np.float64] | None = None,
     pixel_noise: float = 0.0,
 ) -> Stars:
-    """Measure adaptive moments of sources at given places.
+    """Measure the adaptive moments of sources at given positions.
 
     Parameters
     ----------
@@ -246,7 +246,7 @@ def measure_moments(
         np.full(len(x), np.nan) if level is None else level,
         half_size_px,
         float(guess_sigma_px),
-        np.array([core_px, ring_px, ring_noise, OWN_WINGS]),
+        np.array([core_px, ring_px, ring_noise, MAX_WING_FRACTION]),
         table,
     )
     table = table[:n]
@@ -275,10 +275,10 @@ def _find_locus(
     """Return the point at which the narrowest well-populated locus is densest; the arguments are by source."""
     is_near = sum((along[:, None] - along) ** 2 for along in points.T) <= scales**2
     density = np.asarray(is_near) @ votes * np.sqrt(1.0 / scales)
-    # Among equal places the brightest source counts: argmax takes the first, and sources are in order of brightness.
+    # The brightest source wins a tie: argmax takes the first, and sources are in order of brightness.
     best = int(np.argmax(density))
     size = points[:, 0]
-    is_rival = (density >= MIN_NARROW_VOTES * density[best]) & (scales <= SNR_OF_WIDTHS / MIN_NARROW_SNR)
+    is_rival = (density >= MIN_NARROW_VOTES * density[best]) & (scales <= LOCUS_REFERENCE_SNR / MIN_NARROW_SNR)
     is_rival &= size < size[best] - MAX_DISTANCE
     if np.count_nonzero(np.asarray(is_near)[best]) > 2:
         is_rival &= (size > size[best] + math.log(MIN_NARROW_SIZE) / LOCUS_SIZE) & (np.sum(is_near, axis=1) > 2)
@@ -299,14 +299,14 @@ def mark_star_locus(stars: Stars, *, pixel_noise: float = 0.0) -> NDArray[np.boo
 
     Notes
     -----
-    The locus is the densest place in (ln size, e1, e2), unless a clearly narrower one is nearly as dense. Any ellipticity
+    The locus is the densest point in (ln size, e1, e2), unless a clearly narrower one is nearly as dense. Any ellipticity
     is allowed, so that a trailed image keeps its stars. Then outliers from its median are clipped at 5 robust standard
     deviations, or at `MAX_DISTANCE` if that is less.
     """
     if len(stars) < 2:
         return np.ones(len(stars), dtype=bool)
     sigma_px = stars.sigma_px
-    scales = np.clip(SNR_OF_WIDTHS / np.maximum(estimate_snr(stars, pixel_noise), 1.0), 1.0, 5.0)
+    scales = np.clip(LOCUS_REFERENCE_SNR / np.maximum(estimate_snr(stars, pixel_noise), 1.0), 1.0, 5.0)
     widths = np.array([LOCUS_SIZE, LOCUS_E, LOCUS_E])
     points = np.column_stack((np.log(np.maximum(sigma_px, 1e-3)), stars.e1, stars.e2)) / widths
     votes = np.where(sigma_px < UNDERSAMPLED_PX, UNDERSAMPLED_VOTE, 1.0) / np.sqrt(scales)
@@ -316,7 +316,7 @@ def mark_star_locus(stars: Stars, *, pixel_noise: float = 0.0) -> NDArray[np.boo
     for _ in range(3):
         centre = medians(points[keep].T)
         scatter = MAD_TO_SIGMA * medians(np.abs(points[keep] - centre).T)
-        limits = np.minimum(N_CLIP * np.maximum(scatter, floor), MAX_DISTANCE * np.sqrt(scales)[:, None])
+        limits = np.minimum(CLIP_SIGMA * np.maximum(scatter, floor), MAX_DISTANCE * np.sqrt(scales)[:, None])
         new = np.asarray((np.abs(points - centre) <= limits).all(axis=1), dtype=bool)
         if not new.any() or (new == keep).all():
             break

@@ -21,8 +21,8 @@ MIN_CONTRAST = 0.01
 proportion. Fringes and the structure of a flat field are weaker."""
 MIN_LENGTH_FRACTION, MIN_LENGTH_PX = 0.25, 150
 """Minimum length as a fraction of the detector's shorter side, and in pixels."""
-ALONG_AXIS = 0.04
-"""Slope within which a line follows the detector's axes, like bleed trails, bad columns and the edges of amplifiers."""
+MAX_AXIS_SLOPE = 0.04
+"""Maximum slope of a line that follows the detector's axes, like bleed trails, bad columns and amplifier edges."""
 ROW_CONTRAST, ROW_SIGMA = 0.5, 10.0
 """Minimum height of a streak along the rows, as a fraction of the sky and in units of the noise."""
 MIN_PIECE, MIN_PIECE_ASPECT = 0.15, 6.0
@@ -33,7 +33,7 @@ MAX_SAMPLES = 30_000
 """Maximum number of points along a line; OpenCV cannot interpolate at many more."""
 N_SEGMENTS = 12
 """Number of segments of a line whose heights are compared."""
-EVEN = (0.45, 2.2)
+SEGMENT_HEIGHT_RANGE = (0.45, 2.2)
 """Range of a segment's height relative to the median. One segment may be below it, and two above because of stars."""
 HALF_WIDTHS = (3, 6, 12)
 """Distances from a line [cells] at which its light must have ended; the smallest one that fits is used."""
@@ -104,10 +104,14 @@ def _measure_ridge(overview: Overview, start: complex, end: complex) -> tuple[in
         step = abs(median(profiles[reach - half] - profiles[reach + half]))
         is_narrow = median(sides - beyond) < MAX_SIDE_LIGHT * height and step < MAX_STEP * height
         is_even = (
-            np.count_nonzero(heights < EVEN[0] * height) <= 1 and np.count_nonzero(heights > EVEN[1] * height) <= 2
+            np.count_nonzero(heights < SEGMENT_HEIGHT_RANGE[0] * height) <= 1
+            and np.count_nonzero(heights > SEGMENT_HEIGHT_RANGE[1] * height) <= 2
         )
         is_unbroken = (
-            np.mean(band[core].max(axis=0) - np.repeat(sides, len(along) // N_SEGMENTS) > EVEN[0] * height) > 0.85
+            np.mean(
+                band[core].max(axis=0) - np.repeat(sides, len(along) // N_SEGMENTS) > SEGMENT_HEIGHT_RANGE[0] * height
+            )
+            > 0.85
         )
         if is_narrow and is_even and is_unbroken:
             return half, heights
@@ -117,7 +121,7 @@ def _measure_ridge(overview: Overview, start: complex, end: complex) -> tuple[in
 def _is_artefact(overview: Overview, start: complex, end: complex, half: int, heights: NDArray[np.float32]) -> bool:
     """Return whether a line is a bad row, a bias ramp, or the diffraction spike or bleed trail of a bright star."""
     span, height = end - start, median(heights)
-    follows_rows = abs(span.imag) <= ALONG_AXIS * abs(span.real)
+    follows_rows = abs(span.imag) <= MAX_AXIS_SLOPE * abs(span.real)
     is_weak = height < max(ROW_CONTRAST * overview.level, ROW_SIGMA * overview.noise)
     if follows_rows and (is_weak or half > HALF_WIDTHS[0] or overview.is_saturated_along(start, end)):
         return True
@@ -140,9 +144,9 @@ def find_streaks(overview: Overview | None, *, trail_angle_rad: float | None = N
     trail_angle_rad
         Direction of the stars' trails, if they are trailed. Lines in that direction are not streaks.
     """
-    none = Streaks(0, np.zeros((1, 1), dtype=bool))
+    no_streaks = Streaks(0, np.zeros((1, 1), dtype=bool))
     if overview is None:
-        return none
+        return no_streaks
     threshold = max(LINE_SIGMA * overview.noise, MIN_CONTRAST * overview.level)
     narrow = overview.light - overview.diffuse
     # Bad columns and the edges of amplifiers, in either half of the detector, would only slow the search. Their levels
@@ -154,10 +158,10 @@ def find_streaks(overview: Overview | None, *, trail_angle_rad: float | None = N
     lines = [
         (start, end)
         for start, end in _propose_lines(is_bright.view(np.uint8), min_length)
-        if abs((end - start).real) > ALONG_AXIS * abs((end - start).imag)
+        if abs((end - start).real) > MAX_AXIS_SLOPE * abs((end - start).imag)
         and (trail_angle_rad is None or abs(math.sin(float(np.angle(end - start)) - trail_angle_rad)) > 0.1)
     ]
-    found: list[tuple[complex, complex, int]] = []
+    streaks: list[tuple[complex, complex, int]] = []
     bands = np.zeros(is_bright.shape, dtype=np.uint8)
     for start, end in lines[:MAX_LINES]:
         ridge = _measure_ridge(overview, start, end)
@@ -166,7 +170,7 @@ def find_streaks(overview: Overview | None, *, trail_angle_rad: float | None = N
         cv2.line(bands, (round(start.real), round(start.imag)), (round(end.real), round(end.imag)), (1,), 2 * ridge[0])
         if not any(
             max(abs(((point - origin) / direction).imag) for point in (start, end)) < 2 * half
-            for origin, direction, half in found
+            for origin, direction, half in streaks
         ):
-            found.append((start, (end - start) / abs(end - start), ridge[0]))
-    return Streaks(len(found), is_bright & (bands > 0)) if found else none
+            streaks.append((start, (end - start) / abs(end - start), ridge[0]))
+    return Streaks(len(streaks), is_bright & (bands > 0)) if streaks else no_streaks

@@ -6,15 +6,15 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from payloads.quality.footprints import TRUNCATION, Footprint
+from payloads.quality.footprints import TRUNCATION_FACTOR, Footprint
 from payloads.quantiles import median
 
 MIN_AXIS_RATIO = 2.5
 """Minimum length of a trail relative to its width. The ellipticity of the PSF describes shorter ones."""
 MIN_TRAILS, MIN_FRACTION = 3, 0.25
 """Minimum number of trails, and minimum fraction of the sources. Galaxies and blends line up by chance in fewer."""
-SAME_ANGLE_RAD = math.radians(10.0)
-SAME_LENGTH = 1.3
+MAX_ANGLE_DIFFERENCE_RAD = math.radians(10.0)
+MAX_LENGTH_RATIO = 1.3
 """Maximum ratio between the lengths of two trails of one movement."""
 MIN_EVENNESS = 0.3
 """Minimum brightness along the middle of a trail relative to its maximum. A double star has a deeper gap."""
@@ -85,29 +85,29 @@ def find_trails(footprints: list[Footprint]) -> Trails:
     """Return the largest group of long footprints with a common direction and length; ``n_points`` is not counted."""
     if not footprints:
         return Trails()
-    long = [footprint for footprint in footprints if _is_trail(footprint)]
-    if len(long) < MIN_TRAILS:
+    candidates = [footprint for footprint in footprints if _is_trail(footprint)]
+    if len(candidates) < MIN_TRAILS:
         return Trails(fraction=0.0)
     # An even line of length L adds L^2 / 12 to the variance. The isophote hardly shortens it.
-    lengths = TRUNCATION * np.sqrt([12.0 * (trail.major_px**2 - trail.minor_px**2) for trail in long])
-    turns = np.exp(2j * np.array([trail.angle_rad for trail in long]))
-    is_cut = np.array([trail.is_cut for trail in long])
-    is_alike = np.abs(np.angle(turns[:, None] / turns)) < 2.0 * SAME_ANGLE_RAD
+    lengths = TRUNCATION_FACTOR * np.sqrt([12.0 * (trail.major_px**2 - trail.minor_px**2) for trail in candidates])
+    phasors = np.exp(2j * np.array([trail.angle_rad for trail in candidates]))
+    is_cut = np.array([trail.is_cut for trail in candidates])
+    is_alike = np.abs(np.angle(phasors[:, None] / phasors)) < 2.0 * MAX_ANGLE_DIFFERENCE_RAD
     log_ratio = np.log(lengths / lengths[:, None])
-    is_alike &= (log_ratio < math.log(SAME_LENGTH)) & (is_cut | (log_ratio > -math.log(SAME_LENGTH)))
+    is_alike &= (log_ratio < math.log(MAX_LENGTH_RATIO)) & (is_cut | (log_ratio > -math.log(MAX_LENGTH_RATIO)))
     group = is_alike[np.argmax(is_alike.sum(axis=1))]
     n = int(group.sum())
     # Other sources that are at least as long are overlapping trails or galaxies, which are no evidence against trails.
-    shortest = min(trail.major_px for trail, is_member in zip(long, group, strict=True) if is_member)
+    shortest = min(trail.major_px for trail, is_member in zip(candidates, group, strict=True) if is_member)
     n_judged = n + sum(footprint.major_px < shortest for footprint in footprints)
     if n < max(MIN_TRAILS, MIN_FRACTION * len(footprints)):
         return Trails(fraction=0.0)
-    whole = lengths[group & ~is_cut]
-    width_px = median(np.array([trail.minor_px for trail in long])[group])
+    uncut_lengths = lengths[group & ~is_cut]
+    width_px = median(np.array([trail.minor_px for trail in candidates])[group])
     return Trails(
         n=n,
         fraction=n / n_judged,
-        length_px=median(whole) if len(whole) else float(lengths[group].max()),
+        length_px=median(uncut_lengths) if len(uncut_lengths) else float(lengths[group].max()),
         width_px=width_px,
-        angle_rad=0.5 * float(np.angle(turns[group].sum())) % math.pi,
+        angle_rad=0.5 * float(np.angle(phasors[group].sum())) % math.pi,
     )

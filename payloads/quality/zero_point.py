@@ -1,4 +1,4 @@
-"""Measure zero point and transparency, the fraction of the stars' light that arrived.
+"""Measure the zero point and the transparency.
 
 The zero point is the magnitude of a star that gives one electron per second in this image. The transparency is the
 measured light relative to that under a clear sky at the same airmass. The clear-sky values are data with a date
@@ -25,10 +25,10 @@ from rapid.errors import ConfigurationError
 
 PACKAGED = Path(__file__).parent / "data" / "zero_points.yaml"
 MIN_STARS = 3
-"""Least number of matched stars for a zero point."""
+"""Minimum number of matched stars for a zero point."""
 MIN_SCATTER_MAG = 0.01
-"""Least error of a star [mag], from flat field, aperture and catalogue."""
-N_CLIP = 3.0
+"""Minimum error of a star [mag], from flat field, aperture and catalogue."""
+CLIP_SIGMA = 3.0
 
 
 class BandValues(FixedDocument):
@@ -55,12 +55,12 @@ class ReferenceValues(FixedDocument):
     def of(self, camera: str, band: str | None, day_obs: int) -> BandValues | None:
         """Return the values valid on an observing day; None if there are none."""
         day = date(day_obs // 10000, day_obs // 100 % 100, day_obs % 100)
-        known = [
+        valid_entries = [
             entry
             for entry in self.entries
             if camera.lower() in {name.lower() for name in entry.cameras} and entry.valid_from <= day
         ]
-        return max(known, key=lambda entry: entry.valid_from).bands.get(band or "") if known else None
+        return max(valid_entries, key=lambda entry: entry.valid_from).bands.get(band or "") if valid_entries else None
 
 
 @lru_cache(maxsize=8)
@@ -120,7 +120,7 @@ def fit_zero_point(
     for _ in range(5):
         # Use the stars' own errors if they are few and faint, and their scatter if it is larger.
         spread = MAD_TO_SIGMA * float(np.median(np.abs(difference[keep] - centre)))
-        new = np.abs(difference - centre) <= N_CLIP * np.maximum(error, spread)
+        new = np.abs(difference - centre) <= CLIP_SIGMA * np.maximum(error, spread)
         if np.count_nonzero(new) < MIN_STARS:
             return None
         weight = 1.0 / error[new] ** 2
@@ -136,14 +136,14 @@ def fit_zero_point(
     return ZeroPoint(centre, mean_error, scatter, n)
 
 
-def transparency_of(zero_point_mag: float, *, clear_mag: float, extinction_mag: float, airmass: float) -> float:
-    """Return the fraction of the light that arrived: 1 under a clear sky.
+def compute_transparency(zero_point_mag: float, *, clear_mag: float, extinction_mag: float, airmass: float) -> float:
+    """Return the transparency, which is 1 under a clear sky.
 
     Examples
     --------
-    >>> transparency_of(28.0, clear_mag=28.0, extinction_mag=0.1, airmass=1.0)
+    >>> compute_transparency(28.0, clear_mag=28.0, extinction_mag=0.1, airmass=1.0)
     1.0
-    >>> round(transparency_of(27.15, clear_mag=28.0, extinction_mag=0.1, airmass=2.0), 3)
+    >>> round(compute_transparency(27.15, clear_mag=28.0, extinction_mag=0.1, airmass=2.0), 3)
     0.501
     """
     return float(10.0 ** (0.4 * (zero_point_mag - (clear_mag - extinction_mag * (airmass - 1.0)))))

@@ -9,7 +9,7 @@ from pathlib import PurePosixPath
 from fastapi import APIRouter, Request
 from starlette.responses import Response
 
-from payloads.quality.mirrored_tables import right_positions
+from payloads.quality.mirrored_tables import correct_positions
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import NotFoundError, RapidError
 from rapid.stores.nightlog.thumbnails import thumbnail
@@ -98,7 +98,7 @@ def _read(store: ProductsStore, key: str) -> bytes:
     try:
         known = load_camera(camera)
         table = json.loads(data)
-        corrected = right_positions(table, known, known.by_name[detector])
+        corrected = correct_positions(table, known, known.by_name[detector])
     except (RapidError, ValueError, TypeError, KeyError):
         return data  # not a table, or of a camera or detector that is no longer described
     return data if corrected is table else json.dumps(corrected).encode()

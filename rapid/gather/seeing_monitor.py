@@ -12,7 +12,7 @@ from pathlib import Path
 
 import structlog
 
-from payloads.quality.seeing_text import values_in
+from payloads.quality.seeing_text import parse_seeing_values
 from rapid.definitions.exposure.times import utc_of_tai
 from rapid.errors import ConfigurationError
 from rapid.stores.products.store import ProductsStore
@@ -76,7 +76,7 @@ class SeeingMonitor:
     def read(self) -> None:
         """Read the newest values; keep the known ones if the monitor does not answer."""
         try:
-            self._values, self._failure = sorted(values_in(self._text())), None
+            self._values, self._failure = sorted(parse_seeing_values(self._text())), None
         except (OSError, urllib.error.URLError, ValueError) as error:
             if self._failure is not type(error):
                 log.warning("seeing monitor cannot be read", source=self._source.partition("?")[0], reason=str(error))
@@ -92,7 +92,7 @@ class SeeingMonitor:
         """
         try:
             if not self._is_web and Path(self._source).is_file():
-                sorted(values_in(self._text()))
+                sorted(parse_seeing_values(self._text()))
         except (OSError, ValueError) as error:
             raise ConfigurationError("seeing_monitor", f"{self._source}: {error}") from None
 

@@ -221,13 +221,13 @@ def _check_names(expected: Recording, limits: Tolerances) -> None:
     for name in limits.pipelines:
         if name not in pipelines:
             raise ConfigurationError(
-                "pipelines", f"nothing of {name} is expected, but of {', '.join(sorted(pipelines))}"
+                "pipelines", f"no results of {name} are expected, only of {', '.join(sorted(pipelines))}"
             )
     control_fields = {name for summary in expected.summaries for name in summary.control}
     for name in limits.control:
         if name not in control_fields:
             raise ConfigurationError(
-                "control", f"no summary tells its {name}, but {', '.join(sorted(control_fields)) or 'nothing'}"
+                "control", f"no summary records {name}; they record {', '.join(sorted(control_fields)) or 'nothing'}"
             )
 
 

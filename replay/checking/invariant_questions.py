@@ -89,7 +89,7 @@ def check_invariants(
     versions = [summary for exposure in delivered.raws for summary in results.summary_versions(camera, exposure)]
     violations: dict[str, Iterable[str]] = {
         "I1": [*fate_checker.unsettled(), *fate_checker.unaccounted()],
-        "I2": (f"{job} was begun again after it was done" for job, after_ms in heard.redone if after_ms > forgot_ms),
+        "I2": (f"{job} was started again after it had finished" for job, after_ms in heard.redone if after_ms > forgot_ms),
         "I3": fate_checker.wrong_products(until_s=plots_until_s),
         "I4": [*fate_checker.wrong_batches(may_forget=forgot_ms > 0), *fate_checker.wrong_summaries()],
         "I5": late_starts(heard),
@@ -127,7 +127,7 @@ def late_starts(history: JobHistory) -> Iterator[str]:
                     and _had_started(started, newer, at_ms)
                 ):
                     yield (
-                        f"{batch} detector {detector} was begun {waited_ms / 1000:.1f} s after the newer {newer_batch} "
+                        f"{batch} detector {detector} was started {waited_ms / 1000:.1f} s after the newer {newer_batch} "
                         "was posted, of which jobs waited"
                     )
                     break
@@ -145,7 +145,7 @@ def unknown_keys(url: str, camera: str) -> Iterator[str]:
             name = raw.decode(errors="replace")
             if not name.startswith(prefix):
                 if not any(fragment in name for fragment in FOREIGN_KEYS):
-                    yield f"key {name} is not of our instrument"
+                    yield f"key {name} does not belong to this instrument"
             elif keys.find_key(name.removeprefix(prefix)) is None:
                 yield f"key {name} is in no table"
 
@@ -153,7 +153,7 @@ def unknown_keys(url: str, camera: str) -> Iterator[str]:
 def changed_controls(versions: Iterable[ExposureSummary]) -> Iterator[str]:
     """I9: an exposure records its control state, and never changes it."""
     first: dict[tuple[int, str], object] = {}
-    for summary in sorted(versions, key=lambda one: (one.exposure, one.pipeline, one.version)):
+    for summary in sorted(versions, key=lambda entry: (entry.exposure, entry.pipeline, entry.version)):
         if summary.run != RUN or is_build(summary.pipeline):
             continue
         if "version" not in summary.control:

@@ -185,12 +185,12 @@ class FateChecker:
         for exposure_id, raws in self._delivered.raws.items():
             missing = sorted(detector for detector in raws if not fates[exposure_id].of(detector))
             if missing:
-                yield f"exposure {exposure_id}: nothing became of detectors {missing}"
+                yield f"exposure {exposure_id}: no final state for detectors {missing}"
         batches = self._batches()
         for exposure_id in self._delivered.raws.keys() - self._possibly_expired():
             is_readable = any(delivery.is_whole for delivery in self._delivered.raws[exposure_id].values())
             if exposure_id not in batches and is_readable:
-                yield f"exposure {exposure_id} is not on the board"
+                yield f"exposure {exposure_id} is not in the job queue"
         for exposure_id, states in batches.items():
             for state in states:
                 yield from unsettled_batch(state, self._delivered.raws.get(exposure_id, {}))
@@ -285,7 +285,7 @@ class FateChecker:
         summary = self._results.latest_summary(self._camera, key.exposure_id, pipeline=base, run=key.run)
         n_reported = summary.n_afterburned if summary is not None else 0
         if n_reported != len(state.finished):
-            yield f"{key.id} has finished {len(state.finished)} detectors, the summary of {base} tells of {n_reported}"
+            yield f"{key.id} has finished {len(state.finished)} detectors, the summary of {base} reports {n_reported}"
 
     def unnamed_plots(self, *, until_s: float = math.inf) -> list[str]:
         """Return the keys of plots and tables that belong to no row without an interruption of a gather.
@@ -341,15 +341,15 @@ class FateChecker:
                 referenced |= set(summary.products.values())
                 for key in summary.products.values():
                     if not self._products.exists(key):
-                        yield f"{key} is not there"
+                        yield f"{key} is missing"
                     elif key.endswith(".jpg") and self._products.get(key)[-2:] != b"\xff\xd9":
-                        yield f"{key} is cut off"
+                        yield f"{key} is truncated"
         for path in sorted(self._products.root.rglob("*")):
             if path.is_dir():
                 continue
             key = str(path.relative_to(self._products.root))
             if path.name.startswith("."):
-                yield f"{key} is left of a product half-written"
+                yield f"{key} is left over from a half-written product"
             elif path.suffix == ".json" and not _is_json(path):
                 yield f"{key} is not JSON"
             elif (
@@ -399,7 +399,7 @@ def find_pending_afterburners(
             if plan is None or plan.is_off:
                 continue
         if board.state(key.model_copy(update={"pipeline": after.name})) is None:
-            yield f"{key.id}: its afterburner is not on the board"
+            yield f"{key.id}: its afterburner is not in the job queue"
 
 
 def unsettled_batch(state: BatchState, delivered: Container[int]) -> Iterator[str]:
@@ -421,7 +421,7 @@ def unsettled_batch(state: BatchState, delivered: Container[int]) -> Iterator[st
     if waiting:
         yield f"{state.key.id} waits for detectors {waiting}"
     if state.gathering or state.changed or state.version == 0:
-        yield f"{state.key.id} has a gather to come"
+        yield f"{state.key.id} has a pending gather"
 
 
 def _wrong_versions(state: BatchState, summaries: list[ExposureSummary]) -> Iterator[str]:
@@ -431,7 +431,7 @@ def _wrong_versions(state: BatchState, summaries: list[ExposureSummary]) -> Iter
         return
     last = summaries[-1]
     if last.version != state.version:
-        yield f"{state.key.id}: the board knows version {state.version}, the results store {last.version}"
+        yield f"{state.key.id}: the job queue has version {state.version}, the results store {last.version}"
     sizes = [summary.n_finished for summary in summaries]
     if sizes != sorted(sizes):
         yield f"{state.key.id}: detectors vanished between versions: {sizes}"

@@ -100,7 +100,7 @@ def play(
         return
     for name, value in (("straight", straight), ("out", out), ("workers", workers)):
         if value:
-            raise ConfigurationError(name, "is of a system of its own: --system DIR")
+            raise ConfigurationError(name, "requires --system DIR")
     if not to:
         raise ConfigurationError("to", "specify where raws go: --to DIR, --to s3://..., or --system DIR")
     from replay.playing.player import Player
@@ -159,10 +159,10 @@ def _bucket(to: str, notify: str, redis: str | None) -> str:
     from rapid.stores.products.s3 import is_s3_uri
 
     if redis or notify:
-        raise ConfigurationError("system", "a system of its own has its own board and head: leave --redis and --notify")
+        raise ConfigurationError("system", "--system starts its own job queue and head: omit --redis and --notify")
     if to and not is_s3_uri(to):
         raise ConfigurationError(
-            "system", "a system of its own has its own raws: leave --to, or give it a bucket, s3://..."
+            "system", "--system has its own folder for raws: omit --to, or give it a bucket, s3://..."
         )
     return to
 
@@ -204,7 +204,7 @@ def _connect_system(night: "Recording", redis: str | None, data: Path | None) ->
     board.load()
     if not board.status().leader:
         raise ConfigurationError(
-            "redis", f"no head leads a board of {camera.name} there: is a system of that camera up?"
+            "redis", f"no head of {camera.name} is active there: is a system for that camera running?"
         )
     results = open_results(str(data / "results.sqlite")) if data is not None else None
     return SystemTarget(camera, board, control=ControlStore(board.connection, camera, default_book()), results=results)
@@ -361,7 +361,7 @@ def _print_incident(night: "Recording", replayed: "Recording") -> None:
         comparison = (
             f"{replayed_job.total_s:g} s, {replayed_job.step} {replayed_job.step_s:g} s"
             if replayed_job
-            else "is none of the slowest"
+            else "is not among the slowest"
         )
         print(
             f"{job.detector} under {job.pipeline} took {job.total_s:g} s then, {job.step} {job.step_s:g} s; now {comparison}"

@@ -36,8 +36,8 @@ class BucketProxy:
     """
 
     def __init__(self, url: str) -> None:
-        self._place = parse_store_url(url)
-        server = urlsplit(self._place.endpoint_url or "")
+        self._location = parse_store_url(url)
+        server = urlsplit(self._location.endpoint_url or "")
         if server.scheme != "http" or server.hostname is None:
             raise ConfigurationError(
                 "raws", f"{url}: only a bucket behind endpoint_url=http://... can be cut off from a system"
@@ -58,7 +58,7 @@ class BucketProxy:
     @property
     def url(self) -> str:
         """The bucket's URL through the proxy."""
-        location = self._place
+        location = self._location
         endpoint_url = f"http://127.0.0.1:{self._socket.getsockname()[1]}"
         options = {"endpoint_url": endpoint_url, "region": location.region, "profile": location.profile}
         query = urlencode({name: value for name, value in options.items() if value})

@@ -37,7 +37,7 @@ class DirectSource:
         self._camera = camera
         self._filter = ArrivalFilter()
         self._lock = threading.Lock()
-        self._kept: list[str] = []
+        self._paths: list[str] = []
         self._waiting: tuple[asyncio.AbstractEventLoop, asyncio.Queue[str]] | None = None
 
     def put(self, key: str, data: bytes) -> None:
@@ -45,7 +45,7 @@ class DirectSource:
         path = self._root / key.split("/", 1)[1]
         write_whole(path, data)
         with self._lock:
-            self._kept.append(str(path))
+            self._paths.append(str(path))
             if self._waiting is not None:
                 loop, queue = self._waiting
                 with contextlib.suppress(
@@ -58,7 +58,7 @@ class DirectSource:
         self._filter = ArrivalFilter()
         queue: asyncio.Queue[str] = asyncio.Queue()
         with self._lock:
-            for path in self._kept:
+            for path in self._paths:
                 queue.put_nowait(path)
             self._waiting = (asyncio.get_running_loop(), queue)
         while True:

@@ -84,11 +84,11 @@ class FaultInjector:
         if not isinstance(fault, ProcessFault):
             return  # raw and payload faults are applied elsewhere
         try:
-            self.commit(fault)
+            self.inject(fault)
         except (StoreError, ConfigurationError, OSError, ValueError) as error:
             self.problems.append(f"fault {fault.kind} at {event.at_s:g} s: {error}")
 
-    def commit(self, fault: ProcessFault) -> None:
+    def inject(self, fault: ProcessFault) -> None:
         """Inject a fault as soon as its process is running.
 
         Raises

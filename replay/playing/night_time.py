@@ -24,12 +24,12 @@ class NightTime:
     """Converts times between both clocks."""
 
     def __init__(self) -> None:
-        self._ours_ms: list[float] = []
+        self._real_ms: list[float] = []
         self._board_ms: list[float] = []
 
     def add(self, real_ms: float, board_ms: float) -> None:
         """Record the job queue's time at a real time [ms since the epoch], in any order."""
-        real, board = self._ours_ms, self._board_ms
+        real, board = self._real_ms, self._board_ms
         if real and real_ms < real[-1]:
             index = bisect_right(real, real_ms)
             real.insert(index, real_ms)
@@ -43,7 +43,7 @@ class NightTime:
 
     def _is_redundant(self, real_ms: float, board_ms: float) -> bool:
         """Return whether the newest sample can be interpolated from its neighbours."""
-        (a, b), (a_board, b_board) = self._ours_ms[-2:], self._board_ms[-2:]
+        (a, b), (a_board, b_board) = self._real_ms[-2:], self._board_ms[-2:]
         if real_ms - a < MIN_SAMPLE_SPACING_MS:
             return True
         offsets = {
@@ -55,17 +55,17 @@ class NightTime:
     @property
     def is_moved(self) -> bool:
         """Whether the job queue's clock ever differed from real time."""
-        pairs = zip(self._ours_ms, self._board_ms, strict=True)
+        pairs = zip(self._real_ms, self._board_ms, strict=True)
         return any(abs(board - real) > CLOCK_TOLERANCE_S * 1000 for real, board in pairs)
 
     @property
     def begins_s(self) -> float:
         """Start of the known relation [s since the epoch]; minus infinity without any record."""
-        return self._ours_ms[0] / 1000 if self._ours_ms else -math.inf
+        return self._real_ms[0] / 1000 if self._real_ms else -math.inf
 
     def board_s(self, real_s: float) -> float:
         """Return the job queue's time at a real time [s since the epoch]; the same time if there are no samples."""
-        real, board = self._ours_ms, self._board_ms
+        real, board = self._real_ms, self._board_ms
         if not real:
             return real_s
         at = real_s * 1000
@@ -80,7 +80,7 @@ class NightTime:
 
     def _slope(self, *, first: bool) -> float:
         """Return the rate for extrapolation: that at the start or end of the samples, or 1 if their span is short."""
-        real, board = self._ours_ms, self._board_ms
+        real, board = self._real_ms, self._board_ms
         indices = range(1, len(real)) if first else range(len(real) - 2, -1, -1)
         end = 0 if first else -1
         for index in indices:

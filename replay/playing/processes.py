@@ -118,5 +118,5 @@ def cut_newest_log(folder: Path, *, lost_bytes: int = 0, since: bytes = b"") -> 
     newest = max(folder.glob("*.incr.aof"), key=lambda path: path.stat().st_mtime_ns)
     size = newest.stat().st_size - lost_bytes
     if since and (size := newest.read_bytes().find(since)) < 0:
-        raise ValueError(f"{newest.name} says nothing of {since.decode()}")
+        raise ValueError(f"{newest.name} does not contain {since.decode()}")
     os.truncate(newest, max(size, 0))

@@ -86,7 +86,7 @@ class BucketTarget:
     def __init__(self, url: str, *, notify_url: str = "", secret: str = "") -> None:
         if notify_url and not notify_url.startswith(("http://", "https://")):
             raise ConfigurationError("notify", f"{notify_url!r} is not a URL of a head: http://head:9090/notify")
-        self._place = parse_store_url(url)
+        self._location = parse_store_url(url)
         self._store = open_products(url)
         self._notify_url = notify_url
         self._secret = secret
@@ -106,13 +106,13 @@ class BucketTarget:
 
     def _notify(self, key: str, size_bytes: int) -> None:
         self._sequence += 1
-        path = f"{self._place.path}/{key}" if self._place.path else key
+        path = f"{self._location.path}/{key}" if self._location.path else key
         record: dict[str, Any] = {
             "eventVersion": "2.1",
             "eventName": "ObjectCreated:Put",
             "eventTime": datetime.now(UTC).isoformat(),
             "s3": {
-                "bucket": {"name": self._place.bucket},
+                "bucket": {"name": self._location.bucket},
                 "object": {"key": quote_plus(path), "size": size_bytes, "sequencer": f"{self._sequence:016X}"},
             },
         }
@@ -162,7 +162,7 @@ class SystemTarget:
     def change_control(self, event: ControlEvent) -> None:
         """Change the control state."""
         if self._control is None:
-            raise ConfigurationError("control", "this target takes no control changes")
+            raise ConfigurationError("control", "this target does not accept control changes")
         reason = event.reason or "replay"
         self._control.change(event.change, by=event.by or "replay", door="replay", reason=reason)
 

@@ -119,7 +119,7 @@ def _open(path: Path) -> _Files:
     try:
         return _ZipFiles(path)
     except FileNotFoundError as error:
-        raise ConfigurationError("recording", f"{path} is not there") from error
+        raise ConfigurationError("recording", f"{path} does not exist") from error
     except (OSError, zipfile.BadZipFile) as error:
         raise ConfigurationError("recording", f"{path} is neither a folder nor a zip file: {error}") from error
 
@@ -127,7 +127,7 @@ def _open(path: Path) -> _Files:
 def _read_manifest(files: _Files, path: Path) -> Manifest:
     data = files.read(MANIFEST)
     if data is None:
-        raise ConfigurationError("recording", f"{path} holds no {MANIFEST}")
+        raise ConfigurationError("recording", f"{path} contains no {MANIFEST}")
     try:
         fields = load_json(data)
     except ValueError as error:
@@ -257,7 +257,7 @@ def _write(recording: Recording, path: Path, pixels: Iterable[tuple[str, bytes]]
     if path.exists() and (not path.is_dir() or any(path.iterdir())):
         is_recording = path.suffix == ".zip" or (path / MANIFEST).exists()
         if not overwrite or not is_recording:
-            raise ConfigurationError("recording", f"{path} is there already")
+            raise ConfigurationError("recording", f"{path} already exists")
     temporary = path.with_name(f".{path.name}.part")
     if temporary.is_dir():
         shutil.rmtree(temporary)

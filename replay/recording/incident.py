@@ -89,7 +89,7 @@ def record_incident(
     # Campaigns and requests may have added later results of the same exposure.
     versions = [item for item in results.summary_versions(camera.name, subject.exposure) if item.run == subject.run]
     if not failures and not job_results and not versions:
-        raise NotFoundError("incident", text, f"the results store of {camera.name} knows nothing of it")
+        raise NotFoundError("incident", text, f"the results store of {camera.name} has no record of it")
     request = _find_request(subject, camera, results) if subject.is_asked_for else None
     combined = request.members if request is not None and request.spec is not None and request.spec.combine else ()
     days = sorted({extract_day_obs(exposure) for exposure in (subject.exposure, *combined)})
@@ -169,7 +169,7 @@ def _select_arrivals(
         elif name in {None, arrival.detector}:
             notes.add_arrival(arrival)
     if not any(raw.exposure == subject.exposure for raw in notes.raws):
-        raise NotFoundError("raw", subject.name, f"nothing of it lies in {raws}")
+        raise NotFoundError("raw", subject.name, f"none of its raws is in {raws}")
     return notes
 
 

@@ -55,7 +55,7 @@ class NightSystem(FixedDocument):
     def _check_settings(cls, settings: dict[str, Any]) -> dict[str, Any]:
         for name in settings:
             if name not in SETTINGS and not name.endswith(("_s", "_ms")):
-                raise ValueError(f"{name} is none that a night may set: times, {', '.join(sorted(SETTINGS))}")
+                raise ValueError(f"{name} cannot be set by a night; allowed are times, {', '.join(sorted(SETTINGS))}")
         return settings
 
 

@@ -191,7 +191,7 @@ class Recorder:
                 since = datetime.fromtimestamp(times.begins_s, UTC)
                 raise ConfigurationError(
                     "redis",
-                    f"the board's clock was moved, and what it tells goes back to {since:%Y-%m-%d %H:%M:%S} only, after the "
+                    f"the job queue's clock was moved, and its events go back to {since:%Y-%m-%d %H:%M:%S} only, after the "
                     "night's first raw: the times of changes and requests are unknown",
                 )
             return
@@ -202,7 +202,7 @@ class Recorder:
         if any(at_s > before_s + CLOCK_TOLERANCE_S for at_s, before_s in self._in_force(changed_s, exposures)):
             raise ConfigurationError(
                 "redis",
-                "a control change is dated after a summary that was made under it: the board's clock was not ours; say where "
+                "a control change is dated after a summary that was made under it: the job queue's clock differed from real time; specify where "
                 "it is, --redis URL",
             )
 
@@ -366,7 +366,7 @@ def read_stored_arrivals(url: str, *, camera: Camera, day_obs: int) -> NightNote
         if extract_day_obs(seen.exposure) == day_obs:
             notes.add_arrival(seen)
     if not notes.raws:
-        raise ConfigurationError("raws", f"nothing of {day_obs} lies in {url}")
+        raise ConfigurationError("raws", f"no raws of {day_obs} are in {url}")
     return notes
 
 

@@ -141,7 +141,7 @@ class Regenerator:
         exposure, detector = self.exposure(exposure_id), self._detector(detector_name)
         key = raw_key(self.camera.name, exposure.obs_id, detector_name)
         if not problem and not self.recording.headers.has(exposure_id, detector_name):
-            raise ConfigurationError("headers.txt", f"nothing is said of exposure {exposure_id}")
+            raise ConfigurationError("headers.txt", f"there is no header for exposure {exposure_id}")
         data = self._bytes(exposure, detector, key, is_kept=not problem)
         return Raw(key, damage_raw(data, problem), is_whole=False) if problem else Raw(key, data)
 

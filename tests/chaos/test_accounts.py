@@ -155,7 +155,7 @@ def test_a_night_in_order_has_no_problems(night):
 @pytest.mark.parametrize(
     ("harm", "complaint"),
     [
-        pytest.param(lose_raw, "nothing became of detectors [2]", id="a raw that nothing became of"),
+        pytest.param(lose_raw, "no final state for detectors [2]", id="a raw that nothing became of"),
         pytest.param(put_failure, "['finished', 'failed']", id="a raw with two fates"),
         pytest.param(put_failure, "0 dead letters, but not as many failures", id="a failure the board does not know"),
         pytest.param(truncate_raw, "delivered truncated: ['finished']", id="a result of a raw that was cut off"),
@@ -217,7 +217,7 @@ def test_what_the_board_has_forgotten_is_asked_of_the_results_store(night):
     night.board.advance_clock(7 * 86_400_000)
     night.board.tick()
     assert night.board.recent(9) == []
-    assert f"exposure {EXPOSURE} is not on the board" in list(night.fate_checker.unsettled())
+    assert f"exposure {EXPOSURE} is not in the job queue" in list(night.fate_checker.unsettled())
     assert list(night.fate_checker.wrong_batches()) == ["2 completions were counted, 0 detectors are finished"]
     assert list(forgetful.unsettled()) == []
     assert list(forgetful.wrong_batches()) == []
@@ -241,7 +241,7 @@ def test_an_afterburner_is_to_come_until_the_head_has_posted_it(night):
     quicklook = Pipeline(name="quicklook", version="1", description="Quick look", steps=[{"payload": "assemble"}])
     assert to_come() == []
     quicklook = quicklook.model_copy(update={"afterburner": quicklook.steps})
-    assert to_come() == [f"prompt.{EXPOSURE}.quicklook: its afterburner is not on the board"]
+    assert to_come() == [f"prompt.{EXPOSURE}.quicklook: its afterburner is not in the job queue"]
     key = BatchKey(exposure_id=EXPOSURE, pipeline="quicklook_after")
     raws = {0: "/raws/0.fits"}
     night.board.post(BatchSpec(key=key, camera="LSSTCam", image_type="science", expected=frozenset(raws), raws=raws))

@@ -230,7 +230,7 @@ def test_a_dead_letter_of_an_afterburner_or_a_request_fails_again(asked_night, t
 @pytest.mark.parametrize(
     ("subject", "complaint"),
     [
-        pytest.param("prompt.2026112000009.quicklook.094", "knows nothing of it", id="an exposure that never was"),
+        pytest.param("prompt.2026112000009.quicklook.094", "has no record of it", id="an exposure that never was"),
         pytest.param("prompt.2026112000001.quicklook.900", "no", id="a detector that is none"),
         pytest.param("yesterday", "neither an exposure", id="words"),
         pytest.param("prompt.2026112000001.quicklook.abc", "not a detector number", id="letters for a number"),

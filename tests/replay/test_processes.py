@@ -102,5 +102,5 @@ def test_a_log_is_cut_where_it_first_says_something(tmp_path):
     (tmp_path / "a.incr.aof").write_bytes(b"one .2. two .3. three .3. four")
     processes.cut_newest_log(tmp_path, since=b".3.")
     assert (tmp_path / "a.incr.aof").read_bytes() == b"one .2. two "
-    with pytest.raises(ValueError, match="says nothing of"):
+    with pytest.raises(ValueError, match="does not contain"):
         processes.cut_newest_log(tmp_path, since=b".4.")

@@ -68,7 +68,7 @@ async def test_a_bucket_takes_the_night_and_its_head_is_told_of_every_object(s3,
 
 def test_a_head_that_takes_no_notification_is_told_of(s3):
     target = BucketTarget(s3.make_bucket("deaf"), notify_url="http://127.0.0.1:9/notify")
-    with pytest.raises(StoreError, match="takes no notification"):
+    with pytest.raises(StoreError, match="did not accept the notification"):
         target.put("MiniCam9/a/b.fits", b"x")
     with pytest.raises(ConfigurationError, match="'head' is not a URL"):
         BucketTarget("s3://raws", notify_url="head")

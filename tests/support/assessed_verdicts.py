@@ -9,7 +9,7 @@ from typing import Any
 
 import numpy as np
 
-from payloads.quality.standard import band_of, standardise_fwhm
+from payloads.quality.standard import find_band, standardise_fwhm
 from payloads.verdict.decide import SEVERITY
 from payloads.verdict.judge import judge
 from payloads.verdict.limits import make_check, measure_miss
@@ -95,7 +95,7 @@ def summary_of(trouble: Trouble, found: Iterable[Measured]) -> Any:
     """Return what a gather would make of the measurements."""
     exposure, rows = trouble.exposure, {one.detector: one.metrics for one in found}
     airmass = 1.0 / math.sin(math.radians(exposure.elevation_deg))
-    band = band_of(None, exposure.physical_filter)
+    band = find_band(None, exposure.physical_filter)
     info = {
         "physical_filter": exposure.physical_filter,
         "band": band,

@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 
 from payloads.measured import number_of
-from payloads.quality.standard import band_of, standardise_fwhm, wavelength_nm_of
+from payloads.quality.standard import find_band, find_wavelength_nm, standardise_fwhm
 from payloads.verdict.features.areas import compare_areas, read_areas
 from payloads.verdict.features.background import measure_background
 from payloads.verdict.features.detectors import measure_electronics, measure_faulty_fractions, measure_saturation
@@ -47,7 +47,7 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
     """Return how an exposure was taken."""
     header = StoredFacts(summary.info)
     camera = camera_in_mode(camera, header.readout_mode)
-    band = band_of(header.band, header.physical_filter)
+    band = find_band(header.band, header.physical_filter)
     zenith_factor = standardise_fwhm(1.0, airmass=header.airmass, band=band, physical_filter=header.physical_filter)
     monitor = header.seeing_arcsec
     x_min, x_max, y_min, y_max = extent_mm(camera)
@@ -61,7 +61,7 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
         exposure_time_s=header.exposure_time_s,
         physical_filter=header.physical_filter or "",
         band=band,
-        wavelength_nm=wavelength_nm_of(band, header.physical_filter),
+        wavelength_nm=find_wavelength_nm(band, header.physical_filter),
         readout_mode=header.readout_mode,
         program=header.program,
         target=header.object_name,

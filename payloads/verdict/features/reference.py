@@ -120,7 +120,7 @@ class StarComparison:
         are_strips = all(any("measured_rows" in row.areas for row in rows) for rows in (self.rows, self.reference.rows))
         now, then = self.pointing, self.earlier_pointing
         offset = project(now.ra_deg, now.dec_deg, centre_ra_deg=then.ra_deg, centre_dec_deg=then.dec_deg)
-        if are_strips and np.linalg.norm(offset) > area_grid.NEAR_ARCSEC:
+        if are_strips and np.linalg.norm(offset) > area_grid.MATCH_RADIUS_ARCSEC:
             return False
         return min(len(self.now.measured), len(self.before.measured)) >= MIN_STARS_TO_RECOGNISE
 
@@ -215,7 +215,7 @@ class StarComparison:
         fwhm = number_of(row.metrics.get("psf_fwhm_arcsec")) or 0.0
         distance2 = area_grid.squared_distances(self.expected[known], now.plane[own])
         partner = own[distance2.argmin(axis=1)]
-        is_found = distance2.min(axis=1) <= max(area_grid.NEAR_ARCSEC, fwhm) ** 2
+        is_found = distance2.min(axis=1) <= max(area_grid.MATCH_RADIUS_ARCSEC, fwhm) ** 2
         gain_mag = np.where(is_found, before.mag[known] - now.mag[partner], np.nan)
         matched = gain_mag[np.isfinite(gain_mag)]
         if len(matched) < MIN_STARS:
@@ -227,10 +227,10 @@ class StarComparison:
         brightest, faintest = np.array(row.areas["star_range_mag"], dtype=np.float64)
         # A source without a total flux may have been a hot pixel or a piece of a streak.
         is_certain = np.isfinite(before.mag[known]) & (expected_mag < faintest) & ~(expected_mag < brightest)
-        is_certain &= area_grid.is_single(self.expected[known], width=fwhm)
+        is_certain &= area_grid.is_isolated(self.expected[known], width=fwhm)
         core = np.where(is_found, 10.0 ** (0.4 * (expected_mag - now.core_mag[partner])), 0.0)
         areas = area_grid.tally_known_stars(
-            area_grid.area_of(pixels[:, 0], pixels[:, 1], (detector.height, detector.width)),
+            area_grid.find_area(pixels[:, 0], pixels[:, 1], (detector.height, detector.width)),
             light=10.0 ** (0.4 * (gain_mag - median_gain_mag)),
             core=np.where(is_certain, core, np.nan),
         )

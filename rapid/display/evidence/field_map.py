@@ -6,7 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.measured import number_of
-from payloads.quality.area_grid import N_AREAS, N_SIDE, area_of, median_by_area, squared_distances, to_column
+from payloads.quality.area_grid import N_AREAS, N_SIDE, find_area, median_by_area, squared_distances, to_column
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.display.evidence.decide import to_focal_plane
 from rapid.display.evidence.models import MapCell
@@ -72,7 +72,7 @@ def relative_transparency(
     if is_matched.sum() < MIN_MATCHED_STARS:
         return NOT_MEASURED
     ratios = 10 ** (-0.4 * (magnitudes - other_magnitudes[distances.argmin(axis=1)])) / time_ratio
-    regions = area_of(positions[:, 0], positions[:, 1], (detector.height, detector.width))
+    regions = find_area(positions[:, 0], positions[:, 1], (detector.height, detector.width))
     return to_column(median_by_area(ratios[is_matched], regions[is_matched]))
 
 

@@ -18,7 +18,7 @@ from numpy.typing import NDArray
 from payloads.difference.sky_map import SkyMap
 from payloads.focal_plane.binned_images import FluxScale, read_binned, subtract_sky
 from payloads.focal_plane.mosaic import BINNING
-from payloads.quality.mirrored_tables import right_positions
+from payloads.quality.mirrored_tables import correct_positions
 from rapid.base.runtime.recent import Recent
 from rapid.definitions.camera.models import Detector
 from rapid.definitions.camera.readout_modes import camera_in_mode
@@ -155,7 +155,7 @@ class Pictures:
         """Return the columns of a detector's star table; none if it is missing or damaged. Blocks."""
         try:
             table = json.loads(self._products.get(source.products["stars"]))
-            return right_positions(table, self.camera, self.camera.by_id[source.detector])
+            return correct_positions(table, self.camera, self.camera.by_id[source.detector])
         except (KeyError, NotFoundError, ValueError):
             return {}
 

@@ -16,13 +16,13 @@ from numpy.typing import NDArray
 
 from payloads.quality.catalogue import (
     GAIA_BANDS,
-    CatalogueFacts,
+    CatalogueMetadata,
+    count_zone_tiles,
+    find_tile,
     has_tile,
     separation_deg,
-    tile_of,
     tiles_around,
-    tiles_of_zone,
-    write_facts,
+    write_metadata,
     write_tile,
 )
 from rapid.base.http.http_call import Caller
@@ -66,7 +66,7 @@ class GaiaCache:
         StoreError
             Raised if the service fails or the folder cannot be written. Nothing is stored then.
         """
-        width_deg = 360.0 / tiles_of_zone(zone)
+        width_deg = 360.0 / count_zone_tiles(zone)
         ra_deg, dec_deg = (tile + 0.5) * width_deg, zone + 0.5
         radius_deg = 1.01 * float(separation_deg(ra_deg, dec_deg, [tile * width_deg] * 2, [zone, zone + 1]).max())
         stars = self._query(
@@ -74,17 +74,17 @@ class GaiaCache:
             f"WHERE 1 = CONTAINS(POINT('ICRS', ra, dec), CIRCLE('ICRS', {ra_deg:.5f}, {dec_deg:.5f}, {radius_deg:.5f})) "
             f"AND phot_g_mean_mag < {FAINTEST_G_MAG} ORDER BY phot_g_mean_mag"
         )
-        zones, tiles = tile_of(stars[:, 0], stars[:, 1]) if len(stars) else (np.zeros(0), np.zeros(0))
+        zones, tiles = find_tile(stars[:, 0], stars[:, 1]) if len(stars) else (np.zeros(0), np.zeros(0))
         ra, dec, pm_ra, pm_dec, *vega = stars[(zones == zone) & (tiles == tile)].T
         years = today.year + today.timetuple().tm_yday / 365.25 - EPOCH_YEAR
         ra = ra + np.nan_to_num(pm_ra) * years / 3.6e6 / np.cos(np.radians(dec))  # pmra includes cos(dec)
         dec = np.clip(dec + np.nan_to_num(pm_dec) * years / 3.6e6, -90.0, 90.0)
         offsets = AB_LESS_VEGA_MAG.values()
         magnitudes = {band: mag + offset for band, mag, offset in zip(GAIA_BANDS, vega, offsets, strict=True)}
-        facts = CatalogueFacts(name="Gaia DR3", system="AB", bands=GAIA_BANDS, made_on=today, source="ESA/Gaia/DPAC")
+        facts = CatalogueMetadata(name="Gaia DR3", system="AB", bands=GAIA_BANDS, made_on=today, source="ESA/Gaia/DPAC")
         try:
             write_tile(self._folder, zone, tile, ra, dec, magnitudes)
-            write_facts(self._folder, facts)
+            write_metadata(self._folder, facts)
         except OSError as error:
             raise StoreError(f"Gaia stars cannot be stored in {self._folder}: {error.strerror}") from error
         return len(ra)

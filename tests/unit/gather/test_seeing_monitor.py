@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from payloads.quality.seeing_text import values_in
+from payloads.quality.seeing_text import parse_seeing_values
 from rapid.errors import ConfigurationError
 from rapid.gather.seeing_monitor import SeeingMonitor
 from tests.support.records import make_summary
@@ -68,7 +68,7 @@ def test_a_web_service_is_read_and_its_last_values_are_kept_while_it_is_down():
     ],
 )
 def test_lines_are_read_as_monitors_write_them(line, seeing):
-    assert [value for _, value in values_in(line)] == ([] if seeing is None else [seeing])
+    assert [value for _, value in parse_seeing_values(line)] == ([] if seeing is None else [seeing])
 
 
 def test_an_address_of_another_kind_is_refused():
@@ -89,7 +89,7 @@ def test_an_address_of_another_kind_is_refused():
     ids=["a target with a number", "mas, date and time apart", "spaces", "a zone", "MJD", "JSON"],
 )
 def test_columns_are_read_by_name_and_unit(text):
-    ((when, seeing),) = values_in(text)
+    ((when, seeing),) = parse_seeing_values(text)
     assert abs((when - datetime(2026, 11, 21, 3, 12, tzinfo=UTC)).total_seconds()) < 1
     assert seeing == pytest.approx(0.83)
 

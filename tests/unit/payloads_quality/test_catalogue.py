@@ -8,9 +8,9 @@ from astropy.table import Table
 
 from payloads.quality.catalogue import (
     ReferenceCatalogue,
+    find_tile,
     separation_deg,
     tile_name,
-    tile_of,
     tiles_around,
     write_catalogue,
 )
@@ -50,12 +50,12 @@ def test_a_circle_has_all_its_stars_and_no_others(tmp_path, ra, dec):
 
 def test_every_star_is_in_a_tile_that_its_surroundings_name():
     ra, dec = RNG.uniform(0, 360, 300), np.degrees(np.arcsin(RNG.uniform(-1, 1, 300)))
-    for zone, tile, r, d in zip(*tile_of(ra, dec), ra, dec, strict=True):
+    for zone, tile, r, d in zip(*find_tile(ra, dec), ra, dec, strict=True):
         assert (int(zone), int(tile)) in set(tiles_around(r, d, 1e-6))
 
 
 def test_an_ecsv_tile_written_by_hand_serves_as_well(tmp_path):
-    zone, tile = (int(v) for v in tile_of(60.0, -30.5))
+    zone, tile = (int(v) for v in find_tile(60.0, -30.5))
     (tmp_path / "tiles").mkdir()
     (tmp_path / "catalogue.yaml").write_text("name: by hand\nsystem: AB\nbands: [r, i]\nmade_on: 2026-01-02\n")
     Table({"ra_deg": [60.0, 60.001], "dec_deg": [-30.5, -30.5], "mag_r": [18.0, 17.0]}).write(

@@ -5,7 +5,7 @@ import pytest
 import sep
 from scipy.ndimage import convolve, label
 
-from payloads.quality.detect import MIN_CONTRAST, MIN_STANDING_SIGMA, SMOOTHING, detect
+from payloads.quality.detect import MIN_CONTRAST, MIN_PROMINENCE_SIGMA, SMOOTHING, detect
 
 KERNEL = np.outer(SMOOTHING, SMOOTHING)
 
@@ -27,7 +27,7 @@ def plain_sources(image: np.ndarray, threshold: float) -> list[frozenset[tuple[i
     sources: dict[tuple[int, int], set[tuple[int, int]]] = {}
     for number in range(1, groups.max() + 1):
         inside = [tuple(place) for place in np.argwhere(groups == number).tolist()]
-        need = max(MIN_STANDING_SIGMA * KERNEL.max(), MIN_CONTRAST * sum(smooth[place] for place in inside))
+        need = max(MIN_PROMINENCE_SIGMA * KERNEL.max(), MIN_CONTRAST * sum(smooth[place] for place in inside))
         source_of: dict[tuple[int, int], tuple[int, int]] = {}
         lakes: list[set[tuple[int, int]]] = []
         for place in sorted(inside, key=lambda place: -smooth[place]):

@@ -11,7 +11,7 @@ from payloads.mask import BAD, EDGE, NO_DATA, SAT
 from payloads.quality.mode import Mode, choose_mode
 from payloads.quality.payload import PSF_METRICS, ImageQuality, QualityConfig
 from payloads.quality.sky import clipped_scatter, detect_sources, measure_sky
-from payloads.quality.standard import band_of, standardise_fwhm
+from payloads.quality.standard import find_band, standardise_fwhm
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import PayloadError
 
@@ -168,7 +168,7 @@ def test_a_spectrum_has_sky_numbers_and_no_psf():
     [("g", None, "g"), (None, "y_10", "y"), (None, "SDSSg_65mm", "g"), (None, "empty", None), ("white", None, None)],
 )
 def test_the_band_is_read_from_either_header(band, physical_filter, expected):
-    assert band_of(band, physical_filter) == expected
+    assert find_band(band, physical_filter) == expected
 
 
 def test_the_standard_width_needs_an_airmass_but_no_filter():

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from quality_images import make_frame
 
-from payloads.quality.encircled import EncircledEnergy, EncircledEnergyConfig, measure_growth, radius_of
+from payloads.quality.encircled import EncircledEnergy, EncircledEnergyConfig, find_enclosing_radius, measure_growth
 from rapid.errors import PayloadError
 
 SIZE = 71
@@ -32,7 +32,7 @@ def measure(stamp: np.ndarray, bad: np.ndarray | None = None):
 def test_the_radii_of_a_gaussian_are_found_to_three_percent(sigma, fraction):
     growth, _ = measure(gaussian(sigma, noise=5.0))
     truth = sigma * math.sqrt(-2.0 * math.log(1.0 - fraction))
-    assert radius_of(growth, fraction) == pytest.approx(truth, rel=0.03)
+    assert find_enclosing_radius(growth, fraction) == pytest.approx(truth, rel=0.03)
 
 
 def test_the_signal_to_noise_ratio_is_that_of_the_aperture():
@@ -43,8 +43,8 @@ def test_the_signal_to_noise_ratio_is_that_of_the_aperture():
 def test_wings_show_in_the_outer_radius_and_hardly_in_the_inner_one():
     sharp, winged = gaussian(2.5), gaussian(2.5, flux=9e5) + gaussian(9.0, flux=1e5, sky=0.0)
     first, second = measure(sharp)[0], measure(winged)[0]
-    assert radius_of(second, 0.5) / radius_of(first, 0.5) < 1.15
-    assert radius_of(second, 0.95) / radius_of(first, 0.95) > 1.5
+    assert find_enclosing_radius(second, 0.5) / find_enclosing_radius(first, 0.5) < 1.15
+    assert find_enclosing_radius(second, 0.95) / find_enclosing_radius(first, 0.95) > 1.5
 
 
 def test_light_that_cannot_be_summed_gives_no_curve():

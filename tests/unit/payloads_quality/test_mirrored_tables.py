@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from payloads.quality.astrometry import Pointing, pixels_to_field_angle, unproject
-from payloads.quality.mirrored_tables import right_positions
+from payloads.quality.mirrored_tables import correct_positions
 from rapid.definitions.camera.store import load_camera
 
 
@@ -25,11 +25,11 @@ def make_table(camera, number, *, parity, n=40, angle=213.5, scale=1.0):
 def test_mirrored_positions_become_the_true_ones(name, number, n):
     camera = load_camera(name)
     truth = make_table(camera, number, parity=-1, n=n)
-    found = right_positions(make_table(camera, number, parity=1, n=n), camera, camera.by_id[number])
+    found = correct_positions(make_table(camera, number, parity=1, n=n), camera, camera.by_id[number])
     for column in ("ra_deg", "dec_deg"):
         np.testing.assert_allclose(found[column], truth[column], atol=0.001 / 3600)
     assert found["snr"] == truth["snr"]
-    assert right_positions(found, camera, camera.by_id[number]) is found
+    assert correct_positions(found, camera, camera.by_id[number]) is found
 
 
 @pytest.mark.parametrize(("name", "parity"), [("LSSTCam", -1), ("LATISS", 1)])
@@ -37,14 +37,14 @@ def test_right_positions_stay(name, parity):
     camera = load_camera(name)
     # As large a change of scale as a match to a catalogue finds.
     table = make_table(camera, 0, parity=parity, scale=1.0003)
-    assert right_positions(table, camera, camera.by_id[0]) is table
+    assert correct_positions(table, camera, camera.by_id[0]) is table
 
 
 def test_a_star_without_a_position_has_none_and_few_stars_tell_nothing():
     camera = load_camera("LSSTCam")
     table = make_table(camera, 94, parity=1)
     table["ra_deg"][7] = table["dec_deg"][7] = None
-    found = right_positions(table, camera, camera.by_id[94])
+    found = correct_positions(table, camera, camera.by_id[94])
     assert [at for at, value in enumerate(found["ra_deg"]) if value is None] == [7]
     for few in (make_table(camera, 94, parity=1, n=2), {"x": [], "y": []}):
-        assert right_positions(few, camera, camera.by_id[94]) is few
+        assert correct_positions(few, camera, camera.by_id[94]) is few

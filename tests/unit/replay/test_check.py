@@ -193,9 +193,9 @@ def test_tolerances_that_are_no_text_are_refused(tmp_path):
     ("rules", "complaint"),
     [
         pytest.param(
-            {"pipelines": ["quiklook"]}, "pipelines: nothing of quiklook is expected, but of quicklook", id="pipeline"
+            {"pipelines": ["quiklook"]}, "pipelines: no results of quiklook are expected, only of quicklook", id="pipeline"
         ),
-        pytest.param({"control": ["patern"]}, "control: no summary tells its patern, but pattern", id="control"),
+        pytest.param({"control": ["patern"]}, "control: no summary records patern; they record pattern", id="control"),
     ],
 )
 def test_tolerances_that_ask_for_what_is_not_there_are_refused(night, replayed, rules, complaint):

@@ -45,7 +45,7 @@ def test_while_the_clock_stands_no_time_of_the_night_passes():
 
 def test_a_night_at_its_own_pace_is_kept_in_two_moments_however_many_are_heard():
     made = times(*((at / 10, at / 10) for at in range(50_000)))
-    assert len(made._ours_ms) == 2
+    assert len(made._real_ms) == 2
     assert made.board_s(EPOCH_S + 777.7) == pytest.approx(EPOCH_S + 777.7, abs=0.01)
 
 

@@ -198,5 +198,5 @@ def test_a_request_that_is_none_is_told_and_the_night_goes_on(recording):
 
 def test_a_directory_that_takes_nothing_is_told_of(tmp_path):
     (tmp_path / "file").write_text("no directory")
-    with pytest.raises(StoreError, match="takes no raws"):
+    with pytest.raises(StoreError, match="is not writable"):
         DirectoryTarget(tmp_path / "file").put("Cam/20261120/a.fits", b"x")

@@ -126,7 +126,7 @@ def test_a_night_without_a_board_is_recorded_by_our_clock(results):
 def test_a_change_that_was_in_force_before_it_was_made_tells_of_a_moved_clock(results):
     change(results, 1, 500.0, pattern="ccd_checkerboard")
     results.put_summary(gathered(FIRST, at_s=EPOCH_S + 6.0, control={"version": 1}))
-    with pytest.raises(ConfigurationError, match=r"the board's clock was not ours.*--redis"):
+    with pytest.raises(ConfigurationError, match=r"the job queue's clock differed from real time.*--redis"):
         Recorder(CAMERA, results).record(night_of(1.0, 4.0))
 
 

@@ -172,10 +172,10 @@ def test_what_is_no_recording_is_said_to_be_none(tmp_path):
 def test_nothing_but_a_recording_is_ever_replaced(recording, tmp_path):
     (tmp_path / "work").mkdir()
     (tmp_path / "work" / "thesis.txt").write_text("years")
-    with pytest.raises(ConfigurationError, match="is there already"):
+    with pytest.raises(ConfigurationError, match="already exists"):
         write_recording(recording, tmp_path / "work", overwrite=True)
     write_recording(recording, tmp_path / "night")
-    with pytest.raises(ConfigurationError, match="is there already"):
+    with pytest.raises(ConfigurationError, match="already exists"):
         write_recording(recording, tmp_path / "night")
     write_recording(recording, tmp_path / "night", overwrite=True)
     assert (tmp_path / "work" / "thesis.txt").read_text() == "years"
@@ -221,7 +221,7 @@ def test_a_quarantined_raw_is_spoilt_again(recording):
 @pytest.mark.parametrize(
     ("file", "change", "complaint"),
     [
-        ("headers.txt", lambda _: "", r"headers\.txt: nothing is said of exposure 2026112000001"),
+        ("headers.txt", lambda _: "", r"headers\.txt: there is no header for exposure 2026112000001"),
         ("headers.txt", lambda text: text[: text.index("[exposure 2026112000002")], "of exposure 2026112000002"),
         (
             "recording.json",
@@ -267,5 +267,5 @@ def test_a_name_that_leads_out_of_the_folder_is_refused(recording, tmp_path, fil
 def test_a_night_of_the_package_is_found_by_name_from_any_folder(tmp_path, monkeypatch, name):
     monkeypatch.chdir(tmp_path)
     assert len(read_recording(Path(name)).exposures) == 4
-    with pytest.raises(ConfigurationError, match="is not there"):
+    with pytest.raises(ConfigurationError, match="does not exist"):
         read_recording(Path("elsewhere/clean"))

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from payloads.quality.area_grid import area_of
+from payloads.quality.area_grid import find_area
 from payloads.verdict.judge import judge
 from payloads.verdict.verdict import Judgement
 from rapid.definitions.camera.store import load_camera
@@ -34,7 +34,7 @@ def take(seq_num, *, field=1, loss_mag=0.0, hidden=(), n_seen=N_STARS, shift_px=
     x, y = rng.uniform(0, detector.width, N_STARS) + shift_px, rng.uniform(0, detector.height, N_STARS)
     if is_flipped:
         x, y = detector.width - 1 - x, detector.height - 1 - y
-    area = area_of(x, y, (detector.height, detector.width))
+    area = find_area(x, y, (detector.height, detector.width))
     mag = np.sort(rng.uniform(-13.0, -8.0, N_STARS)) + loss_mag
     seen = [n for n in range(n_seen) if area[n] not in (-1, *hidden)]
     areas = {
