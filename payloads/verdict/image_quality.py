@@ -1,11 +1,11 @@
-"""Separate the contributions to an exposure's image quality: atmosphere, focus, tilt, aberrations, motion, with errors.
+"""Separate the contributions to an exposure's FWHM, with errors: seeing, defocus, tilt, aberrations and motion.
 
 One model of the whole field is fitted to all measurements. These differences separate the causes:
 
 * motion of the telescope elongates all stars in the same direction;
 * defocus widens them, flattens their profile, and elongates them along or across the radius, according to the design's
 own astigmatism; this also gives the side of focus;
-* a tilt has the same effect, but stronger on one side of the field; coma makes comet shapes;
+* a tilt has the same effect, but stronger on one side of the field; coma makes them asymmetric;
 * the atmosphere does none of these. A seeing monitor limits its contribution, and donuts of wavefront sensors give the
 focus directly.
 
@@ -24,55 +24,58 @@ from payloads.verdict.shares import MONITOR_ERROR, Beside, FieldShapes, Share, S
 
 Array = NDArray[np.float64]
 
-SEEING, FOCUS, TILT_X, TILT_Y, MOTION_X, MOTION_Y, AIR, WAVES = *range(7), slice(7, 15)
+SEEING, FOCUS, TILT_X, TILT_Y, MOTION_X, MOTION_Y, TURBULENCE, WAVES = *range(7), slice(7, 15)
 LINEAR_1, LINEAR_2 = 15, 16
-"""Places of the parameters. ``WAVES`` are astigmatism and all later terms of `optics.TERMS`, the same over the field;
-the last two are the astigmatism of a shifted or tilted camera, which grows from the middle of the field."""
+"""Indices of the parameters. ``WAVES`` are astigmatism and all later terms of `optics.TERMS`, constant over the field. The
+last two are the astigmatism of a shifted or tilted camera, which grows from the centre of the field.
+"""
 TREFOIL = 11
 N_PARAMETERS = 17
-SCALE = np.array([0.2, 40.0, 20.0, 20.0, 0.3, 0.3, 0.5, *[0.3] * 8, 0.1, 0.1])
+PARAMETER_SCALES = np.array([0.2, 40.0, 20.0, 20.0, 0.3, 0.3, 0.5, *[0.3] * 8, 0.1, 0.1])
 """Small steps of the parameters, for derivatives: log seeing, um, um/deg, arcsec, kind of turbulence, um, um/deg."""
-PRIOR = np.array([0.6, 100.0, 40.0, 40.0, 1.0, 1.0, 0.5, *[1.0] * 6, 0.3, 0.3, 0.1, 0.1])
+PRIOR_WIDTHS = np.array([0.6, 100.0, 40.0, 40.0, 1.0, 1.0, 0.5, *[1.0] * 6, 0.3, 0.3, 0.1, 0.1])
 """Plausible size of each parameter, used as prior where nothing was measured."""
 MIRROR_TREFOIL = -0.104
-"""Trefoil of the next order in the shape of a bent mirror, as a part of its trefoil."""
+"""Next-order trefoil in the shape of a bent mirror, as a fraction of its trefoil."""
 MIRROR_ASTIGMATISM = 0.093
-"""Astigmatism per degree from the axis that comes with a mirror's trefoil, as a part of it: the light of each star falls on
-another part of M3. From batoid's prescription."""
-HIGHEST = np.full(N_PARAMETERS, np.inf)
-HIGHEST[[SEEING, AIR]] = math.log(20.0), 1.5
-LOWEST = np.full(N_PARAMETERS, -np.inf)
-LOWEST[[SEEING, AIR]] = math.log(0.1), -0.5
-USUAL_AIR = 0.5
-"""Middle of Kolmogorov's turbulence and von Karman's."""
-USUAL_SEEING_ARCSEC = 0.75
+"""Astigmatism per degree from the axis that accompanies a mirror's trefoil, as a fraction of that trefoil.
+
+It arises because the light of each star falls on another part of M3. The value is from batoid's prescription.
+"""
+UPPER_BOUNDS = np.full(N_PARAMETERS, np.inf)
+UPPER_BOUNDS[[SEEING, TURBULENCE]] = math.log(20.0), 1.5
+LOWER_BOUNDS = np.full(N_PARAMETERS, -np.inf)
+LOWER_BOUNDS[[SEEING, TURBULENCE]] = math.log(0.1), -0.5
+DEFAULT_TURBULENCE = 0.5
+"""Default turbulence parameter, halfway between the Kolmogorov and von Karman profiles."""
+DEFAULT_SEEING_ARCSEC = 0.75
 SEEING_WIDTH2 = 1.14
-"""Ratio of the squared widths from moments and at half maximum, for the atmosphere alone."""
-FLOORS = np.array([0.02, 0.015, 0.015, 0.01, 0.002, 0.002, 0.004, 0.004])
+"""Squared ratio of the FWHM from moments to the profile FWHM, for seeing alone."""
+SCATTER_FLOORS = np.array([0.02, 0.015, 0.015, 0.01, 0.002, 0.002, 0.004, 0.004])
 """Scatter of the atmosphere between detectors in 30 s, in the order of `_predict`; relative for the width squared."""
-NOISE = np.array([0.04, 0.03, 0.03, 0.05, 0.01, 0.01, 0.02, 0.02])
+STAR_SCATTER = np.array([0.04, 0.03, 0.03, 0.05, 0.01, 0.01, 0.02, 0.02])
 """Scatter of single stars."""
 MODEL_ERROR = 0.03
-"""Error of the higher moments, as a part of what the telescope's blur changes in the kurtosis."""
+"""Model error of the higher moments, as a fraction of the change in kurtosis that the telescope's blur causes."""
 STARTS_UM = (20.0, 50.0, 85.0, 130.0)
-"""Focus offsets from which the fit is started on either side, whichever is nearest to the data."""
+"""Initial focus offsets on either side of focus. The fit starts from the one nearest to the data."""
 TREFOIL_STARTS, N_TREFOIL_ANGLES = (0.8, 1.6), 12
-"""The same for trefoil, in um per arcsec of the stars' width. A strong one makes round images, like defocus."""
+"""Initial trefoil amplitudes [um per arcsec of FWHM] and number of angles. Strong trefoil looks round, like defocus."""
 START_UM = 0.05
-"""First value of the other wavefront terms: some have no derivative at zero."""
-N_STEPS, MAX_DAMPING = 25, 1e6
-LEAST_PART = 0.04
-"""Least part of the images' area for which it is checked whether other causes explain it."""
-DOUBTFUL = 1 / 3
-"""Relative error from which a cause may as well be absent."""
-N_TURNS = 5
-"""Turns after which the width of an expected star no longer changes."""
-ENOUGH, ENOUGH_PART = 0.1, 0.01
-"""Gain in chi2, and as a part of chi2, below which the fit ends."""
-N_GROUPS = 25
-"""Most cells of the field in which detectors are averaged. More cells would not improve these terms."""
-SIDE_CHI2 = 12.0
-"""Least difference in chi2 between the two sides of focus; with less, the side is unknown."""
+"""Initial value of the other wavefront terms, because some have no derivative at zero."""
+MAX_STEPS, MAX_DAMPING = 25, 1e6
+MIN_AREA_FRACTION = 0.04
+"""Minimum fraction of the PSF's area at which a cause is tested against the other causes."""
+MAX_RELATIVE_ERROR = 1 / 3
+"""Relative error above which a cause is not significant."""
+N_WIDTH_ITERATIONS = 5
+"""Number of iterations after which the predicted FWHM has converged."""
+CHI2_TOLERANCE, CHI2_RELATIVE_TOLERANCE = 0.1, 0.01
+"""Absolute and relative improvement in chi2 below which the fit ends."""
+MAX_CELLS = 25
+"""Maximum number of cells of the field in which detectors are averaged. More cells would not improve these terms."""
+MIN_SIDE_CHI2 = 12.0
+"""Minimum difference in chi2 between the two sides of focus. With less, the side is unknown."""
 
 
 @dataclass(frozen=True)
@@ -82,7 +85,7 @@ class _Cells:
     Attributes
     ----------
     x, y, width2 : ndarray of shape (n_cells,)
-        Place in the field [deg], and the trace of the second moments as a squared full width [arcsec^2].
+        Position in the field [deg], and the trace of the second moments as a squared full width [arcsec^2].
     values, errors : ndarray of shape (n_cells, 8)
         In the order of `_predict`.
     """
@@ -94,27 +97,27 @@ class _Cells:
     errors: Array
 
 
-def _cells(shapes: FieldShapes) -> _Cells | None:
+def _average_cells(shapes: FieldShapes) -> _Cells | None:
     """Average neighbouring detectors; None if no detector has a width."""
     good = np.isfinite(shapes.fwhm_arcsec) & np.isfinite(shapes.e1) & np.isfinite(shapes.e2)
     if not good.any():
         return None
     x, y = shapes.x_deg[good], shapes.y_deg[good]
     # For many detectors, cells have the size of an LSSTCam raft: 0.7 degrees to a side.
-    cell = np.round(x / 0.7) * 100 + np.round(y / 0.7) if len(x) > N_GROUPS else np.arange(len(x))
+    cell = np.round(x / 0.7) * 100 + np.round(y / 0.7) if len(x) > MAX_CELLS else np.arange(len(x))
     e1, e2, fwhm = shapes.e1[good], shapes.e2[good], shapes.fwhm_arcsec[good]
     width2 = fwhm**2 / np.sqrt(np.maximum(1.0 - e1**2 - e2**2, 0.05))
     higher = (shapes.kurtosis, shapes.comet_x, shapes.comet_y, shapes.trefoil_x, shapes.trefoil_y)
-    table = np.column_stack((x, y, width2, np.zeros(len(x)), e1, e2, *(one[good] for one in higher)))
+    table = np.column_stack((x, y, width2, np.zeros(len(x)), e1, e2, *(moment[good] for moment in higher)))
     n_stars = np.maximum(shapes.n_stars[good], 1.0)
-    each = [cell == one for one in np.unique(cell)]
-    places = np.array([table[mine, :2].mean(axis=0) for mine in each])
-    medians = np.array([np.median(table[mine, 2:], axis=0) for mine in each])
-    n = np.array([[n_stars[mine].sum(), min(np.count_nonzero(mine), 4)] for mine in each])
-    errors = np.hypot(NOISE / np.sqrt(n[:, :1]), FLOORS / np.sqrt(n[:, 1:]))
+    groups = [cell == label for label in np.unique(cell)]
+    centres = np.array([table[members, :2].mean(axis=0) for members in groups])
+    medians = np.array([np.median(table[members, 2:], axis=0) for members in groups])
+    n = np.array([[n_stars[members].sum(), min(np.count_nonzero(members), 4)] for members in groups])
+    errors = np.hypot(STAR_SCATTER / np.sqrt(n[:, :1]), SCATTER_FLOORS / np.sqrt(n[:, 1:]))
     loss = np.nan_to_num(np.abs(optics.SEEING_KURTOSIS - medians[:, 4]))
     errors[:, 3:] = np.hypot(errors[:, 3:], MODEL_ERROR * loss[:, None])
-    return _Cells(places[:, 0], places[:, 1], medians[:, 0], medians[:, 1:], errors)
+    return _Cells(centres[:, 0], centres[:, 1], medians[:, 0], medians[:, 1:], errors)
 
 
 @dataclass(frozen=True)
@@ -134,9 +137,9 @@ class _Problem:
         self.pixel_variance = pixel_arcsec**2 / 12.0
         self.unit = optics.unit_of(cells.width2, cells.values[:, 1], cells.values[:, 2])
         self.centre = np.zeros(N_PARAMETERS)
-        self.width = PRIOR.copy()
-        self.centre[AIR] = USUAL_AIR
-        self.centre[SEEING] = math.log(beside.monitor_arcsec or USUAL_SEEING_ARCSEC)
+        self.width = PRIOR_WIDTHS.copy()
+        self.centre[TURBULENCE] = DEFAULT_TURBULENCE
+        self.centre[SEEING] = math.log(beside.monitor_arcsec or DEFAULT_SEEING_ARCSEC)
         if beside.monitor_arcsec:
             self.width[SEEING] = MONITOR_ERROR
         if beside.focus_um is not None:
@@ -144,25 +147,27 @@ class _Problem:
         self.good = np.isfinite(cells.values)
 
     def predict(self, parameters: Array, unit: Array | None = None) -> Array:
-        """Return the expected measurements, of shape (n_sets, n_cells, 8): log size, e1, e2, kurtosis, comet, trefoil.
+        """Return the predicted measurements, of shape (n_sets, n_cells, 8): log size, e1, e2, kurtosis, coma, trefoil.
 
         The size and all higher moments are in units of the measured star, or of another ``unit`` (`optics.unit_of`).
         """
         cells, telescope = self.cells, self.telescope
-        beyond = parameters[:, FOCUS, None] + parameters[:, [TILT_X, TILT_Y]] @ np.array([cells.x, cells.y])
-        waves = telescope.design + telescope.camera_shift * beyond[:, :, None]
+        defocus = parameters[:, FOCUS, None] + parameters[:, [TILT_X, TILT_Y]] @ np.array([cells.x, cells.y])
+        waves = telescope.design + telescope.camera_shift * defocus[:, :, None]
         waves[:, :, 1 : 1 + WAVES.stop - WAVES.start] += parameters[:, None, WAVES]
-        one, two, sine, cosine = (parameters[:, at, None] for at in (LINEAR_1, LINEAR_2, TREFOIL, TREFOIL + 1))
+        linear_1, linear_2, sine, cosine = (
+            parameters[:, index, None] for index in (LINEAR_1, LINEAR_2, TREFOIL, TREFOIL + 1)
+        )
         waves[:, :, -2], waves[:, :, -1] = MIRROR_TREFOIL * cosine, MIRROR_TREFOIL * sine
         sine, cosine = MIRROR_ASTIGMATISM * sine, MIRROR_ASTIGMATISM * cosine
-        waves[:, :, 1] += (two - sine) * cells.x + (one + cosine) * cells.y
-        waves[:, :, 2] += (one - cosine) * cells.x - (two + sine) * cells.y
+        waves[:, :, 1] += (linear_2 - sine) * cells.x + (linear_1 + cosine) * cells.y
+        waves[:, :, 2] += (linear_1 - cosine) * cells.x - (linear_2 + sine) * cells.y
         x, y = (parameters[:, place, None] / optics.SIGMA_TO_FWHM for place in (MOTION_X, MOTION_Y))
         moments = optics.star_moments(
             np.einsum("scj,dcjr->dscr", waves, telescope.slopes, optimize=True),
             telescope.light,
             seeing_arcsec=np.exp(parameters[:, SEEING, None]),
-            outer_scale=parameters[:, AIR, None],
+            outer_scale=parameters[:, TURBULENCE, None],
             blur=np.array([x * x + self.pixel_variance, y * y + self.pixel_variance, x * y]),
             unit=self.unit if unit is None else unit,
         )
@@ -174,7 +179,7 @@ class _Problem:
         """Return the squared widths of the expected stars, mean over the field, of shape (n_sets,) [arcsec^2]."""
         width2 = np.repeat(self.cells.width2[None], len(parameters), axis=0)
         e1, e2 = np.zeros_like(width2), np.zeros_like(width2)
-        for _ in range(N_TURNS):
+        for _ in range(N_WIDTH_ITERATIONS):
             predicted = self.predict(parameters, optics.unit_of(width2, e1, e2))
             width2 = width2 * np.exp(predicted[:, :, 0])
             e1, e2 = (e + predicted[:, :, k] - self.cells.values[:, k] for k, e in ((1, e1), (2, e2)))
@@ -188,7 +193,7 @@ class _Problem:
         return np.concatenate((data, (parameters - self.centre) / self.width), axis=1)
 
     def solve(self, start: Array, without: tuple[int, ...] = ()) -> _Minimum:
-        """Return the minimum near a starting point, by Levenberg's and Marquardt's method.
+        """Return the minimum near a starting point, by the Levenberg-Marquardt method.
 
         Parameters
         ----------
@@ -197,25 +202,25 @@ class _Problem:
         """
         start, free = start.copy(), np.ones(N_PARAMETERS, dtype=bool)
         start[list(without)], free[list(without)] = 0.0, False
-        here, damping = self.residuals(start[None])[0], 1e-2
-        chi2, normal = float(here @ here), np.eye(N_PARAMETERS)
-        step = 1e-3 * SCALE
-        for _ in range(N_STEPS):
-            jacobian = (self.residuals(start + np.diag(step)) - here) / step[:, None] * free[:, None]
-            normal = jacobian @ jacobian.T + np.diag(~free / PRIOR**2)
+        residuals, damping = self.residuals(start[None])[0], 1e-2
+        chi2, normal = float(residuals @ residuals), np.eye(N_PARAMETERS)
+        step = 1e-3 * PARAMETER_SCALES
+        for _ in range(MAX_STEPS):
+            jacobian = (self.residuals(start + np.diag(step)) - residuals) / step[:, None] * free[:, None]
+            normal = jacobian @ jacobian.T + np.diag(~free / PRIOR_WIDTHS**2)
             gain = 0.0
             while damping < MAX_DAMPING:
-                curbed = normal + damping * np.diag(np.diag(normal))
-                tried = start - np.linalg.solve(curbed, jacobian @ here)
-                tried = np.clip(tried, LOWEST, HIGHEST)
-                there = self.residuals(tried[None])[0]
-                gain = chi2 - float(there @ there)
-                if gain > -ENOUGH:
+                damped = normal + damping * np.diag(np.diag(normal))
+                trial = start - np.linalg.solve(damped, jacobian @ residuals)
+                trial = np.clip(trial, LOWER_BOUNDS, UPPER_BOUNDS)
+                trial_residuals = self.residuals(trial[None])[0]
+                gain = chi2 - float(trial_residuals @ trial_residuals)
+                if gain > -CHI2_TOLERANCE:
                     break
                 damping *= 8.0
             if gain > 0.0:
-                start, here, chi2 = tried, there, chi2 - gain
-            if gain < max(ENOUGH, ENOUGH_PART * chi2):
+                start, residuals, chi2 = trial, trial_residuals, chi2 - gain
+            if gain < max(CHI2_TOLERANCE, CHI2_RELATIVE_TOLERANCE * chi2):
                 break
             damping *= 0.1
         return _Minimum(start, chi2, normal)
@@ -230,25 +235,30 @@ CONTRIBUTIONS = (
 """Parameters of focus, tilt, aberrations and motion."""
 
 
-def _shares(here: Array, error: Array, problem: _Problem) -> list[Share]:
+def _compute_contributions(parameters: Array, error: Array, problem: _Problem) -> list[Share]:
     """Return the contributions of the atmosphere and of each of `CONTRIBUTIONS`.
 
     A contribution is what the image's area would lose without the cause. Its error follows from the parameters moved by
     their own errors.
     """
-    without = np.repeat(here[None], len(CONTRIBUTIONS) + 2, axis=0)
-    for row, mine in enumerate(CONTRIBUTIONS):
-        without[np.array([[1], [row + 2]]), list(mine)] = 0.0
-    whole, air, *left = problem.areas(without)
-    moved = here + np.concatenate((np.zeros((1, len(here))), np.diag(error), -np.diag(error)))
-    size = np.exp(problem.predict(moved)[:, :, 0]).mean(axis=1) * whole
+    without = np.repeat(parameters[None], len(CONTRIBUTIONS) + 2, axis=0)
+    for row, indices in enumerate(CONTRIBUTIONS):
+        without[np.array([[1], [row + 2]]), list(indices)] = 0.0
+    total, seeing, *remaining = problem.areas(without)
+    moved = parameters + np.concatenate((np.zeros((1, len(parameters))), np.diag(error), -np.diag(error)))
+    size = np.exp(problem.predict(moved)[:, :, 0]).mean(axis=1) * total
     up, down = size[1 : 1 + N_PARAMETERS], size[1 + N_PARAMETERS :]
     spread = np.hypot((up - down) / 2, (up + down) / 2 - size[0])
-    added = [air, *np.maximum(whole - np.array(left), 0.0)]
-    errors = [spread[SEEING], *(float(np.linalg.norm(spread[list(mine)])) for mine in CONTRIBUTIONS)]
+    added = [seeing, *np.maximum(total - np.array(remaining), 0.0)]
+    errors = [spread[SEEING], *(float(np.linalg.norm(spread[list(indices)])) for indices in CONTRIBUTIONS)]
     return [
-        Share(math.sqrt(value), float(one) / (2 * math.sqrt(value)) if value > one else math.sqrt(float(one)))
-        for value, one in zip(map(float, added), errors, strict=True)
+        Share(
+            math.sqrt(value),
+            float(variance_error) / (2 * math.sqrt(value))
+            if value > variance_error
+            else math.sqrt(float(variance_error)),
+        )
+        for value, variance_error in zip(map(float, added), errors, strict=True)
     ]
 
 
@@ -272,7 +282,7 @@ def separate_contributions(
     Shares or None
         None if no detector has measured stars.
     """
-    cells = _cells(shapes)
+    cells = _average_cells(shapes)
     if cells is None:
         return None
     beside = beside or Beside()
@@ -293,49 +303,51 @@ def _search(problem: _Problem, mean: Array, beside: Beside) -> list[_Minimum]:
         Measurements of the mean star; the first is its squared width.
     """
     width2 = float(mean[0])
-    long, angle = math.sqrt(2 * math.hypot(mean[1], mean[2]) * width2), math.atan2(mean[2], mean[1]) / 2
+    motion, angle = math.sqrt(2 * math.hypot(mean[1], mean[2]) * width2), math.atan2(mean[2], mean[1]) / 2
     start = problem.centre.copy()
     start[SEEING] = math.log(max(0.85 * math.sqrt(width2), 0.2))
     start[WAVES] = START_UM
-    start[[MOTION_X, MOTION_Y]] = max(long, 0.05) * math.cos(angle), max(long, 0.05) * math.sin(angle)
-    size, turn = np.meshgrid(TREFOIL_STARTS, np.arange(N_TREFOIL_ANGLES) * 2 * math.pi / N_TREFOIL_ANGLES)
+    start[[MOTION_X, MOTION_Y]] = max(motion, 0.05) * math.cos(angle), max(motion, 0.05) * math.sin(angle)
+    size, phase = np.meshgrid(TREFOIL_STARTS, np.arange(N_TREFOIL_ANGLES) * 2 * math.pi / N_TREFOIL_ANGLES)
     below, beyond, trefoil = (np.repeat(start[None], n, axis=0) for n in (len(STARTS_UM), len(STARTS_UM), size.size))
     if beside.focus_um is None:
         below[:, FOCUS], beyond[:, FOCUS] = -np.array(STARTS_UM), STARTS_UM
-    trefoil[:, TREFOIL] = math.sqrt(width2) * (size * np.sin(turn)).ravel()
-    trefoil[:, TREFOIL + 1] = math.sqrt(width2) * (size * np.cos(turn)).ravel()
-    tried = np.concatenate((below, beyond, trefoil))
-    # The telescope's blur is taken from the atmosphere's share: the total stays the width of the stars.
-    too_wide = (np.exp(problem.predict(tried)[:, :, 0]).mean(axis=1) - 1.0) * width2
-    air2 = np.exp(2 * tried[:, SEEING]) - too_wide / SEEING_WIDTH2
-    tried[:, SEEING] = np.log(np.maximum(air2, 0.1 * width2)) / 2
-    chi2 = (problem.residuals(tried) ** 2).sum(axis=1)
-    groups = np.split(np.arange(len(tried)), (len(below), len(below) + len(beyond)))
-    return [problem.solve(tried[group[np.argmin(chi2[group])]]) for group in groups]
+    trefoil[:, TREFOIL] = math.sqrt(width2) * (size * np.sin(phase)).ravel()
+    trefoil[:, TREFOIL + 1] = math.sqrt(width2) * (size * np.cos(phase)).ravel()
+    trials = np.concatenate((below, beyond, trefoil))
+    # The telescope's blur is subtracted from the seeing, so that the total stays equal to the measured FWHM.
+    excess = (np.exp(problem.predict(trials)[:, :, 0]).mean(axis=1) - 1.0) * width2
+    seeing2 = np.exp(2 * trials[:, SEEING]) - excess / SEEING_WIDTH2
+    trials[:, SEEING] = np.log(np.maximum(seeing2, 0.1 * width2)) / 2
+    chi2 = (problem.residuals(trials) ** 2).sum(axis=1)
+    groups = np.split(np.arange(len(trials)), (len(below), len(below) + len(beyond)))
+    return [problem.solve(trials[group[np.argmin(chi2[group])]]) for group in groups]
 
 
-def _report(found: list[_Minimum], problem: _Problem, *, mean: Array, beside: Beside) -> Shares:
-    best = min(found, key=lambda one: one.chi2)
-    here, covariance = best.at, np.linalg.inv(best.normal)
+def _report(minima: list[_Minimum], problem: _Problem, *, mean: Array, beside: Beside) -> Shares:
+    best = min(minima, key=lambda minimum: minimum.chi2)
+    parameters, covariance = best.at, np.linalg.inv(best.normal)
     n_data = int(np.count_nonzero(problem.good))
     # Increase the errors if the model does not fit well.
     covariance *= max(1.0, best.chi2 / max(n_data - N_PARAMETERS, 1))
     error = np.sqrt(np.diag(covariance))
-    shares = _shares(here, error, problem)
-    for place, mine in enumerate(CONTRIBUTIONS, start=1):
-        # Several causes can explain the same stars. One counts as far as the others alone explain them worse.
-        if shares[place].fwhm_arcsec ** 2 > LEAST_PART * float(mean[0]):
-            worse = problem.solve(here, without=mine).chi2 - best.chi2
-            doubt = 1.0 / math.sqrt(max(worse, 0.01))
-            least = doubt * shares[place].fwhm_arcsec
-            shares[place] = replace(shares[place], error_arcsec=max(shares[place].error_arcsec, least))
-            if doubt > DOUBTFUL:
-                error[list(mine)] = np.maximum(error[list(mine)], doubt * np.abs(here[list(mine)]))
+    shares = _compute_contributions(parameters, error, problem)
+    for index, indices in enumerate(CONTRIBUTIONS, start=1):
+        # Several causes can explain the same PSF. A cause is significant only if the fit is worse without it.
+        if shares[index].fwhm_arcsec ** 2 > MIN_AREA_FRACTION * float(mean[0]):
+            delta_chi2 = problem.solve(parameters, without=indices).chi2 - best.chi2
+            relative_error = 1.0 / math.sqrt(max(delta_chi2, 0.01))
+            min_error = relative_error * shares[index].fwhm_arcsec
+            shares[index] = replace(shares[index], error_arcsec=max(shares[index].error_arcsec, min_error))
+            if relative_error > MAX_RELATIVE_ERROR:
+                error[list(indices)] = np.maximum(
+                    error[list(indices)], relative_error * np.abs(parameters[list(indices)])
+                )
     if beside.focus_um is not None:
         is_side_known = abs(beside.focus_um) > 3 * (beside.focus_error_um or 0.0)
     else:
-        others = (one.chi2 for one in found if one.at[FOCUS] * here[FOCUS] <= 0.0)
-        is_side_known = min(others, default=math.inf) - best.chi2 > SIDE_CHI2
+        others = (minimum.chi2 for minimum in minima if minimum.at[FOCUS] * parameters[FOCUS] <= 0.0)
+        is_side_known = min(others, default=math.inf) - best.chi2 > MIN_SIDE_CHI2
     weight = 1.0 / problem.cells.errors**2
     mean_error = 1.0 / np.sqrt(np.nansum(np.where(problem.good, weight, 0.0), axis=0).clip(1e-9))
     roundness = np.sqrt(np.maximum(1.0 - (problem.cells.values[:, 1:3] ** 2).sum(axis=1), 0.05))
@@ -348,10 +360,10 @@ def _report(found: list[_Minimum], problem: _Problem, *, mean: Array, beside: Be
         tilt=shares[2],
         aberrations=shares[3],
         motion=shares[4],
-        focus_um=float(here[FOCUS]),
+        focus_um=float(parameters[FOCUS]),
         focus_error_um=float(error[FOCUS]),
         is_side_known=is_side_known,
-        tilt_um_per_deg=(float(here[TILT_X]), float(here[TILT_Y])),
+        tilt_um_per_deg=(float(parameters[TILT_X]), float(parameters[TILT_Y])),
         tilt_error_um_per_deg=float(error[[TILT_X, TILT_Y]].max()),
         elongation=math.hypot(float(mean[1]), float(mean[2])),
         elongation_error=float(mean_error[1]),
@@ -364,5 +376,5 @@ def _report(found: list[_Minimum], problem: _Problem, *, mean: Array, beside: Be
 
 
 def shapes_of(rows: dict[str, Any]) -> FieldShapes:
-    """Return shapes from columns of numbers; None becomes NaN."""
+    """Build `FieldShapes` from columns of numbers; None becomes NaN."""
     return FieldShapes(**{name: np.array(values, dtype=np.float64) for name, values in rows.items()})

@@ -1,4 +1,4 @@
-"""Reckon the image of a star behind an aberrated and vignetted telescope, fast enough for fits.
+"""Model the PSF of an aberrated and vignetted telescope, fast enough for fits.
 
 The image is described by the numbers that `payloads.quality` measures: adaptive second moments, third moments, kurtosis.
 They follow from rays through the lit part of the pupil, each blurred by the atmosphere, a sum of Gaussians. For
@@ -22,25 +22,27 @@ DATA = Path(__file__).parent / "data" / "design_aberrations.yaml"
 TERMS = (4, 5, 6, 7, 8, 9, 10, 11, 14, 18, 19)
 """Noll indices of the wavefront terms used here: focus, astigmatism, coma, trefoil, spherical aberration, quadrafoil, and
 trefoil of the next order."""
-ODD_OF = {6: (5, 2), 8: (7, 1), 10: (9, 3)}
-"""By even term, the odd one of the same kind and its number of periods around the axis."""
+ODD_PARTNERS = {6: (5, 2), 8: (7, 1), 10: (9, 3)}
+"""For each even term, its odd partner and their azimuthal order."""
 R_OUTER_M, R_INNER_M = 4.18, 2.5498
 SIGMA_TO_FWHM = math.sqrt(8.0 * math.log(2.0))
 N_RADII, N_ANGLES = 3, 16
-"""Rays in each of so many directions, at Gauss points of the lit part."""
+"""Number of rays per direction, at Gauss points of the illuminated pupil, and number of directions."""
 ANGLES = (np.arange(N_ANGLES) + 0.5) * 2 * math.pi / N_ANGLES
-"""Directions in the pupil, from that of the detector in the field."""
+"""Directions in the pupil, measured from the detector's direction in the field."""
 FOCUS_TERM_UM_PER_UM = 0.0159
 """Focus term per micrometre of defocus for an f/1.23 telescope, used for cameras missing in the table."""
 
-AIR_SIGMA = np.array([0.3180, 0.4349, 0.7395, 1.9908])
-"""Widths of the Gaussians whose sum is the atmosphere's profile, in units of its full width at half maximum."""
-AIR_KOLMOGOROV = np.array([0.0892, 0.6465, 0.2163, 0.0480])
-AIR_VON_KARMAN = np.array([0.1033, 0.5298, 0.2988, 0.0681])
-"""Light in them, for turbulence without an outer scale and with one of 25 m; fitted to galsim's profiles. Adaptive widths
-and kurtosis agree to 0.001."""
+SEEING_SIGMAS = np.array([0.3180, 0.4349, 0.7395, 1.9908])
+"""Sigmas of the Gaussians whose sum is the seeing profile, in units of its FWHM."""
+KOLMOGOROV_FRACTIONS = np.array([0.0892, 0.6465, 0.2163, 0.0480])
+VON_KARMAN_FRACTIONS = np.array([0.1033, 0.5298, 0.2988, 0.0681])
+"""Flux fractions of these Gaussians, for turbulence without an outer scale and with one of 25 m.
+
+They are fitted to galsim's profiles. Adaptive widths and kurtosis agree to 0.001.
+"""
 SEEING_KURTOSIS = 2.11
-"""Of the atmosphere alone: 2.09 without an outer scale, 2.13 with one of 25 m."""
+"""Kurtosis of the seeing profile alone: 2.09 without an outer scale, 2.13 with one of 25 m."""
 
 
 @lru_cache(maxsize=1)
@@ -59,10 +61,11 @@ def knows_design(camera: str, band: str | None) -> bool:
     return band in _tables().get(camera, {}).get("bands", {})
 
 
-def slopes_of_terms(x: Array, y: Array) -> Array:
+def compute_ray_slopes(x: Array, y: Array) -> Array:
     """Return the shifts of rays [arcsec] by a micrometre of each term, of shape (2, n_terms, *x.shape).
 
-    Written out, because galsim, which has these too, takes longer to load than all else that a gather needs.
+    The formulae are written out, because galsim, which has them too, takes longer to import than everything else that a
+    gather needs.
     """
     e = (R_INNER_M / R_OUTER_M) ** 2
     x, y = x / R_OUTER_M, y / R_OUTER_M
@@ -103,7 +106,7 @@ class Telescope:
     slopes : ndarray of shape (2, n_points, n_terms, n_rays)
         Shifts of rays along x and y [arcsec] per micrometre of each term.
     light : ndarray of shape (n_points, n_rays)
-        Light of each ray; the sum is one, or zero where none arrives.
+        Flux fraction of each ray; the sum is one, or zero where none arrives.
     """
 
     design: Array
@@ -125,7 +128,7 @@ class Telescope:
             for waves, rows in ((design, table["bands"][band]), (shift, table["camera_shift"])):
                 for j, row in rows.items():
                     at_radius = np.interp(radius, nodes, row)
-                    odd, n_fold = ODD_OF.get(j, (j, 0))
+                    odd, n_fold = ODD_PARTNERS.get(j, (j, 0))
                     waves[:, TERMS.index(j)] = at_radius * np.cos(n_fold * phi)
                     if odd != j:
                         waves[:, TERMS.index(odd)] = at_radius * np.sin(n_fold * phi)
@@ -135,10 +138,10 @@ class Telescope:
                 edge[:] = np.concatenate((half, half[:, ::-1]), axis=1)
         points, weights = np.polynomial.legendre.leggauss(N_RADII)
         area = np.maximum(outer**2 - inner**2, 0.0)
-        reach = np.sqrt(inner[:, :, None] ** 2 + area[:, :, None] * (points + 1) / 2).reshape(n, -1)
+        ray_radius = np.sqrt(inner[:, :, None] ** 2 + area[:, :, None] * (points + 1) / 2).reshape(n, -1)
         angle = np.repeat(phi[:, None] + ANGLES, N_RADII, axis=1)
         light = (area[:, :, None] * weights).reshape(n, -1)
-        slopes = slopes_of_terms(reach * np.cos(angle), reach * np.sin(angle)).transpose(0, 2, 1, 3)
+        slopes = compute_ray_slopes(ray_radius * np.cos(angle), ray_radius * np.sin(angle)).transpose(0, 2, 1, 3)
         return cls(design, shift, slopes, light / np.maximum(light.sum(axis=1, keepdims=True), 1e-9))
 
 
@@ -197,12 +200,12 @@ def star_moments(
     unit : ndarray of shape (..., 3)
         The weight, from `unit_of`.
     """
-    u, v, w = (unit[..., place, None] for place in range(3))
+    u, v, w = (unit[..., index, None] for index in range(3))
     x, y = (shift - (shift * light).sum(-1, keepdims=True) for shift in shifts)
     x, y = u * x + w * y, w * x + v * y
-    part = AIR_KOLMOGOROV + outer_scale[..., None] * (AIR_VON_KARMAN - AIR_KOLMOGOROV)
-    air = (AIR_SIGMA * seeing_arcsec[..., None]) ** 2
-    xx, yy, xy = blur[0][..., None] + air, blur[1][..., None] + air, blur[2][..., None]
+    fractions = KOLMOGOROV_FRACTIONS + outer_scale[..., None] * (VON_KARMAN_FRACTIONS - KOLMOGOROV_FRACTIONS)
+    seeing_variance = (SEEING_SIGMAS * seeing_arcsec[..., None]) ** 2
+    xx, yy, xy = blur[0][..., None] + seeing_variance, blur[1][..., None] + seeing_variance, blur[2][..., None]
     # The variance of each Gaussian in units of the weight, plus that of the weight; and its inverse.
     a = 1 + u * u * xx + 2 * u * w * xy + w * w * yy
     b = 1 + w * w * xx + 2 * v * w * xy + v * v * yy
@@ -211,8 +214,8 @@ def star_moments(
     a, b, c = b / det, a / det, -c / det
     x2, y2, xy1 = x * x, y * y, x * y
     # The light of each ray in each Gaussian under the weight, and the sums of the rays' powers with it.
-    reach = np.stack((a, b, 2 * c), axis=-1) @ np.stack((x2, y2, xy1), axis=-2)
-    weight = np.exp(-0.5 * reach) * (light[..., None, :] * (part / np.sqrt(det))[..., None])
+    distance2 = np.stack((a, b, 2 * c), axis=-1) @ np.stack((x2, y2, xy1), axis=-2)
+    weight = np.exp(-0.5 * distance2) * (light[..., None, :] * (fractions / np.sqrt(det))[..., None])
     powers = [np.ones_like(x), x, y, x2, y2, xy1, x2 * x, x2 * y, y2 * x, y2 * y]
     powers += [x2 * x2, x2 * xy1, x2 * y2, xy1 * y2, y2 * y2]
     sums = weight @ np.stack(powers, axis=-1)
@@ -230,8 +233,8 @@ def star_moments(
     nnn = c**3 * s30 + 3 * b * c * (c * s21 + b * s12) + b**3 * s03
     fourth = f * f * s40 + 4 * f * h * s31 + (2 * f * g + 4 * h * h) * s22 + 4 * g * h * s13 + g * g * s04
 
-    def total(of: Array) -> Array:
-        return np.asarray(of.sum(-1))
+    def total(terms: Array) -> Array:
+        return np.asarray(terms.sum(-1))
 
     centre_x, centre_y = total(m), total(n)
     size_x, size_y = total(mm + p * s0) - centre_x**2, total(nn + q * s0) - centre_y**2
@@ -239,7 +242,7 @@ def star_moments(
     stretch = 1 / (2 * half * (1 - half))
     fourth += (6 * p + 2 * q) * mm + (6 * q + 2 * p) * nn + 8 * r * mn
     fourth += (3 * p * p + 3 * q * q + 2 * p * q + 4 * r * r) * s0
-    # A measured star's weight has its own place and width; to first order that changes the higher moments as follows.
+    # A measured star's weight has its own centre and width; to first order that changes the higher moments as follows.
     return StarMoments(
         size=half / (1 - half),
         e1=stretch * (size_x - size_y),

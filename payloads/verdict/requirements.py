@@ -58,7 +58,7 @@ class Requirement(FiniteDocument):
         return limit if limit is None or name is None else name.check_limit(limit)
 
     def fits(self, purpose: "Purpose") -> bool:
-        """Whether it applies to such an exposure."""
+        """Return whether the requirement applies to an exposure."""
         return (
             (not self.cameras or purpose.camera in self.cameras)
             and (not self.bands or not {purpose.band, purpose.physical_filter}.isdisjoint(self.bands))
@@ -67,17 +67,17 @@ class Requirement(FiniteDocument):
         )
 
     def at(self, pixel_arcsec: float) -> "Requirement":
-        """Return it with the limit for this pixel size."""
+        """Return the requirement with its limit adjusted for a pixel size."""
         minimum = (self.min_px or 0.0) * pixel_arcsec
         return self if self.limit is None or self.limit >= minimum else self.model_copy(update={"limit": minimum})
 
     @property
     def specificity(self) -> tuple[bool, bool, bool, bool]:
-        """Its precedence: program before image type before band before camera."""
+        """The precedence of the entry: program before image type before band before camera."""
         return bool(self.programs), bool(self.image_types), bool(self.bands), bool(self.cameras)
 
     def rank(self, index: int, *, is_own: bool) -> tuple[int, ...]:
-        """Return its precedence among all: a site's own entries come before packaged ones, apart from image types."""
+        """Return the entry's overall precedence. A site's entries precede packaged ones, except for image types."""
         program, image_type, band, camera = self.specificity
         return program, image_type, is_own, band, camera, index
 
@@ -94,7 +94,7 @@ class Purpose(FiniteDocument):
 
 
 class Thresholds(FiniteDocument):
-    """When a cause is reported although no requirement is missed."""
+    """The thresholds above which a cause is reported even though no requirement is missed."""
 
     min_loss: float = Field(
         default=0.07, gt=0, le=1, description="Minimum fraction of the effective exposure time that it must cost."
@@ -113,15 +113,15 @@ class Requirements(FiniteDocument):
     _n_packaged: int = PrivateAttr(default=0)  # the entries after these are a site's own
 
     def with_own(self, own: "Requirements") -> "Requirements":
-        """Return these with a site's own entries, and its skies in place of those of the same camera and band."""
+        """Merge a site's requirements into these. Its dark skies replace those of the same camera and band."""
         skies = {
             camera: self.dark_sky_e_s.get(camera, {}) | own.dark_sky_e_s.get(camera, {})
             for camera in self.dark_sky_e_s | own.dark_sky_e_s
         }
         entries = self.requirements + own.requirements
-        together = Requirements(requirements=entries, dark_sky_e_s=skies, thresholds=own.thresholds)
-        together._n_packaged = len(self.requirements)
-        return together
+        merged = Requirements(requirements=entries, dark_sky_e_s=skies, thresholds=own.thresholds)
+        merged._n_packaged = len(self.requirements)
+        return merged
 
     def of(self, purpose: Purpose, *, own: Mapping[str, Any] | None = None) -> dict[Require, Requirement]:
         """Return the requirements for an exposure that have a limit. The parameters are those of `select`."""

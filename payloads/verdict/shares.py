@@ -1,4 +1,4 @@
-"""What `payloads.verdict.image_quality` takes and gives: the shapes of stars, other measurements, and each cause's share."""
+"""The inputs and results of `payloads.verdict.image_quality`: PSF shapes, auxiliary data and FWHM contributions."""
 
 import math
 from dataclasses import dataclass
@@ -7,9 +7,9 @@ from payloads.quality.area_grid import Array
 from payloads.verdict import optics
 
 MONITOR_ERROR = 0.15
-"""Relative error of a seeing monitor, which observes through other air than the telescope."""
-AIR_MOTION_ARCSEC = 0.2
-"""Width that the atmospheric motion of a star adds in large telescopes [arcsec]."""
+"""Relative error of a seeing monitor, which looks along another line of sight than the telescope."""
+ATMOSPHERIC_MOTION_ARCSEC = 0.2
+"""FWHM that atmospheric image motion adds in large telescopes [arcsec]."""
 
 
 @dataclass(frozen=True)
@@ -21,7 +21,7 @@ class FieldShapes:
     x_deg, y_deg
         Field angles of the detectors' centres.
     fwhm_arcsec, e1, e2, kurtosis, comet_x, comet_y, trefoil_x, trefoil_y
-        Medians of a detector's stars from payload ``quality``; NaN if not measured.
+        Medians of a detector's stars from payload ``quality``; NaN if not measured. ``comet`` is the coma.
     n_stars
         Number of stars in the medians.
     """
@@ -41,25 +41,25 @@ class FieldShapes:
 
 @dataclass(frozen=True)
 class GuideStar:
-    """Contribution of a guide star's motion to the images' width [arcsec]: a steady drift, and a shake about it."""
+    """The contribution of a guide star's motion to the FWHM [arcsec]: a steady drift, and jitter about it."""
 
     drift_fwhm_arcsec: float
     shake_fwhm_arcsec: float
 
     @classmethod
     def of(cls, *, motion_fwhm_arcsec: float, jitter_arcsec: float) -> "GuideStar":
-        """Return it from the whole motion, and the standard deviation about a straight line.
+        """Split the total motion into drift and jitter, given the standard deviation about a straight line.
 
         The atmosphere alone moves a star slightly; that is part of the seeing.
         """
         shake2 = optics.SIGMA_TO_FWHM**2 * jitter_arcsec**2 / 2
         drift = math.sqrt(max(motion_fwhm_arcsec**2 - shake2, 0.0))
-        return cls(drift, math.sqrt(max(shake2 - AIR_MOTION_ARCSEC**2, 0.0)))
+        return cls(drift, math.sqrt(max(shake2 - ATMOSPHERIC_MOTION_ARCSEC**2, 0.0)))
 
 
 @dataclass(frozen=True)
 class Beside:
-    """Measurements other than the images; None if unknown.
+    """Auxiliary measurements from sources other than the images; None if unknown.
 
     Attributes
     ----------
@@ -68,7 +68,7 @@ class Beside:
     focus_um, focus_error_um
         Offset from donuts or wavefronts, positive beyond focus.
     mount_fwhm_arcsec
-        Contribution of the mount's motion to the width, from its encoders.
+        Contribution of the mount's motion to the FWHM, from its encoders.
     guide_star
         Motion of the guide stars.
     """
@@ -82,7 +82,7 @@ class Beside:
 
 @dataclass(frozen=True)
 class Share:
-    """Contribution of one cause to the images' width, in quadrature [arcsec]."""
+    """The contribution of one cause to the FWHM, in quadrature [arcsec]."""
 
     fwhm_arcsec: float
     error_arcsec: float
@@ -90,12 +90,12 @@ class Share:
 
 @dataclass(frozen=True)
 class Shares:
-    """The separated contributions to an image quality.
+    """The separated contributions to an exposure's FWHM.
 
     Attributes
     ----------
     total_arcsec, total_error_arcsec
-        Median width over the field.
+        Median FWHM over the field.
     atmosphere, focus, tilt, aberrations, motion
         Contribution of each cause.
     focus_um, focus_error_um

@@ -13,7 +13,7 @@ from payloads.verdict.optics import (
     SIGMA_TO_FWHM,
     TERMS,
     Telescope,
-    slopes_of_terms,
+    compute_ray_slopes,
     star_moments,
     unit_of,
 )
@@ -24,7 +24,7 @@ SCALE = 0.2
 
 def test_each_term_moves_rays_as_the_slopes_of_galsims_zernike() -> None:
     u, v = np.random.default_rng(1).uniform(-4, 4, (2, 50))
-    for j, found in zip(TERMS, slopes_of_terms(u, v).swapaxes(0, 1), strict=True):
+    for j, found in zip(TERMS, compute_ray_slopes(u, v).swapaxes(0, 1), strict=True):
         zernike = galsim.zernike.Zernike([0.0] * j + [1e-6], R_outer=R_OUTER_M, R_inner=R_INNER_M)
         expected = np.degrees([zernike.gradX(u, v), zernike.gradY(u, v)]) * 3600.0
         # Coma is without its tilt, which moves the image as a whole.
