@@ -8,7 +8,7 @@ from payloads.quantiles import median, medians, percentiles
 
 @pytest.mark.parametrize("dtype", [np.float32, np.float64, np.uint8])
 @pytest.mark.parametrize("n", [1, 2, 3, 16, 201])
-def test_they_are_those_of_numpy(dtype, n):
+def test_quantiles_agree_with_numpy(dtype, n):
     values = np.random.default_rng(n).uniform(100, 250, (3, n)).astype(dtype)
     given = values.copy()
     np.testing.assert_array_equal(medians(values), np.median(values, axis=1))

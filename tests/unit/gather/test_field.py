@@ -47,7 +47,7 @@ def test_a_few_bad_detectors_do_not_bend_it():
     [([], []), ([0.0], [0.0]), ([0, 1, 0, 1], [0, 0, 1, 1]), (np.arange(9.0), np.zeros(9)), (np.zeros(9), np.zeros(9))],
     ids=["none", "one", "four", "on a line", "all at one place"],
 )
-def test_too_few_places_make_no_surface(x, y):
+def test_too_few_positions_give_no_surface(x, y):
     assert fit_surface(x, y, np.ones(len(x))) is None
 
 
@@ -57,14 +57,14 @@ def test_a_raft_of_five_gives_a_plane_without_curvature():
     assert fit.tilt_x == pytest.approx(0.95, abs=0.1)
 
 
-def test_perfect_values_are_no_trouble():
+def test_noiseless_values_can_be_fitted():
     x, y = angles(SCIENCE)
     fit = fit_surface(x, y, np.full(len(x), 0.8))
     assert fit.centre == pytest.approx(0.8)
     assert abs(fit.tilt_x) < 1e-9
 
 
-def test_the_summary_gets_named_numbers_from_science_detectors_alone():
+def test_field_metrics_use_only_science_detectors():
     x, _ = angles(SCIENCE)
     metrics = {
         n: {"psf_fwhm_arcsec": 0.7 + 0.02 * float(a), "zero_point_mag": 28.0} for n, a in zip(SCIENCE, x, strict=True)

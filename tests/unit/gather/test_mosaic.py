@@ -102,7 +102,7 @@ def test_halving_keeps_an_odd_edge(shape, half):
     assert halved[-1, -1] > 90
 
 
-def test_values_far_off_the_scale_are_clipped_and_nothing_is_the_ground():
+def test_extreme_values_are_clipped_and_nan_is_background():
     image = np.array([[-1e30, 0.0, 5.0, 10.0, 1e30, np.inf, -np.inf, np.nan]], np.float32)
     levels = Stretch(curve=Curve.LINEAR, low=0.0, high=10.0).levels(image)[0].tolist()
     assert levels[0] == levels[1] == levels[6] == 30

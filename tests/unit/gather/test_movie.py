@@ -57,12 +57,12 @@ def test_any_mosaic_fits_a_frame(shape):
 
 
 @pytest.mark.parametrize("data", [b"", b"no picture", jpeg(10)[:40]])
-def test_what_is_no_picture_is_refused(data):
+def test_data_that_are_not_a_picture_are_refused(data):
     with pytest.raises(ValueError, match="not a picture"):
         make_frame(data, words="")
 
 
-def test_no_frames_are_no_movie():
+def test_a_movie_without_frames_is_refused():
     with pytest.raises(ValueError, match="needs frames"):
         encode_movie([], frames_per_s=4)
 
@@ -72,12 +72,12 @@ def test_a_long_night_plays_faster(n, rate):
     assert choose_frame_rate(n) == rate
 
 
-def test_the_words_name_what_is_missing():
+def test_the_caption_shows_missing_detectors():
     summary = make_summary(7, n_finished=3, n_expected=9, info={"physical_filter": "r_57", "object_name": "DEEP"})
     assert format_caption(summary) == "20261120 000007  science  r_57  DEEP  FWHM 0.80 arcsec  3/9"
 
 
-def test_frames_are_kept_until_they_are_let_go():
+def test_frames_are_stored_until_they_are_dropped():
     kept = FrameStore()
     for name in "abc":
         kept.put(name, name.encode())

@@ -62,13 +62,13 @@ def test_tiles_without_a_detector_are_left_out():
 
 
 @pytest.mark.parametrize("place", [(8, 99, 0), (8, 0, 99), (7, 0, 0), (4, 0, 0)])
-def test_beyond_the_pyramid_there_is_nothing(drawn, place):
+def test_a_tile_outside_the_pyramid_is_not_found(drawn, place):
     with pytest.raises(NotFoundError):
         Pyramid(drawn[1].tiles).tile(*place)
 
 
 @pytest.mark.parametrize("data", [b"", b"not a zip", b"PK\x03\x04 half"])
-def test_a_damaged_pyramid_says_so(data):
+def test_a_damaged_pyramid_is_reported(data):
     with pytest.raises(StoreError, match="not a tile pyramid"):
         Pyramid(data)
 

@@ -74,7 +74,7 @@ def test_at_the_pole_there_is_no_north():
 
 
 @pytest.mark.parametrize("missing", ["azimuth_deg", "elevation_deg", "rotator_angle_deg"])
-def test_headers_that_do_not_tell_give_no_zenith(missing):
+def test_incomplete_headers_give_no_zenith(missing):
     info = {"azimuth_deg": 119.0, "elevation_deg": 68.0, "rotator_angle_deg": 3.0}
     camera = load_camera("LSSTCam")
     assert find_zenith_direction(info, camera) is not None
@@ -116,7 +116,7 @@ def test_moon_and_sun_are_where_astropy_has_them(begin):
 
 
 @pytest.mark.parametrize("missing", ["begin", "ra_deg", "dec_deg"])
-def test_without_time_or_pointing_nothing_is_said_of_the_moon(missing):
+def test_moon_metrics_need_time_and_pointing(missing):
     facts = {"begin": "2026-11-24T14:54:00", "ra_deg": 59.5, "dec_deg": 25.0}
     assert moon_metrics({**facts, missing: None}) == {}
 

@@ -56,7 +56,7 @@ def test_every_expected_detector_is_a_row_with_units_and_its_reason():
 
 
 @pytest.mark.parametrize("detectors", [{}, {94: FAILED}], ids=["none expected", "all failed"])
-def test_an_exposure_without_results_has_its_table_all_the_same(detectors):
+def test_an_exposure_without_results_still_has_a_table(detectors):
     table = read(make_visit_summary(LSSTCAM, make_summary(detectors=detectors, n_finished=0), []))
     assert len(table) == len(detectors)
     assert "zenith_deg" not in table.meta

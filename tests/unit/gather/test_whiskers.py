@@ -77,12 +77,12 @@ def test_a_star_table_that_cannot_be_read_leaves_the_detectors_medians(products,
     assert whisker.fwhm_arcsec == pytest.approx(0.8)
 
 
-def test_detectors_without_a_psf_are_passed_over(products):
+def test_detectors_without_a_psf_are_skipped(products):
     results = [make_result(1, 94, metrics={"psf_fwhm_arcsec": None}), make_result(1, 95, metrics={})]
     assert make_psf_map(LSSTCAM, results, products, {}).whiskers == []
 
 
-def test_plots_are_pictures_and_the_same_again(products):
+def test_plots_are_reproducible_pictures(products):
     psf_map = make_psf_map(LSSTCAM, [make_result(1, d, metrics=METRICS) for d in (0, 94, 200)], products, INFO)
     for is_altaz in (False, True):
         drawn = plot_whiskers(LSSTCAM, psf_map, title="night", is_altaz=is_altaz)

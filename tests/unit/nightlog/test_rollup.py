@@ -10,7 +10,7 @@ FAILED = {
 }
 
 
-def test_a_night_is_added_up():
+def test_the_rollup_summarizes_a_night():
     night = [
         make_summary(1, image_type="bias", metrics={}, info={"begin": "2026-11-20T20:00:00"}),
         make_summary(
@@ -46,7 +46,7 @@ def test_an_exposure_with_several_pipelines_counts_once():
     assert roll_up("LSSTCam", 20261120, night).n_exposures == 1
 
 
-def test_an_empty_night_is_zeros():
+def test_the_rollup_of_an_empty_night_has_zero_counts():
     found = roll_up("LSSTCam", 20261120, [])
     assert (found.n_exposures, found.metrics, found.first_begin) == (0, {}, None)
     one = roll_up("LSSTCam", 20261120, [make_summary(1, metrics={"psf_fwhm_arcsec_median": float("nan")})])

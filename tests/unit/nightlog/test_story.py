@@ -39,7 +39,7 @@ def test_clouds_with_gaps_are_one_chapter_with_its_time_and_pictures():
     assert (chapter.n_bad, chapter.hours) == (53, pytest.approx(53 * 15 / 3600))
 
 
-def test_what_costs_good_exposures_much_is_a_chapter_and_a_faint_streak_is_none():
+def test_a_large_loss_in_good_exposures_is_a_chapter_but_a_faint_streak_is_not():
     def good_but(seq_num, kind, cost):
         cause = Cause(kind=kind, text=kind.value, cost=cost, evidence=(Evidence(what="A number", value=1.0),))
         verdict = Verdict(judgement=Judgement.GOOD, reason=f"{kind.value}.", causes=(cause,))
@@ -51,7 +51,7 @@ def test_what_costs_good_exposures_much_is_a_chapter_and_a_faint_streak_is_none(
     assert (chapter.n_bad, chapter.n_usable, chapter.hours, len(chapter.pictures)) == (0, 0, 0, 2)
 
 
-def test_an_exposure_is_lost_once_and_to_what_made_it_bad():
+def test_a_bad_exposure_counts_once_for_the_cause_that_made_it_bad():
     focus, clouds = (
         Cause(kind=k, text="", cost=0.6, evidence=(Evidence(what="A number", value=1.0),))
         for k in (CauseKind.FOCUS, CauseKind.CLOUDS)
@@ -73,7 +73,7 @@ def test_a_cause_that_is_not_reported_has_no_chapter():
     assert [chapter.cause for chapter in make_chapters(Night.of([one]))] == ["blur"]
 
 
-def test_other_troubles_and_later_ones_have_chapters_of_their_own():
+def test_different_and_recurring_problems_get_separate_chapters():
     clouds, focus = CauseKind.CLOUDS, CauseKind.FOCUS
     night = Night.of(
         [
@@ -88,7 +88,7 @@ def test_other_troubles_and_later_ones_have_chapters_of_their_own():
     assert told == [("clouds", 1, 2, 0), ("focus", 2, 2, 0), ("clouds", 7, 7, 1), ("clouds", 8, 8, 0)]
 
 
-def test_observers_have_the_last_word_in_the_report_and_their_corrections_are_listed(tmp_path):
+def test_observer_overrides_take_precedence_in_the_report_and_are_listed(tmp_path):
     results = open_results(str(tmp_path / "results.sqlite"))
     for one in (taken(1), taken(2), taken(3, CauseKind.CLOUDS), taken(4, CauseKind.CLOUDS)):
         results.put_summary(one)

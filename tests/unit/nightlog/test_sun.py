@@ -26,13 +26,13 @@ def true_altitude_deg(moment: datetime) -> float:
 
 @pytest.mark.parametrize("month", [1, 4, 7, 11])
 @pytest.mark.filterwarnings("ignore::astropy.utils.exceptions.AstropyWarning")
-def test_the_sun_stands_where_astropy_says(month):
+def test_the_sun_altitude_agrees_with_astropy(month):
     moment = datetime(2026, month, 20, 23, 30, tzinfo=UTC)
     assert sun_altitude_deg(moment, **PACHON) == pytest.approx(true_altitude_deg(moment), abs=0.03)
 
 
 @pytest.mark.parametrize("day_obs", [20260120, 20260620, 20261120])
-def test_the_night_begins_and_ends_at_the_height_asked_for(day_obs):
+def test_the_night_begins_and_ends_at_the_requested_altitude(day_obs):
     begin, end = find_night_limits(day_obs, **PACHON)
     for moment in (begin, end):
         assert sun_altitude_deg(moment, **PACHON) == pytest.approx(-12.0, abs=0.01)
@@ -41,9 +41,9 @@ def test_the_night_begins_and_ends_at_the_height_asked_for(day_obs):
     assert noon < begin < end < noon + timedelta(days=1)
 
 
-def test_a_summer_without_a_night_has_none():
+def test_polar_summer_has_no_night():
     assert find_night_limits(20260621, latitude_deg=65.0, longitude_deg=20.0) is None
 
 
-def test_what_is_no_date_has_no_night():
+def test_an_invalid_date_has_no_night():
     assert find_night_limits(20261399, **PACHON) is None

@@ -46,14 +46,14 @@ def test_moments_are_those_of_galsim(profile, noise):
     np.testing.assert_allclose((x, y, sigma, *shape), by_galsim(stamp, 2.0), rtol=1e-5, atol=1e-5)
 
 
-def test_what_is_less_than_a_pixel_wide_has_no_moments():
+def test_a_source_narrower_than_a_pixel_has_no_moments():
     stamp = stamp_of(galsim.Gaussian(sigma=0.5))
     assert by_galsim(stamp, 2.0) is None
     assert not fit_weight(stamp, 16.0, 16.0, 2.0)[0]
 
 
 @pytest.mark.parametrize("guess", [0.8, 2.0, 5.0])
-def test_where_it_begins_does_not_matter(guess):
+def test_the_result_is_independent_of_the_initial_guess(guess):
     stamp = stamp_of(galsim.Moffat(beta=3.0, fwhm=4.0))
     _, *moments = fit_weight(stamp, 16.0, 16.0, guess)
     np.testing.assert_allclose(moments, fit_weight(stamp, 16.0, 16.0, 1.5)[1:], rtol=1e-5, atol=1e-5)
@@ -71,7 +71,7 @@ def test_where_it_begins_does_not_matter(guess):
     ],
     ids=["nothing", "less than nothing", "NaN", "infinity", "flat", "noise"],
 )
-def test_what_is_no_star_ends(stamp):
+def test_the_iteration_terminates_without_a_star(stamp):
     found, *moments = fit_weight(stamp, 16.0, 16.0, 2.0)
     assert not found or np.isfinite(moments).all()
 
@@ -115,7 +115,7 @@ def test_background_of_a_stamp_is_the_clipped_median_of_its_ring(size, n_bad):
     np.testing.assert_allclose(stamp, expected, atol=1e-4)
 
 
-def test_ring_of_which_most_is_one_value_has_that_level():
+def test_a_mostly_constant_ring_has_that_level():
     image = np.full((41, 41), 50.0, np.float32)
     image[:, 3] = 70.0
     stamp = np.empty((41, 41), np.float32)

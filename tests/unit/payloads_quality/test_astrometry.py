@@ -96,7 +96,7 @@ def make_sky(detector, pointing, *, offset=(0.0, 0.0), roll_deg=0.0, n=80, n_ext
 
 @pytest.mark.parametrize("detector", [94, 0, 188, 171])
 @pytest.mark.parametrize(("offset", "roll"), [((0.0, 0.0), 0.0), ((25.0, -41.0), 0.3), ((-8.0, 3.0), -0.1)])
-def test_stars_are_found_and_the_pointing_error_comes_out(detector, offset, roll):
+def test_stars_are_matched_and_the_pointing_error_is_recovered(detector, offset, roll):
     det = CAMERA.by_id[detector]
     pointing = Pointing(60.0, -30.0, 17.0, 1)
     # A roll about the boresight shifts an outer CCD: that is part of its pointing error.
@@ -153,6 +153,6 @@ def test_a_shift_beyond_the_radius_is_not_found():
     assert match_points(points, points + np.array([50.0, 0.0]), radius_arcsec=60) is not None
 
 
-def test_the_same_star_many_times_over_is_no_crash():
+def test_duplicate_stars_do_not_crash_the_match():
     points = np.zeros((50, 2))
     match_points(points, points, radius_arcsec=60)

@@ -30,7 +30,7 @@ def noise(level, sigma, seed=1):
 
 
 @pytest.mark.parametrize("applied", [[], ["bias"]])
-def test_without_overscan_only_a_bias_tells_the_zero(applied):
+def test_without_overscan_the_zero_level_needs_a_bias(applied):
     image = noise(400.0, 5.0).astype(np.float32)
     frame = make_frame(image, camera=CAMERA, image_type=ImageType.DARK, exposure_time_s=60.0)
     amps = tuple(amp.model_copy(update={"serial_overscan": None, "parallel_overscan": None}) for amp in CCD.amps)
@@ -103,7 +103,7 @@ def test_one_masked_amp_is_absent_and_the_detector_is_not():
 
 
 @pytest.mark.parametrize("kind", [ImageType.BIAS, ImageType.DARK, ImageType.FLAT])
-def test_an_image_of_nothing_but_nan_has_no_numbers(kind):
+def test_an_all_nan_image_has_no_metrics(kind):
     metrics = run(np.full(SHAPE, np.nan), kind, dark_time_s=30.0).metrics
     assert set(metrics.values()) == {None}
 

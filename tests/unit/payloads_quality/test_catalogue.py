@@ -78,7 +78,7 @@ def test_an_ecsv_tile_written_by_hand_serves_as_well(tmp_path):
         ("a: [", "cannot be read"),
     ],
 )
-def test_a_folder_that_is_no_catalogue_says_why(tmp_path, text, message):
+def test_a_folder_that_is_not_a_catalogue_is_refused_with_a_reason(tmp_path, text, message):
     if text is not None:
         (tmp_path / "catalogue.yaml").write_text(text)
     with pytest.raises(ConfigurationError, match=message):
@@ -96,7 +96,7 @@ def test_a_damaged_tile_is_named(tmp_path):
         ReferenceCatalogue(tmp_path / "c").stars_around(60.0, -30.5, 0.1, "r")
 
 
-def test_a_catalogue_is_not_written_over_something(tmp_path):
+def test_a_catalogue_does_not_overwrite_existing_files(tmp_path):
     (tmp_path / "notes.txt").write_text("mine")
     with pytest.raises(ConfigurationError, match="not empty"):
         write(tmp_path, [60.0], [-30.5], [18.0])

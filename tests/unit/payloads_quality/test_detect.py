@@ -51,7 +51,7 @@ def plain_sources(image: np.ndarray, threshold: float) -> list[frozenset[tuple[i
 
 
 @pytest.mark.parametrize("seed", [1, 2, 3])
-def test_lonely_stars_are_measured_as_sep_measures_them(seed):
+def test_isolated_stars_agree_with_sep(seed):
     image = make_field(n_stars=60, size=400, seed=seed)
     ours = detect(image, np.zeros(image.shape, bool), noise=1.0, threshold_sigma=5.0)
     seps = sep.extract(image, 5.0, err=1.0, minarea=1, clean=False)
@@ -66,7 +66,7 @@ def test_lonely_stars_are_measured_as_sep_measures_them(seed):
 
 
 @pytest.mark.parametrize(("n_stars", "seed"), [(12, 1), (40, 2), (80, 3), (80, 4)])
-def test_sources_that_touch_are_parted_as_in_plain_python(n_stars, seed):
+def test_deblending_agrees_with_plain_python(n_stars, seed):
     image = make_field(n_stars=n_stars, size=72, seed=seed)
     ours = detect(image, np.zeros(image.shape, bool), noise=1.0, threshold_sigma=5.0)
     plain = plain_sources(image, 5.0)
@@ -79,7 +79,7 @@ def test_sources_that_touch_are_parted_as_in_plain_python(n_stars, seed):
         assert np.sort(ours.flux) == pytest.approx(fluxes, rel=0.05)
 
 
-def test_two_stars_are_two_and_a_bump_of_noise_is_none():
+def test_two_stars_are_deblended_but_a_noise_peak_is_not():
     rows, columns = np.mgrid[:60, :60]
     first, second = (np.exp(-0.5 * ((columns - x) ** 2 + (rows - 30) ** 2) / 4.0) for x in (25, 33))
     nothing = np.zeros((60, 60), bool)

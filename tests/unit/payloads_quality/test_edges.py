@@ -43,7 +43,7 @@ def masked(bits):
         pytest.param(np.zeros((8, 8), np.float32), None, "no sources detected", id="a stamp of eight pixels"),
     ],
 )
-def test_without_stars_the_numbers_are_absent_and_the_reason_is_given(image, mask, note):
+def test_without_stars_the_metrics_are_absent_and_the_reason_is_given(image, mask, note):
     frame = run(image, mask=mask)
     assert frame.metrics["quality_note"] == note
     assert [frame.metrics[key] for key in PSF_METRICS] == [None] * len(PSF_METRICS)
@@ -70,7 +70,7 @@ def test_the_stars_that_exist_give_the_psf(n):
     assert len(frame.tables["stars"]["x"]) == n
 
 
-def test_four_faint_stars_are_enough_for_a_width():
+def test_four_faint_stars_are_enough_for_a_fwhm():
     light, *_ = make_field(galsim.Gaussian(fwhm=4.0), n=4, shape=SHAPE, flux=(3.7, 3.8))
     metrics = run(make_sky(SHAPE, stars=light)).metrics
     assert metrics["psf_fwhm_arcsec"] == pytest.approx(0.8, rel=0.15)
@@ -108,7 +108,7 @@ def test_the_noise_of_a_noisy_amp_is_not_taken_for_stars():
     assert 42 <= len(found) <= 64
 
 
-def test_a_field_crowded_beyond_the_buffers_still_has_an_answer():
+def test_a_field_crowded_beyond_the_buffers_is_still_measured():
     rng = np.random.default_rng(1)
     yy, xx = np.mgrid[: SHAPE[0], : SHAPE[1]]
     # A fine chequerboard of light: every other block of pixels is far above the threshold.
@@ -121,7 +121,7 @@ def test_an_image_that_was_never_assembled_is_a_clear_error():
         run(None)
 
 
-def test_an_image_without_a_mask_is_measured_all_the_same():
+def test_an_image_without_a_mask_is_still_measured():
     light, *_ = make_field(galsim.Gaussian(fwhm=4.0), shape=SHAPE)
     frame = make_frame(make_sky(SHAPE, stars=light))
     frame.mask = None
@@ -129,7 +129,7 @@ def test_an_image_without_a_mask_is_measured_all_the_same():
     assert frame.metrics["psf_fwhm_arcsec"] == pytest.approx(0.8, rel=0.01)
 
 
-def test_the_image_is_left_as_it_was():
+def test_the_image_is_not_modified():
     image = NOISE.copy()
     run(image)
     np.testing.assert_array_equal(image, NOISE)
@@ -157,7 +157,7 @@ def test_a_calibration_exposure_only_says_that_it_was_skipped():
     assert run(NOISE, image_type=ImageType.DARK).metrics == {"quality_mode": "skip"}
 
 
-def test_a_spectrum_has_sky_numbers_and_no_psf():
+def test_a_spectrum_has_sky_metrics_and_no_psf():
     metrics = run(NOISE, config=QualityConfig(mode=Mode.SPECTRUM)).metrics
     assert metrics["sky_level_e"] == pytest.approx(1000.0, abs=1.0)
     assert "psf_fwhm_arcsec" not in metrics
@@ -171,7 +171,7 @@ def test_the_band_is_read_from_either_header(band, physical_filter, expected):
     assert find_band(band, physical_filter) == expected
 
 
-def test_the_standard_width_needs_an_airmass_but_no_filter():
+def test_the_zenith_fwhm_needs_an_airmass_but_no_filter():
     assert standardise_fwhm(0.8, airmass=None, band="r") is None
     assert standardise_fwhm(0.8, airmass=1.2, band=None) == pytest.approx(0.8 * 1.2**-0.6)
     assert standardise_fwhm(0.8, airmass=1.0, band="r") == pytest.approx(0.8 * (618.6 / 500) ** 0.2)

@@ -36,7 +36,7 @@ def test_blocks_are_the_mean_of_their_good_pixels(factor, has_mask):
     assert (n_bad, n_saturated) == (all_bad, all_saturated)
 
 
-def test_residuals_leave_out_masked_pixels_and_stop_at_the_end_of_their_room():
+def test_residuals_skip_masked_pixels_and_stop_when_the_buffer_is_full():
     image = np.full((40, 40), 7.0, dtype=np.float32)
     image[:, 20:] = 9.0
     mask = np.zeros((40, 40), dtype=np.int32)
@@ -66,7 +66,7 @@ def test_a_coarse_level_is_subtracted_from_all_its_blocks(every):
     np.testing.assert_array_equal(binned, expected)
 
 
-def test_a_stamp_tells_of_bad_pixels_in_its_core_and_takes_the_median_of_its_ring():
+def test_a_stamp_reports_bad_core_pixels_and_subtracts_the_ring_median():
     rng = np.random.default_rng(4)
     image = rng.normal(50, 1, (60, 60)).astype(np.float32)
     image[30, 30] += 1000
@@ -93,7 +93,7 @@ def test_a_gaussian_has_the_higher_moments_of_theory_whatever_its_shape():
     np.testing.assert_allclose(moments, [0, 0, 0, 0, 0.75, 0, 0.25, 0, 0.75], atol=2e-3)
 
 
-def test_light_that_is_not_there_has_no_moments():
+def test_a_stamp_without_flux_has_no_moments():
     assert np.isnan(weighted_moments(np.full((9, 9), -1.0, np.float32), 4.0, 4.0, 2.0, 2.0, 0.0)).all()
 
 

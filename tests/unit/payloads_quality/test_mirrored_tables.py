@@ -33,14 +33,14 @@ def test_mirrored_positions_become_the_true_ones(name, number, n):
 
 
 @pytest.mark.parametrize(("name", "parity"), [("LSSTCam", -1), ("LATISS", 1)])
-def test_right_positions_stay(name, parity):
+def test_correct_positions_are_unchanged(name, parity):
     camera = load_camera(name)
     # As large a change of scale as a match to a catalogue finds.
     table = make_table(camera, 0, parity=parity, scale=1.0003)
     assert correct_positions(table, camera, camera.by_id[0]) is table
 
 
-def test_a_star_without_a_position_has_none_and_few_stars_tell_nothing():
+def test_missing_positions_stay_missing_and_few_stars_are_not_corrected():
     camera = load_camera("LSSTCam")
     table = make_table(camera, 94, parity=1)
     table["ra_deg"][7] = table["dec_deg"][7] = None

@@ -124,7 +124,7 @@ def test_a_star_under_masked_hot_pixels_is_measured():
     assert fwhm_px(run(image, mask).metrics) == pytest.approx(10.0, rel=0.03)
 
 
-def test_galaxies_that_outnumber_the_stars_do_not_set_the_width():
+def test_galaxies_that_outnumber_the_stars_do_not_set_the_fwhm():
     rng, light = np.random.default_rng(6), np.zeros((SIDE, SIDE))
     for cell in range(100):
         size, ratio = (1.0, 1.0) if cell % 5 == 0 else (rng.uniform(1.15, 1.8), rng.uniform(1.0, 1.3))

@@ -16,7 +16,7 @@ def look(raw, fraction=0.25, *, pipeline="quicklook", needs_all_rows=False, came
     return PipelineRunner(needs_all_rows=needs_all_rows).run(raw, pipeline=chosen, camera=camera).frame
 
 
-def test_numbers_and_places_of_stars_are_those_of_the_whole_image():
+def test_metrics_and_star_positions_match_the_whole_image():
     whole, part = look(make_raw(), 1.0), look(make_raw())
     for name, within in {"psf_fwhm_arcsec": 0.01, "sky_level_e": 0.002, "sky_noise_e": 0.02, "n_sources": 0.25}.items():
         assert part.metrics[name] == pytest.approx(whole.metrics[name], rel=within), name
@@ -60,7 +60,7 @@ def shift(stack):
         ({"change": shift}, "bias shifts"),
     ],
 )
-def test_what_strips_cannot_judge_is_measured_whole(raw, why):
+def test_an_image_that_strips_cannot_judge_is_measured_with_all_rows(raw, why):
     assert look(make_raw(**raw)).metrics == look(make_raw(**raw), 1.0).metrics | {"all_rows_note": why}
 
 
@@ -69,7 +69,7 @@ def test_what_strips_cannot_judge_is_measured_whole(raw, why):
     [{"pipeline": "spectrum"}, {"quality": {"mode": "donut"}}, {"needs_all_rows": True}],
     ids=["another payload", "donuts", "the picture"],
 )
-def test_what_needs_the_whole_image_gets_it(use):
+def test_processing_that_needs_the_whole_image_gets_all_rows(use):
     frame = look(make_raw(), **use)
     assert (len(frame.image), frame.metrics.get("measured_fraction")) == (4000, None)
 

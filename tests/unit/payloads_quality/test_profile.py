@@ -19,7 +19,7 @@ def half_radius(p):
 
 @pytest.mark.parametrize("beta", [1.5, 2.5, 4.0, 1e6], ids=["wide wings", "bad seeing", "good seeing", "Gaussian"])
 @pytest.mark.parametrize("noise", [0.0, 0.05, 0.5])
-def test_the_width_is_that_of_a_general_solver(beta, noise):
+def test_the_fwhm_agrees_with_a_general_solver(beta, noise):
     rng = np.random.default_rng(3)
     r2 = rng.uniform(0.0, 9.0, 4000)
     values = 1.2 * (1.0 + r2 / (2.0 * beta)) ** -beta + rng.normal(0.0, noise, r2.size)

@@ -24,7 +24,7 @@ def run(image, **facts):
 
 
 @pytest.mark.parametrize("profile", PROFILES)
-def test_width_and_ellipticity_of_gaussian_stars(profile):
+def test_fwhm_and_ellipticity_of_gaussian_stars(profile):
     light, *_ = make_field(profile)
     frame = run(make_sky(stars=light))
     moments = galsim.hsm.FindAdaptiveMom(profile.drawImage(nx=81, ny=81, scale=1.0, method="no_pixel"))
@@ -48,7 +48,7 @@ def test_the_direct_width_is_the_half_maximum_of_a_moffat_where_moments_are_wide
     assert frame.metrics["psf_fwhm_arcsec"] > 1.05 * frame.metrics["psf_fwhm_direct_arcsec"]
 
 
-def test_each_star_has_its_place_flux_and_signal_to_noise():
+def test_each_star_has_its_position_flux_and_signal_to_noise():
     light, x, y, flux = make_field(galsim.Gaussian(fwhm=4.0))
     frame = run(make_sky(stars=light))
     table = frame.tables["stars"]
@@ -65,7 +65,7 @@ def test_each_star_has_its_place_flux_and_signal_to_noise():
     assert table["flux_e"] == sorted(table["flux_e"], reverse=True) or len(table["x"]) > 50
 
 
-def test_sky_level_and_noise_are_those_put_in():
+def test_sky_level_and_noise_match_the_truth():
     light, *_ = make_field(galsim.Gaussian(fwhm=4.0))
     metrics = run(make_sky(level=1000.0, read_noise=6.0, stars=light)).metrics
     assert metrics["sky_level_e"] == pytest.approx(1000.0, abs=1.0)
@@ -82,7 +82,7 @@ def test_an_image_in_adu_gives_electrons_by_the_nominal_gain():
         assert counts[key] == pytest.approx(electrons[key], rel=1e-3), key
 
 
-def test_cosmic_rays_and_galaxies_do_not_move_the_width():
+def test_cosmic_rays_and_galaxies_do_not_bias_the_fwhm():
     light, *_ = make_field(galsim.Gaussian(fwhm=4.0), n=40)
     rng = np.random.default_rng(8)
     galaxies = rng.uniform(60, 960, (25, 2))
@@ -97,7 +97,7 @@ def test_cosmic_rays_and_galaxies_do_not_move_the_width():
     assert metrics["psf_e"] < 0.01
 
 
-def test_a_trailed_image_keeps_its_stars_and_says_how_long_they_are():
+def test_a_trailed_image_keeps_its_stars_and_reports_their_elongation():
     profile = galsim.Gaussian(fwhm=4.0).shear(e1=0.75)
     light, *_ = make_field(profile)
     metrics = run(make_sky(stars=light)).metrics
@@ -105,7 +105,7 @@ def test_a_trailed_image_keeps_its_stars_and_says_how_long_they_are():
     assert metrics["psf_e1"] == pytest.approx(0.75, abs=0.01)
 
 
-def test_the_width_at_the_zenith_takes_airmass_and_filter_out():
+def test_the_zenith_fwhm_corrects_for_airmass_and_filter():
     light, *_ = make_field(galsim.Gaussian(fwhm=4.0))
     image = make_sky(stars=light)
     metrics = run(image, airmass=1.5, physical_filter="i_39").metrics

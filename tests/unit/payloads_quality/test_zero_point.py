@@ -53,7 +53,7 @@ def run(image, **facts):
     return frame
 
 
-def test_zero_point_and_pointing_error_come_out(tmp_path, field):
+def test_zero_point_and_pointing_error_are_recovered(tmp_path, field):
     light, *_ = field
     write(tmp_path / "c", field, offset_arcsec=(21.0, -13.0))
     frame = run(make_sky(stars=light), config={"reference_catalogue": tmp_path / "c"})
@@ -75,7 +75,7 @@ def test_zero_point_and_pointing_error_come_out(tmp_path, field):
 
 
 @pytest.mark.parametrize("transparency", [1.0, 0.6, 0.25])
-def test_the_part_of_the_light_that_arrived_is_told_by_a_catalogue_of_our_own(tmp_path, field, transparency):
+def test_transparency_is_measured_with_an_instrumental_catalogue(tmp_path, field, transparency):
     light, _, _, mag = field
     # Airmass 1.5 takes its extinction; the rest is cloud.
     extinction = load_reference_values().of("LSSTCam", "r", 20251115).extinction_mag
@@ -136,7 +136,7 @@ def test_wrong_stars_and_variable_ones_do_not_move_the_zero_point(tmp_path, fiel
         pytest.param({"ra_deg": 60.1}, "could not be matched", id="six arcminutes off"),
     ],
 )
-def test_without_a_zero_point_the_note_says_why_and_the_widths_are_there(tmp_path, field, facts, note):
+def test_without_a_zero_point_the_note_gives_the_reason_and_the_fwhm_is_measured(tmp_path, field, facts, note):
     light, *_ = field
     write(tmp_path / "c", field)
     metrics = run(make_sky(stars=light), config={"reference_catalogue": tmp_path / "c"}, **facts).metrics
@@ -156,7 +156,7 @@ def test_a_damaged_tile_costs_the_zero_point_only(tmp_path, field):
     assert metrics["psf_fwhm_arcsec"] > 0.8
 
 
-def test_without_a_catalogue_stars_have_the_headers_places(field):
+def test_without_a_catalogue_star_positions_come_from_the_header(field):
     light, *_ = field
     frame = run(make_sky(stars=light), config={})
     assert frame.metrics["zero_point_mag"] is None
@@ -166,7 +166,7 @@ def test_without_a_catalogue_stars_have_the_headers_places(field):
     assert frame.tables["stars"]["ra_deg"][0] is None
 
 
-def test_without_airmass_or_exposure_time_what_needs_them_is_absent(tmp_path, field):
+def test_metrics_that_need_airmass_or_exposure_time_are_absent_without_them(tmp_path, field):
     light, *_ = field
     write(tmp_path / "c", field)
     config = {"reference_catalogue": tmp_path / "c"}
@@ -202,7 +202,7 @@ def test_a_bad_file_of_values_is_named(tmp_path, text, message):
         load_reference_values(path)
 
 
-def test_a_catalogue_that_is_away_is_used_once_it_is_back(tmp_path, field):
+def test_a_missing_catalogue_is_used_once_it_appears(tmp_path, field):
     light, *_ = field
     payload = ImageQuality(QualityConfig(reference_catalogue=tmp_path / "c"))
     image = make_sky(stars=light)

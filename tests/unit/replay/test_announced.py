@@ -29,7 +29,7 @@ def test_times_are_those_at_which_the_server_took_them():
     assert list(read_announcements(news)) == [seen(0.5, visit()), seen(1.0)]
 
 
-def test_what_was_over_before_the_night_or_came_after_it_is_none_of_it():
+def test_announcements_outside_the_night_are_left_out():
     assert kept(seen(600, visit("old")), seen(800, visit("just")), seen(2100, visit("next"))) == [(800, "just")]
 
 
@@ -39,25 +39,25 @@ def test_an_announcement_for_later_counts_until_then():
     assert kept(seen(0, later)) == [(0, "later")]
 
 
-def test_what_was_taken_back_before_the_night_began_is_left_out():
+def test_an_announcement_cancelled_before_the_night_is_left_out():
     assert kept(seen(800, visit("a")), seen(900, group="a"), seen(950, visit("b")), seen(1100, group="b")) == [
         (950, "b"),
         (1100, "b"),
     ]
 
 
-def test_a_cancellation_of_what_nobody_announced_is_left_out():
+def test_a_cancellation_without_an_announcement_is_left_out():
     assert kept(seen(1100, group="x")) == []
 
 
-def test_what_a_fan_out_service_tells_by_detector_is_one_event():
+def test_per_detector_announcements_are_merged_into_one_event():
     told = [seen(1 + place / 10, visit(detector=number)) for place, number in enumerate((3, 1, 2))]
     (event,) = visit_events(told, NightTime(), T_S)
     assert isinstance(event, VisitEvent)
     assert (event.at_s, event.visit.detectors) == (1.0, (1, 2, 3))
 
 
-def test_what_is_said_anew_otherwise_or_much_later_is_another_event():
+def test_a_changed_or_much_later_announcement_is_a_new_event():
     told = [seen(1, visit(filters="r_57")), seen(2, visit(filters="g_6")), seen(100, visit(filters="g_6"))]
     assert [(event.at_s, event.visit.filters) for event in visit_events(told, NightTime(), T_S)] == [
         (1.0, "r_57"),
@@ -75,7 +75,7 @@ def test_announced_cancelled_and_announced_again():
     ]
 
 
-def test_what_came_before_the_begin_comes_with_it_and_times_are_the_boards():
+def test_early_announcements_move_to_the_start_and_use_the_queue_clock():
     times = NightTime()
     times.add((T_S + 0) * 1000, (T_S + 0) * 1000)
     times.add((T_S + 100) * 1000, (T_S + 1000) * 1000)  # ten times as fast

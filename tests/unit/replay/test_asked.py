@@ -30,7 +30,7 @@ def spec_again(record: RequestRecord, detector: str = "R22_S11") -> dict:
     return event.spec
 
 
-def test_one_detector_of_one_exposure_is_asked_for_with_the_same_settings():
+def test_a_request_narrowed_to_one_detector_keeps_its_settings():
     asked = record_of(
         select={"exposures": [E, E + 1, E + 2]},
         detectors="all",
@@ -48,7 +48,7 @@ def test_one_detector_of_one_exposure_is_asked_for_with_the_same_settings():
     }
 
 
-def test_a_campaigns_becomes_a_request_for_one_exposure_under_its_name():
+def test_a_campaign_request_is_narrowed_to_one_exposure_under_its_name():
     asked = record_of("deep", run="deep", select={"campaign": {"nights": [20261120]}})
     assert spec_again(asked) == {
         "select": {"exposures": [E]},
@@ -58,18 +58,18 @@ def test_a_campaigns_becomes_a_request_for_one_exposure_under_its_name():
     }
 
 
-def test_of_what_was_combined_all_exposures_are_asked_for():
+def test_a_combining_request_keeps_all_its_exposures():
     asked = record_of(select={"next": {"n": 2, "image_type": "focus"}}, combine="donut_pair")
     assert spec_again(asked, "")["select"] == {"exposures": [E, E + 1]}
 
 
-def test_a_guaranteed_exposure_is_so_again_unless_one_detector_is_meant():
+def test_a_guaranteed_exposure_stays_guaranteed_unless_narrowed_to_one_detector():
     asked = record_of(select={"exposures": [E]}, guaranteed=True)
     assert spec_again(asked, "")["guaranteed"] is True
     assert "guaranteed" not in spec_again(asked)
 
 
-def test_what_took_the_place_of_other_results_is_no_request_of_its_own():
+def test_a_request_that_replaced_other_results_cannot_be_narrowed():
     with pytest.raises(ConfigurationError, match="under a run of its own"):
         narrow_request(record_of(select={"affected": {"calib": "LSSTCam.bias.*"}}), E, "", at_s=1.0)
 
@@ -79,7 +79,7 @@ def event_of(request_id: str, ended: str = "done", run: str = "", **spec) -> Req
     return RequestEvent(at_s=1.0, request_id=request_id, spec=asked, ended=ended, run=run or f"request-{request_id}")
 
 
-def test_the_second_of_two_alike_is_the_second():
+def test_identical_requests_are_paired_in_order():
     pairs = pair_requests([event_of("1-1"), event_of("1-2")], [event_of("7-1"), event_of("7-2")])
     assert [(then.request_id, now.request_id) for then, now in pairs] == [("1-1", "7-1"), ("1-2", "7-2")]
     runs = comparable_runs(pairs)
@@ -94,7 +94,7 @@ def test_the_second_of_two_alike_is_the_second():
         pytest.param({"run": "prompt"}, {"run": "prompt"}, id="its results are the night's own"),
     ],
 )
-def test_what_was_not_done_both_times_under_a_run_of_its_own_is_not_compared(then, now):
+def test_only_runs_completed_in_both_nights_are_compared(then, now):
     runs = comparable_runs(pair_requests([event_of("1-1", **then)], [event_of("7-1", **now)]))
     assert set(runs.then) == set(runs.now) == {"prompt"}
 

@@ -87,7 +87,7 @@ def fail_request(recording: Recording):
     recording.events = [RequestEvent(at_s=1, request_id="1-1", spec={}, ended="failed")]
 
 
-def test_a_night_is_as_itself(night, replayed):
+def test_a_night_matches_itself(night, replayed):
     report = check(night, replayed)
     assert report.is_good
     assert report.n_values == 3 * (2 * 3 + 1)
@@ -132,7 +132,7 @@ HARMS = [
 
 
 @pytest.mark.parametrize(("harm", "kind", "words"), HARMS)
-def test_what_differs_is_found(night, replayed, harm, kind, words):
+def test_differences_are_reported(night, replayed, harm, kind, words):
     harm(replayed)
     report = check(night, replayed)
     assert kind in {finding.kind for finding in report.findings}
@@ -140,13 +140,13 @@ def test_what_differs_is_found(night, replayed, harm, kind, words):
     assert words in re.sub(r"\s+", " ", render_text(report))
 
 
-def test_a_slow_machine_is_no_slow_system(night, replayed):
+def test_a_slow_machine_is_not_a_latency_finding(night, replayed):
     slow_down(replayed)
     slow = replayed.with_manifest(loop_s=0.03 * 15)  # everything takes fifteen times as long there
     assert check(night, slow).is_good
 
 
-def test_times_are_not_compared_and_what_is_allowed_is_no_finding(night, replayed):
+def test_timings_and_tolerated_differences_are_not_findings(night, replayed):
     change_metric(replayed, "total_s", (50.0, 60.0))
     change_metric(replayed, "psf_fwhm_arcsec", (0.81, 0.9))
     change_metric(replayed, "n_stars", (103, 90))
@@ -183,7 +183,7 @@ def test_a_plot_says_how_far_a_value_is_off(night, replayed, factor, said):
     assert said in render_html(check(night, replayed))
 
 
-def test_tolerances_that_are_no_text_are_refused(tmp_path):
+def test_tolerances_that_are_not_text_are_refused(tmp_path):
     (tmp_path / "t.yaml").write_bytes(b"\xff\xfe\x01")
     with pytest.raises(ConfigurationError, match=r"tolerances: .* is not UTF-8 text"):
         load_tolerances(tmp_path / "t.yaml")
@@ -193,19 +193,21 @@ def test_tolerances_that_are_no_text_are_refused(tmp_path):
     ("rules", "complaint"),
     [
         pytest.param(
-            {"pipelines": ["quiklook"]}, "pipelines: no results of quiklook are expected, only of quicklook", id="pipeline"
+            {"pipelines": ["quiklook"]},
+            "pipelines: no results of quiklook are expected, only of quicklook",
+            id="pipeline",
         ),
         pytest.param({"control": ["patern"]}, "control: no summary records patern; they record pattern", id="control"),
     ],
 )
-def test_tolerances_that_ask_for_what_is_not_there_are_refused(night, replayed, rules, complaint):
+def test_tolerances_for_unknown_names_are_refused(night, replayed, rules, complaint):
     change(night, control={"pattern": "all"})
     change(replayed, control={"pattern": "all"})
     with pytest.raises(ConfigurationError, match=complaint):
         check(night, replayed, Tolerances(**rules))
 
 
-def test_a_metric_that_no_result_has_is_told_of(night, replayed):
+def test_an_unused_metric_tolerance_is_reported(night, replayed):
     rules = Tolerances(metrics={"mine_percent": Tolerance(abs=5), "psf_*": Tolerance(rel=0.1)})
     told = render_text(check(night, replayed, rules))
     assert "no metric is called mine_percent, as the tolerances say" in told
@@ -220,7 +222,7 @@ def test_nights_of_two_cameras_are_not_compared(night, replayed):
 
 
 @pytest.mark.parametrize(("harm", "kind", "words"), HARMS)
-def test_the_html_report_needs_nothing_else_and_escapes_what_it_is_told(night, replayed, harm, kind, words):
+def test_the_html_report_is_self_contained_and_escapes_text(night, replayed, harm, kind, words):
     harm(replayed)
     page = render_html(check(night, replayed))
     assert page.startswith("<!doctype html>")
@@ -234,7 +236,7 @@ def test_the_html_report_needs_nothing_else_and_escapes_what_it_is_told(night, r
     ("harm", "status"),
     [pytest.param(lambda _r: None, 0, id="well"), pytest.param(lambda r: r.summaries.pop(), 1, id="not well")],
 )
-def test_the_exit_status_says_how_it_is(night, replayed, tmp_path, harm, status):
+def test_the_exit_status_reflects_the_comparison(night, replayed, tmp_path, harm, status):
     harm(replayed)
     write_recording(night, tmp_path / "a.zip")
     write_recording(replayed, tmp_path / "b.zip")
@@ -247,17 +249,17 @@ def test_the_exit_status_says_how_it_is(night, replayed, tmp_path, harm, status)
     assert (tmp_path / "s.html").exists()
 
 
-def test_what_cannot_be_compared_has_a_status_of_its_own(night, tmp_path):
+def test_unusable_input_has_a_separate_exit_status(night, tmp_path):
     write_recording(night, tmp_path / "a.zip")
     found = CliRunner().invoke(replay_app, ["check", str(tmp_path / "a.zip"), str(tmp_path / "nowhere.zip")])
     assert found.exit_code == 2
 
 
-def test_the_loop_takes_a_time():
+def test_the_calibration_loop_has_a_duration():
     assert 0 < measure_loop_s(rounds=1) < 60
 
 
-def test_a_request_is_known_again_however_its_numbers_are_spelt(night):
+def test_requests_are_paired_regardless_of_number_format(night):
     asked = {"select": {"exposures": [E]}, "deadline_s": 3000}
     night.events = [RequestEvent(at_s=1, request_id="1-1", spec=asked, ended="cancelled")]
     found = copy.deepcopy(night)
@@ -279,7 +281,7 @@ def with_request(recording, *, ticket, ended="done", **metrics):
     return found
 
 
-def test_what_a_request_gave_is_compared_though_its_run_has_another_name(night):
+def test_request_results_are_compared_across_run_names(night):
     n_detectors = len(night.results[0].detectors)
     before = with_request(night, ticket="1-1", sky_level=(100.0,) * n_detectors)
     assert check(before, with_request(night, ticket="7-7", sky_level=(100.0,) * n_detectors)).is_good
@@ -294,14 +296,14 @@ def test_what_a_request_gave_is_compared_though_its_run_has_another_name(night):
     assert {one.kind for one in check(before, nothing).findings} == {FindingKind.MISSING_DETECTOR}
 
 
-def test_how_far_a_cancelled_request_came_is_not_compared(night):
+def test_the_progress_of_a_cancelled_request_is_not_compared(night):
     n_detectors = len(night.results[0].detectors)
     before = with_request(night, ticket="1-1", ended="cancelled", sky_level=(100.0,) * n_detectors)
     after = with_request(night, ticket="7-7", ended="cancelled", sky_level=(1.0,) * n_detectors)
     assert check(before, after).is_good
 
 
-def test_numbers_of_other_pixels_are_compared_only_with_tolerances_of_the_users(night, replayed):
+def test_metrics_of_inexact_pixels_are_compared_only_with_explicit_tolerances(night, replayed):
     change_metric(replayed, "psf_fwhm_arcsec", (2.0, 2.0))
     assert FindingKind.METRIC in {finding.kind for finding in check(night, replayed).findings}
     inexact = night.with_manifest(is_exact=False)
@@ -312,7 +314,7 @@ def test_numbers_of_other_pixels_are_compared_only_with_tolerances_of_the_users(
     assert not check(inexact, replayed, Tolerances()).is_good
 
 
-def test_latencies_that_cannot_be_compared_are_told_of(night, replayed):
+def test_latencies_that_cannot_be_compared_are_reported(night, replayed):
     report = check(night.with_manifest(loop_s=None), replayed)
     assert "latencies not compared" in render_text(report)
     assert "latencies not compared" not in render_text(check(night, replayed))

@@ -13,7 +13,7 @@ def press_ctrl_c() -> None:
     os.kill(os.getpid(), signal.SIGINT)
 
 
-def test_once_ends_the_night_and_twice_leaves_it(capsys):
+def test_one_ctrl_c_ends_the_night_and_a_second_aborts(capsys):
     before = signal.getsignal(signal.SIGINT)
     clock = NightClock(1.0)
     with _ended_by_ctrl_c(clock):
@@ -25,7 +25,7 @@ def test_once_ends_the_night_and_twice_leaves_it(capsys):
     assert signal.getsignal(signal.SIGINT) is before
 
 
-def test_a_night_that_is_over_leaves_ctrl_c_as_it_was():
+def test_the_ctrl_c_handler_is_restored_after_the_night():
     before = signal.getsignal(signal.SIGINT)
     with _ended_by_ctrl_c(NightClock(1.0)):
         assert signal.getsignal(signal.SIGINT) is not before

@@ -44,7 +44,7 @@ def arrivals(night):
     return found
 
 
-def test_what_is_dropped_does_not_arrive_and_the_rest_does(night):
+def test_only_dropped_raws_fail_to_arrive(night):
     found = arrivals(spoilt(night, {"kind": "drop", "exposures": [1], "detectors": ["R22_S11"]}))
     assert [len(found[exposure]) for exposure in (FIRST, SECOND)] == [8, 9]
     assert "R22_S11" not in dict(found[FIRST])
@@ -64,13 +64,13 @@ def test_an_exposure_that_is_dropped_whole_does_not_arrive_at_all(night):
         pytest.param({"kind": "corrupt", "what": "everything"}, ["raw_not_fits"], id="no FITS file"),
     ],
 )
-def test_what_is_spoilt_arrives_spoilt(night, fault, expected):
+def test_damaged_raws_arrive_damaged(night, fault, expected):
     found = arrivals(spoilt(night, fault | {"exposures": [FIRST], "detectors": ["R22_S11"]}))
     assert [problem for name, problem in found[FIRST] if name == "R22_S11"] == expected
     assert {problem for _, problem in found[SECOND]} == {""}
 
 
-def test_what_is_late_comes_after_the_summary_was_awaited(night):
+def test_a_delayed_raw_arrives_after_the_awaited_summary(night):
     made = spoilt(
         night, {"kind": "delay", "by_s": 50, "after_summary": True, "exposures": [1], "detectors": ["R22_S00"]}
     )
@@ -81,7 +81,7 @@ def test_what_is_late_comes_after_the_summary_was_awaited(night):
     assert late[1].at_s == pytest.approx(late[0].at_s)
 
 
-def test_what_is_mended_comes_after_the_cut_off_one_was_set_aside(night):
+def test_a_replacement_arrives_after_the_truncated_raw_is_quarantined(night):
     cut = {"kind": "truncate", "exposures": [1], "detectors": ["R22_S00"], "mended_after_s": 50}
     made = spoilt(night, cut | {"after_quarantine": True})
     awaited, mended = made.events[-2:]
@@ -100,7 +100,7 @@ def test_a_fault_of_raws_begins_at_its_moment_and_ends(night):
     assert arrivals(spoilt(night, {"kind": "drop", "until_s": first_s + 5})).keys() == {SECOND}
 
 
-def test_chance_is_the_same_for_the_same_seed_and_another_for_another(night):
+def test_random_faults_depend_only_on_the_seed(night):
     half = {"kind": "drop", "probability": 0.5}
     found = arrivals(spoilt(night, half))
     assert 0 < sum(len(raws) for raws in found.values()) < 18
@@ -140,7 +140,7 @@ def test_only_faults_of_processes_stay_in_a_night(night):
         ),
     ],
 )
-def test_what_is_no_fault_is_refused_with_its_field(facts, complaint):
+def test_an_invalid_fault_is_refused_with_its_field(facts, complaint):
     with pytest.raises(ConfigurationError, match=complaint):
         parse_fault(facts)
 
@@ -179,7 +179,7 @@ def test_faults_are_read_from_a_file(tmp_path):
         pytest.param("- {at_s: 1", "not YAML", id="no YAML"),
     ],
 )
-def test_a_file_that_is_not_valid_is_refused_with_the_place(tmp_path, text, complaint):
+def test_an_invalid_file_is_refused_with_the_location(tmp_path, text, complaint):
     path = tmp_path / "faults.yaml"
     path.write_text(text)
     with pytest.raises(ConfigurationError, match=complaint):

@@ -51,7 +51,7 @@ def test_the_night_runs_at_its_rate(hands):
     assert not clock.wait_until(22.0).stopped
 
 
-def test_what_is_spent_on_getting_ready_is_no_time_of_the_night(hands):
+def test_preparation_time_does_not_advance_the_clock(hands):
     clock = NightClock(10.0, now_s=hands)
     hands.now_s += 30.0
     clock.begin()
@@ -64,7 +64,7 @@ def test_what_is_spent_on_getting_ready_is_no_time_of_the_night(hands):
     assert clock.late_s(5.0) == 0.0
 
 
-def test_a_night_that_stands_goes_on_where_it_stood(hands):
+def test_a_paused_night_resumes_at_the_same_position(hands):
     clock = NightClock(1.0, now_s=hands)
     hands.now_s += 5.0
     clock.pause()
@@ -75,7 +75,7 @@ def test_a_night_that_stands_goes_on_where_it_stood(hands):
     assert (clock.position_s, clock.board_rate) == (6.0, 1.0)
 
 
-def test_as_fast_as_possible_waits_for_nothing_and_knows_where_it_is():
+def test_maximum_speed_never_waits_and_tracks_its_position():
     clock = NightClock(math.inf)
     for at_s in (1.0, 50_000.0):
         assert clock.wait_until(at_s).sought_s is None
@@ -103,7 +103,7 @@ def test_each_step_lets_one_event_happen():
     assert clock.position_s == 3000.0
 
 
-def test_seeking_wakes_who_waits_and_says_where_to():
+def test_seeking_wakes_the_waiter_with_the_new_position():
     clock = NightClock(1.0)
     outcome = waiting(clock, 1e6)
     clock.seek(500.0)
@@ -120,7 +120,7 @@ def test_stopping_ends_every_wait():
     assert clock.state is ClockState.STOPPED
 
 
-def test_idle_time_is_passed_only_forward(hands):
+def test_idle_time_is_skipped_only_forward(hands):
     clock = NightClock(1.0, now_s=hands)
     clock.skip_to(1000.0)
     assert clock.position_s == 1000.0
@@ -128,7 +128,7 @@ def test_idle_time_is_passed_only_forward(hands):
     assert clock.position_s == 1000.0
 
 
-def test_who_listens_hears_every_rate():
+def test_the_listener_receives_every_rate_change():
     clock = NightClock(10.0)
     heard = []
     clock.on_rate = heard.append
@@ -140,7 +140,7 @@ def test_who_listens_hears_every_rate():
 
 
 @pytest.mark.parametrize("rate", [0.0, -1.0, math.nan])
-def test_a_rate_that_no_night_can_have_is_refused(rate):
+def test_an_invalid_rate_is_refused(rate):
     with pytest.raises(ConfigurationError, match="speed"):
         NightClock(rate)
 
@@ -148,7 +148,7 @@ def test_a_rate_that_no_night_can_have_is_refused(rate):
 @pytest.mark.parametrize(
     "line", ["", "party", "seek", "seek yesterday", "seek -1", "step 0", "step x", "speed 0", "pause now"]
 )
-def test_a_command_that_is_none_changes_nothing(line):
+def test_an_invalid_command_changes_nothing(line):
     clock = NightClock(1.0)
     with pytest.raises(ConfigurationError):
         run_command(clock, line)
@@ -163,7 +163,7 @@ def test_as_fast_as_possible_is_a_speed_too():
         run_command(clock, "seek")
 
 
-def test_keys_steer_the_night():
+def test_keys_control_the_replay():
     clock = NightClock(1.0)
     handle_key(clock, " ")
     assert clock.state is ClockState.PAUSED
@@ -186,7 +186,7 @@ def listening(tmp_path):
         yield clock, path
 
 
-def test_a_night_is_steered_over_its_socket(listening):
+def test_a_replay_is_controlled_over_its_socket(listening):
     clock, path = listening
     assert send_command(path, "pause") == {
         "state": "paused",
@@ -204,7 +204,7 @@ def test_a_night_is_steered_over_its_socket(listening):
     assert (path.stat().st_mode & 0o777) == 0o600
 
 
-def test_rubbish_on_the_socket_is_answered_and_harms_nothing(listening):
+def test_invalid_socket_input_gets_a_response_and_does_no_harm(listening):
     clock, path = listening
     with socket.socket(socket.AF_UNIX) as client:
         client.settimeout(10)
@@ -217,12 +217,12 @@ def test_rubbish_on_the_socket_is_answered_and_harms_nothing(listening):
     assert clock.state is ClockState.RUNNING
 
 
-def test_where_nobody_listens_is_said(tmp_path):
+def test_a_socket_without_a_listener_is_reported(tmp_path):
     with pytest.raises(StoreError, match="no night is played"):
         send_command(tmp_path / "nobody.sock", "pause")
 
 
-def test_beyond_the_end_of_a_night_nothing_is_sought(hands):
+def test_seeking_beyond_the_end_is_refused(hands):
     clock = NightClock(now_s=hands)
     clock.ends_at_s = 60.0
     clock.seek(60.0)
@@ -231,7 +231,7 @@ def test_beyond_the_end_of_a_night_nothing_is_sought(hands):
     assert clock.position_s == 60.0
 
 
-def test_while_a_night_is_got_ready_its_clock_stands(hands):
+def test_the_clock_is_held_during_preparation(hands):
     clock = NightClock(2.0, now_s=hands)
     clock.hold()
     hands.now_s += 20.0

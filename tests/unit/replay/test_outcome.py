@@ -53,7 +53,7 @@ def make_summary(state: DetectorState) -> ExposureSummary:
 
 
 @pytest.mark.parametrize("options", [["--straight"], ["--out", "x.zip"], ["--workers", "2"]], ids=lambda one: one[0])
-def test_options_of_a_system_of_its_own_are_refused_without_one(tmp_path, options):
+def test_system_options_are_refused_without_a_system(tmp_path, options):
     plan = make_plan({"camera": "LSSTComCam", "day_obs": 20261120, "blocks": [{"kind": "bias", "n": 1}]})
     write_recording(recording_of_plan(plan), tmp_path / "n.zip")
     ended = CliRunner().invoke(replay_app, ["play", str(tmp_path / "n.zip"), "--to", str(tmp_path / "raws"), *options])

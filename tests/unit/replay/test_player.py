@@ -68,13 +68,13 @@ def test_a_loop_plays_the_night_again(recording):
     assert player.delivered.n_duplicates == 6
 
 
-def test_from_where_is_sought_only_the_rest_is_played(recording):
+def test_seeking_forward_plays_only_the_rest(recording):
     clock = NightClock(math.inf)
     clock.seek(60.0)
     assert exposures(played(recording, clock)[0]) == [THIRD] * 3
 
 
-def test_going_back_plays_what_was_played_again(recording):
+def test_seeking_back_plays_events_again(recording):
     clock = NightClock(math.inf)
     once = iter([True])
 
@@ -92,13 +92,13 @@ def test_a_night_that_is_stopped_delivers_no_more(recording):
     assert len(keys) == player.progress.n_done == 4
 
 
-def test_idle_time_is_passed_over(recording):
+def test_idle_time_is_skipped(recording):
     # At the night's own pace this would take over a minute.
     keys, _ = played(recording, NightClock(20.0), max_gap_s=1.0)
     assert len(keys) == 9
 
 
-def test_step_by_step_nothing_happens_unasked(recording):
+def test_stepping_plays_nothing_without_a_step(recording):
     clock = NightClock(1.0, stepping=True)
     keys: list[str] = []
     came = threading.Semaphore(0)
@@ -141,7 +141,7 @@ def with_events(recording, *events):
     return recording
 
 
-def test_control_changes_are_played_in_their_place_and_the_clock_goes_along(recording):
+def test_control_changes_are_played_in_order_and_the_queue_clock_follows(recording):
     door = ArrivalFilter()
     change = ControlEvent(at_s=40.0, change={"pattern": "all"})
     faults = []
@@ -160,7 +160,7 @@ def test_control_changes_are_played_in_their_place_and_the_clock_goes_along(reco
     assert [fault.fault for fault in faults] == [{"kind": "x"}]
 
 
-def test_a_change_that_is_refused_is_told_and_the_night_goes_on(recording):
+def test_a_refused_change_is_reported_and_the_night_continues(recording):
     door = ArrivalFilter(StoreError("no"))
     night = with_events(recording, ControlEvent(at_s=40.0, change={"pattern": "all"}))
     keys, player = played(night, door=door)
@@ -170,7 +170,7 @@ def test_a_change_that_is_refused_is_told_and_the_night_goes_on(recording):
 
 
 @pytest.mark.parametrize(("rate", "goes_on"), [(10.0, 10.0), (math.inf, 1.0)])
-def test_the_clock_of_a_night_that_is_ended_while_it_stands_goes_on(recording, rate, goes_on):
+def test_the_queue_clock_resumes_when_a_paused_night_is_stopped(recording, rate, goes_on):
     door = ArrivalFilter()
     clock = NightClock(rate, stepping=True)
     came = threading.Event()
@@ -185,7 +185,7 @@ def test_the_clock_of_a_night_that_is_ended_while_it_stands_goes_on(recording, r
     assert door.heard[-1] == goes_on
 
 
-def test_a_request_that_is_none_is_told_and_the_night_goes_on(recording):
+def test_an_invalid_request_is_reported_and_the_night_continues(recording):
     door = ArrivalFilter()
     door.ask = lambda event: RequestSpec.model_validate(event.spec)
     asked = RequestEvent(at_s=40.0, request_id="1-1", spec={"select": {"exposures": "all"}})
@@ -196,7 +196,7 @@ def test_a_request_that_is_none_is_told_and_the_night_goes_on(recording):
     assert "select.exposures" in problem
 
 
-def test_a_directory_that_takes_nothing_is_told_of(tmp_path):
+def test_an_unwritable_directory_is_reported(tmp_path):
     (tmp_path / "file").write_text("no directory")
     with pytest.raises(StoreError, match="is not writable"):
         DirectoryTarget(tmp_path / "file").put("Cam/20261120/a.fits", b"x")

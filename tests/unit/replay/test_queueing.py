@@ -22,7 +22,7 @@ def test_an_exposure_that_had_the_workers_to_itself_has_no_queue():
     assert find_queue(0, SPANS) == ()
 
 
-def test_of_a_long_queue_the_nearest_are_taken():
+def test_a_long_queue_is_limited_to_the_nearest_exposures():
     assert find_queue(3, SPANS, most=2) == (2, 4)
 
 
@@ -36,11 +36,11 @@ def test_of_a_long_queue_the_nearest_are_taken():
     ],
     ids=["none", "one after the other", "two at a time", "three at a time"],
 )
-def test_workers_are_counted_by_what_ran_at_one_time(runs, workers):
+def test_workers_are_counted_from_simultaneous_jobs(runs, workers):
     assert count_workers(JobRun(*run) for run in runs) == workers
 
 
-def test_own_jobs_take_as_long_as_the_longest_at_least():
+def test_the_unqueued_duration_is_at_least_the_longest_job():
     assert estimate_unqueued_s([JobRun(0, 4), JobRun(0, 1), JobRun(1, 2)], 2) == 4
     assert estimate_unqueued_s([JobRun(0, 2), JobRun(2, 4)], 1) == 4
     assert estimate_unqueued_s([], 3) == 0
@@ -52,5 +52,5 @@ def test_an_exposure_has_waited_only_if_it_took_much_longer_than_its_jobs():
     assert not was_delayed(1.9, 0.1)
 
 
-def test_what_took_no_time_after_its_last_raw_took_none():
+def test_the_duration_after_the_last_raw_is_never_negative():
     assert Span(0.0, 5.0, 4.0).took_s == 0.0

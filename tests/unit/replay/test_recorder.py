@@ -117,20 +117,20 @@ def test_a_night_played_ten_times_as_fast_is_recorded_at_its_own_pace(results):
     assert made.manifest.duration_s == pytest.approx(60.0, abs=0.05)
 
 
-def test_a_night_without_a_board_is_recorded_by_our_clock(results):
+def test_a_night_without_queue_events_is_recorded_in_real_time(results):
     change(results, 1, 2.0, pattern="ccd_checkerboard")
     made = Recorder(CAMERA, results).record(night_of(1.0, 4.0))
     assert [event.at_s for event in made.events] == [0.0, 1.0, 3.0]
 
 
-def test_a_change_that_was_in_force_before_it_was_made_tells_of_a_moved_clock(results):
+def test_a_change_in_force_before_it_was_made_reveals_a_moved_clock(results):
     change(results, 1, 500.0, pattern="ccd_checkerboard")
     results.put_summary(gathered(FIRST, at_s=EPOCH_S + 6.0, control={"version": 1}))
     with pytest.raises(ConfigurationError, match=r"the job queue's clock differed from real time.*--redis"):
         Recorder(CAMERA, results).record(night_of(1.0, 4.0))
 
 
-def test_a_moved_clock_of_which_the_beginning_is_forgotten_is_refused(results):
+def test_a_moved_clock_without_early_events_is_refused(results):
     notes = night_of(1.0, 4.0)
     notes.add_events([heard(400.0, 4000.0), heard(401.0, 4010.0)])
     with pytest.raises(ConfigurationError, match=r"goes back to .* only"):
@@ -228,7 +228,7 @@ def one_worker(results, raws):
     return results
 
 
-def test_an_incident_takes_along_what_it_waited_for(one_worker, raws):
+def test_an_incident_includes_the_exposures_that_delayed_it(one_worker, raws):
     made = record(one_worker, raws, 1)
     wait = made.manifest.incident.wait
     assert wait is not None
@@ -265,7 +265,7 @@ def test_an_exposure_that_is_slow_by_itself_is_recorded_alone(results, raws):
     assert made.manifest.incident.wait is None
 
 
-def test_what_a_campaign_did_a_day_later_is_no_part_of_it(results, raws):
+def test_later_campaign_results_are_not_part_of_an_incident(results, raws):
     came(raws, -500.0, 0.0, 0.2, 0.4)
     ended(results, 1, 0.5, 2.0)
     ended(results, 1, 86_400.0, 86_500.0, run="deep")
@@ -296,7 +296,7 @@ def test_an_incident_begins_with_the_control_state_of_its_own_summary(results, r
     assert (control.at_s, control.change) == (0.0, {"pattern": "ccd_checkerboard"})
 
 
-def test_a_replay_of_an_incident_tells_how_long_it_took_this_time(one_worker, raws):
+def test_a_replayed_incident_reports_its_new_duration(one_worker, raws):
     was = record(one_worker, raws, 1).manifest.incident.wait
     again = measure_replayed_wait(was, one_worker.results(FIRST + 2, camera="TestCam205"), EPOCH_S + 1.0)
     assert (again.took_s, again.alone_s, again.others) == (9.0, 5.0, was.others)

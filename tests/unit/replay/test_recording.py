@@ -124,7 +124,7 @@ def test_binned_and_stamped_pixels_keep_level_and_sources(recording, raws):
     assert stamped.max() == original.max()
 
 
-def test_a_recording_of_an_earlier_version_is_read_and_written_as_one_of_today(recording, tmp_path):
+def test_an_older_recording_is_read_and_written_in_the_current_version(recording, tmp_path):
     write_recording(recording, tmp_path / "night")
     path = tmp_path / "night" / "recording.json"
     path.write_text(json.dumps(json.loads(path.read_text()) | {"version": 1}))
@@ -152,7 +152,7 @@ def test_a_recording_of_a_later_version_is_refused(recording, tmp_path):
         pytest.param("headers.txt", "what\n", "line 1", id="no header"),
     ],
 )  # fmt: skip
-def test_what_is_wrong_is_told_with_file_and_line(recording, tmp_path, name, text, complaint):
+def test_errors_are_reported_with_file_and_line(recording, tmp_path, name, text, complaint):
     write_recording(recording, tmp_path / "night")
     (tmp_path / "night" / name).write_text(text)
     with pytest.raises(ConfigurationError, match=complaint) as caught:
@@ -160,7 +160,7 @@ def test_what_is_wrong_is_told_with_file_and_line(recording, tmp_path, name, tex
     assert name in caught.value.message
 
 
-def test_what_is_no_recording_is_said_to_be_none(tmp_path):
+def test_a_path_that_is_not_a_recording_is_refused(tmp_path):
     (tmp_path / "text").write_text("hello")
     with zipfile.ZipFile(tmp_path / "other.zip", "w") as archive:
         archive.writestr("readme", "hello")
@@ -190,7 +190,7 @@ def test_tolerances_beside_a_recording_stay_when_it_is_replaced(recording, tmp_p
     assert read_recording(tmp_path / "night").manifest.title == "again"
 
 
-def test_a_place_where_nothing_can_be_written_is_named(recording, tmp_path):
+def test_an_unwritable_path_is_named(recording, tmp_path):
     (tmp_path / "file").touch()
     with pytest.raises(ConfigurationError, match=r"file.night\.zip cannot be written"):
         write_recording(recording, tmp_path / "file" / "night.zip")
@@ -209,7 +209,7 @@ def test_raws_come_in_their_order_or_shuffled_alike_for_a_seed():
     assert [step.at_s for step in make_steps([event], seed=1)] == [step.at_s for step in steps]
 
 
-def test_a_quarantined_raw_is_spoilt_again(recording):
+def test_a_quarantined_raw_is_damaged_again(recording):
     regenerator = Regenerator(recording)
     whole = regenerator.raw(2026112000002, "R22_S11")
     cut = regenerator.raw(2026112000002, "R22_S11", problem="raw_truncated")
@@ -231,7 +231,7 @@ def test_a_quarantined_raw_is_spoilt_again(recording):
     ],
     ids=["no headers", "headers of the first exposure alone", "pixels that were left out"],
 )
-def test_a_raw_of_which_something_is_missing_is_not_made_up(recording, tmp_path, file, change, complaint):
+def test_a_raw_with_missing_data_is_refused(recording, tmp_path, file, change, complaint):
     write_recording(recording, tmp_path / "night")
     path = tmp_path / "night" / file
     path.write_text(change(path.read_text()))
