@@ -40,7 +40,7 @@ N_MOMENTS = 200
 AWKWARD = {
     "charge left in the overscan": [(fused, "measure_fading"), (fused, "level_trailed_rows")],
     "saturated and dead amps": [(Isr, "_mask_railed"), (Isr, "_mask_dead")],
-    "steep sky and noisy amps": [(sky_payload, "_rise"), (sky_payload, "_local_noise")],
+    "steep sky and noisy amps": [(sky_payload, "_median_cell_change"), (sky_payload, "_local_noise")],
 }
 """Steps that sound images would do without, by what they are for."""
 FIRST_JOB = """

@@ -143,7 +143,7 @@ def _measure_cells(
     return level_map, level_map[::half, ::half], float(background.globalrms)
 
 
-def _rise(cells: NDArray[np.float32]) -> float:
+def _median_cell_change(cells: NDArray[np.float32]) -> float:
     """Return the typical change of the sky across a cell."""
     steps = [np.abs(np.diff(cells, axis=axis)).ravel() for axis in (0, 1)]
     both = np.concatenate(steps)
@@ -207,7 +207,7 @@ def measure_sky(
     cell = max(8, box_px // factor)
     every = 2 if cell >= MIN_CELL_BLOCKS else 1
     level_map, cells, noise_in_cells = _measure_cells(binned, not_sky, cell=cell, every=every)
-    if MAX_SLOPE_FRACTION * noise_in_cells < _rise(cells):
+    if MAX_SLOPE_FRACTION * noise_in_cells < _median_cell_change(cells):
         # Otherwise each step in the map would be as large as the noise, and the slope within a cell ten times larger.
         every = 1
         level_map, cells, noise_in_cells = _measure_cells(binned, not_sky, cell=max(8, cell // 2), every=every)

@@ -20,14 +20,14 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.verdict import optics
-from payloads.verdict.shares import MONITOR_ERROR, Beside, FieldShapes, Share, Shares
+from payloads.verdict.shares import MONITOR_ERROR, AuxiliaryMeasurements, FieldShapes, Share, Shares
 
 Array = NDArray[np.float64]
 
 SEEING, FOCUS, TILT_X, TILT_Y, MOTION_X, MOTION_Y, TURBULENCE, WAVES = *range(7), slice(7, 15)
 LINEAR_1, LINEAR_2 = 15, 16
-"""Indices of the parameters. ``WAVES`` are astigmatism and all later terms of `optics.TERMS`, constant over the field. The
-last two are the astigmatism of a shifted or tilted camera, which grows from the centre of the field.
+"""Indices of the parameters. ``WAVES`` are astigmatism and all later terms of `optics.TERMS`, constant over the field.
+The last two are the astigmatism of a shifted or tilted camera, which grows from the centre of the field.
 """
 TREFOIL = 11
 N_PARAMETERS = 17
@@ -132,24 +132,26 @@ class _Minimum:
 class _Problem:
     """The least-squares problem of one exposure: data, priors, and further measurements."""
 
-    def __init__(self, cells: _Cells, beside: Beside, telescope: optics.Telescope, pixel_arcsec: float) -> None:
+    def __init__(
+        self, cells: _Cells, auxiliary: AuxiliaryMeasurements, telescope: optics.Telescope, pixel_arcsec: float
+    ) -> None:
         self.cells, self.telescope = cells, telescope
         self.pixel_variance = pixel_arcsec**2 / 12.0
-        self.unit = optics.unit_of(cells.width2, cells.values[:, 1], cells.values[:, 2])
+        self.unit = optics.whitening_matrix(cells.width2, cells.values[:, 1], cells.values[:, 2])
         self.centre = np.zeros(N_PARAMETERS)
         self.width = PRIOR_WIDTHS.copy()
         self.centre[TURBULENCE] = DEFAULT_TURBULENCE
-        self.centre[SEEING] = math.log(beside.monitor_arcsec or DEFAULT_SEEING_ARCSEC)
-        if beside.monitor_arcsec:
+        self.centre[SEEING] = math.log(auxiliary.monitor_arcsec or DEFAULT_SEEING_ARCSEC)
+        if auxiliary.monitor_arcsec:
             self.width[SEEING] = MONITOR_ERROR
-        if beside.focus_um is not None:
-            self.centre[FOCUS], self.width[FOCUS] = beside.focus_um, max(beside.focus_error_um or 0.0, 3.0)
+        if auxiliary.focus_um is not None:
+            self.centre[FOCUS], self.width[FOCUS] = auxiliary.focus_um, max(auxiliary.focus_error_um or 0.0, 3.0)
         self.good = np.isfinite(cells.values)
 
     def predict(self, parameters: Array, unit: Array | None = None) -> Array:
         """Return the predicted measurements, of shape (n_sets, n_cells, 8): log size, e1, e2, kurtosis, coma, trefoil.
 
-        The size and all higher moments are in units of the measured star, or of another ``unit`` (`optics.unit_of`).
+        The size and all higher moments are in units of the measured star, or of another ``unit`` (`optics.whitening_matrix`).
         """
         cells, telescope = self.cells, self.telescope
         defocus = parameters[:, FOCUS, None] + parameters[:, [TILT_X, TILT_Y]] @ np.array([cells.x, cells.y])
@@ -162,7 +164,7 @@ class _Problem:
         sine, cosine = MIRROR_ASTIGMATISM * sine, MIRROR_ASTIGMATISM * cosine
         waves[:, :, 1] += (linear_2 - sine) * cells.x + (linear_1 + cosine) * cells.y
         waves[:, :, 2] += (linear_1 - cosine) * cells.x - (linear_2 + sine) * cells.y
-        x, y = (parameters[:, place, None] / optics.SIGMA_TO_FWHM for place in (MOTION_X, MOTION_Y))
+        x, y = (parameters[:, index, None] / optics.SIGMA_TO_FWHM for index in (MOTION_X, MOTION_Y))
         moments = optics.star_moments(
             np.einsum("scj,dcjr->dscr", waves, telescope.slopes, optimize=True),
             telescope.light,
@@ -180,7 +182,7 @@ class _Problem:
         width2 = np.repeat(self.cells.width2[None], len(parameters), axis=0)
         e1, e2 = np.zeros_like(width2), np.zeros_like(width2)
         for _ in range(N_WIDTH_ITERATIONS):
-            predicted = self.predict(parameters, optics.unit_of(width2, e1, e2))
+            predicted = self.predict(parameters, optics.whitening_matrix(width2, e1, e2))
             width2 = width2 * np.exp(predicted[:, :, 0])
             e1, e2 = (e + predicted[:, :, k] - self.cells.values[:, k] for k, e in ((1, e1), (2, e2)))
             round_off = np.maximum(np.hypot(e1, e2) / 0.9, 1.0)
@@ -268,7 +270,7 @@ def separate_contributions(
     camera: str,
     band: str | None,
     pixel_arcsec: float,
-    beside: Beside | None = None,
+    auxiliary: AuxiliaryMeasurements | None = None,
 ) -> Shares | None:
     """Separate the contributions to the image quality.
 
@@ -285,16 +287,16 @@ def separate_contributions(
     cells = _average_cells(shapes)
     if cells is None:
         return None
-    beside = beside or Beside()
-    problem = _Problem(cells, beside, optics.Telescope.at(camera, band, cells.x, cells.y), pixel_arcsec)
+    auxiliary = auxiliary or AuxiliaryMeasurements()
+    problem = _Problem(cells, auxiliary, optics.Telescope.at(camera, band, cells.x, cells.y), pixel_arcsec)
     mean = np.array(
         [np.median(column[np.isfinite(column)]) if np.isfinite(column).any() else math.nan for column in cells.values.T]
     )
     mean[0] = np.median(cells.width2)
-    return _report(_search(problem, mean, beside), problem, mean=mean, beside=beside)
+    return _report(_search(problem, mean, auxiliary), problem, mean=mean, auxiliary=auxiliary)
 
 
-def _search(problem: _Problem, mean: Array, beside: Beside) -> list[_Minimum]:
+def _search(problem: _Problem, mean: Array, auxiliary: AuxiliaryMeasurements) -> list[_Minimum]:
     """Return the best fits with the camera on either side of focus, and with trefoil.
 
     Parameters
@@ -310,7 +312,7 @@ def _search(problem: _Problem, mean: Array, beside: Beside) -> list[_Minimum]:
     start[[MOTION_X, MOTION_Y]] = max(motion, 0.05) * math.cos(angle), max(motion, 0.05) * math.sin(angle)
     size, phase = np.meshgrid(TREFOIL_STARTS, np.arange(N_TREFOIL_ANGLES) * 2 * math.pi / N_TREFOIL_ANGLES)
     below, beyond, trefoil = (np.repeat(start[None], n, axis=0) for n in (len(STARTS_UM), len(STARTS_UM), size.size))
-    if beside.focus_um is None:
+    if auxiliary.focus_um is None:
         below[:, FOCUS], beyond[:, FOCUS] = -np.array(STARTS_UM), STARTS_UM
     trefoil[:, TREFOIL] = math.sqrt(width2) * (size * np.sin(phase)).ravel()
     trefoil[:, TREFOIL + 1] = math.sqrt(width2) * (size * np.cos(phase)).ravel()
@@ -324,7 +326,7 @@ def _search(problem: _Problem, mean: Array, beside: Beside) -> list[_Minimum]:
     return [problem.solve(trials[group[np.argmin(chi2[group])]]) for group in groups]
 
 
-def _report(minima: list[_Minimum], problem: _Problem, *, mean: Array, beside: Beside) -> Shares:
+def _report(minima: list[_Minimum], problem: _Problem, *, mean: Array, auxiliary: AuxiliaryMeasurements) -> Shares:
     best = min(minima, key=lambda minimum: minimum.chi2)
     parameters, covariance = best.at, np.linalg.inv(best.normal)
     n_data = int(np.count_nonzero(problem.good))
@@ -343,8 +345,8 @@ def _report(minima: list[_Minimum], problem: _Problem, *, mean: Array, beside: B
                 error[list(indices)] = np.maximum(
                     error[list(indices)], relative_error * np.abs(parameters[list(indices)])
                 )
-    if beside.focus_um is not None:
-        is_side_known = abs(beside.focus_um) > 3 * (beside.focus_error_um or 0.0)
+    if auxiliary.focus_um is not None:
+        is_side_known = abs(auxiliary.focus_um) > 3 * (auxiliary.focus_error_um or 0.0)
     else:
         others = (minimum.chi2 for minimum in minima if minimum.at[FOCUS] * parameters[FOCUS] <= 0.0)
         is_side_known = min(others, default=math.inf) - best.chi2 > MIN_SIDE_CHI2
@@ -375,6 +377,6 @@ def _report(minima: list[_Minimum], problem: _Problem, *, mean: Array, beside: B
     )
 
 
-def shapes_of(rows: dict[str, Any]) -> FieldShapes:
+def make_field_shapes(rows: dict[str, Any]) -> FieldShapes:
     """Build `FieldShapes` from columns of numbers; None becomes NaN."""
     return FieldShapes(**{name: np.array(values, dtype=np.float64) for name, values in rows.items()})

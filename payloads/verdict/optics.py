@@ -168,7 +168,7 @@ class StarMoments:
     kurtosis: Array
 
 
-def unit_of(width2: Array, e1: Array, e2: Array) -> Array:
+def whitening_matrix(width2: Array, e1: Array, e2: Array) -> Array:
     """Return the matrices of shape (..., 3), as xx, yy, xy, that make stars round with unit variance.
 
     Parameters
@@ -198,7 +198,7 @@ def star_moments(
     blur : ndarray of shape (3, ...)
         Further variance by pixel and motion, as xx, yy, xy [arcsec^2].
     unit : ndarray of shape (..., 3)
-        The weight, from `unit_of`.
+        The weight, from `whitening_matrix`.
     """
     u, v, w = (unit[..., index, None] for index in range(3))
     x, y = (shift - (shift * light).sum(-1, keepdims=True) for shift in shifts)

@@ -58,7 +58,7 @@ class GuideStar:
 
 
 @dataclass(frozen=True)
-class Beside:
+class AuxiliaryMeasurements:
     """Auxiliary measurements from sources other than the images; None if unknown.
 
     Attributes

@@ -89,7 +89,9 @@ def check_invariants(
     versions = [summary for exposure in delivered.raws for summary in results.summary_versions(camera, exposure)]
     violations: dict[str, Iterable[str]] = {
         "I1": [*fate_checker.unsettled(), *fate_checker.unaccounted()],
-        "I2": (f"{job} was started again after it had finished" for job, after_ms in heard.redone if after_ms > forgot_ms),
+        "I2": (
+            f"{job} was started again after it had finished" for job, after_ms in heard.redone if after_ms > forgot_ms
+        ),
         "I3": fate_checker.wrong_products(until_s=plots_until_s),
         "I4": [*fate_checker.wrong_batches(may_forget=forgot_ms > 0), *fate_checker.wrong_summaries()],
         "I5": late_starts(heard),

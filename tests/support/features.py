@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 from payloads.verdict.features.blur_budget import split_elongation
 from payloads.verdict.features.models import Estimate, Features
 from payloads.verdict.judge import judge_records
-from payloads.verdict.shares import Beside
+from payloads.verdict.shares import AuxiliaryMeasurements
 
 DUSK = datetime(2026, 11, 21, 1, 0, tzinfo=UTC)
 
@@ -41,7 +41,7 @@ def make_features(
             "fwhm_px": fwhm / 0.6,
             "ellipticity": shape,
             "kurtosis": Estimate(value=kurtosis, error=0.005),
-            "budget": split_elongation(fwhm, shape, Beside()),
+            "budget": split_elongation(fwhm, shape, AuxiliaryMeasurements()),
         },
         "photometry": None
         if dimming is None

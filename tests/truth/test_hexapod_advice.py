@@ -7,7 +7,7 @@ import pytest
 
 from payloads.verdict.features.blur_budget import interpret_fit
 from payloads.verdict.features.models import Estimate
-from payloads.verdict.image_quality import Beside, separate_contributions, shapes_of
+from payloads.verdict.image_quality import AuxiliaryMeasurements, make_field_shapes, separate_contributions
 from rapid.definitions.camera.geometry import focal_plane_to_field_angle
 from rapid.definitions.camera.store import load_camera
 from replay.simulated.causes import Causes
@@ -26,7 +26,7 @@ HIGHER = {
 }
 
 
-def said_of(n_ccds, air=Air.KOLMOGOROV, *, has_hexapod=True, beside=None, **causes):
+def said_of(n_ccds, air=Air.KOLMOGOROV, *, has_hexapod=True, auxiliary=None, **causes):
     """Return the significant causes for a state of the telescope."""
     camera = small_lsstcam() if n_ccds == 25 else load_camera("LSSTComCam" if n_ccds == 9 else "LSSTCam")
     exposure = make_untouched(1).exposure.model_copy(
@@ -43,9 +43,13 @@ def said_of(n_ccds, air=Air.KOLMOGOROV, *, has_hexapod=True, beside=None, **caus
         "e2": [star.e2[0] for star in stars],
         "n_stars": np.full(n_ccds, 100),
     }
-    beside = beside or Beside()
+    auxiliary = auxiliary or AuxiliaryMeasurements()
     shares = separate_contributions(
-        shapes_of(columns), camera=camera.name, band="r", pixel_arcsec=camera.pixel_scale_arcsec, beside=beside
+        make_field_shapes(columns),
+        camera=camera.name,
+        band="r",
+        pixel_arcsec=camera.pixel_scale_arcsec,
+        auxiliary=auxiliary,
     )
     psf = {
         "budget": interpret_fit(shares, beside, has_trails=False),
@@ -91,7 +95,7 @@ def test_a_telescope_without_a_hexapod_is_told_to_run_a_sweep():
 
 
 def test_long_trails_do_not_hide_the_focus_that_donuts_have_measured():
-    donuts = Beside(focus_um=30.0, focus_error_um=3.0)
-    motion, focus = said_of(9, beside=donuts, drift_arcsec=(2.2, 0.5), focus_offset_um=30.0)
+    donuts = AuxiliaryMeasurements(focus_um=30.0, focus_error_um=3.0)
+    motion, focus = said_of(9, auxiliary=donuts, drift_arcsec=(2.2, 0.5), focus_offset_um=30.0)
     assert motion.kind == "motion"
     assert focus.advice == "Move the camera hexapod by −30 µm."

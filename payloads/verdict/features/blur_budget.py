@@ -9,7 +9,7 @@ from dataclasses import replace
 
 from payloads.verdict.features.models import BlurBudget, Estimate, FocusOffset, MotionSource
 from payloads.verdict.formatting import axis_ratio
-from payloads.verdict.shares import Beside, Share, Shares
+from payloads.verdict.shares import AuxiliaryMeasurements, Share, Shares
 
 MIN_FRACTION = 0.06
 """Minimum fraction of the PSF's area for a contribution to count."""
@@ -31,7 +31,7 @@ MIN_TELEMETRY_RATIO = 0.5
 GAUSSIAN_KURTOSIS = 2.0
 
 
-def split_elongation(fwhm_arcsec: float, ellipticity: Estimate | None, auxiliary: Beside) -> BlurBudget:
+def split_elongation(fwhm_arcsec: float, ellipticity: Estimate | None, auxiliary: AuxiliaryMeasurements) -> BlurBudget:
     """Return the budget for unknown optics: the elongation counts as motion, and the minor axis is the remainder."""
     motion = None
     if ellipticity is not None and ellipticity.value > 0:
@@ -39,7 +39,7 @@ def split_elongation(fwhm_arcsec: float, ellipticity: Estimate | None, auxiliary
     return _add_motion(fwhm_arcsec, Share(fwhm_arcsec, 0.0), motion, auxiliary, has_subtracted=False)
 
 
-def interpret_fit(shares: Shares, auxiliary: Beside, *, has_trails: bool) -> BlurBudget:
+def interpret_fit(shares: Shares, auxiliary: AuxiliaryMeasurements, *, has_trails: bool) -> BlurBudget:
     """Return the budget from a fit of the optics. ``has_trails`` says whether some CCDs show trails or doubles."""
     shares = _assign_elongation(shares, has_donuts=auxiliary.focus_um is not None)
     motion = shares.motion if _is_detected(shares.motion, shares) else None
@@ -79,7 +79,7 @@ def _find_focus_offset(shares: Shares, *, has_donuts: bool) -> FocusOffset:
 
 
 def _add_motion(
-    total: float, remainder: Share, motion: Share | None, auxiliary: Beside, *, has_subtracted: bool
+    total: float, remainder: Share, motion: Share | None, auxiliary: AuxiliaryMeasurements, *, has_subtracted: bool
 ) -> BlurBudget:
     """Return a budget with the motion that stars or telemetry show.
 

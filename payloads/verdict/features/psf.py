@@ -13,7 +13,7 @@ from payloads.verdict.features.inputs import DetectorLike, finite_median, read_c
 from payloads.verdict.features.models import BlurBudget, Estimate, Psf, Setup, Sources
 from payloads.verdict.image_quality import separate_contributions
 from payloads.verdict.optics import has_design
-from payloads.verdict.shares import Beside, FieldShapes, GuideStar
+from payloads.verdict.shares import AuxiliaryMeasurements, FieldShapes, GuideStar
 from rapid.definitions.camera.geometry import focal_plane_to_field_angle
 from rapid.definitions.camera.models import Camera
 
@@ -95,7 +95,7 @@ def measure_budget(
     psf: Psf, metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup: Setup, camera: Camera
 ) -> BlurBudget:
     """Return the contributions to the FWHM, from the shapes of the stars and from any telemetry."""
-    auxiliary = Beside(
+    auxiliary = AuxiliaryMeasurements(
         monitor_arcsec=setup.monitor_arcsec,
         focus_um=number_of(metrics.get("wavefront_focus_offset_um")),
         focus_error_um=number_of(metrics.get("wavefront_focus_offset_error_um")),
@@ -109,7 +109,7 @@ def measure_budget(
             camera=camera.name,
             band=setup.band,
             pixel_arcsec=setup.pixel_arcsec,
-            beside=auxiliary,
+            auxiliary=auxiliary,
         )
         if shares is not None:
             return interpret_fit(shares, auxiliary, has_trails=bool(has_moved.any()))

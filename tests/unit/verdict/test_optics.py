@@ -15,7 +15,7 @@ from payloads.verdict.optics import (
     Telescope,
     compute_ray_slopes,
     star_moments,
-    unit_of,
+    whitening_matrix,
 )
 from tests.support.traced_design import EVEN_TERMS, TracedCamera
 
@@ -57,7 +57,7 @@ def test_moments_are_those_of_a_drawn_star(focus_um: float, outer_scale: float) 
         seeing_arcsec=np.array([seeing]),
         outer_scale=np.array([outer_scale]),
         blur=np.array([[SCALE**2 / 12], [SCALE**2 / 12], [0.0]]),
-        unit=unit_of(width2, star.e1, star.e2),
+        unit=whitening_matrix(width2, star.e1, star.e2),
     )
     higher = star.named_higher()
     assert found.size == pytest.approx(1.0, abs=0.03)
