@@ -28,7 +28,7 @@ DOES_NOT_RUN = "does not run"
 JUDGE = """
 import sys
 from pathlib import Path
-from replay.checking.compare import Kind, check, load_tolerances
+from replay.checking.compare import FindingKind, check, load_tolerances
 from replay.checking.golden_nights import NIGHTS, TOLERANCES
 from replay.recording.files import read_recording
 from replay.playing.system import replay_night
@@ -37,7 +37,7 @@ night = read_recording(NIGHTS / name)
 found = replay_night(night, folder, stall_s=stall_s)
 report = check(night, found, load_tolerances(NIGHTS / name / TOLERANCES))
 # What was promised says more than what came of it; that the night stood says least.
-first = sorted(report.findings, key=lambda one: (one.where == "played", one.kind is not Kind.INVARIANT))
+first = sorted(report.findings, key=lambda one: (one.where == "played", one.kind is not FindingKind.INVARIANT))
 for finding in first[:1]:
     print(f"{finding.kind.value}: {finding.where}: {finding.message}"[:200])
 sys.exit(3 if report.findings else 0)

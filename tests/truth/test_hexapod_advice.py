@@ -52,7 +52,7 @@ def said_of(n_ccds, air=Air.KOLMOGOROV, *, has_hexapod=True, auxiliary=None, **c
         auxiliary=auxiliary,
     )
     psf = {
-        "budget": interpret_fit(shares, beside, has_trails=False),
+        "budget": interpret_fit(shares, auxiliary, has_trails=False),
         "ellipticity": Estimate(value=shares.elongation, error=shares.elongation_error),
     }
     setup = {"camera": camera.name, "has_hexapod": has_hexapod}

@@ -133,7 +133,7 @@ def test_a_change_in_force_before_it_was_made_reveals_a_moved_clock(results):
 def test_a_moved_clock_without_early_events_is_refused(results):
     notes = night_of(1.0, 4.0)
     notes.add_events([heard(400.0, 4000.0), heard(401.0, 4010.0)])
-    with pytest.raises(ConfigurationError, match=r"goes back to .* only"):
+    with pytest.raises(ConfigurationError, match=r"go back to .* only"):
         Recorder(CAMERA, results).record(notes)
 
 
