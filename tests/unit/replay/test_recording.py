@@ -222,7 +222,7 @@ def test_a_quarantined_raw_is_damaged_again(recording):
     ("file", "change", "complaint"),
     [
         ("headers.txt", lambda _: "", r"headers\.txt: there is no header for exposure 2026112000001"),
-        ("headers.txt", lambda text: text[: text.index("[exposure 2026112000002")], "of exposure 2026112000002"),
+        ("headers.txt", lambda text: text[: text.index("[exposure 2026112000002")], "for exposure 2026112000002"),
         (
             "recording.json",
             lambda text: text.replace('"pixels": "seed"', '"pixels": "rice"'),
