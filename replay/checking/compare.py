@@ -132,7 +132,7 @@ class MetricDifferences:
 
     @property
     def worst(self) -> float:
-        """Largest difference, as a multiple of the allowed one."""
+        """Maximum difference, as a multiple of the allowed one."""
         pairs = zip(self.expected, self.found, strict=True)
         return max((self.tolerance.excess(expected, actual) for expected, actual in pairs), default=0.0)
 

@@ -407,7 +407,7 @@ def unsettled_batch(state: BatchState, delivered: Container[int]) -> Iterator[st
 
     Parameters
     ----------
-    came
+    delivered
         Detectors whose raws were delivered. A batch waits for ever for a raw that never comes; that is right after a
         gather without it.
     """
