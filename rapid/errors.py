@@ -161,13 +161,19 @@ class ProcessedCopyError(RawError):
     code = "raw_processed_copy"
 
 
+class SmallerCopyError(ProcessedCopyError):
+    """A file has the start time of a raw that has arrived too, but fewer pixels."""
+
+    code = "raw_smaller_copy"
+
+
 class StackError(RawError):
     """A file is a stack or a master calibration, not an exposure."""
 
     code = "raw_stack"
 
 
-OTHER_FILE_CODES = frozenset({WrongCameraError.code, ProcessedCopyError.code, StackError.code})
+OTHER_FILE_CODES = frozenset({WrongCameraError.code, ProcessedCopyError.code, SmallerCopyError.code, StackError.code})
 """Codes of files that are sound, but no raws of the camera. They are listed, and are not errors."""
 
 

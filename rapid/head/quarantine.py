@@ -16,6 +16,7 @@ from rapid.errors import (
     BadRecordError,
     ProcessedCopyError,
     SharedBeginError,
+    SmallerCopyError,
 )
 from rapid.head.exposures import Exposures, OpenExposure
 from rapid.head.metrics import HeadMetrics
@@ -54,7 +55,7 @@ class Quarantine:
         """Release a quarantined raw that can be read now; return False if it must stay."""
         # A head that starts may find such a file before the raw that was kept.
         code = self.problems[uri][0]
-        if code == SharedBeginError.code and has_id_from_time(raw.info, self._camera):
+        if code in {SharedBeginError.code, SmallerCopyError.code} and has_id_from_time(raw.info, self._camera):
             return False
         if code == ProcessedCopyError.code and raw.fingerprint is not None and raw.fingerprint.n_processing_signs:
             return False

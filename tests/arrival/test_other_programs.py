@@ -77,8 +77,9 @@ def test_only_new_pixels_are_an_exposure_that_was_taken_again(tmp_path, camera, 
         ("copy.fits", make_pixels() / 65535.0, {}),
         ("copy.fits", make_pixels() - 100, {"CALSTAT": "B"}),
         ("registered/light.fits", np.roll(make_pixels(), 3), {}),
+        ("small.fits", make_pixels()[::2, ::2], {"XBINNING": 2, "YBINNING": 2}),
     ],
-    ids=["floats", "CALSTAT", "folder"],
+    ids=["floats", "CALSTAT", "folder", "binned"],
 )
 def test_the_raw_counts_and_its_processed_copy_is_listed(tmp_path, camera, order, name, pixels, keys):
     raw, copy = write(tmp_path / "light.fits"), write(tmp_path / name, pixels, **keys)
@@ -87,7 +88,7 @@ def test_the_raw_counts_and_its_processed_copy_is_listed(tmp_path, camera, order
         arrivals += admitted.admit_all(look_at(path, camera).header, content(path, camera))
     listed = [(arrival.uri, arrival.code) for arrival in arrivals if isinstance(arrival, RawQuarantined)]
     last = [arrival for arrival in arrivals if isinstance(arrival, RawArrived)][-1]
-    assert listed == [(str(copy), "raw_processed_copy")]
+    assert listed == [(str(copy), "raw_smaller_copy" if "XBINNING" in keys else "raw_processed_copy")]
     assert (last.uri, last.replaces) == (str(raw), None)
 
 

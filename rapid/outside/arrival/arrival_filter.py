@@ -20,7 +20,7 @@ from rapid.definitions.exposure.formats import parse_name
 from rapid.definitions.exposure.identity import has_id_from_time
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import RawName, parse_raw_name
-from rapid.errors import NotFoundError, ProcessedCopyError, RawError, SharedBeginError, StackError
+from rapid.errors import NotFoundError, ProcessedCopyError, RawError, SharedBeginError, SmallerCopyError, StackError
 from rapid.outside.arrival.compressed_copies import uncompressed_uri
 from rapid.outside.arrival.fingerprint import Fingerprint, is_same_content
 from rapid.outside.arrival.models import Arrival, Content, ExpectedSensors, RawArrived, RawHeader, RawQuarantined
@@ -109,6 +109,10 @@ def _compare_fingerprints(now: Content, before: Content) -> Novelty | None:
     if is_same_place:
         is_processed_in_place = new.begin == old.begin and new.n_processing_signs > old.n_processing_signs
         return Novelty.DUPLICATE if is_processed_in_place else None
+    if new.is_smaller_copy_of(old):
+        return Novelty.PROCESSED_COPY
+    if old.is_smaller_copy_of(new):
+        return Novelty.ORIGINAL
     if new.n_processing_signs == old.n_processing_signs:
         return None
     return Novelty.PROCESSED_COPY if new.n_processing_signs > old.n_processing_signs else Novelty.ORIGINAL
@@ -163,8 +167,7 @@ class ArrivalFilter:
                 continue
             left_out, kept = (now, before) if arrival is None else (before, now)
             if novelty in {Novelty.PROCESSED_COPY, Novelty.ORIGINAL}:
-                problem = ProcessedCopyError(f"it is a processed copy of {uri_in_words(split_uri(kept.uri)[0])}")
-                arrivals.append(quarantined(left_out.uri, problem, left_out.size_bytes))
+                arrivals.append(quarantined(left_out.uri, _describe_copy(left_out, kept), left_out.size_bytes))
             elif _share_begin(raw.info, now, before):
                 arrivals.append(_left_out(left_out, kept, raw.info))
         return arrivals
@@ -206,6 +209,15 @@ class ArrivalFilter:
             content=content,
         )
         return arrival, novelty, before
+
+
+def _describe_copy(copy: Content, raw: Content) -> ProcessedCopyError:
+    """Return the reason why a copy is left out."""
+    name = uri_in_words(split_uri(raw.uri)[0])
+    of_copy, of_raw = Fingerprint.from_text(copy.ends), Fingerprint.from_text(raw.ends)
+    if of_copy is not None and of_raw is not None and of_copy.is_smaller_copy_of(of_raw):
+        return SmallerCopyError(f"it is a binned or cropped copy of {name}")
+    return ProcessedCopyError(f"it is a processed copy of {name}")
 
 
 def _share_begin(info: ExposureInfo, now: Content, before: Content) -> bool:

@@ -34,6 +34,8 @@ class Fingerprint:
     ends
         Digest of the file's first and last bytes. Earlier releases stored only this, so it recognises the raws that they
         have processed.
+    n_pixels
+        Number of pixels in the file's images; 0 if it is unknown.
     """
 
     pixels: str
@@ -41,9 +43,12 @@ class Fingerprint:
     begin: str
     header: str
     ends: str = field(default="", compare=False)
+    n_pixels: int = field(default=0, compare=False)
 
     @classmethod
-    def of(cls, samples: Sequence[bytes], info: ExposureInfo, n_processing_signs: int, *, ends: bytes) -> "Fingerprint":
+    def of(
+        cls, samples: Sequence[bytes], info: ExposureInfo, n_processing_signs: int, *, ends: bytes, n_pixels: int
+    ) -> "Fingerprint":
         """Return the fingerprint of a raw."""
         return cls(
             blake2b(b"".join(samples), digest_size=12).hexdigest(),
@@ -51,13 +56,22 @@ class Fingerprint:
             info.begin.isoformat() if info.begin else "",
             blake2b(info.model_dump_json(include=_PROCESSING_FIELDS).encode(), digest_size=4).hexdigest(),
             blake2b(ends, digest_size=16).hexdigest(),
+            n_pixels,
         )
 
     @classmethod
     def from_text(cls, text: str) -> "Fingerprint | None":
         """Return the fingerprint in `Content.ends`; None for objects of a bucket and for records of earlier releases."""
         parts = text.split("|")
-        return cls(parts[0], int(parts[1]), *parts[2:]) if len(parts) in {4, 5} else None
+        if len(parts) not in {4, 5, 6}:
+            return None
+        pixels, n_signs, begin, header, ends, n_pixels = [*parts, "", ""][:6]
+        return cls(pixels, int(n_signs), begin, header, ends, int(n_pixels or 0))
+
+    def is_smaller_copy_of(self, other: "Fingerprint") -> bool:
+        """Return whether only fewer pixels show that this is a copy, which another program has binned or cropped."""
+        is_alike = bool(self.begin) and (self.begin, self.n_processing_signs) == (other.begin, other.n_processing_signs)
+        return is_alike and 0 < self.n_pixels < other.n_pixels
 
     def to_text(self) -> str:
         """Return the fingerprint as it is stored."""

@@ -3,6 +3,7 @@
 A memory map is unsafe here: if a writer shortens a mapped file, SIGBUS kills the reader.
 """
 
+import math
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Any
@@ -130,9 +131,12 @@ def _read_header(data: RangedBytes, uri: str, camera: Camera | None, *, with_fin
     ends = data[:END_BYTES] + data[-END_BYTES:]
     # Where the pixels of other formats lie is unknown, so the ends of the file stand for them.
     samples = sample_pixels(data.__getitem__, facts.images) or [ends]
+    n_pixels = sum(math.prod(image.sides) for image in facts.images)
     return replace(
         raw,
-        fingerprint=Fingerprint.of(samples, facts.info, count_processing_signs(values, uri), ends=ends),
+        fingerprint=Fingerprint.of(
+            samples, facts.info, count_processing_signs(values, uri), ends=ends, n_pixels=n_pixels
+        ),
         has_unwritten_pixels=bool(facts.images)
         and not is_of_rubin(used)
         and has_unwritten_pixels(samples, facts.images[-1]),

@@ -9,7 +9,15 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.times import order_taken
-from rapid.errors import NotFoundError, ProcessedCopyError, RapidError, RawError, StackError, WrongCameraError
+from rapid.errors import (
+    NotFoundError,
+    ProcessedCopyError,
+    RapidError,
+    RawError,
+    SmallerCopyError,
+    StackError,
+    WrongCameraError,
+)
 from rapid.outside.arrival.arrival_filter import ArrivalFilter, expected_sensors, quarantined
 from rapid.outside.arrival.decide import FileKind, kind_of
 from rapid.outside.arrival.exposure_numbers import ExposureNumbers
@@ -33,7 +41,7 @@ class FileProblem:
     @property
     def is_error(self) -> bool:
         """Whether something is wrong. Copies, processed copies and stacks are intact, and only skipped."""
-        return self.code not in {DUPLICATE, ProcessedCopyError.code, StackError.code}
+        return self.code not in {DUPLICATE, ProcessedCopyError.code, SmallerCopyError.code, StackError.code}
 
     @classmethod
     def from_error(cls, path: Path, error: RapidError) -> "FileProblem":
