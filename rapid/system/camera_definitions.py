@@ -39,6 +39,16 @@ def keep_definition(data: Path, camera: str) -> None:
     part.replace(path)
 
 
+def find_only_camera(data: Path) -> str | None:
+    """Return the name of the camera that is defined in a data folder; None if there are none or several."""
+    check_data_folder(data)
+    try:
+        names = [path.stem for path in (data / FOLDER).glob("*.yaml")]
+    except OSError:
+        return None  # the command reports the folder if it needs it
+    return names[0] if len(names) == 1 else None
+
+
 def post_definition(camera: str) -> Talk[None]:
     """Put a camera's definition on its board; an empty text if the package defines the camera."""
     yield Command(("SET", f"{keys.prefix(camera)}camera", portable_definition(camera)))

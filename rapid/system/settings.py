@@ -405,7 +405,8 @@ def make_settings(*, joins_running: bool = True, **given: Any) -> RoleSettings:
     Parameters
     ----------
     joins_running
-        Whether camera, raws and board default to those of a `rapid up` that is running on the data folder.
+        Whether camera, raws and board default to those of a `rapid up` that is running on the data folder. If none is
+        running, the camera defaults to the only one that is defined in that folder.
 
     Raises
     ------
@@ -422,6 +423,11 @@ def make_settings(*, joins_running: bool = True, **given: Any) -> RoleSettings:
         chosen = settings.model_fields_set
         if "camera" not in chosen or Path(settings.camera).stem.lower() == running["camera"].lower():
             settings = settings.model_copy(update={name: running[name] for name in running.keys() - chosen})
+    if joins_running and not {"camera", "redis_url"} & settings.model_fields_set:
+        from rapid.system.camera_definitions import find_only_camera
+
+        if camera := find_only_camera(settings.data):
+            settings = settings.model_copy(update={"camera": camera})
     if not is_packaged(settings.camera) and not is_yaml_name(settings.camera):
         from rapid.system.camera_definitions import find_definition
 

@@ -43,6 +43,16 @@ def test_commands_find_only_a_running_system_of_their_camera(tmp_path):
     assert make_settings(data=tmp_path).camera == "LSSTCam"
 
 
+def test_commands_use_the_only_camera_of_a_data_folder_after_the_system_has_stopped(tmp_path, monkeypatch):
+    monkeypatch.setenv("RAPID_CAMERA_PATH", "")
+    (tmp_path / "cameras").mkdir()
+    (tmp_path / "cameras/OnlyCam.yaml").write_text("base: LATISS\nname: OnlyCam\naliases: []\ncode: OC\n")
+    assert make_settings(data=tmp_path).camera == "OnlyCam"
+    assert make_settings(data=tmp_path, camera="LATISS").camera == "LATISS"
+    (tmp_path / "cameras/OtherCam.yaml").touch()
+    assert make_settings(data=tmp_path).camera == "LSSTCam"
+
+
 @pytest.mark.parametrize("typed", ["data/rwas", "data/raw", "data/Raws", "dtaa/raws"])
 def test_a_mistyped_folder_of_raws_is_refused_with_the_right_one(tmp_path, typed):
     (tmp_path / "data/raws").mkdir(parents=True)
