@@ -50,6 +50,8 @@ class Handover(Part):
     focus_position_mm: Measurement | None = Field(default=None, description="The last one in a header.")
     focus_offset_um: Measurement | None = Field(default=None, description="The last measured distance from focus.")
     best_focus_mm: Measurement | None = Field(default=None, description="The result of the last focus sweep.")
+    focuser_unit: str = Field(default="mm", description="The unit in which the camera's headers give the focus.")
+    focuser_unit_mm: float = Field(default=1.0, description="The size of that unit.")
     transparency: Measurement | None = Field(default=None, description="The last measurement.")
     median_transparency: float | None = None
     min_transparency: Measurement | None = None
@@ -106,6 +108,11 @@ def make_handover(
     in_order = sorted((s for s in summaries if s.exposure in order), key=lambda summary: order[summary.exposure])
     sky = [summary for summary in exposures if summary.is_sky]
     transparencies = _measurements({s.exposure: measured_transparency(s) for s in sky}, sky)
+    focuser = camera.headers.focus
+    unit_mm = focuser.unit_mm if focuser else 1.0
+    # If the size of a focuser's step is unknown, a sweep gives only the position in steps.
+    in_steps = _last_metric(in_order, "best_focus_position")
+    best_focus = in_steps and in_steps.model_copy(update={"value": in_steps.value * unit_mm})
     return Handover(
         n_detectors=len(camera.detectors),
         open_alerts=[alert for alert in alerts if alert.is_open],
@@ -113,7 +120,9 @@ def make_handover(
         patterns=_patterns(exposures),
         focus_position_mm=_last(_measurements({s.exposure: number_of(s.info.get("focus_z_mm")) for s in sky}, sky)),
         focus_offset_um=_last_metric(in_order, "wavefront_focus_offset_um", "star_focus_offset_um"),
-        best_focus_mm=_last_metric(in_order, "best_focus_mm"),
+        best_focus_mm=_last_metric(in_order, "best_focus_mm") or best_focus,
+        focuser_unit=focuser.unit_name if focuser else "mm",
+        focuser_unit_mm=unit_mm,
         transparency=_last(transparencies),
         median_transparency=median(point.value for point in transparencies) if transparencies else None,
         min_transparency=min(transparencies, key=lambda point: point.value, default=None),
