@@ -209,7 +209,7 @@ class KeepOutput(Output):
 
     def _print(self, row: Row) -> None:
         if row["grade"] not in {*KEPT_GRADES, Judgement.BAD}:
-            print_note(f"{row['file']} is not listed ({_grade_title(row['grade'])}): {row['cause']}")
+            print_note(f"{row['file']} is left out of the files to keep ({_grade_title(row['grade'])}): {row['cause']}")
         for name in row["files"] if row["grade"] in KEPT_GRADES else ():
             if self._terminator in os.fsencode(name):
                 self._has_unlisted_name = True

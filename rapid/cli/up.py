@@ -118,7 +118,8 @@ def up(
     keep_definition(settings.data, name)
     if ingests(settings):
         check_ingest(settings)
-    if settings.token or settings.proxy_header or settings.trusted_proxies:
+    has_access = bool(settings.token or settings.proxy_header or settings.trusted_proxies)
+    if has_access:
         access_of(settings)  # otherwise a display that cannot start would be restarted again and again
     check_port("port", settings.host, settings.port)
     if settings.metrics_port:
@@ -164,6 +165,11 @@ def up(
             print(f"display   {url}", flush=True)
             if "host" not in settings.model_fields_set:
                 print("          only from this computer; --host 0.0.0.0 lets others open it", flush=True)
+            if not has_access:
+                print(
+                    "          read-only; to acknowledge alerts or write notes, start with RAPID_TOKEN=SECRET",
+                    flush=True,
+                )
         print(f"raws      {raws}", flush=True)
         if ingests(settings):
             print(f"butler    {settings.butler}", flush=True)

@@ -26,3 +26,9 @@ def test_no_cell_is_a_formula(text):
 
 def test_numbers_stay_numbers_in_cells():
     assert [safe_cell(value) for value in (-1.5, None, "plain")] == [-1.5, "", "plain"]
+
+
+def test_a_character_that_the_locale_lacks_is_escaped():
+    stream = io.TextIOWrapper(io.BytesIO(), encoding="ascii", write_through=True)
+    PlainOutput(stream).write("altitude 85°")
+    assert stream.buffer.getvalue() == rb"altitude 85\xb0"

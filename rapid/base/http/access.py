@@ -263,7 +263,8 @@ class Access:
         """
         if not self.ways:
             raise ForbiddenError(
-                "changes are switched off here: no token is configured (RAPID_TOKEN or RAPID_TOKEN_FILE)"
+                "changes are switched off here: no token is configured. Set RAPID_TOKEN to a secret of your choice "
+                "(or `token:` in the settings file, or RAPID_TOKEN_FILE), restart, and sign in with it"
             )
         who = self.who(request)
         if not who.may_change:

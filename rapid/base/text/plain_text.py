@@ -89,7 +89,12 @@ class PlainOutput:
 
     def write(self, text: str) -> int:
         """Write text, with marks in the place of control characters other than tab and line end."""
-        return self.behind.write(text.translate(_IN_A_STREAM))
+        text = text.translate(_IN_A_STREAM)
+        try:
+            return self.behind.write(text)
+        except UnicodeEncodeError:  # for example, a degree sign in an ASCII locale
+            encoding = self.behind.encoding
+            return self.behind.write(text.encode(encoding, "backslashreplace").decode(encoding))
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self.behind, name)

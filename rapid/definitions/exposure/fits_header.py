@@ -240,7 +240,7 @@ def scan(data: Any) -> FitsStructure:
             raise TruncatedRawError("the file ends inside its first card", got_bytes=total)
         if program := refused_program(bytes(data[:9])):
             raise NotFitsError(f"compressed by {program}, which is not supported: use fpack, gzip, bzip2 or xz")
-        raise NotFitsError(f"not FITS: it begins with {bytes(data[:9])!r}")
+        raise NotFitsError(f"not FITS: it begins with {repr(bytes(data[:9])).removeprefix('b')}")
     hdus: list[Hdu] = []
     offset = n_cards = 0
     while offset < total:

@@ -68,7 +68,8 @@ class Composer:
         title = _shorten(verdict.reason if verdict and verdict.reason and summary and summary.is_sky else cause)
         sentence, state = trouble.text, f"{trouble.severity}{', final verdict' * (status is Status.UPDATE)}"
         if not status.is_firing:
-            state = "resolved" if status is Status.RESOLVE else "acknowledged"
+            is_unproven = alert.resolution in {Resolution.EXPIRED, Resolution.NOT_OBSERVING}
+            state = ("closed" if is_unproven else "resolved") if status is Status.RESOLVE else "acknowledged"
             sentence = cause = _describe_news(alert, status, title)
             action, summary = "", None
         picture = summary.products.get("mosaic", "") if summary else ""
@@ -156,6 +157,8 @@ def _list_numbers(alert: Alert, summary: ExposureSummary | None) -> dict[str, st
     facts = summary.facts
     about = (facts.object_name, facts.physical_filter, facts.exposure_time_s and f"{facts.exposure_time_s:g} s")
     numbers["Exposure"] = ", ".join(str(part) for part in (summary.exposure, *about) if part)
+    if facts.file_name:
+        numbers["File"] = facts.file_name
     for name in KEY_METRICS:
         if (value := number_of(summary.metrics.get(f"{name}_median", summary.metrics.get(name)))) is not None:
             metric = describe(name)
