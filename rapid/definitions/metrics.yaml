@@ -79,7 +79,7 @@ metrics:
     decimals: 2
     description: "What the full width at half maximum would be at zenith and 500 nm."
     range: [0.5, 2.0]
-    tile: {id: seeing, title: zenith, is_note: true}
+    tile: {id: seeing, title: "zenith, 500 nm", is_note: true}
     report: {title: "FWHM at zenith, 500 nm"}
     consdb: {detector: seeing_zenith_500nm, visit: seeing_zenith_500nm}
   psf_e:
@@ -99,7 +99,7 @@ metrics:
     around: 0
     description: "Distance from focus, from donuts, less what was commanded."
     range: [-100, 100]
-    tile: {id: focus, title: Defocus, needs: "donuts, a focus sweep, or stars over a wide field"}
+    tile: {id: focus, title: Defocus, needs: donuts or a focus sweep}
     report: {plot: Image-quality/defocus}
     rubintv: {image_quality: {name: Defocus (um)}, wavefront: {name: Defocus (um)}}
   defocus_um:
@@ -131,7 +131,7 @@ metrics:
   transparency:
     title: Transparency
     decimals: 2
-    description: "Part of the light that comes through, of what the nominal zero point promises; without a catalogue, of the clearest earlier exposure of the field."
+    description: "Fraction of the light that comes through, of what the nominal zero point promises; without a catalogue, of the clearest earlier exposure of the field."
     column: true
     range: [0.5, 1.1]
     tile: {id: transparency, needs: a catalogue or an earlier exposure}
@@ -183,7 +183,7 @@ metrics:
     description: "Angle from the field to the moon."
     of_exposure: true
     tile: {id: sky, title: moon, is_note: true}
-  moon_illuminated_fraction: {title: Moon illumination, decimals: 2, of_exposure: true, description: "Part of the moon's disc that is lit."}
+  moon_illuminated_fraction: {title: Moon illumination, decimals: 2, of_exposure: true, description: "Fraction of the moon's disc that is lit."}
   moon_altitude_deg: {title: Moon altitude, decimals: 0, of_exposure: true, description: "Angle of the moon above the horizon."}
   sun_altitude_deg: {title: Sun altitude, decimals: 0, of_exposure: true, description: "Angle of the sun above the horizon; below -18 it is night."}
   n_stars: {title: Stars, description: "Stars found."}
@@ -208,48 +208,48 @@ metrics:
   n_saturated_px: {title: Saturated pixels in the measured image, description: "Pixels at full well or at the converter's end."}
 
   # Bias, dark and flat
-  mean_e: {title: Level, decimals: 1, column: true, tile: {id: level, page: calibration}, rubintv: {calibration: {name: Level (e), digits: 6}}, description: "Mean of the pixels, without bad ones and cosmic rays; of a detector the median amp."}
+  mean_e: {title: Level, decimals: 1, column: true, tile: {id: level, page: calibration}, rubintv: {calibration: {name: Level (e), digits: 6}}, description: "Mean of the pixels, without bad ones and cosmic rays; of a detector the median amplifier."}
   mean_e_scatter: {tile: {id: level, page: calibration, title: scatter, is_note: true}}
-  stdev_e: {title: Pixel scatter, decimals: 2, tile: {id: scatter, page: calibration}, description: "Robust scatter of the pixels; of a detector the median amp."}
-  read_noise_median_electron: {title: Read noise, decimals: 2, column: true, tile: {id: read_noise, page: calibration}, report: {plot: Camera/read_noise}, rubintv: {calibration: {name: Read noise (e)}}, description: "Scatter of the overscan, the median of a detector's amps."}
-  read_noise_max_electron: {title: "Read noise, worst amp", decimals: 2, tile: {id: read_noise, page: calibration, title: worst amp, is_note: true}, description: "Scatter of the overscan of a detector's noisiest amp."}
+  stdev_e: {title: Pixel scatter, decimals: 2, tile: {id: scatter, page: calibration}, description: "Robust scatter of the pixels; of a detector the median amplifier."}
+  read_noise_median_electron: {title: Read noise, decimals: 2, column: true, tile: {id: read_noise, page: calibration}, report: {plot: Camera/read_noise}, rubintv: {calibration: {name: Read noise (e)}}, description: "Scatter of the overscan, the median of a detector's amplifiers."}
+  read_noise_max_electron: {title: "Read noise, worst amplifier", decimals: 2, tile: {id: read_noise, page: calibration, title: worst amp, is_note: true}, description: "Scatter of the overscan of a detector's noisiest amplifier."}
   dark_current_e_per_s: {title: Dark current, decimals: 3, tile: {id: dark_current, page: calibration, needs: a dark}, rubintv: {calibration: {name: Dark current (e/s), digits: 3}}, description: "Mean signal of a dark by its time."}
   n_hot_px: {title: Hot pixels, tile: {id: hot, page: calibration, needs: a dark}, description: "Pixels of a dark that are far above the others."}
-  flat_scatter: {title: Flat scatter, decimals: 4, description: "Scatter of a flat's pixels beyond its noise, as a part of its level."}
-  bias_mean_pull_max: {title: "Bias mean, worst pull", decimals: 1, description: "Mean of a bias in its standard errors, of the worst amp."}
-  amp_median_scatter: {title: Amp to amp, decimals: 4, description: "Scatter of the amps' median levels, as a part of their mean."}
+  flat_scatter: {title: Flat scatter, decimals: 4, description: "Scatter of a flat's pixels beyond its noise, as a fraction of its level."}
+  bias_mean_pull_max: {title: "Bias mean, worst pull", decimals: 1, description: "Mean of a bias in its standard errors, of the worst amplifier."}
+  amp_median_scatter: {title: Scatter between amplifiers, decimals: 4, description: "Scatter of the amplifiers' median levels, as a fraction of their mean."}
   n_saturated: {title: Saturated pixels, tile: {id: saturated, page: calibration}, description: "Pixels at full well or at the converter's end."}
   n_bad: {title: Bad pixels, tile: {id: saturated, page: calibration, title: bad, is_note: true}, description: "Pixels that the calibs or the camera's definition call bad."}
-  bias_mean_e: {title: Bias level, decimals: 2, around: 0, description: "Mean of a corrected bias, of the median amp."}
-  bias_stdev_e: {title: Bias scatter, decimals: 2, description: "Scatter of a corrected bias, of the median amp."}
+  bias_mean_e: {title: Bias level, decimals: 2, around: 0, description: "Mean of a corrected bias, of the median amplifier."}
+  bias_stdev_e: {title: Bias scatter, decimals: 2, description: "Scatter of a corrected bias, of the median amplifier."}
   bias_mean_pull: {title: "Bias mean, pull", decimals: 1, around: 0, description: "Mean of a bias in its standard errors."}
   noise_over_nominal: {title: Noise over nominal, decimals: 2, around: 1, description: "Scatter of a bias over the read noise that the camera's definition has."}
-  noise_over_nominal_min: {title: "Noise over nominal, quietest amp", decimals: 2, around: 1, description: "Scatter of a bias over the nominal read noise, of the quietest amp."}
-  noise_over_nominal_max: {title: "Noise over nominal, noisiest amp", decimals: 2, around: 1, description: "Scatter of a bias over the nominal read noise, of the noisiest amp."}
-  hot_px_fraction: {title: Hot pixel fraction, decimals: 5, description: "Hot pixels as a part of those that were looked at."}
-  flat_level_e: {title: Flat level, decimals: 0, description: "Mean level of a flat, of the median amp."}
-  flat_amp_scatter: {title: "Flat, amp to amp", decimals: 4, description: "Scatter of the amps' levels in a flat, as a part of their mean."}
+  noise_over_nominal_min: {title: "Noise over nominal, quietest amplifier", decimals: 2, around: 1, description: "Scatter of a bias over the nominal read noise, of the quietest amplifier."}
+  noise_over_nominal_max: {title: "Noise over nominal, noisiest amplifier", decimals: 2, around: 1, description: "Scatter of a bias over the nominal read noise, of the noisiest amplifier."}
+  hot_px_fraction: {title: Hot pixel fraction, decimals: 5, description: "Hot pixels as a fraction of those that were looked at."}
+  flat_level_e: {title: Flat level, decimals: 0, description: "Mean level of a flat, of the median amplifier."}
+  flat_amp_scatter: {title: Flat scatter between amplifiers, decimals: 4, description: "Scatter of the amplifiers' levels in a flat, as a fraction of their mean."}
   flat_noise_over_expected: {title: Flat noise over expected, decimals: 2, around: 1, description: "Noise of a flat over that of its light and the read-out."}
-  min_e: {title: Smallest pixel, decimals: 1, description: "Smallest good pixel."}
-  max_e: {title: Largest pixel, decimals: 1, description: "Largest good pixel."}
+  min_e: {title: Minimum pixel value, decimals: 1, description: "Smallest good pixel."}
+  max_e: {title: Maximum pixel value, decimals: 1, description: "Largest good pixel."}
   standard_error_e: {title: Error of the level, decimals: 3, description: "Standard error of the mean level."}
   n_used_px: {title: Pixels used, description: "Pixels that the statistics are made of."}
-  amp_corner_e: {title: Amp corner, decimals: 2, around: 0, description: "Level of the corner next to the amplifier after the calibs were taken off: its glow."}
+  amp_corner_e: {title: Amplifier glow, decimals: 2, around: 0, description: "Level of the corner next to the amplifier after the calibs were taken off: its glow."}
   cr_noise_e: {title: Noise without cosmic rays, decimals: 2, description: "Scatter of what is left after the calibs, cosmic rays taken out."}
   residual_mean_e: {title: Residual level, decimals: 3, around: 0, description: "Mean of what is left after the calibs were taken off."}
   residual_stdev_e: {title: Residual scatter, decimals: 2, description: "Scatter of what is left after the calibs were taken off."}
   residual_n_px: {title: Residual pixels, description: "Pixels that the residuals are made of."}
   residual_calib_variance_e2: {title: Variance of the calibs, description: "What the calibs' own noise adds to the residual's variance."}
   read_noise_expected_e: {title: Read noise expected, decimals: 2, description: "Read noise of the newest photon transfer curve, else the nominal one."}
-  verify_n_amps: {title: Amps verified, description: "Amps that verification tested."}
-  verify_n_failed_amps: {title: Amps failed, description: "Amps that failed a test of verification."}
+  verify_n_amps: {title: Amplifiers verified, description: "Amplifiers that verification tested."}
+  verify_n_failed_amps: {title: Amplifiers failed, description: "Amplifiers that failed a test of verification."}
   verify_outcome: {title: Verification, description: "pass, warn or fail: the worst of all tests."}
   verify_failures: {title: Tests failed, description: "The tests that failed."}
-  verify_warnings: {title: Tests that warned, description: "The tests that warned, and how often."}
+  verify_warnings: {title: Test warnings, description: "The tests that warned, and how often."}
 
   # Removal of the instrument's signature
-  read_noise_electron: {title: Read noise, decimals: 2, description: "Scatter of an amp's overscan."}
-  gain_electron_per_adu: {title: Gain, description: "Gain by which an amp was multiplied."}
+  read_noise_electron: {title: Read noise, decimals: 2, description: "Scatter of an amplifier's overscan."}
+  gain_electron_per_adu: {title: Gain, description: "Gain by which an amplifier was multiplied."}
   overscan_level_adu: {title: Overscan level, decimals: 1, description: "Median level of the serial overscan."}
   overscan_row_scatter_adu: {title: Overscan row scatter, decimals: 2, description: "Scatter of the overscan's level from row to row."}
   overscan_drift_adu: {title: Overscan drift, decimals: 2, around: 0, description: "Level of the last hundred rows less that of the first."}
@@ -259,17 +259,17 @@ metrics:
   image_median_*: {title: Image median, decimals: 1, description: "Median of all pixels."}
   image_stdev_*: {title: Image scatter, decimals: 2, description: "Scatter of all pixels."}
   image_max_*: {title: Image maximum, decimals: 0, description: "Largest pixel."}
-  n_suspect: {title: Suspect pixels, description: "Pixels above the level to which an amp is linear."}
+  n_suspect: {title: Suspect pixels, description: "Pixels above the level to which an amplifier is linear."}
   n_bad_px: {title: Masked pixels in the measured image, description: "Pixels that the calibs or the camera's definition call bad."}
   n_calibs: {title: Calibs used, description: "Calibs that were applied."}
   measured_fraction: {title: Rows measured, decimals: 2, description: "Fraction of the rows that was measured, if not all. Counts are estimates for the whole CCD."}
   all_rows_note: {title: Reason for all rows, description: "Why a part of the rows was not enough."}
-  n_excluded_amps: {title: Amps excluded, description: "Amps that were switched off."}
+  n_excluded_amps: {title: Amplifiers excluded, description: "Amplifiers that were excluded."}
   n_cosmic_rays: {title: Cosmic rays, description: "Cosmic rays found."}
   n_cosmic_ray_px: {title: Cosmic-ray pixels, description: "Pixels hit by cosmic rays."}
   n_bias_shifts: {title: Bias shifts, description: "Sudden changes of the overscan's level within an image."}
-  bias_shift_adu: {title: Bias shift, decimals: 2, description: "Size of an amp's largest sudden change of level."}
-  level_correlation_max: {title: Amps moving together, decimals: 2, description: "Largest correlation of two amps' overscan levels."}
+  bias_shift_adu: {title: Bias shift, decimals: 2, description: "Size of an amplifier's largest sudden change of level."}
+  level_correlation_max: {title: Overscan correlation of amplifiers, decimals: 2, description: "Largest correlation of two amplifiers' overscan levels."}
   brighter_fatter_iterations: {title: Brighter-fatter iterations, decimals: 0, description: "Steps that the brighter-fatter correction took."}
 
   # Stars
@@ -277,8 +277,8 @@ metrics:
   n_psf_stars: {title: PSF stars, consdb: {detector: n_psf_star, visit: n_psf_star, visit_total: n_psf_star}, description: "Stars that the PSF was measured on."}
   source_length_arcsec: {title: Length of sources, decimals: 1, description: "Length of the bright sources; that of the trails if the telescope does not track."}
   source_axis_ratio: {title: Axis ratio of sources, decimals: 1, description: "Length of the bright sources relative to their width."}
-  double_part: {title: Doubles, decimals: 2, description: "Fraction of the bright sources with a companion at the same distance and direction; 0 if chance explains it."}
-  double_distance_arcsec: {title: Distance of doubles, decimals: 1, description: "Distance of that companion."}
+  double_part: {title: Fraction of doubled stars, decimals: 2, description: "Fraction of the bright sources with a companion at the same distance and direction; 0 if chance explains it."}
+  double_distance_arcsec: {title: Separation of doubled stars, decimals: 1, description: "Distance of that companion."}
   psf_hfr_px: {title: Half-flux radius in pixels, decimals: 2, description: "Radius of the circle that contains half of a star's flux."}
   psf_hfr_arcsec: {title: Half-flux radius, decimals: 2, description: "Radius of the circle that contains half of a star's flux."}
   ring_fraction: {title: Fraction of donuts, decimals: 2, description: "Fraction of the bright sources that are the rings or discs of defocused stars."}
@@ -342,25 +342,25 @@ metrics:
   wavefront_donut_blur_arcsec: {title: Donut blur FWHM, decimals: 2, of_exposure: true, rubintv: {wavefront: {name: Donut Blur FWHM, digits: 3}}, consdb: {whole: donut_blur_fwhm}, description: "Seeing from the blur of the donuts, median over the sites of the joint fit."}
   wavefront_n_pairs: {title: Wavefront pairs, of_exposure: true, description: "Pairs of donuts in the joint fit."}
   wavefront_n_pairs_possible: {title: Wavefront pairs possible, of_exposure: true, description: "Pairs of donuts that the detectors could have given."}
-  wavefront_n_sites: {title: Wavefront places, of_exposure: true, description: "Places of the field with a pair."}
+  wavefront_n_sites: {title: Wavefront field positions, of_exposure: true, description: "Places of the field with a pair."}
 
   # The field of a summary
   fwhm_field_centre_arcsec: {title: FWHM at the field's centre, decimals: 2, of_exposure: true, description: "From a surface through the detectors' widths."}
   fwhm_field_tilt_x_arcsec_per_deg: {title: FWHM tilt along x, around: 0, of_exposure: true, description: "Slope of that surface."}
   fwhm_field_tilt_y_arcsec_per_deg: {title: FWHM tilt along y, around: 0, of_exposure: true, description: "Slope of that surface."}
   fwhm_field_curvature_arcsec_per_deg2: {title: FWHM curvature, around: 0, of_exposure: true, report: {title: FWHM curvature}, description: "Curvature of that surface."}
-  fwhm_field_scatter_arcsec: {title: FWHM scatter about its field, of_exposure: true, description: "What that surface leaves."}
+  fwhm_field_scatter_arcsec: {title: FWHM residual scatter, of_exposure: true, description: "What that surface leaves."}
   fwhm_field: {title: FWHM surface, unit: "", of_exposure: true, description: "A surface through the detectors' widths."}
   zero_point_field_centre_mag: {title: Zero point at the field's centre, of_exposure: true, description: "From a surface through the detectors' zero points."}
   zero_point_field_tilt_x_mag_per_deg: {title: Zero point tilt along x, around: 0, of_exposure: true, description: "Slope of that surface."}
   zero_point_field_tilt_y_mag_per_deg: {title: Zero point tilt along y, around: 0, of_exposure: true, description: "Slope of that surface."}
   zero_point_field_curvature_mag_per_deg2: {title: Zero point curvature, around: 0, of_exposure: true, description: "Curvature of that surface."}
-  zero_point_field_scatter_mag: {title: Zero point scatter about its field, of_exposure: true, description: "What that surface leaves."}
+  zero_point_field_scatter_mag: {title: Zero point residual scatter, of_exposure: true, description: "What that surface leaves."}
   zero_point_field: {title: Zero point surface, unit: "", of_exposure: true, description: "A surface through the detectors' zero points."}
 
   # Mount
   mount_motion_fwhm_arcsec: {title: FWHM from the mount, of_exposure: true, description: "What the mount's motion adds to the size of stars."}
-  mount_motion_share_percent: {title: Mount's share of the image size, decimals: 1, of_exposure: true, description: "The mount's part of the stars' area."}
+  mount_motion_share_percent: {title: Mount's share of the PSF area, decimals: 1, of_exposure: true, description: "The mount's part of the stars' area."}
   mount_azimuth_rms_arcsec: {title: "Mount motion, azimuth", of_exposure: true, consdb: {whole_exposure: mount_jitter_rms_az}, description: "Motion of the azimuth about its demand, root mean square."}
   mount_elevation_rms_arcsec: {title: "Mount motion, elevation", of_exposure: true, consdb: {whole_exposure: mount_jitter_rms_el}, description: "Motion of the elevation about its demand, root mean square."}
   mount_rotator_rms_arcsec: {title: "Mount motion, rotator", of_exposure: true, consdb: {whole_exposure: mount_jitter_rms_rot}, description: "Motion of the rotator about its demand, root mean square."}
@@ -391,8 +391,8 @@ metrics:
   # All guiders of an exposure. The columns' names are those that observers know of RubinTV's guider page.
   guider_n_stars: {title: Guide stars, of_exposure: true, rubintv: {guiding: {name: Number of tracked stars}}, consdb: {whole: guider_n_tracked_stars}, description: "Guiders whose star was found."}
   guider_n_measurements: {title: Guide star measurements, of_exposure: true, rubintv: {guiding: {name: Number of tracked stars measurements, digits: 6}}, consdb: {whole: guider_n_measurements}, description: "Stamps of all guiders in which a star was found."}
-  guider_measured_fraction: {title: Guide stars found, decimals: 2, of_exposure: true, rubintv: {guiding: {name: Possible measurement fraction}}, description: "Part of the stamps in which the star was found."}
-  guider_length_s: {title: Length of guiding, decimals: 1, of_exposure: true, rubintv: {guiding: {name: Guider exposure time}}, consdb: {whole: guider_exp_time}, description: "From the first stamp to the last."}
+  guider_measured_fraction: {title: Guide stars found, decimals: 2, of_exposure: true, rubintv: {guiding: {name: Possible measurement fraction}}, description: "Fraction of the stamps in which the star was found."}
+  guider_length_s: {title: Guiding duration, decimals: 1, of_exposure: true, rubintv: {guiding: {name: Guider exposure time}}, consdb: {whole: guider_exp_time}, description: "From the first stamp to the last."}
   guider_az_drift_arcsec: {title: "Azimuth, drift", around: 0, of_exposure: true, rubintv: {guiding: {name: Az drift (arcsec total)}}, consdb: {whole: guider_azimuth_drift}, description: "Steady change of the telescope along azimuth, on the sky over the exposure."}
   guider_az_drift_significance: {title: "Azimuth, drift over its error", decimals: 1, of_exposure: true, rubintv: {guiding: {name: Az drift significance (sigma), digits: 3}}, description: "The drift in azimuth over its error."}
   guider_az_rms_arcsec: {title: "Azimuth, scatter about the drift", of_exposure: true, rubintv: {guiding: {name: Az RMS (detrended)}}, consdb: {whole: guider_azimuth_rms_detrended}, description: "Scatter in azimuth about the drift."}
@@ -413,7 +413,7 @@ metrics:
   guider_psf_drift_significance: {title: "Guider FWHM, drift over its error", decimals: 1, of_exposure: true, rubintv: {guiding: {name: Significance of the PSF drift (sigma), digits: 3}}, description: "The drift in width over its error."}
   guider_psf_rms_arcsec: {title: "Guider FWHM, scatter about the drift", of_exposure: true, rubintv: {guiding: {name: PSF RMS (detrended)}}, consdb: {whole: guider_psf_fwhm_rms_detrended}, description: "Scatter in width about the drift."}
   guider_psf_std_arcsec: {title: "Guider FWHM, scatter", of_exposure: true, rubintv: {guiding: {name: PSF standard deviation}}, consdb: {whole: guider_psf_fwhm_standard_deviation}, description: "Scatter in width, the drift included."}
-  guider_psf_start_arcsec: {title: Guider FWHM at the beginning, decimals: 2, of_exposure: true, rubintv: {guiding: {name: PSF FWHM at start of image sequence}}, consdb: {whole: guider_psf_fwhm_start}, description: "Width of the guide stars in the first stamp, from the line through all."}
+  guider_psf_start_arcsec: {title: Guider FWHM at the start, decimals: 2, of_exposure: true, rubintv: {guiding: {name: PSF FWHM at start of image sequence}}, consdb: {whole: guider_psf_fwhm_start}, description: "Width of the guide stars in the first stamp, from the line through all."}
 
   # Spectra
   spectrum_flux_max_*: {title: Largest flux of the spectrum, decimals: 0, description: "Of a column along the trace."}
@@ -426,24 +426,24 @@ metrics:
 
   # Differences from templates
   n_difference_sources: {title: Difference sources, description: "Sources in the difference from the template."}
-  n_difference_negative: {title: Difference sources below, description: "Those that are fainter than in the template."}
+  n_difference_negative: {title: Negative difference sources, description: "Those that are fainter than in the template."}
   n_difference_dipoles: {title: Difference dipoles, description: "Those that look like a star that was moved."}
   n_difference_stars: {title: Difference stars, description: "Stars by which the template was matched."}
   difference_noise_ratio: {title: Difference noise over expected, decimals: 2, around: 1, description: "Noise of the difference over that of its parts."}
   difference_noise_e: {title: Difference noise, decimals: 1, description: "Noise of a star's peak in the difference."}
-  difference_limit_e: {title: Difference limit, decimals: 0, description: "Flux of the faintest source that would be found."}
+  difference_limit_e: {title: Difference detection limit, decimals: 0, description: "Flux of the faintest source that would be found."}
   difference_zero_point_mag: {title: Difference zero point, decimals: 2, description: "Magnitude of a source that gives one electron a second."}
-  difference_star_residual: {title: Difference star residual, description: "What the difference leaves of stars, as a part of their light."}
+  difference_star_residual: {title: Difference star residual, description: "What the difference leaves of stars, as a fraction of their light."}
   difference_offset_arcsec: {title: Offset from the template, description: "How far the template had to be moved."}
-  difference_usable_fraction: {title: Difference usable, decimals: 2, description: "Part of the detector with a difference."}
-  template_fraction: {title: Template cover, decimals: 2, description: "Part of the detector that the template covers."}
+  difference_usable_fraction: {title: Usable area of the difference, decimals: 2, description: "Fraction of the detector with a difference."}
+  template_fraction: {title: Template coverage, decimals: 2, description: "Fraction of the detector that the template covers."}
   template_fwhm_arcsec: {title: Template FWHM, decimals: 2, description: "Full width at half maximum of the template's stars."}
   template_n_tiles: {title: Template tiles, description: "Tiles that the template is made of."}
   template_n_exposures: {title: Template exposures, description: "Exposures that the template is made of."}
 
   # Building calibs
   n_inputs: {title: Exposures combined, description: "Exposures that a calib is built of."}
-  n_clipped_fraction: {title: Clipped, unit: "", decimals: 5, description: "Part of the inputs' pixels that were left out."}
+  n_clipped_fraction: {title: Clipped, unit: "", decimals: 5, description: "Fraction of the inputs' pixels that were left out."}
   n_pixels_without_input: {title: Pixels without input, description: "Pixels that no exposure gave."}
   input_level_mean_electron: {title: Level of the inputs, decimals: 1, description: "Mean level of the exposures that were combined."}
   input_level_scatter_electron: {title: Level scatter of the inputs, decimals: 2, description: "Scatter of the exposures' levels."}
@@ -455,10 +455,10 @@ metrics:
   gain_pair_electron_per_adu: {title: Gain from pairs, description: "Gain from the noise of two flats."}
   gain_pair_ratio: {title: Gain from pairs over nominal, around: 1, description: "Gain from the noise of two flats over the one in use."}
   n_pairs: {title: Pairs of flats, description: "Pairs that a photon transfer curve is made of."}
-  n_amps_fitted: {title: Amps fitted, description: "Amps with a fit."}
+  n_amps_fitted: {title: Amplifiers fitted, description: "Amplifiers with a fit."}
   gain: {title: Gain, unit: electron / adu, description: "Gain from the photon transfer curve."}
-  gain_median_electron_per_adu: {title: Gain, description: "Median gain of a detector's amps from the photon transfer curve."}
-  ptc_gain_e_per_adu: {title: Gain, description: "Gain of an amp from the photon transfer curve."}
+  gain_median_electron_per_adu: {title: Gain, description: "Median gain of a detector's amplifiers from the photon transfer curve."}
+  ptc_gain_e_per_adu: {title: Gain, description: "Gain of an amplifier from the photon transfer curve."}
   read_noise: {title: Read noise, unit: electron, decimals: 2, description: "Scatter of the overscan, with the curve's gain."}
   fit_noise_electron: {title: Noise of the fit, decimals: 2, description: "Noise without light that the photon transfer curve asks for."}
   a00_per_electron: {title: a00, decimals: 8, description: "Brighter-fatter coefficient of a pixel on itself."}
@@ -470,21 +470,21 @@ metrics:
   chi2_per_dof: {title: χ², decimals: 2, description: "How well the fit is; 1 is as well as the noise allows."}
   n_levels: {title: Levels, description: "Levels of light that linearity is fitted to."}
   correction_max_percent: {title: Largest linearity correction, decimals: 2, description: "As a part of the level."}
-  residual_max_percent: {title: Largest linearity residual, decimals: 2, description: "What the correction leaves, as a part of the level."}
-  rate_electron_per_s: {title: Rate of light, decimals: 1, description: "Light that fell on the amp."}
-  n_coefficients: {title: Crosstalk coefficients, description: "Pairs of amps with a coefficient."}
-  crosstalk_max: {title: Largest crosstalk, decimals: 6, description: "Part of an amp's signal that appears in another."}
-  coefficient_max: {title: Largest crosstalk, decimals: 6, description: "Part of another amp's signal that appears in this one."}
+  residual_max_percent: {title: Largest linearity residual, decimals: 2, description: "What the correction leaves, as a fraction of the level."}
+  rate_electron_per_s: {title: Illumination rate, decimals: 1, description: "Light that fell on the amplifier."}
+  n_coefficients: {title: Crosstalk coefficients, description: "Pairs of amplifiers with a coefficient."}
+  crosstalk_max: {title: Largest crosstalk, decimals: 6, description: "Fraction of an amplifier's signal that appears in another."}
+  coefficient_max: {title: Largest crosstalk, decimals: 6, description: "Fraction of another amplifier's signal that appears in this one."}
   coefficient_error: {title: Crosstalk error, decimals: 7, description: "Standard error of a crosstalk coefficient."}
-  n_residual: {title: Crosstalk left, description: "Amps whose crosstalk the correction leaves."}
+  n_residual: {title: Amplifiers with residual crosstalk, description: "Amplifiers whose crosstalk the correction leaves."}
   n_darks: {title: Darks, description: "Darks that defects were looked for in."}
   n_flats: {title: Flats, description: "Flats that defects were looked for in."}
   n_defects: {title: Defects, description: "Defective pixels."}
   n_hot: {title: Hot defects, description: "Defective pixels that are hot."}
   n_cold: {title: Cold defects, description: "Defective pixels that are cold."}
   n_bad_columns: {title: Bad columns, description: "Columns that are defective as a whole."}
-  defect_fraction: {title: Defect fraction, decimals: 5, description: "Defective pixels as a part of all."}
-  unmasked_outlier_fraction: {title: Nearly defects, decimals: 5, description: "Pixels that are odd and were not called defects, as a part of all."}
+  defect_fraction: {title: Defect fraction, decimals: 5, description: "Defective pixels as a fraction of all."}
+  unmasked_outlier_fraction: {title: Unmasked outlier fraction, decimals: 5, description: "Pixels that are odd and were not called defects, as a fraction of all."}
 
   # PipelineTasks
   lsst_n_quanta: {title: Quanta, description: "Quanta that a pipeline of PipelineTasks ran."}

@@ -50,7 +50,7 @@ def test_an_alert_comes_to_every_page_and_is_acknowledged_by_name(open_page, sta
     bar = page.locator("#alerts")
     expect(bar).to_be_hidden()
     tell(stage, BAD)
-    expect(bar).to_contain_text("Serious3 exposures in a row are not good. <b>since")
+    expect(bar).to_contain_text("Serious3 exposures in a row are not good. <b>raised")
     page.get_by_role("button", name="Acknowledge").click()
     sign_in(page)
     expect(bar).to_contain_text("acknowledged by Ann")

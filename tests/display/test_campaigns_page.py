@@ -249,6 +249,8 @@ def test_a_campaign_is_begun_and_followed_to_its_end_on_the_page(open_campaigns,
     work(stage, n_exposures=1)
     expect(line(page, "newpsf").locator(".state")).to_have_text("done")
     expect(line(page, "newpsf")).to_contain_text("2 of 2 exposures complete, 18 results")
+    expect(page.locator("#chosen .counts b")).to_have_text(["2 of 2", "18 of 18", "18", "0 CCDs"])
+    expect(page.locator("#state-cards")).to_contain_text("Running0Waiting0Done1")
     assert page.url.endswith("?run=newpsf")
     assert page.evaluate("window.untouched")
 

@@ -91,7 +91,7 @@ def test_a_column_is_sorted_by_its_head_both_ways(open_page, stage, serve):
     assert sequence_numbers(page) == by_fwhm
 
 
-def test_a_number_at_the_edge_of_the_table_is_whole_or_dots(open_page, stage, serve):
+def test_a_number_at_the_edge_of_the_table_is_whole_or_hidden(open_page, stage, serve):
     stage.put_night(1)
     page = open_page(f"{serve(stage.settings)}/night/{DAY_OBS}", width=700)
     number = page.locator("tr[data-id] td.num", has_text="30.0")

@@ -285,7 +285,7 @@ def test_a_board_that_is_away_is_named_and_what_is_stored_is_shown(open_page, ma
     stage.put_night(2)
     with serve_display(away) as url:
         page = open_page(url, may_complain=True)
-        expect(page.locator("#sources")).to_contain_text(re.compile("board not reachable since"))
+        expect(page.locator("#sources")).to_contain_text(re.compile("job queue not reachable since"))
         expect(page.locator("#seq")).to_have_text("000002")
         expect(page.locator("#night-note")).to_have_text("2 exposures")
 

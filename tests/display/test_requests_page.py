@@ -98,6 +98,16 @@ def test_a_request_shows_as_it_is_posted_and_its_answer_as_it_comes(open_request
     page.locator("[data-filter=open]").click()
     expect(page.locator("#requests tr[data-id]")).to_have_count(1)
     expect(page.locator("#summary")).to_contain_text("1 open")
+    expect(page.locator("#state-cards")).to_contain_text("Running0Waiting1Done1Failed or expired0")
+
+
+def test_an_answer_starts_with_its_numbers_and_a_chart_of_its_exposures(open_requests, stage, desk, ask):
+    for seq_num in (1, 2):
+        take(stage, seq_num)
+    request_id = ask(select={"exposures": [exposure(1), exposure(2)]})
+    detail = open_requests(token="", query=f"?id={request_id}").locator("tr.detail")
+    expect(detail.locator(".counts b")).to_have_text(["2", "18 of 18"])
+    expect(detail.locator("figcaption")).to_contain_text("by exposure: 0.73 to 0.74")
 
 
 def test_progress_moves_as_jobs_finish(open_requests, stage, desk, ask):
@@ -151,6 +161,15 @@ def test_mistakes_are_shown_at_their_field(open_requests, desk):
             expect(error).to_contain_text(says)
         page.locator(f'[data-field="{path}"]').locator("input, textarea").fill("")
     page.locator('#filters [data-filter="open"]').click()
+    expect(page.locator("#requests tr[data-id]")).to_have_count(0)
+
+
+def test_short_numbers_below_those_of_the_night_are_refused(stage, serve, open_page):
+    stage.put_night(2, first=56791)
+    page = open_page(f"{serve(stage.settings)}/requests")
+    page.locator("#q-select-exposures").fill("2-4")
+    page.locator("#send").click()
+    expect(page.locator('[data-field="select.exposures"] .error')).to_contain_text("numbers 056791 to 056792")
     expect(page.locator("#requests tr[data-id]")).to_have_count(0)
 
 

@@ -50,7 +50,7 @@ def test_a_verdict_appears_large_and_a_click_shows_what_speaks_for_it(open_page,
     word.click()
     dialog = page.locator("dialog")
     expect(dialog).to_contain_text("42 ± 3 µm")
-    expect(dialog).to_contain_text("every star is a small disc")
+    expect(dialog).to_contain_text(CauseKind.FOCUS.spec.meaning)
     page.keyboard.press("Escape")
     expect(dialog).to_have_count(0)
     stage.post(2)

@@ -216,6 +216,22 @@ def test_each_kind_of_picture_has_contrast_and_its_card(look, name, exposure_id,
     keep_screenshot(page, name)
 
 
+def test_mask_planes_are_switched_one_by_one(look):
+    page = look(sky.SATURATED, zoom=3)
+
+    def is_trail_green_after(action, plane):
+        page.locator("#viewer-menu summary").click()
+        getattr(page.locator(f"#mask-planes [value={plane}]"), action)()
+        page.locator("#viewer-menu summary").click()
+        red, green, _ = colours_of(page)[5, 60]
+        return green > red + 100
+
+    assert not is_trail_green_after("check", "CR")
+    assert is_trail_green_after("check", "SAT")
+    expect(page).to_have_url(re.compile("hide=BAD,INTRP,EDGE,"))
+    assert not is_trail_green_after("uncheck", "SAT")
+
+
 @pytest.mark.parametrize("sigma", [1, 4])
 def test_smoothing_is_scipys_also_at_edges_and_beside_missing_pixels(look, sigma):
     page, margin, rng = look(), int(np.ceil(2.5 * sigma)), np.random.default_rng(3)
@@ -540,6 +556,33 @@ def test_two_frames_stand_side_by_side_with_the_same_star_in_the_middle(look):
     assert "split=1" in page.url
 
 
+def test_a_frame_whose_north_is_only_assumed_is_aligned_by_its_stars(address, open_page):
+    def forget_north(route):
+        picture = route.fetch().json()
+        for ccd in picture["detectors"]:
+            ccd["is_angle_known"] = False
+            ccd["sky"] |= {name: [-value for value in ccd["sky"][name]] for name in ("east", "north")}
+        route.fulfill(json=picture)
+
+    page = settled(open_page(f"{address}/exposure/{FIELD}"))
+    page.route(re.compile(f"/api/exposures/{BEFORE}/picture$"), forget_north)
+    page.get_by_role("button", name="split", exact=True).click()
+    expect(page.locator("#mosaic .beside")).to_have_attribute("aria-label", re.compile(f"{BEFORE}, aligned by stars"))
+
+
+def test_the_last_good_exposure_of_the_target_can_be_compared(address, open_page):
+    def grade_as_good(route):
+        rows = route.fetch().json()
+        for row in rows["exposures"]:
+            row["headline"]["mark"] = "good"
+        route.fulfill(json=rows)
+
+    page = settled(open_page(f"{address}/exposure/{FIELD}#blink=good"))
+    page.route(re.compile(r"/api/nights/\d+$"), grade_as_good)
+    page.get_by_role("button", name="split", exact=True).click()
+    expect(page.locator("#mosaic .beside")).to_have_attribute("aria-label", re.compile(f"{BEFORE}, aligned"))
+
+
 def test_zscale_gives_the_limits_of_astropy(look):
     rng = np.random.default_rng(3)
     values = np.sort(np.concatenate([rng.normal(900, 30, 940), 900 + 10 ** rng.uniform(2, 4.5, 60)]))
@@ -578,7 +621,7 @@ def load_regions(page, content: bytes):
 def test_a_region_is_drawn_where_ds9_would_draw_it(look, system):
     position = sky.wcs_of(FIELD).pixel_to_world(*STAR).to_string("hmsdms", sep=":", precision=3).replace(" ", ",")
     # The picture is turned by 30 degrees on the sky, so both boxes have their long side along x.
-    box = f"box({STAR[0] + 1},{STAR[1] + 1},20,10,0)" if system == "image" else f'box({position},4",2",30)'
+    box = f"box({STAR[0] + 1},{STAR[1] + 1},20,10,0)" if system == "image" else f'box({position},4",2”,30)'
     page = look()
     load_regions(page, f"# Region file format: DS9\r\n{system}\r\n{box} # color=red\r\nstar(1,2)\r\n".encode("utf-16"))
     expect(page.locator("#mosaic .message")).to_contain_text("1 region loaded. Line 4: star is not a supported shape")

@@ -49,8 +49,11 @@ def decide_evidence(camera: Camera, summary: ExposureSummary | None, others: Ite
     if verdict is None:
         return EvidenceView(kind=EvidenceKind.CHECKS, checks=[], components=[], focus_correction_um=None)
     causes = verdict.causes_to_correct
-    names = dict.fromkeys(name for cause in (*causes, *verdict.causes) for name in cause.components)
+    faults = (cause for cause in (*causes, *verdict.causes) if cause.kind is not CauseKind.STREAKS)
+    names = dict.fromkeys(name for cause in faults for name in cause.components)
     components = [component for name in names if (component := locate_component(camera, name)) is not None]
+    if len(camera.detectors) == 1:  # the outline of the only CCD would locate nothing
+        components = [component for component in components if component.amplifier]
     if causes and causes[0].kind in PSF_CAUSES:
         kind = EvidenceKind.STARS
     elif causes and causes[0].kind in FLUX_CAUSES:

@@ -1,11 +1,15 @@
 """Maps of the field, and the outlines of faulty components."""
 
+from types import SimpleNamespace
+
 import numpy as np
 import pytest
 
+from payloads.verdict.models import Cause, CauseKind, Evidence
+from payloads.verdict.verdict import Judgement, Verdict
 from rapid.definitions.camera.store import load_camera
 from rapid.display.evidence import field_map
-from rapid.display.evidence.decide import locate_component
+from rapid.display.evidence.decide import decide_evidence, locate_component
 from tests.support.records import make_result
 
 CAMERA = load_camera("LSSTComCam")
@@ -44,3 +48,20 @@ def test_amplifier_c00_is_outlined_in_the_lower_left_corner_of_its_ccd():
     assert (amplifier.x0_mm, amplifier.y0_mm) == pytest.approx((ccd.x0_mm, ccd.y0_mm))
     assert (amplifier.x1_mm - amplifier.x0_mm, amplifier.y1_mm - amplifier.y0_mm) == pytest.approx((5.09, 20.0))
     assert locate_component(CAMERA, "R99_S99 C00") is None
+
+
+@pytest.mark.parametrize(
+    ("camera", "kind", "component", "shown"),
+    [
+        ("LSSTComCam", CauseKind.STRAY_LIGHT, "R22_S11", "components"),
+        ("LSSTComCam", CauseKind.STREAKS, "R22_S11", "checks"),
+        ("LATISS", CauseKind.STRAY_LIGHT, "{ccd}", "checks"),
+        ("LATISS", CauseKind.DEAD_AMPS, "{ccd} C00", "components"),
+    ],
+)
+def test_neither_a_streak_nor_the_only_ccd_is_outlined_as_a_fault(camera, kind, component, shown):
+    camera = load_camera(camera)
+    components = (component.format(ccd=camera.detectors[0].name),)
+    cause = Cause(kind=kind, text="A fault", evidence=(Evidence(what="size", value=1.0),), components=components)
+    verdict = Verdict(judgement=Judgement.BAD, reason="A fault.", advice="Do this.", causes=(cause,))
+    assert decide_evidence(camera, SimpleNamespace(verdict=verdict), []).kind == shown

@@ -90,10 +90,10 @@ export class Reports {
     const note = $("#holes-note");
     const raws = nights.every((night) => night.n_raws !== null) ? `${sum("n_raws")} raws` : "raws were not checked";
     if (sum("n_missing")) note.dataset.state = "bad";
-    setText(note, `${nights.length === 1 ? day(nights[0].day_obs) : `${nights.length} nights`}, ${nights[0]?.run ?? ""}: ${sum("n_exposures")} exposures, ${raws}, ${sum("n_results")} results, ${sum("n_missing")} missing${sum("n_excluded") ? `, ${sum("n_excluded")} switched off` : ""}`);
+    setText(note, `${nights.length === 1 ? day(nights[0].day_obs) : `${nights.length} nights`}, ${nights[0]?.run ?? ""}: ${sum("n_exposures")} exposures, ${raws}, ${sum("n_results")} results, ${sum("n_missing")} missing${sum("n_excluded") ? `, ${sum("n_excluded")} excluded` : ""}`);
     const holes = nights.flatMap((night) => night.holes);
     $("#holes").replaceChildren(
-      el("thead", {}, el("tr", {}, ["Exposure", "Type", "Pipeline", "Missing", "Why"].map((text) => el("th", { scope: "col" }, text)))),
+      el("thead", {}, el("tr", {}, ["Exposure", "Type", "Pipeline", "Missing", "Reason"].map((text) => el("th", { scope: "col" }, text)))),
       el("tbody", {}, holes.length ? holes.slice(0, MAX_LINES).map((hole) => el("tr", {},
         el("td", {}, el("a", { href: `/exposure/${hole.exposure_id}` }, String(hole.exposure_id))), el("td", {}, hole.image_type), el("td", {}, hole.pipeline),
         el("td", {}, `${Object.values(hole.reasons).flat().length} of ${hole.n_expected}`),
@@ -122,13 +122,13 @@ export class Reports {
     note.replaceChildren(`${found.before} and ${found.after}: ${found.n_exposures} exposures, ${found.n_values} values, ${found.is_good ? "all differences are within the tolerance" : counts} `, el("a", { href: page, target: "_blank", rel: "noopener" }, "with plots"));
     const text = (value, key) => number(value, Math.max(quantityOf(key, this.camera).decimals, 3));
     $("#changes").replaceChildren(
-      el("thead", {}, el("tr", {}, ["Metric", "Values", "Outside", "Worst / allowed", found.before, found.after, "Change"].map((title, at) => el("th", { scope: "col", class: at ? "num" : null }, title)))),
-      el("tbody", {}, found.metrics.slice(0, MAX_LINES).map((one) => el("tr", {}, el("td", { title: one.metric }, el("span", { class: "state", "data-state": one.n_outside ? "partial" : "complete" }, one.metric)),
-        [String(one.n), String(one.n_outside), one.worst === null ? "nothing allowed" : number(one.worst, 2), text(one.median_before, one.metric), text(one.median_after, one.metric), text(one.median_change, one.metric)].map((cell) => el("td", { class: "num" }, cell)))),
+      el("thead", {}, el("tr", {}, ["Metric", "Values", "Outside tolerance", "Largest / tolerance", found.before, found.after, "Change"].map((title, at) => el("th", { scope: "col", class: at ? "num" : null }, title)))),
+      el("tbody", {}, found.metrics.slice(0, MAX_LINES).map((one) => el("tr", {}, el("td", { title: one.metric }, el("span", { class: "state", "data-state": one.n_outside ? "partial" : "complete" }, quantityOf(one.metric, this.camera).title), el("div", { class: "dim mono" }, one.metric)),
+        [String(one.n), String(one.n_outside), one.worst === null ? "no tolerance" : number(one.worst, 2), text(one.median_before, one.metric), text(one.median_after, one.metric), text(one.median_change, one.metric)].map((cell) => el("td", { class: "num" }, cell)))),
         found.metrics.length ? null : el("tr", {}, el("td", { colspan: 7, class: "dim" }, "No number to compare"))));
     const findings = found.findings.slice(0, MAX_LINES);
     $("#findings").replaceChildren(...(findings.length ? [
-      el("thead", {}, el("tr", {}, ["Finding", "Where", "How"].map((title) => el("th", { scope: "col" }, title)))),
+      el("thead", {}, el("tr", {}, ["Finding", "Where", "Details"].map((title) => el("th", { scope: "col" }, title)))),
       el("tbody", {}, findings.map((one) => el("tr", {}, el("td", {}, one.kind), el("td", {}, one.where), el("td", { class: "wrap" }, one.message)))),
     ] : []));
   }

@@ -7,6 +7,7 @@ import { Reports } from "./campaignreports.js";
 import { $, boot, el, getJSON, setText } from "./dom.js";
 import { clock, DASH, day, span } from "./format.js";
 import { startLive } from "./live.js";
+import { makeCard, makeStateCards } from "./widgets/cards.js";
 
 const data = boot();
 const FINAL = ["done", "failed", "cancelled", "expired", "refused"];
@@ -53,7 +54,8 @@ const HEADS = ["State", "Campaign", "Exposures", "Outcome", "Author", "Started (
 
 function show() {
   const open = campaigns.filter((one) => !isOver(one));
-  setText($("#summary"), `${campaigns.length} campaigns, ${open.length} running`);
+  setText($("#summary"), `${open.length} open`);
+  $("#state-cards").replaceChildren(...makeStateCards(campaigns));
   const focused = document.activeElement?.closest?.("#campaigns tr")?.dataset.run;
   $("#campaigns").replaceChildren(
     el("thead", {}, el("tr", {}, HEADS.map((title) => el("th", { scope: "col" }, title)))),
@@ -61,7 +63,7 @@ function show() {
       el("td", {}, el("button", { type: "button", class: "plain", "aria-label": `Show ${one.run}`, onclick: () => choose(one.run === chosen ? null : one.run) }, el("span", { class: "state", "data-state": SIGN[one.state] }, one.state))),
       el("td", { class: "wrap" }, el("b", {}, one.run), one.label && one.label !== `campaign ${one.run}` ? ` ${one.label}` : "", el("div", { class: "dim" }, words(one))),
       el("td", {}, bar(one)), el("td", { class: "wrap" }, outcome(one)),
-      el("td", {}, one.asked_by || DASH), el("td", {}, begun(one)))) : el("tr", {}, el("td", { colspan: HEADS.length, class: "dim" }, "No campaign yet"))));
+      el("td", {}, one.asked_by || DASH), el("td", {}, begun(one)))) : el("tr", {}, el("td", { colspan: HEADS.length, class: "dim" }, "No campaigns yet. A campaign processes whole nights again and keeps the earlier results."))));
   if (focused) $(`#campaigns tr[data-run="${CSS.escape(focused)}"] button`)?.focus();
   reports.offer(campaigns.map((one) => one.run));
   showChosen();
@@ -87,11 +89,13 @@ function showChosen() {
           : el("button", { type: "button", id: "cancel", title: "Starts nothing more; Resume continues", onclick: () => act("DELETE", `/api/campaigns/${one.run}`) }, "Cancel"),
         el("button", { type: "button", id: "show-holes", onclick: () => reports.holesOf(one.run) }, "Missing results"),
         el("button", { type: "button", id: "show-compare", onclick: () => reports.compareWith(one.selection.of, one.run) }, "Compare"))),
+    el("div", { class: "counts" },
+      makeCard("Exposures", `${one.progress.exposures_done} of ${one.progress.exposures_of ?? "?"}`, "have ended"),
+      makeCard("CCDs", `${one.progress.done} of ${one.progress.of}`, isOver(one) ? "" : "so far"),
+      one.answer ? makeCard("Results", one.answer.n_results, one.answer.n_before ? `${one.answer.n_before} batches were done before` : "") : "",
+      one.answer ? makeCard("Without a result", counted(one.answer.n_failed), "", one.answer.n_failed ? "warn" : null) : ""),
     el("div", { class: "columns" },
       el("table", { class: "facts" },
-        line("exposures", `${one.progress.exposures_done} of ${one.progress.exposures_of ?? "?"} ended`), line("CCDs", `${one.progress.done} of ${one.progress.of} so far`),
-        one.answer ? line("results", `${one.answer.n_results}${one.answer.n_before ? ` (${one.answer.n_before} batches were done before)` : ""}`) : "",
-        one.answer ? line("without a result", counted(one.answer.n_failed)) : "",
         one.deadline_ms && !isOver(one) ? line("until", `${new Date(one.deadline_ms).toISOString().slice(0, 16).replace("T", " ")} UTC`) : "",
         Object.keys(one.config).length ? line("settings", JSON.stringify(one.config)) : "",
         line("request", el("a", { href: `/requests?id=${one.request_id}` }, one.request_id))),

@@ -7,6 +7,7 @@ import { gently, startLive } from "./live.js";
 import { ask } from "./orders.js";
 import { latencyBar } from "./widgets/latency_bar.js";
 import { CONDITIONS, WorkPlane } from "./workplane.js";
+import { sourceTitle } from "./stream.js";
 
 const data = boot();
 const plane = new WorkPlane($("#plane"), data.camera, { onPick: (id) => highlight(id) });
@@ -141,7 +142,7 @@ function showPublish() {
 }
 
 function showSourceTable(sources) {
-  fill("#source-table", [["Source"], ["State"], ["Since UTC"], ["Reason"]], sources.map((source) => row(source.name, state(source.is_up ? "up" : "down"), clock(utcMs(source.since)), source.reason)), "Not asked yet");
+  fill("#source-table", [["Source"], ["State"], ["Since UTC"], ["Reason"]], sources.map((source) => row(sourceTitle(source), state(source.is_up ? "up" : "down"), clock(utcMs(source.since)), source.reason)), "Not asked yet");
 }
 
 async function load() {
@@ -182,11 +183,15 @@ const complain = (error) => {
 };
 const failuresLater = gently(loadFailures, complain);
 const quarantineLater = gently(loadQuarantine, complain);
+let isFirstLoad = true;
 const live = startLive({
   anew: async () => {
     await Promise.all([load(), loadFailures(), loadQuarantine()]);
     const { sources } = await getJSON("/api/status");
     showSourceTable(sources);
+    // The tables above a linked panel have grown since the browser scrolled to it.
+    if (isFirstLoad) document.getElementById(location.hash.slice(1))?.scrollIntoView();
+    isFirstLoad = false;
   },
   on: {
     exposures: (message) => {

@@ -1,4 +1,4 @@
-// Numbers at the edge of a scrolled table are replaced by dots, because half of 60.79 would read 60.
+// Numbers at the edge of a scrolled table are hidden, because half of 60.79 would read 60.
 
 const CELL_PADDING_PX = 10;
 const rules = new CSSStyleSheet(); // one for each column that was ever cut
@@ -11,7 +11,7 @@ function mark(table, box) {
   const cells = [...(table.rows[0]?.cells ?? [])].map((cell) => cell.getBoundingClientRect());
   const cut = cells.flatMap((cell, at) => (edges.some((x) => cell.left + CELL_PADDING_PX < x && x < cell.right - CELL_PADDING_PX) ? [at + 1] : []));
   for (const n of cut) {
-    if (!known.has(n)) rules.insertRule(`table[data-cut~="${n}"] > tbody > tr > td.num:nth-child(${n}) { -webkit-text-fill-color: transparent; background: var(--dots) !important; }`);
+    if (!known.has(n)) rules.insertRule(`table[data-cut~="${n}"] > tbody > tr > td.num:nth-child(${n}) { -webkit-text-fill-color: transparent; background: var(--cut) !important; }`);
     known.add(n);
   }
   if ((table.dataset.cut ?? "") !== cut.join(" ")) table.dataset.cut = cut.join(" ");

@@ -16,6 +16,7 @@ let [sweepAt, frontAt] = [new URLSearchParams(location.search).get("sweep"), Num
 // A focuser has absolute positions in its own unit; a hexapod has offsets from its command.
 const { unit, mm: unitMm } = data.focuser ?? { unit: "mm", mm: 1 };
 const positionAxis = { title: "Focus position", unit, decimals: unit === "mm" ? 3 : 0 };
+const FRONT_PLOTS = { wavefront_plot: "fit", wavefront_donuts_plot: "donuts", wavefront_fwhm_map: "FWHM map" };
 const bestAxis = data.focuser ? { ...positionAxis, title: "Best focus" } : { title: "Best focus of sweeps, focus offset of donuts", unit: "µm", decimals: 1 };
 const asPosition = (mm) => mm && mm / unitMm;
 const asBest = (um) => um && (data.focuser ? um / 1000 / unitMm : um);
@@ -101,7 +102,7 @@ async function showWavefront() {
   wavefront = chosen ? await getJSON(`/api/exposures/${chosen.exposure_id}/wavefront`) : null;
   const hue = colours();
   const front = wavefront;
-  $("#front-plots").replaceChildren(...Object.entries(front?.plots ?? {}).map(([kind, key]) => el("a", { href: productUrl(key), target: "_blank" }, kind === "wavefront_plot" ? "fit ⤢" : "donuts ⤢")), ...(chosen ? [el("a", { href: `/exposure/${chosen.exposure_id}` }, "exposure")] : []));
+  $("#front-plots").replaceChildren(...Object.entries(FRONT_PLOTS).filter(([kind]) => front?.plots[kind]).map(([kind, title]) => el("a", { href: productUrl(front.plots[kind]), target: "_blank" }, `${title} ⤢`)), ...(chosen ? [el("a", { href: `/exposure/${chosen.exposure_id}` }, "exposure")] : []));
   if (!front) {
     zernikePlot.show({ series: [], empty: "No joint wavefront in this night" });
     $("#front-facts").replaceChildren();

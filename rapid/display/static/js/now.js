@@ -96,7 +96,7 @@ function showHeader() {
   $("#seq").href = row ? below(`/exposure/${row.exposure_id}`) : NOW;
   for (const name of ["focus", "log", "handover"]) if (row) $(`#nav-${name}`).href = below(`/${name}/${row.day_obs}`);
   if (row) $("#nav-report").href = below(`/night/${row.day_obs}/report`);
-  const facts = row ? [row.physical_filter, row.object_name, row.exposure_time_s !== null && `${Number(row.exposure_time_s.toPrecision(4))} s`] : [];
+  const facts = row ? [row.physical_filter, row.object_name, row.exposure_time_s !== null && `${Number(row.exposure_time_s.toPrecision(4))} s`, row.is_sky && row.airmass && `airmass ${number(row.airmass, 2)}`, isSingleCcd && row.file_name] : [];
   $("#facts").replaceChildren(row ? el("b", {}, row.image_type.toUpperCase()) : "", " ", facts.filter(Boolean).join(" · "));
   $("#facts").title = $("#facts").textContent;
   $(".crumbs").classList.toggle("no-exposure", !row);

@@ -5,7 +5,7 @@ import { productUrl } from "./picture.js";
 
 const TITLES = {
   fwhm_map: "FWHM", zero_point_map: "Zero point", psf_whiskers_camera: "PSF, camera frame", psf_whiskers_altaz: "PSF, alt-az frame",
-  focus_sweep: "Focus sweep", wavefront_plot: "Wavefront", wavefront_donuts_plot: "Donuts and their fits",
+  focus_sweep: "Focus sweep", wavefront_plot: "Wavefront", wavefront_fwhm_map: "FWHM from aberrations", wavefront_donuts_plot: "Donuts and their fits",
 };
 
 export function showPlots(panel, products) {

@@ -2,7 +2,7 @@
 
 import { change, clearErrors, showError } from "./access.js";
 import { $, el, setText } from "./dom.js";
-import { expandExposureNumbers } from "./shared/exposure_numbers.js";
+import { checkExposureNumbers, expandExposureNumbers } from "./shared/exposure_numbers.js";
 
 const WAYS = [["exposures", "exposures"], ["group", "group"], ["next", "next"], ["sequence", "sequence"], ["time", "analysis"]];
 const OF_ANY_REQUEST = /^(select|analysis|label|deadline_s|client_key|config)/;
@@ -135,6 +135,7 @@ export class RequestForm {
     const button = $("#send", this.root);
     button.disabled = true;
     try {
+      if (this.way() === "exposures") await checkExposureNumbers(this.inputs.get("select.exposures").value, this.facts.day_obs, "select.exposures");
       const { request } = await change("POST", "/api/requests", this.spec());
       setText(this.note, request.state === "posted" ? "Sent. It starts when the head takes it." : `The request is ${request.state}. Its progress is in the list.`);
       this.onSent(request);

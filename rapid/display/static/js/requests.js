@@ -9,6 +9,8 @@ import { productUrl } from "./picture.js";
 import { RequestForm } from "./requestform.js";
 import { startShell } from "./shell.js";
 import { LiveStream, showSources } from "./stream.js";
+import { makeStateCards } from "./widgets/cards.js";
+import { makeRequestResult } from "./widgets/request_result.js";
 
 const data = boot();
 const { camera } = data;
@@ -72,10 +74,10 @@ function bar(record) {
   const { progress } = record;
   const isFinal = FINAL.includes(record.state);
   const width = progress.of ? (100 * progress.done) / progress.of : 0;
-  const exposures = progress.exposures_of === null ? (progress.exposures_done ? `${progress.exposures_done} exp.` : "") : `${progress.exposures_done}/${progress.exposures_of} exp.`;
+  const exposures = progress.exposures_of === null ? (progress.exposures_done ? `exposures: ${progress.exposures_done}` : "") : `${progress.exposures_done}/${progress.exposures_of} exposures`;
   return [
     el("span", { class: "bar", role: "progressbar", "aria-valuemin": 0, "aria-valuemax": progress.of, "aria-valuenow": progress.done, "aria-label": "CCDs" }, el("i", { style: `width:${width}%`, class: isFinal && record.state !== "done" ? "failed" : null })),
-    el("span", {}, progress.of ? `${progress.done}/${progress.of}` : DASH), " ", el("span", { class: "dim" }, exposures),
+    progress.of ? el("div", {}, `${progress.done}/${progress.of} CCDs`) : "", el("div", { class: "dim" }, exposures),
   ];
 }
 
@@ -138,9 +140,10 @@ function row(record) {
 function show() {
   const open_ = [...records.values()].filter((record) => !FINAL.includes(record.state));
   setText($("#summary"), `${open_.length} open${open_.length ? `, ${open_.filter((record) => record.state === "running").length} running` : ""}`);
+  $("#state-cards").replaceChildren(...makeStateCards([...records.values()]));
   const focused = document.activeElement?.closest?.("#requests tr")?.dataset.id;
   const shown = wanted().sort((a, b) => b.created_ms - a.created_ms || (a.request_id < b.request_id ? 1 : -1));
-  const empty = { all: "No requests yet.", open: "No request is open.", ended: "No request has ended yet.", refused: "No request was refused." }[filter];
+  const empty = { all: "No requests yet. A request processes chosen exposures, or combines them into a focus sweep or a calib.", open: "No request is open.", ended: "No request has ended yet.", refused: "No request was refused." }[filter];
   $("#requests").replaceChildren(
     el("thead", {}, el("tr", {}, HEADS.map((title) => (title ? el("th", { scope: "col" }, title) : el("td"))))),
     el("tbody", {}, shown.length ? shown.flatMap(row) : el("tr", {}, el("td", { colspan: HEADS.length, class: "dim" }, empty))));
@@ -157,8 +160,8 @@ function details(record) {
   const { answer } = record;
   const times = [["posted", record.created_ms], ["accepted", record.accepted_ms], ["started", record.started_ms], ["ended", record.finished_ms], ["deadline", record.deadline_ms]].filter(([, ms]) => ms).map(([name, ms]) => [name, when(ms)]);
   const parts = [
+    answer ? makeRequestResult(answer, camera) : null,
     record.spec?.analysis ? analysisReport(record) : null,
-    facts("Request", [["id", el("a", { href: `/api/requests/${record.request_id}` }, record.request_id)], ["run", record.run || DASH], ["client key", record.spec?.client_key ?? DASH], ["priority", record.spec?.priority ?? DASH], ...times]),
     record.error ? facts("Error", [["code", record.error.code], ...(record.error.field ? [["field", record.error.field]] : []), ["reason", record.error.message]]) : null,
   ];
   if (answer) {
@@ -172,6 +175,7 @@ function details(record) {
   } else if (record.members.length) {
     parts.push(facts("Exposures", [["so far", el("span", {}, record.members.slice(0, 40).flatMap((id) => [el("a", { href: `/exposure/${id}` }, shortId(id)), " "]))]]));
   }
+  parts.push(el("div", { class: "span" }, facts("Request", [["id", el("a", { href: `/api/requests/${record.request_id}` }, record.request_id)], ["run", record.run || DASH], ["client key", record.spec?.client_key ?? DASH], ["priority", record.spec?.priority ?? DASH], ...times])));
   parts.push(el("details", { class: "span" }, el("summary", {}, "As JSON"), el("pre", {}, JSON.stringify(record.spec ?? record.error, null, 2))));
   return el("div", { class: "columns" }, parts.filter(Boolean));
 }

@@ -135,11 +135,14 @@ export function showHeld(held) {
   if (document.body.dataset.link !== "lost") show("live", null);
 }
 
+/** Return the name of a source on the pages. The API and the metrics call the job queue "board". */
+export const sourceTitle = ({ name }) => (name === "board" ? "job queue" : name);
+
 /** Name the unavailable sources, so that an outdated page does not look like a quiet night. */
 export function showSources(sources) {
   const banner = $("#sources");
   const down = sources.filter((source) => !source.is_up);
   banner.hidden = !down.length;
   document.body.dataset.sources = down.length ? "down" : "up";
-  setText(banner, down.map((source) => `${source.name} not reachable since ${clock(Date.parse(source.since))} UTC`).join("; "));
+  setText(banner, down.map((source) => `${sourceTitle(source)} not reachable since ${clock(Date.parse(source.since))} UTC`).join("; "));
 }

@@ -45,7 +45,6 @@ export function showTile(box, tile, row) {
   else if (judged) notes.splice(0, notes.length, judged.text);
   if (value === null) notes.unshift(!row ? "no exposure yet" : !(row.version || row.n_finished) ? "not processed yet" : tile.needs ? `needs ${tile.needs}` : "not measured");
   if (value !== null && row.is_provisional) notes.push(`of ${row.n_finished} so far`);
-  if (value !== null && tile.id === "seeing" && row?.airmass && !judged) notes.push(`airmass ${number(row.airmass, 2)}`);
   setText(note, notes.join(" · "));
   note.title = note.textContent;
 }

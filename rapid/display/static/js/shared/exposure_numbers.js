@@ -1,5 +1,8 @@
 // Short exposure numbers in forms: "20-24" means exposures 20 to 24 of the page's night.
 
+import { getJSON } from "../dom.js";
+import { seq } from "../format.js";
+
 const PER_NIGHT = 100_000;
 
 /**
@@ -22,4 +25,23 @@ export function expandExposureNumbers(text, dayObs) {
       return last && expand(first) !== first ? `${expand(first)}-${expand(last)}` : last ? item : expand(first);
     })
     .join(" ");
+}
+
+/**
+ * Throw an error for a form's field if all short numbers are below those of the night. A request would wait for them in
+ * vain. This happens with cameras whose numbers are the second of the day.
+ * @param {string} text
+ * @param {?number} dayObs
+ * @param {string} field
+ */
+export async function checkExposureNumbers(text, dayObs, field) {
+  const typed = (text.match(/\d+/g) ?? []).map(Number);
+  if (!dayObs || !typed.length || typed.some((number) => number >= PER_NIGHT)) return;
+  /** @type {{exposures: {seq_num: number}[]}} */
+  const { exposures } = await getJSON(`/api/nights/${dayObs}`).catch(() => ({ exposures: [] }));
+  const numbers = exposures.map((row) => row.seq_num);
+  const [first, last] = [Math.min(...numbers), Math.max(...numbers)];
+  if (!numbers.length || Math.max(...typed) >= first) return;
+  const message = `This night's exposures have the numbers ${seq(first)} to ${seq(last)}. Use those, or give full exposure ids.`;
+  throw Object.assign(new Error(message), { field });
 }

@@ -8,6 +8,8 @@ import { Layer } from "./layer.js";
 
 const PERIOD_MS = 500;
 
+const shifted = (placed, shift) => placed.map((one) => ({ ...one, matrix: new DOMMatrix().translate(...(shift ?? [0, 0])).multiply(one.matrix) }));
+
 export class Blink {
   constructor(viewer) {
     Object.assign(this, { viewer, isOn: false, timer: null, choice: null, other: null, title: "" });
@@ -35,7 +37,13 @@ export class Blink {
     const { day_obs: day, exposure_id: id } = this.viewer.row;
     const rows = (await getJSON(`/api/nights/${day}`)).exposures.filter((row) => row.n_finished || row.n_failed || row.n_later || row.exposure_id === id); // newest first
     if (/^\d/.test(choice)) return rows.find((one) => one.seq_num === Number(choice))?.exposure_id ?? Number(choice);
-    const row = rows[rows.findIndex((one) => one.exposure_id === id) + (choice === "next" ? -1 : 1)];
+    const at = rows.findIndex((one) => one.exposure_id === id);
+    if (choice === "good") {
+      const good = rows.slice(at + 1).find((one) => one.headline.mark === "good" && one.is_sky && one.object_name === rows[at]?.object_name && one.physical_filter === rows[at]?.physical_filter);
+      if (!good) throw new Error("this night has no earlier good exposure of this target and filter");
+      return good.exposure_id;
+    }
+    const row = rows[at + (choice === "next" ? -1 : 1)];
     if (!row) throw new Error(`this night has no ${choice} exposure`);
     return row.exposure_id;
   }
@@ -73,8 +81,19 @@ export class Blink {
     const layer = new Layer(other, correction, cache);
     const ccds = this.viewer.chosenAmong(other.ccds);
     const isOnSky = state.align === "sky" && !isPacked && ccds[0]?.sky && placed[0].ccd.sky;
+    const byPixel = () => layOut(ccds, { isPacked }).map((one) => ({ ...one, layer }));
+    if (isOnSky && !(ccds[0].is_angle_known && placed[0].ccd.is_angle_known)) return this.byStars(byPixel());
     this.title = `${other.id}, aligned by pixel${isOnSky ? ": another field" : ""}`;
-    return (isOnSky && this.onSky(layer, ccds)) || layOut(ccds, { isPacked }).map((one) => ({ ...one, layer }));
+    return (isOnSky && this.onSky(layer, ccds)) || byPixel();
+  }
+
+  /** Shift CCDs onto the stars without turning them, because an assumed direction of north may be wrong. */
+  byStars(others) {
+    const { placed, viewport } = this.viewer;
+    const middle = apply(viewport.inverse, ...viewport.middle);
+    const shift = shiftByStars(nearestTo(placed, middle), nearestTo(others, middle));
+    this.title = `${this.other.id}, aligned by ${shift ? "stars" : "pixel"}`;
+    return shifted(others, shift);
   }
 
   /** Null if the other exposure does not see this part of the sky. */
@@ -86,6 +105,6 @@ export class Blink {
     if (!viewport.visible(others).length) return null;
     const shift = shiftByStars(own, nearestTo(others, middle));
     this.title = `${layer.exposure.id}, aligned on the sky by ${shift ? "stars" : "headers"}`;
-    return others.map((one) => ({ ...one, matrix: new DOMMatrix().translate(...(shift ?? [0, 0])).multiply(one.matrix) }));
+    return shifted(others, shift);
   }
 }

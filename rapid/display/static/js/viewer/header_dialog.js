@@ -23,6 +23,7 @@ export async function showHeader(address, detectorName) {
   dialog.addEventListener("close", () => dialog.remove());
   document.body.append(dialog);
   dialog.showModal();
+  search.focus();
   try {
     /** @type {{file_name: string, hdus: {name: string, cards: string[]}[]}} */
     const { file_name: fileName, hdus } = await getJSON(address, { timeoutMs: 60_000 });

@@ -82,7 +82,7 @@ export class Levels {
     context.fillStyle = colours.dim;
     counts.forEach((count, bin) => context.fillRect((bin * width) / N_BINS, height - 8, width / N_BINS + 0.5, (-(height - 10) * count) / most));
     const values = Float32Array.from({ length: width }, (_, x) => valueOf(x));
-    context.drawImage(colourise({ width, height: 1, values }, { ...look, hasMask: false }), 0, height - 7, width, 7);
+    context.drawImage(colourise({ width, height: 1, values }, { ...look, maskBits: 0 }), 0, height - 7, width, 7);
     context.fillStyle = colours.accent;
     for (const x of look.levels.map(xOf)) {
       context.fillRect(x - 1, 0, 2, height);

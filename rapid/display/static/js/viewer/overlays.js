@@ -85,6 +85,6 @@ export function drawOverlays(context, viewer) {
   drawMarks(context, viewer);
   if (card.shape) drawShape(context, card.shape, viewport);
   if (cursor.isPinned && cursor.spot) drawCross(context, screenOf(viewport, cursor.spot), INK.accent, Math.max(viewport.zoom / 2, 3));
-  if (state.mask) exposure.picture.mask_planes.forEach((name, bit) => drawLabel(context, `■ ${name}`, [8, viewport.height - 124 + 16 * bit], { colour: `rgb(${MASK_COLOURS[bit]})`, align: "left", size: 12, hasPlate: true }));
+  if (state.mask) exposure.picture.mask_planes.forEach((name, bit) => state.hide?.includes(name) || drawLabel(context, `■ ${name}`, [8, viewport.height - 124 + 16 * bit], { colour: `rgb(${MASK_COLOURS[bit]})`, align: "left", size: 12, hasPlate: true }));
   if (blink.isOn) drawLabel(context, blink.title, [viewport.width / 2, 20], { colour: INK.warn, size: viewport.width > 600 ? 17 : 12 });
 }

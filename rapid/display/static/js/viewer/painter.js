@@ -79,7 +79,7 @@ function pieceOf(part, sigma) {
   return (tile.smoothed = { ...smooth({ width, height, values }, sigma, before), x0: area[0], y0: area[1], area, sigma, nTiles: around.length });
 }
 
-/** @param look {levels, curve, colours, hasMask, sigma} */
+/** @param look {levels, curve, colours, maskBits, sigma} */
 export function drawTiles(context, parts, look, zoom) {
   const key = JSON.stringify(look);
   const { a: ratio } = context.getTransform();
@@ -88,7 +88,7 @@ export function drawTiles(context, parts, look, zoom) {
     const { tile, shown: { ccd, toScreen }, scale } = part;
     const piece = pieceOf(part, look.sigma);
     if (tile.painted?.key !== key || tile.painted.piece !== piece) {
-      if (look.hasMask) piece.mask ??= copyPlane([part], piece.area, "mask", new Uint8Array(piece.values.length));
+      if (look.maskBits) piece.mask ??= copyPlane([part], piece.area, "mask", new Uint8Array(piece.values.length));
       tile.painted = { key, piece, canvas: colourise(piece, look, tile.painted?.canvas) };
     }
     const [x, y] = [piece.x0 * scale, piece.y0 * scale];

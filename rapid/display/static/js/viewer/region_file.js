@@ -122,6 +122,8 @@ export function parseRegions(content) {
     for (const statement of code
       .replace(/\{[^}]*\}/, "")
       .replaceAll("−", "-")
+      .replace(/[″”“]/g, '"')
+      .replace(/[′’‘]/g, "'")
       .split(";")) {
       const [first, ...tokens] = statement.split(/[\s(),|]+/).filter(Boolean);
       const word = first?.toLowerCase().replace(/^[-+]/, "");

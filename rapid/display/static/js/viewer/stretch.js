@@ -48,13 +48,14 @@ function lookUp(values, low, perValue, table, pixels) {
 }
 
 /** Paint values into a canvas, row 0 at the top; NaN is transparent. */
-export function colourise({ width, height, values, mask }, { levels: [low, high], curve, colours, hasMask }, canvas = document.createElement("canvas")) {
+export function colourise({ width, height, values, mask }, { levels: [low, high], curve, colours, maskBits }, canvas = document.createElement("canvas")) {
   if (bytes.length < 4 * width * height) bytes = new Uint8ClampedArray(4 * width * height);
   const image = new ImageData(bytes.subarray(0, 4 * width * height), width, height);
   const pixels = new Int32Array(bytes.buffer, 0, width * height);
   lookUp(values, low, (N_STEPS - 1) / (high - low), tableOf(curve, colours), pixels);
-  for (let at = 0; hasMask && at < pixels.length; at++) {
-    if (mask[at]) pixels[at] = (255 << 24) | (((pixels[at] >> 2) & 0x3f3f3f) + 3 * ((TINTS[mask[at]] >> 2) & 0x3f3f3f));
+  for (let at = 0; maskBits && at < pixels.length; at++) {
+    const bits = mask[at] & maskBits;
+    if (bits) pixels[at] = (255 << 24) | (((pixels[at] >> 2) & 0x3f3f3f) + 3 * ((TINTS[bits] >> 2) & 0x3f3f3f));
   }
   if (canvas.width !== width || canvas.height !== height) Object.assign(canvas, { width, height });
   canvas.getContext("2d").putImageData(image, 0, 0);

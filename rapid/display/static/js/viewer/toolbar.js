@@ -3,6 +3,7 @@
 import { $, el } from "../dom.js";
 import { isProcessed } from "./exposuredata.js";
 import { showHeader } from "./header_dialog.js";
+import { MaskPlanes } from "./mask_planes.js";
 import { copyText, savePicture } from "./share.js";
 import { CHOICES } from "./viewstate.js";
 
@@ -10,6 +11,7 @@ export class Toolbar {
   constructor(viewer) {
     Object.assign(this, { viewer, menu: $("#viewer-menu"), controls: [...viewer.panel.querySelectorAll("[data-setting]")] });
     for (const control of this.controls) this.connect(control, control.dataset.setting);
+    this.maskPlanes = new MaskPlanes((change) => viewer.set(change));
     const actions = {
       "#zoom-in": () => viewer.zoom(1.6),
       "#zoom-out": () => viewer.zoom(1 / 1.6),
@@ -33,7 +35,7 @@ export class Toolbar {
   connect(control, name) {
     const { viewer } = this;
     if (control.matches("button")) {
-      control.addEventListener("click", () => viewer.set({ [name]: control.value || !viewer.state[name], ...(name === "north" && { turn: 0 }) }));
+      control.addEventListener("click", () => viewer.set({ [name]: control.value || !viewer.state[name], ...(name === "north" && { turn: 0 }), ...(name === "split" && { blinking: false }) }));
       return;
     }
     control.append(...Object.entries(CHOICES[name] ?? {}).map(([value, title]) => el("option", { value }, title)));
@@ -50,6 +52,7 @@ export class Toolbar {
       if (control.matches("button")) control.setAttribute("aria-pressed", String(control.value ? control.value === value : value));
       else if (control !== document.activeElement) control.value = value;
     }
+    this.maskPlanes.update(state, exposure?.picture.mask_planes ?? []);
     const ccds = exposure?.ccds ?? [];
     const available = {
       "[value=calibrated]": exposure?.picture.has_calibrated,

@@ -22,6 +22,7 @@ import { warmUpSmoothing } from "./smoothing.js";
 import { statusOf } from "./status.js";
 import { TileCache } from "./tilecache.js";
 import { Toolbar } from "./toolbar.js";
+import { shownMaskBits } from "./mask_planes.js";
 import { orient, spotAt, Viewport } from "./viewport.js";
 import { readState, writeState } from "./viewstate.js";
 
@@ -189,8 +190,8 @@ export class Viewer {
   }
 
   get look() {
-    const { levels, curve, colours, mask, smooth } = this.state;
-    return { levels: levels ?? this.levels.automatic, curve: curve === "auto" ? (this.row.is_sky && !this.layer?.isRaw ? "asinh" : "linear") : curve, colours, hasMask: mask, sigma: Number(smooth) };
+    const { levels, curve, colours, smooth } = this.state;
+    return { levels: levels ?? this.levels.automatic, curve: curve === "auto" ? (this.row.is_sky && !this.layer?.isRaw ? "asinh" : "linear") : curve, colours, maskBits: shownMaskBits(this.state, this.exposure?.picture.mask_planes ?? []), sigma: Number(smooth) };
   }
 
   /** The CCD in the centre of the view; undefined before there is one. */

@@ -27,9 +27,10 @@ const SETTINGS = {
   view: { initial: null, read: (text) => numbersOf(text, 3, ([, , zoom]) => zoom > 0) }, // x and y in the plane, zoom; null shows all
   levels: { initial: null, read: (text) => numbersOf(text, 2, ([low, high]) => low < high) }, // null follows the visible pixels
   turn: { initial: 0, read: (text) => numbersOf(text, 1)?.[0] },
-  blink: { initial: "previous", read: (text) => /^(previous|next|template|\d{1,15})$/.exec(text)?.[0] },
+  blink: { initial: "previous", read: (text) => /^(previous|next|good|template|\d{1,15})$/.exec(text)?.[0] },
   marks: { initial: null, read: (text) => text.split(";").map((one) => numbersOf(one, 3)).filter(Boolean).slice(-MAX_MARKS) }, // detector, x, y
   star: { initial: null, read: (text) => numbersOf(text, 3) }, // detector, x, y of the star whose card is open
+  hide: { initial: null, read: (text) => (/^\w+(,\w+)*$/.test(text) ? text.split(",") : undefined) }, // mask planes that are not drawn
   split: flag, north: flag, grid: flag, mask: flag, stars: flag, large: flag, blinking: flag, unprocessed: flag,
   ...Object.fromEntries(Object.entries(CHOICES).map(([name, titles]) => [name, choice(titles)])),
 };

@@ -2,7 +2,7 @@
 
 import { notify, RANKS, sound } from "../alertsound.js";
 import { el, getJSON } from "../dom.js";
-import { describeResponse, formatPeriod, isCalling, nameProblem, nameState } from "../shared/alerts.js";
+import { describeResponse, formatTime, isCalling, nameProblem, nameState } from "../shared/alerts.js";
 import { makeAlertButtons, showRelatedAlerts } from "./alert_list.js";
 import { showNightState } from "./night_state.js";
 
@@ -25,6 +25,8 @@ function show(bar, alerts) {
   bar.hidden = !alert;
   if (!alert) return;
   const { trouble } = alert;
+  // The text may say since when the problem lasts, which is earlier than the alert.
+  const period = `raised ${formatTime(alert.begun_at)} UTC`;
   bar.dataset.state = isCalling(alert) ? trouble.severity : "quiet";
   bar.replaceChildren(
     el("b", {}, nameState(alert)),
@@ -34,7 +36,7 @@ function show(bar, alerts) {
       { class: "text" },
       trouble.is_recovering ? `${nameProblem(trouble.key)}: back to normal for now.` : trouble.text,
     ),
-    el("span", { class: "period" }, [formatPeriod(alert), describeResponse(alert)].filter(Boolean).join(", ")),
+    el("span", { class: "period" }, [period, describeResponse(alert)].filter(Boolean).join(", ")),
     trouble.is_recovering ? "" : makeAlertButtons(alert),
     el("a", { href: `/alerts/${alert.id}` }, "Details"),
     others.length ? el("a", { href: "/alerts" }, `${others.length} more`) : "",

@@ -3,6 +3,7 @@
 import { el } from "../dom.js";
 import { number } from "../format.js";
 import { quantityOf } from "../quantities.js";
+import { makeBars } from "./bars.js";
 
 /** @import { Camera } from "../shared/types.js" */
 /** @typedef {Record<string, unknown>} Metrics */
@@ -26,18 +27,8 @@ const CHARTED_METRICS = ["read_noise_electron", "overscan_level_adu"];
  */
 function makeBarChart(key, amplifiers, camera) {
   const names = Object.keys(amplifiers).sort();
-  const values = names.map((name) => amplifiers[name][key]).map((value) => (typeof value === "number" ? value : null));
-  const measured = values.filter((value) => value !== null);
-  if (measured.length < 2) return null;
-  const { title, unit, decimals } = quantityOf(key, camera);
-  const [min, max] = [Math.min(...measured), Math.max(...measured)];
-  const caption = `${title} by amplifier: ${number(min, decimals)} to ${number(max, decimals)} ${unit}`;
-  const bars = names.map((name, index) => {
-    const bar = el("i", { style: `height: ${(100 * Math.max(values[index] ?? 0, 0)) / (max || 1)}%` });
-    return el("div", { title: `${name}: ${number(values[index], decimals)} ${unit}` }, el("b", {}, bar), name);
-  });
-  const chart = el("div", { class: "bars", "aria-hidden": "true" }, bars);
-  return el("figure", {}, el("figcaption", {}, caption), chart);
+  const values = names.map((name) => amplifiers[name][key]);
+  return makeBars(names, values, quantityOf(key, camera), "amplifier");
 }
 
 /**
