@@ -1,10 +1,13 @@
 """A camera whose raws arrive late, twice, out of order, and cut off."""
 
+import io
 import random
 import threading
 import time
 from collections.abc import Callable
 from pathlib import Path
+
+from astropy.io import fits
 
 from rapid.definitions.exposure.naming import parse_raw_name
 from replay.recording.delivered import Delivered, Delivery
@@ -176,9 +179,11 @@ class ChaosCamera:
 
 
 def take_again(data: bytes) -> bytes:
-    """Return another raw of the same exposure and detector: it was damper meanwhile."""
-    found = data.index(b"HUMIDITY=")
-    card = data[found : found + 80]
-    changed = card.replace(b"22.0", b"47.0")
-    assert changed != card
-    return data[:found] + changed + data[found + 80 :]
+    """Return another raw of the same exposure and detector, in which every pixel is higher by 1 ADU."""
+    changed = io.BytesIO()
+    with fits.open(io.BytesIO(data)) as hdus:
+        for hdu in hdus:
+            if hdu.is_image and hdu.data is not None:
+                hdu.data = hdu.data + 1
+        hdus.writeto(changed)
+    return changed.getvalue()

@@ -106,7 +106,7 @@ def test_a_partial_read_out_is_complete_and_a_missing_raw_is_named(roles):
     (two,) = take_all(make_plan(SCIENCE, first_seq_num=2), roles.raws, keep=lambda key: "R22_S22" not in key)
     # No further raw comes, and yet the late one becomes a missing one.
     event = roles.wait_for(
-        lambda e: e.exposure_id == two and e.data.get("n_finished") == 8 and "1 of 9 CCDs are missing" in str(e.data),
+        lambda e: e.exposure_id == two and e.data.get("n_finished") == 8 and "the raws of 1 of 9" in str(e.data),
         timeout_s=100.0,
     )
     assert (event.data["n_finished"], event.data["n_expected"], event.data["is_complete"]) == (8, 9, False)
