@@ -82,7 +82,9 @@ def _list_causes(exposure: NightExposure, night: Night[NightExposure]) -> list[s
     """Return the causes of an exposure; for a good one, those with a large loss unless observers overrode them."""
     causes = exposure.verdict.causes_to_correct if exposure.verdict is not None else ()
     if night.judgement_of(exposure) in DEGRADED_GRADES:
-        return list(dict.fromkeys([night.cause_of(exposure), *(cause.kind.value for cause in causes)]))
+        # A remark, such as an inconsistent header, does not affect the image.
+        harmful = (cause for cause in causes if cause.cost or cause.grade or cause.kind.spec.explains)
+        return list(dict.fromkeys([night.cause_of(exposure), *(cause.kind.value for cause in harmful)]))
     is_good = exposure.verdict is not None and exposure.verdict.judgement is Judgement.GOOD
     return list(dict.fromkeys(cause.kind.value for cause in causes if is_good and (cause.cost or 0.0) >= MIN_LOSS))
 

@@ -51,6 +51,11 @@ def test_a_large_loss_in_good_exposures_is_a_chapter_but_a_faint_streak_is_not()
     assert (chapter.n_bad, chapter.n_usable, chapter.hours, len(chapter.pictures)) == (0, 0, 0, 2)
 
 
+def test_a_remark_on_a_bad_exposure_is_not_a_chapter():
+    (chapter,) = make_chapters(Night.of([taken(1, CauseKind.CLOUDS, CauseKind.HEADER_CONFLICT)]))
+    assert chapter.cause == "clouds"
+
+
 def test_a_bad_exposure_counts_once_for_the_cause_that_made_it_bad():
     focus, clouds = (
         Cause(kind=k, text="", cost=0.6, evidence=(Evidence(what="A number", value=1.0),))
