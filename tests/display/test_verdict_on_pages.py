@@ -182,7 +182,7 @@ def test_a_report_tells_the_hours_lost_by_cause(stage, serve):
     url = serve(stage.settings)
     report = httpx.get(f"{url}/api/nights/20261120/report").json()
     assert report["verdicts"] == {"bad": 2, "good": 1}
-    lost = {"cause": "focus", "text": "Focus", "n_bad": 2, "n_usable": 0, "hours": pytest.approx(60 / 3600)}
+    lost = {"cause": "focus", "text": "Defocus", "n_bad": 2, "n_usable": 0, "hours": pytest.approx(60 / 3600)}
     assert report["lost"] == [lost]
     assert "Bad exposures" in httpx.get(f"{url}/night/20261120/report").text
 
