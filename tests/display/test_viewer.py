@@ -167,7 +167,7 @@ def test_box_line_and_cuts_agree_with_numpy_and_astropy(night, look):
     ):
         page.keyboard.press(key)
         theirs = fitting.TRFLSQFitter()(models.Gaussian1D(3e4, 30, 2), np.arange(61), cut - sky.SKY_E)
-        assert read_card(page, title)["FWHM, moments"][1] == pytest.approx(theirs.fwhm, rel=0.005)
+        assert read_card(page, title)["FWHM"][1] == pytest.approx(theirs.fwhm, rel=0.005)
     keep_screenshot(page, "cut")
     for key, title in (
         ("l", "Cut along row"),
