@@ -112,7 +112,7 @@ def test_the_ccds_of_both_vendors_share_their_planes():
     pool = PlanePool()
     itl, e2v = (4000, 4072), (4004, 4096)
     place = pool.array("image", itl, np.float32).ctypes.data
-    held = pool._kept["image"][0]  # so that new memory cannot have the same address
+    held = pool._buffers["image"][0]  # so that new memory cannot have the same address
     assert [pool.array("image", shape, np.float32).ctypes.data for shape in (e2v, itl)] == [place, place]
     pool.array("image", (100, 100), np.float32)
-    assert pool._kept["image"][0] is not held, "a small image does not keep a large buffer"
+    assert pool._buffers["image"][0] is not held, "a small image does not keep a large buffer"
