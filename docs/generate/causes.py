@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from docs.generate.markdown import format_code, format_table, format_text, join_blocks
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.signatures import DETECTORS
+from payloads.verdict.signatures import SIGNATURE_TESTS
 
 
 def render() -> str:
@@ -18,8 +18,8 @@ def _describe(cause: CauseKind) -> Iterator[str]:
     spec = cause.spec
     yield f"## {format_code(cause.value)}"
     yield f"**{format_text(spec.title)}.** {format_text(spec.meaning)}"
-    if cause in DETECTORS:
-        summary = (inspect.getdoc(DETECTORS[cause]) or "").partition("\n\n")[0]
+    if cause in SIGNATURE_TESTS:
+        summary = (inspect.getdoc(SIGNATURE_TESTS[cause]) or "").partition("\n\n")[0]
         yield format_text(re.sub(r"^Find\b", "The test finds", summary))
     sentences = ["The observer can correct it."] * spec.is_actionable
     sentences += ["It is reported however small its loss is."] * spec.is_always_reported

@@ -15,25 +15,25 @@ from typing import NamedTuple
 
 from pydantic import Field
 
-from payloads.verdict.features.models import CATALOGUE, Estimate, Features, Record, RegionKind
+from payloads.verdict.features.models import CATALOGUE, Estimate, Features, RegionKind, StoredRecord
 
 MAD_TO_SIGMA = 1.4826
 PRIOR_DECAY = 2.0
 """Number of exposures over which the weight of the prior scatter falls by a factor of e."""
 SMALL_SAMPLE_INFLATION, SEEING_INFLATION = 4.0, 9.0
-"""The scatter of n values is inflated by 1 + this / (n + 2). The seeing needs more, because it wanders slowly."""
+"""The scatter of n values is multiplied by 1 + inflation / (n + 2). The seeing needs more, because it varies slowly."""
 MAX_NIGHT_WEIGHT, N_RECENT_NIGHTS = 20, 10
-"""An earlier night counts as at most this many exposures, and only this many nights count."""
+"""Maximum weight of an earlier night, in exposures, and the number of earlier nights that are used."""
 MIN_EXPOSURES = 3
-"""With fewer exposures than this in a filter and readout mode, the baseline uses those of all other ones too."""
+"""With fewer exposures than this in a filter and readout mode, the baseline uses all filters and readout modes."""
 CLEAR_WIDTH_MAG = 0.06
-"""Width of the range of zero points that count as one clear-sky level."""
+"""Width of the range of zero points within which exposures count as equally clear [mag]."""
 MIN_EXPOSURES_TO_OVERRULE = 10
-"""Number of exposures at one level that overrule a single brighter exposure, whose exposure time may have been wrong."""
+"""Number of exposures with similar zero points that outweigh one brighter exposure, whose exposure time may be wrong."""
 
 
-class Baseline(Record):
-    """The usual value of a quantity and its scatter, from ``n`` exposures. With none, it is a prior."""
+class Baseline(StoredRecord):
+    """The usual value of a quantity and its scatter, from ``n`` exposures. If ``n`` is 0, both are prior assumptions."""
 
     value: float
     scatter: float
@@ -66,11 +66,11 @@ class QuantitySpec(NamedTuple):
     filter_scatter: float | None = None
 
 
-def _log(value: float | None) -> float | None:
+def _log_if_positive(value: float | None) -> float | None:
     return math.log(value) if value is not None and value > 0 else None
 
 
-def _psf_value(name: str) -> Callable[[Features], float | None]:
+def _make_psf_reader(name: str) -> Callable[[Features], float | None]:
     def read(features: Features) -> float | None:
         estimate: Estimate | None = getattr(features.psf, name, None)
         return None if estimate is None else estimate.value
@@ -78,13 +78,13 @@ def _psf_value(name: str) -> Callable[[Features], float | None]:
     return read
 
 
-def _log_remainder(features: Features, *, at_zenith: bool) -> float | None:
+def _log_undiagnosed_fwhm(features: Features, *, at_zenith: bool) -> float | None:
     budget = features.psf.budget if features.psf else None
     factor = features.setup.zenith_factor if at_zenith else 1.0
-    return None if budget is None else _log(budget.undiagnosed * factor)
+    return None if budget is None else _log_if_positive(budget.undiagnosed * factor)
 
 
-def _blur_fraction(name: str) -> Callable[[Features], float | None]:
+def _make_blur_fraction_reader(name: str) -> Callable[[Features], float | None]:
     def read(features: Features) -> float | None:
         budget = features.psf.budget if features.psf else None
         return None if budget is None else budget.fraction(getattr(budget, name))
@@ -92,7 +92,7 @@ def _blur_fraction(name: str) -> Callable[[Features], float | None]:
     return read
 
 
-def _region_loss(kind: RegionKind) -> Callable[[Features], float | None]:
+def _make_region_loss_reader(kind: RegionKind) -> Callable[[Features], float | None]:
     def read(features: Features) -> float | None:
         region = features.regions.get(kind)
         return region.loss.value if region else 0.0 if features.psf else None
@@ -108,45 +108,56 @@ def _faded_loss(features: Features) -> float | None:
 
 def _log_sky_excess(features: Features) -> float | None:
     sky = features.background
-    return _log(sky.level_e / sky.dark_level_e / (sky.moon_ratio or 1.0)) if sky and sky.dark_level_e else None
+    return (
+        _log_if_positive(sky.level_e / sky.dark_level_e / (sky.moon_ratio or 1.0)) if sky and sky.dark_level_e else None
+    )
 
 
 class Quantity(Enum):
     """The features that have a baseline. The members' names are stored in the baselines, and must not change.
 
-    ``REMAINDER`` is the FWHM without its diagnosed contributions. ``SKY_EXCESS`` is the sky background relative to the
-    prediction for a dark sky and the moon. The members from ``SATURATED`` on are fractions of the effective exposure
-    time that are lost to regions of that kind, or to faded stars.
+    ``REMAINDER`` is the FWHM without its diagnosed contributions. ``MOTION``, ``TILT`` and ``ABERRATIONS`` are fractions
+    of the PSF's area. ``SKY_EXCESS`` is the sky background relative to the prediction for a dark sky and the moon. The
+    members from ``SATURATED`` on are fractions of the effective exposure time that are lost to regions of that
+    `RegionKind`, or to faded stars.
     """
 
     LOG_FWHM = QuantitySpec(
-        lambda features: _log(_psf_value("fwhm_arcsec")(features)), None, 0.11, 0.015, inflation=SEEING_INFLATION
+        lambda features: _log_if_positive(_make_psf_reader("fwhm_arcsec")(features)),
+        None,
+        0.11,
+        0.015,
+        inflation=SEEING_INFLATION,
     )
     LOG_REMAINDER = QuantitySpec(
-        lambda features: _log_remainder(features, at_zenith=False), None, 0.11, 0.015, inflation=SEEING_INFLATION
+        lambda features: _log_undiagnosed_fwhm(features, at_zenith=False), None, 0.11, 0.015, inflation=SEEING_INFLATION
     )
     LOG_ZENITH_REMAINDER = QuantitySpec(
-        lambda features: _log_remainder(features, at_zenith=True), None, 0.11, 0.015, inflation=SEEING_INFLATION
+        lambda features: _log_undiagnosed_fwhm(features, at_zenith=True), None, 0.11, 0.015, inflation=SEEING_INFLATION
     )
-    ELLIPTICITY = QuantitySpec(_psf_value("ellipticity"), 0.1, 0.07, 0.01, 0.3)
-    KURTOSIS = QuantitySpec(_psf_value("kurtosis"), None, 0.05, 0.008, filter_scatter=0.02)
-    HALO = QuantitySpec(_psf_value("halo"), 0.03, 0.03, 0.01)
-    MOTION = QuantitySpec(_blur_fraction("motion"), 0.05, 0.065, 0.02, 0.25)
-    TILT = QuantitySpec(_blur_fraction("tilt"), 0.0, 0.05, 0.02, 0.1)
-    ABERRATIONS = QuantitySpec(_blur_fraction("aberrations"), 0.0, 0.05, 0.02, 0.2)
+    ELLIPTICITY = QuantitySpec(_make_psf_reader("ellipticity"), 0.1, 0.07, 0.01, 0.3)
+    KURTOSIS = QuantitySpec(_make_psf_reader("kurtosis"), None, 0.05, 0.008, filter_scatter=0.02)
+    HALO = QuantitySpec(_make_psf_reader("halo"), 0.03, 0.03, 0.01)
+    MOTION = QuantitySpec(_make_blur_fraction_reader("motion"), 0.05, 0.065, 0.02, 0.25)
+    TILT = QuantitySpec(_make_blur_fraction_reader("tilt"), 0.0, 0.05, 0.02, 0.1)
+    ABERRATIONS = QuantitySpec(_make_blur_fraction_reader("aberrations"), 0.0, 0.05, 0.02, 0.2)
     LOG_SKY_EXCESS = QuantitySpec(_log_sky_excess, 0.2, 0.25, 0.1, 1.0)
-    SATURATED = QuantitySpec(_region_loss(RegionKind.SATURATED), 0.0, 0.04, 0.01, 0.1)
-    EMPTY = QuantitySpec(_region_loss(RegionKind.EMPTY), 0.0, 0.04, 0.01, 0.15)
-    SHADOW = QuantitySpec(_region_loss(RegionKind.SHADOW), 0.0, 0.04, 0.015, 0.1)
-    GLOW = QuantitySpec(_region_loss(RegionKind.GLOW), 0.0, 0.02, 0.01, 0.0)
-    BLURRED = QuantitySpec(_region_loss(RegionKind.BLURRED), 0.02, 0.055, 0.015, 0.35)
-    DIMMED = QuantitySpec(_region_loss(RegionKind.DIMMED), 0.0, 0.055, 0.015, 0.1)
+    SATURATED = QuantitySpec(_make_region_loss_reader(RegionKind.SATURATED), 0.0, 0.04, 0.01, 0.1)
+    EMPTY = QuantitySpec(_make_region_loss_reader(RegionKind.EMPTY), 0.0, 0.04, 0.01, 0.15)
+    SHADOW = QuantitySpec(_make_region_loss_reader(RegionKind.SHADOW), 0.0, 0.04, 0.015, 0.1)
+    GLOW = QuantitySpec(_make_region_loss_reader(RegionKind.GLOW), 0.0, 0.02, 0.01, 0.0)
+    BLURRED = QuantitySpec(_make_region_loss_reader(RegionKind.BLURRED), 0.02, 0.055, 0.015, 0.35)
+    DIMMED = QuantitySpec(_make_region_loss_reader(RegionKind.DIMMED), 0.0, 0.055, 0.015, 0.1)
     FADED = QuantitySpec(_faded_loss, 0.0, 0.055, 0.015, 0.15)
-    STARLESS = QuantitySpec(_region_loss(RegionKind.STARLESS), 0.0, 0.055, 0.015, 0.15)
+    STARLESS = QuantitySpec(_make_region_loss_reader(RegionKind.STARLESS), 0.0, 0.055, 0.015, 0.15)
 
 
-class NightBaselines(Record):
-    """The baselines of one night for one filter and readout mode, as stored for later nights."""
+class NightBaselines(StoredRecord):
+    """The baselines of one night for one filter and readout mode, as stored for later nights.
+
+    ``configuration`` is the pair of filter and readout mode. ``clear_dimming`` is the offset of the night's clearest
+    exposures from the predicted zero point [mag].
+    """
 
     day_obs: int
     configuration: tuple[str, str]
@@ -166,7 +177,8 @@ class History:
     nights
         The earlier nights, oldest first, in all filters.
     same_field
-        Earlier exposures in the same photometric system, of any night. Not needed with a catalogue.
+        Earlier exposures of any night whose fluxes are relative to the same first exposure of the field (see
+        `Photometry.system`). They are not needed if fluxes are measured against a catalogue.
     """
 
     tonight: Sequence[Features] = ()
@@ -191,7 +203,7 @@ class History:
 
 
 def select_comparable(records: Iterable[Features], configuration: tuple[str, str] | None) -> list[Features]:
-    """Return the records that baselines are learned from, for one configuration or for all."""
+    """Return the records that are not defocused on purpose and have this filter and readout mode; with None, any."""
     return [
         record
         for record in records
@@ -229,7 +241,7 @@ def find_usually_faulty(records: Sequence[Features]) -> tuple[str, ...]:
 
 
 def find_clear_level(dimming_mag: Sequence[Estimate]) -> Baseline | None:
-    """Return the lowest level of dimming that the exposures reach, which is that of a clear sky; None without any value.
+    """Return the clear-sky dimming: the lowest dimming that the exposures agree on [mag]; None without any value.
 
     Examples
     --------
@@ -249,45 +261,52 @@ def find_clear_level(dimming_mag: Sequence[Estimate]) -> Baseline | None:
     return Baseline(value=statistics.median(clear), scatter=statistics.pstdev(clear), n=len(clear))
 
 
-def learn_usual(quantity: Quantity, features: Features, history: History) -> Baseline | None:
-    """Return what is usual for the telescope, over this night and the last ones; None if nothing is known."""
+def learn_long_term_baseline(quantity: Quantity, features: Features, history: History) -> Baseline | None:
+    """Return the baseline from this night and the recent nights together; None without measurements or a prior."""
     spec = quantity.value
     for configuration in (features.setup.configuration, None):
         values = _read_values(quantity, select_comparable(history.tonight, configuration))
         nights = [night for night in history.nights if configuration in {None, night.configuration}]
-        levels = [night.quantities[quantity.name] for night in nights if quantity.name in night.quantities]
+        night_baselines = [night.quantities[quantity.name] for night in nights if quantity.name in night.quantities]
         samples = [(value, 0.0, 1) for value in values]
-        samples += [(level.value, level.scatter, min(level.n, MAX_NIGHT_WEIGHT)) for level in levels[-N_RECENT_NIGHTS:]]
-        expanded = [value for value, _, weight in samples for _ in range(weight)]
-        if configuration is not None and len(expanded) < MIN_EXPOSURES:
+        samples += [
+            (night_baseline.value, night_baseline.scatter, min(night_baseline.n, MAX_NIGHT_WEIGHT))
+            for night_baseline in night_baselines[-N_RECENT_NIGHTS:]
+        ]
+        weighted_values = [value for value, _, weight in samples for _ in range(weight)]
+        if configuration is not None and len(weighted_values) < MIN_EXPOSURES:
             continue
-        if expanded:
+        if weighted_values:
             scatter_within_nights = math.sqrt(
-                sum(scatter**2 * weight for _, scatter, weight in samples) / len(expanded)
+                sum(scatter**2 * weight for _, scatter, weight in samples) / len(weighted_values)
             )
-            scatter = math.hypot(_measure_scatter(expanded), scatter_within_nights)
+            scatter = math.hypot(_measure_scatter(weighted_values), scatter_within_nights)
             # Other filters have a different PSF and background, so a baseline from them keeps the full prior scatter.
-            n_certain = len(expanded) if configuration is not None else 1
-            is_borrowed = configuration is None and len(expanded) >= MIN_EXPOSURES
-            prior_scatter = spec.filter_scatter if is_borrowed and spec.filter_scatter else spec.prior_scatter
-            return _blend(spec, statistics.median(expanded), scatter, len(expanded), n_certain, prior_scatter)
+            n_effective = len(weighted_values) if configuration is not None else 1
+            is_from_other_filters = configuration is None and len(weighted_values) >= MIN_EXPOSURES
+            prior_scatter = spec.filter_scatter if is_from_other_filters and spec.filter_scatter else spec.prior_scatter
+            return _blend_with_prior(
+                spec, statistics.median(weighted_values), scatter, len(weighted_values), n_effective, prior_scatter
+            )
     return None if spec.prior is None else Baseline(value=spec.prior, scatter=spec.prior_scatter)
 
 
-def learn_tonight(quantity: Quantity, features: Features, history: History) -> Baseline | None:
-    """Return what is usual in this night and filter. For the first exposures, that is what is usual for the telescope."""
+def learn_tonight_baseline(quantity: Quantity, features: Features, history: History) -> Baseline | None:
+    """Return the baseline from this night alone. For the night's first exposures, recent nights are used too."""
     values = _read_values(quantity, select_comparable(history.tonight, features.setup.configuration))
     if len(values) < MIN_EXPOSURES:
-        return learn_usual(quantity, features, history)
+        return learn_long_term_baseline(quantity, features, history)
     spec = quantity.value
-    return _blend(
+    return _blend_with_prior(
         spec, statistics.median(values), _measure_scatter(values), len(values), len(values), spec.prior_scatter
     )
 
 
-def _blend(spec: QuantitySpec, value: float, scatter: float, n: int, n_certain: int, prior_scatter: float) -> Baseline:
+def _blend_with_prior(
+    spec: QuantitySpec, value: float, scatter: float, n: int, n_effective: int, prior_scatter: float
+) -> Baseline:
     """Return a baseline whose scatter moves from the prior to the measured one as exposures accumulate."""
-    prior_variance = prior_scatter**2 * math.exp(-(n_certain - 1) / PRIOR_DECAY)
+    prior_variance = prior_scatter**2 * math.exp(-(n_effective - 1) / PRIOR_DECAY)
     variance = (scatter * (1.0 + spec.inflation / (n + 2))) ** 2 + prior_variance
     return Baseline(value=min(value, spec.maximum), scatter=max(math.sqrt(variance), spec.min_scatter), n=n)
 
@@ -300,6 +319,6 @@ def _measure_scatter(values: Sequence[float]) -> float:
     """Return a robust standard deviation of values in time order; 0 for fewer than three."""
     if len(values) < MIN_EXPOSURES:
         return 0.0
-    middle = statistics.median(values)
-    steps = statistics.median(abs(second - first) for first, second in pairwise(values))
-    return MAD_TO_SIGMA * max(statistics.median(abs(value - middle) for value in values), steps)
+    median_value = statistics.median(values)
+    median_step = statistics.median(abs(second - first) for first, second in pairwise(values))
+    return MAD_TO_SIGMA * max(statistics.median(abs(value - median_value) for value in values), median_step)

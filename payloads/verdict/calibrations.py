@@ -1,4 +1,4 @@
-"""Judge a bias, dark or flat by its verification."""
+"""Grade a bias, dark or flat from the outcome of the verification tests that its pipeline ran."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -8,9 +8,9 @@ from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Judgement, NotMeasured, Verdict
 
 MIN_LIT_LEVEL_E = 200.0
-"""Level below which a failed flat had no light, as in the packaged test ``LEVEL`` [electron]."""
-GRADES = {"pass": Judgement.GOOD, "warn": Judgement.USABLE, "fail": Judgement.BAD}
-ACTIONS = {
+"""Median level below which a failed flat counts as unlit [electron]. The verification test ``LEVEL`` has the same limit."""
+GRADE_BY_OUTCOME = {"pass": Judgement.GOOD, "warn": Judgement.USABLE, "fail": Judgement.BAD}
+ACTION_BY_VARIANT = {
     "failed": "Repeat the exposure. If it fails again, inspect these amplifiers.",
     "unlit": "Check the lamp, the shutter and the covers, then repeat the exposure.",
     "saturated": "Repeat the flat with a shorter exposure time.",
@@ -28,7 +28,7 @@ def judge_unverified() -> Verdict:
 
 def judge_verification(metrics: Mapping[str, Any], *, image_type: str = "") -> Verdict:
     """Return the verdict on a calibration exposure from its verification."""
-    judgement = GRADES.get(str(metrics["verify_outcome"]), Judgement.CANNOT_TELL)
+    judgement = GRADE_BY_OUTCOME.get(str(metrics["verify_outcome"]), Judgement.CANNOT_TELL)
     if judgement is Judgement.GOOD:
         return Verdict(judgement=judgement)
     if judgement is Judgement.CANNOT_TELL:
@@ -38,9 +38,9 @@ def judge_verification(metrics: Mapping[str, Any], *, image_type: str = "") -> V
     n_failed, n_amps = metrics.get("verify_n_failed_amps") or 0, metrics.get("verify_n_amps") or 0
     variant = "failed" if judgement is Judgement.BAD else "warning"
     text = f"{n_failed} of {n_amps} amplifiers failed verification" if n_failed else _describe_test(failures, warnings)
-    level = number_of(metrics.get("image_median_electron_median"))
+    median_level_e = number_of(metrics.get("image_median_electron_median"))
     if judgement is Judgement.BAD and image_type == "flat" and 2 * n_failed > n_amps:
-        if level is not None and level < MIN_LIT_LEVEL_E:
+        if median_level_e is not None and median_level_e < MIN_LIT_LEVEL_E:
             variant, text = "unlit", "The flat has almost no light"
         elif "SATURATED" in failures:
             variant, text = "saturated", "The flat is overexposed"
@@ -50,12 +50,17 @@ def judge_verification(metrics: Mapping[str, Any], *, image_type: str = "") -> V
         "Tests with warnings, and their number": warnings,
     }
     evidence = tuple(Evidence(what=what, value=value) for what, value in details.items() if value)
-    cause = Cause(kind=CauseKind.CALIBRATION, variant=variant, text=text, advice=ACTIONS[variant], evidence=evidence)
+    cause = Cause(
+        kind=CauseKind.CALIBRATION, variant=variant, text=text, advice=ACTION_BY_VARIANT[variant], evidence=evidence
+    )
     return Verdict(judgement=judgement, reason=f"{text}.", advice=cause.advice, causes=(cause,))
 
 
 def _describe_test(failures: str, warnings: str) -> str:
-    """Return a sentence on the first failed test, or else on the test with the most warnings: ``BIAS_SHIFTS 3, NOISE 1``."""
+    """Return a sentence on the first failed test, or else on the test with the most warnings.
+
+    ``warnings`` lists each test with its number of warnings, most frequent first: ``BIAS_SHIFTS 3, NOISE 1``.
+    """
     if failures:
         return f"The test “{failures.partition(',')[0].split()[-1].replace('_', ' ').lower()}” failed"
     test, _, count = warnings.partition(",")[0].rpartition(" ")

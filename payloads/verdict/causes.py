@@ -16,23 +16,23 @@ from payloads.verdict.grades import Judgement, Require
 FWHM, ELLIPTICITY, TRANSPARENCY, SKY, USABLE = Require
 BAD = Judgement.BAD
 
-CALL_SUPPORT = "Repeat the exposure. If it fails again, call camera support."
-DONUT_PAIR = "Take a donut pair and let the active optics correct it."
-FIND_LIGHT = "Look for a light in the dome. Somebody may be working by it, so ask first."
-IF_FADED = "If the next exposure is the same, look for cloud, then for frost on the window."
-IF_LIGHT = "If it persists, look for a light in the dome."
-IF_WIDE = "If the next exposures are as wide, run a focus sweep."
-REPORT_AMPLIFIERS = "Continue, and report {names} to camera support."
-SWEEP = "Run a focus sweep."
+ACTION_CALL_SUPPORT = "Repeat the exposure. If it fails again, call camera support."
+ACTION_DONUT_PAIR = "Take a donut pair and let the active optics correct it."
+ACTION_FIND_LIGHT = "Look for a light in the dome. Somebody may be working by it, so ask first."
+ACTION_IF_FADED = "If the next exposure is the same, look for cloud, then for frost on the window."
+ACTION_IF_LIGHT = "If it persists, look for a light in the dome."
+ACTION_IF_WIDE = "If the next exposures are as wide, run a focus sweep."
+ACTION_REPORT_AMPS = "Continue, and report {names} to camera support."
+ACTION_FOCUS_SWEEP = "Run a focus sweep."
 
 
 class Message(NamedTuple):
-    """One way to report a cause. The sentences are templates for `str.format`.
+    """One variant of the text and advised action for a cause. Both are templates for `str.format`.
 
     Attributes
     ----------
     grade
-        The best grade that the exposure can get, whatever its numbers are. `BAD` marks a hard failure.
+        The best grade that the exposure can get, even if it meets all requirements. `BAD` marks a hard failure.
     explains
         Requirements that this variant can explain, besides those of its cause.
     """
@@ -56,14 +56,14 @@ class CauseSpec:
     explains
         The requirements that an exposure can miss because of it.
     suppressed_by
-        Causes that produce the same signature. If one of them is significant, this one is dropped. A name may
-        select one variant: ``focus.rings``.
+        Causes that would produce the same symptoms. If one of them is significant, this one is not reported. A name may
+        select one message variant of a cause: ``focus.rings``.
     is_actionable
         Whether the observer can correct it, so that the next exposure is better.
     is_always_reported
-        Whether it is reported however small its loss is.
+        Whether it is reported however little effective exposure time it costs.
     voids_measurements
-        Whether all other measurements are meaningless if it is reported with a message that limits the grade.
+        Whether it invalidates all other measurements of the exposure. This applies only to messages with a ``grade``.
     """
 
     title: str
@@ -104,9 +104,9 @@ class CauseKind(StrEnum):
         explains=(USABLE,), is_actionable=True, voids_measurements=True)
     READ_OUT_FAILED = "read_out_failed", CauseSpec(
         "Readout failure", "The raws have no signal, only a part of it, or the pixels of an earlier exposure.",
-        {"empty": Message("Readout failure: the raws contain no signal, not even read noise", CALL_SUPPORT, BAD),
-         "repeated": Message("Readout failure: the camera sent an earlier image again", CALL_SUPPORT, BAD),
-         "region": Message("Incomplete readout: {percent} of the field is empty{place}", CALL_SUPPORT)},
+        {"empty": Message("Readout failure: the raws contain no signal, not even read noise", ACTION_CALL_SUPPORT, BAD),
+         "repeated": Message("Readout failure: the camera sent an earlier image again", ACTION_CALL_SUPPORT, BAD),
+         "region": Message("Incomplete readout: {percent} of the field is empty{place}", ACTION_CALL_SUPPORT)},
         explains=(USABLE,), is_actionable=True, voids_measurements=True)
     LOOKS_LIKE_FLAT = "looks_like_flat", CauseSpec(
         "Probably a flat", "The image is bright and has no stars, but its header says that it is a science exposure.",
@@ -127,13 +127,13 @@ class CauseKind(StrEnum):
          "side_unknown": Message("Out of focus by {offset} µm: defocus adds {blur} of blur",
                                  "Take a donut pair to find the direction."),
          "uncertain": Message("Out of focus: defocus adds {blur} of blur", "Take a donut pair to measure the offset."),
-         "sweep": Message("Out of focus: defocus adds {blur} of blur", SWEEP),
+         "sweep": Message("Out of focus: defocus adds {blur} of blur", ACTION_FOCUS_SWEEP),
          "rings": Message("Out of focus: stars are discs or rings {diameter} across",
                           "Run a focus sweep, unless the defocus is deliberate.", BAD),
          "focuser": Message("Out of focus: the FWHM has grown by {growth} since the focuser moved",
                             "Return the focuser to its last position, or run a focus sweep."),
-         "flatter": Message("Probably out of focus: stars are {growth} wider and have flatter profiles than usual", SWEEP),
-         "slight": Message("Defocus or vibration: stars have flatter profiles than usual", IF_WIDE)},
+         "flatter": Message("Probably out of focus: stars are {growth} wider and have flatter profiles than usual", ACTION_FOCUS_SWEEP),
+         "slight": Message("Defocus or vibration: stars have flatter profiles than usual", ACTION_IF_WIDE)},
         explains=(FWHM, ELLIPTICITY), suppressed_by=("deliberate_defocus", "double_stars"), is_actionable=True)
     DELIBERATE_DEFOCUS = "deliberate_defocus", CauseSpec(
         "Steady defocus", "All exposures of this target are equally defocused, as is usual for precise photometry.",
@@ -141,11 +141,11 @@ class CauseKind(StrEnum):
         explains=(FWHM, ELLIPTICITY), is_always_reported=True)
     TILT = "tilt", CauseSpec(
         "Camera tilt", "The focus changes from one side of the field to the other.",
-        {"fit": Message("Camera tilt: it adds {blur} of blur", DONUT_PAIR)},
+        {"fit": Message("Camera tilt: it adds {blur} of blur", ACTION_DONUT_PAIR)},
         explains=(FWHM, ELLIPTICITY), is_actionable=True)
     ABERRATIONS = "aberrations", CauseSpec(
         "Aberrations", "The mirrors are deformed or misaligned, which causes astigmatism, coma or trefoil.",
-        {"fit": Message("Optical aberrations: they add {blur} of blur", DONUT_PAIR)},
+        {"fit": Message("Optical aberrations: they add {blur} of blur", ACTION_DONUT_PAIR)},
         explains=(FWHM, ELLIPTICITY), is_actionable=True)
     MOVING_TARGET = "moving_target", CauseSpec(
         "Moving target", "The telescope follows a body of the solar system, so that the stars are trailed.",
@@ -185,8 +185,8 @@ class CauseKind(StrEnum):
         explains=(FWHM,), suppressed_by=("blur.field",))
     BLUR = "blur", CauseSpec(
         "Wide stars", "Stars are wider than usual, and the measurements do not distinguish seeing from focus.",
-        {"field": Message("Wide stars: the FWHM is {growth} above its usual value, from seeing or focus", IF_WIDE),
-         "limit": Message("Wide stars, from seeing or focus", IF_WIDE),
+        {"field": Message("Wide stars: the FWHM is {growth} above its usual value, from seeing or focus", ACTION_IF_WIDE),
+         "limit": Message("Wide stars, from seeing or focus", ACTION_IF_WIDE),
          "extreme": Message("Very wide stars: FWHM {fwhm}, from seeing or focus",
                             "If this is not usual for the telescope, run a focus sweep.", Judgement.USABLE),
          "region": Message("Wide, elongated or doubled stars in {percent} of the field{place}",
@@ -266,8 +266,8 @@ class CauseKind(StrEnum):
     FADED_STARS = "faded_stars", CauseSpec(
         "Faded stars", "Some stars are fainter or wider than in an earlier exposure, while the others have not changed.",
         {"some": Message("Faded stars: {n} of {total} are fainter or wider than before, from cloud, frost or motion",
-                         IF_FADED),
-         "on_target": Message("Faded stars: stars in front of the target are fainter, wider or missing", IF_FADED)},
+                         ACTION_IF_FADED),
+         "on_target": Message("Faded stars: stars in front of the target are fainter, wider or missing", ACTION_IF_FADED)},
         suppressed_by=("overexposed", "read_out_failed", "focus", "deliberate_defocus", "tilt", "aberrations", "tracking",
                        "moving_target", "double_stars", "wind_shake", "motion", "blur", "light_missing", "patchy_clouds", "clouds",
                        "dark_part", "stars_missing", "stray_light", "streaks", "dead_amps", "noisy_amps", "unstable_bias"))
@@ -286,14 +286,14 @@ class CauseKind(StrEnum):
         explains=(SKY,), suppressed_by=("twilight", "bright_sky", "stray_light"))
     STRAY_LIGHT = "stray_light", CauseSpec(
         "Stray light", "Light from outside the field, such as a lamp or a reflection, falls on a part of it.",
-        {"gradient": Message("Stray light: the sky is uneven, and {ratio} times brighter than expected", FIND_LIGHT),
-         "new": Message("Stray light on {percent} of the field{place}, which earlier exposures did not show", IF_LIGHT),
+        {"gradient": Message("Stray light: the sky is uneven, and {ratio} times brighter than expected", ACTION_FIND_LIGHT),
+         "new": Message("Stray light on {percent} of the field{place}, which earlier exposures did not show", ACTION_IF_LIGHT),
          "or_target": Message("Stray light or a very large target covers {percent} of the field{place}")},
         explains=(SKY, USABLE), suppressed_by=("twilight",), is_actionable=True)
     BRIGHT_SKY = "bright_sky", CauseSpec(
         "Bright sky", "The sky background is higher than the sun, the moon and earlier exposures predict.",
-        {"unexplained": Message("Bright sky: the background is {ratio} times what the sun and moon explain", FIND_LIGHT),
-         "sudden": Message("Brighter sky: the background has risen by {growth} within minutes", IF_LIGHT)},
+        {"unexplained": Message("Bright sky: the background is {ratio} times what the sun and moon explain", ACTION_FIND_LIGHT),
+         "sudden": Message("Brighter sky: the background has risen by {growth} within minutes", ACTION_IF_LIGHT)},
         explains=(SKY,), suppressed_by=("twilight", "stray_light", "wrong_filter"), is_actionable=True)
     STREAKS = "streaks", CauseSpec(
         "Streak", "A satellite, aircraft or meteor crossed the field. Sources under its track cannot be measured.",
@@ -305,18 +305,18 @@ class CauseKind(StrEnum):
 
     DEAD_AMPS = "dead_amps", CauseSpec(
         "Dead amplifier", "An amplifier gives no signal.",
-        {"one": Message("Dead amplifier: {names}", REPORT_AMPLIFIERS),
-         "several": Message("{n} dead amplifiers: {names}", REPORT_AMPLIFIERS)},
+        {"one": Message("Dead amplifier: {names}", ACTION_REPORT_AMPS),
+         "several": Message("{n} dead amplifiers: {names}", ACTION_REPORT_AMPS)},
         explains=(USABLE,), is_always_reported=True)
     NOISY_AMPS = "noisy_amps", CauseSpec(
         "Noisy amplifier", "The read noise of an amplifier is several times its usual value.",
-        {"one": Message("Noisy amplifier: {names}", REPORT_AMPLIFIERS),
-         "several": Message("{n} noisy amplifiers: {names}", REPORT_AMPLIFIERS)},
+        {"one": Message("Noisy amplifier: {names}", ACTION_REPORT_AMPS),
+         "several": Message("{n} noisy amplifiers: {names}", ACTION_REPORT_AMPS)},
         explains=(USABLE,), is_always_reported=True)
     UNSTABLE_BIAS = "unstable_bias", CauseSpec(
         "Unstable bias", "The bias level of an amplifier jumps during the readout, which leaves steps in the image.",
-        {"one": Message("Unstable bias in amplifier {names}", REPORT_AMPLIFIERS),
-         "several": Message("Unstable bias in {n} amplifiers: {names}", REPORT_AMPLIFIERS)},
+        {"one": Message("Unstable bias in amplifier {names}", ACTION_REPORT_AMPS),
+         "several": Message("Unstable bias in {n} amplifiers: {names}", ACTION_REPORT_AMPS)},
         explains=(USABLE,), is_always_reported=True)
     EXCESS_NOISE = "excess_noise", CauseSpec(
         "Excess noise", "The pixels scatter more than in earlier exposures of the same length and sky level.",

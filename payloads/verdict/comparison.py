@@ -1,4 +1,4 @@
-"""Compare the features of an exposure with their baselines. The limits and the signatures of causes both read this."""
+"""Compare the features of an exposure with their baselines, for both the grading and the diagnosis of causes."""
 
 import math
 import statistics
@@ -13,23 +13,23 @@ from payloads.verdict.baselines import (
     History,
     Quantity,
     find_clear_level,
-    learn_tonight,
-    learn_usual,
+    learn_long_term_baseline,
+    learn_tonight_baseline,
     select_comparable,
 )
 from payloads.verdict.features.models import CATALOGUE, BlurBudget, Estimate, Features, Region, RegionKind
-from payloads.verdict.optics import has_design
+from payloads.verdict.optics import has_optical_design
 from payloads.verdict.requirements import Purpose, Require, Requirement, Requirements
 from payloads.verdict.sky_model import EXTINCTION_ERROR, predict_extinction_mag
 
-MIN_SHAPE_FRACTION = 0.5
+MIN_RING_OR_TRAIL_FRACTION = 0.5
 """Fraction of the bright sources that must be rings or trails for the whole exposure to count as such."""
-STEADY_SIZE_RATIO = 1.35
-"""Maximum ratio between the sizes of stars in a steadily defocused series."""
+MAX_STEADY_DIAMETER_RATIO = 1.35
+"""Maximum ratio of ring diameters within a series of exposures that counts as equally defocused."""
 THROUGHPUT_PRIOR_MAG, MAX_THROUGHPUT_OFFSET_MAG = 0.055, 0.25
 """Uncertainty of a predicted zero point, and the largest offset from it that one night's exposures can establish."""
 N_THROUGHPUT_NIGHTS = 4
-"""Number of recent nights whose clearest gives the throughput. Over more nights, its slow decline would look like cloud."""
+"""Number of recent nights among which the clearest sets the throughput. With more, a slow decline would look like cloud."""
 CLEAR_PRIOR_MAG, MIN_CLEAR_SCATTER_MAG = 0.03, 0.015
 """Scatter of the zero point under a clear sky: the prior before it is measured, and its lower limit."""
 NEW_CLEAREST_MAG = 0.12
@@ -42,17 +42,17 @@ SHARPER_ERROR_MAG, WIDER_ERROR_MAG = 0.15, 0.05
 The aperture shrinks with the FWHM but the wings of stars do not, so that better seeing can look like thin cloud.
 """
 MAX_DAMAGED_FRACTION = 0.1
-"""Saturated or empty fraction of the field above which an exposure's fluxes do not count for the clear-sky level."""
-RECENT = timedelta(minutes=30)
-"""Time within which the same field has the same background, unless the sun or the moon rises."""
-MIN_NEW_DEFICIT, MIN_STRUCTURE_GROWTH = 0.005, 2.5
+"""Saturated or empty fraction of the field above which an exposure is not used to find the clear-sky zero point."""
+MAX_REPEAT_INTERVAL = timedelta(minutes=30)
+"""Time within which exposures of one field are expected to have the same background, unless the sun or the moon rises."""
+MIN_NEW_DEFICIT, MIN_UNEVENNESS_GROWTH = 0.005, 2.5
 """How much the background must differ from earlier exposures of the field: the increase of `Structure.deficit` that
 shows a shadow, and the growth factor of `Structure.excess_e` that shows stray light."""
-MIN_STRUCTURE, DEFICIT_MARGIN = 0.01, 1.3
-"""Fractional unevenness of any background, and the factor by which a pointing drift or a darker sky can raise the
-deficit that an extended target causes."""
+MIN_UNEVENNESS, DEFICIT_MARGIN = 0.01, 1.3
+"""Minimum unevenness that is assumed for any background, as a fraction of its level; and the factor by which a pointing
+drift or a darker sky can raise the `Structure.deficit` that an extended target causes."""
 MAX_TARGET_LOSS, MAX_TARGET_DETECTORS = 0.2, 4
-"""In a field not observed before, extra light up to this loss, or on up to this many CCDs, may be an extended target."""
+"""In a new field, extra light may be an extended target up to this loss of effective exposure time or this many CCDs."""
 MIN_EXPOSURES_FOR_KNOWN_FAULT = 5
 """Number of exposures after which a fault that an amplifier has had in all of them counts as known."""
 
@@ -80,7 +80,7 @@ class StructureChange(NamedTuple):
 
 
 class Comparison:
-    """The features of one exposure, together with what is usual and what is required."""
+    """The features of one exposure, together with their baselines and the requirements that apply to it."""
 
     def __init__(self, features: Features, history: History, requirements: Requirements) -> None:
         self.features, self.history, self.setup = features, history, features.setup
@@ -94,12 +94,12 @@ class Comparison:
             program=setup.program,
             pixel_arcsec=setup.pixel_arcsec,
         )
-        self.requirements: dict[Require, Requirement] = requirements.select(purpose, own=setup.limits)
+        self.requirements: dict[Require, Requirement] = requirements.select(purpose, exposure_limits=setup.limits)
         self._baselines: dict[Quantity, Baseline | None] = {}
 
-    def usual(self, quantity: Quantity) -> Baseline | None:
-        """Return what is usual for this telescope and filter, over several nights."""
-        return learn_usual(quantity, self.features, self.history)
+    def long_term_baseline(self, quantity: Quantity) -> Baseline | None:
+        """Return the baseline of a quantity for this telescope and filter, over several nights."""
+        return learn_long_term_baseline(quantity, self.features, self.history)
 
     def deviation(self, quantity: Quantity, *, error: float = 0.0) -> Deviation | None:
         """Return how a quantity differs from this night's baseline; None if either is unknown.
@@ -111,7 +111,7 @@ class Comparison:
             scatter already includes the typical uncertainty of a measurement.
         """
         if quantity not in self._baselines:
-            self._baselines[quantity] = learn_tonight(quantity, self.features, self.history)
+            self._baselines[quantity] = learn_tonight_baseline(quantity, self.features, self.history)
         value, baseline = quantity.value.read(self.features), self._baselines[quantity]
         if value is None or baseline is None:
             return None
@@ -123,21 +123,21 @@ class Comparison:
         return excess > self.thresholds.significance * error
 
     @cached_property
-    def earlier(self) -> list[Features]:
+    def comparable_tonight(self) -> list[Features]:
         """The earlier exposures of this night in the same filter and readout mode, oldest first."""
         return select_comparable(self.history.tonight, self.setup.configuration)
 
     @cached_property
-    def repeats(self) -> list[Features]:
-        """The `earlier` exposures of the last half hour with the same pointing, exposure time and calibs.
+    def recent_repeats(self) -> list[Features]:
+        """The `comparable_tonight` exposures of the last half hour with the same pointing, exposure time and calibs.
 
         Exposures whose stars were clearly fainter than in this one are left out.
         """
         begin = self.setup.begin
         return [
             record
-            for record in self.earlier
-            if (begin is None or record.setup.begin is None or abs(begin - record.setup.begin) <= RECENT)
+            for record in self.comparable_tonight
+            if (begin is None or record.setup.begin is None or abs(begin - record.setup.begin) <= MAX_REPEAT_INTERVAL)
             and self.setup.has_same_pointing(record.setup)
             and self.setup.has_similar_time(record.setup, max_ratio=1.05)
             and self.setup.corrections == record.setup.corrections
@@ -146,7 +146,7 @@ class Comparison:
 
     @cached_property
     def regions(self) -> dict[RegionKind, Region]:
-        """The regions whose loss is significantly above what is usual."""
+        """The regions of the field whose loss of effective exposure time is significantly above its baseline."""
         return {kind: region for kind, region in self.features.regions.items() if self._is_abnormal(kind, region)}
 
     def _is_abnormal(self, kind: RegionKind, region: Region) -> bool:
@@ -158,12 +158,12 @@ class Comparison:
         if region.loss.error and deviation.excess < self.thresholds.min_loss:
             return False  # A loss that is measured on stars varies with the seeing, so a small one is not reported.
         if kind is RegionKind.BLURRED:  # Unknown optics may always be blurred at the edge, so a baseline is needed.
-            return deviation.baseline.n > 0 or has_design(self.setup.camera)
+            return deviation.baseline.n > 0 or has_optical_design(self.setup.camera)
         change = self.structure_change
         if kind is RegionKind.SHADOW:  # The sky around an extended target looks like a shadow, but does not change.
             return change is None or change.is_darker
         if kind is RegionKind.GLOW:
-            # In a new field, extra light may be the target, unless a calibrated sky shows more than targets can give.
+            # In a new field, extra light may be the target itself, unless it is too large and the dark sky is known.
             is_large = region.loss.value > MAX_TARGET_LOSS and len(region.detectors) > MAX_TARGET_DETECTORS
             return is_large and self.sky_ratio is not None if change is None else change.is_brighter
         return True
@@ -176,22 +176,22 @@ class Comparison:
         or to vignetting, which scales with the background. The larger of the two predictions is used.
         """
         structure = self.features.background.structure if self.features.background else None
-        earlier = [
+        earlier_structures = [
             (record.background.structure, (self.setup.exposure_time_s or 1.0) / (record.setup.exposure_time_s or 1.0))
-            for record in (*self.history.same_field, *self.earlier)
+            for record in (*self.history.same_field, *self.comparable_tonight)
             if record.background and record.background.structure and record.psf
             if self.setup.has_same_pointing(record.setup) and not _has_fainter_stars(record, self.features)
         ]
-        if structure is None or not earlier:
+        if structure is None or not earlier_structures:
             return None
         expected_e = statistics.median_low(
-            max(earlier_structure.excess_e, MIN_STRUCTURE * earlier_structure.floor_e)
+            max(earlier_structure.excess_e, MIN_UNEVENNESS * earlier_structure.floor_e)
             * max(time_ratio, structure.floor_e / earlier_structure.floor_e)
-            for earlier_structure, time_ratio in earlier
+            for earlier_structure, time_ratio in earlier_structures
         )
-        deficit = statistics.median_low(earlier_structure.deficit for earlier_structure, _ in earlier)
+        deficit = statistics.median_low(earlier_structure.deficit for earlier_structure, _ in earlier_structures)
         return StructureChange(
-            is_brighter=structure.excess_e > MIN_STRUCTURE_GROWTH * expected_e,
+            is_brighter=structure.excess_e > MIN_UNEVENNESS_GROWTH * expected_e,
             is_darker=structure.deficit > DEFICIT_MARGIN * deficit + MIN_NEW_DEFICIT,
         )
 
@@ -205,26 +205,28 @@ class Comparison:
         return budget.model_copy(update={"tilt": None, "aberrations": None} | ({} if has_donuts else {"focus": None}))
 
     @cached_property
-    def steady_defocus(self) -> list[Features]:
+    def equally_defocused_series(self) -> list[Features]:
         """The earlier exposures of this target if all of them were as defocused as this one; otherwise empty."""
         size = _ring_diameter(self.features)
-        series = [record for record in self.earlier if self.setup.has_same_pointing(record.setup) and record.psf]
+        series = [
+            record for record in self.comparable_tonight if self.setup.has_same_pointing(record.setup) and record.psf
+        ]
         sizes = [diameter for record in series if (diameter := _ring_diameter(record))]
         if size is None or len(sizes) < max(MIN_EXPOSURES, 0.7 * len(series)):
             return []
-        return series if abs(math.log(size / statistics.median(sizes))) < math.log(STEADY_SIZE_RATIO) else []
+        return series if abs(math.log(size / statistics.median(sizes))) < math.log(MAX_STEADY_DIAMETER_RATIO) else []
 
     @cached_property
     def clear_level(self) -> Baseline | None:
-        """The dimming under a clear sky, in the exposure's photometric system; None if it is unknown."""
+        """The value of `Photometry.dimming_mag` that this exposure would have under a clear sky; None if it is unknown."""
         photometry = self.features.photometry
         if photometry is None:
             return None
-        records = self.earlier if photometry.system == CATALOGUE else self.history.same_field
+        records = self.comparable_tonight if photometry.system == CATALOGUE else self.history.same_field
         values = [
             record.photometry.dimming_mag
             for record in records
-            if record.photometry and record.photometry.system == photometry.system and not _is_damaged(record)
+            if record.photometry and record.photometry.system == photometry.system and not _has_many_lost_pixels(record)
         ]
         if photometry.system == CATALOGUE:
             return self._learn_throughput(values)
@@ -260,11 +262,11 @@ class Comparison:
             return None
         return Estimate(value=value, error=error)
 
-    def _select_clear(self, level: Baseline) -> list[Features]:
+    def _select_clear_exposures(self, level: Baseline) -> list[Features]:
         """Return the earlier exposures that define a clear sky."""
         return [
             record
-            for record in self.history.same_field or self.earlier
+            for record in self.history.same_field or self.comparable_tonight
             if record.photometry and record.photometry.dimming_mag.value <= level.value + 2 * level.scatter
         ]
 
@@ -274,21 +276,21 @@ class Comparison:
         With a catalogue it is 0, because the scatter of the clear level, from many fields and FWHMs, already includes it.
         """
         psf, photometry = self.features.psf, self.features.photometry
-        widths = [record.psf.fwhm_arcsec.value for record in self._select_clear(level) if record.psf]
-        if psf is None or photometry is None or photometry.system == CATALOGUE or not widths:
+        clear_fwhms = [record.psf.fwhm_arcsec.value for record in self._select_clear_exposures(level) if record.psf]
+        if psf is None or photometry is None or photometry.system == CATALOGUE or not clear_fwhms:
             return 0.0
-        change = math.log(psf.fwhm_arcsec.value / statistics.median(widths))
+        change = math.log(psf.fwhm_arcsec.value / statistics.median(clear_fwhms))
         return change * (SHARPER_ERROR_MAG if change < 0 else WIDER_ERROR_MAG)
 
     def _airmass_error(self, level: Baseline) -> float:
         """Return the error from assuming a typical extinction between this exposure and the clear ones."""
-        clear = [record.setup for record in self._select_clear(level)]
+        clear_setups = [record.setup for record in self._select_clear_exposures(level)]
         per_airmass = predict_extinction_mag(self.setup.wavelength_nm)
-        airmasses = [setup.airmass for setup in clear if setup.airmass]
+        airmasses = [setup.airmass for setup in clear_setups if setup.airmass]
         if self.setup.airmass is not None:
             return EXTINCTION_ERROR * per_airmass * abs(self.setup.airmass - statistics.median(airmasses or [1.2]))
-        # Without an airmass, the field may have sunk by a third of an airmass per hour since it was last clear.
-        begin, clear_times = self.setup.begin, [setup.begin for setup in clear if setup.begin]
+        # Without an airmass, assume that it has grown by up to a third per hour since the last clear exposure.
+        begin, clear_times = self.setup.begin, [setup.begin for setup in clear_setups if setup.begin]
         hours = (begin - max(clear_times)) / timedelta(hours=1) if begin and clear_times else 1.0
         return per_airmass * min(abs(hours), 1.5) / 3.0
 
@@ -300,16 +302,16 @@ class Comparison:
 
     @cached_property
     def sky_ratio_tonight(self) -> float | None:
-        """The background relative to the darker exposures of this night that had the same length."""
+        """The background relative to the lower quartile of this night's exposures with the same exposure time."""
         sky = self.features.background
         levels = sorted(
             record.background.level_e
-            for record in self.earlier
+            for record in self.comparable_tonight
             if record.background and record.psf and self.setup.has_similar_time(record.setup, max_ratio=1.05)
         )
-        darker = levels[len(levels) // 4] if levels else 0.0
+        lower_quartile_e = levels[len(levels) // 4] if levels else 0.0
         # A background below the read noise says nothing about the sky.
-        return sky.level_e / darker if sky and darker > max(sky.noise_e or 0.0, 1.0) else None
+        return sky.level_e / lower_quartile_e if sky and lower_quartile_e > max(sky.noise_e or 0.0, 1.0) else None
 
     @cached_property
     def known_faults(self) -> frozenset[str]:
@@ -318,29 +320,38 @@ class Comparison:
         Without an earlier night, these are the amplifiers that were faulty in all of this night's first exposures.
         """
         if nights := self.history.nights:
-            last = [night for night in nights if night.day_obs == nights[-1].day_obs]
-            return frozenset(name for night in last for name in night.faulty_amplifiers)
-        first = [record.electronics for record in self.history.tonight[:MIN_EXPOSURES_FOR_KNOWN_FAULT]]
-        if len(first) < MIN_EXPOSURES_FOR_KNOWN_FAULT:
+            previous_night = [night for night in nights if night.day_obs == nights[-1].day_obs]
+            return frozenset(name for night in previous_night for name in night.faulty_amplifiers)
+        first_exposures = [record.electronics for record in self.history.tonight[:MIN_EXPOSURES_FOR_KNOWN_FAULT]]
+        if len(first_exposures) < MIN_EXPOSURES_FOR_KNOWN_FAULT:
             return frozenset()
-        return frozenset.intersection(*(frozenset({*state.dead, *state.noisy, *state.unstable}) for state in first))
+        return frozenset.intersection(
+            *(
+                frozenset({*electronics.dead, *electronics.noisy, *electronics.unstable})
+                for electronics in first_exposures
+            )
+        )
 
     def faulty_amplifiers(self, fault: str) -> tuple[str, ...]:
         """Return the amplifiers that are ``dead``, ``noisy`` or ``unstable``.
 
-        If the nominal values in the camera definition are guesses, an amplifier counts as noisy or unstable only if it was
-        normal before.
+        If the read noises in the camera definition are guesses, an amplifier counts as noisy or unstable only if it was
+        normal in the first exposures of the night.
         """
         names: tuple[str, ...] = getattr(self.features.electronics, fault)
         if fault == "dead" or not self.features.electronics.is_nominal_guessed:
             return names
-        states = [getattr(record.electronics, fault) for record in self.earlier[:MIN_EXPOSURES_FOR_KNOWN_FAULT]]
+        earlier_faults = [
+            getattr(record.electronics, fault) for record in self.comparable_tonight[:MIN_EXPOSURES_FOR_KNOWN_FAULT]
+        ]
         return tuple(
-            name for name in names if len(states) >= MIN_EXPOSURES and not any(name in state for state in states)
+            name
+            for name in names
+            if len(earlier_faults) >= MIN_EXPOSURES and not any(name in faulty_names for faulty_names in earlier_faults)
         )
 
 
-def _is_damaged(record: Features) -> bool:
+def _has_many_lost_pixels(record: Features) -> bool:
     regions = (record.regions.get(kind) for kind in (RegionKind.SATURATED, RegionKind.EMPTY))
     return sum(region.loss.value for region in regions if region) > MAX_DAMAGED_FRACTION
 
@@ -354,7 +365,7 @@ def _has_fainter_stars(record: Features, other: Features) -> bool:
 
 def _ring_diameter(features: Features) -> float | None:
     sources = features.sources
-    return sources.ring_diameter_arcsec if sources and sources.ring_fraction >= MIN_SHAPE_FRACTION else None
+    return sources.ring_diameter_arcsec if sources and sources.ring_fraction >= MIN_RING_OR_TRAIL_FRACTION else None
 
 
 def _with_clear_scatter(level: Baseline) -> Baseline:

@@ -6,14 +6,15 @@ from datetime import datetime
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.formatting import format_arcsec, format_percent, format_ratio
 from payloads.verdict.grades import Judgement, Require
-from payloads.verdict.limits import make_check, measure_miss
+from payloads.verdict.limits import make_check, measure_miss_factor
 from payloads.verdict.models import Cause
 from payloads.verdict.verdict import Check, NotMeasured, Verdict, find_explanation
 
 SEVERITY = (Judgement.GOOD, Judgement.USABLE, Judgement.CANNOT_TELL, Judgement.BAD)
 """The grades from best to worst. An exposure that cannot be measured may be worse than usable."""
 
-REQUESTED = "The exposure asked for it. (the request)"
+REQUEST_LIMIT_SOURCE = "The exposure asked for it. (the request)"
+"""The `Check.source` of a limit that was given in a processing request."""
 MISSED_LIMIT_ADVICE = "Repeat the exposure in better conditions, or relax the limit. Nothing else is wrong."
 
 
@@ -26,20 +27,20 @@ def decide_verdict(
 ) -> Verdict:
     """Return the verdict on an exposure of the sky.
 
-    The grade is the worst of the checks and of any hard failure. The reason names the cause of the largest loss among those
-    that explain the grade.
+    The grade is the worst among those of the checks and those that causes impose (`Cause.grade`). The reason names the
+    cause that costs the most effective exposure time among those that explain the grade.
 
     Parameters
     ----------
     fwhm_arcsec
-        The delivered FWHM, without any correction.
+        The delivered FWHM, not converted to the zenith.
     """
     checks, causes, unmeasured = sorted(checks, key=_rank_check), list(causes), tuple(not_measured)
-    missed = [check for check in checks if check.judgement.is_miss]
-    no_fwhm = next((entry for entry in unmeasured if entry.code == Require.IMAGE_QUALITY), None)
-    grades = [check.judgement for check in missed] + [cause.grade for cause in causes if cause.grade is not None]
-    judgement = max([Judgement.CANNOT_TELL if no_fwhm else Judgement.GOOD, *grades], key=SEVERITY.index)
-    explanations = [find_explanation(check, causes) for check in missed]
+    failed_checks = [check for check in checks if check.judgement.is_miss]
+    unmeasured_fwhm = next((entry for entry in unmeasured if entry.code == Require.IMAGE_QUALITY), None)
+    grades = [check.judgement for check in failed_checks] + [cause.grade for cause in causes if cause.grade is not None]
+    judgement = max([Judgement.CANNOT_TELL if unmeasured_fwhm else Judgement.GOOD, *grades], key=SEVERITY.index)
+    explanations = [find_explanation(check, causes) for check in failed_checks]
 
     def rank(cause: Cause) -> tuple[bool, bool, bool, float]:
         is_failure = cause.grade in {Judgement.BAD, Judgement.CANNOT_TELL}
@@ -50,51 +51,57 @@ def decide_verdict(
     verdict = Verdict(
         judgement=judgement, causes=tuple(sorted(causes, key=rank)), checks=tuple(checks), not_measured=unmeasured
     )
-    reported = verdict.causes_to_correct
-    main_cause = reported[0] if reported else None
+    reported_causes = verdict.causes_to_correct
+    main_cause = reported_causes[0] if reported_causes else None
     sentences = [] if main_cause is None else [f"{main_cause.text[:1].upper()}{main_cause.text[1:]}."]
     if main_cause is None or main_cause.grade is None:
-        pairs = zip(missed, explanations, strict=True)
-        shown = [check for check, explanation in pairs if explanation is None or explanation == main_cause]
-        sentences += [describe_miss(check, fwhm_arcsec) for check in shown]
-        if no_fwhm is not None and judgement is Judgement.CANNOT_TELL:
-            sentences.append(f"{no_fwhm.why[:1].upper()}{no_fwhm.why[1:]}. The FWHM could not be measured.")
-    advice = next((cause.advice for cause in reported if cause.advice), "")
+        pairs = zip(failed_checks, explanations, strict=True)
+        described_checks = [check for check, explanation in pairs if explanation is None or explanation == main_cause]
+        sentences += [describe_miss(check, fwhm_arcsec) for check in described_checks]
+        if unmeasured_fwhm is not None and judgement is Judgement.CANNOT_TELL:
+            sentences.append(
+                f"{unmeasured_fwhm.why[:1].upper()}{unmeasured_fwhm.why[1:]}. The FWHM could not be measured."
+            )
+    advice = next((cause.advice for cause in reported_causes if cause.advice), "")
     return verdict.model_copy(update={"reason": " ".join(sentences), "advice": advice})
 
 
 def _rank_check(check: Check) -> tuple[bool, bool, float]:
-    miss = 0.0 if check.value is None else measure_miss(check.value, check.limit, is_upper=check.is_upper)
+    miss = 0.0 if check.value is None else measure_miss_factor(check.value, check.limit, is_upper=check.is_upper)
     return check.judgement is not Judgement.BAD, check.judgement is not Judgement.USABLE, -miss
 
 
 def describe_miss(check: Check, fwhm_arcsec: float | None) -> str:
     """Return the sentence that compares a measured value with its limit, or with the usual value if no limit is set."""
-    name, value = Require(check.requirement), check.value or 0.0
-    scale = fwhm_arcsec / value if name is Require.IMAGE_QUALITY and fwhm_arcsec and value else 1.0
+    quantity, value = Require(check.requirement), check.value or 0.0
+    zenith_to_delivered = fwhm_arcsec / value if quantity is Require.IMAGE_QUALITY and fwhm_arcsec and value else 1.0
 
-    def show(number: float) -> str:
-        if name is Require.IMAGE_QUALITY:
+    def format_value(number: float) -> str:
+        if quantity is Require.IMAGE_QUALITY:
             return format_arcsec(number)
-        if name is Require.SKY:
+        if quantity is Require.SKY:
             return f"{format_ratio(number)} times dark"
         # A value that misses its limit narrowly must not be shown as equal to it.
         is_close = abs(value - check.limit) < 0.01
-        if name is Require.ELLIPTICITY:
+        if quantity is Require.ELLIPTICITY:
             return f"{number:.{3 if is_close else 2}f}"
         return f"{100 * number:.1f} %" if is_close else format_percent(number)
 
     if not check.is_learned:
-        at_zenith = f"{show(value)} at the zenith, " if show(value) != show(value * scale) else ""
-        comparison = f"{at_zenith}limit {show(check.limit)}"
+        at_zenith = (
+            f"{format_value(value)} at the zenith, "
+            if format_value(value) != format_value(value * zenith_to_delivered)
+            else ""
+        )
+        comparison = f"{at_zenith}limit {format_value(check.limit)}"
     elif check.baseline is None:
-        comparison = f"general limit {show(check.limit)}"
+        comparison = f"general limit {format_value(check.limit)}"
     else:
-        comparison = f"usually {show(check.baseline * scale)} on this telescope"
-    return f"{'FWHM' if name is Require.IMAGE_QUALITY else name.label} {show(value * scale)} ({comparison})."
+        comparison = f"usually {format_value(check.baseline * zenith_to_delivered)} on this telescope"
+    return f"{'FWHM' if quantity is Require.IMAGE_QUALITY else quantity.label} {format_value(value * zenith_to_delivered)} ({comparison})."
 
 
-def judge_by(
+def regrade_with_limits(
     verdict: Verdict, limits: Mapping[Require, float], *, fwhm_arcsec: float | None, zenith_arcsec: float | None = None
 ) -> Verdict:
     """Return the verdict on the same exposure with the limits of a request.
@@ -117,7 +124,7 @@ def judge_by(
     for name, limit in limits.items():
         unchecked = (zenith_arcsec or fwhm_arcsec) if name is Require.IMAGE_QUALITY else None
         value, baseline = (checks[name].value, checks[name].baseline) if name in checks else (unchecked, None)
-        checks[name] = make_check(name, value, limit, REQUESTED, baseline=baseline)
+        checks[name] = make_check(name, value, limit, REQUEST_LIMIT_SOURCE, baseline=baseline)
     decided = decide_verdict(checks.values(), causes, fwhm_arcsec=fwhm_arcsec, not_measured=verdict.not_measured)
     if decided.judgement is Judgement.BAD and not decided.causes_to_correct:
         return decided.model_copy(update={"advice": MISSED_LIMIT_ADVICE})

@@ -31,12 +31,15 @@ class Judgement(StrEnum):
 
     @property
     def is_miss(self) -> bool:
-        """Whether the grade means that a requirement is missed."""
+        """Whether the grade means that a requirement is not met: Usable or Bad."""
         return self in {Judgement.USABLE, Judgement.BAD}
 
 
 class Require(StrEnum):
-    """The quantities that can have a requirement."""
+    """The measured quantities on which a limit (a requirement) can be set.
+
+    ``IMAGE_QUALITY`` is the FWHM at the zenith, ``SKY`` the sky background, and ``USABLE`` the usable area.
+    """
 
     IMAGE_QUALITY = "image_quality"
     ELLIPTICITY = "ellipticity"
@@ -70,12 +73,12 @@ class Require(StrEnum):
         return self in {Require.ELLIPTICITY, Require.TRANSPARENCY, Require.USABLE}
 
     def check_limit(self, limit: float) -> float:
-        """Return a limit if this quantity can have it.
+        """Return the limit unchanged if it is valid for this quantity.
 
         Raises
         ------
         ValueError
-            Raised for a percentage in place of a fraction, which every exposure or none would miss.
+            Raised for a limit above 1 on a fraction, which is probably a percentage.
 
         Examples
         --------

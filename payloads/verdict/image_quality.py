@@ -20,19 +20,26 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.verdict import optics
-from payloads.verdict.shares import MONITOR_ERROR, AuxiliaryMeasurements, FieldShapes, Share, Shares
+from payloads.verdict.contributions import (
+    MONITOR_ERROR,
+    AuxiliaryMeasurements,
+    FieldShapes,
+    FwhmContribution,
+    FwhmContributions,
+)
 
 Array = NDArray[np.float64]
 
-SEEING, FOCUS, TILT_X, TILT_Y, MOTION_X, MOTION_Y, TURBULENCE, WAVES = *range(7), slice(7, 15)
-LINEAR_1, LINEAR_2 = 15, 16
-"""Indices of the parameters. ``WAVES`` are astigmatism and all later terms of `optics.TERMS`, constant over the field.
-The last two are the astigmatism of a shifted or tilted camera, which grows from the centre of the field.
+SEEING, FOCUS, TILT_X, TILT_Y, MOTION_X, MOTION_Y, TURBULENCE, ZERNIKES = *range(7), slice(7, 15)
+LINEAR_ASTIGMATISM_1, LINEAR_ASTIGMATISM_2 = 15, 16
+"""Indices of the fit parameters. ``ZERNIKES`` are the Zernike coefficients of astigmatism and all later terms of
+`optics.TERMS`, constant over the field. The last two are the astigmatism of a shifted or tilted camera, which grows
+linearly from the centre of the field.
 """
 TREFOIL = 11
 N_PARAMETERS = 17
 PARAMETER_SCALES = np.array([0.2, 40.0, 20.0, 20.0, 0.3, 0.3, 0.5, *[0.3] * 8, 0.1, 0.1])
-"""Small steps of the parameters, for derivatives: log seeing, um, um/deg, arcsec, kind of turbulence, um, um/deg."""
+"""Typical scales of the parameters, for numerical derivatives: log seeing, um, um/deg, arcsec, turbulence, um, um/deg."""
 PRIOR_WIDTHS = np.array([0.6, 100.0, 40.0, 40.0, 1.0, 1.0, 0.5, *[1.0] * 6, 0.3, 0.3, 0.1, 0.1])
 """Plausible size of each parameter, used as prior where nothing was measured."""
 MIRROR_TREFOIL = -0.104
@@ -52,16 +59,16 @@ DEFAULT_SEEING_ARCSEC = 0.75
 SEEING_WIDTH2 = 1.14
 """Squared ratio of the FWHM from moments to the profile FWHM, for seeing alone."""
 SCATTER_FLOORS = np.array([0.02, 0.015, 0.015, 0.01, 0.002, 0.002, 0.004, 0.004])
-"""Scatter of the atmosphere between detectors in 30 s, in the order of `_predict`; relative for the width squared."""
+"""Atmospheric scatter between detectors in 30 s, in the order of `_Problem.predict`; relative for the squared width."""
 STAR_SCATTER = np.array([0.04, 0.03, 0.03, 0.05, 0.01, 0.01, 0.02, 0.02])
 """Scatter of single stars."""
 MODEL_ERROR = 0.03
 """Model error of the higher moments, as a fraction of the change in kurtosis that the telescope's blur causes."""
-STARTS_UM = (20.0, 50.0, 85.0, 130.0)
+FOCUS_STARTS_UM = (20.0, 50.0, 85.0, 130.0)
 """Initial focus offsets on either side of focus. The fit starts from the one nearest to the data."""
 TREFOIL_STARTS, N_TREFOIL_ANGLES = (0.8, 1.6), 12
 """Initial trefoil amplitudes [um per arcsec of FWHM] and number of angles. Strong trefoil looks round, like defocus."""
-START_UM = 0.05
+ZERNIKE_START_UM = 0.05
 """Initial value of the other wavefront terms, because some have no derivative at zero."""
 MAX_STEPS, MAX_DAMPING = 25, 1e6
 MIN_AREA_FRACTION = 0.04
@@ -87,7 +94,7 @@ class _Cells:
     x, y, width2 : ndarray of shape (n_cells,)
         Position in the field [deg], and the trace of the second moments as a squared full width [arcsec^2].
     values, errors : ndarray of shape (n_cells, 8)
-        In the order of `_predict`.
+        In the order of `_Problem.predict`.
     """
 
     x: Array
@@ -99,24 +106,26 @@ class _Cells:
 
 def _average_cells(shapes: FieldShapes) -> _Cells | None:
     """Average neighbouring detectors; None if no detector has a width."""
-    good = np.isfinite(shapes.fwhm_arcsec) & np.isfinite(shapes.e1) & np.isfinite(shapes.e2)
-    if not good.any():
+    is_measured = np.isfinite(shapes.fwhm_arcsec) & np.isfinite(shapes.e1) & np.isfinite(shapes.e2)
+    if not is_measured.any():
         return None
-    x, y = shapes.x_deg[good], shapes.y_deg[good]
+    x, y = shapes.x_deg[is_measured], shapes.y_deg[is_measured]
     # For many detectors, cells have the size of an LSSTCam raft: 0.7 degrees to a side.
     cell = np.round(x / 0.7) * 100 + np.round(y / 0.7) if len(x) > MAX_CELLS else np.arange(len(x))
-    e1, e2, fwhm = shapes.e1[good], shapes.e2[good], shapes.fwhm_arcsec[good]
+    e1, e2, fwhm = shapes.e1[is_measured], shapes.e2[is_measured], shapes.fwhm_arcsec[is_measured]
     width2 = fwhm**2 / np.sqrt(np.maximum(1.0 - e1**2 - e2**2, 0.05))
-    higher = (shapes.kurtosis, shapes.comet_x, shapes.comet_y, shapes.trefoil_x, shapes.trefoil_y)
-    table = np.column_stack((x, y, width2, np.zeros(len(x)), e1, e2, *(moment[good] for moment in higher)))
-    n_stars = np.maximum(shapes.n_stars[good], 1.0)
+    higher_moments = (shapes.kurtosis, shapes.coma_x, shapes.coma_y, shapes.trefoil_x, shapes.trefoil_y)
+    table = np.column_stack(
+        (x, y, width2, np.zeros(len(x)), e1, e2, *(moment[is_measured] for moment in higher_moments))
+    )
+    n_stars = np.maximum(shapes.n_stars[is_measured], 1.0)
     groups = [cell == label for label in np.unique(cell)]
     centres = np.array([table[members, :2].mean(axis=0) for members in groups])
     medians = np.array([np.median(table[members, 2:], axis=0) for members in groups])
     n = np.array([[n_stars[members].sum(), min(np.count_nonzero(members), 4)] for members in groups])
     errors = np.hypot(STAR_SCATTER / np.sqrt(n[:, :1]), SCATTER_FLOORS / np.sqrt(n[:, 1:]))
-    loss = np.nan_to_num(np.abs(optics.SEEING_KURTOSIS - medians[:, 4]))
-    errors[:, 3:] = np.hypot(errors[:, 3:], MODEL_ERROR * loss[:, None])
+    kurtosis_change = np.nan_to_num(np.abs(optics.SEEING_KURTOSIS - medians[:, 4]))
+    errors[:, 3:] = np.hypot(errors[:, 3:], MODEL_ERROR * kurtosis_change[:, None])
     return _Cells(centres[:, 0], centres[:, 1], medians[:, 0], medians[:, 1:], errors)
 
 
@@ -124,60 +133,63 @@ def _average_cells(shapes: FieldShapes) -> _Cells | None:
 class _Minimum:
     """Best parameters near a starting point, and the normal matrix there."""
 
-    at: Array
+    parameters: Array
     chi2: float
     normal: Array
 
 
 class _Problem:
-    """The least-squares problem of one exposure: data, priors, and further measurements."""
+    """The least-squares problem of one exposure: its data, and priors that include the auxiliary measurements."""
 
     def __init__(
         self, cells: _Cells, auxiliary: AuxiliaryMeasurements, telescope: optics.Telescope, pixel_arcsec: float
     ) -> None:
         self.cells, self.telescope = cells, telescope
         self.pixel_variance = pixel_arcsec**2 / 12.0
-        self.unit = optics.whitening_matrix(cells.width2, cells.values[:, 1], cells.values[:, 2])
-        self.centre = np.zeros(N_PARAMETERS)
-        self.width = PRIOR_WIDTHS.copy()
-        self.centre[TURBULENCE] = DEFAULT_TURBULENCE
-        self.centre[SEEING] = math.log(auxiliary.monitor_arcsec or DEFAULT_SEEING_ARCSEC)
+        self.whitening = optics.whitening_matrix(cells.width2, cells.values[:, 1], cells.values[:, 2])
+        self.prior_mean = np.zeros(N_PARAMETERS)
+        self.prior_sigma = PRIOR_WIDTHS.copy()
+        self.prior_mean[TURBULENCE] = DEFAULT_TURBULENCE
+        self.prior_mean[SEEING] = math.log(auxiliary.monitor_arcsec or DEFAULT_SEEING_ARCSEC)
         if auxiliary.monitor_arcsec:
-            self.width[SEEING] = MONITOR_ERROR
+            self.prior_sigma[SEEING] = MONITOR_ERROR
         if auxiliary.focus_um is not None:
-            self.centre[FOCUS], self.width[FOCUS] = auxiliary.focus_um, max(auxiliary.focus_error_um or 0.0, 3.0)
-        self.good = np.isfinite(cells.values)
+            self.prior_mean[FOCUS], self.prior_sigma[FOCUS] = (
+                auxiliary.focus_um,
+                max(auxiliary.focus_error_um or 0.0, 3.0),
+            )
+        self.is_measured = np.isfinite(cells.values)
 
-    def predict(self, parameters: Array, unit: Array | None = None) -> Array:
+    def predict(self, parameters: Array, whitening: Array | None = None) -> Array:
         """Return the predicted measurements, of shape (n_sets, n_cells, 8): log size, e1, e2, kurtosis, coma, trefoil.
 
-        The size and all higher moments are in units of the measured star, or of another ``unit`` (`optics.whitening_matrix`).
+        The size and all higher moments are in units of the measured star, or of another ``whitening`` matrix.
         """
         cells, telescope = self.cells, self.telescope
         defocus = parameters[:, FOCUS, None] + parameters[:, [TILT_X, TILT_Y]] @ np.array([cells.x, cells.y])
-        waves = telescope.design + telescope.camera_shift * defocus[:, :, None]
-        waves[:, :, 1 : 1 + WAVES.stop - WAVES.start] += parameters[:, None, WAVES]
+        zernikes = telescope.design + telescope.camera_shift * defocus[:, :, None]
+        zernikes[:, :, 1 : 1 + ZERNIKES.stop - ZERNIKES.start] += parameters[:, None, ZERNIKES]
         linear_1, linear_2, sine, cosine = (
-            parameters[:, index, None] for index in (LINEAR_1, LINEAR_2, TREFOIL, TREFOIL + 1)
+            parameters[:, index, None] for index in (LINEAR_ASTIGMATISM_1, LINEAR_ASTIGMATISM_2, TREFOIL, TREFOIL + 1)
         )
-        waves[:, :, -2], waves[:, :, -1] = MIRROR_TREFOIL * cosine, MIRROR_TREFOIL * sine
+        zernikes[:, :, -2], zernikes[:, :, -1] = MIRROR_TREFOIL * cosine, MIRROR_TREFOIL * sine
         sine, cosine = MIRROR_ASTIGMATISM * sine, MIRROR_ASTIGMATISM * cosine
-        waves[:, :, 1] += (linear_2 - sine) * cells.x + (linear_1 + cosine) * cells.y
-        waves[:, :, 2] += (linear_1 - cosine) * cells.x - (linear_2 + sine) * cells.y
+        zernikes[:, :, 1] += (linear_2 - sine) * cells.x + (linear_1 + cosine) * cells.y
+        zernikes[:, :, 2] += (linear_1 - cosine) * cells.x - (linear_2 + sine) * cells.y
         x, y = (parameters[:, index, None] / optics.SIGMA_TO_FWHM for index in (MOTION_X, MOTION_Y))
         moments = optics.star_moments(
-            np.einsum("scj,dcjr->dscr", waves, telescope.slopes, optimize=True),
+            np.einsum("scj,dcjr->dscr", zernikes, telescope.slopes, optimize=True),
             telescope.light,
             seeing_arcsec=np.exp(parameters[:, SEEING, None]),
             outer_scale=parameters[:, TURBULENCE, None],
             blur=np.array([x * x + self.pixel_variance, y * y + self.pixel_variance, x * y]),
-            unit=self.unit if unit is None else unit,
+            whitening=self.whitening if whitening is None else whitening,
         )
         e1, e2 = moments.e1 + cells.values[:, 1], moments.e2 + cells.values[:, 2]
-        third = (moments.comet_x, moments.comet_y, moments.trefoil_x, moments.trefoil_y)
-        return np.stack((np.log(moments.size), e1, e2, moments.kurtosis, *third), axis=-1)
+        third_moments = (moments.coma_x, moments.coma_y, moments.trefoil_x, moments.trefoil_y)
+        return np.stack((np.log(moments.size), e1, e2, moments.kurtosis, *third_moments), axis=-1)
 
-    def areas(self, parameters: Array) -> Array:
+    def predict_psf_areas(self, parameters: Array) -> Array:
         """Return the squared widths of the expected stars, mean over the field, of shape (n_sets,) [arcsec^2]."""
         width2 = np.repeat(self.cells.width2[None], len(parameters), axis=0)
         e1, e2 = np.zeros_like(width2), np.zeros_like(width2)
@@ -191,19 +203,19 @@ class _Problem:
 
     def residuals(self, parameters: Array) -> Array:
         """Return residuals in standard deviations, of shape (n_sets, n_data + N_PARAMETERS)."""
-        data = (self.predict(parameters) - self.cells.values)[:, self.good] / self.cells.errors[self.good]
-        return np.concatenate((data, (parameters - self.centre) / self.width), axis=1)
+        data = (self.predict(parameters) - self.cells.values)[:, self.is_measured] / self.cells.errors[self.is_measured]
+        return np.concatenate((data, (parameters - self.prior_mean) / self.prior_sigma), axis=1)
 
-    def solve(self, start: Array, without: tuple[int, ...] = ()) -> _Minimum:
+    def solve(self, start: Array, fixed_at_zero: tuple[int, ...] = ()) -> _Minimum:
         """Return the minimum near a starting point, by the Levenberg-Marquardt method.
 
         Parameters
         ----------
-        without
-            Parameters that stay zero.
+        fixed_at_zero
+            Indices of the parameters that are held at zero.
         """
         start, free = start.copy(), np.ones(N_PARAMETERS, dtype=bool)
-        start[list(without)], free[list(without)] = 0.0, False
+        start[list(fixed_at_zero)], free[list(fixed_at_zero)] = 0.0, False
         residuals, damping = self.residuals(start[None])[0], 1e-2
         chi2, normal = float(residuals @ residuals), np.eye(N_PARAMETERS)
         step = 1e-3 * PARAMETER_SCALES
@@ -231,36 +243,36 @@ class _Problem:
 CONTRIBUTIONS = (
     (FOCUS,),
     (TILT_X, TILT_Y),
-    (*range(WAVES.start, WAVES.stop), LINEAR_1, LINEAR_2),
+    (*range(ZERNIKES.start, ZERNIKES.stop), LINEAR_ASTIGMATISM_1, LINEAR_ASTIGMATISM_2),
     (MOTION_X, MOTION_Y),
 )
 """Parameters of focus, tilt, aberrations and motion."""
 
 
-def _compute_contributions(parameters: Array, error: Array, problem: _Problem) -> list[Share]:
+def _compute_contributions(parameters: Array, error: Array, problem: _Problem) -> list[FwhmContribution]:
     """Return the contributions of the atmosphere and of each of `CONTRIBUTIONS`.
 
     A contribution is the decrease of the PSF's area if the cause is removed from the model. Its error is propagated by
     changing each parameter by its standard error.
     """
-    without = np.repeat(parameters[None], len(CONTRIBUTIONS) + 2, axis=0)
+    reduced_models = np.repeat(parameters[None], len(CONTRIBUTIONS) + 2, axis=0)
     for row, indices in enumerate(CONTRIBUTIONS):
-        without[np.array([[1], [row + 2]]), list(indices)] = 0.0
-    total, seeing, *remaining = problem.areas(without)
+        reduced_models[np.array([[1], [row + 2]]), list(indices)] = 0.0
+    total, seeing, *remaining = problem.predict_psf_areas(reduced_models)
     perturbed = parameters + np.concatenate((np.zeros((1, len(parameters))), np.diag(error), -np.diag(error)))
     size = np.exp(problem.predict(perturbed)[:, :, 0]).mean(axis=1) * total
     up, down = size[1 : 1 + N_PARAMETERS], size[1 + N_PARAMETERS :]
     spread = np.hypot((up - down) / 2, (up + down) / 2 - size[0])
-    added = [seeing, *np.maximum(total - np.array(remaining), 0.0)]
+    added_areas = [seeing, *np.maximum(total - np.array(remaining), 0.0)]
     errors = [spread[SEEING], *(float(np.linalg.norm(spread[list(indices)])) for indices in CONTRIBUTIONS)]
     return [
-        Share(
+        FwhmContribution(
             math.sqrt(value),
             float(variance_error) / (2 * math.sqrt(value))
             if value > variance_error
             else math.sqrt(float(variance_error)),
         )
-        for value, variance_error in zip(map(float, added), errors, strict=True)
+        for value, variance_error in zip(map(float, added_areas), errors, strict=True)
     ]
 
 
@@ -271,7 +283,7 @@ def separate_contributions(
     band: str | None,
     pixel_arcsec: float,
     auxiliary: AuxiliaryMeasurements | None = None,
-) -> Shares | None:
+) -> FwhmContributions | None:
     """Separate the contributions to the image quality.
 
     Parameters
@@ -281,66 +293,77 @@ def separate_contributions(
 
     Returns
     -------
-    Shares or None
+    FwhmContributions or None
         None if no detector has measured stars.
     """
     cells = _average_cells(shapes)
     if cells is None:
         return None
     auxiliary = auxiliary or AuxiliaryMeasurements()
-    problem = _Problem(cells, auxiliary, optics.Telescope.at(camera, band, cells.x, cells.y), pixel_arcsec)
-    mean = np.array(
+    problem = _Problem(cells, auxiliary, optics.Telescope.at_field_angles(camera, band, cells.x, cells.y), pixel_arcsec)
+    mean_star = np.array(
         [np.median(column[np.isfinite(column)]) if np.isfinite(column).any() else math.nan for column in cells.values.T]
     )
-    mean[0] = np.median(cells.width2)
-    return _report(_search(problem, mean, auxiliary), problem, mean=mean, auxiliary=auxiliary)
+    mean_star[0] = np.median(cells.width2)
+    return _summarise_best_fit(
+        _fit_from_several_starts(problem, mean_star, auxiliary), problem, mean_star=mean_star, auxiliary=auxiliary
+    )
 
 
-def _search(problem: _Problem, mean: Array, auxiliary: AuxiliaryMeasurements) -> list[_Minimum]:
+def _fit_from_several_starts(problem: _Problem, mean_star: Array, auxiliary: AuxiliaryMeasurements) -> list[_Minimum]:
     """Return the best fits with the camera on either side of focus, and with trefoil.
 
     Parameters
     ----------
-    mean
+    mean_star
         Measurements of the mean star; the first is its squared width.
     """
-    width2 = float(mean[0])
-    motion, angle = math.sqrt(2 * math.hypot(mean[1], mean[2]) * width2), math.atan2(mean[2], mean[1]) / 2
-    start = problem.centre.copy()
+    width2 = float(mean_star[0])
+    motion, angle = (
+        math.sqrt(2 * math.hypot(mean_star[1], mean_star[2]) * width2),
+        math.atan2(mean_star[2], mean_star[1]) / 2,
+    )
+    start = problem.prior_mean.copy()
     start[SEEING] = math.log(max(0.85 * math.sqrt(width2), 0.2))
-    start[WAVES] = START_UM
+    start[ZERNIKES] = ZERNIKE_START_UM
     start[[MOTION_X, MOTION_Y]] = max(motion, 0.05) * math.cos(angle), max(motion, 0.05) * math.sin(angle)
     size, phase = np.meshgrid(TREFOIL_STARTS, np.arange(N_TREFOIL_ANGLES) * 2 * math.pi / N_TREFOIL_ANGLES)
-    below, beyond, trefoil = (np.repeat(start[None], n, axis=0) for n in (len(STARTS_UM), len(STARTS_UM), size.size))
+    intrafocal, extrafocal, trefoil = (
+        np.repeat(start[None], n, axis=0) for n in (len(FOCUS_STARTS_UM), len(FOCUS_STARTS_UM), size.size)
+    )
     if auxiliary.focus_um is None:
-        below[:, FOCUS], beyond[:, FOCUS] = -np.array(STARTS_UM), STARTS_UM
+        intrafocal[:, FOCUS], extrafocal[:, FOCUS] = -np.array(FOCUS_STARTS_UM), FOCUS_STARTS_UM
     trefoil[:, TREFOIL] = math.sqrt(width2) * (size * np.sin(phase)).ravel()
     trefoil[:, TREFOIL + 1] = math.sqrt(width2) * (size * np.cos(phase)).ravel()
-    trials = np.concatenate((below, beyond, trefoil))
+    trials = np.concatenate((intrafocal, extrafocal, trefoil))
     # The telescope's blur is subtracted from the seeing, so that the total stays equal to the measured FWHM.
     excess = (np.exp(problem.predict(trials)[:, :, 0]).mean(axis=1) - 1.0) * width2
     seeing2 = np.exp(2 * trials[:, SEEING]) - excess / SEEING_WIDTH2
     trials[:, SEEING] = np.log(np.maximum(seeing2, 0.1 * width2)) / 2
     chi2 = (problem.residuals(trials) ** 2).sum(axis=1)
-    groups = np.split(np.arange(len(trials)), (len(below), len(below) + len(beyond)))
+    groups = np.split(np.arange(len(trials)), (len(intrafocal), len(intrafocal) + len(extrafocal)))
     return [problem.solve(trials[group[np.argmin(chi2[group])]]) for group in groups]
 
 
-def _report(minima: list[_Minimum], problem: _Problem, *, mean: Array, auxiliary: AuxiliaryMeasurements) -> Shares:
+def _summarise_best_fit(
+    minima: list[_Minimum], problem: _Problem, *, mean_star: Array, auxiliary: AuxiliaryMeasurements
+) -> FwhmContributions:
     best = min(minima, key=lambda minimum: minimum.chi2)
-    parameters, covariance = best.at, np.linalg.inv(best.normal)
-    n_data = int(np.count_nonzero(problem.good))
+    parameters, covariance = best.parameters, np.linalg.inv(best.normal)
+    n_data = int(np.count_nonzero(problem.is_measured))
     # Increase the errors if the model does not fit well.
     covariance *= max(1.0, best.chi2 / max(n_data - N_PARAMETERS, 1))
     error = np.sqrt(np.diag(covariance))
-    shares = _compute_contributions(parameters, error, problem)
+    contributions = _compute_contributions(parameters, error, problem)
     for index, indices in enumerate(CONTRIBUTIONS, start=1):
         # Several causes can explain the same PSF. A cause is significant only if the fit is worse without it.
-        if shares[index].fwhm_arcsec ** 2 > MIN_AREA_FRACTION * float(mean[0]):
-            delta_chi2 = problem.solve(parameters, without=indices).chi2 - best.chi2
+        if contributions[index].fwhm_arcsec ** 2 > MIN_AREA_FRACTION * float(mean_star[0]):
+            delta_chi2 = problem.solve(parameters, fixed_at_zero=indices).chi2 - best.chi2
             relative_error = 1.0 / math.sqrt(max(delta_chi2, 0.01))
-            min_error = relative_error * shares[index].fwhm_arcsec
-            shares[index] = replace(shares[index], error_arcsec=max(shares[index].error_arcsec, min_error))
+            min_error = relative_error * contributions[index].fwhm_arcsec
+            contributions[index] = replace(
+                contributions[index], error_arcsec=max(contributions[index].error_arcsec, min_error)
+            )
             if relative_error > MAX_RELATIVE_ERROR:
                 error[list(indices)] = np.maximum(
                     error[list(indices)], relative_error * np.abs(parameters[list(indices)])
@@ -348,29 +371,31 @@ def _report(minima: list[_Minimum], problem: _Problem, *, mean: Array, auxiliary
     if auxiliary.focus_um is not None:
         is_side_known = abs(auxiliary.focus_um) > 3 * (auxiliary.focus_error_um or 0.0)
     else:
-        opposite_side_chi2 = (minimum.chi2 for minimum in minima if minimum.at[FOCUS] * parameters[FOCUS] <= 0.0)
+        opposite_side_chi2 = (
+            minimum.chi2 for minimum in minima if minimum.parameters[FOCUS] * parameters[FOCUS] <= 0.0
+        )
         is_side_known = min(opposite_side_chi2, default=math.inf) - best.chi2 > MIN_SIDE_CHI2
     weight = 1.0 / problem.cells.errors**2
-    mean_error = 1.0 / np.sqrt(np.nansum(np.where(problem.good, weight, 0.0), axis=0).clip(1e-9))
+    mean_error = 1.0 / np.sqrt(np.nansum(np.where(problem.is_measured, weight, 0.0), axis=0).clip(1e-9))
     roundness = np.sqrt(np.maximum(1.0 - (problem.cells.values[:, 1:3] ** 2).sum(axis=1), 0.05))
     total = math.sqrt(float(np.median(problem.cells.width2 * roundness)))
-    return Shares(
+    return FwhmContributions(
         total_arcsec=total,
         total_error_arcsec=float(mean_error[0]) * total / 2,
-        atmosphere=shares[0],
-        focus=shares[1],
-        tilt=shares[2],
-        aberrations=shares[3],
-        motion=shares[4],
+        atmosphere=contributions[0],
+        focus=contributions[1],
+        tilt=contributions[2],
+        aberrations=contributions[3],
+        motion=contributions[4],
         focus_um=float(parameters[FOCUS]),
         focus_error_um=float(error[FOCUS]),
         is_side_known=is_side_known,
         tilt_um_per_deg=(float(parameters[TILT_X]), float(parameters[TILT_Y])),
         tilt_error_um_per_deg=float(error[[TILT_X, TILT_Y]].max()),
-        elongation=math.hypot(float(mean[1]), float(mean[2])),
+        elongation=math.hypot(float(mean_star[1]), float(mean_star[2])),
         elongation_error=float(mean_error[1]),
-        elongation_angle_deg=math.degrees(math.atan2(float(mean[2]), float(mean[1])) / 2) % 180.0,
-        kurtosis=float(mean[3]),
+        elongation_angle_deg=math.degrees(math.atan2(float(mean_star[2]), float(mean_star[1])) / 2) % 180.0,
+        kurtosis=float(mean_star[3]),
         kurtosis_error=float(mean_error[3]),
         chi2=best.chi2,
         n_dof=n_data - N_PARAMETERS,

@@ -14,7 +14,7 @@ from payloads.verdict.features.models import Features
 from payloads.verdict.limits import check_limits, list_unmeasured
 from payloads.verdict.pixel_units import express_in_pixels
 from payloads.verdict.requirements import Requirements, load_requirements
-from payloads.verdict.verdict import Gap, Verdict
+from payloads.verdict.verdict import UnmeasuredCode, Verdict
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import is_on_sky
 
@@ -24,7 +24,7 @@ def judge_features(features: Features, history: History, requirements: Requireme
     comparison = Comparison(features, history, requirements or load_requirements())
     causes, checks, unmeasured = diagnose(comparison), check_limits(comparison), list_unmeasured(comparison)
     if any(cause.grade is not None and cause.kind.spec.voids_measurements for cause in causes):
-        checks, unmeasured = [], [entry for entry in unmeasured if entry.code == Gap.PENDING_DETECTORS]
+        checks, unmeasured = [], [entry for entry in unmeasured if entry.code == UnmeasuredCode.PENDING_DETECTORS]
     fwhm = None if features.psf is None else features.psf.fwhm_arcsec.value
     verdict = decide_verdict(checks, causes, fwhm_arcsec=fwhm, not_measured=unmeasured)
     return verdict if features.setup.has_pixel_scale else express_in_pixels(verdict)
@@ -56,7 +56,7 @@ def judge(
     auxiliary: Mapping[str, Any] | None = None,
     is_provisional: bool = False,
 ) -> Verdict | None:
-    """Return the verdict on an exposure by itself. `rapid.stores.results.verdicts` also uses the earlier exposures.
+    """Return the verdict on an exposure without any baselines. `rapid.stores.results.verdicts` adds the earlier exposures.
 
     The parameters are those of `payloads.verdict.features.extract.extract_features`.
 
@@ -67,9 +67,9 @@ def judge(
     """
     if has_features(summary, camera):
         requirements = requirements or load_requirements()
-        science = select_science(summary, camera, rows)
+        science_results = select_science(summary, camera, rows)
         features = extract_features(
-            summary, camera, science, requirements, auxiliary=auxiliary, is_provisional=is_provisional
+            summary, camera, science_results, requirements, auxiliary=auxiliary, is_provisional=is_provisional
         )
         return judge_features(features, History(), requirements)
     if summary.detectors and not camera.science_ids & summary.detectors.keys():

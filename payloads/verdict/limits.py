@@ -9,24 +9,24 @@ import math
 import statistics
 
 from payloads.verdict.baselines import Baseline, Quantity
-from payloads.verdict.comparison import MIN_SHAPE_FRACTION, Comparison
+from payloads.verdict.comparison import MIN_RING_OR_TRAIL_FRACTION, Comparison
 from payloads.verdict.grades import Judgement, Require
 from payloads.verdict.requirements import Requirement
-from payloads.verdict.verdict import Check, Gap, NotMeasured
+from payloads.verdict.verdict import Check, NotMeasured, UnmeasuredCode
 
-MAX_USABLE_MISS = 1.1
-"""Maximum factor by which a usable exposure may miss a limit that is set."""
+MAX_USABLE_MISS_FACTOR = 1.1
+"""Maximum factor by which a usable exposure may miss a configured limit."""
 GOOD_FWHM_RATIO, BAD_FWHM_RATIO = (1.3, 1.6), 1.9
 """Range of the learned limit as a multiple of the usual FWHM, and the multiple above which an exposure is bad."""
 MAX_GOOD_FWHM_RATIO = 1.8
 """Maximum learned limit on the FWHM at a high airmass, where worse seeing is expected."""
 GOOD_ELLIPTICITY, BAD_ELLIPTICITY = (0.3, 0.35), 0.5
 """Range of the learned limit (axis ratios of 1.36 to 1.44), and the value above which an exposure is bad (1.73)."""
-LEARNED = "No limit is set, so the exposure is compared with {n} earlier ones from this telescope."
+LEARNED_LIMIT_REASON = "No limit is set, so the exposure is compared with {n} earlier ones from this telescope."
 NO_BASELINE_REASON = "No limit is set, and this telescope has no earlier exposures yet. Only an obvious fault counts."
 
 
-def measure_miss(value: float, limit: float, *, is_upper: bool) -> float:
+def measure_miss_factor(value: float, limit: float, *, is_upper: bool) -> float:
     """Return the factor by which a limit is missed. Up to 1, the requirement is met."""
     if is_upper:
         return value / limit
@@ -42,7 +42,10 @@ def make_check(
     baseline: float | None = None,
     bad_limit: float | None = None,
 ) -> Check:
-    """Return the check of one quantity. With a ``bad_limit``, the limit counts as learned.
+    """Return the check of one quantity against its limit.
+
+    ``source`` explains where the limit comes from. ``bad_limit`` is given only for a limit that was learned from the
+    baseline, and is the value beyond which the exposure is bad.
 
     Examples
     --------
@@ -51,8 +54,8 @@ def make_check(
     """
     judgement = Judgement.CANNOT_TELL
     if value is not None:
-        miss = measure_miss(value, limit, is_upper=name.is_upper)
-        max_usable = MAX_USABLE_MISS if bad_limit is None else bad_limit / limit
+        miss = measure_miss_factor(value, limit, is_upper=name.is_upper)
+        max_usable = MAX_USABLE_MISS_FACTOR if bad_limit is None else bad_limit / limit
         judgement = Judgement.GOOD if miss <= 1.0 else Judgement.USABLE if miss <= max_usable else Judgement.BAD
     return Check(
         requirement=name.value,
@@ -75,45 +78,45 @@ def check_limits(comparison: Comparison) -> list[Check]:
         _check_ellipticity(comparison),
         _check_transparency(comparison),
         _check_sky(comparison),
-        _check_set_limit(comparison, Require.USABLE, _measure_usable_area(comparison)),
+        _check_configured_limit(comparison, Require.USABLE, _measure_usable_area(comparison)),
     )
     return [check for check in checks if check is not None]
 
 
-def _check_set_limit(
-    comparison: Comparison, name: Require, value: float | None, *, baseline: float | None = None, at_least: float = 0.0
+def _check_configured_limit(
+    comparison: Comparison, name: Require, value: float | None, *, baseline: float | None = None, min_limit: float = 0.0
 ) -> Check | None:
-    entry = comparison.requirements.get(name)
-    if entry is None or entry.limit is None:
+    requirement = comparison.requirements.get(name)
+    if requirement is None or requirement.limit is None:
         return None
-    return make_check(name, value, max(entry.limit, at_least), describe_source(entry), baseline=baseline)
+    return make_check(name, value, max(requirement.limit, min_limit), describe_source(requirement), baseline=baseline)
 
 
-def describe_source(entry: Requirement) -> str:
+def describe_source(requirement: Requirement) -> str:
     """Return the reason for a limit, with its author."""
-    return f"{entry.reason} ({entry.source})"
+    return f"{requirement.reason} ({requirement.source})"
 
 
 def _describe_baseline(usual: Baseline) -> str:
-    return LEARNED.format(n=usual.n) if usual.n else NO_BASELINE_REASON
+    return LEARNED_LIMIT_REASON.format(n=usual.n) if usual.n else NO_BASELINE_REASON
 
 
 def _check_fwhm(comparison: Comparison) -> Check | None:
     """Return the check of the FWHM. A learned limit is derived from the delivered FWHM, then converted to the zenith."""
-    psf, factor, name = comparison.features.psf, comparison.setup.zenith_factor, Require.IMAGE_QUALITY
-    value = None if psf is None else psf.fwhm_arcsec.value * factor
-    usual = comparison.usual(Quantity.LOG_FWHM)
-    if usual is not None and (series := comparison.steady_defocus):
-        steady = statistics.median(record.psf.fwhm_arcsec.value for record in series if record.psf)
-        usual = usual.model_copy(update={"value": math.log(steady), "n": len(series)})
-    baseline = None if usual is None else math.exp(usual.value) * factor
+    psf, zenith_factor, name = comparison.features.psf, comparison.setup.zenith_factor, Require.IMAGE_QUALITY
+    value = None if psf is None else psf.fwhm_arcsec.value * zenith_factor
+    usual = comparison.long_term_baseline(Quantity.LOG_FWHM)
+    if usual is not None and (series := comparison.equally_defocused_series):
+        defocused_fwhm = statistics.median(record.psf.fwhm_arcsec.value for record in series if record.psf)
+        usual = usual.model_copy(update={"value": math.log(defocused_fwhm), "n": len(series)})
+    baseline = None if usual is None else math.exp(usual.value) * zenith_factor
     if name in comparison.requirements:
-        return _check_set_limit(comparison, name, value, baseline=baseline)
+        return _check_configured_limit(comparison, name, value, baseline=baseline)
     if usual is None or baseline is None or comparison.setup.is_moving_target:
         return None
     error = 0.0 if psf is None else psf.fwhm_arcsec.error / psf.fwhm_arcsec.value
     ratio = _clip(math.exp(comparison.thresholds.significance * max(usual.scatter, error)), GOOD_FWHM_RATIO)
-    airmasses = [record.setup.airmass for record in comparison.earlier if record.setup.airmass]
+    airmasses = [record.setup.airmass for record in comparison.comparable_tonight if record.setup.airmass]
     if comparison.setup.airmass and airmasses:
         seeing_growth = (comparison.setup.airmass / statistics.median(airmasses)) ** 0.6
         ratio = min(ratio * max(seeing_growth, 1.0), MAX_GOOD_FWHM_RATIO)
@@ -125,22 +128,24 @@ def _check_fwhm(comparison: Comparison) -> Check | None:
 
 def _check_ellipticity(comparison: Comparison) -> Check | None:
     psf, name = comparison.features.psf, Require.ELLIPTICITY
-    measured, usual = psf.ellipticity if psf else None, comparison.usual(Quantity.ELLIPTICITY)
+    measured, usual = psf.ellipticity if psf else None, comparison.long_term_baseline(Quantity.ELLIPTICITY)
     value = None if measured is None else measured.value
     is_learned = usual is not None and usual.n > 0 and usual.value < Quantity.ELLIPTICITY.value.maximum
     baseline = usual.value if usual is not None and is_learned else None
     if name in comparison.requirements:
-        return _check_set_limit(comparison, name, value, baseline=baseline)
+        return _check_configured_limit(comparison, name, value, baseline=baseline)
     if usual is None or comparison.setup.is_moving_target:
         return None
     error = measured.error if measured else 0.0
     bad_limit = BAD_ELLIPTICITY + error if psf is None or psf.is_certain else math.inf
     limit = _clip(usual.value + comparison.thresholds.significance * max(usual.scatter, error), GOOD_ELLIPTICITY)
-    if shapes := [
-        record.psf.ellipticity.value for record in comparison.steady_defocus if record.psf and record.psf.ellipticity
+    if defocused_ellipticities := [
+        record.psf.ellipticity.value
+        for record in comparison.equally_defocused_series
+        if record.psf and record.psf.ellipticity
     ]:
         # Coma makes defocused stars lopsided, so only the elongation beyond that of the defocused series counts.
-        shift = max(statistics.median(shapes) - usual.value, 0.0)
+        shift = max(statistics.median(defocused_ellipticities) - usual.value, 0.0)
         limit, bad_limit = limit + shift, bad_limit + shift
     return make_check(name, value, limit, _describe_baseline(usual), baseline=baseline, bad_limit=bad_limit)
 
@@ -148,52 +153,62 @@ def _check_ellipticity(comparison: Comparison) -> Check | None:
 def _check_transparency(comparison: Comparison) -> Check | None:
     extinction = comparison.extinction
     value = None if extinction is None else 10.0 ** (-0.4 * extinction.value)
-    return _check_set_limit(comparison, Require.TRANSPARENCY, value, baseline=None if value is None else 1.0)
+    return _check_configured_limit(comparison, Require.TRANSPARENCY, value, baseline=None if value is None else 1.0)
 
 
 def _check_sky(comparison: Comparison) -> Check | None:
-    entry, sky, ratio = comparison.requirements.get(Require.SKY), comparison.features.background, comparison.sky_ratio
-    if entry is None or entry.moon_margin is None:
-        return _check_set_limit(comparison, Require.SKY, comparison.sky_ratio_tonight if ratio is None else ratio)
+    requirement, sky, ratio = (
+        comparison.requirements.get(Require.SKY),
+        comparison.features.background,
+        comparison.sky_ratio,
+    )
+    if requirement is None or requirement.moon_margin is None:
+        return _check_configured_limit(
+            comparison, Require.SKY, comparison.sky_ratio_tonight if ratio is None else ratio
+        )
     if sky is None or ratio is None:
         return None
-    moonlit = entry.moon_margin * (sky.moon_ratio or 1.0) * (comparison.setup.airmass or 1.0)
-    return _check_set_limit(comparison, Require.SKY, ratio, at_least=moonlit)
+    moonlit_limit = requirement.moon_margin * (sky.moon_ratio or 1.0) * (comparison.setup.airmass or 1.0)
+    return _check_configured_limit(comparison, Require.SKY, ratio, min_limit=moonlit_limit)
 
 
 def _measure_usable_area(comparison: Comparison) -> float | None:
     """Return the fraction of the expected field that is usable; None if no detector was expected."""
-    state = comparison.features.electronics
-    if not state.n_expected:
+    electronics = comparison.features.electronics
+    if not electronics.n_expected:
         return None
     n_faulty = sum(len(comparison.faulty_amplifiers(fault)) for fault in ("dead", "noisy", "unstable"))
-    lost = n_faulty / max(state.n_amplifiers, 1) + sum(region.unusable for region in comparison.regions.values())
-    return max(1.0 - (len(state.missing) + min(lost, 1.0) * state.n_results) / state.n_expected, 0.0)
+    lost_fraction = n_faulty / max(electronics.n_amplifiers, 1) + sum(
+        region.unusable for region in comparison.regions.values()
+    )
+    return max(
+        1.0 - (len(electronics.missing) + min(lost_fraction, 1.0) * electronics.n_results) / electronics.n_expected, 0.0
+    )
 
 
 def list_unmeasured(comparison: Comparison) -> list[NotMeasured]:
     """Return the quantities that were not measured, each with the reason."""
-    features, state = comparison.features, comparison.features.electronics
+    features, electronics = comparison.features, comparison.features.electronics
     unmeasured = []
-    if state.n_pending:
-        why = f"{state.n_pending} of {state.n_expected} have no result yet"
-        unmeasured.append(NotMeasured(code=Gap.PENDING_DETECTORS, what="Remaining CCDs", why=why))
+    if electronics.n_pending:
+        reason = f"{electronics.n_pending} of {electronics.n_expected} have no result yet"
+        unmeasured.append(NotMeasured(code=UnmeasuredCode.PENDING_DETECTORS, what="Remaining CCDs", why=reason))
     fwhm_limit = comparison.requirements.get(Require.IMAGE_QUALITY)
     needs_fwhm = fwhm_limit is None or fwhm_limit.limit is not None
     if features.psf is None and needs_fwhm:
         unmeasured.append(NotMeasured(code=Require.IMAGE_QUALITY, what="FWHM", why=_explain_missing_psf(comparison)))
-    if features.psf is not None and fwhm_limit is None and comparison.usual(Quantity.LOG_FWHM) is None:
+    if features.psf is not None and fwhm_limit is None and comparison.long_term_baseline(Quantity.LOG_FWHM) is None:
         unmeasured.append(
             NotMeasured(code="baseline", what="Usual FWHM", why="this telescope has no earlier exposures yet")
         )
     transparency_limit = comparison.requirements.get(Require.TRANSPARENCY)
     if comparison.extinction is None and transparency_limit is not None and transparency_limit.limit is not None:
         unmeasured.append(
-            NotMeasured(code=Gap.TRANSPARENCY, what="Transparency", why=_explain_missing_flux(comparison))
+            NotMeasured(code=UnmeasuredCode.TRANSPARENCY, what="Transparency", why=_explain_missing_flux(comparison))
         )
     if features.psf is not None and features.setup.monitor_arcsec is None:
-        why = "neither the header nor the site's monitor has a value"
-        unmeasured.append(NotMeasured(code="seeing_monitor", what="Seeing monitor", why=why))
+        reason = "neither the header nor the site's monitor has a value"
+        unmeasured.append(NotMeasured(code="seeing_monitor", what="Seeing monitor", why=reason))
     return unmeasured
 
 
@@ -203,7 +218,7 @@ def _explain_missing_psf(comparison: Comparison) -> str:
         return (
             "no pipeline has measured stars" if comparison.features.electronics.n_results else "no CCD has a result yet"
         )
-    if max(sources.ring_fraction, sources.trail_fraction) >= MIN_SHAPE_FRACTION:
+    if max(sources.ring_fraction, sources.trail_fraction) >= MIN_RING_OR_TRAIL_FRACTION:
         return "the sources are not point-like"
     return "too few stars are bright enough" if sources.n_sources else "no stars were detected"
 

@@ -34,7 +34,7 @@ class Cause(FixedDocument):
     cost: float | None = Field(
         default=None, description="Fraction of the effective exposure time that is lost to it; None if unknown."
     )
-    cost_error: float = Field(default=0.0, description="One standard deviation of the cost; 0 if unknown.")
+    cost_error: float = Field(default=0.0, description="One standard deviation of `cost`; 0 if unknown.")
     place: str = Field(default="", description='The affected part of the field: "on the left"; empty for all of it.')
     components: tuple[str, ...] = Field(
         default=(), description='Names of the affected CCDs or amplifiers: "R22_S11 C00".'

@@ -1,8 +1,8 @@
 """Model the PSF of an aberrated and vignetted telescope, fast enough for fits.
 
 The image is described by the numbers that `payloads.quality` measures: adaptive second moments, third moments, kurtosis.
-They follow from rays through the lit part of the pupil, each blurred by the atmosphere, a sum of Gaussians. For
-Gaussians all these moments are closed expressions, so that no image is drawn.
+They are computed from rays through the illuminated part of the pupil. Each ray is blurred by the atmosphere, which is
+modelled as a sum of Gaussians. The moments of Gaussians have closed forms, so no image needs to be rendered.
 """
 
 import math
@@ -46,26 +46,26 @@ SEEING_KURTOSIS = 2.11
 
 
 @lru_cache(maxsize=1)
-def _tables() -> dict[str, Any]:
+def _load_design_tables() -> dict[str, Any]:
     tables: dict[str, Any] = parse_yaml(DATA.read_text(encoding="utf-8"))["cameras"]
     return tables
 
 
-def has_design(camera: str) -> bool:
+def has_optical_design(camera: str) -> bool:
     """Return whether the optical design of a camera's telescope is known, in any band."""
-    return camera in _tables()
+    return camera in _load_design_tables()
 
 
-def has_design_in_band(camera: str, band: str | None) -> bool:
+def has_optical_design_in_band(camera: str, band: str | None) -> bool:
     """Return whether the design's aberrations are known in this band. They distinguish the two sides of focus."""
-    return band in _tables().get(camera, {}).get("bands", {})
+    return band in _load_design_tables().get(camera, {}).get("bands", {})
 
 
 def compute_ray_slopes(x: Array, y: Array) -> Array:
     """Return the shifts of rays [arcsec] by a micrometre of each term, of shape (2, n_terms, *x.shape).
 
-    The formulae are written out, because galsim, which has them too, takes longer to import than everything else that a
-    gather needs.
+    The formulae are written out here, because importing galsim, which also has them, would dominate the start-up time of
+    the process that computes verdicts.
     """
     e = (R_INNER_M / R_OUTER_M) ** 2
     x, y = x / R_OUTER_M, y / R_OUTER_M
@@ -115,24 +115,24 @@ class Telescope:
     light: Array
 
     @classmethod
-    def at(cls, camera: str, band: str | None, x_deg: Array, y_deg: Array) -> "Telescope":
+    def at_field_angles(cls, camera: str, band: str | None, x_deg: Array, y_deg: Array) -> "Telescope":
         """Return the telescope of a camera; one without aberrations or vignetting if it is not in the table."""
         n = len(x_deg)
         radius, phi = np.hypot(x_deg, y_deg), np.arctan2(y_deg, x_deg)
         design, shift = np.zeros((n, len(TERMS))), np.zeros((n, len(TERMS)))
         inner, outer = np.full((n, N_ANGLES), R_INNER_M), np.full((n, N_ANGLES), R_OUTER_M)
         shift[:, 0] = FOCUS_TERM_UM_PER_UM
-        if has_design_in_band(camera, band):
-            table = _tables()[camera]
+        if has_optical_design_in_band(camera, band):
+            table = _load_design_tables()[camera]
             nodes = table["field_radius_deg"]
-            for waves, rows in ((design, table["bands"][band]), (shift, table["camera_shift"])):
+            for zernikes, rows in ((design, table["bands"][band]), (shift, table["camera_shift"])):
                 for j, row in rows.items():
                     at_radius = np.interp(radius, nodes, row)
                     odd, n_fold = ODD_PARTNERS.get(j, (j, 0))
-                    waves[:, TERMS.index(j)] = at_radius * np.cos(n_fold * phi)
+                    zernikes[:, TERMS.index(j)] = at_radius * np.cos(n_fold * phi)
                     if odd != j:
-                        waves[:, TERMS.index(odd)] = at_radius * np.sin(n_fold * phi)
-            shift /= 1000.0  # the table's is for a millimetre
+                        zernikes[:, TERMS.index(odd)] = at_radius * np.sin(n_fold * phi)
+            shift /= 1000.0  # The table gives the change per millimetre.
             for edge, rows in ((inner, table["inner"]), (outer, table["outer"])):
                 half = np.array([np.interp(radius, nodes, column) for column in zip(*rows, strict=True)]).T
                 edge[:] = np.concatenate((half, half[:, ::-1]), axis=1)
@@ -154,15 +154,15 @@ class StarMoments:
     size, e1, e2
         Ratio of the squared widths of image and weight, and elongation beyond that of the weight. The weight has the
         moments of a measured star: if that star is this one, they are 1, 0 and 0.
-    comet_x, comet_y, trefoil_x, trefoil_y, kurtosis
+    coma_x, coma_y, trefoil_x, trefoil_y, kurtosis
         Higher moments in units of the weight's width.
     """
 
     size: Array
     e1: Array
     e2: Array
-    comet_x: Array
-    comet_y: Array
+    coma_x: Array
+    coma_y: Array
     trefoil_x: Array
     trefoil_y: Array
     kurtosis: Array
@@ -184,7 +184,7 @@ def whitening_matrix(width2: Array, e1: Array, e2: Array) -> Array:
 
 
 def star_moments(
-    shifts: Array, light: Array, *, seeing_arcsec: Array, outer_scale: Array, blur: Array, unit: Array
+    shifts: Array, light: Array, *, seeing_arcsec: Array, outer_scale: Array, blur: Array, whitening: Array
 ) -> StarMoments:
     """Return the moments of star images; arrays of shape (...).
 
@@ -197,10 +197,10 @@ def star_moments(
         Kind of turbulence: 0 for Kolmogorov's, 1 for von Karman's with an outer scale of 25 m.
     blur : ndarray of shape (3, ...)
         Further variance by pixel and motion, as xx, yy, xy [arcsec^2].
-    unit : ndarray of shape (..., 3)
+    whitening : ndarray of shape (..., 3)
         The weight, from `whitening_matrix`.
     """
-    u, v, w = (unit[..., index, None] for index in range(3))
+    u, v, w = (whitening[..., index, None] for index in range(3))
     x, y = (shift - (shift * light).sum(-1, keepdims=True) for shift in shifts)
     x, y = u * x + w * y, w * x + v * y
     fractions = KOLMOGOROV_FRACTIONS + outer_scale[..., None] * (VON_KARMAN_FRACTIONS - KOLMOGOROV_FRACTIONS)
@@ -247,8 +247,8 @@ def star_moments(
         size=half / (1 - half),
         e1=stretch * (size_x - size_y),
         e2=stretch * 2 * (total(mn + r * s0) - centre_x * centre_y),
-        comet_x=total(m_round + (3 * p + q) * m + 2 * r * n) - 2 * centre_x,
-        comet_y=total(n_round + (3 * q + p) * n + 2 * r * m) - 2 * centre_y,
+        coma_x=total(m_round + (3 * p + q) * m + 2 * r * n) - 2 * centre_x,
+        coma_y=total(n_round + (3 * q + p) * n + 2 * r * m) - 2 * centre_y,
         trefoil_x=total(4 * mmm - 3 * m_round + 3 * (p - q) * m - 6 * r * n),
         trefoil_y=total(3 * n_round - 4 * nnn + 3 * (p - q) * n + 6 * r * m),
         kurtosis=total(fourth) / (2 * half) ** 2,

@@ -1,7 +1,7 @@
 """Requirements on exposures, from the packaged data file and that of a site.
 
-Comments at the top of the file explain how entries are chosen. Limits in the exposure's header or its request have
-precedence over all entries.
+The comments at the top of ``data/requirements.yaml`` explain how entries are chosen. Limits in the exposure's header or
+its processing request take precedence over all entries.
 """
 
 from collections.abc import Mapping
@@ -21,10 +21,10 @@ from rapid.errors import ConfigurationError
 
 __all__ = ["Purpose", "Require", "Requirement", "Requirements", "load_requirements"]
 
-BUILT_IN = Path(__file__).parent / "data" / "requirements.yaml"
-MAX_BYTES = 1024 * 1024
-IN_FILE = "file"
-"""Context of the validation of a file."""
+PACKAGED_FILE = Path(__file__).parent / "data" / "requirements.yaml"
+MAX_FILE_BYTES = 1024 * 1024
+FILE_CONTEXT = "file"
+"""The pydantic validation context that marks input from a file."""
 
 
 class Requirement(FiniteDocument):
@@ -47,17 +47,17 @@ class Requirement(FiniteDocument):
     bands: Annotated[tuple[BandName, ...], ONE_OR_MANY] = ()
     image_types: Annotated[tuple[ImageTypeName, ...], ONE_OR_MANY] = ()
     programs: Annotated[tuple[str, ...], ONE_OR_MANY] = Field(
-        default=(), description="Names of programs; * and ? stand for letters."
+        default=(), description="Names of programs; * and ? are wildcards."
     )
 
     @field_validator("limit")
     @classmethod
-    def _possible(cls, limit: float | None, info: ValidationInfo) -> float | None:
+    def _validate_limit(cls, limit: float | None, info: ValidationInfo) -> float | None:
         # Only files are checked. A stored verdict may have a limit that is no longer allowed, and must remain readable.
-        name = info.data.get("require") if info.context == IN_FILE else None
+        name = info.data.get("require") if info.context == FILE_CONTEXT else None
         return limit if limit is None or name is None else name.check_limit(limit)
 
-    def fits(self, purpose: "Purpose") -> bool:
+    def applies_to(self, purpose: "Purpose") -> bool:
         """Return whether the requirement applies to an exposure."""
         return (
             (not self.cameras or purpose.camera in self.cameras)
@@ -66,7 +66,7 @@ class Requirement(FiniteDocument):
             and (not self.programs or any(fnmatchcase(purpose.program or "", name) for name in self.programs))
         )
 
-    def at(self, pixel_arcsec: float) -> "Requirement":
+    def for_pixel_size(self, pixel_arcsec: float) -> "Requirement":
         """Return the requirement with its limit adjusted for a pixel size."""
         minimum = (self.min_px or 0.0) * pixel_arcsec
         return self if self.limit is None or self.limit >= minimum else self.model_copy(update={"limit": minimum})
@@ -76,14 +76,14 @@ class Requirement(FiniteDocument):
         """The precedence of the entry: program before image type before band before camera."""
         return bool(self.programs), bool(self.image_types), bool(self.bands), bool(self.cameras)
 
-    def rank(self, index: int, *, is_own: bool) -> tuple[int, ...]:
+    def rank(self, index: int, *, is_from_site: bool) -> tuple[int, ...]:
         """Return the entry's overall precedence. A site's entries precede packaged ones, except for image types."""
         program, image_type, band, camera = self.specificity
-        return program, image_type, is_own, band, camera, index
+        return program, image_type, is_from_site, band, camera, index
 
 
 class Purpose(FiniteDocument):
-    """Camera, filter and purpose of an exposure."""
+    """The properties of an exposure that decide which requirements apply to it."""
 
     camera: str
     image_type: str
@@ -97,7 +97,7 @@ class Thresholds(FiniteDocument):
     """The thresholds above which a cause is reported even though no requirement is missed."""
 
     min_loss: float = Field(
-        default=0.07, gt=0, le=1, description="Minimum fraction of the effective exposure time that it must cost."
+        default=0.07, gt=0, le=1, description="Minimum fraction of the effective exposure time that a cause must cost."
     )
     significance: float = Field(
         default=3.0, ge=1, le=100, description="Minimum deviation from the baseline, in units of the normal scatter."
@@ -109,10 +109,11 @@ class Requirements(FiniteDocument):
 
     requirements: tuple[Requirement, ...] = ()
     dark_sky_e_s: dict[CameraName, dict[BandName, Annotated[float, Field(gt=0)]]] = Field(default_factory=dict)
+    """Level of a dark sky by camera and band [electron/s per pixel]."""
     thresholds: Thresholds = Thresholds()
     _n_packaged: int = PrivateAttr(default=0)  # the entries after these come from the site's file
 
-    def with_own(self, site_requirements: "Requirements") -> "Requirements":
+    def with_site_requirements(self, site_requirements: "Requirements") -> "Requirements":
         """Merge a site's requirements into these. Its dark skies replace those of the same camera and band."""
         skies = {
             camera: self.dark_sky_e_s.get(camera, {}) | site_requirements.dark_sky_e_s.get(camera, {})
@@ -123,26 +124,34 @@ class Requirements(FiniteDocument):
         merged._n_packaged = len(self.requirements)
         return merged
 
-    def of(self, purpose: Purpose, *, own: Mapping[str, Any] | None = None) -> dict[Require, Requirement]:
+    def select_with_limits(
+        self, purpose: Purpose, *, exposure_limits: Mapping[str, Any] | None = None
+    ) -> dict[Require, Requirement]:
         """Return the requirements for an exposure that have a limit. The parameters are those of `select`."""
-        return {name: entry for name, entry in self.select(purpose, own=own).items() if entry.limit is not None}
+        return {
+            name: entry
+            for name, entry in self.select(purpose, exposure_limits=exposure_limits).items()
+            if entry.limit is not None
+        }
 
-    def select(self, purpose: Purpose, *, own: Mapping[str, Any] | None = None) -> dict[Require, Requirement]:
+    def select(
+        self, purpose: Purpose, *, exposure_limits: Mapping[str, Any] | None = None
+    ) -> dict[Require, Requirement]:
         """Return the entries for an exposure, including those that remove a requirement.
 
         Parameters
         ----------
-        own
+        exposure_limits
             Limits from the exposure's header or request, by name. Unknown names and impossible limits are ignored.
         """
         best: dict[Require, tuple[Any, Requirement]] = {}
         for index, entry in enumerate(self.requirements):
-            rank = entry.rank(index, is_own=index >= self._n_packaged)
-            if entry.fits(purpose) and (entry.require not in best or rank > best[entry.require][0]):
+            rank = entry.rank(index, is_from_site=index >= self._n_packaged)
+            if entry.applies_to(purpose) and (entry.require not in best or rank > best[entry.require][0]):
                 best[entry.require] = (rank, entry)
-        chosen = {name: entry.at(purpose.pixel_arcsec) for name, (_, entry) in best.items()}
-        for name, limit in (own or {}).items():
-            if name in set(Require) and _is_limit(Require(name), limit):
+        chosen = {name: entry.for_pixel_size(purpose.pixel_arcsec) for name, (_, entry) in best.items()}
+        for name, limit in (exposure_limits or {}).items():
+            if name in set(Require) and _is_valid_limit(Require(name), limit):
                 chosen[Require(name)] = Requirement(
                     require=Require(name),
                     limit=float(limit),
@@ -153,7 +162,7 @@ class Requirements(FiniteDocument):
         return chosen
 
 
-def _is_limit(name: Require, limit: object) -> bool:
+def _is_valid_limit(name: Require, limit: object) -> bool:
     if isinstance(limit, bool) or not isinstance(limit, int | float):
         return False
     return limit > 0 and not (name.is_fraction and limit > 1.0)
@@ -168,8 +177,8 @@ def load_requirements(path: Path | None = None) -> Requirements:
         Raised, naming file and entry, for anything that is not valid.
     """
     if path is not None:
-        return _read(BUILT_IN).with_own(_read(path))
-    return _read(BUILT_IN)
+        return _read(PACKAGED_FILE).with_site_requirements(_read(path))
+    return _read(PACKAGED_FILE)
 
 
 def _read(path: Path) -> Requirements:
@@ -181,10 +190,10 @@ def _read(path: Path) -> Requirements:
 
 
 @lru_cache(maxsize=4)
-def _load(path: Path, stamp: tuple[int, int]) -> Requirements:  # noqa: ARG001 - the stamp is for the cache
-    document = read_yaml(path, field="requirements", max_bytes=MAX_BYTES)
+def _load(path: Path, mtime_and_size: tuple[int, int]) -> Requirements:  # noqa: ARG001 - part of the cache key
+    document = read_yaml(path, field="requirements", max_bytes=MAX_FILE_BYTES)
     try:
-        return Requirements.model_validate(document, context=IN_FILE)
+        return Requirements.model_validate(document, context=FILE_CONTEXT)
     except ValidationError as error:
         field, reason = describe_file_error(error, path, Requirements)
         raise ConfigurationError(field or "requirements", f"{path}: {reason}") from error

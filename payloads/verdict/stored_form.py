@@ -12,10 +12,10 @@ from typing import Any
 
 Json = dict[str, Any]
 
-EXTENSION = "details for newer releases"
-"""The ``what`` of the extra entry. Its ``why`` holds the other fields as JSON."""
+EXTENSION_LABEL = "details for newer releases"
+"""The ``what`` field of the extra ``not_measured`` entry. Its ``why`` field holds the newer fields as JSON."""
 
-LISTS = {
+LIST_FIELDS = {
     "causes": ("text", frozenset({"kind", "size", "error", "unit", "text", "advice", "evidence"})),
     "checks": (
         "requirement",
@@ -28,7 +28,7 @@ LISTS = {
 Items are not identified by position, because that release reorders them when it applies the limits of a request.
 """
 
-EARLIER_KINDS = frozenset({
+PREVIOUS_RELEASE_KINDS = frozenset({
     "aberrations", "atmosphere", "blur", "bright_sky", "calibration", "clouds", "cover_closed", "dark_part", "dead_amps",
     "double_stars", "focus", "light_missing", "missing_detectors", "moon", "motion", "no_stars", "noisy_amps",
     "overexposed", "patchy_clouds", "read_out_failed", "stars_missing", "stray_light", "streaks", "tilt", "tracking",
@@ -37,50 +37,63 @@ EARLIER_KINDS = frozenset({
 PLACEHOLDER_KIND = "calibration"
 """The kind that replaces one unknown to the previous release. That release takes no action on this kind."""
 
-PENDING, PENDING_CODE = "CCDs still to come", "pending_detectors"
-GAP_CODES = {
-    PENDING: PENDING_CODE,
+PENDING_LABEL, PENDING_CODE = "CCDs still to come", "pending_detectors"
+CODE_BY_EARLIER_LABEL = {
+    PENDING_LABEL: PENDING_CODE,
     "light that arrives": "transparency",
     "focus": "focus",
     "image quality at the zenith": "image_quality",
 }
-KIND, COST, PLACE = "kind of cause", "costs of this exposure's science", "where in the field"
-FAILURES = frozenset({"cover_closed", "no_stars", "wrong_field", "wrong_filter", "overexposed", "double_stars"})
-ALWAYS_REPORTED = frozenset({"streaks", "stray_light", "bright_sky", "read_out_failed"})
+KIND_LABEL, COST_LABEL, PLACE_LABEL = "kind of cause", "costs of this exposure's science", "where in the field"
+"""The labels under which earlier releases stored a cause's kind, loss and position among its evidence."""
+HARD_FAILURE_KINDS = frozenset(
+    {"cover_closed", "no_stars", "wrong_field", "wrong_filter", "overexposed", "double_stars"}
+)
+ALWAYS_REPORTED_KINDS = frozenset({"streaks", "stray_light", "bright_sky", "read_out_failed"})
 
 
 def pack(verdict: Json) -> Json:
     """Return the stored form of a verdict's JSON."""
     stored: Json = dict(verdict)
     extension: dict[str, list[Json]] = {}
-    for name, (key, accepted) in LISTS.items():
+    for name, (key, accepted) in LIST_FIELDS.items():
         stored[name] = [{field: item[field] for field in item if field in accepted} for item in verdict[name]]
         extension[name] = [
             {field: item[field] for field in item if field not in accepted or field in {key, "kind", "what"}}
             for item in verdict[name]
         ]
     for cause in stored["causes"]:
-        if cause["kind"] not in EARLIER_KINDS:
+        if cause["kind"] not in PREVIOUS_RELEASE_KINDS:
             cause["kind"] = PLACEHOLDER_KIND
-    for gap, original in zip(stored["not_measured"], verdict["not_measured"], strict=True):
+    for unmeasured_entry, original in zip(stored["not_measured"], verdict["not_measured"], strict=True):
         if original["code"] == PENDING_CODE:  # The previous release recognises a provisional verdict by this text.
-            gap["what"] = PENDING
+            unmeasured_entry["what"] = PENDING_LABEL
     if any(extension.values()):
-        stored["not_measured"].append({"what": EXTENSION, "why": json.dumps(extension, separators=(",", ":"))})
+        stored["not_measured"].append({"what": EXTENSION_LABEL, "why": json.dumps(extension, separators=(",", ":"))})
     return stored
 
 
 def unpack(stored: Json) -> Json:
     """Return a verdict's JSON from the stored form of any release. JSON that is already unpacked is returned as it is."""
-    lists = {name: stored.get(name, ()) for name in LISTS}
+    lists = {name: stored.get(name, ()) for name in LIST_FIELDS}
     if not all(isinstance(items, list | tuple) and all(isinstance(i, dict) for i in items) for items in lists.values()):
         return stored
-    gaps = [gap for gap in lists["not_measured"] if gap.get("what") != EXTENSION]
-    if len(gaps) == len(lists["not_measured"]):
-        return _translate_earlier(stored, lists["causes"], gaps)
-    extension = json.loads(next(gap["why"] for gap in lists["not_measured"] if gap.get("what") == EXTENSION))
-    lists["not_measured"] = gaps
-    return stored | {name: _merge(lists[name], extension[name], key) for name, (key, _) in LISTS.items()}
+    unmeasured_entries = [
+        unmeasured_entry
+        for unmeasured_entry in lists["not_measured"]
+        if unmeasured_entry.get("what") != EXTENSION_LABEL
+    ]
+    if len(unmeasured_entries) == len(lists["not_measured"]):
+        return _convert_earlier_verdict(stored, lists["causes"], unmeasured_entries)
+    extension = json.loads(
+        next(
+            unmeasured_entry["why"]
+            for unmeasured_entry in lists["not_measured"]
+            if unmeasured_entry.get("what") == EXTENSION_LABEL
+        )
+    )
+    lists["not_measured"] = unmeasured_entries
+    return stored | {name: _merge(lists[name], extension[name], key) for name, (key, _) in LIST_FIELDS.items()}
 
 
 def _merge(items: list[Json], extras: list[Json], key: str) -> list[Json]:
@@ -91,34 +104,39 @@ def _merge(items: list[Json], extras: list[Json], key: str) -> list[Json]:
     return merged
 
 
-def _translate_earlier(stored: Json, causes: list[Json], gaps: list[Json]) -> Json:
+def _convert_earlier_verdict(stored: Json, causes: list[Json], unmeasured_entries: list[Json]) -> Json:
     has_reason = bool(stored.get("reason"))
     return stored | {
         "causes": [
-            cause if "is_significant" in cause else _translate_cause(cause, is_named=has_reason and index == 0)
+            cause
+            if "is_significant" in cause
+            else _convert_earlier_cause(cause, is_main_reason=has_reason and index == 0)
             for index, cause in enumerate(causes)
         ],
-        "not_measured": [{"code": GAP_CODES.get(gap.get("what", ""), "")} | gap for gap in gaps],
+        "not_measured": [
+            {"code": CODE_BY_EARLIER_LABEL.get(unmeasured_entry.get("what", ""), "")} | unmeasured_entry
+            for unmeasured_entry in unmeasured_entries
+        ],
     }
 
 
-def _translate_cause(cause: Json, *, is_named: bool) -> Json:
-    """Return a cause of an earlier release with the fields that it kept in its evidence, by the rules of that release."""
+def _convert_earlier_cause(cause: Json, *, is_main_reason: bool) -> Json:
+    """Convert a cause that an earlier release stored: move its kind, loss and position out of the evidence into fields."""
     evidence = cause.get("evidence")
     if not isinstance(evidence, list | tuple) or not all(isinstance(item, dict) for item in evidence):
         return cause
     by_name = {item.get("what"): item for item in evidence}
-    kind = by_name[KIND]["value"] if KIND in by_name else cause.get("kind")
-    cost = by_name[COST]["value"] / 100 if COST in by_name else None
-    cost_error = (by_name.get(COST, {}).get("error") or 0.0) / 100
+    kind = by_name[KIND_LABEL]["value"] if KIND_LABEL in by_name else cause.get("kind")
+    cost = by_name[COST_LABEL]["value"] / 100 if COST_LABEL in by_name else None
+    cost_error = (by_name.get(COST_LABEL, {}).get("error") or 0.0) / 100
     is_costly = cost is not None and (cost >= 0.07 or cost + 3 * cost_error >= 0.1)
-    has_failed = kind in FAILURES or (cost == 1.0 and not cause.get("unit"))
+    has_failed = kind in HARD_FAILURE_KINDS or (cost == 1.0 and not cause.get("unit"))
     return cause | {
         "kind": kind,
-        "evidence": [item for item in evidence if item.get("what") != KIND],
+        "evidence": [item for item in evidence if item.get("what") != KIND_LABEL],
         "cost": cost,
         "cost_error": cost_error,
-        "place": by_name.get(PLACE, {}).get("value", ""),
-        "is_significant": is_named or is_costly or kind in ALWAYS_REPORTED,
+        "place": by_name.get(PLACE_LABEL, {}).get("value", ""),
+        "is_significant": is_main_reason or is_costly or kind in ALWAYS_REPORTED_KINDS,
         "grade": "bad" if has_failed else None,
     }

@@ -1,7 +1,7 @@
 """The verdict on an exposure, as it is stored and shown.
 
-Every `rapid.stores.results.models.ExposureSummary` of a gather has one in its field ``verdict``. In summaries from before
-verdicts existed, the field is None.
+The field ``verdict`` of every `rapid.stores.results.models.ExposureSummary` holds one. It is None in summaries that were
+written before verdicts existed.
 
 Scripts compare ``judgement`` and the ``kind`` of the causes. The sentences are for people and may be reworded:
 
@@ -10,7 +10,7 @@ Scripts compare ``judgement`` and the ``kind`` of the causes. The sentences are 
 * ``advice`` is the advised action, and is empty if there is nothing to do.
 * ``text`` has all of these and the further causes in one line, for a log or a message.
 
-Show unqualified green only if ``is_plain`` is true. ``causes``, ``checks`` and ``not_measured`` hold the details.
+A display may show plain green only if ``is_plain`` is true. ``causes``, ``checks`` and ``not_measured`` hold the details.
 """
 
 from collections.abc import Iterable
@@ -25,10 +25,19 @@ from payloads.verdict.grades import Judgement, Require
 from payloads.verdict.models import Cause
 from rapid.documents import FixedDocument
 
-__all__ = ["Check", "ExposureVerdict", "Gap", "Judgement", "NotMeasured", "Require", "Verdict", "find_explanation"]
+__all__ = [
+    "Check",
+    "ExposureVerdict",
+    "Judgement",
+    "NotMeasured",
+    "Require",
+    "UnmeasuredCode",
+    "Verdict",
+    "find_explanation",
+]
 
 
-class Gap(StrEnum):
+class UnmeasuredCode(StrEnum):
     """The codes in `NotMeasured` that programs act on. Any other code is the name of a requirement, or empty."""
 
     PENDING_DETECTORS = "pending_detectors"
@@ -38,8 +47,8 @@ class Gap(StrEnum):
     FOCUS = "focus"
 
 
-UNCHECKED: dict[str, str] = {Gap.TRANSPARENCY: "clouds", Gap.FOCUS: "focus"}
-"""The unmeasured quantities that qualify a good grade, each with the name of the check that is missing."""
+UNCHECKED: dict[str, str] = {UnmeasuredCode.TRANSPARENCY: "clouds", UnmeasuredCode.FOCUS: "focus"}
+"""The unmeasured quantities that add a note such as "cloud not checked" to a good grade, with the name of each check."""
 
 
 class Check(FixedDocument):
@@ -97,16 +106,16 @@ class Verdict(FixedDocument):
     @property
     def unchecked(self) -> tuple[str, ...]:
         """The names of the missing checks that qualify a good grade, such as ``clouds``."""
-        return tuple(UNCHECKED[gap.code] for gap in self.not_measured if gap.code in UNCHECKED)
+        return tuple(UNCHECKED[unmeasured.code] for unmeasured in self.not_measured if unmeasured.code in UNCHECKED)
 
     @property
     def is_provisional(self) -> bool:
         """Whether some CCDs are late or still being processed, so that a later summary will judge again."""
-        return any(gap.code == Gap.PENDING_DETECTORS for gap in self.not_measured)
+        return any(unmeasured.code == UnmeasuredCode.PENDING_DETECTORS for unmeasured in self.not_measured)
 
     @property
     def qualifier(self) -> str:
-        """The words that limit the grade, such as ``provisional``; empty if there are none."""
+        """The note in parentheses after the grade, such as ``provisional``; empty if there is none."""
         if self.is_provisional and self.judgement is not Judgement.CANNOT_TELL:
             return "provisional"
         if self.judgement is not Judgement.GOOD:
@@ -122,8 +131,8 @@ class Verdict(FixedDocument):
 
         Examples
         --------
-        >>> gap = NotMeasured(code="transparency", what="Transparency", why="there is no reference catalogue")
-        >>> Verdict(judgement=Judgement.GOOD, not_measured=(gap,)).word
+        >>> unmeasured = NotMeasured(code="transparency", what="Transparency", why="there is no reference catalogue")
+        >>> Verdict(judgement=Judgement.GOOD, not_measured=(unmeasured,)).word
         'Good (cloud not checked)'
         """
         return f"{self.judgement.word} ({self.qualifier})" if self.qualifier else self.judgement.word

@@ -12,7 +12,7 @@ import numpy as np
 from payloads.quality.standard import find_band, standardise_fwhm
 from payloads.verdict.decide import SEVERITY
 from payloads.verdict.judge import judge
-from payloads.verdict.limits import make_check, measure_miss
+from payloads.verdict.limits import make_check, measure_miss_factor
 from payloads.verdict.models import CauseKind
 from payloads.verdict.requirements import Purpose, Require, load_requirements
 from payloads.verdict.verdict import Judgement, Verdict
@@ -180,7 +180,7 @@ def assess(case: FaultyExposure, found: list[Measured]) -> Assessed:
     verdict = judge(summary, camera, found)
     assert verdict is not None
     requirements = load_requirements()
-    required = requirements.of(Purpose(camera="LSSTCam", image_type="science", band="r"))
+    required = requirements.select_with_limits(Purpose(camera="LSSTCam", image_type="science", band="r"))
     width, elongation = true_shape(exposure)
     zenith = standardise_fwhm(width, airmass=summary.info["airmass"], band="r")
     causes = exposure.causes
@@ -210,7 +210,7 @@ def assess(case: FaultyExposure, found: list[Measured]) -> Assessed:
     limits |= {Require(check.requirement): check.limit for check in verdict.checks if check.requirement == Require.SKY}
     grades = [make_check(name, values[name], limit, "").judgement for name, limit in limits.items()]
     judgement = Judgement.BAD if fatal else max(grades, key=SEVERITY.index)
-    misses = {name: measure_miss(values[name], limit, is_upper=name.is_upper) for name, limit in limits.items()}
+    misses = {name: measure_miss_factor(values[name], limit, is_upper=name.is_upper) for name, limit in limits.items()}
     accepted = set(fatal)
     worst = max(misses.values())
     if not fatal and worst > 1.0:

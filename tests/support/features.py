@@ -3,10 +3,10 @@
 import math
 from datetime import UTC, datetime, timedelta
 
+from payloads.verdict.contributions import AuxiliaryMeasurements
 from payloads.verdict.features.blur_budget import split_elongation
 from payloads.verdict.features.models import Estimate, Features
 from payloads.verdict.judge import judge_records
-from payloads.verdict.shares import AuxiliaryMeasurements
 
 DUSK = datetime(2026, 11, 21, 1, 0, tzinfo=UTC)
 

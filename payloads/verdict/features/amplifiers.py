@@ -8,10 +8,10 @@ import numpy as np
 
 from payloads.isr.dead_amps import find_dead
 
-NOISY_FACTOR, NOISY_E = 3.0, 15.0
+NOISY_READ_NOISE_RATIO, NOISY_READ_NOISE_E = 3.0, 15.0
 """Thresholds of a noisy amplifier: its read noise relative to the nominal one, and in electrons. It must exceed both."""
-N_JUMPS, JUMP_ADU = 3, 10.0
-"""Number and size of the bias jumps that leave steps in the image although each row's level is subtracted."""
+MIN_BIAS_JUMPS, MIN_BIAS_JUMP_ADU = 3, 10.0
+"""Thresholds of an unstable bias: the number of jumps, or their size. Such jumps leave steps after overscan subtraction."""
 METRICS = ("read_noise_electron", "image_median_electron", "n_bias_shifts", "bias_shift_adu")
 
 
@@ -50,16 +50,16 @@ def find_amp_faults(
             rows.append([amp.get(metric) for metric in METRICS])
     if not rows:
         return AmpFaults((), (), 0)
-    noise, level, n_jumps, jump = np.array(rows, dtype=np.float64).T
-    dead = find_dead(noise, level, usual_noise_e=usual_noise_e)
-    nominal = np.maximum([(nominal_noise_e or {}).get(name, 0.0) for name in names], usual_noise_e)
+    noise_e, level_e, n_jumps, jump_adu = np.array(rows, dtype=np.float64).T
+    dead = find_dead(noise_e, level_e, usual_noise_e=usual_noise_e)
+    expected_noise_e = np.maximum([(nominal_noise_e or {}).get(name, 0.0) for name in names], usual_noise_e)
     with np.errstate(invalid="ignore"):
-        noisy = ~dead & (noise > NOISY_FACTOR * nominal) & (noise > NOISY_E)
-        jumping = ~dead & ~noisy & ((n_jumps >= N_JUMPS) | (np.abs(jump) > JUMP_ADU))
-    named = np.array(names)
+        noisy = ~dead & (noise_e > NOISY_READ_NOISE_RATIO * expected_noise_e) & (noise_e > NOISY_READ_NOISE_E)
+        jumping = ~dead & ~noisy & ((n_jumps >= MIN_BIAS_JUMPS) | (np.abs(jump_adu) > MIN_BIAS_JUMP_ADU))
+    name_array = np.array(names)
     return AmpFaults(
-        dead=tuple(named[dead].tolist()),
-        noisy=tuple(named[noisy].tolist()),
-        jumping=tuple(named[jumping].tolist()),
+        dead=tuple(name_array[dead].tolist()),
+        noisy=tuple(name_array[noisy].tolist()),
+        jumping=tuple(name_array[jumping].tolist()),
         n_amps=len(rows),
     )

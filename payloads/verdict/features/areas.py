@@ -1,4 +1,4 @@
-"""Compare each area of each CCD with the best part of the field.
+"""Compare each area (a cell of the grid into which every CCD is divided) with the best part of the field.
 
 The comparison finds the dome in the beam, frost, cloud on one side, a partial readout or a sticking shutter. A shadow needs
 evidence that a target cannot produce: fainter or missing stars, or a sky that is darker than the darkest possible one.
@@ -19,9 +19,9 @@ from rapid.definitions.camera.models import Camera
 
 Mask = NDArray[np.bool_]
 
-BEST_PERCENT = 75.0
+BEST_PERCENTILE = 75.0
 """Percentile of the areas that defines the best part of the field."""
-MIN_NORMAL_PIXELS = 0.9
+MIN_GOOD_PIXEL_FRACTION = 0.9
 """Minimum good-pixel fraction of an intact area. Every CCD has bad columns and saturated stars."""
 MIN_NORMAL_FLUX = 0.91
 """Minimum flux of stars, relative to the best part of the field, that errors of flats and catalogues can explain."""
@@ -36,10 +36,10 @@ MIN_VIGNETTED_FLUX = 0.55
 MIN_USABLE_DEPTH = 0.56
 """Minimum relative effective exposure time of a usable area. It corresponds to three quarters of the flux."""
 MIN_USABLE_DARKNESS = 0.35
-"""Minimum value of `AreaFactors.dark` in a usable area. With less, stray light has made the area unusable."""
+"""Minimum value of `AreaFactors.sky_darkness` in a usable area. With less, stray light has made the area unusable."""
 MIN_SKY_E = 50.0
 """Sky level below which read noise dominates, so that ratios of the level mean little [electron]."""
-MIN_MISSING = 2.0
+MIN_MISSING_STARS = 2.0
 """Minimum number of missing stars. One may be variable, or may have moved."""
 STARLESS_FRACTION, MIN_STARS_ELSEWHERE = 0.25, 12
 """A CCD is starless below this fraction of the other CCDs' stars, if they have at least this number."""
@@ -47,7 +47,7 @@ STARLESS_FRACTION, MIN_STARS_ELSEWHERE = 0.25, 12
 
 @dataclass(frozen=True)
 class Areas:
-    """Areas of the CCDs with a result, arrays of shape (n_detectors, N_AREAS); NaN where not measured.
+    """Measurements in the grid areas of all CCDs with a result, of shape (n_detectors, N_AREAS); NaN where not measured.
 
     Attributes
     ----------
@@ -55,13 +55,21 @@ class Areas:
     is_starless : ndarray of shape (n_detectors,)
         Whether a CCD has hardly any stars, although the others have many.
     psf_fwhm_arcsec
-        Median width of the stars that have a shape.
+        Median FWHM of the stars with a measured PSF.
     x_deg, y_deg
         Field angles of an area's middle.
     n_stars
         Geometric mean of two counts: the measured stars, whose number is capped, and all sources, which include noise.
-    usable, streaked, sky_e, dark, fwhm_arcsec, light, n_expected, n_found, n_smeared
-        As in `payloads.quality.areas`; but ``light`` is relative to a clear sky, or to an earlier exposure.
+    usable, streaked
+        Fractions of the pixels that are good, and that are covered by a streak.
+    sky_e, fwhm_arcsec
+        Sky background and FWHM.
+    dark
+        Fraction of the effective exposure time that remains despite extra light within the CCD.
+    light
+        Flux of the stars relative to a clear sky, or to an earlier exposure.
+    n_expected, n_found, n_smeared
+        Numbers of known stars that should be visible, that were found, and that are smeared out.
     """
 
     detector: NDArray[np.int64]
@@ -109,21 +117,23 @@ def read_areas(rows: Sequence[DetectorLike], camera: Camera, *, is_broken: Mask)
         table = table.reshape(-1, N_AREAS)
         return np.where(np.isfinite(table), table, otherwise)
 
-    numbers = np.array([row.detector for row in rows], dtype=np.int64)
+    detector_ids = np.array([row.detector for row in rows], dtype=np.int64)
     up, across = ((index + 0.5) / N_SIDE for index in np.divmod(np.arange(N_AREAS), N_SIDE))
     detectors = [camera.by_id[row.detector] for row in rows]
     centres_mm = np.reshape(
         [detector_to_focal_plane(d, across * d.width, up * d.height) for d in detectors], (-1, 2, N_AREAS)
     )
     x_deg, y_deg = focal_plane_to_field_angle(camera, centres_mm[:, 0], centres_mm[:, 1])
-    light, core, fwhm = column("light", 1.0), column("core", math.nan), metric("psf_fwhm_arcsec")
+    total_flux, core_flux, fwhm = column("light", 1.0), column("core", math.nan), metric("psf_fwhm_arcsec")
     n_psf_stars = metric("n_psf_stars")
-    usual = _percentile(n_psf_stars, BEST_PERCENT)
-    row_fraction = np.nan_to_num(metric("measured_fraction"), nan=1.0)
-    has_few_stars = (n_psf_stars < STARLESS_FRACTION * usual * row_fraction) & (usual >= MIN_STARS_ELSEWHERE)
-    n_sources = column("n_sources", math.nan) / row_fraction
+    typical_n_stars = _percentile(n_psf_stars, BEST_PERCENTILE)
+    measured_row_fraction = np.nan_to_num(metric("measured_fraction"), nan=1.0)
+    has_few_stars = (n_psf_stars < STARLESS_FRACTION * typical_n_stars * measured_row_fraction) & (
+        typical_n_stars >= MIN_STARS_ELSEWHERE
+    )
+    n_sources = column("n_sources", math.nan) / measured_row_fraction
     return Areas(
-        detector=numbers,
+        detector=detector_ids,
         is_starless=(has_few_stars & np.isnan(metric("transparency")))[:, 0],
         psf_fwhm_arcsec=_percentile(fwhm, 50.0),
         x_deg=x_deg,
@@ -133,10 +143,10 @@ def read_areas(rows: Sequence[DetectorLike], camera: Camera, *, is_broken: Mask)
         sky_e=np.where(is_broken, math.nan, column("sky_e", metric("sky_level_e"))),
         dark=column("dark", 1.0),
         # The number of measured stars is capped, so it cannot compare strips with whole CCDs. Sources are used instead.
-        n_stars=n_sources if (row_fraction < 1.0).any() else np.sqrt(column("n_stars", math.nan) * n_sources),
+        n_stars=n_sources if (measured_row_fraction < 1.0).any() else np.sqrt(column("n_stars", math.nan) * n_sources),
         # The ratio of total to core flux also reveals trailed and doubled stars, for which no FWHM is measured.
-        fwhm_arcsec=np.where(np.isfinite(core), fwhm * light / core, column("fwhm_arcsec", fwhm)),
-        light=metric("transparency") * light,
+        fwhm_arcsec=np.where(np.isfinite(core_flux), fwhm * total_flux / core_flux, column("fwhm_arcsec", fwhm)),
+        light=metric("transparency") * total_flux,
         n_expected=column("n_expected", 0.0),
         n_found=column("n_found", 0.0),
         n_smeared=column("n_smeared", 0.0),
@@ -149,53 +159,55 @@ class AreaFactors:
 
     Attributes
     ----------
-    whole
+    good_pixel_fraction
         Fraction of good pixels.
-    clear
+    unstreaked_fraction
         Fraction of pixels without a streak.
-    light
+    flux_ratio
         Flux of stars relative to the best part of the field.
-    found
+    found_fraction
         Fraction of the expected stars that were found.
-    sharp
+    sharpness
         Squared ratio of the FWHM in the best part of the field to the FWHM here.
-    dark
-        Fraction of the effective exposure time that extra light leaves.
+    sky_darkness
+        Fraction of the effective exposure time that remains despite extra light.
     is_shadow
         Whether both the stars and the sky are fainter.
     """
 
-    whole: Array
-    clear: Array
-    light: Array
-    found: Array
-    sharp: Array
-    dark: Array
+    good_pixel_fraction: Array
+    unstreaked_fraction: Array
+    flux_ratio: Array
+    found_fraction: Array
+    sharpness: Array
+    sky_darkness: Array
     is_shadow: Mask
 
-    def without_shapes(self) -> "AreaFactors":
-        """Return the factors of an exposure whose stars are out of focus on purpose."""
-        return replace(self, sharp=np.ones_like(self.sharp), found=np.ones_like(self.found))
+    def without_psf_losses(self) -> "AreaFactors":
+        """Return the factors without losses from wide or missing stars, for an exposure that is defocused on purpose."""
+        return replace(self, sharpness=np.ones_like(self.sharpness), found_fraction=np.ones_like(self.found_fraction))
 
     @property
-    def covered(self) -> Array:
+    def visible_fraction(self) -> Array:
         """Fraction of each area in which stars are visible.
 
         Stars on lost pixels are also counted as missing, so the smaller of the two fractions is used, not their product.
         """
-        return np.minimum(self.whole * self.clear, self.found)
+        return np.minimum(self.good_pixel_fraction * self.unstreaked_fraction, self.found_fraction)
 
     @property
     def usable(self) -> Array:
         """Usable fraction of each area."""
         return np.where(
-            (self.light**2 * self.sharp < MIN_USABLE_DEPTH) | (self.dark < MIN_USABLE_DARKNESS), 0.0, self.covered
+            (self.flux_ratio**2 * self.sharpness < MIN_USABLE_DEPTH) | (self.sky_darkness < MIN_USABLE_DARKNESS),
+            0.0,
+            self.visible_fraction,
         )
 
     @property
     def depth(self) -> Array:
         """The effective exposure time, relative to the best part of the field."""
-        return np.asarray(self.covered * self.light**2 * self.sharp * self.dark)
+        return np.asarray(self.visible_fraction * self.flux_ratio**2 * self.sharpness * self.sky_darkness)
 
 
 def compare_areas(
@@ -210,37 +222,41 @@ def compare_areas(
     unvignetted_radius_deg
         Field radius beyond which the telescope itself cuts the beam.
     """
-    good_pixel_fraction, found = _keep_if_below(areas.usable, MIN_NORMAL_PIXELS), _found_fraction(areas)
+    good_pixel_fraction, found_fraction = _keep_if_below(areas.usable, MIN_GOOD_PIXEL_FRACTION), _found_fraction(areas)
     sky_e = np.where(good_pixel_fraction < 0.5, math.nan, areas.sky_e)
     is_edge = np.hypot(areas.x_deg, areas.y_deg) > (unvignetted_radius_deg or math.inf)
-    light, is_shadow = _light(areas, sky_e, dark_sky_e=dark_sky_e, found=found)
-    is_vignetted = (light > MIN_VIGNETTED_FLUX) & (is_edge | (is_shadow & _is_ring(areas, is_shadow)))
-    darkest = _percentile(sky_e[~is_shadow & ~is_edge], 100.0 - BEST_PERCENT)
-    dark = _keep_if_below(max(darkest, dark_sky_e or 0.0, MIN_SKY_E) / np.maximum(sky_e, MIN_SKY_E), MIN_NORMAL_SKY)
+    flux_ratio, is_shadow = _compare_flux(areas, sky_e, dark_sky_e=dark_sky_e, found=found_fraction)
+    is_vignetted = (flux_ratio > MIN_VIGNETTED_FLUX) & (is_edge | (is_shadow & _is_ring(areas, is_shadow)))
+    darkest_sky_e = _percentile(sky_e[~is_shadow & ~is_edge], 100.0 - BEST_PERCENTILE)
+    sky_darkness = _keep_if_below(
+        max(darkest_sky_e, dark_sky_e or 0.0, MIN_SKY_E) / np.maximum(sky_e, MIN_SKY_E), MIN_NORMAL_SKY
+    )
     # On a CCD that is mostly in a shadow, the normal sky looks like extra light.
     has_dark_part = (is_shadow | is_edge | (good_pixel_fraction < 1.0)).any(axis=1, keepdims=True)
     # If most of the field is trailed, the best areas are blurred too. The PSF stars then set the reference FWHM.
-    best = np.fmin(_percentile(areas.fwhm_arcsec, 100.0 - BEST_PERCENT), areas.psf_fwhm_arcsec / MIN_NORMAL_SHARPNESS)
-    sharp = (best / np.maximum(areas.fwhm_arcsec, 1e-3)) ** 2
+    best_fwhm = np.fmin(
+        _percentile(areas.fwhm_arcsec, 100.0 - BEST_PERCENTILE), areas.psf_fwhm_arcsec / MIN_NORMAL_SHARPNESS
+    )
+    sharpness = (best_fwhm / np.maximum(areas.fwhm_arcsec, 1e-3)) ** 2
     return AreaFactors(
-        whole=good_pixel_fraction,
-        clear=1.0 - areas.streaked,
-        light=np.where(is_vignetted, 1.0, light),
-        found=found,
-        sharp=_keep_if_below(sharp, MIN_NORMAL_SHARPNESS),
-        dark=np.where(has_dark_part, dark, np.minimum(dark, areas.dark)),
+        good_pixel_fraction=good_pixel_fraction,
+        unstreaked_fraction=1.0 - areas.streaked,
+        flux_ratio=np.where(is_vignetted, 1.0, flux_ratio),
+        found_fraction=found_fraction,
+        sharpness=_keep_if_below(sharpness, MIN_NORMAL_SHARPNESS),
+        sky_darkness=np.where(has_dark_part, sky_darkness, np.minimum(sky_darkness, areas.dark)),
         is_shadow=is_shadow & ~is_vignetted,
     )
 
 
-def _light(areas: Areas, sky_e: Array, *, dark_sky_e: float | None, found: Array) -> tuple[Array, Mask]:
-    """Return the flux relative to the best part of the field, and a mask of the areas that are in a shadow."""
+def _compare_flux(areas: Areas, sky_e: Array, *, dark_sky_e: float | None, found: Array) -> tuple[Array, Mask]:
+    """Return the flux relative to the best part of the field, and a mask of the shadowed areas."""
     star_flux_ratio = np.where(found > 0.5, areas.light, math.nan)
-    star_flux_ratio = star_flux_ratio / max(_percentile(star_flux_ratio, BEST_PERCENT), 1e-3)
+    star_flux_ratio = star_flux_ratio / max(_percentile(star_flux_ratio, BEST_PERCENTILE), 1e-3)
     light = _keep_if_below(star_flux_ratio, MIN_NORMAL_FLUX)
     is_too_dark = sky_e < MIN_NORMAL_SKY * (dark_sky_e or 0.0)
     if np.isfinite(star_flux_ratio).any():
-        best_sky_e = _percentile(sky_e[star_flux_ratio >= 0.98], 100.0 - BEST_PERCENT)
+        best_sky_e = _percentile(sky_e[star_flux_ratio >= 0.98], 100.0 - BEST_PERCENTILE)
     else:
         best_sky_e = _percentile(sky_e, 90.0) if is_too_dark.any() else math.nan
     if not best_sky_e > MIN_SKY_E:
@@ -271,10 +287,10 @@ def _is_ring(areas: Areas, selected: Mask) -> bool:
 
 def _found_fraction(areas: Areas) -> Array:
     """Return the fraction of the expected stars that were found around each area."""
-    expected = np.where(areas.usable >= MIN_NORMAL_PIXELS, areas.n_expected, 0.0)
+    expected = np.where(areas.usable >= MIN_GOOD_PIXEL_FRACTION, areas.n_expected, 0.0)
     missing = np.maximum(expected - areas.n_found, 0.0)
     n_missing, n_expected = missing.sum(axis=1, keepdims=True), expected.sum(axis=1, keepdims=True)
-    has_enough_missing = float(n_missing.sum()) >= MIN_MISSING
+    has_enough_missing = float(n_missing.sum()) >= MIN_MISSING_STARS
     # An area has few stars, so the missing ones are smoothed over its neighbours, preserving the total of the CCD.
     weights = np.eye(N_AREAS) + 0.2 * NEIGHBOURS
     lost = missing @ weights / np.maximum(expected @ weights, 1e-9)
@@ -283,6 +299,7 @@ def _found_fraction(areas: Areas) -> Array:
 
 
 def _keep_if_below(values: Array, normal: float) -> Array:
+    """Return the values that are below the normal range, and exactly 1 in place of all others."""
     return np.where(values < normal, np.maximum(values, 0.0), 1.0)
 
 

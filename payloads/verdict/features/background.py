@@ -33,14 +33,17 @@ def measure_background(
     level = finite_median(read_column(rows, "sky_level_e")) if rows else number_of(metrics.get("sky_level_e_median"))
     if level is None:
         return None
-    lit, separation, moon_altitude, sun_altitude = (
+    illuminated_fraction, separation, moon_altitude, sun_altitude = (
         number_of(metrics.get(name))
         for name in ("moon_illuminated_fraction", "moon_separation_deg", "moon_altitude_deg", "sun_altitude_deg")
     )
     moon_ratio = None
-    if lit is not None and separation is not None:
+    if illuminated_fraction is not None and separation is not None:
         moon_ratio = predict_moon_ratio(
-            illuminated_fraction=lit, separation_deg=separation, altitude_deg=moon_altitude, band=setup.band
+            illuminated_fraction=illuminated_fraction,
+            separation_deg=separation,
+            altitude_deg=moon_altitude,
+            band=setup.band,
         )
     return Background(
         level_e=level,
@@ -62,23 +65,24 @@ def _fit_gradient(rows: Sequence[DetectorLike], camera: Camera) -> Estimate | No
         return None
     x, y = np.array([(camera.by_id[row.detector].x_mm, camera.by_id[row.detector].y_mm) for row in rows])[is_valid].T
     levels = levels[is_valid]
-    terms = np.column_stack((np.ones_like(x), x, y, x * x + y * y))
-    solution, _, rank, _ = np.linalg.lstsq(terms, levels, rcond=None)
+    design_matrix = np.column_stack((np.ones_like(x), x, y, x * x + y * y))
+    solution, _, rank, _ = np.linalg.lstsq(design_matrix, levels, rcond=None)
     if rank < 4 or (median := float(np.median(levels))) <= 0:
         return None
     change = 2 * float(np.hypot(x, y).max()) * math.hypot(solution[1], solution[2])
-    error = 2 * float((levels - terms @ solution).std()) / math.sqrt(len(levels))
+    error = 2 * float((levels - design_matrix @ solution).std()) / math.sqrt(len(levels))
     return Estimate(value=round(change / median, 4), error=round(error / median, 4))
 
 
 def _measure_structure(rows: Sequence[DetectorLike]) -> Structure | None:
+    """Return how uneven the background is between the grid areas of all CCDs; None without a positive level."""
     levels = np.array([level for row in rows for level in row.areas.get("sky_e", ()) if level is not None])
-    floor, ceiling = np.percentile(levels, (25, 75)) if len(levels) else (0.0, 0.0)
-    if floor <= 0:
+    lower_quartile, upper_quartile = np.percentile(levels, (25, 75)) if len(levels) else (0.0, 0.0)
+    if lower_quartile <= 0:
         return None
     return Structure(
-        floor_e=round(floor, 2),
-        excess_e=round(np.maximum(levels - floor, 0.0).mean(), 2),
-        ceiling_e=round(ceiling, 2),
-        deficit=round(np.maximum(1.0 - levels / ceiling, 0.0).mean(), 4),
+        floor_e=round(lower_quartile, 2),
+        excess_e=round(np.maximum(levels - lower_quartile, 0.0).mean(), 2),
+        ceiling_e=round(upper_quartile, 2),
+        deficit=round(np.maximum(1.0 - levels / upper_quartile, 0.0).mean(), 4),
     )

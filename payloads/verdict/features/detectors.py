@@ -26,21 +26,37 @@ MISSING_REASONS = {
 
 
 def measure_electronics(
-    summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike], *, late: frozenset[int]
+    summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike], *, late_detectors: frozenset[int]
 ) -> Electronics:
-    """Return the state of the science CCDs. The raws of the ``late`` ones may still arrive."""
-    states = {number: "queued" if number in late else status.state for number, status in summary.detectors.items()}
+    """Return which science CCDs are missing and which amplifiers are faulty.
+
+    ``late_detectors`` are CCDs whose raws may still arrive. They count as pending, not as missing.
+    """
+    states = {
+        detector_id: "queued" if detector_id in late_detectors else status.state
+        for detector_id, status in summary.detectors.items()
+    }
     selected = camera.science_ids if selects_all_detectors(summary.control) else camera.science_ids & states.keys()
-    expected = {number: states.get(number) for number in selected if states.get(number) not in NOT_EXPECTED_STATES}
-    missing = {number: MISSING_REASONS[state] for number, state in sorted(expected.items()) if state in MISSING_REASONS}
+    expected = {
+        detector_id: states.get(detector_id)
+        for detector_id in selected
+        if states.get(detector_id) not in NOT_EXPECTED_STATES
+    }
+    missing = {
+        detector_id: MISSING_REASONS[state]
+        for detector_id, state in sorted(expected.items())
+        if state in MISSING_REASONS
+    }
     usual_noise_e = statistics.median(amp.read_noise for amp in camera.detectors[0].amps)
-    noises = np.array([amp.get("read_noise_electron") for row in rows for amp in row.amps.values()], dtype=np.float64)
-    noises = noises[np.isfinite(noises)]
-    is_guessed = any(amp.is_guess for amp in camera.detectors[0].amps)
-    if is_guessed and len(noises) and any(row.metrics.get("n_psf_stars") for row in rows):
+    read_noises_e = np.array(
+        [amp.get("read_noise_electron") for row in rows for amp in row.amps.values()], dtype=np.float64
+    )
+    read_noises_e = read_noises_e[np.isfinite(read_noises_e)]
+    is_read_noise_guessed = any(amp.is_guess for amp in camera.detectors[0].amps)
+    if is_read_noise_guessed and len(read_noises_e) and any(row.metrics.get("n_psf_stars") for row in rows):
         # An image with stars was certainly read out. A guessed read noise far above the measured one is therefore wrong,
         # and must not make the amplifiers look dead.
-        usual_noise_e = min(usual_noise_e, float(noises.max()))
+        usual_noise_e = min(usual_noise_e, float(read_noises_e.max()))
     detectors = [camera.by_id[row.detector] for row in rows]
     faults = find_amp_faults(
         {detector.name: row.amps for detector, row in zip(detectors, rows, strict=True)},
@@ -56,14 +72,16 @@ def measure_electronics(
         n_expected=len(expected),
         n_results=len(rows),
         n_pending=sum(state in PENDING_STATES for state in expected.values()),
-        missing=tuple(sorted(camera.by_id[number].name for number in missing)),
+        missing=tuple(sorted(camera.by_id[detector_id].name for detector_id in missing)),
         missing_reason=Counter(missing.values()).most_common(1)[0][0] if missing else "",
         n_amplifiers=faults.n_amps,
-        is_nominal_guessed=is_guessed,
+        is_nominal_guessed=is_read_noise_guessed,
         dead=faults.dead,
         noisy=faults.noisy,
         unstable=faults.jumping,
-        silent_fraction=float(np.mean(noises < DEAD_NOISE_FRACTION * usual_noise_e)) if len(noises) else 0.0,
+        silent_fraction=float(np.mean(read_noises_e < DEAD_NOISE_FRACTION * usual_noise_e))
+        if len(read_noises_e)
+        else 0.0,
         saturated_fraction=finite_median(measure_saturation(rows, camera)) or 0.0,
     )
 

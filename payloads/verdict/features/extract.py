@@ -54,7 +54,7 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
     camera = camera_in_mode(camera, header.readout_mode)
     band = find_band(header.band, header.physical_filter)
     zenith_factor = standardise_fwhm(1.0, airmass=header.airmass, band=band, physical_filter=header.physical_filter)
-    monitor = header.seeing_arcsec
+    monitor_seeing = header.seeing_arcsec
     x_min, x_max, y_min, y_max = extent_mm(camera)
     limits = {**(summary.info.get("requirements") or {}), **(summary.control.get("requirements") or {})}
     provenance = getattr(rows[0], "provenance", None) if rows else None
@@ -75,7 +75,9 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
         dec_deg=header.dec_deg if has_coordinates else None,
         airmass=header.airmass,
         zenith_factor=zenith_factor or 1.0,
-        monitor_arcsec=monitor / zenith_factor if monitor and zenith_factor and monitor > 0 else None,
+        monitor_arcsec=monitor_seeing / zenith_factor
+        if monitor_seeing and zenith_factor and monitor_seeing > 0
+        else None,
         focus_position_mm=header.focus_z_mm,
         pixel_arcsec=header.pixel_scale_arcsec or camera.pixel_scale_arcsec,
         has_pixel_scale=camera.has_pixel_scale,
@@ -96,7 +98,7 @@ def extract_features(
     auxiliary: Mapping[str, Any] | None = None,
     references: Iterable[Reference] = (),
     other_filter: Reference | None = None,
-    late: frozenset[int] = frozenset(),
+    late_detectors: frozenset[int] = frozenset(),
     is_provisional: bool = False,
 ) -> Features:
     """Return the features of an exposure of the sky.
@@ -110,20 +112,20 @@ def extract_features(
     auxiliary
         Metrics of the exposure's other summaries: wavefronts and guiders.
     references
-        Earlier exposures of the same field and filter, the best first. They are read only as far as they are needed.
+        Earlier exposures of the same field and filter, the best first. The iterator is consumed only until one matches.
     other_filter
-        A recent exposure in another filter whose sky was as bright, in case the filter has not really changed.
-    late
+        A recent exposure in another filter with the same sky level, to test whether the filter really changed.
+    late_detectors
         Detectors whose raws have not arrived, but are not yet overdue.
     is_provisional
-        Whether a final verdict will follow. The optics are then not fitted, because the fit takes time, and because two
-        verdicts on one exposure must not both advise a move of the camera.
+        Whether a final verdict will follow. The optical model is then not fitted, because the fit takes time, and because
+        two verdicts on one exposure must not both advise a move of the camera hexapod.
     """
     metrics = {**(auxiliary or {}), **summary.metrics}
     header, setup = StoredMetadata(summary.info), read_setup(summary, camera, rows)
     camera = camera_in_mode(camera, setup.readout_mode)
     exposure_id = getattr(summary, "exposure", 0)
-    electronics = measure_electronics(summary, camera, rows, late=late)
+    electronics = measure_electronics(summary, camera, rows, late_detectors=late_detectors)
     psf, sources = measure_psf(metrics, rows, setup), measure_sources(rows, setup)
     if psf is not None and not (is_provisional or electronics.n_pending or setup.is_defocused):
         psf = psf.model_copy(update={"budget": measure_budget(psf, metrics, rows, setup, camera)})
@@ -141,7 +143,7 @@ def extract_features(
     if sources is not None:
         sources = sources.model_copy(update={"n_known": flux.n_known, "is_recognised": flux.is_recognised})
 
-    # The levels are per pixel, so they hold only in the default readout mode.
+    # The dark-sky levels are given per unbinned pixel, so they apply only to the default readout mode.
     dark_skies = {} if setup.readout_mode else requirements.dark_sky_e_s.get(camera.name, {})
     dark_sky_e_s = dark_skies.get(setup.physical_filter) or dark_skies.get(setup.band or "")
     background = measure_background(metrics, rows, setup, camera, dark_sky_e_s=dark_sky_e_s)
@@ -149,9 +151,11 @@ def extract_features(
     regions, best_region_mag = _measure_regions(flux.rows, camera, setup, electronics, dark_level_e=dark_level_e)
     photometry = flux.photometry
     if photometry is not None:
-        is_unchanged = other_filter is not None and has_same_fluxes(rows, summary.info, other_filter, camera)
-        same_as = other_filter.features.setup.physical_filter if other_filter and is_unchanged else None
-        photometry = photometry.model_copy(update={"best_region_mag": best_region_mag, "same_as_filter": same_as})
+        has_same_flux = other_filter is not None and has_same_fluxes(rows, summary.info, other_filter, camera)
+        same_flux_filter = other_filter.features.setup.physical_filter if other_filter and has_same_flux else None
+        photometry = photometry.model_copy(
+            update={"best_region_mag": best_region_mag, "same_as_filter": same_flux_filter}
+        )
     return Features(
         exposure_id=exposure_id,
         day_obs=getattr(summary, "day_obs", header.day_obs or 0),
@@ -181,21 +185,21 @@ def _measure_regions(
     """Return the regions with a loss, and the dimming of the unaffected areas relative to the whole field [mag]."""
     if not rows:
         return {}, 0.0
-    faulty = measure_faulty_fractions(rows, camera, electronics)
-    is_broken = faulty >= MIN_BROKEN_FRACTION
+    faulty_amp_fraction = measure_faulty_fractions(rows, camera, electronics)
+    is_broken = faulty_amp_fraction >= MIN_BROKEN_FRACTION
     areas = read_areas(rows, camera, is_broken=is_broken[:, None])
     factors = compare_areas(areas, dark_sky_e=dark_level_e, unvignetted_radius_deg=camera.unvignetted_radius_deg)
     if setup.is_defocused:
-        factors = factors.without_shapes()
+        factors = factors.without_psf_losses()
     regions = find_regions(
         areas,
         factors,
         camera,
-        faulty=np.where(is_broken, 1.0, faulty),
+        faulty=np.where(is_broken, 1.0, faulty_amp_fraction),
         saturated=measure_saturation(rows, camera),
-        has_moved=find_trailed_or_doubled_detectors(rows),
+        has_trails_or_doubles=find_trailed_or_doubled_detectors(rows),
     )
-    best_region_flux = finite_median(areas.light[factors.light * factors.sharp * factors.dark >= 1.0])
+    best_region_flux = finite_median(areas.light[factors.flux_ratio * factors.sharpness * factors.sky_darkness >= 1.0])
     field_flux = finite_median(areas.light)
     return regions, round(
         min(-2.5 * math.log10(best_region_flux / field_flux), 0.0), 3

@@ -1,6 +1,6 @@
 """Find single stars whose cores have faded since an earlier exposure of the field, while the other stars have not.
 
-`payloads.verdict.features.areas` needs several bright stars in each area of a CCD. This test needs only a few stars in the
+`payloads.verdict.features.areas` needs several bright stars in each grid cell of a CCD. This test needs only a few in the
 whole field, and it also works on top of a galaxy or a nebula. It does not show what has happened to the stars.
 """
 
@@ -12,20 +12,20 @@ from payloads.verdict.features.models import Estimate, FadedStars
 
 MIN_STARS = 4
 MIN_FADING_MAG, MIN_FADING_SIGMA = 0.1, 2.5
-"""Minimum change of a core relative to the best stars, absolute and in units of its error."""
-BEST_PERCENTILE = 25.0
-"""Percentile of the changes that defines the best stars."""
-CHANCE_STARS = 0.35
+"""Minimum fading of a star's central pixels relative to the unfaded stars, in magnitudes and in standard errors."""
+UNFADED_PERCENTILE = 25.0
+"""Percentile of the magnitude changes that is taken as the level of the unfaded stars."""
+FADED_COUNT_SIGMA = 0.35
 """Standard deviation of the number of stars that fade by chance. One variable star is then less than three sigma."""
 
 
 def find_faded_stars(fading_mag: Array, error_mag: Array) -> FadedStars | None:
-    """Return the loss from the stars that have faded more than the others; None for too few stars.
+    """Return the effective exposure time lost to stars that have faded more than the others; None for too few stars.
 
     Parameters
     ----------
     fading_mag, error_mag : ndarray of shape (n_stars,)
-        The change of each star's core magnitude, and its error.
+        The change of each star's core magnitude (the flux of its central pixels), and its error.
 
     Examples
     --------
@@ -36,16 +36,18 @@ def find_faded_stars(fading_mag: Array, error_mag: Array) -> FadedStars | None:
     if len(fading_mag) < MIN_STARS:
         return None
     # The unfaded level is set by the lowest upper limits (value plus error), so that noisy stars do not determine it.
-    guess = np.percentile(fading_mag + error_mag, BEST_PERCENTILE)
-    is_best = np.abs(fading_mag - guess) < 2.0 * error_mag
-    level = float(np.average(fading_mag[is_best], weights=error_mag[is_best] ** -2) if is_best.any() else guess)
+    initial_level = np.percentile(fading_mag + error_mag, UNFADED_PERCENTILE)
+    is_unfaded = np.abs(fading_mag - initial_level) < 2.0 * error_mag
+    unfaded_level = float(
+        np.average(fading_mag[is_unfaded], weights=error_mag[is_unfaded] ** -2) if is_unfaded.any() else initial_level
+    )
     # Stars that have brightened show a fault of the earlier exposure, not of this one.
-    level = max(level, min(median(fading_mag), 0.0))
-    excess_mag = fading_mag - level
+    unfaded_level = max(unfaded_level, min(median(fading_mag), 0.0))
+    excess_mag = fading_mag - unfaded_level
     has_faded = excess_mag > np.maximum(MIN_FADING_SIGMA * error_mag, MIN_FADING_MAG)
     loss = np.sum(1.0 - 10.0 ** (-0.8 * excess_mag[has_faded])) / len(fading_mag)
     return FadedStars(
-        loss=Estimate(value=round(float(loss), 4), error=round(CHANCE_STARS / len(fading_mag), 4)),
+        loss=Estimate(value=round(float(loss), 4), error=round(FADED_COUNT_SIGMA / len(fading_mag), 4)),
         n_faded=int(np.count_nonzero(has_faded)),
         n_compared=len(fading_mag),
     )

@@ -13,7 +13,10 @@ from payloads.verdict.features.models import Features
 
 
 class SummaryLike(Protocol):
-    """The fields of a summary that are used here; `rapid.stores.results.models.ExposureSummary` has them."""
+    """The fields of `rapid.stores.results.models.ExposureSummary` that are used here.
+
+    ``info`` holds the exposure's header values, and ``control`` the processing settings that applied to it.
+    """
 
     image_type: str
     metrics: dict[str, Any]
@@ -23,7 +26,10 @@ class SummaryLike(Protocol):
 
 
 class DetectorLike(Protocol):
-    """The fields of a detector's result that are used here; `rapid.stores.results.models.DetectorResult` has them."""
+    """The fields of `rapid.stores.results.models.DetectorResult` that are used here.
+
+    ``areas`` holds lists of measurements by name: one value for each cell of a grid over the CCD, or for each star.
+    """
 
     detector: int
     metrics: dict[str, Any]
@@ -47,8 +53,10 @@ class Reference:
 
     Attributes
     ----------
+    rows
+        The results of its detectors.
     info
-        The ``info`` of its summary.
+        The header values from its summary.
     """
 
     features: Features

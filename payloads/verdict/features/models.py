@@ -11,19 +11,19 @@ from enum import StrEnum
 from pydantic import BaseModel, ConfigDict, Field
 
 CATALOGUE = 0
-"""The `Photometry.system` of fluxes that were measured against the reference catalogue."""
+"""The value of `Photometry.system` for fluxes that were measured against the reference catalogue."""
 
 DEFOCUSED_TYPES = frozenset({"focus", "cwfs"})
-"""Image types that are out of focus on purpose."""
+"""Image types that are out of focus on purpose: focus sweeps and curvature wavefront sensing."""
 
 
-class Record(BaseModel):
+class StoredRecord(BaseModel):
     """A stored record. It ignores unknown fields, so that a later release can add some."""
 
     model_config = ConfigDict(frozen=True, extra="ignore", allow_inf_nan=False)
 
 
-class Estimate(Record):
+class Estimate(StoredRecord):
     """A measured value with its standard deviation."""
 
     value: float
@@ -38,7 +38,7 @@ class MotionSource(StrEnum):
     SHAKE = "shake"
 
 
-class FocusOffset(Record):
+class FocusOffset(StoredRecord):
     """The distance from best focus."""
 
     um: Estimate = Field(description="Positive beyond focus.")
@@ -47,7 +47,7 @@ class FocusOffset(Record):
     is_from_donuts: bool = False
 
 
-class BlurBudget(Record):
+class BlurBudget(StoredRecord):
     """The contributions to the FWHM [arcsec], which add in quadrature. One that was not detected is None."""
 
     total: float
@@ -76,7 +76,7 @@ class BlurBudget(Record):
         return (contribution.value / max(self.total, math.hypot(contribution.value, self.remainder.value))) ** 2
 
 
-class Psf(Record):
+class Psf(StoredRecord):
     """The median PSF of the field."""
 
     fwhm_arcsec: Estimate
@@ -86,10 +86,10 @@ class Psf(Record):
     kurtosis: Estimate | None = Field(default=None, description="2 for a Gaussian, less for a flat top.")
     half_flux_radius_arcsec: float | None = None
     halo: Estimate | None = Field(default=None, description="Flux around bright stars, relative to their cores.")
-    budget: BlurBudget | None = Field(default=None, description="None while more CCDs are to come.")
+    budget: BlurBudget | None = Field(default=None, description="None until all CCDs are processed.")
 
 
-class Sources(Record):
+class Sources(StoredRecord):
     """The detected sources, including those that have no measurable PSF."""
 
     n_sources: int = Field(description="Number of all detections on all CCDs.")
@@ -108,7 +108,7 @@ class Sources(Record):
     pointing_offset_arcsec: float | None = None
 
 
-class FadedStars(Record):
+class FadedStars(StoredRecord):
     """The stars that are fainter or wider than in an earlier exposure, while the others are not."""
 
     loss: Estimate = Field(
@@ -118,10 +118,10 @@ class FadedStars(Record):
     n_compared: int
 
 
-class Photometry(Record):
+class Photometry(StoredRecord):
     """The flux of the stars, corrected for the extinction of a clear sky."""
 
-    system: int = Field(description="`CATALOGUE`, or the id of the first exposure of this field.")
+    system: int = Field(description="The flux reference: `CATALOGUE`, or the id of the field's first exposure.")
     dimming_mag: Estimate = Field(description="Relative to the predicted zero point, or to that first exposure.")
     best_region_mag: float = Field(default=0.0, description="Dimming of the best region, relative to `dimming_mag`.")
     range_mag: tuple[float, float] = Field(
@@ -131,7 +131,7 @@ class Photometry(Record):
     faded: FadedStars | None = Field(default=None, description="None without an earlier exposure of the field.")
 
 
-class Structure(Record):
+class Structure(StoredRecord):
     """How uneven the background is between the areas of the field, from targets, vignetting, shadows or stray light."""
 
     floor_e: float = Field(description="Lower quartile of the areas' levels.")
@@ -140,7 +140,7 @@ class Structure(Record):
     deficit: float = Field(description="Mean shortfall of the areas' levels below `ceiling_e`, as a fraction of it.")
 
 
-class Background(Record):
+class Background(StoredRecord):
     """The sky background."""
 
     level_e: float = Field(description="Median level per pixel. Without a bias it includes the bias level.")
@@ -154,7 +154,11 @@ class Background(Record):
 
 
 class RegionKind(StrEnum):
-    """The ways in which a part of the field can differ from its best part."""
+    """The ways in which a part of the field can be worse than its best part.
+
+    ``EMPTY`` has no signal. In a ``SHADOW``, stars and sky are both fainter; if ``DIMMED``, only the stars are. ``GLOW`` is
+    extra background light. In a ``STARLESS`` region, known stars are missing.
+    """
 
     SATURATED = "saturated"
     EMPTY = "empty"
@@ -166,7 +170,7 @@ class RegionKind(StrEnum):
     STARLESS = "starless"
 
 
-class Region(Record):
+class Region(StoredRecord):
     """A part of the field that is worse than the best part."""
 
     loss: Estimate = Field(description="Fraction of the whole field's effective exposure time that is lost here.")
@@ -180,7 +184,7 @@ class Region(Record):
     detectors: tuple[str, ...] = ()
 
 
-class Electronics(Record):
+class Electronics(StoredRecord):
     """The state of the detectors and their amplifiers."""
 
     n_expected: int = Field(description="Number of science CCDs that the exposure should have.")
@@ -201,7 +205,7 @@ class Electronics(Record):
     )
 
 
-class Setup(Record):
+class Setup(StoredRecord):
     """How the exposure was taken, according to its header and the camera definition."""
 
     camera: str
@@ -219,7 +223,9 @@ class Setup(Record):
     dec_deg: float | None = None
     airmass: float | None = None
     zenith_factor: float = Field(default=1.0, description="Converts the FWHM to the zenith and 500 nm.")
-    monitor_arcsec: float | None = Field(default=None, description="The seeing monitor, at this airmass and band.")
+    monitor_arcsec: float | None = Field(
+        default=None, description="FWHM from the seeing monitor, at this airmass and band."
+    )
     focus_position_mm: float | None = None
     pixel_arcsec: float
     has_pixel_scale: bool = Field(default=True, description="If false, all sizes in arcsec are really in pixels.")
@@ -257,7 +263,7 @@ class Setup(Record):
         return 0.4 * self.field_arcsec / 3600.0
 
 
-class Features(Record):
+class Features(StoredRecord):
     """The features of one exposure of the sky. A group that was not measured is None."""
 
     exposure_id: int = 0

@@ -1,7 +1,7 @@
 """Measure how bright the stars of an exposure are, against the reference catalogue or an earlier exposure of the field.
 
-Without a catalogue, the first exposure of a field defines a photometric system, and each later one is tied to it through
-its reference. The clear-sky level in that system is a baseline, and is not decided here.
+Without a catalogue, the first exposure of a field defines the zero point (a "photometric system"), and each later
+exposure is tied to it through an earlier one. `payloads.verdict.comparison` decides which exposures were clear.
 """
 
 import math
@@ -20,7 +20,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 
 MIN_STARS_PER_CCD = 8
-"""Number of stars, measured and in the catalogue, with which a CCD's field is always recognised."""
+"""Number of stars, both measured and in the catalogue, above which a CCD must match the catalogue if the field is right."""
 MAX_CHANCE_MATCHES = 0.05
 """Maximum fraction of the CCDs that match the catalogue if the field is wrong."""
 CATALOGUE_STAR_ERROR_MAG = 0.04
@@ -47,7 +47,7 @@ class FluxMeasurement:
     rows
         The results of the detectors, with the relative flux and the missing stars of their areas.
     reason
-        Why there is no photometry, or why it has nothing to be compared with.
+        Why the transparency cannot be determined. It is shown only if no extinction results from the photometry.
     n_known, is_recognised
         As in `payloads.verdict.features.models.Sources`.
     """
@@ -70,10 +70,10 @@ def uses_catalogue(rows: Sequence[DetectorLike]) -> bool:
 
 def measure_against_catalogue(rows: Sequence[DetectorLike]) -> FluxMeasurement:
     """Return the photometry from the transparencies that the payloads have measured."""
-    n_stars, n_known, n_matched = (
+    n_stars, n_catalogue_stars, n_matched = (
         np.nan_to_num(read_column(rows, name)) for name in ("n_psf_stars", "n_catalogue_stars", "n_astrometry_stars")
     )
-    is_testable = (n_stars >= MIN_STARS_PER_CCD) & (n_known >= MIN_STARS_PER_CCD)
+    is_testable = (n_stars >= MIN_STARS_PER_CCD) & (n_catalogue_stars >= MIN_STARS_PER_CCD)
     is_recognised = None
     if n_stars[is_testable].sum() >= MIN_STARS_TO_RECOGNISE:
         is_recognised = bool(np.count_nonzero(n_matched) > MAX_CHANCE_MATCHES * np.count_nonzero(is_testable))
@@ -81,11 +81,13 @@ def measure_against_catalogue(rows: Sequence[DetectorLike]) -> FluxMeasurement:
     if len(dimming := _read_dimming(rows)):
         error = 1.25 * CATALOGUE_STAR_ERROR_MAG / math.sqrt(max(n_matched.sum(), 1.0))
         photometry = Photometry(
-            system=CATALOGUE, dimming_mag=_round(float(np.median(dimming)), error), range_mag=_measure_range(rows)
+            system=CATALOGUE,
+            dimming_mag=_rounded_estimate(float(np.median(dimming)), error),
+            range_mag=_measure_extinction_range(rows),
         )
     notes = [str(note) for row in rows if (note := row.metrics.get("calibration_note"))]
     reason = notes[0] if notes else "too few stars match the catalogue"
-    return FluxMeasurement(rows, photometry, reason, int(n_known.sum()), is_recognised)
+    return FluxMeasurement(rows, photometry, reason, int(n_catalogue_stars.sum()), is_recognised)
 
 
 def measure_against_references(
@@ -99,26 +101,28 @@ def measure_against_references(
     camera: Camera,
 ) -> FluxMeasurement:
     """Return the photometry from the first reference whose stars match. Without one, the exposure starts a new system."""
-    unmatched = []
+    unmatched_comparisons = []
     for reference in references:
         comparison = StarComparison(rows, info, reference, camera)
         if (dimming := comparison.measure_dimming()) is not None:
             if dimming.value > -MAX_BRIGHTENING_MAG:
-                rows = [comparison.tally_areas(row) for row in rows]
+                rows = [comparison.compare_by_area(row) for row in rows]
             photometry = _tie_to_reference(dimming, reference, setup, psf)
             faded = find_faded_stars(*comparison.compare_cores(dimming.value))
-            photometry = photometry.model_copy(update={"range_mag": _measure_range(rows), "faded": faded})
-            n_known = len(comparison.before.measured)
+            photometry = photometry.model_copy(update={"range_mag": _measure_extinction_range(rows), "faded": faded})
+            n_known = len(comparison.reference_stars.measured)
             return FluxMeasurement(
                 rows, photometry, "it is the clearest of this field so far", n_known, is_recognised=True
             )
-        unmatched.append(comparison)
-    expected = [item for item in unmatched if _expects_same_stars(setup, info, item.reference)]
-    n_known = max((len(item.before.measured) for item in expected), default=0)
-    for comparison in expected:
+        unmatched_comparisons.append(comparison)
+    same_field_comparisons = [
+        item for item in unmatched_comparisons if _expects_same_stars(setup, info, item.reference)
+    ]
+    n_known = max((len(item.reference_stars.measured) for item in same_field_comparisons), default=0)
+    for comparison in same_field_comparisons:
         if (dimming := comparison.estimate_dimming_by_rank()) is not None:
             return FluxMeasurement(rows, _tie_to_reference(dimming, comparison.reference, setup, psf), "", n_known)
-    is_wrong = setup.ra_deg is not None and any(item.is_conclusive for item in expected)
+    is_wrong_field = setup.ra_deg is not None and any(item.is_conclusive for item in same_field_comparisons)
     has_stars = any(row.areas.get("star_x") for row in rows)
     return FluxMeasurement(
         rows,
@@ -127,7 +131,7 @@ def measure_against_references(
         if has_stars
         else "there are too few stars",
         n_known,
-        is_recognised=False if is_wrong else None,
+        is_recognised=False if is_wrong_field else None,
     )
 
 
@@ -140,8 +144,10 @@ def has_same_fluxes(rows: Sequence[DetectorLike], info: Mapping[str, Any], other
 def _tie_to_reference(dimming: Estimate, reference: Reference, setup: Setup, psf: Psf | None) -> Photometry:
     """Return the photometry in the reference's system, without the extinction of a clear sky."""
     earlier = reference.features
-    origin = earlier.photometry or Photometry(system=earlier.exposure_id or -1, dimming_mag=Estimate(value=0.0))
-    value, errors = origin.dimming_mag.value + dimming.value, [dimming.error]
+    reference_photometry = earlier.photometry or Photometry(
+        system=earlier.exposure_id or -1, dimming_mag=Estimate(value=0.0)
+    )
+    value, errors = reference_photometry.dimming_mag.value + dimming.value, [dimming.error]
     if setup.airmass and earlier.setup.airmass:
         value -= predict_extinction_mag(setup.wavelength_nm) * (setup.airmass - earlier.setup.airmass)
     if psf is not None and earlier.psf is not None:
@@ -150,7 +156,7 @@ def _tie_to_reference(dimming: Estimate, reference: Reference, setup: Setup, psf
             errors.append(APERTURE_ERROR_MAG * (psf.ellipticity.value - earlier.psf.ellipticity.value))
     if not setup.has_similar_time(earlier.setup) or setup.corrections != earlier.setup.corrections:
         errors.append(SHUTTER_ERROR_MAG)
-    return Photometry(system=origin.system, dimming_mag=_round(value, math.hypot(*errors)))
+    return Photometry(system=reference_photometry.system, dimming_mag=_rounded_estimate(value, math.hypot(*errors)))
 
 
 def _expects_same_stars(setup: Setup, info: Mapping[str, Any], reference: Reference) -> bool:
@@ -162,8 +168,8 @@ def _expects_same_stars(setup: Setup, info: Mapping[str, Any], reference: Refere
         has_same_orientation = (
             abs(math.remainder(header.rotator_angle_deg - reference_header.rotator_angle_deg, 180.0)) < 0.5
         )
-    is_named = setup.ra_deg is not None or bool(setup.target)
-    is_same_target = is_named and setup.target == earlier.target and setup.has_same_pointing(earlier)
+    has_known_target = setup.ra_deg is not None or bool(setup.target)
+    is_same_target = has_known_target and setup.target == earlier.target and setup.has_same_pointing(earlier)
     return is_same_target and has_same_orientation and setup.has_similar_time(earlier) and not setup.is_moving_target
 
 
@@ -177,12 +183,14 @@ def _read_dimming(rows: Sequence[DetectorLike]) -> np.ndarray:
     is_measured = np.isfinite(transparency)
     if not is_measured.any():
         return np.zeros(0)
-    is_hidden = ~is_measured & (read_column(rows, "n_catalogue_stars") >= MIN_STARS_PER_CCD)
-    transparency = np.where(is_hidden, transparency[is_measured].min(), transparency)[is_measured | is_hidden]
+    is_behind_thick_cloud = ~is_measured & (read_column(rows, "n_catalogue_stars") >= MIN_STARS_PER_CCD)
+    transparency = np.where(is_behind_thick_cloud, transparency[is_measured].min(), transparency)[
+        is_measured | is_behind_thick_cloud
+    ]
     return np.asarray(-2.5 * np.log10(np.maximum(transparency, 1e-3)))
 
 
-def _measure_range(rows: Sequence[DetectorLike]) -> tuple[float, float]:
+def _measure_extinction_range(rows: Sequence[DetectorLike]) -> tuple[float, float]:
     """Return the 10th and 90th percentile of the CCDs' extinction, relative to the median; zero for a few CCDs."""
     dimming = _read_dimming(rows)
     if len(dimming) < 5:
@@ -191,5 +199,5 @@ def _measure_range(rows: Sequence[DetectorLike]) -> tuple[float, float]:
     return round(float(low), 3), round(float(high), 3)
 
 
-def _round(value: float, error: float) -> Estimate:
+def _rounded_estimate(value: float, error: float) -> Estimate:
     return Estimate(value=round(value, 4), error=round(error, 4))

@@ -8,28 +8,28 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.measured import number_of
+from payloads.verdict.contributions import AuxiliaryMeasurements, FieldShapes, GuideStar
 from payloads.verdict.features.blur_budget import interpret_fit, split_elongation
 from payloads.verdict.features.inputs import DetectorLike, finite_median, read_column
 from payloads.verdict.features.models import BlurBudget, Estimate, Psf, Setup, Sources
 from payloads.verdict.image_quality import separate_contributions
-from payloads.verdict.optics import has_design
-from payloads.verdict.shares import AuxiliaryMeasurements, FieldShapes, GuideStar
+from payloads.verdict.optics import has_optical_design
 from rapid.definitions.camera.geometry import focal_plane_to_field_angle
 from rapid.definitions.camera.models import Camera
 
 MIN_SAMPLED_PX = 1.8
-"""FWHM below which the pixels determine the shape of a star [px]."""
+"""FWHM below which stars are too undersampled for a fit of the optics [px]."""
 MIN_KURTOSIS_PX = 2.5
 """Minimum FWHM for which the kurtosis does not depend on where a star falls within its pixel [px]."""
 STAR_SCATTER = {"fwhm": 0.04, "ellipticity": 0.04, "kurtosis": 0.04}
 """Minimum scatter of single stars. That of the FWHM is relative."""
-MIN_CERTAIN_STARS, UNCERTAIN_FACTOR = 3, 4.0
-"""With fewer stars than this, which may be galaxies or blends, all errors are multiplied by the factor."""
+MIN_RELIABLE_STARS, FEW_STARS_ERROR_FACTOR = 3, 4.0
+"""With fewer stars than the minimum, which may then be galaxies or blends, all errors are multiplied by the factor."""
 MIN_HALO_STARS = 8
 """With fewer stars, the brightest are too faint for a measurement of their halos."""
 TRAILED_AXIS_RATIO = 2.5
 N_SOURCES_FOR_DOUBLES, MAX_CHANCE_PAIRS = 100, 6.5
-"""Number of sources that `payloads.quality.moves` compares, and the most pairs that share an offset by chance."""
+"""Number of sources that `payloads.quality.moves` searches for doubles, and the maximum number of chance pairs."""
 
 
 def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup: Setup) -> Psf | None:
@@ -39,18 +39,24 @@ def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup:
         return None
     fwhm_px = fwhm / setup.pixel_arcsec
     n_stars = float(np.nansum(read_column(rows, "n_psf_stars"))) or number_of(metrics.get("n_psf_stars_median")) or 1.0
-    factor = 1.25 / math.sqrt(min(n_stars, 400.0)) * (UNCERTAIN_FACTOR if n_stars < MIN_CERTAIN_STARS else 1.0)
+    error_factor = (
+        1.25 / math.sqrt(min(n_stars, 400.0)) * (FEW_STARS_ERROR_FACTOR if n_stars < MIN_RELIABLE_STARS else 1.0)
+    )
 
     def estimate(name: str, scatter: float, scatter_name: str = "") -> Estimate | None:
         value, measured = (number_of(metrics.get(f"{key}_median")) for key in (name, scatter_name))
-        return None if value is None else Estimate(value=value, error=round(factor * max(scatter, measured or 0.0), 5))
+        return (
+            None
+            if value is None
+            else Estimate(value=value, error=round(error_factor * max(scatter, measured or 0.0), 5))
+        )
 
     halos = np.array([row.areas.get("halo", [None, None]) for row in rows], dtype=np.float64).reshape(-1, 2)
     halo, halo_error = finite_median(halos[:, 0]), finite_median(halos[:, 1])
     return Psf(
         fwhm_arcsec=estimate("psf_fwhm_arcsec", STAR_SCATTER["fwhm"] * fwhm, "psf_fwhm_scatter_arcsec"),
         fwhm_px=round(fwhm_px, 3),
-        is_certain=n_stars >= MIN_CERTAIN_STARS,
+        is_certain=n_stars >= MIN_RELIABLE_STARS,
         ellipticity=estimate("psf_e", STAR_SCATTER["ellipticity"], "psf_e1_scatter"),
         kurtosis=estimate("psf_kurtosis", STAR_SCATTER["kurtosis"]) if fwhm_px >= MIN_KURTOSIS_PX else None,
         half_flux_radius_arcsec=number_of(metrics.get("psf_hfr_arcsec_median")),
@@ -102,17 +108,17 @@ def measure_budget(
         mount_fwhm_arcsec=number_of(metrics.get("mount_motion_fwhm_arcsec")),
         guide_star=_read_guide_star(metrics),
     )
-    if rows and has_design(camera.name) and psf.fwhm_px >= MIN_SAMPLED_PX:
-        has_moved = find_trailed_or_doubled_detectors(rows)
-        shares = separate_contributions(
-            _read_shapes(rows, camera, has_moved),
+    if rows and has_optical_design(camera.name) and psf.fwhm_px >= MIN_SAMPLED_PX:
+        has_trails_or_doubles = find_trailed_or_doubled_detectors(rows)
+        contributions = separate_contributions(
+            _read_shapes(rows, camera, has_trails_or_doubles),
             camera=camera.name,
             band=setup.band,
             pixel_arcsec=setup.pixel_arcsec,
             auxiliary=auxiliary,
         )
-        if shares is not None:
-            return interpret_fit(shares, auxiliary, has_trails=bool(has_moved.any()))
+        if contributions is not None:
+            return interpret_fit(contributions, auxiliary, has_trails=bool(has_trails_or_doubles.any()))
     return split_elongation(psf.fwhm_arcsec.value, psf.ellipticity, auxiliary)
 
 
@@ -122,10 +128,10 @@ def _read_guide_star(metrics: Mapping[str, Any]) -> GuideStar | None:
     )
     if motion is None or jitter_x is None or jitter_y is None:
         return None
-    return GuideStar.of(motion_fwhm_arcsec=motion, jitter_arcsec=math.hypot(jitter_x, jitter_y))
+    return GuideStar.from_jitter(motion_fwhm_arcsec=motion, jitter_arcsec=math.hypot(jitter_x, jitter_y))
 
 
-def _read_shapes(rows: Sequence[DetectorLike], camera: Camera, has_moved: NDArray[np.bool_]) -> FieldShapes:
+def _read_shapes(rows: Sequence[DetectorLike], camera: Camera, has_trails_or_doubles: NDArray[np.bool_]) -> FieldShapes:
     """Return the shapes of the stars, rotated from each detector's axes to those of the focal plane.
 
     Detectors with trails or doubles are left out, unless no other detector has shapes.
@@ -137,8 +143,8 @@ def _read_shapes(rows: Sequence[DetectorLike], camera: Camera, has_moved: NDArra
         read_column(rows, f"psf_{name}")
         for name in ("fwhm_arcsec", "e1", "e2", "coma1", "coma2", "trefoil1", "trefoil2", "kurtosis")
     )
-    if np.isfinite(fwhm[~has_moved]).any():
-        fwhm[has_moved] = math.nan
+    if np.isfinite(fwhm[~has_trails_or_doubles]).any():
+        fwhm[has_trails_or_doubles] = math.nan
     flip = np.where(quarter_turns % 2 == 1, -1.0, 1.0)
     cos, sin = np.array([1, 0, -1, 0])[quarter_turns], np.array([0, 1, 0, -1])[quarter_turns]
     return FieldShapes(
@@ -148,8 +154,8 @@ def _read_shapes(rows: Sequence[DetectorLike], camera: Camera, has_moved: NDArra
         e1=flip * e1,
         e2=flip * e2,
         kurtosis=kurtosis,
-        comet_x=cos * coma_x - sin * coma_y,
-        comet_y=sin * coma_x + cos * coma_y,
+        coma_x=cos * coma_x - sin * coma_y,
+        coma_y=sin * coma_x + cos * coma_y,
         trefoil_x=cos * trefoil_x + sin * trefoil_y,
         trefoil_y=cos * trefoil_y - sin * trefoil_x,
         n_stars=read_column(rows, "n_psf_stars"),

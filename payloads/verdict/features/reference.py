@@ -22,18 +22,18 @@ from payloads.verdict.features.models import Estimate
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 
-SEARCHES = ((60.0, 1.0), (60.0, 3.0), (300.0, 3.0))
-"""Maximum error of the headers' pointing and of the stars' positions in each attempt: arcsec, or pixels if larger."""
+MATCH_ATTEMPTS = ((60.0, 1.0), (60.0, 3.0), (300.0, 3.0))
+"""Search radius and position tolerance of each matching attempt, in arcsec, or in pixels if a pixel is larger."""
 MIN_MATCHED_FRACTION = 0.15
 """Minimum fraction of the stars that a match must pair. If a CCD is smaller than the search, a few pair by chance."""
-MAX_MATCHED = 1000
-"""Number of brightest stars that give the shift and rotation between two exposures."""
+MAX_MATCHED_STARS = 1000
+"""Number of brightest stars that are used to find the shift and rotation between two exposures."""
 MIN_STARS_TO_RECOGNISE = 12
-"""Number of stars with which the same field is always recognised."""
+"""Number of stars above which two exposures of the same field are certain to match."""
 N_SHIFT_STARS, MIN_SHIFT_FRACTION = 15, 0.4
 """Number of brightest stars that vote for a pure translation, and the minimum fraction of them that must agree."""
 MAX_DRIFT_PX = 20.0
-"""Maximum distance at which a single star counts as the same one."""
+"""Maximum shift at which the brightest stars of two sparse exposures count as the same star."""
 MIN_RANKED_LOSS_MAG, RANKED_ERROR_MAG = 0.7, 0.2
 """Minimum extinction that is accepted from unmatched stars compared by brightness rank, and its error.
 
@@ -55,7 +55,7 @@ _Match = tuple[Array, NDArray[np.intp], NDArray[np.intp]]
 
 @dataclass(frozen=True)
 class _Stars:
-    """The listed sources of an exposure, brightest first, as in `payloads.quality.areas`.
+    """The sources that `payloads.quality.areas` has listed for an exposure, brightest first.
 
     Attributes
     ----------
@@ -85,7 +85,7 @@ class _Stars:
     @property
     def measured(self) -> NDArray[np.intp]:
         """The indices of the brightest sources whose flux was measured, which are certainly stars."""
-        return np.flatnonzero(np.isfinite(self.mag))[:MAX_MATCHED]
+        return np.flatnonzero(np.isfinite(self.mag))[:MAX_MATCHED_STARS]
 
 
 class StarComparison:
@@ -102,18 +102,26 @@ class StarComparison:
     ) -> None:
         self.rows, self.reference, self.camera = rows, reference, camera
         self.pointing, self.earlier_pointing = _read_pointing(info, camera), _read_pointing(reference.info, camera)
-        self.now = _Stars.from_rows(rows, info, camera)
-        self.before = _Stars.from_rows(reference.rows, reference.info, camera)
+        self.current_stars = _Stars.from_rows(rows, info, camera)
+        self.reference_stars = _Stars.from_rows(reference.rows, reference.info, camera)
         self._exposure_time_s = StoredMetadata(info).exposure_time_s
-        self._unit = max(1.0, camera.pixel_scale_arcsec)
+        self._match_unit_arcsec = max(1.0, camera.pixel_scale_arcsec)
         match = self._match_by_voting() or self._match_by_shift() or self._match_brightest()
         if match is None and (angle := info.get("rotator_angle_deg")) != reference.info.get("rotator_angle_deg"):
             # The camera may not have rotated: plate-solved and unsolved headers give different angles. Try the same angle.
-            self.before = _Stars.from_rows(reference.rows, reference.info | {"rotator_angle_deg": angle}, camera)
+            self.reference_stars = _Stars.from_rows(
+                reference.rows, reference.info | {"rotator_angle_deg": angle}, camera
+            )
             match = self._match_by_shift()
-        self.expected, old, new = match or (np.zeros((0, 2)), np.zeros(0, np.intp), np.zeros(0, np.intp))
-        self.dimming_mag = self.now.mag[new] - self.before.mag[old]
-        self._error_mag = np.hypot(self.now.error_mag[new], self.before.error_mag[old])
+        self.expected_positions, reference_indices, current_indices = match or (
+            np.zeros((0, 2)),
+            np.zeros(0, np.intp),
+            np.zeros(0, np.intp),
+        )
+        self.dimming_mag = self.current_stars.mag[current_indices] - self.reference_stars.mag[reference_indices]
+        self._error_mag = np.hypot(
+            self.current_stars.error_mag[current_indices], self.reference_stars.error_mag[reference_indices]
+        )
 
     @property
     def is_matched(self) -> bool:
@@ -122,13 +130,20 @@ class StarComparison:
 
     @property
     def is_conclusive(self) -> bool:
-        """Whether both exposures have so many stars in the same rows that the same field would be recognised."""
-        are_strips = all(any("measured_rows" in row.areas for row in rows) for rows in (self.rows, self.reference.rows))
-        now, then = self.pointing, self.earlier_pointing
-        offset = project(now.ra_deg, now.dec_deg, centre_ra_deg=then.ra_deg, centre_dec_deg=then.dec_deg)
-        if are_strips and np.linalg.norm(offset) > area_grid.MATCH_RADIUS_ARCSEC:
+        """Whether both exposures have enough stars in the same pixel rows that a failed match implies a different field."""
+        are_partly_measured = all(
+            any("measured_rows" in row.areas for row in rows) for rows in (self.rows, self.reference.rows)
+        )
+        pointing, earlier_pointing = self.pointing, self.earlier_pointing
+        offset = project(
+            pointing.ra_deg,
+            pointing.dec_deg,
+            centre_ra_deg=earlier_pointing.ra_deg,
+            centre_dec_deg=earlier_pointing.dec_deg,
+        )
+        if are_partly_measured and np.linalg.norm(offset) > area_grid.MATCH_RADIUS_ARCSEC:
             return False
-        return min(len(self.now.measured), len(self.before.measured)) >= MIN_STARS_TO_RECOGNISE
+        return min(len(self.current_stars.measured), len(self.reference_stars.measured)) >= MIN_STARS_TO_RECOGNISE
 
     def measure_dimming(self) -> Estimate | None:
         """Return how much fainter the stars are than in the reference; None if the field was not recognised."""
@@ -145,67 +160,88 @@ class StarComparison:
 
     def estimate_dimming_by_rank(self) -> Estimate | None:
         """Return the extinction of a cloud so thick that too few stars are left to match; None for other exposures."""
-        new, old = (np.sort(stars.mag[stars.measured]) for stars in (self.now, self.before))
-        if not MIN_STARS <= len(new) < min(len(old) / 2, MIN_STARS_TO_RECOGNISE):
+        current_mags, reference_mags = (
+            np.sort(stars.mag[stars.measured]) for stars in (self.current_stars, self.reference_stars)
+        )
+        if not MIN_STARS <= len(current_mags) < min(len(reference_mags) / 2, MIN_STARS_TO_RECOGNISE):
             return None
-        dimming = median(new - old[: len(new)])
+        dimming = median(current_mags - reference_mags[: len(current_mags)])
         return Estimate(value=dimming, error=RANKED_ERROR_MAG) if dimming > MIN_RANKED_LOSS_MAG else None
 
     def _match_by_voting(self) -> _Match | None:
         """Match near the shift that the headers predict, allowing for a small rotation."""
-        new, old, then = self.now.measured, self.before.measured, self.earlier_pointing
-        # If only one exposure was measured in strips, most stars of the other one fall between the strips.
+        current_indices, reference_indices, earlier_pointing = (
+            self.current_stars.measured,
+            self.reference_stars.measured,
+            self.earlier_pointing,
+        )
+        # If only some bands of pixel rows (strips) were measured in one exposure, most stars of the other lie between them.
         smaller_fraction, larger_fraction = sorted(
             _measured_fraction(rows) for rows in (self.rows, self.reference.rows)
         )
-        minimum = MIN_MATCHED_FRACTION * min(len(old), len(new))
-        minimum = min(minimum, max(smaller_fraction / larger_fraction * minimum, MIN_STARS_TO_RECOGNISE))
+        min_matches = MIN_MATCHED_FRACTION * min(len(reference_indices), len(current_indices))
+        min_matches = min(min_matches, max(smaller_fraction / larger_fraction * min_matches, MIN_STARS_TO_RECOGNISE))
         centre = {"centre_ra_deg": self.pointing.ra_deg, "centre_dec_deg": self.pointing.dec_deg}
         for flip in (1.0, -1.0):
-            sky = unproject(flip * self.before.plane, centre_ra_deg=then.ra_deg, centre_dec_deg=then.dec_deg)
-            positions = project(*sky, **centre) / self._unit
-            for radius, cell in SEARCHES if np.isfinite(positions).all() else ():
-                new_positions = self.now.plane[new] / self._unit
-                match = match_points(positions[old], new_positions, radius_arcsec=radius, cell_arcsec=cell)
-                if match is not None and len(match.first) >= minimum:
-                    return self._unit * match.apply(positions), old[match.first], new[match.second]
+            sky = unproject(
+                flip * self.reference_stars.plane,
+                centre_ra_deg=earlier_pointing.ra_deg,
+                centre_dec_deg=earlier_pointing.dec_deg,
+            )
+            positions = project(*sky, **centre) / self._match_unit_arcsec
+            for radius, cell in MATCH_ATTEMPTS if np.isfinite(positions).all() else ():
+                new_positions = self.current_stars.plane[current_indices] / self._match_unit_arcsec
+                match = match_points(
+                    positions[reference_indices], new_positions, radius_arcsec=radius, cell_arcsec=cell
+                )
+                if match is not None and len(match.first) >= min_matches:
+                    return (
+                        self._match_unit_arcsec * match.apply(positions),
+                        reference_indices[match.first],
+                        current_indices[match.second],
+                    )
         return None
 
     def _match_by_shift(self) -> _Match | None:
         """Match by a pure translation of any size. This works with two stars, and with coordinates that are far off."""
-        new, old = self.now.measured, self.before.measured
-        n_voters = min(len(new), len(old), N_SHIFT_STARS)
+        current_indices, reference_indices = self.current_stars.measured, self.reference_stars.measured
+        n_voters = min(len(current_indices), len(reference_indices), N_SHIFT_STARS)
         if n_voters < 2:
             return None
         fwhm = self.reference.features.psf.fwhm_arcsec.value if self.reference.features.psf else 0.0
         tolerance2 = max(2.0 * self.camera.pixel_scale_arcsec, 0.5 * fwhm) ** 2
         for flip in (1.0, -1.0):
-            positions = flip * self.before.plane
-            shifts = (self.now.plane[new[:N_SHIFT_STARS], None] - positions[old[:N_SHIFT_STARS]]).reshape(-1, 2)
+            positions = flip * self.reference_stars.plane
+            shifts = (
+                self.current_stars.plane[current_indices[:N_SHIFT_STARS], None]
+                - positions[reference_indices[:N_SHIFT_STARS]]
+            ).reshape(-1, 2)
             agrees = area_grid.squared_distances(shifts, shifts) <= tolerance2
             voters = agrees[agrees.sum(axis=1).argmax()]
             if voters.sum() >= max(min(MIN_STARS, n_voters), MIN_SHIFT_FRACTION * n_voters):
                 positions = positions + shifts[voters].mean(axis=0)
-                distance2 = area_grid.squared_distances(positions[old], self.now.plane[new])
+                distance2 = area_grid.squared_distances(
+                    positions[reference_indices], self.current_stars.plane[current_indices]
+                )
                 is_paired = distance2.min(axis=1) <= tolerance2
-                return positions, old[is_paired], new[distance2.argmin(axis=1)][is_paired]
+                return positions, reference_indices[is_paired], current_indices[distance2.argmin(axis=1)][is_paired]
         return None
 
     def _match_brightest(self) -> _Match | None:
         """Match the brightest star of a sparse field to the brightest of the reference, if it has hardly moved."""
-        new, old = self.now.measured, self.before.measured
-        if not 0 < min(len(new), len(old)) <= MIN_STARS:
+        current_indices, reference_indices = self.current_stars.measured, self.reference_stars.measured
+        if not 0 < min(len(current_indices), len(reference_indices)) <= MIN_STARS:
             return None
-        shift = self.now.plane[new[0]] - self.before.plane[old[0]]
+        shift = self.current_stars.plane[current_indices[0]] - self.reference_stars.plane[reference_indices[0]]
         is_near = np.linalg.norm(shift) <= MAX_DRIFT_PX * self.camera.pixel_scale_arcsec
-        return (self.before.plane + shift, old[:1], new[:1]) if is_near else None
+        return (self.reference_stars.plane + shift, reference_indices[:1], current_indices[:1]) if is_near else None
 
     def _find_expected(self, detector: Detector, measured_rows: Sequence[float]) -> tuple[NDArray[np.intp], Array]:
         """Return the reference stars that fall on the measured rows of a detector, and their positions there [px]."""
         corners = np.array([[0.2, 0.2], [0.8, 0.2], [0.2, 0.8], [0.8, 0.8]]) * (detector.width, detector.height)
         plane = self.pointing.to_plane(*pixels_to_field_angle(self.camera, detector, *corners.T))
         to_pixels = np.linalg.lstsq(np.column_stack((plane, np.ones(4))), corners, rcond=None)[0]
-        pixels = self.expected @ to_pixels[:2] + to_pixels[2]
+        pixels = self.expected_positions @ to_pixels[:2] + to_pixels[2]
         near = np.flatnonzero(np.abs(pixels[:, 0] - detector.width / 2) < detector.width / 2 - EDGE_PX)
         first, last = np.reshape(measured_rows or (0, detector.height), (-1, 2)).T
         y = pixels[near, 1:]
@@ -218,55 +254,70 @@ class StarComparison:
         ``dimming_mag`` is the change of the typical star.
         """
         changes, errors = [np.zeros(0)], [np.zeros(0)]
-        known = self.before.measured
+        reference_indices = self.reference_stars.measured
         for row in self.rows:
-            on_ccd = np.flatnonzero(self.now.detector == row.detector)
+            on_ccd = np.flatnonzero(self.current_stars.detector == row.detector)
             if not len(on_ccd):
                 continue
             fwhm = number_of(row.metrics.get("psf_fwhm_arcsec")) or 0.0
-            distance2 = area_grid.squared_distances(self.now.plane[on_ccd], self.expected[known])
-            partner = known[distance2.argmin(axis=1)]
+            distance2 = area_grid.squared_distances(
+                self.current_stars.plane[on_ccd], self.expected_positions[reference_indices]
+            )
+            partner = reference_indices[distance2.argmin(axis=1)]
             is_found = distance2.min(axis=1) <= max(self.camera.pixel_scale_arcsec, fwhm / 2) ** 2
-            change = self.now.core_mag[on_ccd] - self.before.core_mag[partner]
-            is_compared = is_found & np.isfinite(change) & area_grid.is_isolated(self.now.plane[on_ccd], width=fwhm)
-            error_now = _predict_errors(row, self.before.core_mag[partner] + dimming_mag, self._exposure_time_s)
-            noise_mag = CORE_NOISE_RATIO * np.hypot(error_now, self.before.error_mag[partner])
+            change = self.current_stars.core_mag[on_ccd] - self.reference_stars.core_mag[partner]
+            is_compared = (
+                is_found & np.isfinite(change) & area_grid.is_isolated(self.current_stars.plane[on_ccd], width=fwhm)
+            )
+            error_now = _predict_errors(
+                row, self.reference_stars.core_mag[partner] + dimming_mag, self._exposure_time_s
+            )
+            noise_mag = CORE_NOISE_RATIO * np.hypot(error_now, self.reference_stars.error_mag[partner])
             changes.append(change[is_compared])
             errors.append(np.hypot(noise_mag, CORE_ERROR_MAG)[is_compared])
         return np.concatenate(changes), np.concatenate(errors)
 
-    def tally_areas(self, row: DetectorLike) -> DetectorRow:
+    def compare_by_area(self, row: DetectorLike) -> DetectorRow:
         """Return a detector's result with the relative flux and the missing stars of its areas."""
-        now, before, detector = self.now, self.before, self.camera.by_id[row.detector]
+        current_stars, reference_stars, detector = (
+            self.current_stars,
+            self.reference_stars,
+            self.camera.by_id[row.detector],
+        )
         measured_rows = [value for value in row.areas.get("measured_rows", ()) if value is not None]
-        known, pixels = self._find_expected(detector, measured_rows)
-        on_ccd = np.flatnonzero(now.detector == row.detector)
-        if not len(on_ccd) or not len(known):
-            return _with_flux(row, None, n_known=len(known))
+        expected_indices, pixels = self._find_expected(detector, measured_rows)
+        on_ccd = np.flatnonzero(current_stars.detector == row.detector)
+        if not len(on_ccd) or not len(expected_indices):
+            return _with_flux(row, None, n_known=len(expected_indices))
         fwhm = number_of(row.metrics.get("psf_fwhm_arcsec")) or 0.0
-        distance2 = area_grid.squared_distances(self.expected[known], now.plane[on_ccd])
+        distance2 = area_grid.squared_distances(self.expected_positions[expected_indices], current_stars.plane[on_ccd])
         partner = on_ccd[distance2.argmin(axis=1)]
         is_found = distance2.min(axis=1) <= max(area_grid.MATCH_RADIUS_ARCSEC, fwhm) ** 2
-        brightening_mag = np.where(is_found, before.mag[known] - now.mag[partner], np.nan)
+        brightening_mag = np.where(is_found, reference_stars.mag[expected_indices] - current_stars.mag[partner], np.nan)
         matched = brightening_mag[np.isfinite(brightening_mag)]
         if len(matched) < MIN_STARS:
             # If the CCD has many unmatched stars, they are not hidden by cloud. It either overlaps the reference
             # little, or the camera's geometry is inexact. No stars are then counted as expected.
-            has_other_stars = np.isfinite(now.mag[on_ccd]).sum() > np.isfinite(before.mag[known]).sum() / 2
-            return _with_flux(row, None, n_known=0 if has_other_stars else len(known))
+            has_other_stars = (
+                np.isfinite(current_stars.mag[on_ccd]).sum()
+                > np.isfinite(reference_stars.mag[expected_indices]).sum() / 2
+            )
+            return _with_flux(row, None, n_known=0 if has_other_stars else len(expected_indices))
         median_brightening_mag = median(matched)
-        expected_mag = before.core_mag[known] - median_brightening_mag
+        expected_mag = reference_stars.core_mag[expected_indices] - median_brightening_mag
         brightest, faintest = np.array(row.areas["star_range_mag"], dtype=np.float64)
         # A source without a total flux may have been a hot pixel or a fragment of a streak.
-        is_certain = np.isfinite(before.mag[known]) & (expected_mag < faintest) & ~(expected_mag < brightest)
-        is_certain &= area_grid.is_isolated(self.expected[known], width=fwhm)
-        core = np.where(is_found, 10.0 ** (0.4 * (expected_mag - now.core_mag[partner])), 0.0)
+        must_be_detectable = (
+            np.isfinite(reference_stars.mag[expected_indices]) & (expected_mag < faintest) & ~(expected_mag < brightest)
+        )
+        must_be_detectable &= area_grid.is_isolated(self.expected_positions[expected_indices], width=fwhm)
+        core = np.where(is_found, 10.0 ** (0.4 * (expected_mag - current_stars.core_mag[partner])), 0.0)
         areas = area_grid.tally_known_stars(
             area_grid.find_area(pixels[:, 0], pixels[:, 1], (detector.height, detector.width)),
             light=10.0 ** (0.4 * (brightening_mag - median_brightening_mag)),
-            core=np.where(is_certain, core, np.nan),
+            core=np.where(must_be_detectable, core, np.nan),
         )
-        return _with_flux(row, 10.0 ** (0.4 * median_brightening_mag), n_known=len(known), areas=areas)
+        return _with_flux(row, 10.0 ** (0.4 * median_brightening_mag), n_known=len(expected_indices), areas=areas)
 
 
 def _predict_errors(row: DetectorLike, mag: Array, exposure_time_s: float | None) -> Array:

@@ -31,7 +31,7 @@ SEVERE_NOISE_RATIO, MIN_DARK_NOISE_RATIO = 3.0, 1.4
 """Ratios of measured to expected noise: the one that makes an exposure bad, and the one at which darks are advised."""
 
 
-def _measure_sky(comparison: Comparison) -> float | None:
+def _measure_sky_ratio(comparison: Comparison) -> float | None:
     return comparison.sky_ratio_tonight if comparison.sky_ratio is None else comparison.sky_ratio
 
 
@@ -48,7 +48,7 @@ def _brightness_finding(ratio: float, *evidence: Evidence) -> Finding:
 @detects(CauseKind.TWILIGHT)
 def find_twilight(comparison: Comparison) -> Finding | None:
     """Find a bright background while the sun is high enough to cause it."""
-    sky, ratio = comparison.features.background, _measure_sky(comparison)
+    sky, ratio = comparison.features.background, _measure_sky_ratio(comparison)
     if sky is None or ratio is None or sky.sun_altitude_deg is None:
         return None
     moonlit, twilight = sky.moon_ratio or 1.0, predict_twilight_ratio(sky.sun_altitude_deg)
@@ -61,7 +61,7 @@ def find_twilight(comparison: Comparison) -> Finding | None:
 @detects(CauseKind.MOON)
 def find_moonlight(comparison: Comparison) -> Finding | None:
     """Find a background that the moon explains. Observers expect moonlight, so it is reported only for a missed limit."""
-    sky, ratio = comparison.features.background, _measure_sky(comparison)
+    sky, ratio = comparison.features.background, _measure_sky_ratio(comparison)
     if sky is None or ratio is None or sky.moon_ratio is None or min(sky.moon_ratio, ratio) < 1.5:
         return None
     finding = _brightness_finding(ratio, make_evidence("Prediction for this moon", sky.moon_ratio, digits=1))
@@ -94,27 +94,33 @@ def _find_unexplained_light(comparison: Comparison) -> Finding | None:
 def _find_sudden_light(comparison: Comparison) -> Finding | None:
     """Find a background that is higher than at the same pointing minutes ago, and whose noise confirms that."""
     sky = comparison.features.background
-    earlier = [record.background for record in comparison.repeats if record.background and record.psf]
+    earlier_backgrounds = [
+        record.background for record in comparison.recent_repeats if record.background and record.psf
+    ]
     if (
         sky is None
-        or not earlier
-        or min(item.level_e for item in earlier) <= 0
-        or not _is_steady_night(sky, earlier[0])
+        or not earlier_backgrounds
+        or min(background.level_e for background in earlier_backgrounds) <= 0
+        or not _is_free_of_dawn_and_moonrise(sky, earlier_backgrounds[0])
     ):
         return None
-    levels = [math.log(item.level_e) for item in earlier]
-    reference = sorted(earlier, key=lambda item: item.level_e)[(len(earlier) - 1) // 2]
+    levels = [math.log(background.level_e) for background in earlier_backgrounds]
+    reference = sorted(earlier_backgrounds, key=lambda background: background.level_e)[
+        (len(earlier_backgrounds) - 1) // 2
+    ]
     ratio = sky.level_e / reference.level_e / max((sky.moon_ratio or 1.0) / (reference.moon_ratio or 1.0), 1.0)
     if ratio <= 1.0 or _is_lit_cloud(comparison, ratio) or not (sky.noise_e and reference.noise_e):
         return None
-    if not comparison.is_significant(math.log(ratio), _blend_scatter(levels, SKY_STEP_PRIOR, MIN_SKY_STEP)):
+    if not comparison.is_significant(
+        math.log(ratio), _estimate_scatter_with_prior(levels, SKY_STEP_PRIOR, MIN_SKY_STEP)
+    ):
         return None
     # Where read noise dominates, or the level includes a bias, the noise gives the loss and the level does not.
     loss = 1.0 - 1.0 / min(ratio, (sky.noise_e / reference.noise_e) ** 2)
     return replace(_brightness_finding(ratio), variant="sudden", loss=loss)
 
 
-def _is_steady_night(sky: Background, earlier_sky: Background) -> bool:
+def _is_free_of_dawn_and_moonrise(sky: Background, earlier_sky: Background) -> bool:
     """Return whether neither dawn nor moonrise is known to brighten the sky."""
     if sky.moon_altitude_deg is not None and earlier_sky.moon_altitude_deg is not None:
         is_rising = sky.moon_altitude_deg > earlier_sky.moon_altitude_deg
@@ -128,7 +134,7 @@ def _is_steady_night(sky: Background, earlier_sky: Background) -> bool:
     return sun is None or earlier_sun is None or sun <= earlier_sun or sun < -20.0
 
 
-def _blend_scatter(values: list[float], prior: float, minimum: float) -> float:
+def _estimate_scatter_with_prior(values: list[float], prior: float, minimum: float) -> float:
     middle = statistics.median(values)
     measured = MAD_TO_SIGMA * statistics.median(abs(value - middle) for value in values)
     return max(math.hypot(1.5 * measured, prior / math.sqrt(len(values))), minimum)
@@ -144,11 +150,16 @@ def find_bright_sky(comparison: Comparison) -> Finding | None:
 @detects(CauseKind.STRAY_LIGHT)
 def find_stray_light(comparison: Comparison) -> Finding | None:
     """Find unexplained light that is uneven across a mosaic, or extra light in a part of the field."""
-    sky, light = comparison.features.background, _find_unexplained_light(comparison)
+    sky, unexplained_light = comparison.features.background, _find_unexplained_light(comparison)
     gradient = sky.gradient if sky else None
-    if light and light.is_significant and gradient and gradient.value > max(MIN_GRADIENT, 3 * gradient.error):
+    if (
+        unexplained_light
+        and unexplained_light.is_significant
+        and gradient
+        and gradient.value > max(MIN_GRADIENT, 3 * gradient.error)
+    ):
         evidence = make_evidence("Change across the field", 100 * gradient.value, 100 * gradient.error, "%", digits=0)
-        return replace(light, variant="gradient", evidence=(*light.evidence, evidence))
+        return replace(unexplained_light, variant="gradient", evidence=(*unexplained_light.evidence, evidence))
     is_new = comparison.structure_change is not None
     return find_region(comparison, RegionKind.GLOW, "new" if is_new else "or_target")
 
@@ -198,12 +209,14 @@ def find_excess_noise(comparison: Comparison) -> Finding | None:
     """Find more noise than in the last exposures of the same field and length, such as stripes or a warm sensor."""
     features = comparison.features
     excesses = [
-        value for record in comparison.repeats if (value := _measure_excess_variance(features, record)) is not None
+        value
+        for record in comparison.recent_repeats
+        if (value := _measure_excess_variance(features, record)) is not None
     ]
     if not excesses or any(comparison.structure_change or ()):  # The edges of a shadow or a glow look like noise.
         return None
     excess = statistics.median_low(excesses)
-    if not comparison.is_significant(excess, _blend_scatter(excesses, NOISE_PRIOR, MIN_NOISE_SCATTER)):
+    if not comparison.is_significant(excess, _estimate_scatter_with_prior(excesses, NOISE_PRIOR, MIN_NOISE_SCATTER)):
         return None
     return replace(
         _noise_finding(excess), variant="severe" if excess > 2 * math.log(SEVERE_NOISE_RATIO) else "moderate"
@@ -216,7 +229,7 @@ def find_missing_dark(comparison: Comparison) -> Finding | None:
     setup = comparison.setup
     if setup.corrections is None or "dark" in setup.corrections:
         return None
-    series = [record for record in comparison.earlier if setup.has_same_pointing(record.setup)]
+    series = [record for record in comparison.comparable_tonight if setup.has_same_pointing(record.setup)]
     if not series or any(
         (record.setup.exposure_time_s or 0.0) > 0.8 * (setup.exposure_time_s or 0.0) for record in series
     ):

@@ -27,10 +27,12 @@ def find_overexposure(comparison: Comparison) -> Finding | None:
 def find_readout_failure(comparison: Comparison) -> Finding | None:
     """Find raws without signal, a part of the field without it, or the pixels of an earlier exposure."""
     features = comparison.features
-    if (silent := features.electronics.silent_fraction) >= MIN_NOISELESS_FRACTION and features.psf is None:
-        return Finding(evidence=(make_evidence("Amplifiers without read noise", 100 * silent, unit="%", digits=0),))
+    if (noiseless_fraction := features.electronics.silent_fraction) >= MIN_NOISELESS_FRACTION and features.psf is None:
+        return Finding(
+            evidence=(make_evidence("Amplifiers without read noise", 100 * noiseless_fraction, unit="%", digits=0),)
+        )
     if (fingerprint := _fingerprint(features)) is not None:
-        for record in comparison.earlier[-3:]:
+        for record in comparison.comparable_tonight[-3:]:
             if _fingerprint(record) == fingerprint:
                 evidence = Evidence(what="Exposure with identical measurements", value=str(record.exposure_id))
                 return Finding(variant="repeated", evidence=(evidence,))
@@ -45,7 +47,7 @@ def _fingerprint(features: Features) -> tuple[float, ...] | None:
     return sky.level_e, sky.noise_e, psf.fwhm_arcsec.value, psf.ellipticity.value
 
 
-def _find_amplifiers(comparison: Comparison, fault: str) -> Finding | None:
+def _find_faulty_amplifiers(comparison: Comparison, fault: str) -> Finding | None:
     """Find the amplifiers with a fault, the new ones first. Known faults are significant only if their loss is large."""
     names = sorted(comparison.faulty_amplifiers(fault), key=lambda name: name in comparison.known_faults)
     if not names:
@@ -65,35 +67,35 @@ def _find_amplifiers(comparison: Comparison, fault: str) -> Finding | None:
 @detects(CauseKind.DEAD_AMPS)
 def find_dead_amplifiers(comparison: Comparison) -> Finding | None:
     """Find amplifiers without signal."""
-    return _find_amplifiers(comparison, "dead")
+    return _find_faulty_amplifiers(comparison, "dead")
 
 
 @detects(CauseKind.NOISY_AMPS)
 def find_noisy_amplifiers(comparison: Comparison) -> Finding | None:
     """Find amplifiers with several times the nominal read noise."""
-    return _find_amplifiers(comparison, "noisy")
+    return _find_faulty_amplifiers(comparison, "noisy")
 
 
 @detects(CauseKind.UNSTABLE_BIAS)
 def find_unstable_amplifiers(comparison: Comparison) -> Finding | None:
     """Find amplifiers whose bias level jumps."""
-    return _find_amplifiers(comparison, "unstable")
+    return _find_faulty_amplifiers(comparison, "unstable")
 
 
 @detects(CauseKind.MISSING_DETECTORS)
 def find_missing_detectors(comparison: Comparison) -> Finding | None:
     """Find expected CCDs that have no result and will get none."""
-    state = comparison.features.electronics
-    if not state.missing:
+    electronics = comparison.features.electronics
+    if not electronics.missing:
         return None
-    fraction = len(state.missing) / state.n_expected
+    fraction = len(electronics.missing) / electronics.n_expected
     return Finding(
-        variant=state.missing_reason,
-        values={"n": str(len(state.missing)), "total": str(state.n_expected)},
-        evidence=(Evidence(what="CCDs", value=format_names(state.missing)),),
+        variant=electronics.missing_reason,
+        values={"n": str(len(electronics.missing)), "total": str(electronics.n_expected)},
+        evidence=(Evidence(what="CCDs", value=format_names(electronics.missing)),),
         loss=fraction,
         size=Estimate(value=fraction),
-        components=state.missing,
+        components=electronics.missing,
     )
 
 
@@ -104,9 +106,9 @@ def find_header_conflict(comparison: Comparison) -> Finding | None:
     if not conflicts:
         return None
     reported_codes = {code for record in comparison.history.tonight for code in record.setup.header_conflicts}
-    new = [message for code, message in conflicts.items() if code not in reported_codes]
+    new_messages = [message for code, message in conflicts.items() if code not in reported_codes]
     return Finding(
-        values={"details": " ".join(new or conflicts.values()).rstrip(".")},
+        values={"details": " ".join(new_messages or conflicts.values()).rstrip(".")},
         evidence=[Evidence(what="Contradiction", value=message) for message in conflicts.values()],
-        is_significant=bool(new),
+        is_significant=bool(new_messages),
     )

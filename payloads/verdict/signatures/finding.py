@@ -23,8 +23,10 @@ class Finding:
         The fraction of the effective exposure time that is lost; None if there is no loss or it is unknown.
     is_significant
         Whether it stands out from the normal scatter. If not, it is only reported to explain a missed limit.
-    size, unit, place, components
-        As in `payloads.verdict.models.Cause`.
+    size, unit
+        The size of the effect on the image.
+    place, components
+        The affected part of the field, such as "on the left", and the names of the affected CCDs or amplifiers.
     """
 
     evidence: Sequence[Evidence]
@@ -39,16 +41,16 @@ class Finding:
     components: tuple[str, ...] = ()
 
 
-Detector = Callable[[Comparison], Finding | None]
+SignatureTest = Callable[[Comparison], Finding | None]
 
-DETECTORS: dict[CauseKind, Detector] = {}
+SIGNATURE_TESTS: dict[CauseKind, SignatureTest] = {}
 
 
-def detects(kind: CauseKind) -> Callable[[Detector], Detector]:
+def detects(kind: CauseKind) -> Callable[[SignatureTest], SignatureTest]:
     """Return a decorator that registers the function for a cause."""
 
-    def register(function: Detector) -> Detector:
-        DETECTORS[kind] = function
+    def register(function: SignatureTest) -> SignatureTest:
+        SIGNATURE_TESTS[kind] = function
         return function
 
     return register

@@ -17,7 +17,7 @@ THICK_CLOUD_MAG = 0.4
 MIN_PATCHY_RANGE_MAG, MIN_PATCHY_RATIO = 0.3, 0.3
 """Minimum range of the extinction across a mosaic, absolute and relative to the median. Vignetting causes less."""
 MIN_HALO_RATIO = 0.1
-"""Minimum fraction of the missing flux that must be in new halos for dew."""
+"""Minimum fraction of the lost flux that must appear in new halos around stars for the cause to be dew."""
 MIN_WRONG_FILTER_MAG = 0.4
 """Minimum excess of flux that errors of the zero point and of stellar colours cannot explain."""
 MIN_EXPECTED_STARS = 8
@@ -104,15 +104,20 @@ def find_loss_of_light(comparison: Comparison) -> Finding | None:
         return None
     transparency = 10.0 ** (-0.4 * extinction.value)
     halo = comparison.deviation(Quantity.HALO, error=psf.halo.error) if psf and psf.halo else None
-    is_even = comparison.regions.keys() <= {RegionKind.STREAK}  # An uneven background looks like halos.
-    if halo and is_even and halo.is_significant and halo.excess > MIN_HALO_RATIO * (1.0 / transparency - 1.0):
+    has_even_background = comparison.regions.keys() <= {RegionKind.STREAK}  # An uneven background looks like halos.
+    if (
+        halo
+        and has_even_background
+        and halo.is_significant
+        and halo.excess > MIN_HALO_RATIO * (1.0 / transparency - 1.0)
+    ):
         evidence = make_evidence("Flux in the halos, relative to the cores", halo.value, halo.error)
         finding = _find_dimming(comparison, extinction, evidence)
         return finding and replace(finding, variant="dew")
-    sky = _compare_with_clear_sky(comparison) or comparison.sky_ratio
-    if sky is None or sky >= transparency**0.7 or transparency > 0.85:
+    sky_ratio = _compare_with_clear_sky(comparison) or comparison.sky_ratio
+    if sky_ratio is None or sky_ratio >= transparency**0.7 or transparency > 0.85:
         return None
-    finding = _find_dimming(comparison, extinction, make_evidence("Background relative to the expected one", sky))
+    finding = _find_dimming(comparison, extinction, make_evidence("Background relative to the expected one", sky_ratio))
     return finding and replace(finding, variant="obstruction")
 
 
@@ -121,7 +126,7 @@ def _compare_with_clear_sky(comparison: Comparison) -> float | None:
     sky, level = comparison.features.background, comparison.clear_level
     levels = [
         record.background.level_e
-        for record in (*comparison.repeats, *comparison.history.same_field)
+        for record in (*comparison.recent_repeats, *comparison.history.same_field)
         if record.background
         and record.photometry
         and level is not None
@@ -143,15 +148,24 @@ def find_shadow(comparison: Comparison) -> Finding | None:
 
 def _find_shadow_between_stars(comparison: Comparison) -> Finding | None:
     """Find that a part of the background has become darker while the rest has stayed as it was minutes ago."""
-    now = comparison.features.background.structure if comparison.features.background else None
-    earlier = [record.background.structure for record in comparison.repeats if record.background]
+    current_structure = comparison.features.background.structure if comparison.features.background else None
+    earlier = [record.background.structure for record in comparison.recent_repeats if record.background]
     structures = [structure for structure in earlier if structure is not None]
     change = comparison.structure_change
-    if now is None or len(structures) < MIN_EXPOSURES or change is None or not change.is_darker or comparison.regions:
+    if (
+        current_structure is None
+        or len(structures) < MIN_EXPOSURES
+        or change is None
+        or not change.is_darker
+        or comparison.regions
+    ):
         return None
-    if abs(now.ceiling_e / statistics.median(item.ceiling_e for item in structures) - 1.0) > STEADY_SKY_TOLERANCE:
+    if (
+        abs(current_structure.ceiling_e / statistics.median(item.ceiling_e for item in structures) - 1.0)
+        > STEADY_SKY_TOLERANCE
+    ):
         return None
-    deficit = now.deficit - statistics.median(item.deficit for item in structures)
+    deficit = current_structure.deficit - statistics.median(item.deficit for item in structures)
     evidence = make_evidence("Background that is missing", 100 * deficit, unit="%", digits=1)
     return Finding(variant="background", evidence=(evidence,), loss=1.0 - (1.0 - deficit) ** 2)
 
@@ -168,12 +182,12 @@ def find_missing_stars(comparison: Comparison) -> Finding | None:
     ):
         return find_region(comparison, RegionKind.STARLESS, "region", shows_loss=True)
     n_expected = min(sources.n_known, _count_usual_stars(comparison) or 0)
-    has_few = n_expected >= MIN_EXPECTED_STARS and sources.n_stars < min(
+    has_too_few_stars = n_expected >= MIN_EXPECTED_STARS and sources.n_stars < min(
         MAX_REMAINING_STARS, LOST_STAR_FRACTION * n_expected
     )
     return (
-        Finding(variant="field", evidence=_count_stars(comparison))
-        if has_few or _lacks_catalogue_stars(comparison)
+        Finding(variant="field", evidence=_make_star_count_evidence(comparison))
+        if has_too_few_stars or _lacks_catalogue_stars(comparison)
         else None
     )
 
@@ -183,7 +197,7 @@ def _lacks_catalogue_stars(comparison: Comparison) -> bool:
     sources = comparison.features.sources
     fractions = [
         record.sources.n_star_like / record.sources.n_known
-        for record in comparison.earlier
+        for record in comparison.comparable_tonight
         if record.photometry and record.photometry.system == CATALOGUE and record.sources and record.sources.n_known
         if comparison.setup.has_similar_time(record.setup)
     ]
@@ -214,7 +228,7 @@ def _count_usual_stars(comparison: Comparison) -> float | None:
     setup = comparison.setup
     counts = sorted(
         record.sources.n_stars
-        for record in comparison.earlier
+        for record in comparison.comparable_tonight
         if record.sources and setup.has_similar_time(record.setup) and setup.has_same_pointing(record.setup)
     )
     return counts[3 * len(counts) // 4] if counts else None
@@ -226,8 +240,10 @@ def _is_starless(features: Features) -> bool:
 
 
 def _has_too_few_results(comparison: Comparison) -> bool:
-    state = comparison.features.electronics
-    return state.n_results < MIN_RESULT_FRACTION * (state.n_results + state.n_pending + len(state.missing))
+    electronics = comparison.features.electronics
+    return electronics.n_results < MIN_RESULT_FRACTION * (
+        electronics.n_results + electronics.n_pending + len(electronics.missing)
+    )
 
 
 def _expects_stars(comparison: Comparison) -> bool:
@@ -238,15 +254,17 @@ def _expects_stars(comparison: Comparison) -> bool:
     if sources.n_known >= MIN_EXPECTED_STARS or (_count_usual_stars(comparison) or 0) >= MIN_EXPECTED_STARS / 2:
         return True
     if sky is not None and sky.dark_level_e is not None and sky.dark_level_e > 30.0:
-        return True  # A sky-limited exposure of a calibrated camera.
-    similar_exposures = [record.sources for record in comparison.earlier if setup.has_similar_time(record.setup)]
+        return True  # The exposure is long enough for a dark sky to register, so stars must too.
+    similar_exposures = [
+        record.sources for record in comparison.comparable_tonight if setup.has_similar_time(record.setup)
+    ]
     return (
         bool(similar_exposures)
         and statistics.median(item.n_stars if item else 0 for item in similar_exposures) >= 3 * MIN_EXPECTED_STARS
     )
 
 
-def _count_stars(comparison: Comparison) -> list[Evidence]:
+def _make_star_count_evidence(comparison: Comparison) -> list[Evidence]:
     sources, sky = comparison.features.sources, comparison.features.background
     evidence = [
         Evidence(what="Stars with a measured PSF", value=sources.n_stars if sources else 0),
@@ -265,7 +283,7 @@ def find_flat(comparison: Comparison) -> Finding | None:
         return None
     if sky.level_e < FLAT_SIGNAL_TO_NOISE * (sky.noise_e or 0.0) or _has_too_few_results(comparison):
         return None
-    return Finding(values={"level": f"{sky.level_e:,.0f} e⁻"}, evidence=_count_stars(comparison))
+    return Finding(values={"level": f"{sky.level_e:,.0f} e⁻"}, evidence=_make_star_count_evidence(comparison))
 
 
 @detects(CauseKind.COVER_CLOSED)
@@ -275,7 +293,7 @@ def find_closed_cover(comparison: Comparison) -> Finding | None:
     if not _is_starless(comparison.features) or ratio is None or ratio >= CLOSED_SKY_RATIO:
         return None
     is_dark = _expects_stars(comparison) or comparison.setup.is_defocused
-    return Finding(evidence=_count_stars(comparison)) if is_dark else None
+    return Finding(evidence=_make_star_count_evidence(comparison)) if is_dark else None
 
 
 @detects(CauseKind.NO_STARS)
@@ -289,9 +307,11 @@ def find_no_stars(comparison: Comparison) -> Finding | None:
         or _has_too_few_results(comparison)
     ):
         return None
-    usual = [record.sources.n_sources for record in comparison.repeats if record.sources and record.sources.n_stars]
-    has_sources = bool(usual) and sources.n_sources >= 0.8 * statistics.median(usual)
-    return Finding(variant="shapeless" if has_sources else "empty", evidence=_count_stars(comparison))
+    earlier_source_counts = [
+        record.sources.n_sources for record in comparison.recent_repeats if record.sources and record.sources.n_stars
+    ]
+    has_sources = bool(earlier_source_counts) and sources.n_sources >= 0.8 * statistics.median(earlier_source_counts)
+    return Finding(variant="shapeless" if has_sources else "empty", evidence=_make_star_count_evidence(comparison))
 
 
 @detects(CauseKind.WRONG_FIELD)

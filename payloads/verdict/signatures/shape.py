@@ -6,17 +6,17 @@ from dataclasses import replace
 
 from payloads.verdict.baselines import MIN_EXPOSURES, Quantity
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.comparison import MIN_SHAPE_FRACTION, Comparison, Deviation
+from payloads.verdict.comparison import MIN_RING_OR_TRAIL_FRACTION, Comparison, Deviation
+from payloads.verdict.contributions import MONITOR_ERROR
 from payloads.verdict.features.blur_budget import GAUSSIAN_KURTOSIS
 from payloads.verdict.features.models import BlurBudget, Estimate, MotionSource, RegionKind
 from payloads.verdict.features.psf import N_SOURCES_FOR_DOUBLES
 from payloads.verdict.formatting import axis_ratio, format_arcsec, format_percent
 from payloads.verdict.grades import Require
 from payloads.verdict.models import Evidence
-from payloads.verdict.shares import MONITOR_ERROR
 from payloads.verdict.signatures.finding import Finding, detects, find_region, make_evidence
 
-MAX_MOVE_UM = 300.0
+MAX_HEXAPOD_MOVE_UM = 300.0
 """Maximum move of the hexapod that is advised. Beyond it, a sweep finds the focus in steps."""
 MIN_EXPLAINED_GROWTH = 0.3
 """Minimum fraction of a sudden blur that defocus must explain for a hexapod move to be advised.
@@ -25,19 +25,19 @@ The fit attributes a part of any round blur to defocus.
 """
 MIN_DOUBLE_FRACTION, CHANCE_DOUBLES = 0.25, 4.0
 """Minimum fraction of the sources that appear twice, and the additional number of doubles that chance can give."""
-MAX_USUAL_SIZE = 1.3
-"""Maximum FWHM, relative to the usual one, at which discs or rings are normal for the telescope."""
+MAX_USUAL_FWHM_RATIO = 1.3
+"""Maximum FWHM, relative to the usual one, up to which disc-shaped or ring-shaped stars count as normal."""
 MAX_ROUND_MOTION = 0.17
 """Maximum fraction of the PSF's area from motion for stars to count as round: an axis ratio of 1.2."""
 MIN_SWEEP_LOSS = 0.3
-"""Loss above which a focus sweep is worth its time."""
+"""Loss of effective exposure time above which a focus sweep is worth its time."""
 MAX_UNEXPLAINED_FRACTION = 0.5
 """Maximum fraction of the PSF's area that a fit of the optics may leave unexplained."""
 EXTREME_FWHM_ARCSEC, EXTREME_FWHM_PX = 6.0, 12.0
 """A FWHM above both of these is unusual for any telescope, even one without a baseline."""
 TYPICAL_FRACTION_OF_LIMIT = 0.75
 """Seeing that is assumed to be usual before any is measured, as a fraction of a limit on the FWHM."""
-OBSTRUCTIONS = frozenset({RegionKind.SHADOW, RegionKind.GLOW, RegionKind.EMPTY, RegionKind.SATURATED})
+FIT_DISTURBING_REGIONS = frozenset({RegionKind.SHADOW, RegionKind.GLOW, RegionKind.EMPTY, RegionKind.SATURATED})
 
 
 def _blur_finding(budget: BlurBudget, blur: Estimate, *evidence: Evidence) -> Finding:
@@ -63,7 +63,7 @@ def _find_excess_blur(comparison: Comparison, quantity: Quantity, blur: Estimate
     return replace(finding, loss=deviation.excess / (1.0 - deviation.baseline.value))
 
 
-def _measure_growth(comparison: Comparison) -> Deviation | None:
+def _measure_fwhm_growth(comparison: Comparison) -> Deviation | None:
     """Return the change of the unexplained log FWHM, as delivered or at the zenith, whichever is less significant."""
     psf = comparison.features.psf
     error = 0.0 if psf is None else psf.fwhm_arcsec.error / psf.fwhm_arcsec.value
@@ -93,8 +93,8 @@ def _is_seeing_confirmed(comparison: Comparison) -> bool:
     monitor, budget = comparison.setup.monitor_arcsec, comparison.budget
     if monitor is None or budget is None:
         return False
-    growth = _measure_growth(comparison)
-    earlier = [record.setup.monitor_arcsec for record in comparison.earlier if record.setup.monitor_arcsec]
+    growth = _measure_fwhm_growth(comparison)
+    earlier = [record.setup.monitor_arcsec for record in comparison.comparable_tonight if record.setup.monitor_arcsec]
     has_grown = (
         bool(earlier) and growth is not None and math.log(monitor / statistics.median(earlier)) > growth.excess / 2
     )
@@ -113,8 +113,8 @@ def _find_fitted_defocus(comparison: Comparison) -> Finding | None:
     budget = comparison.budget
     if budget is None or budget.focus is None or (offset := budget.focus_offset) is None:
         return None
-    growth = _measure_growth(comparison)
-    is_fit_unreliable = not OBSTRUCTIONS.isdisjoint(comparison.regions)
+    growth = _measure_fwhm_growth(comparison)
+    is_fit_unreliable = not FIT_DISTURBING_REGIONS.isdisjoint(comparison.regions)
     if growth is not None and growth.is_significant:
         is_fit_unreliable |= budget.fraction(budget.focus) < MIN_EXPLAINED_GROWTH * (
             1.0 - math.exp(-2.0 * growth.excess)
@@ -126,7 +126,7 @@ def _find_fitted_defocus(comparison: Comparison) -> Finding | None:
         value = offset.um.value if offset.is_side_known else abs(offset.um.value)
         evidence = make_evidence(what, value, offset.um.error, "µm", digits=0)
     variant = "uncertain" if not is_reliable else "move" if offset.is_side_known else "side_unknown"
-    if abs(offset.um.value) > MAX_MOVE_UM or not comparison.setup.has_hexapod:
+    if abs(offset.um.value) > MAX_HEXAPOD_MOVE_UM or not comparison.setup.has_hexapod:
         variant = "sweep"
     finding = _blur_finding(budget, budget.focus, evidence)
     values = {"move": f"{-offset.um.value:+.0f}".replace("-", "−"), "offset": f"{abs(offset.um.value):.0f}"}
@@ -135,7 +135,7 @@ def _find_fitted_defocus(comparison: Comparison) -> Finding | None:
 
 def _find_rings(comparison: Comparison) -> Finding | None:
     sources = comparison.features.sources
-    if sources is None or sources.ring_fraction < MIN_SHAPE_FRACTION or sources.ring_diameter_arcsec is None:
+    if sources is None or sources.ring_fraction < MIN_RING_OR_TRAIL_FRACTION or sources.ring_diameter_arcsec is None:
         return None
     return (
         None
@@ -146,15 +146,15 @@ def _find_rings(comparison: Comparison) -> Finding | None:
 
 def _has_usual_size(comparison: Comparison) -> bool:
     """Return whether the stars are no wider than in the better exposures. Some telescopes always have flat-topped stars."""
-    psf, usual = comparison.features.psf, comparison.usual(Quantity.LOG_FWHM)
+    psf, usual = comparison.features.psf, comparison.long_term_baseline(Quantity.LOG_FWHM)
     if psf is None or usual is None:
         return False
-    earlier = [record for record in comparison.earlier if record.psf]
+    earlier = [record for record in comparison.comparable_tonight if record.psf]
     widths = sorted(record.psf.fwhm_arcsec.value for record in earlier if record.psf)
     if len(widths) >= MIN_EXPOSURES:
-        return psf.fwhm_arcsec.value < MAX_USUAL_SIZE * min(widths[len(widths) // 4], math.exp(usual.value))
-    had_rings = any(record.sources and record.sources.ring_fraction >= MIN_SHAPE_FRACTION for record in earlier)
-    return not had_rings and psf.fwhm_arcsec.value < MAX_USUAL_SIZE * math.exp(usual.value)
+        return psf.fwhm_arcsec.value < MAX_USUAL_FWHM_RATIO * min(widths[len(widths) // 4], math.exp(usual.value))
+    had_rings = any(record.sources and record.sources.ring_fraction >= MIN_RING_OR_TRAIL_FRACTION for record in earlier)
+    return not had_rings and psf.fwhm_arcsec.value < MAX_USUAL_FWHM_RATIO * math.exp(usual.value)
 
 
 def _describe_rings(fraction: float, diameter_arcsec: float, *, variant: str) -> Finding:
@@ -173,7 +173,7 @@ def _find_new_defocus(comparison: Comparison) -> Finding | None:
 
     Worse seeing also widens stars, but does not flatten their profile.
     """
-    growth, psf = _measure_growth(comparison), comparison.features.psf
+    growth, psf = _measure_fwhm_growth(comparison), comparison.features.psf
     if growth is None or psf is None or psf.budget is None or psf.budget.is_fitted or not psf.is_certain:
         return None
     if _is_seeing_confirmed(comparison):
@@ -201,8 +201,8 @@ def _find_new_defocus(comparison: Comparison) -> Finding | None:
     if finding.is_significant and kurtosis.is_significant and (finding.loss or 0.0) >= MIN_SWEEP_LOSS:
         return replace(finding, variant="flatter")
     # Fourth cumulants add, and that of a Gaussian is zero. This gives the fraction of the PSF's area that is new.
-    peak = max(kurtosis.baseline.value - GAUSSIAN_KURTOSIS, 0.1)
-    new_fraction = 1.0 - math.sqrt(max(1.0 + kurtosis.excess / peak, 0.25))
+    usual_excess_kurtosis = max(kurtosis.baseline.value - GAUSSIAN_KURTOSIS, 0.1)
+    new_fraction = 1.0 - math.sqrt(max(1.0 + kurtosis.excess / usual_excess_kurtosis, 0.25))
     loss = (
         finding.loss
         if finding.is_significant
@@ -213,17 +213,19 @@ def _find_new_defocus(comparison: Comparison) -> Finding | None:
 
 def _has_focuser_moved(comparison: Comparison) -> bool:
     """Return whether a manual focuser has left its recent position. An automatic one always moves, and is ignored."""
-    positions = [record.setup.focus_position_mm for record in comparison.earlier[-10:]]
-    last, setup = statistics.mode(positions) if positions else None, comparison.setup
-    is_manual = not setup.has_hexapod and last is not None and 2 * positions.count(last) > len(positions)
-    return is_manual and setup.focus_position_mm not in {None, last}
+    positions = [record.setup.focus_position_mm for record in comparison.comparable_tonight[-10:]]
+    usual_position, setup = statistics.mode(positions) if positions else None, comparison.setup
+    is_manual = (
+        not setup.has_hexapod and usual_position is not None and 2 * positions.count(usual_position) > len(positions)
+    )
+    return is_manual and setup.focus_position_mm not in {None, usual_position}
 
 
 @detects(CauseKind.DELIBERATE_DEFOCUS)
 def find_deliberate_defocus(comparison: Comparison) -> Finding | None:
     """Find a series of exposures of one target that have all been equally defocused."""
     sources = comparison.features.sources
-    if sources is None or sources.ring_diameter_arcsec is None or not comparison.steady_defocus:
+    if sources is None or sources.ring_diameter_arcsec is None or not comparison.equally_defocused_series:
         return None
     limit = comparison.requirements.get(Require.IMAGE_QUALITY)
     if limit is not None and limit.limit is not None and limit.limit < sources.ring_diameter_arcsec / 2:
@@ -246,7 +248,7 @@ def find_aberrations(comparison: Comparison) -> Finding | None:
 
 def _find_trails(comparison: Comparison) -> Finding | None:
     sources = comparison.features.sources
-    if sources is None or sources.trail_fraction < MIN_SHAPE_FRACTION or sources.trail_length_arcsec is None:
+    if sources is None or sources.trail_fraction < MIN_RING_OR_TRAIL_FRACTION or sources.trail_length_arcsec is None:
         return None
     return Finding(
         variant="trails",
@@ -275,8 +277,12 @@ def _find_motion(comparison: Comparison, source: MotionSource) -> Finding | None
 @detects(CauseKind.MOVING_TARGET)
 def find_moving_target(comparison: Comparison) -> Finding | None:
     """Find trailed stars where the header says that the telescope follows a moving target, or no shape is required."""
-    entry = comparison.requirements.get(Require.ELLIPTICITY)
-    if not comparison.setup.is_moving_target and (entry is None or entry.limit is not None or not entry.programs):
+    ellipticity_requirement = comparison.requirements.get(Require.ELLIPTICITY)
+    if not comparison.setup.is_moving_target and (
+        ellipticity_requirement is None
+        or ellipticity_requirement.limit is not None
+        or not ellipticity_requirement.programs
+    ):
         return None
     if (trails := _find_trails(comparison)) is not None:
         return trails
@@ -307,8 +313,10 @@ def find_elongation(comparison: Comparison) -> Finding | None:
     deviation = comparison.deviation(Quantity.MOTION)
     if finding is None or deviation is None:
         return finding
-    last = [Quantity.MOTION.value.read(record) or 0.0 for record in comparison.earlier[-2:]]
-    is_persistent = len(last) == 2 and min(last) > deviation.baseline.value + deviation.excess / 2
+    previous_motions = [Quantity.MOTION.value.read(record) or 0.0 for record in comparison.comparable_tonight[-2:]]
+    is_persistent = (
+        len(previous_motions) == 2 and min(previous_motions) > deviation.baseline.value + deviation.excess / 2
+    )
     is_persistent &= finding.is_significant or deviation.value > Quantity.MOTION.value.maximum
     return replace(finding, variant="persistent" if is_persistent else "once")
 
@@ -335,27 +343,30 @@ def find_seeing(comparison: Comparison) -> Finding | None:
     budget, setup = comparison.budget, comparison.setup
     if budget is None or not (budget.is_fitted or _is_seeing_confirmed(comparison)):
         return None
-    usual, entry = comparison.usual(Quantity.LOG_REMAINDER), comparison.requirements.get(Require.IMAGE_QUALITY)
-    normal = math.exp(usual.value) if usual else budget.remainder.value
-    allowed = (entry.limit or math.inf) / setup.zenith_factor if entry else math.inf
-    normal = min(normal, TYPICAL_FRACTION_OF_LIMIT * allowed)
+    usual, fwhm_requirement = (
+        comparison.long_term_baseline(Quantity.LOG_REMAINDER),
+        comparison.requirements.get(Require.IMAGE_QUALITY),
+    )
+    usual_seeing = math.exp(usual.value) if usual else budget.remainder.value
+    fwhm_limit = (fwhm_requirement.limit or math.inf) / setup.zenith_factor if fwhm_requirement else math.inf
+    usual_seeing = min(usual_seeing, TYPICAL_FRACTION_OF_LIMIT * fwhm_limit)
     finding = _blur_finding(budget, budget.remainder)
     evidence = list(finding.evidence)
     if setup.monitor_arcsec is not None:
         evidence.append(make_evidence("Seeing monitor, at this airmass and band", setup.monitor_arcsec, unit="″"))
-    loss = max(1.0 - (normal / budget.remainder.value) ** 2, 0.0)
-    return replace(finding, evidence=evidence, loss=loss, is_significant=budget.remainder.value > allowed)
+    loss = max(1.0 - (usual_seeing / budget.remainder.value) ** 2, 0.0)
+    return replace(finding, evidence=evidence, loss=loss, is_significant=budget.remainder.value > fwhm_limit)
 
 
 @detects(CauseKind.BLUR)
 def find_wide_stars(comparison: Comparison) -> Finding | None:
     """Find stars that are wider than usual, in the whole field or in a part, for no reason that can be identified."""
-    findings = (_find_wide_field(comparison), find_region(comparison, RegionKind.BLURRED, "region"))
+    findings = (_find_wide_stars_in_whole_field(comparison), find_region(comparison, RegionKind.BLURRED, "region"))
     return max(filter(None, findings), key=lambda finding: (finding.is_significant, finding.loss or 0.0), default=None)
 
 
-def _find_wide_field(comparison: Comparison) -> Finding | None:
-    psf, growth = comparison.features.psf, _measure_growth(comparison)
+def _find_wide_stars_in_whole_field(comparison: Comparison) -> Finding | None:
+    psf, growth = comparison.features.psf, _measure_fwhm_growth(comparison)
     budget = psf.budget if psf else None
     if psf is None or budget is None or _is_seeing_confirmed(comparison):
         return None
@@ -374,7 +385,7 @@ def _find_wide_field(comparison: Comparison) -> Finding | None:
         and psf.fwhm_px > EXTREME_FWHM_PX
     ):
         return Finding(variant="extreme", values={"fwhm": format_arcsec(psf.fwhm_arcsec.value)}, evidence=(fwhm,))
-    entry = comparison.requirements.get(Require.IMAGE_QUALITY)
-    allowed = (entry.limit or math.inf) / comparison.setup.zenith_factor if entry else math.inf
-    loss = max(1.0 - (TYPICAL_FRACTION_OF_LIMIT * allowed / budget.remainder.value) ** 2, 0.0)
+    fwhm_requirement = comparison.requirements.get(Require.IMAGE_QUALITY)
+    fwhm_limit = (fwhm_requirement.limit or math.inf) / comparison.setup.zenith_factor if fwhm_requirement else math.inf
+    loss = max(1.0 - (TYPICAL_FRACTION_OF_LIMIT * fwhm_limit / budget.remainder.value) ** 2, 0.0)
     return Finding(variant="limit", evidence=(fwhm,), loss=loss, is_significant=False) if loss else None

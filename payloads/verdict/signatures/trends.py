@@ -1,4 +1,4 @@
-"""The signatures of slow drifts, which baselines absorb and which no single exposure shows."""
+"""The signatures of slow drifts. No single exposure shows them, because the baselines drift too."""
 
 import math
 import statistics
@@ -31,7 +31,7 @@ def find_focus_drift(comparison: Comparison) -> Finding | None:
     sweeps = [record.exposure_id for record in comparison.history.tonight if record.setup.is_defocused]
     points = [
         (record.setup.begin, delivered, zenith)
-        for record in (*comparison.earlier, comparison.features)
+        for record in (*comparison.comparable_tonight, comparison.features)
         if record.setup.begin is not None
         and record.exposure_id > max(sweeps, default=-1)
         and (delivered := Quantity.LOG_REMAINDER.value.read(record)) is not None
@@ -58,16 +58,22 @@ def _fit_trend(hours: np.ndarray, values: np.ndarray) -> tuple[float, float]:
     span = hours[second] - hours[first]
     slope = float(np.median((values[second] - values[first])[span > 0] / span[span > 0]))
     residuals = values - slope * hours
-    end = float(np.median(residuals))
-    start = end + slope * float(hours[0])
-    return min(end, float(values[-1])) - start, MAD_TO_SIGMA * float(np.median(np.abs(residuals - end)))
+    fitted_end = float(np.median(residuals))
+    fitted_start = fitted_end + slope * float(hours[0])
+    return min(fitted_end, float(values[-1])) - fitted_start, MAD_TO_SIGMA * float(
+        np.median(np.abs(residuals - fitted_end))
+    )
 
 
 @detects(CauseKind.THROUGHPUT_DRIFT)
 def find_throughput_drift(comparison: Comparison) -> Finding | None:
     """Find that the clear-sky zero point has declined. It is reported once a night for each filter."""
     photometry = comparison.features.photometry
-    if photometry is None or photometry.system != CATALOGUE or any(record.photometry for record in comparison.earlier):
+    if (
+        photometry is None
+        or photometry.system != CATALOGUE
+        or any(record.photometry for record in comparison.comparable_tonight)
+    ):
         return None
     levels = [
         (night.day_obs, night.clear_dimming.value)
@@ -76,8 +82,8 @@ def find_throughput_drift(comparison: Comparison) -> Finding | None:
     ]
     if len(levels) < 2 * N_NIGHTS:
         return None
-    # The best series of nights shows the state after the last cleaning. It is compared with the best of the recent
-    # nights, so that cloudy nights do not look like a decline.
+    # The run of consecutive nights with the highest throughput is taken as the state after the last mirror cleaning. It
+    # is compared with the clearest of the recent nights, so that cloudy nights do not look like a decline.
     runs = [levels[index : index + N_NIGHTS] for index in range(len(levels) - N_NIGHTS + 1)]
     best = min(runs, key=lambda run: statistics.median(value for _, value in run))
     decline = min(value for _, value in runs[-1]) - statistics.median(value for _, value in best)

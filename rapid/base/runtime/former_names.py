@@ -325,7 +325,7 @@ MODULES = {
 
 FORMER_NAMES = {
     "payloads.analyses": {"entries_of": "rapid.base.runtime.plugins:list_entry_points"},
-    "payloads.verdict.image_quality": {"GuideStar": "payloads.verdict.shares:GuideStar"},
+    "payloads.verdict.image_quality": {"GuideStar": "payloads.verdict.contributions:GuideStar"},
     "rapid.base.http.access": {"ErrorFacts": "ErrorDetails", "ErrorAnswer": "ErrorResponse"},
     "rapid.base.http.health": {"Health": "HealthChecks", "health_app": "make_health_app"},
     "rapid.base.http.http_client": {"Caller": "HttpClient", "Answer": "HttpResponse"},

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping
 
 from payloads.measured import number_of
-from payloads.verdict.decide import judge_by
+from payloads.verdict.decide import regrade_with_limits
 from payloads.verdict.verdict import Require, Verdict
 from rapid.board.requests.answers import ExposureAnswer
 from rapid.definitions.camera.models import Camera
@@ -19,7 +19,7 @@ def _apply_requirements(summary: ExposureSummary | None, requirements: Mapping[R
     if summary is None or summary.verdict is None:
         return None
     fwhm, zenith = (number_of(summary.metrics.get(f"psf_fwhm{part}_arcsec_median")) for part in ("", "_zenith"))
-    return judge_by(summary.verdict, requirements, fwhm_arcsec=fwhm, zenith_arcsec=zenith)
+    return regrade_with_limits(summary.verdict, requirements, fwhm_arcsec=fwhm, zenith_arcsec=zenith)
 
 
 def make_exposure_answers(

@@ -87,7 +87,7 @@ def judge_summary(
             },
             references=_find_references(summary, setup, tonight, results),
             other_filter=_find_other_filter(summary, setup, tonight, results),
-            late=_find_late_detectors(summary, earlier),
+            late_detectors=_find_late_detectors(summary, earlier),
         )
         verdict: Verdict | None = judge_features(features, store.history(summary, features, tonight), required)
         store.put(summary, features, tonight)

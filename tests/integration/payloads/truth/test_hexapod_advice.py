@@ -19,8 +19,8 @@ from tests.support.small_field import small_lsstcam
 
 HIGHER = {
     "kurtosis": "kurtosis",
-    "comet_x": "coma1",
-    "comet_y": "coma2",
+    "coma_x": "coma1",
+    "coma_y": "coma2",
     "trefoil_x": "trefoil1",
     "trefoil_y": "trefoil2",
 }

@@ -11,7 +11,7 @@ import pytest
 from playwright.sync_api import expect
 
 from payloads.verdict.models import Cause, CauseKind, Evidence
-from payloads.verdict.verdict import Check, Gap, Judgement, NotMeasured, Verdict
+from payloads.verdict.verdict import Check, Judgement, NotMeasured, UnmeasuredCode, Verdict
 from rapid.cli.status import _read_newest_exposure
 from rapid.client import RapidClient
 from rapid.display.live.reader import EventReader
@@ -145,7 +145,7 @@ def test_a_script_gets_a_provisional_verdict_only_at_its_timeout(stage):
         stage,
         Verdict(
             judgement=Judgement.GOOD,
-            not_measured=(NotMeasured(code=Gap.PENDING_DETECTORS, what="Remaining CCDs", why="5 of 9"),),
+            not_measured=(NotMeasured(code=UnmeasuredCode.PENDING_DETECTORS, what="Remaining CCDs", why="5 of 9"),),
         ),
     )
     with RapidClient(stage.settings.redis_url, stage.camera.name) as client:

@@ -4,7 +4,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from payloads.verdict.decide import add_cause_start_time, decide_verdict, judge_by
+from payloads.verdict.decide import add_cause_start_time, decide_verdict, regrade_with_limits
 from payloads.verdict.limits import make_check
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Judgement, NotMeasured, Require, Verdict
@@ -86,8 +86,8 @@ def test_a_lasting_cause_says_since_when():
 
 def test_a_request_judges_a_stored_verdict_by_its_own_limits():
     verdict = decide(cause("atmosphere", 0.0, text="Seeing", is_significant=False))
-    strict = judge_by(verdict, {Require.IMAGE_QUALITY: 0.6}, fwhm_arcsec=0.8)
+    strict = regrade_with_limits(verdict, {Require.IMAGE_QUALITY: 0.6}, fwhm_arcsec=0.8)
     assert strict.text == "Bad. Seeing. FWHM 0.80″ (limit 0.60″)."
-    assert judge_by(strict, {Require.IMAGE_QUALITY: 0.9}, fwhm_arcsec=0.8).is_plain
-    assert "relax the limit" in judge_by(decide(), {Require.IMAGE_QUALITY: 0.6}, fwhm_arcsec=0.8).advice
-    assert judge_by(verdict, {}, fwhm_arcsec=0.8) is verdict
+    assert regrade_with_limits(strict, {Require.IMAGE_QUALITY: 0.9}, fwhm_arcsec=0.8).is_plain
+    assert "relax the limit" in regrade_with_limits(decide(), {Require.IMAGE_QUALITY: 0.6}, fwhm_arcsec=0.8).advice
+    assert regrade_with_limits(verdict, {}, fwhm_arcsec=0.8) is verdict

@@ -34,7 +34,7 @@ def test_each_term_moves_rays_as_the_slopes_of_galsims_zernike() -> None:
 @pytest.mark.parametrize("focus_um", [-60.0, 40.0, 80.0])
 @pytest.mark.parametrize("outer_scale", [0.0, 1.0], ids=["kolmogorov", "von karman"])
 def test_moments_are_those_of_a_drawn_star(focus_um: float, outer_scale: float) -> None:
-    telescope = Telescope.at("LSSTCam", "r", np.array([0.8]), np.array([1.65]))
+    telescope = Telescope.at_field_angles("LSSTCam", "r", np.array([0.8]), np.array([1.65]))
     waves = telescope.design + telescope.camera_shift * focus_um
     waves[0, 1:6] += 0.3, -0.2, 0.1, 0.2, 0.3
     shifts = np.einsum("cj,dcjr->dcr", waves, telescope.slopes)
@@ -57,15 +57,15 @@ def test_moments_are_those_of_a_drawn_star(focus_um: float, outer_scale: float) 
         seeing_arcsec=np.array([seeing]),
         outer_scale=np.array([outer_scale]),
         blur=np.array([[SCALE**2 / 12], [SCALE**2 / 12], [0.0]]),
-        unit=whitening_matrix(width2, star.e1, star.e2),
+        whitening=whitening_matrix(width2, star.e1, star.e2),
     )
     higher = star.named_higher()
     assert found.size == pytest.approx(1.0, abs=0.03)
     assert math.hypot(found.e1[0], found.e2[0]) < 0.01
     assert found.kurtosis == pytest.approx(higher["kurtosis"], abs=0.015)
     for mine, theirs in (
-        ("comet_x", "coma1"),
-        ("comet_y", "coma2"),
+        ("coma_x", "coma1"),
+        ("coma_y", "coma2"),
         ("trefoil_x", "trefoil1"),
         ("trefoil_y", "trefoil2"),
     ):
@@ -75,7 +75,7 @@ def test_moments_are_those_of_a_drawn_star(focus_um: float, outer_scale: float) 
 @pytest.mark.parametrize(("camera", "radius_deg"), [("LSSTCam", 1.8), ("LSSTComCam", 0.3)])
 def test_the_table_is_that_of_batoids_telescope(camera: str, radius_deg: float) -> None:
     traced = TracedCamera(camera)
-    telescope = Telescope.at(camera, "r", np.array([radius_deg]), np.zeros(1))
+    telescope = Telescope.at_field_angles(camera, "r", np.array([radius_deg]), np.zeros(1))
     expected = traced.terms("r", traced.best_focus_um("r"), radius_deg)
     assert telescope.design[0, [TERMS.index(j) for j in EVEN_TERMS]] == pytest.approx(expected, abs=0.002)
     inner, outer = traced.edges(radius_deg)

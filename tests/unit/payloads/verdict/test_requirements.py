@@ -17,7 +17,7 @@ def site(tmp_path, *entries):
 def limit(requirements, **facts):
     own = facts.pop("own", None)
     purpose = Purpose(**{"camera": "LSSTCam", "image_type": "science", "band": "r", **facts})
-    entry = requirements.of(purpose, own=own).get(Require.IMAGE_QUALITY)
+    entry = requirements.select_with_limits(purpose, exposure_limits=own).get(Require.IMAGE_QUALITY)
     return entry.limit if entry else None
 
 
@@ -43,7 +43,7 @@ def test_a_site_names_only_what_differs_from_the_package(tmp_path):
     assert limit(found) == limit(found, camera="LATISS") == 6.1, "it comes before the package's limits of a camera"
     assert limit(found, image_type="focus") is None, "images out of focus on purpose stay without a limit"
     purpose = Purpose(camera="LSSTCam", image_type="science", band="r")
-    assert found.of(purpose).keys() == packaged.of(purpose).keys()
+    assert found.select_with_limits(purpose).keys() == packaged.select_with_limits(purpose).keys()
     assert found.dark_sky_e_s == packaged.dark_sky_e_s
 
     own = tmp_path / "sky.yaml"

@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from payloads.verdict.models import Cause, Evidence
-from payloads.verdict.verdict import Gap, Judgement, NotMeasured, Verdict
+from payloads.verdict.verdict import Judgement, NotMeasured, UnmeasuredCode, Verdict
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.alerts.site_file import load_alerts
 from rapid.stores.results.store import open_results
@@ -49,7 +49,7 @@ def make_verdict(letter: str, kind: str = "", *, components=(), is_provisional=F
         reason=f"Reason {kind}." if kind else "",
         advice=f"Action {kind}." if kind else "",
         causes=(Cause(kind=kind, text=kind, evidence=evidence, components=components),) if kind else (),
-        not_measured=(NotMeasured(code=Gap.PENDING_DETECTORS, what="Remaining CCDs", why="late"),)
+        not_measured=(NotMeasured(code=UnmeasuredCode.PENDING_DETECTORS, what="Remaining CCDs", why="late"),)
         if is_provisional
         else (),
     )

@@ -20,8 +20,8 @@ class FieldShapes:
     ----------
     x_deg, y_deg
         Field angles of the detectors' centres.
-    fwhm_arcsec, e1, e2, kurtosis, comet_x, comet_y, trefoil_x, trefoil_y
-        Medians of a detector's stars from payload ``quality``; NaN if not measured. ``comet`` is the coma.
+    fwhm_arcsec, e1, e2, kurtosis, coma_x, coma_y, trefoil_x, trefoil_y
+        Medians of a detector's stars from payload ``quality``; NaN if not measured.
     n_stars
         Number of stars in the medians.
     """
@@ -32,8 +32,8 @@ class FieldShapes:
     e1: Array
     e2: Array
     kurtosis: Array
-    comet_x: Array
-    comet_y: Array
+    coma_x: Array
+    coma_y: Array
     trefoil_x: Array
     trefoil_y: Array
     n_stars: Array
@@ -47,14 +47,14 @@ class GuideStar:
     shake_fwhm_arcsec: float
 
     @classmethod
-    def of(cls, *, motion_fwhm_arcsec: float, jitter_arcsec: float) -> "GuideStar":
+    def from_jitter(cls, *, motion_fwhm_arcsec: float, jitter_arcsec: float) -> "GuideStar":
         """Split the total motion into drift and jitter, given the standard deviation about a straight line.
 
         The atmosphere alone moves a star slightly; that is part of the seeing.
         """
-        shake2 = optics.SIGMA_TO_FWHM**2 * jitter_arcsec**2 / 2
-        drift = math.sqrt(max(motion_fwhm_arcsec**2 - shake2, 0.0))
-        return cls(drift, math.sqrt(max(shake2 - ATMOSPHERIC_MOTION_ARCSEC**2, 0.0)))
+        jitter_fwhm_squared = optics.SIGMA_TO_FWHM**2 * jitter_arcsec**2 / 2
+        drift = math.sqrt(max(motion_fwhm_arcsec**2 - jitter_fwhm_squared, 0.0))
+        return cls(drift, math.sqrt(max(jitter_fwhm_squared - ATMOSPHERIC_MOTION_ARCSEC**2, 0.0)))
 
 
 @dataclass(frozen=True)
@@ -81,7 +81,7 @@ class AuxiliaryMeasurements:
 
 
 @dataclass(frozen=True)
-class Share:
+class FwhmContribution:
     """The contribution of one cause to the FWHM, in quadrature [arcsec]."""
 
     fwhm_arcsec: float
@@ -89,7 +89,7 @@ class Share:
 
 
 @dataclass(frozen=True)
-class Shares:
+class FwhmContributions:
     """The separated contributions to an exposure's FWHM.
 
     Attributes
@@ -103,22 +103,22 @@ class Shares:
     tilt_um_per_deg, tilt_error_um_per_deg
         Growth of the focus offset over the field, along x and y; only its size is valid if the side is unknown.
     elongation, elongation_error
-        Distortion of the mean star: (a^2 - b^2) / (a^2 + b^2).
+        Ellipticity of the mean star: (a^2 - b^2) / (a^2 + b^2).
     elongation_angle_deg
         Direction of the stars' elongation, from the focal plane's x axis.
     kurtosis, kurtosis_error
         Kurtosis of the mean star; below 2.1, the atmosphere is not the only cause.
     chi2, n_dof
-        From the fit.
+        Goodness of the fit, and its degrees of freedom.
     """
 
     total_arcsec: float
     total_error_arcsec: float
-    atmosphere: Share
-    focus: Share
-    tilt: Share
-    aberrations: Share
-    motion: Share
+    atmosphere: FwhmContribution
+    focus: FwhmContribution
+    tilt: FwhmContribution
+    aberrations: FwhmContribution
+    motion: FwhmContribution
     focus_um: float
     focus_error_um: float
     is_side_known: bool
