@@ -29,7 +29,7 @@ from bench import dispatch_peers
 from rapid.board.dispatch.board import Board
 from rapid.board.dispatch.models import BatchKey, BatchSpec, Job, WorkerSpec
 from rapid.board.dispatch.valkey import EmbeddedValkey
-from rapid.worker.pace import Pace
+from rapid.worker.pace import ClaimSizer
 
 N_JOBS = 189
 N_WORKERS = 2
@@ -57,8 +57,8 @@ def make_batch(number: int, detectors: range) -> BatchSpec:
 
 
 def rapid_worker(url: str, name: str) -> None:
-    """Complete every job at once, as many at a time as `Pace` allows, and report the start time of ping jobs."""
-    worker, pace = WorkerSpec(worker_id=name), Pace()
+    """Complete every job at once, as many at a time as `ClaimSizer` allows, and report the start time of ping jobs."""
+    worker, pace = WorkerSpec(worker_id=name), ClaimSizer()
     with Board(url, "LSSTCam") as board, redis.Redis.from_url(url) as client:
         while True:
             jobs = board.claim_many(worker, pace.limit, timeout_s=60)

@@ -22,7 +22,7 @@ from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.stores.calibs.store import PAGE_PIXELS, CalibCache, CalibStore
 from rapid.stores.results.store import open_results
 from rapid.worker.messages import Preload
-from rapid.worker.preloads import Preloads
+from rapid.worker.preloads import PreloadedVisits
 
 SHAPE = (4004, 4096)
 DAY = datetime.fromisoformat("2026-11-20T20:00:00")
@@ -64,7 +64,7 @@ def main() -> None:
                 evict_from_page_cache(Path(folder))
                 cache = CalibCache(store, results)
                 if is_announced:
-                    preloads = Preloads(results, cache, list)
+                    preloads = PreloadedVisits(results, cache, list)
                     begin, step = time.perf_counter(), 0
                     while preloads.run_step(
                         Preload(group_id="g", camera="LSSTCam", detector=94, filters=("r_57",), begin=DAY, step=step)

@@ -19,11 +19,11 @@ from payloads.row_strips import RowStrips
 from payloads.small_blocks import SmallBlocks
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.exposure.models import ExposureInfo
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.errors import PayloadError
 
 
-class PayloadConfig(FixedDocument):
+class PayloadConfig(FrozenModel):
     """Base of every payload's configuration: unknown keys are an error."""
 
 

@@ -1,6 +1,7 @@
 """Load settings from the command line, the environment, secret files and a YAML file, in that order of precedence.
 
-A role's settings are a subclass of `Settings`. Its fields have descriptions with units, which the docs and
+A role (a process with one task, such as the head or a worker) has its settings in a subclass of `Settings`. The fields
+have descriptions with units, which the docs and
 ``rapid config`` show. The field ``redis_url`` is ``RAPID_REDIS_URL`` in the environment. Its value can also be in a
 file named by ``RAPID_REDIS_URL_FILE``, which is how orchestrators mount secrets. An unknown name is an error, and the
 message suggests the closest valid one.
@@ -24,10 +25,11 @@ from rapid.base.text.validation_errors import find_line, locate_first_error
 from rapid.errors import ConfigurationError
 
 PREFIX = "RAPID_"
+"""Prefix of the environment variables of all settings."""
 CONFIG_VARIABLE = "RAPID_CONFIG"
 """Environment variable that names the YAML file, unless the command line names one."""
 
-PROCESS_WIDE = {
+PROCESS_WIDE_SETTINGS = {
     "camera_path": "Folders with the site's camera definitions, separated by colons.",
     "pipeline_path": "Folders with the site's pipeline files, separated by colons.",
     "metrics_path": "Folders with descriptions of the site's own metrics, separated by colons.",
@@ -48,7 +50,8 @@ FORMER_NAMES = {
     "publish_report_s": "publish_report_interval_s",
     "wavefront_fit_s": "wavefront_budget_s",
 }
-"""The standard name of each renamed setting. Every source accepts both; within one source, the standard name wins."""
+"""The current name of each renamed setting. Both are accepted everywhere; if both are given in the same place (command
+line, environment or file), the current name wins."""
 
 MAX_SECRET_BYTES = 64 * 1024
 """Maximum size of a secret file. A secret is short, so a larger file must be the wrong one."""
@@ -62,7 +65,7 @@ class Settings(BaseSettings):
     @model_validator(mode="before")
     @classmethod
     def _accept_former_names(cls, values: Any) -> Any:
-        return _rename_former(cls, values) if isinstance(values, dict) else values
+        return _replace_former_names(cls, values) if isinstance(values, dict) else values
 
     @field_validator("*", mode="before")
     @classmethod
@@ -81,8 +84,8 @@ def expand_home(path: str) -> str:
     return os.path.expanduser(path)  # noqa: PTH111 - pathlib would normalise text that is not a path
 
 
-SomeSettings = TypeVar("SomeSettings", bound=BaseSettings)
-Table = TypeVar("Table", bound=BaseModel)
+SettingsT = TypeVar("SomeSettings", bound=BaseSettings)
+ModelT = TypeVar("Table", bound=BaseModel)
 
 
 @dataclass(frozen=True)
@@ -91,6 +94,10 @@ class SettingDescription:
 
     Attributes
     ----------
+    kind
+        The name of the setting's type.
+    variable
+        The name of its environment variable.
     default
         The default as text; empty if there is none. Defaults of secrets are never shown.
     """
@@ -104,12 +111,12 @@ class SettingDescription:
 
 
 def load_settings(
-    settings_class: type[SomeSettings],
+    settings_class: type[SettingsT],
     overrides: Mapping[str, Any] | None = None,
     *,
     file: Path | None = None,
     environment: Mapping[str, str] | None = None,
-) -> SomeSettings:
+) -> SettingsT:
     """Return settings. The order of precedence is ``overrides``, environment, secret files, YAML file, defaults.
 
     Parameters
@@ -132,21 +139,21 @@ def load_settings(
     if file is None and variables.get(CONFIG_VARIABLE):
         file = Path(expand_home(variables[CONFIG_VARIABLE]))
     file_values_as_written = read_config_file(file) if file is not None else {}
-    values = _rename_former(settings_class, file_values_as_written)
-    _refuse_unknown(settings_class, values, file)
-    from_file = dict(values)
+    values = _replace_former_names(settings_class, file_values_as_written)
+    _refuse_unknown_settings(settings_class, values, file)
+    file_values = dict(values)
     values.update(_read_secret_files(settings_class, variables))
-    in_environment = {name for name in values if variables.get(_variable_name(name)) is not None}
-    values = {name: value for name, value in values.items() if name not in in_environment}
+    names_set_in_environment = {name for name in values if variables.get(_variable_name(name)) is not None}
+    values = {name: value for name, value in values.items() if name not in names_set_in_environment}
     values.update(_read_former_variables(settings_class, variables))
-    explicit = {name: value for name, value in (overrides or {}).items() if value is not None}
-    values.update(_rename_former(settings_class, explicit))
-    _refuse_unknown(settings_class, values, None)
+    command_line_values = {name: value for name, value in (overrides or {}).items() if value is not None}
+    values.update(_replace_former_names(settings_class, command_line_values))
+    _refuse_unknown_settings(settings_class, values, None)
     try:
         return settings_class(**values)
     except ValidationError as error:
         field, reason = locate_first_error(error)
-        if field in from_file.keys() & values.keys() and values[field] is from_file[field]:
+        if field in file_values.keys() & values.keys() and values[field] is file_values[field]:
             key = next(name for name in (field, *_list_former_names(field)) if name in file_values_as_written)
             reason += f" ({_describe_location(key, file)})"
         raise ConfigurationError(field or "settings", reason) from None  # the cause would show the values
@@ -156,7 +163,7 @@ def load_settings(
         raise ConfigurationError(field_name, f"{_variable_name(field_name)} is not valid JSON") from None
 
 
-def read_table(model: type[Table], values: Mapping[str, Any], *, field: str) -> Table:
+def read_table(model: type[ModelT], values: Mapping[str, Any], *, field: str) -> ModelT:
     """Validate a setting whose value is a mapping, and return it as a model.
 
     Raises
@@ -176,10 +183,10 @@ def describe_settings(settings_class: type[BaseSettings]) -> list[SettingDescrip
     return [_describe_field(name, field) for name, field in settings_class.model_fields.items()]
 
 
-def unknown_variables(*types: type[BaseSettings], environment: Mapping[str, str] | None = None) -> list[str]:
+def unknown_variables(*settings_classes: type[BaseSettings], environment: Mapping[str, str] | None = None) -> list[str]:
     """Return the environment variables that start with ``RAPID_`` but name no setting. Most are typos."""
-    valid_names = {CONFIG_VARIABLE, *map(_variable_name, PROCESS_WIDE)}
-    for settings_class in types:
+    valid_names = {CONFIG_VARIABLE, *map(_variable_name, PROCESS_WIDE_SETTINGS)}
+    for settings_class in settings_classes:
         for name in settings_class.model_fields:
             for spelling in (name, *_list_former_names(name)):
                 valid_names |= {_variable_name(spelling), f"{_variable_name(spelling)}_FILE"}
@@ -192,25 +199,25 @@ def _variable_name(name: str) -> str:
 
 
 def _list_former_names(name: str) -> list[str]:
-    return [former for former, standard in FORMER_NAMES.items() if standard == name]
+    return [former_name for former_name, current_name in FORMER_NAMES.items() if current_name == name]
 
 
-def _rename_former(settings_class: type[BaseSettings], values: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the values with former names replaced by the standard ones."""
-    former = {name for name in values if FORMER_NAMES.get(name) in settings_class.model_fields}
-    renamed = {FORMER_NAMES[name]: values[name] for name in former}
-    return renamed | {name: value for name, value in values.items() if name not in former}
+def _replace_former_names(settings_class: type[BaseSettings], values: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the values with former names replaced by the current ones."""
+    former_names = {name for name in values if FORMER_NAMES.get(name) in settings_class.model_fields}
+    renamed = {FORMER_NAMES[name]: values[name] for name in former_names}
+    return renamed | {name: value for name, value in values.items() if name not in former_names}
 
 
 def _read_former_variables(settings_class: type[BaseSettings], variables: Mapping[str, str]) -> dict[str, str]:
-    """Return the settings that the environment has only under a former name. pydantic reads the standard names."""
+    """Return the settings that the environment has only under a former name. pydantic reads the current names."""
     variables = {name.upper(): value for name, value in variables.items()}  # pydantic ignores the case too
     return {
-        standard: variables[_variable_name(former)]
-        for former, standard in FORMER_NAMES.items()
-        if standard in settings_class.model_fields
-        and _variable_name(former) in variables
-        and _variable_name(standard) not in variables
+        current_name: variables[_variable_name(former_name)]
+        for former_name, current_name in FORMER_NAMES.items()
+        if current_name in settings_class.model_fields
+        and _variable_name(former_name) in variables
+        and _variable_name(current_name) not in variables
     }
 
 
@@ -228,14 +235,14 @@ def _describe_field(name: str, field: FieldInfo) -> SettingDescription:
 
 
 def read_config_file(file: Path) -> dict[str, Any]:
-    """Return the settings in a YAML file. Those in `PROCESS_WIDE` are put into the environment, unless already set."""
+    """Return the settings in a YAML file. Those in `PROCESS_WIDE_SETTINGS` are put into the environment, unless already set."""
     document = read_yaml(file, is_secret=True)
     if document is None:
         return {}
     if not isinstance(document, dict):
         raise ConfigurationError(str(file), "must hold a mapping of setting names to values")
     values = {str(name): value for name, value in document.items()}
-    for name in PROCESS_WIDE:
+    for name in PROCESS_WIDE_SETTINGS:
         paths = values.pop(name, None) or []
         paths = paths if isinstance(paths, list) else [paths]
         if not all(isinstance(path, str) and "\0" not in path for path in paths):
@@ -262,9 +269,9 @@ def _read_secret_files(settings_class: type[BaseSettings], variables: Mapping[st
     return values
 
 
-def _refuse_unknown(settings_class: type[BaseSettings], values: Mapping[str, Any], file: Path | None) -> None:
+def _refuse_unknown_settings(settings_class: type[BaseSettings], values: Mapping[str, Any], file: Path | None) -> None:
     for name in values:
         if name not in settings_class.model_fields:
-            suggestion = find_closest(name, [*settings_class.model_fields, *PROCESS_WIDE])
+            suggestion = find_closest(name, [*settings_class.model_fields, *PROCESS_WIDE_SETTINGS])
             hint = f"; did you mean {suggestion}?" if suggestion else ""
             raise ConfigurationError(name, f"is not a setting ({_describe_location(name, file)}){hint}")

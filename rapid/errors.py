@@ -3,16 +3,17 @@
 Every error has a stable ``code`` that programs may compare, a message for people, structured details (the attribute
 ``facts``), and a `retry` policy, which says whether another attempt can succeed.
 
-* `RawError`: a raw cannot be processed. The subclass says what is wrong with it, and `rapid.outside.arrival` turns each
-  of them into a quarantine record (invariant I1).
-* `PayloadError`: science code failed on one detector. ``retry`` decides whether the job is retried or marked as failed.
+* `RawError`: a raw (the camera's image file for one detector) cannot be processed. The subclass says what is wrong with
+  it. `rapid.outside.arrival` records every such file as quarantined, so that no file is dropped silently.
+* `PayloadError`: a payload (one step of science code) failed on one detector. ``retry`` decides whether the job is retried or marked as failed.
 * `FieldError`: a value is invalid. This is the base class of errors that name a field and a reason.
-* `ConfigurationError`: a setting, camera, pipeline or pattern is wrong. A person has to correct it.
+* `ConfigurationError`: a setting, camera, pipeline or CCD selection pattern is wrong. A person has to correct it.
 * `NotFoundError`: there is no object with this name or id.
 * `StoreError`: a store or server did not respond properly. This is usually transient.
 * `BadRecordError`: a store works, but rejects one record because of its content. Report that record and continue with
   the others. It is a subclass of `StoreError`, so catch it first.
-* `RefusedError`: the caller is not allowed to do this (an outdated fencing token, a wrong access token, a full queue).
+* `RefusedError`: the caller is not allowed to do this (a head process that is no longer the leader, a wrong access
+  token, a full queue).
 
 Built-in exceptions keep their meaning for programming mistakes: `ValueError` for a bad argument of
 a pure function, `TypeError` for a wrong type. Never raise bare `Exception` or `RuntimeError`.
@@ -121,7 +122,7 @@ class TruncatedRawError(RawError):
 
 
 class CorruptRawError(RawError):
-    """A raw's structure is inconsistent (bad header card, wrong table, impossible tile)."""
+    """A raw's structure is inconsistent (bad header card, wrong table, impossible compression tile)."""
 
     code = "raw_corrupt"
 
@@ -149,31 +150,33 @@ class HeaderError(RawError):
 
 
 class SharedBeginError(RawError):
-    """Two raws have the same start time, and so the same exposure id, on a camera that numbers exposures by time."""
+    """Two raws have the same start time, and so the same exposure id, on a camera whose ids derive from that time."""
 
     code = "raw_same_begin"
 
 
 class ProcessedCopyError(RawError):
-    """A file is a processed copy of a raw that has arrived too."""
+    """A file is a processed copy of a raw that has also arrived."""
 
     code = "raw_processed_copy"
 
 
 class SmallerCopyError(ProcessedCopyError):
-    """A file has the start time of a raw that has arrived too, but fewer pixels."""
+    """A file has the same start time as a raw that has also arrived, but fewer pixels, like a cropped or binned copy."""
 
     code = "raw_smaller_copy"
 
 
-class StackError(RawError):
+class StackedImageError(RawError):
     """A file is a coadded (stacked) image or a master calibration, not a single exposure."""
 
     code = "raw_stack"
 
 
-OTHER_FILE_CODES = frozenset({WrongCameraError.code, ProcessedCopyError.code, SmallerCopyError.code, StackError.code})
-"""Codes of files that are intact but are not raws of the camera. They are listed, but do not count as errors."""
+NOT_A_RAW_CODES = frozenset(
+    {WrongCameraError.code, ProcessedCopyError.code, SmallerCopyError.code, StackedImageError.code}
+)
+"""Codes of files that are intact but are not raws of the camera. They are listed as quarantined, but are not errors."""
 
 
 class BadNameError(RawError):
@@ -196,20 +199,23 @@ class PayloadError(RapidError):
 
 
 class PayloadRetryError(PayloadError):
-    """A payload failed with a transient error, such as a calib that does not exist yet or a lack of memory."""
+    """A payload failed with a transient error, such as a master calibration that does not exist yet or a lack of memory."""
 
     code = "payload_failed_for_now"
     retry = Retry.LATER
 
 
 class ConfigurationError(FieldError):
-    """A setting, camera definition, pipeline or pattern is wrong."""
+    """A setting, camera definition, pipeline or CCD selection pattern is wrong."""
 
     code = "bad_configuration"
 
 
 class NotFoundError(RapidError):
-    """There is no object with the requested name or id."""
+    """There is no object with the requested name or id.
+
+    The message lists ``known``, the valid names, says that ``owner`` lacks the object, and ends with ``advice``.
+    """
 
     code = "not_found"
 
@@ -241,6 +247,6 @@ class RefusedError(RapidError):
 
 
 class LeaseLostError(RefusedError):
-    """The caller's lease on a job was given to another worker (invariant I3)."""
+    """The caller's lease (its temporary claim) on a job was given to another worker, so its result must be dropped."""
 
     code = "lease_lost"

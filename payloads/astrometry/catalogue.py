@@ -31,7 +31,7 @@ from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error
 from rapid.definitions.camera.models import Camera, Parity
 from rapid.definitions.exposure.site_fields import Day
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError, StoreError
 
 if TYPE_CHECKING:
@@ -50,7 +50,7 @@ LEARNED_SOURCE_PATTERN = re.compile(r"\d+ raws, first ")
 """Matches the start of the ``source`` of a catalogue that `rapid catalogue learn` made."""
 
 
-class CatalogueMetadata(FixedDocument):
+class CatalogueMetadata(FrozenModel):
     """Contents of ``catalogue.yaml``."""
 
     name: str = Field(min_length=1)

@@ -96,7 +96,7 @@ def _read(path: Path, columns: Mapping[str, bool]) -> Table:
         is_text = suffix in {".csv", ".tsv", ".txt", ".dat"}
         if is_text and _is_within_size_limit(path, MAX_TABLE_BYTES) and not _is_ecsv(path):
             rows = read_table(path, columns=columns, field="table", max_bytes=MAX_TABLE_BYTES)
-            surplus = next((row for row in rows if row.has_surplus), None)
+            surplus = next((row for row in rows if row.has_extra_cells), None)
             if surplus is not None:
                 raise ConfigurationError("table", f"{path} line {surplus.line}: has more cells than there are columns")
             if total := next((row for row in rows if _TOTAL_ROW_PATTERN.fullmatch(next(iter(row.values())))), None):

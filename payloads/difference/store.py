@@ -26,7 +26,7 @@ from payloads.difference.template_file import (
 from payloads.difference.tiles import Tile
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error, locate_first_error
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError, StoreError
 
 METADATA_FILE = "templates.yaml"
@@ -35,7 +35,7 @@ N_VERSIONS_KEPT = 2
 _BAND = re.compile(r"[A-Za-z0-9_]{1,32}")
 
 
-class StoreMetadata(FixedDocument):
+class StoreMetadata(FrozenModel):
     """The contents of ``templates.yaml``."""
 
     scale_arcsec: float = Field(gt=0.02, le=10, description="Pixel scale of the templates.")

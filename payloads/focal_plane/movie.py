@@ -16,7 +16,7 @@ from pydantic import Field
 
 from payloads.measured import MeasuredExposure
 from payloads.movie import encode
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 
 SIDE_PX = 720
 """Maximum side length of a frame. A movie of a thousand frames then takes about 30 MB."""
@@ -29,7 +29,7 @@ MIN_FRAME_RATE, MAX_FRAME_RATE = 4, 20
 BACKGROUND = 14
 
 
-class MovieInfo(FixedDocument):
+class MovieInfo(FrozenModel):
     """The metadata of a movie, for a player."""
 
     frames_per_s: int

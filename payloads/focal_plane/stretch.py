@@ -15,7 +15,7 @@ from pydantic import Field
 
 from payloads import quantiles
 from rapid.base.runtime.lazy_modules import lazy_module
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 
 if TYPE_CHECKING:
     from payloads.focal_plane import kernels
@@ -39,7 +39,7 @@ class Curve(StrEnum):
     LINEAR = "linear"
 
 
-class Stretch(FixedDocument):
+class Stretch(FrozenModel):
     """The conversion from values to grey levels.
 
     Values up to ``low`` become `MIN_LEVEL`, values from ``high`` on `MAX_LEVEL`. An asinh curve is linear up to about

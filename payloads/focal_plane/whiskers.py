@@ -17,7 +17,7 @@ from payloads.focal_plane.sky_angles import altaz_axes, detector_axes, find_zeni
 from payloads.measured import MeasuredDetector, Products
 from rapid.definitions.camera.geometry import detector_to_focal_plane
 from rapid.definitions.camera.models import Camera, Detector
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.errors import RapidError
 
 log = structlog.get_logger()
@@ -31,7 +31,7 @@ GRIDS = ((1, 8), (9, 4), (21, 3), (80, 2))
 """Pairs of (maximum number of detectors, cells per detector side). Larger cameras have one cell per detector."""
 
 
-class Whisker(FixedDocument):
+class Whisker(FrozenModel):
     """The PSF in one cell of a detector: medians of its stars."""
 
     detector: int
@@ -45,7 +45,7 @@ class Whisker(FixedDocument):
     n_stars: int
 
 
-class PsfMap(FixedDocument):
+class PsfMap(FrozenModel):
     """All whiskers of an exposure."""
 
     zenith_deg: float | None = Field(

@@ -8,7 +8,7 @@ from payloads.focus.sweep import ASSUMED_SCATTER, MIN_POINTS, FocusFit, fit_focu
 from payloads.measured import MeasuredExposure, Metric, number_of
 from rapid.definitions.camera.headers import FocusKey
 from rapid.definitions.camera.models import Camera
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 from rapid.errors import PayloadError
 
 DIAMETER_METRIC = "donut_diameter_px_median"
@@ -24,7 +24,7 @@ def find_focus_side(summary: MeasuredExposure) -> FocusSide | None:
     return focus_side({**summary.info, "image_type": summary.image_type}, camera=summary.camera)
 
 
-class SweepPoints(Document):
+class SweepPoints(NoExtraFieldsModel):
     """The points of a sweep's fit, stored so that the plot shows the same ones even after further exposures."""
 
     exposures: list[int]

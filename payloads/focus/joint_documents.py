@@ -8,7 +8,7 @@ from pathlib import Path
 from pydantic import Field
 
 from payloads.measured import Metric
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 
 NOLL = tuple(range(4, 23))
 """Noll indices of the fitted Zernike terms, from defocus to secondary spherical aberration."""
@@ -29,7 +29,7 @@ def aos_fwhm_arcsec(site_fwhms_arcsec: Iterable[float]) -> float:
     return 1.06 * math.log1p(statistics.fmean(site_fwhms_arcsec))
 
 
-class SiteInput(Document):
+class SiteInput(NoExtraFieldsModel):
     """Two files of fitted donuts (`payloads.focus.stamps`) that share a wavefront."""
 
     name: str
@@ -37,7 +37,7 @@ class SiteInput(Document):
     intra: Path
 
 
-class JointInput(Document):
+class JointInput(NoExtraFieldsModel):
     """The input of a joint fit."""
 
     title: str = ""
@@ -47,7 +47,7 @@ class JointInput(Document):
     folder: Path = Field(description="Folder for the plots.")
 
 
-class SiteWavefront(Document):
+class SiteWavefront(NoExtraFieldsModel):
     """The wavefront at one site (a corner sensor or a detector), as the weighted mean over its pairs of donuts."""
 
     name: str
@@ -61,7 +61,7 @@ class SiteWavefront(Document):
     aberration_fwhm_arcsec: float = Field(description="FWHM that the aberrations add in quadrature.")
 
 
-class FieldWavefront(Document):
+class FieldWavefront(NoExtraFieldsModel):
     """The wavefront over the field; see `payloads.focus.field.FieldFit`. One row per field term."""
 
     coefficients_um: list[list[float]]
@@ -72,7 +72,7 @@ class FieldWavefront(Document):
     aberration_fwhm_arcsec: float = Field(description="FWHM that the mean wavefront adds in quadrature.")
 
 
-class JointReport(Document):
+class JointReport(NoExtraFieldsModel):
     """The output of a joint fit."""
 
     optics: str

@@ -4,10 +4,10 @@ from datetime import datetime
 
 from pydantic import Field
 
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 
 
-class Part(Document):
+class Part(NoExtraFieldsModel):
     """Base class for the sections of a night report."""
 
 

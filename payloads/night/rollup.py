@@ -9,10 +9,10 @@ from pydantic import Field
 from payloads.night.exposures import NightExposure, get_exposure_time, get_filter
 from payloads.night.quality import get_reported_metrics
 from payloads.night.totals import Night
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 
 
-class Spread(FixedDocument):
+class Spread(FrozenModel):
     """The five-number summary of a metric: minimum, lower quartile, median, upper quartile and maximum."""
 
     n: int
@@ -23,7 +23,7 @@ class Spread(FixedDocument):
     most: float
 
 
-class NightRollup(FixedDocument):
+class NightRollup(FrozenModel):
     """The exposure counts and metric distributions of a night."""
 
     camera: str

@@ -20,7 +20,7 @@ from payloads.quality.kernels import MAD_TO_SIGMA
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error
 from rapid.definitions.exposure.site_fields import ONE_OR_MANY, BandName, CameraName, Day
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError
 
 PACKAGED = Path(__file__).parent / "data" / "zero_points.yaml"
@@ -31,14 +31,14 @@ MIN_SCATTER_MAG = 0.01
 CLIP_SIGMA = 3.0
 
 
-class BandValues(FixedDocument):
+class BandValues(FrozenModel):
     """Values of one band under a clear sky."""
 
     zero_point_mag: float = Field(gt=0, lt=40, description="Magnitude of one electron per second at airmass 1.")
     extinction_mag: float = Field(ge=0, lt=5, description="Magnitudes lost per further airmass.")
 
 
-class InstrumentValues(FixedDocument):
+class InstrumentValues(FrozenModel):
     """Values of some cameras, valid from a date."""
 
     cameras: Annotated[tuple[CameraName, ...], ONE_OR_MANY] = Field(min_length=1)
@@ -47,7 +47,7 @@ class InstrumentValues(FixedDocument):
     bands: dict[BandName, BandValues] = Field(min_length=1)
 
 
-class ReferenceValues(FixedDocument):
+class ReferenceValues(FrozenModel):
     """All clear-sky values."""
 
     entries: tuple[InstrumentValues, ...]

@@ -8,12 +8,12 @@ from typing import Any
 import yaml
 from pydantic import Field
 
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 
 PACKAGED = Path(__file__).parent / "data" / "instruments.yaml"
 
 
-class InstrumentPreset(FixedDocument):
+class InstrumentPreset(FrozenModel):
     """The preset of an instrument. Values that it leaves out come from the headers."""
 
     name: str = Field(default="", description="Regular expression for INSTRUME, without regard to case.")

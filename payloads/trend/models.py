@@ -12,7 +12,7 @@ from pydantic import BaseModel, Field
 from payloads.trend.decompose import Scale
 from payloads.trend.findings import Kind
 from rapid.definitions.exposure.times import date_to_day_obs
-from rapid.documents import Document, FixedDocument
+from rapid.documents import FrozenModel, NoExtraFieldsModel
 from rapid.errors import NotFoundError
 
 FIRST_DAY, LAST_DAY = 19900101, 99991231
@@ -60,7 +60,7 @@ class NoTrendError(NotFoundError):
         self.facts["field"] = field
 
 
-class SeriesKey(FixedDocument):
+class SeriesKey(FrozenModel):
     """The identity of a series, whose values are measured in the same way and so can be compared."""
 
     camera: str
@@ -149,7 +149,7 @@ class AlarmState(StrEnum):
     """The alarm is resolved: the metric is back at its old level, or the value was corrected."""
 
 
-class Alarm(Document):
+class Alarm(NoExtraFieldsModel):
     """A significant change in a metric."""
 
     id: int = 0

@@ -17,14 +17,14 @@ from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error
 from rapid.definitions.exposure.site_fields import ImageTypeName, MetricPattern
 from rapid.definitions.metrics import find_unit as find_unit  # offered here too
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError
 
 DEFAULT = Path(__file__).parent / "policy.yaml"
 VARIABLE = "RAPID_TREND_POLICY"
 
 
-class MetricPolicy(FixedDocument):
+class MetricPolicy(FrozenModel):
     """The alarm settings for the metrics that match a pattern."""
 
     pattern: MetricPattern = Field(
@@ -59,7 +59,7 @@ class MetricPolicy(FixedDocument):
         )
 
 
-class TrendPolicy(FixedDocument):
+class TrendPolicy(FrozenModel):
     """The policy entries in order of precedence."""
 
     metrics: tuple[MetricPolicy, ...]

@@ -4,12 +4,12 @@ from pydantic import Field
 
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.grades import Judgement
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 
 __all__ = ["Cause", "CauseKind", "Evidence"]
 
 
-class Evidence(FixedDocument):
+class Evidence(FrozenModel):
     """One number that supports a cause."""
 
     what: str = Field(description='Name of the quantity, for display: "Focus offset from donuts".')
@@ -18,7 +18,7 @@ class Evidence(FixedDocument):
     unit: str = Field(default="", description='Unit for display: "″", "mag", "µm"; empty for a plain number.')
 
 
-class Cause(FixedDocument):
+class Cause(FrozenModel):
     """A diagnosed reason for a poorer image."""
 
     kind: CauseKind

@@ -16,7 +16,7 @@ from payloads.verdict.grades import Require
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error
 from rapid.definitions.exposure.site_fields import ONE_OR_MANY, BandName, CameraName, ImageTypeName
-from rapid.documents import FiniteDocument
+from rapid.documents import FiniteFrozenModel
 from rapid.errors import ConfigurationError
 
 __all__ = ["Purpose", "Require", "Requirement", "Requirements", "load_requirements"]
@@ -27,7 +27,7 @@ FILE_CONTEXT = "file"
 """The pydantic validation context that marks input from a file."""
 
 
-class Requirement(FiniteDocument):
+class Requirement(FiniteFrozenModel):
     """One entry: a limit, the exposures it is for, and the reason."""
 
     require: Require
@@ -82,7 +82,7 @@ class Requirement(FiniteDocument):
         return program, image_type, is_from_site, band, camera, index
 
 
-class Purpose(FiniteDocument):
+class Purpose(FiniteFrozenModel):
     """The properties of an exposure that decide which requirements apply to it."""
 
     camera: str
@@ -93,7 +93,7 @@ class Purpose(FiniteDocument):
     pixel_arcsec: float = Field(default=0.0, ge=0, description="Side of a pixel on the sky.")
 
 
-class Thresholds(FiniteDocument):
+class Thresholds(FiniteFrozenModel):
     """The thresholds above which a cause is reported even though no requirement is missed."""
 
     min_loss: float = Field(
@@ -104,7 +104,7 @@ class Thresholds(FiniteDocument):
     )
 
 
-class Requirements(FiniteDocument):
+class Requirements(FiniteFrozenModel):
     """A file of requirements, or the packaged ones and a site's together."""
 
     requirements: tuple[Requirement, ...] = ()

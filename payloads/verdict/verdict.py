@@ -23,7 +23,7 @@ from pydantic import Field, model_validator
 from payloads.verdict import stored_form
 from payloads.verdict.grades import Judgement, Require
 from payloads.verdict.models import Cause
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 
 __all__ = [
     "Check",
@@ -51,7 +51,7 @@ UNCHECKED: dict[str, str] = {UnmeasuredCode.TRANSPARENCY: "clouds", UnmeasuredCo
 """The unmeasured quantities that add a note such as "cloud not checked" to a good grade, with the name of each check."""
 
 
-class Check(FixedDocument):
+class Check(FrozenModel):
     """One measured quantity and its requirement."""
 
     requirement: str = Field(description='Name of the requirement: "image_quality".')
@@ -66,7 +66,7 @@ class Check(FixedDocument):
     is_learned: bool = Field(default=False, description="Whether no limit is set, so that it follows the baseline.")
 
 
-class NotMeasured(FixedDocument):
+class NotMeasured(FrozenModel):
     """A quantity that was not measured, and the reason."""
 
     what: str
@@ -80,7 +80,7 @@ def find_explanation(check: Check, causes: Iterable[Cause]) -> Cause | None:
     return max(candidates, key=lambda cause: cause.cost or 0.0, default=None)
 
 
-class Verdict(FixedDocument):
+class Verdict(FrozenModel):
     """The verdict on one exposure. The module's docstring explains how to show it."""
 
     judgement: Judgement

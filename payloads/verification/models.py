@@ -9,7 +9,7 @@ from enum import StrEnum
 
 from pydantic import Field, model_validator
 
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 
 
 class Outcome(StrEnum):
@@ -62,7 +62,7 @@ class Subject(StrEnum):
     """A new calib, before it is certified."""
 
 
-class Band(FixedDocument):
+class Band(FrozenModel):
     """A closed interval of allowed values (not a photometric band). A bound that is None means no limit."""
 
     low: float | None = None
@@ -89,7 +89,7 @@ class Band(FixedDocument):
         return f"at least {self.low:g}" if self.high is None else f"{self.low:g} to {self.high:g}"
 
 
-class Limits(FixedDocument):
+class Limits(FrozenModel):
     """The limits of a test."""
 
     unit: str = Field(default="", description="Unit of value and bands; empty for a ratio.")
@@ -103,7 +103,7 @@ class Limits(FixedDocument):
     valid_from: str = Field(default="", description="Date of the entry in the thresholds.")
 
 
-class Measured(FixedDocument):
+class Measured(FrozenModel):
     """The value and outcome of one test of one amp, detector or exposure."""
 
     value: float | None = Field(default=None, description="None if it could not be measured.")
@@ -112,7 +112,7 @@ class Measured(FixedDocument):
     note: str = Field(default="", description="Reason for a missing value.")
 
 
-class TestResult(FixedDocument):
+class TestResult(FrozenModel):
     """One test with its location and limits, as returned by `Verification.results`."""
 
     __test__ = False  # keeps pytest from collecting this class
@@ -153,7 +153,7 @@ class TestResult(FixedDocument):
         return f"{location} {self.test}: {self.outcome.value}, {shown}{f' ({limit})' if limit else ''}"
 
 
-class Verification(FixedDocument):
+class Verification(FrozenModel):
     """The verification of one detector of a calibration exposure, or of one new calib.
 
     Attributes
@@ -251,7 +251,7 @@ class Verification(FixedDocument):
         return cls.model_validate(document)
 
 
-class DetectorVerdict(FixedDocument):
+class DetectorVerdict(FrozenModel):
     """One detector in an exposure's verdict."""
 
     outcome: Outcome
@@ -260,7 +260,7 @@ class DetectorVerdict(FixedDocument):
     calib_id: str | None = None
 
 
-class ExposureVerdict(FixedDocument):
+class ExposureVerdict(FrozenModel):
     """The verdict on a calibration exposure or a build, over all detectors."""
 
     camera: str

@@ -25,7 +25,7 @@ from rapid.definitions.camera.models import Amp, Camera, Detector
 from rapid.definitions.camera.store import list_cameras, load_camera
 from rapid.definitions.exposure.site_fields import ONE_OR_MANY, CameraName, Day
 from rapid.definitions.exposure.spellings import find_detectors, matches_detector_name
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError, RapidError
 
 BUILT_IN = Path(__file__).parent / "data" / "thresholds.yaml"
@@ -34,7 +34,7 @@ MAX_BYTES = 4 * 1024 * 1024
 """Maximum file size: four times what an entry with a reason for every amplifier of the largest camera needs."""
 
 
-class Threshold(FixedDocument):
+class Threshold(FrozenModel):
     """One entry: the limits of a test."""
 
     test: str = Field(pattern=r"^[A-Z][A-Z0-9_]*$", max_length=64)

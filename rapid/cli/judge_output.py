@@ -12,7 +12,7 @@ from typing import Any
 
 from payloads.measured import number_of
 from payloads.verdict.verdict import Judgement
-from rapid.base.text.plain_text import get_raw_stdout, one_line, safe_cell
+from rapid.base.text.plain_text import get_raw_stdout, one_line, spreadsheet_safe_cell
 from rapid.cli.judge_cameras import CameraFiles
 from rapid.cli.output import print_json
 from rapid.system.standalone.exposures import FileProblem
@@ -176,7 +176,7 @@ class CsvOutput(Output):
 
     @staticmethod
     def _write(cells: Sequence[object]) -> None:
-        csv.writer(sys.stdout, lineterminator="\n").writerow(map(safe_cell, cells))
+        csv.writer(sys.stdout, lineterminator="\n").writerow(map(spreadsheet_safe_cell, cells))
 
     def _print(self, row: Row) -> None:
         self._write([row[column] for column in COLUMNS])

@@ -31,8 +31,8 @@ def announce(
     """
     from pydantic import ValidationError
 
+    from rapid.base.text.pasted_text import decode
     from rapid.base.text.site_files import parse_json, read_json
-    from rapid.base.text.typed_text import decode
     from rapid.base.text.validation_errors import locate_first_error
     from rapid.board.next_visit.models import NextVisit, extract_messages
     from rapid.definitions.camera.names import canonical_name

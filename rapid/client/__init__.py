@@ -7,7 +7,7 @@ A request takes three lines::
     print(answer.exposures[0].metrics["psf_fwhm_arcsec_median"])
 
 `AsyncRapidClient` is the same for asyncio, which observing scripts use. Both need only Redis, and wait by blocking
-reads instead of polling. For the data on the pages as tables, see `rapid.client.tables`, which uses HTTP.
+reads instead of polling. For the data of the web display as tables, see `rapid.client.tables`, which uses HTTP.
 """
 
 import getpass
@@ -32,7 +32,7 @@ from rapid.board.requests.time_span import LAST_HALF_HOUR
 from rapid.errors import NotFoundError, RapidError
 
 ACCEPT_S = 5.0
-"""Default time to wait for a head to accept a new request [s].
+"""Default time to wait for the head (the process that schedules jobs) to accept a new request [s].
 
 If no head is running, the request stays in the inbox, the queue of requests that have not been accepted yet.
 """
@@ -95,7 +95,7 @@ def make_spec(
     sequence
         The id of any one exposure of a sequence, which selects the whole sequence.
     time
-        Start and end for an ``analysis``; the last half hour if left out.
+        Start and end of the time span for an ``analysis``; the last half hour if left out.
     **others
         Further fields of `RequestSpec`: ``pipeline``, ``detectors``, ``config``, ``combine``, ``priority``, ``deadline_s``,
         ``guaranteed``, ``reuse``, ``run``, ``label``; or another kind of selection, such as ``affected``.
@@ -154,12 +154,12 @@ def _get_user_name() -> str:
 
 
 class _RequestOperations:
-    """Operations on a submitted request."""
+    """Operations on a submitted request. ``ticket`` is the id that it got at submission, and ``by`` is its author."""
 
     def __init__(self, board: RequestCommands, ticket: str, *, by: str) -> None:
         self.ticket = ticket
-        self._board = board
-        self._by = by
+        self._requests = board
+        self._author = by
 
     @operation
     def record(self) -> RedisOperation[RequestRecord]:
@@ -170,7 +170,7 @@ class _RequestOperations:
         NotFoundError
             Raised if it was never submitted, or has expired.
         """
-        return RequestCommands.read(self._board, self.ticket)
+        return RequestCommands.read(self._requests, self.ticket)
 
     @operation
     def wait(self, timeout_s: float = 600.0) -> RedisOperation[RequestAnswer]:
@@ -184,10 +184,12 @@ class _RequestOperations:
             Raised, as a `TimeoutError`, if the request has not ended in time. It continues, and the message says if no
             head has accepted it.
         """
-        record = yield from with_retries(RequestCommands.wait(self._board, self.ticket, timeout_s=timeout_s), timeout_s)
+        record = yield from with_retries(
+            RequestCommands.wait(self._requests, self.ticket, timeout_s=timeout_s), timeout_s
+        )
         if record is None:
             try:
-                record = yield from RequestCommands.read(self._board, self.ticket)
+                record = yield from RequestCommands.read(self._requests, self.ticket)
             except NotFoundError as error:
                 raise NoAnswerError(f"{error.message}, or it has expired", request_id=self.ticket) from error
         return _extract_answer(record, timeout_s)
@@ -201,8 +203,8 @@ class _RequestOperations:
         RequestNotDoneError
             Raised if it was refused.
         """
-        waiting = RequestCommands.wait(self._board, self.ticket, timeout_s=timeout_s, after_version=0)
-        record = yield from with_retries(waiting, timeout_s)
+        wait_operation = RequestCommands.wait(self._requests, self.ticket, timeout_s=timeout_s, after_version=0)
+        record = yield from with_retries(wait_operation, timeout_s)
         if record is not None and record.state is RequestState.REFUSED:
             raise RequestNotDoneError(record)
         return record is not None
@@ -210,17 +212,19 @@ class _RequestOperations:
     @operation
     def cancel(self) -> RedisOperation[None]:
         """Cancel the request, which removes its jobs that have not started. Use `wait` to wait for its end."""
-        yield from RequestCommands.cancel(self._board, self.ticket, by=self._by)
+        yield from RequestCommands.cancel(self._requests, self.ticket, by=self._author)
 
-    def _follow(self, ticket: str, last: str, timeout_s: float) -> RedisOperation[list[tuple[str, RequestChange]]]:
-        """Return the changes after the stream entry ``last``. For a duplicate request, return those of the original."""
+    def _follow(
+        self, ticket: str, last_entry_id: str, timeout_s: float
+    ) -> RedisOperation[list[tuple[str, RequestChange]]]:
+        """Return the changes after a Redis stream entry. For a duplicate request, return those of the original."""
         entries = yield from with_retries(
-            RequestCommands.changes(self._board, ticket, last, timeout_s=timeout_s), timeout_s
+            RequestCommands.changes(self._requests, ticket, last_entry_id, timeout_s=timeout_s), timeout_s
         )
         if entries and entries[0][1].request_id != ticket:
             original_id = entries[0][1].request_id
             entries = yield from with_retries(
-                RequestCommands.changes(self._board, original_id, timeout_s=timeout_s), timeout_s
+                RequestCommands.changes(self._requests, original_id, timeout_s=timeout_s), timeout_s
             )
         return entries
 
@@ -241,9 +245,9 @@ class Request(_RequestOperations, Blocking):
 
     def follow(self, timeout_s: float = 600.0) -> Iterator[RequestChange]:
         """Yield every change up to the end, or until there is no change within the timeout."""
-        ticket, last = self.ticket, "0"
-        while entries := self._connection.run(self._follow(ticket, last, timeout_s)):
-            for last, change in entries:  # noqa: B007 - the next read starts after the last entry
+        ticket, last_entry_id = self.ticket, "0"
+        while entries := self._connection.run(self._follow(ticket, last_entry_id, timeout_s)):
+            for last_entry_id, change in entries:  # noqa: B007 - the next read starts after the last entry
                 yield change
             ticket = change.request_id
             if change.state.is_final:
@@ -251,7 +255,7 @@ class Request(_RequestOperations, Blocking):
 
 
 class AsyncRequest(_RequestOperations, Awaited):
-    """A submitted request; `Request` for asyncio."""
+    """A handle on a submitted request; the asyncio version of `Request`."""
 
     def __init__(self, board: AsyncRequestBoard, ticket: str, *, by: str) -> None:
         _RequestOperations.__init__(self, board, ticket, by=by)
@@ -259,9 +263,9 @@ class AsyncRequest(_RequestOperations, Awaited):
 
     async def follow(self, timeout_s: float = 600.0) -> AsyncIterator[RequestChange]:
         """See `Request.follow`."""
-        ticket, last = self.ticket, "0"
-        while entries := await self._connection.run(self._follow(ticket, last, timeout_s)):
-            for last, change in entries:  # noqa: B007 - as above
+        ticket, last_entry_id = self.ticket, "0"
+        while entries := await self._connection.run(self._follow(ticket, last_entry_id, timeout_s)):
+            for last_entry_id, change in entries:  # noqa: B007 - as above
                 yield change
             ticket = change.request_id
             if change.state.is_final:
@@ -272,19 +276,19 @@ class _Client:
     """The operations of both clients."""
 
     def __init__(self, board: RequestCommands, by: str | None) -> None:
-        self._commands = board
-        self._by = _get_user_name() if by is None else by
+        self._request_commands = board
+        self._author = _get_user_name() if by is None else by
 
     @operation
     def recent(self, limit: int = 50, *, refused: bool = False) -> RedisOperation[list[RequestRecord]]:
         """Return requests, newest first: accepted ones, or refused ones."""
-        return RequestCommands.recent(self._commands, limit, refused=refused)
+        return RequestCommands.recent(self._request_commands, limit, refused=refused)
 
     @operation
     def next_verdict(
         self, exposure_id: int | None = None, *, timeout_s: float = 600.0
     ) -> RedisOperation[ExposureVerdict]:
-        """Wait for the verdict on the next exposure, or on a given one, which may exist already.
+        """Wait for the verdict (quality grade) on the next exposure, or on a given one, which may exist already.
 
         An exposure that is retaken under the same id does not count as the next one. A provisional verdict, for which
         CCDs are still missing, is returned only at the timeout.
@@ -295,7 +299,7 @@ class _Client:
             Raised, as a `TimeoutError`, if there is none in time.
         """
         verdict = yield from with_retries(
-            wait_for_verdict(self._commands.prefix, exposure_id, timeout_s=timeout_s), timeout_s
+            wait_for_verdict(self._request_commands.prefix, exposure_id, timeout_s=timeout_s), timeout_s
         )
         if verdict is None:
             raise NoAnswerError(f"no verdict within {timeout_s:g} s", exposure_id=exposure_id)
@@ -314,7 +318,7 @@ class _Client:
         NoAnswerError
             Raised, as a `TimeoutError`, if none is marked in time.
         """
-        position = yield from wait_for_position(self._commands.prefix, exposure_id, timeout_s=timeout_s)
+        position = yield from wait_for_position(self._request_commands.prefix, exposure_id, timeout_s=timeout_s)
         if position is None:
             raise NoAnswerError(f"no position was marked within {timeout_s:g} s", exposure_id=exposure_id)
         return position
@@ -325,10 +329,12 @@ class _Client:
         # Ping the server first, to fail quickly on a wrong address. If it is reachable but out of memory, the
         # submission is retried until the request's deadline.
         yield Command(("TIME",), patience_s=accept_s)
-        ticket = yield from with_retries(RequestCommands.post(self._commands, spec, by=self._by), spec.deadline_s)
+        ticket = yield from with_retries(
+            RequestCommands.post(self._request_commands, spec, by=self._author), spec.deadline_s
+        )
         if accept_s > 0:
             yield from _RequestOperations.wait_accepted(
-                _RequestOperations(self._commands, ticket, by=self._by), accept_s
+                _RequestOperations(self._request_commands, ticket, by=self._author), accept_s
             )
         return ticket
 
@@ -344,12 +350,14 @@ class RapidClient(_Client, BlockingSession):
         Name of the camera, without regard to case.
     by
         Author of the requests; default: the user's name.
+    outage_s
+        Time for which a call is retried while Redis is unreachable [s].
     """
 
     def __init__(self, redis_url: str, camera: str, *, by: str | None = None, outage_s: float = OUTAGE_S) -> None:
         BlockingSession.__init__(self, BlockingConnection(redis_url, outage_s=outage_s))
-        self._board = RequestBoard(self._connection, camera)
-        _Client.__init__(self, self._board, by)
+        self._requests = RequestBoard(self._connection, camera)
+        _Client.__init__(self, self._requests, by)
 
     def request(self, *, accept_s: float = ACCEPT_S, **fields: Any) -> Request:
         """Submit a request; see `make_spec` for the fields.
@@ -375,7 +383,7 @@ class RapidClient(_Client, BlockingSession):
 
     def find(self, request_id: str) -> Request:
         """Return the handle of an earlier request."""
-        return Request(self._board, request_id, by=self._by)
+        return Request(self._requests, request_id, by=self._author)
 
 
 class AsyncRapidClient(_Client, AwaitedSession):
@@ -390,8 +398,8 @@ class AsyncRapidClient(_Client, AwaitedSession):
 
     def __init__(self, redis_url: str, camera: str, *, by: str | None = None, outage_s: float = OUTAGE_S) -> None:
         AwaitedSession.__init__(self, AsyncConnection(redis_url, outage_s=outage_s))
-        self._board = AsyncRequestBoard(self._connection, camera)
-        _Client.__init__(self, self._board, by)
+        self._requests = AsyncRequestBoard(self._connection, camera)
+        _Client.__init__(self, self._requests, by)
 
     async def request(self, *, accept_s: float = ACCEPT_S, **fields: Any) -> AsyncRequest:
         """See `RapidClient.request`."""
@@ -403,7 +411,7 @@ class AsyncRapidClient(_Client, AwaitedSession):
 
     def find(self, request_id: str) -> AsyncRequest:
         """See `RapidClient.find`."""
-        return AsyncRequest(self._board, request_id, by=self._by)
+        return AsyncRequest(self._requests, request_id, by=self._author)
 
 
 def wait_for_record(client: RapidClient, request_id: str, *, timeout_s: float) -> RequestRecord | None:

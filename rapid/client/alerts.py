@@ -1,4 +1,4 @@
-"""Set the state of the night, and acknowledge or silence alerts, from a script.
+"""Report whether the night is observing, paused or ended, and acknowledge or silence alerts, from a script.
 
 A script that closes the dome reports this in two lines::
 
@@ -17,7 +17,7 @@ from rapid.errors import ConfigurationError, RefusedError, StoreError
 
 
 class AlertClient:
-    """A client of the display's alert API. Its methods return the API's JSON documents.
+    """A client of the web display's alert API. Its methods return the API's JSON documents.
 
     They raise `StoreError` if the display does not answer, and `RefusedError` with the reason if it refuses.
 
@@ -38,38 +38,38 @@ class AlertClient:
             )
         self._url = url.rstrip("/")
         self._http = HttpClient(read_s=timeout_s)
-        self._headers = {"Content-Type": "application/json", "X-Rapid-User": f"UTF-8''{quote(by or _find_user())}"}
+        self._headers = {"Content-Type": "application/json", "X-Rapid-User": f"UTF-8''{quote(by or _get_user_name())}"}
         self._headers |= {"Authorization": f"Bearer {token}"} if token else {}
 
     def night_state(self) -> dict[str, Any]:
-        """Return the state of the night: ``state``, ``reason``, ``by`` and ``at``."""
-        return self._call("GET", "night-state")
+        """Return the night's ``state`` (observing, paused or ended), ``reason``, author (``by``) and time (``at``)."""
+        return self._request("GET", "night-state")
 
     def pause_night(self, reason: str = "") -> dict[str, Any]:
         """Report that observing is interrupted. The next on-sky exposure resumes the night."""
-        return self._call("PUT", "night-state", state="paused", reason=reason)
+        return self._request("PUT", "night-state", state="paused", reason=reason)
 
     def end_night(self, reason: str = "") -> dict[str, Any]:
         """Report that observing has ended."""
-        return self._call("PUT", "night-state", state="ended", reason=reason)
+        return self._request("PUT", "night-state", state="ended", reason=reason)
 
     def resume_night(self) -> dict[str, Any]:
         """Report that exposures are expected again."""
-        return self._call("PUT", "night-state", state="observing")
+        return self._request("PUT", "night-state", state="observing")
 
     def firing(self) -> list[dict[str, Any]]:
         """Return the firing alerts, newest first."""
-        return list(self._call("GET", "alerts")["alerts"])
+        return list(self._request("GET", "alerts")["alerts"])
 
     def acknowledge(self, alert_id: int) -> dict[str, Any]:
         """Record that you are dealing with an alert, and return it."""
-        return self._call("POST", f"alerts/{alert_id:d}/acknowledge")
+        return self._request("POST", f"alerts/{alert_id:d}/acknowledge")
 
     def silence(self, alert_id: int, *, duration_s: float, reason: str) -> dict[str, Any]:
-        """Silence an alert and its recurrences for a time, and return the silence."""
-        return self._call("POST", f"alerts/{alert_id:d}/silence", duration_s=duration_s, reason=reason)
+        """Suppress the notifications of an alert and its recurrences for a time, and return the record of that silence."""
+        return self._request("POST", f"alerts/{alert_id:d}/silence", duration_s=duration_s, reason=reason)
 
-    def _call(self, method: str, path: str, **fields: object) -> dict[str, Any]:
+    def _request(self, method: str, path: str, **fields: object) -> dict[str, Any]:
         body = json.dumps(fields).encode() if fields else None
         response = self._http.request(method, f"{self._url}/api/{path}", body, self._headers)
         document = response.json()
@@ -80,7 +80,7 @@ class AlertClient:
         raise StoreError(f"display at {strip_credentials(self._url)}: {response.description}")
 
 
-def _find_user() -> str:
+def _get_user_name() -> str:
     try:
         return getpass.getuser()
     except (OSError, KeyError):

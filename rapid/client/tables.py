@@ -1,4 +1,4 @@
-"""The data of the display's pages as tables, for scripts and notebooks, over HTTP.
+"""The data of the web display as tables, for scripts and notebooks, over HTTP.
 
 Reading a night takes three lines::
 
@@ -32,6 +32,8 @@ class DataError(RapidError):
 
     Attributes
     ----------
+    status
+        The HTTP status.
     said
         The display's error code, such as ``bad_request`` or ``store_error``.
     """
@@ -45,7 +47,7 @@ class DataError(RapidError):
 
 
 class RapidData:
-    """Reads the data of a display.
+    """Reads the data of a web display.
 
     Parameters
     ----------
@@ -97,7 +99,7 @@ class RapidData:
 
     def nights(self) -> Table:
         """Return all nights: ``day_obs``, ``n_exposures``; newest first."""
-        return self._make_table(self.get("/api/nights"), first=("day_obs", "n_exposures"))
+        return self._make_table(self.get("/api/nights"), first_columns=("day_obs", "n_exposures"))
 
     def night(self, day_obs: int) -> Table:
         """Return a night's exposures, oldest first, with their metadata and all metrics, with units.
@@ -106,16 +108,17 @@ class RapidData:
         """
         rows = [_flatten_row(row) for row in reversed(self.get(f"/api/nights/{day_obs}")["exposures"])]
         return self._make_table(
-            rows, first=("exposure_id", "seq_num", "image_type", "physical_filter", "begin", "state")
+            rows, first_columns=("exposure_id", "seq_num", "image_type", "physical_filter", "begin", "state")
         )
 
     def exposure(self, exposure_id: int) -> Table:
         """Return an exposure's detectors, with their state, the reason for it, and all metrics."""
-        view = self.get(f"/api/exposures/{exposure_id}")
+        response = self.get(f"/api/exposures/{exposure_id}")
         table = self._make_table(
-            [_flatten_row(cell) for cell in view["detectors"]], first=("detector", "name", "state", "reason")
+            [_flatten_row(detector_row) for detector_row in response["detectors"]],
+            first_columns=("detector", "name", "state", "reason"),
         )
-        table.meta.update(exposure_id=exposure_id, products=view["products"], info=view["info"])
+        table.meta.update(exposure_id=exposure_id, products=response["products"], info=response["info"])
         return table
 
     def amps(self, exposure_id: int, detector: int, *, pipeline: str | None = None) -> Table:
@@ -126,15 +129,15 @@ class RapidData:
         pipeline
             Only this pipeline; default: all.
         """
-        view = self.get(f"/api/exposures/{exposure_id}/detectors/{detector}")
+        response = self.get(f"/api/exposures/{exposure_id}/detectors/{detector}")
         rows = [
             {"pipeline": result["pipeline"], "amp": amp, **metrics}
-            for result in view["results"]
+            for result in response["results"]
             if pipeline in {None, result["pipeline"]}
             for amp, metrics in result["amps"].items()
         ]
-        table = self._make_table(rows, first=("pipeline", "amp"))
-        table.meta.update(exposure_id=exposure_id, detector=detector, name=view["name"])
+        table = self._make_table(rows, first_columns=("pipeline", "amp"))
+        table.meta.update(exposure_id=exposure_id, detector=detector, name=response["name"])
         return table
 
     def stars(self, exposure_id: int, detector: int) -> Table:
@@ -145,25 +148,29 @@ class RapidData:
         NotFoundError
             Raised if no pipeline stored a list of stars of this detector.
         """
-        view = self.get(f"/api/exposures/{exposure_id}/detectors/{detector}")
-        key = next((product for result in view["results"] if (product := result["products"].get("stars"))), None)
+        response = self.get(f"/api/exposures/{exposure_id}/detectors/{detector}")
+        key = next((product for result in response["results"] if (product := result["products"].get("stars"))), None)
         if key is None:
-            raise NotFoundError("list of stars", f"{view['name']} of {exposure_id}")
+            raise NotFoundError("list of stars", f"{response['name']} of {exposure_id}")
         columns = {name: values for name, values in self.get(f"/products/{key}").items() if isinstance(values, list)}
         rows = [dict(zip(columns, values, strict=True)) for values in zip(*columns.values(), strict=True)]
-        table = self._make_table(rows, first=[name for name in ("x", "y") if name in columns])
-        table.meta.update(exposure_id=exposure_id, detector=detector, name=view["name"])
+        table = self._make_table(rows, first_columns=[name for name in ("x", "y") if name in columns])
+        table.meta.update(exposure_id=exposure_id, detector=detector, name=response["name"])
         return table
 
     def focus(self, day_obs: int) -> Table:
         """Return a night's measurements of focus: from sweeps, donut pairs and wavefronts, oldest first."""
         rows = self.get(f"/api/focus/{day_obs}")["history"]
-        return self._make_table(rows, first=("exposure_id", "seq_num", "begin", "kind", "focus_offset_um", "error_um"))
+        return self._make_table(
+            rows, first_columns=("exposure_id", "seq_num", "begin", "kind", "focus_offset_um", "error_um")
+        )
 
     def log(self, day_obs: int) -> Table:
         """Return the night log of a night."""
         rows = self.get(f"/api/log/{day_obs}")["entries"]
-        return self._make_table(rows, first=("id", "exposure_id", "seq_num", "created_at", "author", "flag", "text"))
+        return self._make_table(
+            rows, first_columns=("id", "exposure_id", "seq_num", "created_at", "author", "flag", "text")
+        )
 
     def trend(self, metric: str, detector: int | str, *, amp: str | None = None, **where: Any) -> Table:
         """Return a metric of a detector's amplifiers over months, with one row for each exposure and amplifier.
@@ -171,7 +178,8 @@ class RapidData:
         Parameters
         ----------
         **where
-            Filters on the series: ``image_type``, ``condition``, ``pipeline``, ``first_day``, ``last_day``.
+            Filters on the series: ``image_type``, ``condition`` (such as filter or exposure time), ``pipeline``,
+            ``first_day``, ``last_day``.
         """
         trend = self.get("/api/trends/series", metric=metric, detector=detector, amp=amp, **where)
         rows = [
@@ -187,16 +195,16 @@ class RapidData:
             for name, values in series["amps"].items()
             for index, (exposure, day) in enumerate(zip(series["exposures"], series["days"], strict=True))
         ]
-        table = self._make_table(rows, first=("exposure_id", "day_obs", "image_type", "condition", "amp"))
+        table = self._make_table(rows, first_columns=("exposure_id", "day_obs", "image_type", "condition", "amp"))
         table.meta.update(detector=trend["detector"], name=trend["detector_name"], alarms=trend["alarms"])
         return table
 
-    def _make_table(self, rows: list[dict[str, Any]], *, first: Iterable[str]) -> Table:
+    def _make_table(self, rows: list[dict[str, Any]], *, first_columns: Iterable[str]) -> Table:
         if self._units is None:
             camera = self.get("/api/camera")
             units = {quantity["key"]: quantity["unit"] for quantity in camera["quantities"]}
             self._units = with_units(units, camera.get("units", {}))
-        return table_of_rows(rows, first, self._units)
+        return table_of_rows(rows, first_columns, self._units)
 
 
 def _flatten_row(row: Mapping[str, Any]) -> dict[str, Any]:

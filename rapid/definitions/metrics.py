@@ -21,7 +21,7 @@ from rapid.base.runtime.plugins import definition_folders
 from rapid.base.text.known_names import find_misspelled
 from rapid.base.text.site_files import list_yaml_files, read_yaml
 from rapid.base.text.validation_errors import describe_file_error
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError
 
 PACKAGED = Path(__file__).with_name("metrics.yaml")
@@ -35,7 +35,7 @@ _SYMBOLS = {
 }  # fmt: skip
 
 
-class Tile(FixedDocument):
+class Tile(FrozenModel):
     """The use of a metric in a tile of the display, which shows one big number."""
 
     id: str = Field(description="Metrics with the same id are alternatives: the first measured one is shown.")
@@ -46,7 +46,7 @@ class Tile(FixedDocument):
     needs: str = Field(default="", description="Source of the measurement, shown if there is no value.")
 
 
-class ReportUsage(FixedDocument):
+class ReportUsage(FrozenModel):
     """The use of a metric in the reports of a night."""
 
     title: str = ""
@@ -59,7 +59,7 @@ class ReportUsage(FixedDocument):
     better: Literal["smaller", "larger"] = "smaller"
 
 
-class RubinTVColumn(FixedDocument):
+class RubinTVColumn(FrozenModel):
     """A column of RubinTV's table; the fields are those of the columns in ``rubintv.yaml``."""
 
     name: str
@@ -68,7 +68,7 @@ class RubinTVColumn(FixedDocument):
     band: dict[str, float] | None = None
 
 
-class ConsDBColumn(FixedDocument):
+class ConsDBColumn(FrozenModel):
     """Columns of ConsDB's quick-look tables for a metric."""
 
     detector: str = ""
@@ -79,7 +79,7 @@ class ConsDBColumn(FixedDocument):
     whole_exposure: str = Field(default="", description="Column of an exposure for a metric of the whole exposure.")
 
 
-class MetricDescription(FixedDocument):
+class MetricDescription(FrozenModel):
     """The description of a metric, and where it appears on pages and in reports."""
 
     title: str = Field(default="", description="Its name on pages and in reports.")
@@ -106,7 +106,7 @@ class MetricDescription(FixedDocument):
         return self.model_copy(update={field: getattr(other, field) for field in other.model_fields_set})
 
 
-class MetricTable(FixedDocument):
+class MetricTable(FrozenModel):
     """The table of metrics."""
 
     units: dict[str, str] = Field(default_factory=dict, description="Units by the suffix of a metric's name.")

@@ -4,13 +4,13 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 
 Name = Annotated[str, Field(min_length=1, max_length=200)]
 Where = dict[Name, str | bool | int | Annotated[float, Field(allow_inf_nan=False)]]
 
 
-class SeriesName(FixedDocument):
+class SeriesName(FrozenModel):
     """One field of a measurement in the telemetry archive."""
 
     measurement: Name

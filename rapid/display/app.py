@@ -23,14 +23,14 @@ from rapid.base.http.access import (
     MAX_ANONYMOUS_BODY_BYTES,
     Access,
     AccessSettings,
-    BodyLimit,
+    BodySizeLimit,
     UnauthorizedError,
     get_http_status,
     make_error_body,
 )
 from rapid.base.http.fair_queue import FairQueue, is_anonymous_request
 from rapid.base.http.http_server import HttpServer
-from rapid.base.runtime.open_files import max_viewers
+from rapid.base.runtime.open_files import max_client_connections
 from rapid.base.runtime.tasks import cancel
 from rapid.base.text.json_text import MAX_DEPTH
 from rapid.board.campaign.listings import open_listing
@@ -194,7 +194,7 @@ def create_app(
     results = open_results(settings.results_url)
     products = open_products(settings.products_url)
     board = AsyncBoard(settings.redis_url, camera.name, outage_s=REDIS_RETRY_TIMEOUT_S)
-    hub = Hub(history=settings.history, limit=settings.viewer_queue, max_viewers=max_viewers())
+    hub = Hub(history=settings.history, limit=settings.viewer_queue, max_client_connections=max_client_connections())
     reader = EventReader(settings, camera, board, results, hub)
     archive = NightArchive(settings, camera, reader, results, products)
     images = images or ImageCache(
@@ -245,10 +245,10 @@ def create_app(
     )
     app.state.hub = hub
     app.state.hubs = [hub, *(other_hub for other in other_camera_apps.values() for other_hub in other.state.hubs)]
-    app.add_middleware(BodyLimit)
-    app.add_middleware(BodyLimit, max_bytes=MAX_ANONYMOUS_BODY_BYTES, applies=is_anonymous_request)
+    app.add_middleware(BodySizeLimit)
+    app.add_middleware(BodySizeLimit, max_bytes=MAX_ANONYMOUS_BODY_BYTES, applies=is_anonymous_request)
     app.add_middleware(GZipMiddleware, minimum_size=1024, compresslevel=5)
-    app.add_middleware(FairQueue, has_login=access.has_login)
+    app.add_middleware(FairQueue, is_authenticated=access.is_authenticated)
     app.add_middleware(SecurityHeaders, embedding_sites=settings.embedding_origins)
     app.add_middleware(LeadingSlashes)
     app.add_middleware(DetectorNames, camera=camera)

@@ -17,7 +17,7 @@ from payloads.verdict.models import CauseKind
 from payloads.verdict.verdict import UNCHECKED, Check, Judgement, Require, Verdict
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.read_out import detectors_not_read_out
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.stores.results.models import DetectorState
 
 MAX_NAMES_SHOWN = 6
@@ -41,7 +41,7 @@ class Mark(StrEnum):
     NO_IMAGE = "no_image"
 
 
-class MissedRequirement(FixedDocument):
+class MissedRequirement(FrozenModel):
     """A requirement that an exposure does not meet."""
 
     requirement: str = Field(description='Name of the requirement: "image_quality".')
@@ -49,7 +49,7 @@ class MissedRequirement(FixedDocument):
     text: str = Field(description="The limit as text, such as 'limit 1.1″ at the zenith'.")
 
 
-class Headline(FixedDocument):
+class Headline(FrozenModel):
     """The headline of an exposure."""
 
     @model_validator(mode="before")
@@ -81,7 +81,7 @@ class Headline(FixedDocument):
     )
 
 
-class AvailableRoles(FixedDocument):
+class AvailableRoles(FrozenModel):
     """The roles available to process images."""
 
     n_workers: int = Field(description="Number of workers that are ready for new images.")

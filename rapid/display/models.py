@@ -12,7 +12,7 @@ from pydantic import Field
 
 from payloads.verdict.verdict import Judgement, Verdict
 from rapid.display.headline import Headline, Mark
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary, QuarantineRecord, Scalar
 
 
@@ -31,7 +31,7 @@ class ExposureState(StrEnum):
     """Ended without any finished detector."""
 
 
-class DetectorCell(Document):
+class DetectorCell(NoExtraFieldsModel):
     """One detector of an exposure: a cell of the focal plane."""
 
     detector: int
@@ -42,7 +42,7 @@ class DetectorCell(Document):
     metrics: dict[str, Scalar] = Field(default_factory=dict)
 
 
-class MissingDetector(Document):
+class MissingDetector(NoExtraFieldsModel):
     """An expected detector without a result."""
 
     detector: int
@@ -51,7 +51,7 @@ class MissingDetector(Document):
     reason: str | None = None
 
 
-class CheckedValue(Document):
+class CheckedValue(NoExtraFieldsModel):
     """A value that a verdict compared with a limit. All three numbers have the same unit."""
 
     value: float | None
@@ -60,7 +60,7 @@ class CheckedValue(Document):
     judgement: Judgement
 
 
-class ExposureRow(Document):
+class ExposureRow(NoExtraFieldsModel):
     """One exposure in the night's table."""
 
     exposure_id: int
@@ -119,7 +119,7 @@ class ExposureRow(Document):
     updated: datetime | None = Field(default=None, description="Time of the last change, UTC.")
 
 
-class ExposureView(Document):
+class ExposureView(NoExtraFieldsModel):
     """All data of one exposure for a page."""
 
     row: ExposureRow
@@ -132,7 +132,7 @@ class ExposureView(Document):
     )
 
 
-class Source(Document):
+class Source(NoExtraFieldsModel):
     """Whether a data source of the display, such as Redis or the results store, is available."""
 
     name: str
@@ -141,7 +141,7 @@ class Source(Document):
     reason: str | None = None
 
 
-class LastImage(Document):
+class LastImage(NoExtraFieldsModel):
     """The newest exposure, and the times from which its age replaces its verdict."""
 
     exposure_id: int
@@ -152,7 +152,7 @@ class LastImage(Document):
     quiet_at: datetime = Field(description="Time from which no image is expected, and the warning ends, UTC.")
 
 
-class NowView(Document):
+class NowView(NoExtraFieldsModel):
     """The data of the Now page."""
 
     as_of: str = Field(description="Id of the last included event; /api/events gives later ones.")
@@ -172,7 +172,7 @@ class NowView(Document):
     sources: list[Source] = Field(default_factory=list)
 
 
-class ExposureUpdate(Document):
+class ExposureUpdate(NoExtraFieldsModel):
     """Changes of an exposure for viewers. The server-sent event ``exposures`` has a list of them."""
 
     row: ExposureRow
@@ -182,14 +182,14 @@ class ExposureUpdate(Document):
     products: dict[str, str] | None = Field(default=None, description="Keys of products, if there is a new summary.")
 
 
-class NightCount(Document):
+class NightCount(NoExtraFieldsModel):
     """A night in the calendar."""
 
     day_obs: int
     n_exposures: int
 
 
-class SunCrossing(Document):
+class SunCrossing(NoExtraFieldsModel):
     """The times at which the sun crosses an altitude, UTC."""
 
     altitude_deg: float
@@ -197,7 +197,7 @@ class SunCrossing(Document):
     dawn: datetime
 
 
-class NightView(Document):
+class NightView(NoExtraFieldsModel):
     """A night's exposures, newest first."""
 
     as_of: str = Field(description="Id of the last included event; /api/events gives later ones.")
@@ -209,7 +209,7 @@ class NightView(Document):
     exposures: list[ExposureRow]
 
 
-class MovieView(Document):
+class MovieView(NoExtraFieldsModel):
     """A night's movie."""
 
     url: str
@@ -219,7 +219,7 @@ class MovieView(Document):
     height: int
 
 
-class Explanation(Document):
+class Explanation(NoExtraFieldsModel):
     """Explanation of a cause or a requirement, with advice."""
 
     kind: str
@@ -229,7 +229,7 @@ class Explanation(Document):
     link: str = Field(default="", description="URL of the site's troubleshooting page.")
 
 
-class VerdictView(Document):
+class VerdictView(NoExtraFieldsModel):
     """The verdict on an exposure with its evidence."""
 
     exposure_id: int
@@ -240,7 +240,7 @@ class VerdictView(Document):
     )
 
 
-class DetectorView(Document):
+class DetectorView(NoExtraFieldsModel):
     """One detector of one exposure, with results of all pipelines."""
 
     exposure_id: int
@@ -252,7 +252,7 @@ class DetectorView(Document):
     failures: list["FailureView"] = Field(default_factory=list)
 
 
-class FailureView(Document):
+class FailureView(NoExtraFieldsModel):
     """A job that failed on every attempt."""
 
     job_id: str = ""
@@ -266,7 +266,7 @@ class FailureView(Document):
     failed_at: datetime | None = None
 
 
-class QuarantineView(Document):
+class QuarantineView(NoExtraFieldsModel):
     """Raws that could not be read, newest first."""
 
     records: list[QuarantineRecord]
@@ -275,13 +275,13 @@ class QuarantineView(Document):
     )
 
 
-class FailuresView(Document):
+class FailuresView(NoExtraFieldsModel):
     """Failed jobs, newest first."""
 
     failures: list[FailureView]
 
 
-class StatusView(Document):
+class StatusView(NoExtraFieldsModel):
     """The state of the job queue and of the display's sources."""
 
     server_time: datetime
@@ -291,7 +291,7 @@ class StatusView(Document):
     viewers: int = Field(description="Pages connected to this display.")
 
 
-class DetectorPosition(Document):
+class DetectorPosition(NoExtraFieldsModel):
     """The position and size of a detector in the focal plane."""
 
     id: int
@@ -306,7 +306,7 @@ class DetectorPosition(Document):
     height_mm: float
 
 
-class QuantityView(Document):
+class QuantityView(NoExtraFieldsModel):
     """The title, unit and colour scale of a metric."""
 
     key: str
@@ -319,7 +319,7 @@ class QuantityView(Document):
     description: str = ""
 
 
-class TileView(Document):
+class TileView(NoExtraFieldsModel):
     """A dashboard tile: one key metric, with its tolerance and the summary metrics that can provide it."""
 
     id: str
@@ -338,7 +338,7 @@ class TileView(Document):
     since: str = Field(default="", description="Date from which the tolerance applies.")
 
 
-class CameraView(Document):
+class CameraView(NoExtraFieldsModel):
     """Data that pages need to draw a camera and label its metrics."""
 
     name: str
@@ -356,7 +356,7 @@ class CameraView(Document):
     )
 
 
-class Health(Document):
+class Health(NoExtraFieldsModel):
     """Liveness or readiness."""
 
     status: str

@@ -8,7 +8,7 @@ from typing import Self
 from pydantic import AliasChoices, BaseModel, ConfigDict, Field, SecretStr, field_validator, model_validator
 
 from rapid.base.text.plain_text import strip_credentials
-from rapid.documents import FiniteDocument, FixedDocument
+from rapid.documents import FiniteFrozenModel, FrozenModel
 
 POSITION_PLACEHOLDERS = (
     "camera", "exposure_id", "day_obs", "seq_num", "detector", "detector_name", "x", "y", "ra_deg", "dec_deg",
@@ -17,7 +17,7 @@ POSITION_PLACEHOLDERS = (
 """The placeholders that the viewer fills in for a position in an image."""
 
 
-class Tolerance(FiniteDocument):
+class Tolerance(FiniteFrozenModel):
     """The range in which a metric is acceptable, with its rationale and author."""
 
     low: float | None = Field(default=None, description="Lower limit.")
@@ -49,7 +49,7 @@ def _check_url(address: str) -> None:
         raise ValueError(f"{strip_credentials(address)!r} is not a URL: it must begin with https://, http:// or /")
 
 
-class CameraLocations(FixedDocument):
+class CameraLocations(FrozenModel):
     """The data locations of an additional camera. Each defaults to that of the first camera."""
 
     redis_url: str | None = Field(default=None, description="URL of the Redis or Valkey server with its job queue.")

@@ -4,13 +4,13 @@ from typing import Literal
 
 from pydantic import Field
 
-from rapid.documents import Document, FixedDocument
+from rapid.documents import FrozenModel, NoExtraFieldsModel
 
 PLOTS_DURATION, PLOTS_DELAY = "plots_s", "plots_after_s"
 """Names of two timings of a summary: the time to draw its plots, and the delay between its publication and their start."""
 
 
-class PlotTask(FixedDocument):
+class PlotTask(FrozenModel):
     """Draw the plots of one version of a summary."""
 
     kind: Literal["plots"] = "plots"
@@ -21,7 +21,7 @@ class PlotTask(FixedDocument):
     version: int
 
 
-class NightTask(FixedDocument):
+class NightTask(FrozenModel):
     """Compute the statistics of a night (its roll-up), and make its movie if requested."""
 
     kind: Literal["night"] = "night"
@@ -31,7 +31,7 @@ class NightTask(FixedDocument):
     with_movie: bool = True
 
 
-class PlotProcessTask(FixedDocument):
+class PlotProcessTask(FrozenModel):
     """A task for the plot process, with the URLs of the stores that it needs."""
 
     results_url: str
@@ -39,7 +39,7 @@ class PlotProcessTask(FixedDocument):
     task: PlotTask | NightTask = Field(discriminator="kind")
 
 
-class PlotProcessResponse(Document):
+class PlotProcessResponse(NoExtraFieldsModel):
     """The response of the plot process: the keys of the new products by kind, or an error."""
 
     products: dict[str, str] = Field(default_factory=dict)

@@ -21,7 +21,7 @@ from rapid.base.runtime.backoff import wait_for_event
 from rapid.base.runtime.line_process import ChildProcessFailedError, LineProcess
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.store_probe import StoreProbe, find_unavailable
-from rapid.base.runtime.tasks import until
+from rapid.base.runtime.tasks import run_unless_set
 from rapid.board.dispatch.board import AsyncBoard
 from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.definitions.exposure.times import chronological_key
@@ -135,7 +135,7 @@ class PlotQueue:
     async def run(self, stop: asyncio.Event) -> None:
         """Draw until ``stop`` is set, then abandon the current plot."""
         try:
-            await until(stop, work=self._draw_all())
+            await run_unless_set(stop, work=self._draw_all())
         finally:
             await self._process.end()
 

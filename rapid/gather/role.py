@@ -16,7 +16,7 @@ from payloads.array_pool import ArrayPool
 from payloads.focal_plane.field import field_metrics
 from payloads.focal_plane.sky_angles import moon_metrics, sky_brightness
 from rapid.base.runtime.outage import Outage
-from rapid.base.runtime.tasks import cancel, until, wait_for_first
+from rapid.base.runtime.tasks import cancel, run_unless_set, wait_for_first
 from rapid.board.dispatch.board import AsyncBoard
 from rapid.board.dispatch.models import BatchKey, EventKind, GatherJob
 from rapid.board.dispatch.settings import GATHER_LEASE_MS
@@ -106,11 +106,11 @@ class Gatherer:
         later_verdicts = asyncio.create_task(self._later_verdicts.run())
         while not stop.is_set():
             if len(running) >= self._n_parallel:
-                await until(stop, work=wait_for_first(*running))
+                await run_unless_set(stop, work=wait_for_first(*running))
                 continue
             async with outage:
                 claim = self._board.next_gather(self._id, timeout_s=self._wait_s, lease_ms=self._lease_ms)
-                gather = await until(stop, work=claim)
+                gather = await run_unless_set(stop, work=claim)
                 if gather is not None:
                     task = asyncio.create_task(self._gather(gather))
                     running.add(task)

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 
-from rapid.base.text.typed_text import normalize_text
+from rapid.base.text.pasted_text import normalize_text
 
 MAX_SEEING_ARCSEC = 20.0
 ALLOWED_FORM = "write the columns `time` (UTC, ISO 8601) and `seeing` (arcsec), as in 2026-11-21T03:12:05Z,0.83"

@@ -17,7 +17,7 @@ from payloads.focus.joint_documents import PARTNER, REPORT, JointInput, JointRep
 from payloads.focus.joint_sites import Stamps, choose_partner, corner_sites, list_stamps, pair_sites
 from payloads.focus.pairs import FocusSide
 from rapid.base.runtime.line_process import ChildProcessFailedError, request_once
-from rapid.base.runtime.tasks import running
+from rapid.base.runtime.tasks import background_tasks
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import PayloadRetryError
 from rapid.gather.warm_process import WarmProcess
@@ -160,7 +160,7 @@ class WavefrontStep:
             Raised if `stop` ended it.
         """
         line, timeout_s = request.model_dump_json(), request.budget_s + TIMEOUT_MARGIN_S
-        async with running(self._request(line, timeout_s=timeout_s)) as (fit,):
+        async with background_tasks(self._request(line, timeout_s=timeout_s)) as (fit,):
             while not fit.done():
                 if self._stopped:
                     raise PayloadRetryError("the gather stopped before its wavefront was fitted")

@@ -12,7 +12,7 @@ from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.identity import has_id_from_time
 from rapid.errors import (
-    OTHER_FILE_CODES,
+    NOT_A_RAW_CODES,
     BadRecordError,
     ProcessedCopyError,
     SharedBeginError,
@@ -82,7 +82,7 @@ class Quarantine:
             await self.settle(exposure)
 
     async def _record(self, raw: RawQuarantined, detector: int | None) -> None:
-        if raw.code in OTHER_FILE_CODES:
+        if raw.code in NOT_A_RAW_CODES:
             log.info("file is not a raw of this camera", uri=raw.uri, code=raw.code, reason=raw.reason)
         else:
             log.warning("raw quarantined", uri=raw.uri, code=raw.code, reason=raw.reason)

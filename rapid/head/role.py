@@ -12,7 +12,7 @@ from collections.abc import Awaitable, Callable
 import structlog
 
 from rapid.base.runtime.outage import Outage
-from rapid.base.runtime.tasks import cancel, until
+from rapid.base.runtime.tasks import cancel, run_unless_set
 from rapid.board.control.store import AsyncControlStore
 from rapid.board.dispatch.board import AsyncBoard
 from rapid.board.dispatch.leadership import Leadership
@@ -103,7 +103,7 @@ class Head:
                         await self._board.load()
                         self.ready.set()
                     if not await self._leadership.take():
-                        await until(stop, work=self._leadership.wait_until_free())
+                        await run_unless_set(stop, work=self._leadership.wait_until_free())
                         continue
                     try:
                         await self._run_as_leader(self._leadership.token, stopped, outage)

@@ -35,7 +35,7 @@ from rapid.base.runtime.plugins import list_entry_points, load_entry
 from rapid.base.text.known_names import suggest_names
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error
-from rapid.documents import Document, FixedDocument
+from rapid.documents import FrozenModel, NoExtraFieldsModel
 from rapid.errors import ConfigurationError, PayloadError, StoreError
 
 HANDLERS = "rapid.ingest_handlers"
@@ -43,7 +43,7 @@ BUILT_IN_HANDLERS = ("dataset", "ignore", "webhook")
 WEBHOOK_TIMEOUT_S = 5.0
 
 
-class FileRule(FixedDocument):
+class FileRule(FrozenModel):
     """A rule that says how to handle the files whose path matches a pattern."""
 
     pattern: str = Field(description="Regular expression, searched for in the path; its named groups are the fields.")
@@ -97,7 +97,7 @@ class FileRule(FixedDocument):
             available.add("day_obs")
 
 
-class _Rules(Document):
+class _Rules(NoExtraFieldsModel):
     rules: tuple[FileRule, ...] = ()
 
 

@@ -17,7 +17,7 @@ from payloads.focus.optics import OPTICS
 from rapid.definitions.camera.models import Purpose
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.metrics import metric_catalogue
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.errors import NotFoundError
 from rapid.publish.consdb_conventions import (
     EFFECTIVE_TIME,
@@ -51,7 +51,7 @@ Value = float | int | str | bool | None
 Row = dict[str, Value]
 
 
-class ConsDBColumns(FixedDocument):
+class ConsDBColumns(FrozenModel):
     """Maps from ConsDB column to metric name, for each kind of row; see ``consdb`` in ``metrics.yaml``.
 
     Attributes

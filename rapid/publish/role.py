@@ -16,7 +16,7 @@ import structlog
 
 from rapid.base.runtime.backoff import wait_for_event
 from rapid.base.runtime.outage import Outage
-from rapid.base.runtime.tasks import cancel, running, until, wait_for_first
+from rapid.base.runtime.tasks import background_tasks, cancel, run_unless_set, wait_for_first
 from rapid.board.dispatch.board import AsyncBoard
 from rapid.board.dispatch.leadership import Leadership
 from rapid.board.dispatch.models import BatchKey, BatchState, Event, EventKind
@@ -156,7 +156,7 @@ class Publisher:
         election_task = asyncio.create_task(self._run_election())
         log.info("publish is starting", n_sinks=len(self._sinks))
         try:
-            await until(stop, work=wait_for_first(election_task, *senders))  # they end only with an error
+            await run_unless_set(stop, work=wait_for_first(election_task, *senders))  # they end only with an error
         finally:
             await cancel(*self._steps)
             # Remain the leader until the waiting messages are sent.
@@ -182,7 +182,7 @@ class Publisher:
                     await self._leadership.wait_until_free()
             if is_leader:
                 log.info("publishing")
-                async with running(self._leadership.keep(), *self._make_leader_tasks()) as tasks:
+                async with background_tasks(self._leadership.keep(), *self._make_leader_tasks()) as tasks:
                     lease_task, *self._steps = tasks
                     await wait_for_first(*tasks)
                     await (

@@ -6,7 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from rapid.base.runtime.plugins import DESTINATIONS, list_entry_points, load_entry
-from rapid.base.runtime.tasks import running
+from rapid.base.runtime.tasks import background_tasks
 from rapid.errors import ConfigurationError
 from rapid.stores.results.store import open_results
 from rapid.system.camera import adopt_camera
@@ -222,7 +222,7 @@ async def run_publish(settings: RoleSettings, stop: asyncio.Event | None = None)
         for delivery in deliveries:
             delivery.on_row = publisher.record_row
         control = AsyncControlStore(board.connection, camera, default_pipeline_registry())
-        async with running(witness.follow(control)):
+        async with background_tasks(witness.follow(control)):
             probes = [make_results_probe(results)]
             await run_with_health(
                 settings, board, publisher.ready, lambda: publisher.run(stop), role="publish", probes=probes

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from rapid.base.runtime.store_probe import StoreProbe, exit_if_store_is_unresponsive
-from rapid.base.runtime.tasks import running, until
+from rapid.base.runtime.tasks import background_tasks, run_unless_set
 from rapid.board.dispatch.board import AsyncBoard
 from rapid.board.dispatch.models import WorkerSpec
 from rapid.errors import ConfigurationError
@@ -99,7 +99,7 @@ async def run_with_health(
         before_scrape = QueueMetrics(board).refresh if exports_queue_metrics else None
         health = HealthChecks(stores.check, ready, routers=routers, before_scrape=before_scrape)
         tasks.append(serve_health(health, port=settings.metrics_port, host=settings.metrics_address))
-    async with running(*tasks):
+    async with background_tasks(*tasks):
         await run()
 
 
@@ -423,6 +423,6 @@ async def run_display(settings: RoleSettings, stop: asyncio.Event | None = None)
     probes = make_file_probes(settings, in_buckets=False)
     async with (
         open_async_board(settings, stop) as board,
-        running(StoreWatch(board, settings.process_name("display"), probes).run()),
+        background_tasks(StoreWatch(board, settings.process_name("display"), probes).run()),
     ):
-        await until(stop, work=serve(display, host=settings.host, port=settings.port, ready=announce))
+        await run_unless_set(stop, work=serve(display, host=settings.host, port=settings.port, ready=announce))

@@ -23,7 +23,7 @@ from rapid.base.text.site_files import is_yaml_name
 from rapid.config import (
     CONFIG_VARIABLE,
     PREFIX,
-    PROCESS_WIDE,
+    PROCESS_WIDE_SETTINGS,
     Settings,
     describe_settings,
     load_settings,
@@ -520,6 +520,6 @@ def settings_table() -> list[tuple[str, str, str]]:
     )
     return [
         (CONFIG_VARIABLE, "", "YAML file with any of the other settings, in lower case and without RAPID_."),
-        *((f"{PREFIX}{name.upper()}", "", description) for name, description in PROCESS_WIDE.items()),
+        *((f"{PREFIX}{name.upper()}", "", description) for name, description in PROCESS_WIDE_SETTINGS.items()),
         *((setting.variable, setting.default, setting.description) for setting in descriptions),
     ]

@@ -1,9 +1,12 @@
-"""The child process that runs payload code. It may be killed at any time.
+"""The child process that runs payloads (steps of science code) for a worker. It may be killed at any time.
 
-The parent process keeps the Redis connection, heartbeat and lease. So a payload that hangs, leaks memory or crashes
-affects only this child, and a backlog job can be stopped within milliseconds. Parent and child exchange JSON lines:
-commands on the child's standard input, and replies on a separate pipe, so that payloads may print freely. The products
-store writes each product completely or not at all, so a kill leaves no partial files (invariant I3).
+The parent process keeps the Redis connection, the heartbeat and the lease on the job. So a payload that hangs, leaks
+memory or crashes affects only this child, and the job of an older exposure can be stopped within milliseconds. Parent
+and child exchange JSON lines: commands on the child's standard input, and replies on a separate pipe, so that payloads
+may print freely. The products store writes each output file completely or not at all, so a kill leaves no partial files.
+
+A *calib* is a calibration product such as a master bias, and a *build* is a job that creates one from several input
+exposures. An *afterburner* is a pipeline that runs later and adds to the stored result of its base pipeline.
 """
 
 from rapid.base.runtime.process_start import begin_startup, end_startup
@@ -63,8 +66,8 @@ from rapid.stores.results.headers import add_provenance
 from rapid.stores.results.models import CalibState, DetectorState, Provenance
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.worker.messages import PRELOAD, ChildReply, ChildSettings, Preload, serialise_error
-from rapid.worker.preloads import Preloads
-from rapid.worker.run import ExcludedFor, PipelineRun, PipelineRunner, RawInput
+from rapid.worker.preloads import PreloadedVisits
+from rapid.worker.run import ExcludedAmpsLookup, PipelineRun, PipelineRunner, RawInput
 from rapid.worker.verify import Verifier
 
 log = structlog.get_logger()
@@ -102,7 +105,7 @@ def describe_error(error: BaseException) -> dict[str, Any]:
 
 
 class RawUnavailableError(RapidError):
-    """A raw was moved or cannot be read. Its disk may come back, or the head may find its new location."""
+    """A raw was moved or cannot be read. Its disk may come back, or the head process may find its new location."""
 
     retry = Retry.WAIT
 
@@ -122,9 +125,9 @@ def _read_raw(uri: str) -> RawInput:
         raise RawUnavailableError(error, uri) from error
 
 
-def _make_loader(uri: str, loaded: RawInput) -> Callable[[], RawInput]:
+def _make_raw_loader(uri: str, loaded_raw: RawInput) -> Callable[[], RawInput]:
     """Return a function that reads a raw, unless it is the one that is already loaded."""
-    return lambda: loaded if uri == loaded.uri else _read_raw(uri)
+    return lambda: loaded_raw if uri == loaded_raw.uri else _read_raw(uri)
 
 
 def write_binned_fits(run: PipelineRun) -> bytes:
@@ -163,13 +166,13 @@ class ChildWorker:
         self.results: ResultsStore = open_results(settings.results_url)
         self.calibs = CalibStore(settings.calibs_path, self.results)
         self._bad_exposures = BadExposureStore(self.results.engine)
-        self._cache = CalibCache(self.calibs, self.results)
+        self._calib_cache = CalibCache(self.calibs, self.results)
         self.runner = PipelineRunner(calibs_for=self._make_frame_calibs)
-        self.preloads = Preloads(self.results, self._cache, self.runner.built)
+        self.preloads = PreloadedVisits(self.results, self._calib_cache, self.runner.list_payloads)
         self._exclusions = ExclusionStore(self.results.engine)
         self.verifier = Verifier(self.runner, self._make_frame_calibs, settings.thresholds)
         if settings.camera is not None:
-            with contextlib.suppress(RapidError):  # its jobs will fail with the reason
+            with contextlib.suppress(RapidError):  # if the definition is invalid, each job will fail with that error
                 load_camera(settings.camera)
         for name in settings.warm:
             try:
@@ -180,11 +183,11 @@ class ChildWorker:
                 log.warning("pipeline cannot be built", pipeline=name, error=error.message)
 
     def _make_frame_calibs(self, info: ExposureInfo) -> FrameCalibs:
-        return FrameCalibs(self._cache, info)
+        return FrameCalibs(self._calib_cache, info)
 
     def run_job(self, job: Job) -> ChildReply:
         """Run one job and write its products."""
-        self._cache.refresh()
+        self._calib_cache.refresh()
         camera = load_camera(job.camera)
         pipeline = load_pipeline(job.batch.pipeline)
         if job.config:
@@ -193,14 +196,15 @@ class ChildWorker:
             except KeyError as error:
                 message = f"pipeline {pipeline.name} has no payload {error.args[0]}"
                 raise PayloadError(message, pipeline=pipeline.name) from error
-        skipped = self._bad_exposures.excluded_inputs(job.camera, job.inputs, job.detector) if job.inputs else {}
+        skipped_inputs = self._bad_exposures.excluded_inputs(job.camera, job.inputs, job.detector) if job.inputs else {}
         input_provenances = {
             exposure_id: provenance
             for exposure_id in job.inputs
-            if exposure_id not in skipped and (provenance := self._find_input(job, exposure_id, skipped, camera))
+            if exposure_id not in skipped_inputs
+            and (provenance := self._find_input_provenance(job, exposure_id, skipped_inputs, camera))
         }
         inputs = [(exposure_id, provenance.raw) for exposure_id, provenance in input_provenances.items()]
-        excluded_for = self._make_excluded_amps_lookup(camera) if job.inputs else None
+        get_excluded_amps = self._make_excluded_amps_lookup(camera) if job.inputs else None
         raw = _read_raw(job.raw_uri)
         base_pipeline = base_pipeline_name(pipeline.name)
         run = self.runner.run(
@@ -208,65 +212,72 @@ class ChildWorker:
             pipeline=pipeline,
             camera=camera,
             run_label=job.batch.run,
-            inputs=[(exposure_id, _make_loader(uri, raw)) for exposure_id, uri in inputs],
-            calibs=self._pin_calibs(job, base_pipeline) if base_pipeline is not None else None,
-            excluded_for=excluded_for,
+            inputs=[(exposure_id, _make_raw_loader(uri, raw)) for exposure_id, uri in inputs],
+            calibs=self._get_base_result_calibs(job, base_pipeline) if base_pipeline is not None else None,
+            get_excluded_amps=get_excluded_amps,
         )
         if input_provenances:
-            # A build that reuses finished masters does not read its input raws, so take their checksums from their results.
+            # A build that reuses existing master calibs does not read its input raws, so take their recorded checksums.
             recorded_checksums = {
                 str(exposure_id): provenance.raw_sha256 for exposure_id, provenance in sorted(input_provenances.items())
             }
             checksums = recorded_checksums | run.result.provenance.input_sha256
             run.result.provenance = run.result.provenance.model_copy(update={"input_sha256": checksums})
         for amp, reason in run.frame.excluded_amps.items() if pipeline.builds else ():
-            run.result.amps[amp] = {EXCLUDED: reason}  # replaces any numbers from the build
-        if skipped:
-            run.result.metrics["n_inputs_excluded"] = len(skipped)
+            run.result.amps[amp] = {EXCLUDED: reason}  # replaces any metrics that the build measured for this amp
+        if skipped_inputs:
+            run.result.metrics["n_inputs_excluded"] = len(skipped_inputs)
             run.result.metrics["inputs_excluded"] = "; ".join(
-                f"{exposure}: {reason}" for exposure, reason in skipped.items()
+                f"{exposure}: {reason}" for exposure, reason in skipped_inputs.items()
             )[:1000]
         if not (pipeline.builds or pipeline.verifies):
-            release_spare_file()  # no calibration sequence is running, so the builds' scratch file is not needed
+            release_spare_file()  # no calibration exposures are being taken, so free the scratch file for stacking
         self._write_products(run)
         if base_pipeline is not None:
             return ChildReply(result=run.result, joins=base_pipeline)
-        certified = None
+        certified_calib_id = None
         if pipeline.builds and pipeline.builds != GAINS.name:
-            load_newest_raw = _make_loader(inputs[-1][1], raw) if inputs else None
-            certified = self._certify(
-                run, pipeline, camera, list(input_provenances), newest=load_newest_raw, excluded_for=excluded_for
+            load_newest_raw = _make_raw_loader(inputs[-1][1], raw) if inputs else None
+            certified_calib_id = self._verify_and_register_calib(
+                run,
+                pipeline,
+                camera,
+                list(input_provenances),
+                load_newest_raw=load_newest_raw,
+                get_excluded_amps=get_excluded_amps,
             )
         else:
             self.verifier.verify_exposure(run, pipeline)
         run.frame.inputs = []
-        return ChildReply(result=run.result, certified=certified)
+        return ChildReply(result=run.result, certified=certified_calib_id)
 
-    def _pin_calibs(self, job: Job, pipeline: str) -> PinnedCalibs:
+    def _get_base_result_calibs(self, job: Job, pipeline: str) -> PinnedCalibs:
         """Return the calibs of the result that an afterburner extends, so that it measures the same image."""
-        stored = self.results.results(
+        base_results = self.results.results(
             job.batch.exposure_id, camera=job.camera, run=job.batch.run, pipeline=pipeline, detector=job.detector
         )
-        if not stored:
+        if not base_results:
             message = f"no {pipeline} of exposure {job.batch.exposure_id} detector {job.detector} to add to"
             raise PayloadRetryError(message, exposure=job.batch.exposure_id, detector=job.detector)
-        return PinnedCalibs(self.calibs, self.results, job.camera, stored[0].provenance.calibs)
+        return PinnedCalibs(self.calibs, self.results, job.camera, base_results[0].provenance.calibs)
 
-    def _find_input(self, job: Job, exposure_id: int, skipped: dict[int, str], camera: Camera) -> Provenance | None:
+    def _find_input_provenance(
+        self, job: Job, exposure_id: int, skipped_inputs: dict[int, str], camera: Camera
+    ) -> Provenance | None:
         """Return the provenance of the result of one input exposure of a calib build. It contains the URI of the raw.
 
-        Return None, and add the reason to ``skipped``, if the detector was excluded or its raw could not be used.
+        Return None, and add the reason to ``skipped_inputs``, if the detector was excluded or its raw could not be used.
         """
         for result in self.results.results(exposure_id, camera=job.camera, detector=job.detector):
             reason = self._find_excluded(camera, result.begin).detectors.get(job.detector)
             if reason is not None:
-                skipped[exposure_id] = reason
+                skipped_inputs[exposure_id] = reason
                 return None
             return result.provenance
         for summary in self.results.summary_versions(job.camera, exposure_id):
             status = summary.detectors.get(job.detector)
             if status is not None and status.state is not DetectorState.SUPERSEDED:
-                skipped[exposure_id] = f"{status.state.value}: {status.reason or 'no reason given'}"
+                skipped_inputs[exposure_id] = f"{status.state.value}: {status.reason or 'no reason given'}"
                 return None
         message = f"no result of exposure {exposure_id} detector {job.detector} to build from"
         raise PayloadError(message, exposure=exposure_id, detector=job.detector)
@@ -286,7 +297,7 @@ class ChildWorker:
             self.products.put(key, file.data, content_type=file.content_type)
             result.products[name] = key
         if frame.tables or frame.files:
-            # Tables and pictures have no header for the provenance.
+            # Tables and image files have no header for the provenance.
             kind = "provenance" if base_pipeline_name(result.pipeline) is None else "afterburner_provenance"
             key = detector_key(result, kind=kind, extension="json")
             document = {**result.provenance.model_dump(mode="json"), "products": dict(result.products)}
@@ -294,11 +305,11 @@ class ChildWorker:
             result.products[kind] = key
 
     def _find_excluded(self, camera: Camera, begin_tai: datetime | None) -> Excluded:
-        """Return the amps and detectors excluded in an exposure, by the same rule as in the head."""
+        """Return the amps and detectors that are excluded from processing in an exposure. The head uses the same rule."""
         begin = begin_utc(begin_tai, now=datetime.now(UTC))
         return choose_excluded(self._exclusions.active(camera.name, begin), camera, begin)
 
-    def _make_excluded_amps_lookup(self, camera: Camera) -> ExcludedFor:
+    def _make_excluded_amps_lookup(self, camera: Camera) -> ExcludedAmpsLookup:
         """Return a function that gives the amps excluded in an input of a build."""
 
         def find_excluded_amps(info: ExposureInfo) -> Mapping[str, str]:
@@ -306,17 +317,20 @@ class ChildWorker:
 
         return find_excluded_amps
 
-    def _certify(
+    def _verify_and_register_calib(
         self,
         run: PipelineRun,
         pipeline: Pipeline,
         camera: Camera,
         inputs: list[int],
         *,
-        newest: Callable[[], RawInput] | None,
-        excluded_for: ExcludedFor | None,
+        load_newest_raw: Callable[[], RawInput] | None,
+        get_excluded_amps: ExcludedAmpsLookup | None,
     ) -> str | None:
-        """Verify a new calib and register it as certified or rejected. Return its id if it was certified."""
+        """Verify a new calib and register it as certified or rejected. Return its id if it was certified.
+
+        ``load_newest_raw`` reads the newest input exposure, which is calibrated with the new calib as a test.
+        """
         frame: Frame = run.frame
         if frame.image is None or pipeline.builds is None:
             message = f"pipeline {pipeline.name} built nothing"
@@ -331,12 +345,18 @@ class ChildWorker:
             raise ConfigurationError("image", str(error)) from error
         # Free these arrays first, because the verification calibrates another full image.
         frame.image = frame.variance = frame.counts = frame.mask = None
-        verified = None
-        if newest is not None:
-            verified = self.verifier.verify_master(
-                run, pipeline.builds, calib, newest(), tuple(inputs), frame.excluded_amps, excluded_for=excluded_for
+        verification = None
+        if load_newest_raw is not None:
+            verification = self.verifier.verify_master(
+                run,
+                pipeline.builds,
+                calib,
+                load_newest_raw(),
+                tuple(inputs),
+                frame.excluded_amps,
+                get_excluded_amps=get_excluded_amps,
             )
-        table = frame.calib_table if frame.calib_table is not None else _collect_amp_numbers(frame.amps)
+        table = frame.calib_table if frame.calib_table is not None else _collect_finite_amp_metrics(frame.amps)
         if not calib_kind(pipeline.builds).is_table_of_curves:
             table = {**table, **{amp: {**table.get(amp, {}), EXCLUDED: 1.0} for amp in frame.excluded_amps}}
         record = self.calibs.certify(
@@ -351,14 +371,14 @@ class ChildWorker:
             certified_by="policy",
             note=f"{pipeline.name} {pipeline.version}",
             provenance=run.result.provenance,
-            verified=verified,
+            verified=verification,
         )
         run.result.metrics["calib_id"] = record.calib_id
         run.result.metrics["calib_state"] = record.state.value
         return record.calib_id if record.state is CalibState.CERTIFIED else None
 
 
-def _collect_amp_numbers(amps: dict[str, dict[str, Any]]) -> dict[str, dict[str, float]]:
+def _collect_finite_amp_metrics(amps: dict[str, dict[str, Any]]) -> dict[str, dict[str, float]]:
     """Return the per-amp metrics that are finite numbers."""
     return {
         amp: {
@@ -415,7 +435,7 @@ def main() -> None:
     with open_reply_pipe(watch_compilations) as send:
         if settings := sys.stdin.readline():  # otherwise the parent is already gone
             worker = ChildWorker(ChildSettings.model_validate_json(settings))
-            work(worker, sys.stdin, lambda answer: send(answer.model_dump_json()))
+            work(worker, sys.stdin, lambda reply: send(reply.model_dump_json()))
 
 
 if __name__ == "__main__":

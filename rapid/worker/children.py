@@ -1,8 +1,8 @@
-"""Start, replace and stop the payload processes of one worker.
+"""Start, replace and stop the child processes in which one worker runs its payloads (science code).
 
-A worker has one active process. In the preempting mode, where a backlog job is killed to make room for a new exposure,
-it also keeps a spare process that has already loaded its payloads. No process outlives its worker, and no job waits for
-an old process to exit.
+A worker has one active process. In the preempting mode, where the job of an older exposure is killed to make room for
+a new exposure, it also keeps a spare process that has already loaded its payloads. No process outlives its worker, and
+no job waits for an old process to exit.
 """
 
 import asyncio
@@ -21,17 +21,17 @@ class PayloadChildren:
 
     def __init__(self, settings: ChildSettings) -> None:
         self._settings = settings
-        self._child: PayloadChild | None = None
+        self._active: PayloadChild | None = None
         self._spare: PayloadChild | None = None
-        self._starting: asyncio.Task[None] | None = None
-        self._retired: set[asyncio.Task[None]] = set()
+        self._spare_start_task: asyncio.Task[None] | None = None
+        self._kill_tasks: set[asyncio.Task[None]] = set()
 
     @property
     def active(self) -> PayloadChild | None:
         """The process for the next job; None if there is none."""
-        return self._child
+        return self._active
 
-    async def ready(self) -> PayloadChild:
+    async def get_ready_child(self) -> PayloadChild:
         """Return a ready process: the active one, the spare, or a new one.
 
         Raises
@@ -39,52 +39,52 @@ class PayloadChildren:
         ChildDiedError
             Raised if a new one does not become ready.
         """
-        if self._child is None and self._starting is not None:
-            await asyncio.gather(self._starting, return_exceptions=True)
-        if self._child is None and self._spare is not None:
-            self._child, self._spare = self._spare, None
-        if self._child is None:
+        if self._active is None and self._spare_start_task is not None:
+            await asyncio.gather(self._spare_start_task, return_exceptions=True)
+        if self._active is None and self._spare is not None:
+            self._active, self._spare = self._spare, None
+        if self._active is None:
             child = PayloadChild(self._settings)
             await child.start()
-            self._child = child
-        return self._child
+            self._active = child
+        return self._active
 
     def keep_spare(self, *, is_wanted: bool) -> None:
-        """Start or end the warm spare. Never waits."""
+        """Start or stop the spare process in the background, depending on ``is_wanted``."""
         if not is_wanted:
             spare, self._spare = self._spare, None
             self._kill_in_background(spare)
-        elif self._spare is None and (self._starting is None or self._starting.done()):
-            self._starting = asyncio.create_task(self._start_spare())
+        elif self._spare is None and (self._spare_start_task is None or self._spare_start_task.done()):
+            self._spare_start_task = asyncio.create_task(self._start_spare())
 
-    def retire(self) -> None:
-        """End the active process without waiting until the system has freed its memory."""
-        child, self._child = self._child, None
+    def kill_active_in_background(self) -> None:
+        """Kill the active process without waiting until the system has freed its memory."""
+        child, self._active = self._active, None
         self._kill_in_background(child)
 
-    async def drop(self) -> None:
+    async def kill_active(self) -> None:
         """Kill the active process, and wait until it has exited."""
-        child, self._child = self._child, None
+        child, self._active = self._active, None
         if child is not None:
             await child.kill()
 
     async def restart(self) -> None:
-        """Replace all processes with new ones. If one does not start, the next job tries again and may fail."""
-        await self.drop()
-        await self._drop_spare()
+        """Replace all processes with new ones. If the new process does not start, the next job tries to start one again."""
+        await self.kill_active()
+        await self._kill_spare()
         try:
-            child = await self.ready()
+            child = await self.get_ready_child()
         except ChildDiedError as error:
             log.error("payload process cannot be started", error=error.message)
         else:
             log.info("payload process restarted", child_pid=child.pid)
 
-    async def end(self) -> None:
+    async def stop_all(self) -> None:
         """Stop all processes."""
-        await cancel(self._starting)
-        await self.drop()
-        await self._drop_spare()
-        await asyncio.gather(*self._retired, return_exceptions=True)
+        await cancel(self._spare_start_task)
+        await self.kill_active()
+        await self._kill_spare()
+        await asyncio.gather(*self._kill_tasks, return_exceptions=True)
 
     async def _start_spare(self) -> None:
         spare = PayloadChild(self._settings)
@@ -96,7 +96,7 @@ class PayloadChildren:
         self._spare = spare
         log.info("spare child ready", child_pid=spare.pid)
 
-    async def _drop_spare(self) -> None:
+    async def _kill_spare(self) -> None:
         spare, self._spare = self._spare, None
         if spare is not None:
             await spare.kill()
@@ -104,5 +104,5 @@ class PayloadChildren:
     def _kill_in_background(self, child: PayloadChild | None) -> None:
         if child is not None:
             kill_task = asyncio.create_task(child.kill())
-            self._retired.add(kill_task)
-            kill_task.add_done_callback(self._retired.discard)
+            self._kill_tasks.add(kill_task)
+            kill_task.add_done_callback(self._kill_tasks.discard)

@@ -1,4 +1,4 @@
-"""Report the memory of a worker and its payload processes to Redis, for the display and `rapid status`."""
+"""Report the memory use of a worker and its child processes to Redis, for the web display and `rapid status`."""
 
 import asyncio
 import contextlib
@@ -17,7 +17,8 @@ REPORT_INTERVAL_S = 10.0
 def memory_mb() -> float:
     """Return the resident memory of this process and all its descendants [MB].
 
-    Mapped files do not count: all workers of a machine share the calibs, and the kernel can reclaim their pages.
+    Memory-mapped files do not count: all workers of a machine share the mapped calibration files, and the kernel can
+    reclaim their pages.
     """
     parent = psutil.Process()
     total = 0
@@ -29,11 +30,11 @@ def memory_mb() -> float:
 
 
 async def report_memory(
-    board: AsyncBoard, worker_id: str, *, pools: Collection[str] = (), every_s: float = REPORT_INTERVAL_S
+    job_queue: AsyncBoard, worker_id: str, *, pools: Collection[str] = (), interval_s: float = REPORT_INTERVAL_S
 ) -> None:
-    """Report the memory at intervals until cancelled."""
+    """Report the memory use, and the worker pools to which the worker belongs, at intervals until cancelled."""
     outage = Outage("memory cannot be reported")
     while True:
         async with outage:
-            await board.execute(report_worker, worker_id, memory_mb=memory_mb(), pools=pools)
-        await asyncio.sleep(every_s)
+            await job_queue.execute(report_worker, worker_id, memory_mb=memory_mb(), pools=pools)
+        await asyncio.sleep(interval_s)

@@ -1,4 +1,4 @@
-"""Messages between a worker and its payload child, one JSON line each."""
+"""Messages between a worker and the child process that runs its payloads (science code), one JSON line each."""
 
 from datetime import datetime
 from pathlib import Path
@@ -6,7 +6,7 @@ from typing import Any
 
 from pydantic import Field
 
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 from rapid.errors import RapidError, Retry, StoreError
 from rapid.stores.results.models import DetectorResult
 
@@ -20,47 +20,50 @@ def serialise_error(error: RapidError) -> dict[str, Any]:
     return error.to_dict() | ({"retry": Retry.WAIT.value} if is_unavailable else {})
 
 
-class ChildSettings(Document):
+class ChildSettings(NoExtraFieldsModel):
     """Settings that the parent sends when the child starts."""
 
     results_url: str
     products_url: str
     calibs_path: Path
-    thresholds: Path | None = Field(default=None, description="File with a site's thresholds for verifying calibs.")
+    thresholds: Path | None = Field(
+        default=None, description="File with an observatory's thresholds for verifying calibrations."
+    )
     sky_folder: Path | None = Field(default=None, description="Folder of Gaia stars and camera orientations.")
     templates: Path | None = Field(default=None, description="Folder of templates for image subtraction.")
     camera: str | None = Field(default=None, description="Camera whose definition to load before the first job.")
     warm: list[str] = Field(default_factory=list, description="Pipelines whose payloads to load before the first job.")
 
 
-class Preload(Document):
-    """A command to load the data that an announced visit needs for one detector, or to release them.
+class Preload(NoExtraFieldsModel):
+    """A command to load, or to release, the data that one detector needs for a visit that the telescope has announced.
 
-    Each command loads only one calib, so that a job that arrives meanwhile is delayed by at most one such load.
+    Each command loads only one calibration file, so that a job that arrives meanwhile is delayed by at most one load.
     """
 
-    group_id: str
-    is_release: bool = False
+    group_id: str = Field(description="The GROUPID that the exposures of the visit will have; it identifies the visit.")
+    is_release: bool = Field(default=False, description="Whether to release the visit's data instead of loading them.")
     camera: str = ""
     detector: int = 0
     filters: tuple[str, ...] = Field(default=(), description="Announced filters or bands; empty for any.")
     begin: datetime | None = Field(default=None, description="Announced start, TAI.")
     sky: tuple[float, float] | None = Field(default=None, description="Announced pointing, ICRS [deg].")
     angle_deg: float | None = Field(default=None, description="Announced angle of the camera on the sky.")
-    step: int = 0
+    step: int = Field(default=0, description="Index of the calibration file to load; after the last, payloads preload.")
 
 
-class ChildReply(Document):
+class ChildReply(NoExtraFieldsModel):
     """The child's reply: that it is ready, the result of a job, or its error."""
 
     ready: bool = False
     more: bool = Field(default=False, description="For a preload: whether another step follows.")
     result: DetectorResult | None = None
     joins: str | None = Field(
-        default=None, description="For an afterburner: pipeline whose result it extends; None for a separate result."
+        default=None,
+        description="For an afterburner (a later, additional pipeline): the pipeline whose result it extends.",
     )
     certified: str | None = Field(
-        default=None, description="Id of the calib that a build certified; None if it was rejected."
+        default=None, description="Id of the master calibration that the job built and certified; None if rejected."
     )
     error: dict[str, Any] | None = Field(
         default=None, description="The error's code, message, retry policy and traceback."

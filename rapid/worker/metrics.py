@@ -5,7 +5,7 @@ from prometheus_client import REGISTRY, CollectorRegistry, Counter, Histogram
 from rapid.board.dispatch.models import Job
 from rapid.stores.results.models import DetectorResult
 
-BUCKETS_S = (0.001, 0.01, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 30, 60, 120, 600)
+DURATION_BUCKETS_S = (0.001, 0.01, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 30, 60, 120, 600)
 
 
 class WorkerMetrics:
@@ -16,21 +16,21 @@ class WorkerMetrics:
             "rapid_queue_wait_seconds",
             "Time from enqueuing an exposure until one of its jobs is claimed",
             ["pipeline", "priority"],
-            buckets=BUCKETS_S,
+            buckets=DURATION_BUCKETS_S,
             registry=registry,
         )
         self.run_seconds = Histogram(
             "rapid_job_run_seconds",
             "Wall time of a pipeline on one detector",
             ["pipeline"],
-            buckets=BUCKETS_S,
+            buckets=DURATION_BUCKETS_S,
             registry=registry,
         )
         self.payload_seconds = Histogram(
             "rapid_payload_run_seconds",
             "Wall time of one payload on one detector",
             ["payload"],
-            buckets=BUCKETS_S,
+            buckets=DURATION_BUCKETS_S,
             registry=registry,
         )
         self.cpu_seconds = Counter("rapid_job_cpu_seconds", "CPU time of jobs", ["pipeline"], registry=registry)
@@ -42,17 +42,17 @@ class WorkerMetrics:
             "rapid_job_peak_memory_bytes",
             "Peak memory of a job",
             ["pipeline"],
-            buckets=tuple(x * 2**20 for x in (128, 256, 512, 768, 1024, 1536, 2048, 4096)),
+            buckets=tuple(megabytes * 2**20 for megabytes in (128, 256, 512, 768, 1024, 1536, 2048, 4096)),
             registry=registry,
         )
         self.failures = Counter("rapid_jobs_failed", "Failed attempts", ["pipeline", "code"], registry=registry)
         self.leases_lost = Counter("rapid_leases_lost", "Jobs whose lease went to another worker", registry=registry)
         self.preemptions = Counter(
-            "rapid_preemptions", "Backlog jobs that were preempted by current ones", registry=registry
+            "rapid_preemptions", "Jobs of older exposures that were killed for a new exposure", registry=registry
         )
 
     def observe(self, job: Job, result: DetectorResult) -> None:
-        """Add the costs of a finished job."""
+        """Record the queue wait, run time, I/O and peak memory of a finished job."""
         pipeline = result.pipeline
         waited_s = max(job.claimed_ms - job.posted_ms, 0) / 1000
         self.queue_seconds.labels(pipeline=pipeline, priority=job.priority.value).observe(waited_s)

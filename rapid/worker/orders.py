@@ -1,7 +1,7 @@
-"""Receive the control commands (*orders*) for a worker: preempt a backlog job, or restart the payload processes.
+"""Receive the control commands (*orders*) for a worker: preempt an older exposure's job, or restart its child processes.
 
-One task waits for them on one Redis connection for the worker's whole life. Waiting separately during each backlog job
-would cost a connection each time, because a blocking pop can be cancelled only by closing its connection. A preemption
+One task waits for them on one Redis connection for the worker's whole life. Waiting separately during each job would
+cost a new connection each time, because a blocking pop can be cancelled only by closing its connection. A preemption
 can therefore arrive at any time, even before the reply that assigns the job. So it names its job, and is remembered
 until the worker checks for it. A preemption of a job that has already ended has no effect.
 """
@@ -17,32 +17,32 @@ from rapid.errors import RapidError
 ORDER_TIMEOUT_S = 60.0
 """Timeout of one wait for an order [s]."""
 
-MAX_PREEMPTIONS = 16
-"""Maximum number of remembered preemptions. A worker has one backlog job at a time."""
+MAX_REMEMBERED_PREEMPTIONS = 16
+"""Maximum number of remembered preemptions. A few are enough, because a worker runs one job at a time."""
 
 
-class OrderWatch:
+class OrderListener:
     """Receives the control commands for one worker.
 
     Attributes
     ----------
     restart : asyncio.Event
-        Set when the payload processes must be restarted; the restart clears it.
+        Set when the child processes must be restarted; the worker clears it when it restarts them.
     """
 
-    def __init__(self, board: AsyncBoard, worker_id: str) -> None:
-        self._board = board
+    def __init__(self, job_queue: AsyncBoard, worker_id: str) -> None:
+        self._job_queue = job_queue
         self._worker_id = worker_id
-        self._preempted: deque[tuple[str, int]] = deque(maxlen=MAX_PREEMPTIONS)
-        self._changed = asyncio.Event()
+        self._preempted_jobs: deque[tuple[str, int]] = deque(maxlen=MAX_REMEMBERED_PREEMPTIONS)
+        self._preemption_received = asyncio.Event()
         self.restart = asyncio.Event()
 
     async def run(self) -> None:
         """Listen until cancelled. Continues after an outage of the server."""
-        outage = Outage("orders cannot be received", errors=RapidError)
+        outage = Outage("cannot receive the worker's control commands", errors=RapidError)
         while True:
             async with outage:
-                order = await self._board.wait_for_order(self._worker_id, timeout_s=ORDER_TIMEOUT_S)
+                order = await self._job_queue.wait_for_order(self._worker_id, timeout_s=ORDER_TIMEOUT_S)
                 if order is None:
                     continue
                 if order.order is Order.RESTART:
@@ -56,11 +56,11 @@ class OrderWatch:
 
     async def wait_for_preemption(self, job: Job) -> None:
         """Wait until a job is preempted."""
-        while (job.job_id, job.token) not in self._preempted:
-            self._changed.clear()
-            await self._changed.wait()
+        while (job.job_id, job.token) not in self._preempted_jobs:
+            self._preemption_received.clear()
+            await self._preemption_received.wait()
 
-    def _record_preemption(self, job_id: str, token: int) -> None:
-        if (job_id, token) not in self._preempted:
-            self._preempted.append((job_id, token))
-        self._changed.set()
+    def _record_preemption(self, job_id: str, lease_token: int) -> None:
+        if (job_id, lease_token) not in self._preempted_jobs:
+            self._preempted_jobs.append((job_id, lease_token))
+        self._preemption_received.set()

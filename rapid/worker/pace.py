@@ -9,25 +9,25 @@ import time
 
 from rapid.worker.messages import ChildReply
 
-SMOOTHING = 0.25
-"""Weight of the newest job in the running mean."""
+NEWEST_JOB_WEIGHT = 0.25
+"""Weight of the newest job in the exponential moving average of the job time."""
 
 
-class Pace:
-    """Measures the time of jobs and gives the number of jobs to claim.
+class ClaimSizer:
+    """Tracks the average time per job, and derives from it how many jobs to claim at once.
 
     Parameters
     ----------
     window_s
         Maximum duration of the jobs that are claimed together [s].
-    most
+    max_jobs
         Maximum number of jobs that are claimed together.
     """
 
-    def __init__(self, window_s: float = 0.02, most: int = 256) -> None:
+    def __init__(self, window_s: float = 0.02, max_jobs: int = 256) -> None:
         self._window_s = window_s
-        self._max_jobs = most
-        self._mean_s: float | None = None
+        self._max_jobs = max_jobs
+        self._mean_job_s: float | None = None
 
     @property
     def window_s(self) -> float:
@@ -37,17 +37,17 @@ class Pace:
     @property
     def limit(self) -> int:
         """Number of jobs to claim: one until jobs are known to be short."""
-        if self._mean_s is None:
+        if self._mean_job_s is None:
             return 1
-        return max(1, min(self._max_jobs, int(self._window_s / max(self._mean_s, 1e-6))))
+        return max(1, min(self._max_jobs, int(self._window_s / max(self._mean_job_s, 1e-6))))
 
     def observe(self, run_s: float, n_jobs: int = 1) -> None:
         """Add the total time of some jobs [s]. After one slow job, jobs are claimed singly again."""
         per_job_s = run_s / n_jobs
-        if self._mean_s is None or per_job_s > self._mean_s:
-            self._mean_s = per_job_s
+        if self._mean_job_s is None or per_job_s > self._mean_job_s:
+            self._mean_job_s = per_job_s
         else:
-            self._mean_s += SMOOTHING * (per_job_s - self._mean_s)
+            self._mean_job_s += NEWEST_JOB_WEIGHT * (per_job_s - self._mean_job_s)
 
 
 class JobTimer:
@@ -58,15 +58,18 @@ class JobTimer:
     """
 
     def __init__(self) -> None:
-        self._since_s = time.monotonic()
+        self._started_s = time.monotonic()
 
     def begin(self) -> None:
         """Start the clock: a job was claimed after an idle time."""
-        self._since_s = time.monotonic()
+        self._started_s = time.monotonic()
 
-    def end(self, answer: ChildReply | None) -> None:
-        """Store the time as ``worker_s`` in the job's result, except for an afterburner, and restart the clock."""
+    def end(self, reply: ChildReply | None) -> None:
+        """Store the elapsed time as ``worker_s`` in the job's result, and restart the clock.
+
+        A result that extends an earlier one (``reply.joins`` is set) gets no time, so that the earlier time is kept.
+        """
         now_s = time.monotonic()
-        if answer is not None and answer.result is not None and answer.joins is None:
-            answer.result.timings["worker_s"] = round(now_s - self._since_s, 6)
-        self._since_s = now_s
+        if reply is not None and reply.result is not None and reply.joins is None:
+            reply.result.timings["worker_s"] = round(now_s - self._started_s, 6)
+        self._started_s = now_s

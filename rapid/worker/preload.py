@@ -1,8 +1,8 @@
-"""Load the data for announced visits while the worker is idle.
+"""Load the data for upcoming visits, which the telescope announces before it exposes, while the worker is idle.
 
-The payload child loads the calibs of a detector and the tiles of the reference catalogue around it. It does so in small
-steps and only while the worker is idle, so that a new job waits for one step at most. If an announcement expires or is
-canceled, the loaded data are released.
+The worker's child process loads a detector's calibration files and the tiles of the reference catalogue around it. It
+does so in small steps and only while the worker is idle, so that a new job waits for one step at most. If an
+announcement expires or is canceled, the loaded data are released.
 """
 
 import asyncio
@@ -28,10 +28,10 @@ from rapid.worker.process import PayloadChild
 log = structlog.get_logger()
 
 MERGE_INTERVAL_S = 0.25
-"""Announcements within this interval are merged, because a fan-out service sends one for each detector [s]."""
-MAX_READS = 20
-"""Maximum number of reads before the announcements are processed, even if more follow."""
-MAX_DETECTORS = 16
+"""Announcements within this interval are merged, because a visit may be announced once for each detector [s]."""
+MAX_MERGE_READS = 20
+"""Maximum number of further reads for merging announcements. Then they are processed, even if more follow."""
+MAX_PRELOADED_DETECTORS = 16
 """Maximum number of detectors that a worker prepares for one visit. Each takes 0.12 GB of the page cache."""
 
 
@@ -42,15 +42,19 @@ def choose_preload_detectors(
     workers: list[str],
     worker_id: str,
     selected: Collection[int] | None = None,
-    limit: int = MAX_DETECTORS,
+    limit: int = MAX_PRELOADED_DETECTORS,
 ) -> list[int]:
-    """Return the detectors that a worker preloads: those that it ran last, then its share of those with no live worker.
+    """Return the detectors that a worker preloads: those that it processed last, then its share of the unassigned ones.
+
+    A detector is unassigned if the worker that processed it last is no longer alive.
 
     Parameters
     ----------
     detectors
         All detectors of the camera. Shares are computed from all, so that a later announcement does not move detectors
         between workers.
+    last_worker
+        The id of the worker that last processed each detector.
     selected
         Detectors to prepare; all if None.
 
@@ -59,11 +63,11 @@ def choose_preload_detectors(
     >>> choose_preload_detectors([1, 2, 3, 4], last_worker={3: "a", 4: "b"}, workers=["a", "b"], worker_id="a")
     [3, 1]
     """
-    assigned = [number for number in detectors if last_worker.get(number) == worker_id]
+    assigned = [detector_id for detector_id in detectors if last_worker.get(detector_id) == worker_id]
     live_workers = sorted({*workers, worker_id})
-    unassigned = [number for number in detectors if last_worker.get(number) not in live_workers]
-    share = assigned + unassigned[live_workers.index(worker_id) :: len(live_workers)]
-    return [number for number in share if selected is None or number in selected][:limit]
+    unassigned = [detector_id for detector_id in detectors if last_worker.get(detector_id) not in live_workers]
+    chosen_detectors = assigned + unassigned[live_workers.index(worker_id) :: len(live_workers)]
+    return [detector_id for detector_id in chosen_detectors if selected is None or detector_id in selected][:limit]
 
 
 @dataclass(frozen=True)
@@ -77,66 +81,70 @@ class _PreparedVisit:
     """
 
     visit: NextVisit
-    until_s: float
+    expires_at_s: float
     detectors: frozenset[int]
 
 
 class Preloader:
-    """Follows announcements for one worker.
+    """Reads the announcements of upcoming visits, and has one worker's child process preload their data.
 
     Parameters
     ----------
     is_idle
         Set while the worker waits for a job.
     child
-        Returns the worker's payload child, if it has one.
+        Returns the worker's child process, if it has one.
     """
 
     def __init__(
         self,
         spec: WorkerSpec,
         camera: Camera,
-        board: AsyncBoard,
+        job_queue: AsyncBoard,
         *,
         is_idle: asyncio.Event,
         child: Callable[[], PayloadChild | None],
     ) -> None:
-        self._spec = spec
+        self._worker_spec = spec
         self._camera = camera
-        self._board = board
+        self._job_queue = job_queue
         self._is_idle = is_idle
-        self._child = child
-        self._todo: deque[tuple[str, Preload]] = deque()
-        self._prepared: dict[str, _PreparedVisit] = {}
+        self._get_child = child
+        self._pending_preloads: deque[tuple[str, Preload]] = deque()
+        self._prepared_visits: dict[str, _PreparedVisit] = {}
 
     async def run(self) -> None:
         """Follow announcements until cancelled."""
-        outage = Outage("announcements cannot be followed for now", errors=RapidError)
+        outage = Outage("cannot read the announcements of upcoming visits", errors=RapidError)
         while True:
             async with outage:
-                after = await self._board.execute(store.last_update_id)
-                for visit, _ in reversed(await self._board.execute(store.get_announced)):
-                    await self._load(visit)
+                last_entry_id = await self._job_queue.execute(store.last_update_id)
+                for visit, _ in reversed(await self._job_queue.execute(store.get_announced)):
+                    await self._schedule_preloads(visit)
                 while True:
-                    updates = await self._read_updates(after, wait_s=0.001 if self._todo else store.BLOCK_S)
+                    updates = await self._read_updates(
+                        last_entry_id, wait_s=0.001 if self._pending_preloads else store.BLOCK_S
+                    )
                     outage.record_success()
                     if updates:
-                        after = updates[-1].entry_id
+                        last_entry_id = updates[-1].entry_id
                         await self._apply_updates(updates)
-                    await self._expire()
-                    if self._todo:
-                        group_id, preload = self._todo.popleft()
-                        if await self._step(preload):
+                    await self._release_expired_visits()
+                    if self._pending_preloads:
+                        group_id, preload = self._pending_preloads.popleft()
+                        if await self._run_preload_step(preload):
                             next_step = preload.model_copy(update={"step": preload.step + 1})
-                            self._todo.appendleft((group_id, next_step))
+                            self._pending_preloads.appendleft((group_id, next_step))
 
-    async def _read_updates(self, after: str, *, wait_s: float) -> list[store.VisitUpdate]:
-        """Return the changes, together with those that follow closely if a visit is announced detector by detector."""
-        updates = await self._board.execute(store.follow, after, timeout_s=wait_s)
-        for _ in range(MAX_READS):
+    async def _read_updates(self, last_entry_id: str, *, wait_s: float) -> list[store.VisitUpdate]:
+        """Return the updates after a stream entry. If a visit is announced per detector, wait briefly for further ones."""
+        updates = await self._job_queue.execute(store.follow, last_entry_id, timeout_s=wait_s)
+        for _ in range(MAX_MERGE_READS):
             if not any(update.visit is not None and update.visit.detectors is not None for update in updates):
                 break
-            later_updates = await self._board.execute(store.follow, updates[-1].entry_id, timeout_s=MERGE_INTERVAL_S)
+            later_updates = await self._job_queue.execute(
+                store.follow, updates[-1].entry_id, timeout_s=MERGE_INTERVAL_S
+            )
             if not later_updates:
                 break
             updates += later_updates
@@ -151,27 +159,31 @@ class Preloader:
             else:
                 announced[update.group_id] = update.visit.merge_detectors(announced.get(update.group_id))
         for visit in announced.values():
-            await self._load(visit)
+            await self._schedule_preloads(visit)
 
-    async def _load(self, visit: NextVisit) -> None:
-        prepared = self._prepared.get(visit.group_id)
+    async def _schedule_preloads(self, visit: NextVisit) -> None:
+        prepared = self._prepared_visits.get(visit.group_id)
         previous_visit = prepared.visit if prepared is not None else None
         if previous_visit is not None and previous_visit.identity_json != visit.identity_json:
             await self._release(visit.group_id)  # announced again with changes
             previous_visit = None
         visit = visit.merge_detectors(previous_visit)
         prepared_detectors = prepared.detectors if prepared is not None and previous_visit is not None else frozenset()
-        assigned = [number for number in await self._choose_detectors(visit) if number not in prepared_detectors]
-        until_s = time.monotonic() + visit.life_s(now_s=datetime.now(UTC).timestamp())
-        self._prepared[visit.group_id] = _PreparedVisit(visit, until_s, prepared_detectors | frozenset(assigned))
-        for number in assigned:
-            self._todo.append((visit.group_id, _make_preload(visit, self._camera.name, number)))
+        assigned = [
+            detector_id for detector_id in await self._choose_detectors(visit) if detector_id not in prepared_detectors
+        ]
+        expires_at_s = time.monotonic() + visit.life_s(now_s=datetime.now(UTC).timestamp())
+        self._prepared_visits[visit.group_id] = _PreparedVisit(
+            visit, expires_at_s, prepared_detectors | frozenset(assigned)
+        )
+        for detector_id in assigned:
+            self._pending_preloads.append((visit.group_id, _make_preload(visit, self._camera.name, detector_id)))
         log.info("preparing an announced visit", group_id=visit.group_id, n_detectors=len(assigned))
 
-    async def _step(self, preload: Preload) -> bool:
+    async def _run_preload_step(self, preload: Preload) -> bool:
         """Let the child do one step once the worker is idle; return whether another step follows."""
         await self._is_idle.wait()
-        child = self._child()
+        child = self._get_child()
         if child is None:
             return False
         # Shield the request: if it were cancelled, its unread reply would be mistaken for the reply to the next job.
@@ -179,33 +191,41 @@ class Preloader:
 
     async def _choose_detectors(self, visit: NextVisit) -> list[int]:
         """Return the detectors that this worker prepares."""
-        pinned = frozenset(self._spec.pinned or ())
+        pinned_detectors = frozenset(self._worker_spec.pinned or ())
         detector_ids = [detector.id for detector in self._camera.detectors]
         selected = frozenset(detector_ids if visit.detectors is None else visit.detectors)
-        if pinned:
-            return [number for number in detector_ids if number in selected & pinned][:MAX_DETECTORS]
+        if pinned_detectors:
+            return [detector_id for detector_id in detector_ids if detector_id in selected & pinned_detectors][
+                :MAX_PRELOADED_DETECTORS
+            ]
         last_worker: dict[int, str] = {}
-        for pool in self._spec.pools:
-            last_workers = await self._board.execute(_get_last_workers, pool)
-            last_worker |= {int(number): worker.decode() for number, worker in last_workers}
+        for pool in self._worker_spec.pools:
+            last_workers = await self._job_queue.execute(_get_last_workers, pool)
+            last_worker |= {int(detector_id): worker.decode() for detector_id, worker in last_workers}
         workers = [
             state.worker_id
-            for state in await self._board.workers()
-            if not state.pinned and set(state.pools.replace(",", " ").split()) & set(self._spec.pools)
+            for state in await self._job_queue.workers()
+            if not state.pinned and set(state.pools.replace(",", " ").split()) & set(self._worker_spec.pools)
         ]
         return choose_preload_detectors(
-            detector_ids, last_worker=last_worker, workers=workers, worker_id=self._spec.worker_id, selected=selected
+            detector_ids,
+            last_worker=last_worker,
+            workers=workers,
+            worker_id=self._worker_spec.worker_id,
+            selected=selected,
         )
 
-    async def _expire(self) -> None:
+    async def _release_expired_visits(self) -> None:
         now_s = time.monotonic()
-        for group_id in [group_id for group_id, prepared in self._prepared.items() if prepared.until_s < now_s]:
+        for group_id in [
+            group_id for group_id, prepared in self._prepared_visits.items() if prepared.expires_at_s < now_s
+        ]:
             await self._release(group_id)
 
     async def _release(self, group_id: str) -> None:
-        self._todo = deque(entry for entry in self._todo if entry[0] != group_id)
-        if self._prepared.pop(group_id, None) is not None:
-            await self._step(Preload(group_id=group_id, is_release=True))
+        self._pending_preloads = deque(entry for entry in self._pending_preloads if entry[0] != group_id)
+        if self._prepared_visits.pop(group_id, None) is not None:
+            await self._run_preload_step(Preload(group_id=group_id, is_release=True))
 
 
 def _get_last_workers(prefix: str, pool: str) -> RedisOperation[list[tuple[bytes, bytes]]]:

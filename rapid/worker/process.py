@@ -1,4 +1,4 @@
-"""Start a payload child, send it jobs, and kill it.
+"""Start the child process that runs a worker's payloads (science code), send it jobs, and kill it.
 
 Each command and each reply is one line of JSON; see `rapid.worker.child`.
 """
@@ -12,9 +12,9 @@ from rapid.errors import PayloadRetryError
 from rapid.worker.messages import PRELOAD, ChildReply, ChildSettings, Preload
 
 MALLOC_SETTINGS = {"MALLOC_MMAP_THRESHOLD_": str(1 << 26), "MALLOC_TRIM_THRESHOLD_": str(1 << 28)}
-"""Settings that make malloc keep freed memory for the next job. Faulting in new pages costs 2 us each, 10 ms per job."""
+"""Settings that make malloc keep freed memory for the next job. Page faults for new memory would cost 10 ms per job."""
 START_TIMEOUT_S = 300.0
-"""Timeout for the start [s]. A child is usually ready in two seconds. It restarts whenever numba compiles a kernel."""
+"""Timeout for the start [s], which usually takes two seconds. The timer is reset whenever numba compiles a function."""
 
 
 class ChildDiedError(PayloadRetryError):
@@ -28,7 +28,7 @@ class PayloadChild:
 
     def __init__(self, settings: ChildSettings) -> None:
         self._settings = settings
-        self._process = LineProcess("rapid.worker.child", timeout_s=START_TIMEOUT_S, defaults=MALLOC_SETTINGS)
+        self._process = LineProcess("rapid.worker.child", timeout_s=START_TIMEOUT_S, default_env=MALLOC_SETTINGS)
         self._lock = asyncio.Lock()
 
     @property
@@ -56,12 +56,12 @@ class PayloadChild:
         self._process.timeout_s = None  # the worker limits the time of each job
 
     async def run(self, job: Job, *, timeout_s: float | None = None) -> ChildReply:
-        """Send the child a job and wait for the answer. The timeout restarts whenever the child compiles a kernel.
+        """Send the child a job and wait for its reply. The timer is reset whenever numba compiles a function in the child.
 
         Raises
         ------
         ChildDiedError
-            Raised if the child ends without an answer.
+            Raised if the child ends without a reply.
         """
         self._process.timeout_s = timeout_s
         return await self._request(job.model_dump_json())

@@ -1,4 +1,4 @@
-"""Find payload classes by name, in the entry-point group ``rapid.payloads``.
+"""Find the classes of payloads (steps of science code) by name, in the entry-point group ``rapid.payloads``.
 
 The framework never imports a payload by its module. So payloads of other packages are found in the same way as ours.
 """
@@ -19,7 +19,7 @@ from rapid.definitions.pipeline.store import find_payload
 from rapid.errors import ConfigurationError
 
 if TYPE_CHECKING:
-    from payloads.plugin import Payload, PayloadConfig  # with numpy, which a supervisor does not need
+    from payloads.plugin import Payload, PayloadConfig  # imports numpy, which the supervisor process does not need
 
 
 def payload_names() -> tuple[str, ...]:
@@ -39,10 +39,12 @@ def load_payload(name: str) -> "type[Payload]":
         Raised if the registered object cannot be imported or is not a payload class.
     """
     payload: type[Payload] = find_payload(name)
-    missing = [attribute for attribute in ("name", "version", "Config", "run") if not hasattr(payload, attribute)]
-    if missing:
+    missing_attributes = [
+        attribute for attribute in ("name", "version", "Config", "run") if not hasattr(payload, attribute)
+    ]
+    if missing_attributes:
         raise ConfigurationError(
-            f"payload {name}", f"{list_entry_points(PAYLOADS)[name].value} lacks {', '.join(missing)}"
+            f"payload {name}", f"{list_entry_points(PAYLOADS)[name].value} lacks {', '.join(missing_attributes)}"
         )
     if payload.name != name:
         raise ConfigurationError(f"payload {name}", f"calls itself {payload.name}: entry point and class must agree")
@@ -63,11 +65,11 @@ def resolve_config(step: Step) -> "PayloadConfig":
     try:
         return payload.Config.model_validate(step.config)
     except ValidationError as error:
-        first = error.errors()[0]
-        field = ".".join([step.payload, *(str(key) for key in first["loc"])])
-        reason = first["msg"].removeprefix("Value error, ")
-        if first["type"] == "extra_forbidden":
-            suggestion = find_closest(str(first["loc"][-1]), payload.Config.model_fields)
+        first_error = error.errors()[0]
+        field = ".".join([step.payload, *(str(key) for key in first_error["loc"])])
+        reason = first_error["msg"].removeprefix("Value error, ")
+        if first_error["type"] == "extra_forbidden":
+            suggestion = find_closest(str(first_error["loc"][-1]), payload.Config.model_fields)
             setting_names = ", ".join(sorted(payload.Config.model_fields)) or "none"
             reason = f"no such setting{f', {suggestion} perhaps' if suggestion else ''} (known: {setting_names})"
         raise ConfigurationError(field, reason) from error
@@ -108,8 +110,8 @@ def resolved_hash(pipeline: Pipeline) -> str:
 def check_pipelines(pipelines: PipelineRegistry, *, trusted: PipelineRegistry | None = None) -> None:
     """Check that every step's payload is installed and accepts its configuration.
 
-    This includes pipelines whose requirements are not installed: loading a payload's class imports only the parts that
-    define its configuration.
+    This includes pipelines that need optional packages which are not installed, because loading a payload's class
+    imports only the code that defines its configuration.
 
     Parameters
     ----------

@@ -1,8 +1,9 @@
 """The worker: claim the newest job, run it in a child process, and report the outcome.
 
-The parent process renews the lease with heartbeats, however long a payload takes (invariant I7). It also receives control
-commands while the child works, and only the parent marks a job as complete (invariant I3). If the worker is asked to stop,
-it finishes the job within ``drain_s`` or returns it to the job queue.
+A *lease* is the worker's temporary claim on a job. The parent process renews it with heartbeats, however long the
+payloads (the science code) take, so a job is reassigned only if its worker has died. The parent also receives control
+commands while the child works, and only the parent marks a job as complete. If the worker is asked to stop, it finishes
+the job within ``drain_s`` or returns it to the job queue.
 """
 
 import asyncio
@@ -19,7 +20,7 @@ import structlog
 from rapid.base.runtime.backoff import backoff_delays
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.store_probe import StoreProbe, find_unavailable
-from rapid.base.runtime.tasks import cancel, race, until
+from rapid.base.runtime.tasks import cancel, run_unless_set, run_until_first_ends
 from rapid.board.dispatch.board import AsyncBoard
 from rapid.board.dispatch.models import Job, Priority, WorkerMode, WorkerSpec
 from rapid.definitions.camera.models import Camera
@@ -31,8 +32,8 @@ from rapid.worker.children import PayloadChildren
 from rapid.worker.memory import report_memory
 from rapid.worker.messages import ChildReply, ChildSettings, serialise_error
 from rapid.worker.metrics import WorkerMetrics
-from rapid.worker.orders import OrderWatch
-from rapid.worker.pace import JobTimer, Pace
+from rapid.worker.orders import OrderListener
+from rapid.worker.pace import ClaimSizer, JobTimer
 from rapid.worker.preload import Preloader
 from rapid.worker.process import ChildDiedError
 
@@ -47,40 +48,40 @@ class _Outcome:
 
     Attributes
     ----------
-    answer, error
+    reply, error
         The child's reply, or the error that prevented a reply or the storing of its result.
-    lost
+    is_lease_lost
         Whether the job's lease went to another worker.
-    preempted
-        Whether this backlog job was killed to make room for a newer exposure.
-    drained
+    is_preempted
+        Whether this job of an older exposure was killed to make room for a newer exposure.
+    is_drain_timed_out
         Whether the job was killed because the worker stops or restarts, and it did not finish in time.
     """
 
-    answer: ChildReply | None = None
+    reply: ChildReply | None = None
     error: dict[str, Any] | None = None
-    lost: bool = False
-    preempted: bool = False
-    drained: bool = False
+    is_lease_lost: bool = False
+    is_preempted: bool = False
+    is_drain_timed_out: bool = False
 
 
 class Worker:
-    """One worker.
+    """A worker, which runs one job at a time.
 
     Parameters
     ----------
     spec
         The worker's name, pools and other properties, for the job queue.
-    board, results
-        Source of the jobs, and store for the results.
+    job_queue, results
+        The queue from which jobs are claimed, and the database in which results are stored.
     drain_s
         Timeout for the current job after the worker was asked to stop [s].
-    idle_wait_s
+    claim_timeout_s
         Timeout of one claim [s]; then the worker claims again.
-    pace
+    claim_sizer
         Decides how many short jobs to claim at once.
     camera
-        If given, the worker loads data for announced visits of this camera.
+        If given, the worker preloads data for the upcoming visits that are announced for this camera.
     probes
         Checks of the stores that jobs use. If a job times out while one is unavailable, it is retried without using an attempt.
     """
@@ -88,29 +89,29 @@ class Worker:
     def __init__(
         self,
         spec: WorkerSpec,
-        board: AsyncBoard,
+        job_queue: AsyncBoard,
         results: ResultsStore,
         child_settings: ChildSettings,
         *,
         drain_s: float = 25.0,
-        idle_wait_s: float = 60.0,
-        pace: Pace | None = None,
+        claim_timeout_s: float = 60.0,
+        claim_sizer: ClaimSizer | None = None,
         metrics: WorkerMetrics | None = None,
         camera: Camera | None = None,
         probes: Sequence[StoreProbe] = (),
     ) -> None:
         self.spec = spec
-        self._board = board
+        self._job_queue = job_queue
         self._results = results
         self._children = PayloadChildren(child_settings)
-        self._orders = OrderWatch(board, spec.worker_id)
+        self._orders = OrderListener(job_queue, spec.worker_id)
         self._drain_s = drain_s
-        self._idle_wait_s = idle_wait_s
-        self._pace = pace or Pace()
+        self._claim_timeout_s = claim_timeout_s
+        self._claim_sizer = claim_sizer or ClaimSizer()
         self._metrics = metrics or WorkerMetrics()
         self._mode = WorkerMode.CONSUMING
-        self._renewed_s = 0.0
-        self._turn = JobTimer()
+        self._lease_renewed_s = 0.0
+        self._job_timer = JobTimer()
         self._camera = camera
         self._probes = probes
         self._is_idle = asyncio.Event()
@@ -120,35 +121,35 @@ class Worker:
         """Work until ``stop`` is set; then finish the current job or return it to the job queue."""
         structlog.contextvars.bind_contextvars(role="worker", worker_id=self.spec.worker_id)
         orders_task = asyncio.create_task(self._orders.run())
-        memory_task = asyncio.create_task(report_memory(self._board, self.spec.worker_id, pools=self.spec.pools))
-        preload_task = asyncio.create_task(self._follow_visits())
+        memory_task = asyncio.create_task(report_memory(self._job_queue, self.spec.worker_id, pools=self.spec.pools))
+        preload_task = asyncio.create_task(self._preload_announced_visits())
         try:
             if not await self._warm_up(stop):
                 return
             self.ready.set()
             child = self._children.active
             log.info("worker ready", pools=self.spec.pools, child_pid=child.pid if child else None)
-            outage = Outage("cannot claim", stop=stop)
+            outage = Outage("cannot claim jobs", stop=stop)
             while not stop.is_set():
                 if self._orders.restart.is_set():
                     await self._restart()
                 jobs = await self._claim(stop, outage)
-                self._turn.begin()
+                self._job_timer.begin()
                 while jobs:
-                    jobs = await self._work(jobs, stop)
+                    jobs = await self._run_jobs(jobs, stop)
         finally:
             await cancel(orders_task, memory_task, preload_task)
             await self._shut_down()
 
     async def _warm_up(self, stop: asyncio.Event) -> bool:
         """Start the first child, which may take minutes; return `False` if asked to stop before it is ready."""
-        return await until(stop, work=self._children.ready()) is not None
+        return await run_unless_set(stop, work=self._children.get_ready_child()) is not None
 
-    async def _follow_visits(self) -> None:
+    async def _preload_announced_visits(self) -> None:
         """Load data for announced visits while the worker is idle."""
         if self._camera is not None:
             await Preloader(
-                self.spec, self._camera, self._board, is_idle=self._is_idle, child=lambda: self._children.active
+                self.spec, self._camera, self._job_queue, is_idle=self._is_idle, child=lambda: self._children.active
             ).run()
 
     def _must_stop(self, stop: asyncio.Event) -> bool:
@@ -162,17 +163,17 @@ class Worker:
     async def _claim(self, stop: asyncio.Event, outage: Outage) -> tuple[Job, ...]:
         self._is_idle.set()
         try:
-            return await self._claim_until(stop, outage)
+            return await self._claim_unless_stopped(stop, outage)
         finally:
             self._is_idle.clear()
 
-    async def _claim_until(self, stop: asyncio.Event, outage: Outage) -> tuple[Job, ...]:
+    async def _claim_unless_stopped(self, stop: asyncio.Event, outage: Outage) -> tuple[Job, ...]:
         async with outage:
-            claim = self._board.claim_many(self.spec, self._pace.limit, timeout_s=self._idle_wait_s)
-            return await until(stop, self._orders.restart, work=claim) or ()
+            claim = self._job_queue.claim_many(self.spec, self._claim_sizer.limit, timeout_s=self._claim_timeout_s)
+            return await run_unless_set(stop, self._orders.restart, work=claim) or ()
         return ()
 
-    async def _work(self, jobs: tuple[Job, ...], stop: asyncio.Event) -> tuple[Job, ...]:
+    async def _run_jobs(self, jobs: tuple[Job, ...], stop: asyncio.Event) -> tuple[Job, ...]:
         """Run jobs; return the next ones if the job queue assigned some in its reply to the completion.
 
         Several jobs are claimed only if they are short. If one turns out to be long, the others are returned for other
@@ -180,30 +181,30 @@ class Worker:
         """
         waiting, done = deque(jobs), list[tuple[Job, DetectorResult]]()
         self._mode = jobs[0].mode
-        begin = self._renewed_s = time.monotonic()
+        begin = self._lease_renewed_s = time.monotonic()
         try:
             while waiting:
                 job = waiting.popleft()
                 with structlog.contextvars.bound_contextvars(
                     job_id=job.job_id, exposure_id=job.batch.exposure_id, detector=job.detector
                 ):
-                    outcome = await self._run(job, (*waiting, *(finished for finished, _ in done)), stop)
-                    self._turn.end(outcome.answer)
-                    if not outcome.lost:
+                    outcome = await self._run_in_child(job, (*waiting, *(finished for finished, _ in done)), stop)
+                    self._job_timer.end(outcome.reply)
+                    if not outcome.is_lease_lost:
                         outcome = await self._store_result(
                             job, outcome, (*waiting, *(finished for finished, _ in done))
                         )
-                    result = outcome.answer.result if outcome.answer else None
-                    if result is None or outcome.lost:
+                    result = outcome.reply.result if outcome.reply else None
+                    if result is None or outcome.is_lease_lost:
                         await self._release_jobs(waiting, "an earlier job of its worker failed")
-                        await self._report(done, limit=0)
-                        next_job = await self._conclude(job, outcome)
+                        await self._complete_and_claim(done, limit=0)
+                        next_job = await self._report_unfinished(job, outcome)
                         return () if next_job is None else (next_job,)
                     done.append((job, result))
-                    self._pace.observe(time.monotonic() - begin, len(done))
-                    if waiting and (self._must_stop(stop) or time.monotonic() - begin > self._pace.window_s):
+                    self._claim_sizer.observe(time.monotonic() - begin, len(done))
+                    if waiting and (self._must_stop(stop) or time.monotonic() - begin > self._claim_sizer.window_s):
                         await self._release_jobs(waiting, "its worker was slower than expected")
-            return await self._report(done, limit=0 if self._must_stop(stop) else self._pace.limit)
+            return await self._complete_and_claim(done, limit=0 if self._must_stop(stop) else self._claim_sizer.limit)
         except LeaseLostError:
             self._metrics.leases_lost.inc()
             log.warning("lease lost, result dropped")
@@ -214,40 +215,43 @@ class Worker:
             self._set_mode(self._mode)
         return ()
 
-    async def _conclude(self, job: Job, outcome: _Outcome) -> Job | None:
+    async def _report_unfinished(self, job: Job, outcome: _Outcome) -> Job | None:
         """Report a job that ended without a result. If it was preempted, return the job that takes its place."""
-        if outcome.lost:
-            raise LeaseLostError("given to another")
-        if outcome.preempted:
+        if outcome.is_lease_lost:
+            raise LeaseLostError("the lease was given to another worker")
+        if outcome.is_preempted:
             log.info("job given back", reason="its worker is needed for a current job")
-            return await self._board.preempted(job)
-        if outcome.drained:
+            return await self._job_queue.preempted(job)
+        if outcome.is_drain_timed_out:
             reason = "its worker restarts" if self._orders.restart.is_set() else "its worker stopped"
-            await self._board.release(job, count_attempt=False, reason=reason)
+            await self._job_queue.release(job, count_attempt=False, reason=reason)
             log.info("job given back", reason=reason)
             return None
-        child_error = outcome.answer.error if outcome.answer else None
-        await self._fail(job, outcome.error or child_error or {"code": "no_answer", "retry": "later"})
+        child_error = outcome.reply.error if outcome.reply else None
+        await self._report_failure(job, outcome.error or child_error or {"code": "no_answer", "retry": "later"})
         return None
 
-    async def _store_result(self, job: Job, outcome: _Outcome, others: tuple[Job, ...]) -> _Outcome:
+    async def _store_result(self, job: Job, outcome: _Outcome, other_jobs: tuple[Job, ...]) -> _Outcome:
         """Store a result before the job is completed, so that it is there when the completion is announced.
 
-        The job fails if an afterburner's numbers no longer fit the stored result, or if the database refuses a value.
+        The job fails if its result cannot be merged into the earlier result that it extends, or if the database refuses a
+        value. ``other_jobs`` are the other claimed jobs, whose leases are renewed too.
 
         Nothing is stored if the lease expired while this process was suspended. The job may have been recorded as failed
-        meanwhile, and must then not appear as finished too (invariant I1).
+        meanwhile, and a job must never count as both failed and finished.
         """
-        answer = outcome.answer
-        if answer is None or (result := answer.result) is None:
+        reply = outcome.reply
+        if reply is None or (result := reply.result) is None:
             return outcome
-        if time.monotonic() - self._renewed_s > job.lease_ms / 1000:
-            heartbeat = await self._board.heartbeat(self.spec.worker_id, job)
+        if time.monotonic() - self._lease_renewed_s > job.lease_ms / 1000:
+            heartbeat = await self._job_queue.heartbeat(self.spec.worker_id, job)
             if job.job_id in heartbeat.lost:
-                raise LeaseLostError("given to another while its worker was frozen", what=job.job_id)
-        store, base_pipeline = self._results, answer.joins
+                raise LeaseLostError(
+                    "the lease was given to another worker while this one was suspended", what=job.job_id
+                )
+        store, base_pipeline = self._results, reply.joins
         # Other writers may lock the database for a while: keep the leases alive meanwhile.
-        lease = asyncio.create_task(self._renew_leases(job, others))
+        lease_task = asyncio.create_task(self._renew_leases(job, other_jobs))
         try:
             await asyncio.to_thread(
                 lambda: (
@@ -259,18 +263,18 @@ class Worker:
         except (NotJoinedError, StoreError) as error:
             return _Outcome(error=serialise_error(error))
         finally:
-            await cancel(lease)
+            await cancel(lease_task)
         if job.attempt > 1:
             with contextlib.suppress(StoreError):  # the head also deletes the failure record
                 await asyncio.to_thread(self._results.forget_failure, job.job_id)
         return outcome
 
-    async def _report(self, done: list[tuple[Job, DetectorResult]], *, limit: int) -> tuple[Job, ...]:
+    async def _complete_and_claim(self, done: list[tuple[Job, DetectorResult]], *, limit: int) -> tuple[Job, ...]:
         """Complete jobs in the job queue, and claim the next ones."""
         if not done:
             return ()
         metrics = [(job, result.metrics) for job, result in done]
-        reply = await _retry_while_leased(done[0][0], lambda: self._board.complete_many(metrics, claim_limit=limit))
+        reply = await _retry_while_leased(done[0][0], lambda: self._job_queue.complete_many(metrics, claim_limit=limit))
         for job, result in done:
             log_fields = {"job_id": job.job_id, "exposure_id": job.batch.exposure_id, "detector": job.detector}
             if job.job_id in reply.refused:
@@ -290,13 +294,13 @@ class Worker:
         while waiting:
             job = waiting.popleft()
             with contextlib.suppress(LeaseLostError):
-                await self._board.release(job, count_attempt=False, reason=reason)
+                await self._job_queue.release(job, count_attempt=False, reason=reason)
 
-    async def _fail(self, job: Job, error: dict[str, Any]) -> None:
-        state = await _retry_while_leased(job, lambda: self._board.fail(job, error))
-        if error.get("retry") == Retry.WAIT and state != "dead":
+    async def _report_failure(self, job: Job, error: dict[str, Any]) -> None:
+        state = await _retry_while_leased(job, lambda: self._job_queue.fail(job, error))
+        if error.get("retry") == Retry.WAIT and state != "dead":  # "dead" means that no attempts are left
             log.warning(
-                "a raw or a store is away, the job waits",
+                "a raw file or a store is unavailable; the job will be retried",
                 code=error.get("code"),
                 message=error.get("message"),
                 end=state,
@@ -318,31 +322,30 @@ class Worker:
                 )
             )
 
-    async def _run(self, job: Job, others: tuple[Job, ...], stop: asyncio.Event) -> _Outcome:
-        """Run a job in the child, and watch its lease, orders and time limit. ``others`` are the other claimed jobs."""
+    async def _run_in_child(self, job: Job, other_jobs: tuple[Job, ...], stop: asyncio.Event) -> _Outcome:
+        """Run a job in the child, and watch its lease, control commands and time limit."""
         # Renew from here on: on a busy machine, starting a child can take longer than a lease lasts.
-        lease_task = asyncio.create_task(self._renew_leases(job, others))
+        lease_task = asyncio.create_task(self._renew_leases(job, other_jobs))
         try:
-            child = await self._children.ready()
+            child = await self._children.get_ready_child()
         except ChildDiedError as error:
             await cancel(lease_task)
-            return _Outcome(
-                error=error.to_dict() | {"retry": Retry.WAIT.value}
-            )  # the job never started, so no attempt counts
+            # The job never started, so this does not count as an attempt.
+            return _Outcome(error=error.to_dict() | {"retry": Retry.WAIT.value})
         except BaseException:
             lease_task.cancel()
             raise
         if lease_task.done():
             # The child has not started the job, so it can be kept for the next one.
             await cancel(lease_task)
-            return _Outcome(lost=True)
+            return _Outcome(is_lease_lost=True)
         job_task = asyncio.create_task(child.run(job))
         watchers: set[asyncio.Task[Any]] = {job_task, lease_task}
         preemption_task: asyncio.Task[None] | None = None
         if job.priority is Priority.BACKLOG:
             preemption_task = asyncio.create_task(self._orders.wait_for_preemption(job))
             watchers.add(preemption_task)
-        drain_task = asyncio.create_task(self._wait_for_drain(stop))
+        drain_task = asyncio.create_task(self._wait_for_drain_timeout(stop))
         watchers.add(drain_task)
         try:
             done, _ = await asyncio.wait(
@@ -350,49 +353,49 @@ class Worker:
             )
             if job_task in done:
                 try:
-                    return _Outcome(answer=job_task.result())
+                    return _Outcome(reply=job_task.result())
                 except ChildDiedError as error:
-                    await self._children.drop()
+                    await self._children.kill_active()
                     return _Outcome(error=error.to_dict())
             if preemption_task is not None and preemption_task in done and lease_task not in done:
                 # Killing is safe, because the child leaves no partial files. Do not wait for it to exit.
-                self._children.retire()
+                self._children.kill_active_in_background()
                 self._metrics.preemptions.inc()
-                return _Outcome(preempted=True)
+                return _Outcome(is_preempted=True)
             # Probe the stores before the kill: a child that hangs on a disk may exit only once that disk responds again.
-            outage = None if done else await find_unavailable(self._probes)
-            await self._children.drop()
-            if outage is not None:
-                return _Outcome(error=serialise_error(outage))
+            store_error = None if done else await find_unavailable(self._probes)
+            await self._children.kill_active()
+            if store_error is not None:
+                return _Outcome(error=serialise_error(store_error))
             if lease_task in done:
-                return _Outcome(lost=True)
+                return _Outcome(is_lease_lost=True)
             if drain_task in done:
-                return _Outcome(drained=True)
+                return _Outcome(is_drain_timed_out=True)
             message = f"stopped after its time limit of {job.time_limit_ms / 1000:.0f} s"
             return _Outcome(error={"code": "time_limit", "message": message, "retry": Retry.LATER.value})
         finally:
             await cancel(*watchers)
 
-    async def _renew_leases(self, job: Job, others: tuple[Job, ...]) -> None:
+    async def _renew_leases(self, job: Job, other_jobs: tuple[Job, ...]) -> None:
         """Renew the leases until that of the running job is lost."""
         lease_ms = job.lease_ms
         while True:
             await asyncio.sleep(lease_ms / 3000)
             try:
-                heartbeat = await self._board.heartbeat(self.spec.worker_id, job, *others)
+                heartbeat = await self._job_queue.heartbeat(self.spec.worker_id, job, *other_jobs)
             except StoreError as error:
                 log.warning("heartbeat cannot be sent", error=error.message)
                 continue
-            self._renewed_s = time.monotonic()
+            self._lease_renewed_s = time.monotonic()
             self._set_mode(heartbeat.mode)
-            lease_ms = heartbeat.lease_ms or lease_ms  # the rate of the Redis server's clock may have changed
+            lease_ms = heartbeat.lease_ms or lease_ms  # a replay may have sped up the job queue's clock
             if job.job_id in heartbeat.lost:
                 return
             if heartbeat.preempt:
                 self._orders.preempt(job)
 
-    async def _wait_for_drain(self, stop: asyncio.Event) -> None:
-        await race(stop.wait(), self._orders.restart.wait())
+    async def _wait_for_drain_timeout(self, stop: asyncio.Event) -> None:
+        await run_until_first_ends(stop.wait(), self._orders.restart.wait())
         await asyncio.sleep(self._drain_s)
 
     def _set_mode(self, mode: WorkerMode) -> None:
@@ -401,9 +404,9 @@ class Worker:
         self._children.keep_spare(is_wanted=mode is WorkerMode.PREEMPTING)
 
     async def _shut_down(self) -> None:
-        await self._children.end()
+        await self._children.stop_all()
         with contextlib.suppress(RapidError):
-            await self._board.leave(self.spec.worker_id)
+            await self._job_queue.leave(self.spec.worker_id)
         log.info("worker stopped")
 
 
@@ -415,12 +418,12 @@ async def _retry_while_leased(job: Job, report: Callable[[], Awaitable[T]]) -> T
     StoreError
         Raised if the error is permanent, or lasts that long.
     """
-    end_s = time.monotonic() + job.lease_ms / 1000
-    for pause_s in backoff_delays(0.1, 1.0):
+    deadline_s = time.monotonic() + job.lease_ms / 1000
+    for delay_s in backoff_delays(0.1, 1.0):
         try:
             return await report()
         except StoreError as error:
-            if error.retry is Retry.NEVER or time.monotonic() + pause_s > end_s:
+            if error.retry is Retry.NEVER or time.monotonic() + delay_s > deadline_s:
                 raise
-        await asyncio.sleep(pause_s)
-    raise AssertionError("the pauses have no end")
+        await asyncio.sleep(delay_s)
+    raise AssertionError("backoff_delays never ends")

@@ -1,7 +1,9 @@
-"""Run a pipeline on one raw, without Redis, queue or store.
+"""Run a pipeline on one raw (the camera's file for one detector), without Redis, job queue or database.
 
-`rapid process` calls this in its own process, a worker's child calls it for every job. It measures the costs of each
-payload, so that science code needs no instrumentation.
+`rapid process` calls this in its own process, and a worker's child process calls it for every job. It measures the time
+and memory that the payloads (the steps of the pipeline) use, so that science code needs no instrumentation.
+
+A *calib* is a calibration product such as a master bias, and a *build* is a run that creates one from several exposures.
 """
 
 import hashlib
@@ -31,16 +33,16 @@ from rapid.stores.results.models import DetectorResult, Provenance, Scalar
 from rapid.worker.registry import make_payloads, resolved_hash
 
 MAX_CONFIGURATIONS = 2
-"""Number of configurations of a pipeline whose payloads are kept: the usual one, and one for a request."""
+"""Number of configurations of a pipeline whose payloads are kept: the usual one, and one from a user's request."""
 
 
-ExcludedFor = Callable[[ExposureInfo], Mapping[str, str]]
+ExcludedAmpsLookup = Callable[[ExposureInfo], Mapping[str, str]]
 """Function that returns the amps of a detector that are excluded in an exposure, with the reason."""
 
 
 @dataclass(frozen=True)
 class RawInput:
-    """The bytes of a raw and its address."""
+    """The bytes of a raw and its URI."""
 
     uri: str
     data: bytes
@@ -53,7 +55,7 @@ class RawInput:
 
 @dataclass
 class PipelineRun:
-    """A finished run: the result document to store, and the frame with its planes."""
+    """A finished run: the result to store, the frame with its image, variance and mask, and the exposure's metadata."""
 
     result: DetectorResult
     frame: Frame
@@ -85,16 +87,16 @@ class _FrameSnapshot:
         frame.binned = None
 
 
-def _select_changed(values: Mapping[str, Any], before: Mapping[str, Any]) -> dict[str, Any]:
+def _select_changed(values: Mapping[str, Any], snapshot_values: Mapping[str, Any]) -> dict[str, Any]:
     def is_same(name: str) -> bool:
-        new, old = values[name], before[name]
+        new, old = values[name], snapshot_values[name]
         return bool(new == old) or (new != new and old != old)  # only NaN differs from itself
 
-    return {name: value for name, value in values.items() if name not in before or not is_same(name)}
+    return {name: value for name, value in values.items() if name not in snapshot_values or not is_same(name)}
 
 
 @dataclass
-class _Usage:
+class _ResourceUsage:
     """Clock, CPU and I/O of this process at one moment."""
 
     wall_s: float
@@ -103,7 +105,7 @@ class _Usage:
     written_bytes: float
 
     @classmethod
-    def now(cls) -> "_Usage":
+    def now(cls) -> "_ResourceUsage":
         usage = resource.getrusage(resource.RUSAGE_SELF)
         read, written = _read_io_bytes()
         return cls(time.perf_counter(), usage.ru_utime + usage.ru_stime, read, written)
@@ -190,36 +192,36 @@ class PipelineRunner:
     Parameters
     ----------
     calibs_for
-        Returns the calib source of an exposure; None runs without calibs.
-    book
+        Returns the calibs for an exposure; None runs without calibs.
+    registry
         Available pipelines; default: those of the installation.
     needs_all_rows
         Whether the caller uses the full images. If not, payloads that allow it process the image in strips of rows.
     """
 
     calibs_for: Callable[[ExposureInfo], Calibs] | None = None
-    book: PipelineRegistry | None = None
+    registry: PipelineRegistry | None = None
     needs_all_rows: bool = False
-    _built: dict[str, list[Payload]] = field(default_factory=dict)
-    _hashes: dict[str, str] = field(default_factory=dict)
-    _recent_keys: dict[str, list[str]] = field(default_factory=dict)
+    _payloads_by_config: dict[str, list[Payload]] = field(default_factory=dict)
+    _resolved_hash_by_config: dict[str, str] = field(default_factory=dict)
+    _recent_configs_by_pipeline: dict[str, list[str]] = field(default_factory=dict)
 
-    def built(self) -> list[Payload]:
-        """Return all existing payloads."""
-        return [payload for payloads in self._built.values() for payload in payloads]
+    def list_payloads(self) -> list[Payload]:
+        """Return all payloads that this runner has created and still keeps."""
+        return [payload for payloads in self._payloads_by_config.values() for payload in payloads]
 
     def get_payloads(self, pipeline: Pipeline) -> list[Payload]:
         """Return the pipeline's payloads, created once per configuration."""
         key = pipeline.config_hash
-        if key not in self._built:
-            built, config_digest = make_payloads(pipeline), resolved_hash(pipeline)
-            recent_keys = self._recent_keys.setdefault(pipeline.name, [])
+        if key not in self._payloads_by_config:
+            payloads, config_digest = make_payloads(pipeline), resolved_hash(pipeline)
+            recent_keys = self._recent_configs_by_pipeline.setdefault(pipeline.name, [])
             if len(recent_keys) >= MAX_CONFIGURATIONS:
                 oldest = recent_keys.pop(0)
-                del self._built[oldest], self._hashes[oldest]
+                del self._payloads_by_config[oldest], self._resolved_hash_by_config[oldest]
             recent_keys.append(key)
-            self._built[key], self._hashes[key] = built, config_digest
-        return self._built[key]
+            self._payloads_by_config[key], self._resolved_hash_by_config[key] = payloads, config_digest
+        return self._payloads_by_config[key]
 
     def run(
         self,
@@ -230,7 +232,7 @@ class PipelineRunner:
         run_label: str = "prompt",
         inputs: Sequence[tuple[int, Callable[[], RawInput]]] = (),
         calibs: Calibs | None = None,
-        excluded_for: ExcludedFor | None = None,
+        get_excluded_amps: ExcludedAmpsLookup | None = None,
     ) -> PipelineRun:
         """Run a pipeline on one raw.
 
@@ -239,12 +241,12 @@ class PipelineRunner:
         raw
             The raw; for a build, that of the newest exposure.
         pipeline
-            Pipeline to run; the rules choose it if left out.
+            Pipeline to run. If it is left out, the registry's rules choose one from the raw's metadata.
         inputs
             For a build: exposure id and loader of each raw to combine.
         calibs
             Calibs to use instead of those of the exposure.
-        excluded_for
+        get_excluded_amps
             Returns the amps that are excluded in an exposure, with the reason, for each input of a build or the raw itself.
             None if the pipeline's settings already list them.
 
@@ -256,20 +258,25 @@ class PipelineRunner:
             Raised by a payload for a failure it understands.
         """
         _reset_peak_memory()
-        start = _Usage.now()
+        start = _ResourceUsage.now()
         timings: dict[str, float] = {}
         frame, info = make_frame(raw, camera=camera)
         if calibs is not None:
             frame.calibs = calibs
         elif self.calibs_for is not None:
             frame.calibs = self.calibs_for(info)
-        if excluded_for is not None and not inputs:
-            frame.excluded_amps = excluded_for(info)
-        pipeline = pipeline or choose_pipeline(info, dict(frame.header), self.book, purpose=frame.detector.purpose)
+        if get_excluded_amps is not None and not inputs:
+            frame.excluded_amps = get_excluded_amps(info)
+        pipeline = pipeline or choose_pipeline(info, dict(frame.header), self.registry, purpose=frame.detector.purpose)
         input_sha256: dict[str, str] = {}
         frame.inputs = [
-            self._input_loader(
-                loader, frame, camera=camera, exposure_id=exposure_id, checksums=input_sha256, excluded_for=excluded_for
+            self._make_input_loader(
+                loader,
+                frame,
+                camera=camera,
+                exposure_id=exposure_id,
+                checksums=input_sha256,
+                get_excluded_amps=get_excluded_amps,
             )
             for exposure_id, loader in inputs
         ]
@@ -283,14 +290,13 @@ class PipelineRunner:
             getattr(payload, "accepts_strips", False) for payload in payloads
         )
         for payload in payloads:
-            begin, blocks = time.perf_counter(), frame.blocks
+            begin, previous_blocks = time.perf_counter(), frame.blocks
             payload.run(frame)
-            if frame.blocks is blocks:
-                frame.blocks = None  # the payload may have changed the image
+            if frame.blocks is previous_blocks:
+                frame.blocks = None  # the payload may have changed the image, so its cached binned pixels are stale
             if is_afterburner and snapshot is None:
-                snapshot = _FrameSnapshot.take(
-                    frame
-                )  # the first step repeats the quick look, whose metrics are already stored
+                # An afterburner adds to a stored result. Its first step repeats work whose metrics are already stored.
+                snapshot = _FrameSnapshot.take(frame)
             timings[f"{payload.name}_s"] = time.perf_counter() - begin
             versions[payload.name] = payload.version
         if snapshot is not None:
@@ -298,7 +304,7 @@ class PipelineRunner:
         begin = time.perf_counter()
         checksum = raw.sha256
         timings["checksum_s"] = time.perf_counter() - begin
-        end = _Usage.now()
+        end = _ResourceUsage.now()
         timings["total_s"] = end.wall_s - start.wall_s
         timings["cpu_s"] = end.cpu_s - start.cpu_s
         result = DetectorResult(
@@ -327,7 +333,7 @@ class PipelineRunner:
                 software_version=rapid.__version__,
                 pipeline=pipeline.name,
                 pipeline_version=pipeline.version,
-                config_hash=self._hashes[pipeline.config_hash],
+                config_hash=self._resolved_hash_by_config[pipeline.config_hash],
                 payloads=versions,
                 applied=list(frame.applied),
                 calibs=dict(frame.calib_ids),
@@ -341,34 +347,34 @@ class PipelineRunner:
         )
         return PipelineRun(result=result, frame=frame, info=info)
 
-    def _input_loader(
+    def _make_input_loader(
         self,
         load: Callable[[], RawInput],
-        build: Frame,
+        build_frame: Frame,
         *,
         camera: Camera | None,
         exposure_id: int,
         checksums: dict[str, str],
-        excluded_for: ExcludedFor | None,
+        get_excluded_amps: ExcludedAmpsLookup | None,
     ) -> Callable[[], Frame]:
         """Return a function that loads an input of a build, with the calibs of the build's newest exposure.
 
         All inputs must get the same calibs. A calib may become valid in the middle of a sequence, for example from
         another build of that sequence, and would then treat its exposures differently.
         """
-        calibs = build.calibs
+        calibs = build_frame.calibs
 
         def load_frame() -> Frame:
             raw = load()
             if str(exposure_id) not in checksums:  # a payload may load an input more than once
                 checksums[str(exposure_id)] = raw.sha256
             frame, info = make_frame(raw, camera=camera)
-            if info.readout_mode != build.info.readout_mode:
-                modes = [mode or "the default" for mode in (info.readout_mode, build.info.readout_mode)]
+            if info.readout_mode != build_frame.info.readout_mode:
+                modes = [mode or "the default" for mode in (info.readout_mode, build_frame.info.readout_mode)]
                 raise PayloadError(f"exposure {exposure_id} has the readout mode {modes[0]}, the newest one {modes[1]}")
             frame.calibs = calibs
-            if excluded_for is not None:
-                frame.excluded_amps = excluded_for(info)
+            if get_excluded_amps is not None:
+                frame.excluded_amps = get_excluded_amps(info)
             return frame
 
         return load_frame

@@ -1,4 +1,4 @@
-"""Verify results of jobs: calibration exposures as they arrive, and new masters before they are certified.
+"""Verify calibration exposures as they arrive, and new master calibrations (calibs) before they are certified for use.
 
 The job that builds a master calibrates its newest input again with the new calib, and checks the resulting image before
 it registers the calib. So no job ever uses an unverified master. The limits are in `payloads.verification.thresholds`.
@@ -22,25 +22,25 @@ from rapid.definitions.pipeline.store import load_pipeline
 from rapid.errors import ConfigurationError
 from rapid.stores.calibs.store import Verified
 from rapid.stores.results.models import Scalar
-from rapid.worker.run import ExcludedFor, PipelineRun, PipelineRunner, RawInput
+from rapid.worker.run import ExcludedAmpsLookup, PipelineRun, PipelineRunner, RawInput
 
 log = structlog.get_logger()
 
 COPIED_METRICS = ("mean_e", "stdev_e", "n_bias_shifts")
-"""Metrics of the test exposure that are copied to the build's result, in addition to those named ``residual_*``."""
+"""Metrics of the test exposure that are copied to the new master's result, in addition to those named ``residual_*``."""
 
 
 class _CalibsWithCandidate:
-    """The certified calibs, with a new one replacing the one of its kind."""
+    """The certified calibs, in which a new, not yet certified calib replaces the one of its kind."""
 
-    def __init__(self, kind: str, plane: CalibPlane, others: Calibs) -> None:
+    def __init__(self, kind: str, plane: CalibPlane, certified_calibs: Calibs) -> None:
         self._kind = kind
-        self._plane = plane
-        self._others = others
+        self._candidate = plane
+        self._certified_calibs = certified_calibs
 
     def get(self, kind: str) -> CalibPlane | None:
         """Return the new calib for its kind, the certified one for any other."""
-        return self._plane if kind == self._kind else self._others.get(kind)
+        return self._candidate if kind == self._kind else self._certified_calibs.get(kind)
 
 
 class Verifier:
@@ -49,9 +49,9 @@ class Verifier:
     Parameters
     ----------
     runner
-        Runs the check of a new master; shares its buffers with the jobs.
+        Runs the test of a new master. The worker's jobs use the same runner, so that its buffers are shared.
     thresholds
-        Path of a site's thresholds file; None to use the packaged thresholds.
+        Path of an observatory's thresholds file; None to use the packaged thresholds.
     """
 
     def __init__(
@@ -59,18 +59,18 @@ class Verifier:
     ) -> None:
         self._runner = runner
         self._calibs_for = calibs_for
-        self._path = thresholds
-        self._last_valid: Thresholds | None = None
+        self._thresholds_path = thresholds
+        self._last_valid_thresholds: Thresholds | None = None
 
     def _load_thresholds(self) -> Thresholds:
         """Return the thresholds in the file; the last valid ones if it cannot be read."""
         try:
-            self._last_valid = load_thresholds(self._path)
+            self._last_valid_thresholds = load_thresholds(self._thresholds_path)
         except ConfigurationError as error:
-            if self._last_valid is None:
+            if self._last_valid_thresholds is None:
                 raise
             log.error("thresholds cannot be read: the previous ones remain in force", error=error.message)
-        return self._last_valid
+        return self._last_valid_thresholds
 
     def verify_exposure(self, run: PipelineRun, pipeline: Pipeline) -> Verification | None:
         """Verify a calibration exposure and record the verdict in its result; None if its pipeline has no verification.
@@ -83,9 +83,9 @@ class Verifier:
         kind = pipeline.verifies
         if kind is None or run.info.image_type.value != kind or run.info.is_guider:
             return None
-        job = self._make_job(run, kind, Subject.EXPOSURE, ())
-        return self._store_verdict(
-            run, verify_detector(job, run.result.metrics, run.result.amps, self._load_thresholds())
+        target = self._describe_verification_target(run, kind, Subject.EXPOSURE, ())
+        return self._record_verification(
+            run, verify_detector(target, run.result.metrics, run.result.amps, self._load_thresholds())
         )
 
     def verify_master(
@@ -93,10 +93,10 @@ class Verifier:
         run: PipelineRun,
         kind: str,
         calib: PackedCalib,
-        newest: RawInput,
+        newest_raw: RawInput,
         inputs: tuple[int, ...],
-        excluded: Mapping[str, str],
-        excluded_for: ExcludedFor | None = None,
+        excluded_amps: Mapping[str, str],
+        get_excluded_amps: ExcludedAmpsLookup | None = None,
     ) -> Verified:
         """Verify a new master and record the verdict in the result of its build.
 
@@ -104,42 +104,42 @@ class Verifier:
         ----------
         calib
             The master as it will be stored and applied.
-        newest
-            Raw of the newest exposure in it.
-        excluded
+        newest_raw
+            The raw of the newest exposure from which the master was built.
+        excluded_amps
             Excluded amplifiers, with the reason. They are not tested.
-        excluded_for
+        get_excluded_amps
             Returns the amplifiers that are excluded in the newest exposure.
         """
         frame, result = run.frame, run.result
         metrics: dict[str, Scalar] = dict(result.metrics)
-        amps = {name: dict(row) for name, row in result.amps.items()}
+        amps = {name: dict(amp_metrics) for name, amp_metrics in result.amps.items()}
         # A master bias, dark or flat is tested by calibrating one of its inputs. Other calibs are judged by their build's metrics.
         if kind in calib_kind(kind).image_types:
             plane = CalibPlane("candidate", calib.image, calib.variance)
             test_run = self._runner.run(
-                newest,
+                newest_raw,
                 pipeline=load_pipeline(kind),
                 camera=frame.camera,
                 calibs=_CalibsWithCandidate(kind, plane, self._calibs_for(run.info)),
-                excluded_for=excluded_for,
+                get_excluded_amps=get_excluded_amps,
             )
-            for name, row in test_run.result.amps.items():
-                if name in excluded:
+            for name, amp_metrics in test_run.result.amps.items():
+                if name in excluded_amps:
                     continue
                 copied_metrics = {
                     key: value
-                    for key, value in row.items()
+                    for key, value in amp_metrics.items()
                     if key.startswith(("residual_", "read_noise_"))
                     or key in {*COPIED_METRICS, "cr_noise_e", "amp_corner_e"}
                 }
                 result.amps.setdefault(name, {}).update(copied_metrics)
-                amps[name] = {**row, **amps.get(name, {}), **copied_metrics}
+                amps[name] = {**amp_metrics, **amps.get(name, {}), **copied_metrics}
             metrics = {**test_run.result.metrics, **metrics}
-        for name, reason in excluded.items():
+        for name, reason in excluded_amps.items():
             amps[name] = {**amps.get(name, {}), "excluded": reason}
-        job = self._make_job(run, kind, Subject.MASTER, inputs)
-        verification = self._store_verdict(run, verify_detector(job, metrics, amps, self._load_thresholds()))
+        target = self._describe_verification_target(run, kind, Subject.MASTER, inputs)
+        verification = self._record_verification(run, verify_detector(target, metrics, amps, self._load_thresholds()))
         if not verification.outcome.is_success:
             log.warning(
                 "new calib rejected",
@@ -149,18 +149,20 @@ class Verifier:
                 failures=list(verification.failures[:10]),
                 not_measured=list(verification.not_measured[:10]),
             )
-        no_limits = "no threshold is valid on the date of its exposures"
+        no_threshold_reason = "no threshold is valid on the date of its exposures"
         reasons = verification.failures or tuple(f"{test} not measured" for test in verification.not_measured)
         return Verified(
             outcome=verification.outcome.value,
             is_success=verification.outcome.is_success,
             failures=verification.failures,
             document=verification.to_stored(),
-            reason="" if verification.outcome.is_success else f"verification: {', '.join(reasons[:10]) or no_limits}",
+            reason=""
+            if verification.outcome.is_success
+            else f"verification: {', '.join(reasons[:10]) or no_threshold_reason}",
         )
 
     @staticmethod
-    def _make_job(run: PipelineRun, kind: str, subject: Subject, inputs: tuple[int, ...]) -> Job:
+    def _describe_verification_target(run: PipelineRun, kind: str, subject: Subject, inputs: tuple[int, ...]) -> Job:
         info = run.info
         detector: Detector = run.frame.detector
         return Job(
@@ -176,7 +178,7 @@ class Verifier:
         )
 
     @staticmethod
-    def _store_verdict(run: PipelineRun, verification: Verification) -> Verification:
+    def _record_verification(run: PipelineRun, verification: Verification) -> Verification:
         run.result.verification = verification.to_stored()
         run.result.metrics.update(verdict_metrics(verification))
         return verification

@@ -19,7 +19,7 @@ from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.exposure.site_fields import MetricPattern
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError
 from rapid.stores.results.models import Scalar
 from replay.checking.same_requests import RequestPair, Runs, comparable_runs, pair_requests
@@ -27,7 +27,7 @@ from replay.recording.dead_letters import find_unreproduced_errors
 from replay.recording.models import RecordedSummary, Recording, ResultTable
 
 
-class Tolerance(FixedDocument):
+class Tolerance(FrozenModel):
     """The allowed difference of a metric: the larger of a relative and an absolute tolerance."""
 
     rel: float = Field(default=0.0, ge=0, allow_inf_nan=False, description="Fraction of the expected value.")
@@ -44,7 +44,7 @@ class Tolerance(FixedDocument):
         return difference / allowed if allowed else (math.inf if difference else 0.0)
 
 
-class LatencyBudget(FixedDocument):
+class LatencyBudget(FrozenModel):
     """Allowed latencies of summaries, as multiples of the expected ones, both in units of the calibration loop."""
 
     median: float = Field(default=3.0, gt=0, description="For the median of the night.")
@@ -52,7 +52,7 @@ class LatencyBudget(FixedDocument):
     slack_s: float = Field(default=2.0, ge=0, description="Margin that is added to each budget [s].")
 
 
-class Tolerances(FixedDocument):
+class Tolerances(FrozenModel):
     """The tolerances of a comparison. Keys of metrics may have a ``*``; the longest matching key counts."""
 
     default: Tolerance = Tolerance(rel=1e-3, abs=1e-6)

@@ -18,7 +18,7 @@ import yaml
 from pydantic import Field, ValidationError
 
 from rapid.base.text.validation_errors import locate_first_error
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 from rapid.errors import ConfigurationError
 from rapid.system.camera import adopt_camera
 from replay.checking.compare import Tolerances
@@ -42,7 +42,7 @@ pipelines:
 """Pipelines for nights that do not test the science; they need no compiled kernels."""
 
 
-class Story(Document):
+class Story(NoExtraFieldsModel):
     """The YAML description of a test night: its plan, system, extra events and tolerances."""
 
     title: str

@@ -20,7 +20,7 @@ from typing import Annotated, Any, Literal, Self, get_args
 from pydantic import AliasChoices, BaseModel, ConfigDict, Field, TypeAdapter, ValidationError, model_validator
 
 from rapid.definitions.exposure.spellings import find_detectors
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError
 from replay.recording.events import FaultEvent, NightEvent, RawsEvent
 from replay.recording.models import Recording
@@ -34,7 +34,7 @@ TRUNCATED = "raw_truncated"
 NOT_FITS = "raw_not_fits"
 
 
-class _Fault(FixedDocument):
+class _Fault(FrozenModel):
     # Recordings store renamed keys under their former names, so that earlier versions can play them.
     model_config = ConfigDict(serialize_by_alias=True)
 
@@ -258,7 +258,7 @@ _FAULT: TypeAdapter[Fault] = TypeAdapter(Fault)
 KINDS = tuple(kind.model_fields["kind"].default for kind in get_args(ProcessFault | RawFault | PayloadFault))
 
 
-class Await(FixedDocument):
+class Await(FrozenModel):
     """An event that is not a fault: the replay pauses until an exposure has reached a state."""
 
     kind: Literal["await"] = "await"

@@ -8,11 +8,11 @@ from typing import Annotated, Any, Literal
 from pydantic import AwareDatetime, Field, TypeAdapter, model_validator
 
 from rapid.board.next_visit.models import LINGER_S, MAX_LIFE_S, NextVisit
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.stores.results.models import Scalar
 
 
-class _Event(FixedDocument):
+class _Event(FrozenModel):
     at_s: float = Field(ge=0, allow_inf_nan=False, description="Since the night's first event [s].")
 
 

@@ -5,7 +5,7 @@ import contextlib
 from collections.abc import Callable
 from datetime import UTC, datetime
 
-from rapid.base.runtime.tasks import race, running
+from rapid.base.runtime.tasks import background_tasks, run_until_first_ends
 from rapid.board.dispatch.board import AsyncBoard
 from rapid.board.next_visit import store as visits
 from rapid.definitions.camera.models import Camera
@@ -62,8 +62,10 @@ class LiveRecorder:
             Raised if the raws cannot be followed.
         """
         followers = [] if self._board is None else [self._follow_board(self._board), self._follow_visits(self._board)]
-        async with running(*followers):
-            await race(self._follow_raws(), stop.wait(), *([self._wait_until_idle()] if self._idle_s else []))
+        async with background_tasks(*followers):
+            await run_until_first_ends(
+                self._follow_raws(), stop.wait(), *([self._wait_until_idle()] if self._idle_s else [])
+            )
         return self.notes
 
     async def _follow_raws(self) -> None:

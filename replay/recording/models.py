@@ -8,7 +8,7 @@ from typing import Any, Literal
 from pydantic import AwareDatetime, Field, field_validator
 
 from rapid.definitions.camera.models import Camera
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.stores.results.models import Scalar
 from replay.recording.events import NightEvent, RawsEvent
 from replay.simulated.headers import NightHeaders
@@ -40,7 +40,7 @@ SETTINGS = frozenset({"build_calibs", "wavefront_pairs"})
 """Role settings that are recorded besides the times (``*_s``, ``*_ms``). They contain no paths or addresses."""
 
 
-class NightSystem(FixedDocument):
+class NightSystem(FrozenModel):
     """Options of the system that a replay starts for the night. They are not used when playing into a running system."""
 
     n_workers: int = Field(default=2, ge=1, le=MAX_WORKERS)
@@ -59,7 +59,7 @@ class NightSystem(FixedDocument):
         return settings
 
 
-class SlowJob(FixedDocument):
+class SlowJob(FrozenModel):
     """A slow job, with its slowest step."""
 
     pipeline: str
@@ -69,7 +69,7 @@ class SlowJob(FixedDocument):
     step_s: float = 0.0
 
 
-class Wait(FixedDocument):
+class Wait(FrozenModel):
     """The duration of an exposure, and the exposures that delayed it."""
 
     took_s: float = Field(description="From its last raw to the end of its last job [s].")
@@ -78,7 +78,7 @@ class Wait(FixedDocument):
     others: tuple[int, ...] = Field(default=(), description="Exposures that the workers were busy with meanwhile.")
 
 
-class Incident(FixedDocument):
+class Incident(FrozenModel):
     """The incident that a recording reproduces."""
 
     subject: str = Field(description="Job, batch or exposure.")
@@ -94,7 +94,7 @@ class Incident(FixedDocument):
     wait: Wait | None = Field(default=None, description="Set if an exposure took much longer than its own jobs.")
 
 
-class Manifest(FixedDocument):
+class Manifest(FrozenModel):
     """The manifest of a recording."""
 
     format: Literal["rapid-recording"] = FORMAT
@@ -126,7 +126,7 @@ class Manifest(FixedDocument):
     )
 
 
-class ResultTable(FixedDocument):
+class ResultTable(FrozenModel):
     """The metrics of one exposure's detectors from one pipeline."""
 
     exposure: int
@@ -136,7 +136,7 @@ class ResultTable(FixedDocument):
     metrics: dict[str, tuple[Scalar, ...]] = Field(description="A value for each detector.")
 
 
-class RecordedSummary(FixedDocument):
+class RecordedSummary(FrozenModel):
     """The newest summary of one exposure and pipeline."""
 
     exposure: int

@@ -8,7 +8,7 @@ import math
 from pydantic import Field
 
 from rapid.definitions.camera.models import Camera, Detector
-from rapid.documents import FiniteDocument
+from rapid.documents import FiniteFrozenModel
 
 Pair = tuple[float, float]
 STILL: Pair = (0.0, 0.0)
@@ -17,7 +17,7 @@ STRAY_LIGHT_SCALE_DEG = 1.0
 FIELD_RADIUS_DEG = 1.75
 
 
-class Causes(FiniteDocument):
+class Causes(FiniteFrozenModel):
     """The faults of an exposure; none by default."""
 
     focus_offset_um: float = Field(

@@ -15,11 +15,11 @@ import numpy as np
 from numpy.typing import NDArray
 from pydantic import Field
 
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError
 
 
-class JobCosts(FixedDocument):
+class JobCosts(FrozenModel):
     """The measured costs of a job."""
 
     core_s: float = Field(gt=0, description="Median CPU time of one detector [s].")
@@ -40,7 +40,7 @@ class JobCosts(FixedDocument):
     source: str = Field(default="", description="Source of these values.")
 
 
-class Demand(FixedDocument):
+class Demand(FrozenModel):
     """The load: detectors and cadence."""
 
     detectors: int = Field(gt=0)
@@ -49,7 +49,7 @@ class Demand(FixedDocument):
     spare_processes: int = Field(default=1, ge=0, description="Number of standby payload processes per worker.")
 
 
-class Nodes(FixedDocument):
+class Nodes(FrozenModel):
     """The nodes of the cluster."""
 
     cores: int = Field(default=32, gt=0, description="Cores per node.")
@@ -66,7 +66,7 @@ class Nodes(FixedDocument):
     )
 
 
-class RoleResources(FixedDocument):
+class RoleResources(FrozenModel):
     """Pods of a role other than the workers, with their resource requests as in k8s/."""
 
     name: str

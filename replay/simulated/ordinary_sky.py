@@ -17,7 +17,7 @@ from payloads.night.sun import find_night_limits
 from rapid.definitions.camera.geometry import corners_mm
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.translate import filter_to_band
-from rapid.documents import FiniteDocument
+from rapid.documents import FiniteFrozenModel
 from rapid.errors import ConfigurationError
 from replay.simulated import sky_model
 from replay.simulated.scene import Scene, Target, TargetKind
@@ -35,7 +35,7 @@ TRACKING_FRACTION = 0.05
 MAX_TARGET_RADIUS_ARCSEC = 900.0
 
 
-class OrdinarySky(FiniteDocument):
+class OrdinarySky(FiniteFrozenModel):
     """The variations of an ordinary night. The moon is the real one of the plan's ``day_obs``."""
 
     seeing_scatter: float = Field(default=0.17, ge=0, le=1, description="Standard deviation of ln(seeing).")

@@ -23,7 +23,7 @@ from rapid.definitions.exposure.naming import make_obs_id
 from rapid.definitions.exposure.site_fields import DayNumber
 from rapid.definitions.exposure.spellings import find_detectors
 from rapid.definitions.exposure.translate import filter_to_band
-from rapid.documents import FiniteDocument
+from rapid.documents import FiniteFrozenModel
 from rapid.errors import ConfigurationError, NotFoundError
 from replay.simulated.causes import NO_CAUSES, Causes
 from replay.simulated.ordinary_sky import OrdinarySky, SkySimulator
@@ -36,14 +36,14 @@ MAX_SEQ_NUM = 99_999
 MAX_SEED = 2**63 - 1
 
 
-class BiasBlock(FiniteDocument):
+class BiasBlock(FiniteFrozenModel):
     """Bias exposures."""
 
     kind: Literal["bias"]
     n: int = Field(gt=0)
 
 
-class DarkBlock(FiniteDocument):
+class DarkBlock(FiniteFrozenModel):
     """Dark exposures."""
 
     kind: Literal["dark"]
@@ -51,7 +51,7 @@ class DarkBlock(FiniteDocument):
     exposure_time_s: float = Field(gt=0)
 
 
-class FlatBlock(FiniteDocument):
+class FlatBlock(FiniteFrozenModel):
     """Flat exposures of one filter."""
 
     kind: Literal["flat"]
@@ -61,7 +61,7 @@ class FlatBlock(FiniteDocument):
     exposure_time_s: float = Field(default=5.0, gt=0)
 
 
-class ScienceBlock(FiniteDocument):
+class ScienceBlock(FiniteFrozenModel):
     """Science exposures of one field and filter."""
 
     kind: Literal["science"]
@@ -86,7 +86,7 @@ class ScienceBlock(FiniteDocument):
     causes: Causes = Field(default=NO_CAUSES, description="Faults of the block's exposures.")
 
 
-class SweepBlock(FiniteDocument):
+class SweepBlock(FiniteFrozenModel):
     """A focus sweep."""
 
     kind: Literal["focus_sweep"]
@@ -97,7 +97,7 @@ class SweepBlock(FiniteDocument):
     sky_e_s: float = Field(default=30.0, ge=0)
 
 
-class DonutBlock(FiniteDocument):
+class DonutBlock(FiniteFrozenModel):
     """An intra- and an extra-focal image."""
 
     kind: Literal["donut_pair"]
@@ -116,7 +116,7 @@ Block = Annotated[
 ]
 
 
-class PlannedExposure(FiniteDocument):
+class PlannedExposure(FiniteFrozenModel):
     """A planned exposure, with its true conditions."""
 
     exposure_id: int
@@ -167,7 +167,7 @@ HeaderValue = Annotated[str, Field(pattern=r"^[ -&(-~]{0,68}$")] | bool | int | 
 PACKAGED_PLANS = Path(__file__).parents[1] / "nights"
 
 
-class NightPlan(FiniteDocument):
+class NightPlan(FiniteFrozenModel):
     """The plan of a simulated night."""
 
     camera: str

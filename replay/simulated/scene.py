@@ -4,7 +4,7 @@ from enum import StrEnum
 
 from pydantic import Field
 
-from rapid.documents import FiniteDocument
+from rapid.documents import FiniteFrozenModel
 
 
 class TargetKind(StrEnum):
@@ -15,7 +15,7 @@ class TargetKind(StrEnum):
     GALAXY = "galaxy"
 
 
-class Target(FiniteDocument):
+class Target(FiniteFrozenModel):
     """An extended target. Its structure follows from the exposure's ``field_seed``."""
 
     kind: TargetKind
@@ -25,7 +25,7 @@ class Target(FiniteDocument):
     peak_e_s: float = Field(gt=0, description="Central surface brightness at a throughput of 1 [electron/px/s].")
 
 
-class Scene(FiniteDocument):
+class Scene(FiniteFrozenModel):
     """The observing conditions of an exposure, and what it shows besides stars."""
 
     airmass: float = Field(ge=1)

@@ -13,7 +13,7 @@ import psutil
 
 from rapid.base.runtime.backoff import pause
 from rapid.base.runtime.open_files import raise_file_limit
-from rapid.base.runtime.tasks import running
+from rapid.base.runtime.tasks import background_tasks
 from rapid.stores.results.store import open_results
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
@@ -109,8 +109,8 @@ class Crowd:
         await self.insist("probe", f"{address}?wait_s=120&after_version=0")  # the head runs
         await self.observe("alone", 9)
         async with (
-            running(*(self.script(address) for _ in range(n_scripts))) as scripts,
-            running(*(self.page() for _ in range(n_pages))),
+            background_tasks(*(self.script(address) for _ in range(n_scripts))) as scripts,
+            background_tasks(*(self.page() for _ in range(n_pages))),
         ):
             while self.n_connected < n_pages:
                 await pause(0.2)

@@ -1,1 +1,1 @@
-"""HTTP utilities: the client, the server that every role uses, health endpoints and access control."""
+"""HTTP utilities: the client, the server that each of our processes runs, health endpoints and access control."""

@@ -1,4 +1,4 @@
-"""Access control for changes over HTTP, and the size limit of requests.
+"""Access control for HTTP requests that change something, and the size limit of requests.
 
 Reading needs no authentication. A change needs either a token, which is compared in constant time, or a user name from
 an authenticating proxy, whose header is trusted only from that proxy's address. If neither is configured, every change
@@ -28,7 +28,7 @@ from starlette.exceptions import HTTPException
 from starlette.requests import ClientDisconnect
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.errors import (
     MAX_MESSAGE,
     MAX_NAME,
@@ -82,7 +82,7 @@ class ConflictError(RefusedError):
     code = "conflict"
 
 
-class PreconditionError(ConflictError):
+class PreconditionFailedError(ConflictError):
     """The state has changed since the caller read it."""
 
     code = "version_changed"
@@ -92,7 +92,7 @@ _HTTP_STATUS_BY_ERROR: tuple[tuple[type[RapidError], int], ...] = (
     (UnauthorizedError, 401),
     (ForbiddenError, 403),
     (NotFoundError, 404),
-    (PreconditionError, 412),
+    (PreconditionFailedError, 412),
     (RefusedError, 409),
     (BadRequestError, 422),
     (BadRecordError, 422),
@@ -152,7 +152,7 @@ def document_error_response(description: str) -> dict[str, Any]:
     return {"description": description, "content": {"application/json": {"schema": schema}}}
 
 
-class AccessSettings(FixedDocument):
+class AccessSettings(FrozenModel):
     """Settings of tokens and the proxy."""
 
     token: SecretStr | None = Field(default=None, description="Token, or several, one per line: name, space, token.")
@@ -161,7 +161,7 @@ class AccessSettings(FixedDocument):
         default="", description="Addresses or networks of that proxy, comma separated: 10.0.3.7, 10.1.0.0/16."
     )
     hosts: str = Field(
-        default="", description="Host names under which browsers reach the display, comma separated; empty for any."
+        default="", description="Host names under which browsers reach the web display, comma separated; empty for any."
     )
 
 
@@ -210,21 +210,21 @@ class Access:
 
     def __init__(self, settings: AccessSettings | None = None) -> None:
         settings = settings or AccessSettings()
-        self._tokens = _read_tokens(settings.token)
-        self._header = settings.proxy_header.strip()
-        if self._header and not _HEADER_NAME.fullmatch(self._header):
-            raise ConfigurationError("proxy_header", f"{self._header!r} is not a header name")
-        self._proxies = _read_networks(settings.trusted_proxies)
-        self._hosts = frozenset(name.strip().lower() for name in settings.hosts.split(",") if name.strip())
-        if self._header and not self._proxies:
+        self._token_digests = _read_token_digests(settings.token)
+        self._proxy_header = settings.proxy_header.strip()
+        if self._proxy_header and not _HEADER_NAME.fullmatch(self._proxy_header):
+            raise ConfigurationError("proxy_header", f"{self._proxy_header!r} is not a header name")
+        self._trusted_proxy_networks = _read_networks(settings.trusted_proxies)
+        self._allowed_hosts = frozenset(name.strip().lower() for name in settings.hosts.split(",") if name.strip())
+        if self._proxy_header and not self._trusted_proxy_networks:
             raise ConfigurationError(
-                "trusted_proxies", f"must name the proxy's addresses, or anybody could send {self._header}"
+                "trusted_proxies", f"must name the proxy's addresses, or anybody could send {self._proxy_header}"
             )
 
     @property
     def auth_methods(self) -> list[str]:
         """The configured authentication methods: ``token``, ``proxy``, both or neither."""
-        return (["token"] if self._tokens else []) + (["proxy"] if self._header else [])
+        return (["token"] if self._token_digests else []) + (["proxy"] if self._proxy_header else [])
 
     def authenticate(self, request: Request) -> Principal:
         """Return the identity of the client that sent a request.
@@ -235,7 +235,7 @@ class Access:
             Raised if the given credentials are wrong.
         """
         # Check the proxy first, because some proxies forward a bearer token of their own.
-        name = self._name_from_proxy(request)
+        name = self._user_name_from_proxy(request)
         if name:
             return Principal(name, "proxy")
         if "authorization" not in request.headers:
@@ -272,18 +272,18 @@ class Access:
         if not principal.may_change:
             raise UnauthorizedError("a change needs a token: send the header Authorization: Bearer TOKEN")
         if principal.method == "proxy":
-            self._check_host(request, is_strict=_bypasses_proxy(request))
+            self._check_host(request, even_if_unconfigured=_bypasses_proxy(request))
         if principal.method in {"proxy", "login"} and _is_cross_site(request):
             raise ForbiddenError("this request was sent by a page of another site")
         return principal
 
-    def has_login(self, request: Request) -> bool:
-        """Whether the caller has a valid token, or a name from the proxy."""
-        return self._has_token(request) or bool(self._name_from_proxy(request))
+    def is_authenticated(self, request: Request) -> bool:
+        """Return whether the client is authenticated: it has a valid token, or a user name from the proxy."""
+        return self._has_token(request) or bool(self._user_name_from_proxy(request))
 
     async def check_host(self, request: Request) -> None:
         """Raise `ForbiddenError` if allowed hosts are configured and a request without a token names another host."""
-        if self._hosts and not self._has_token(request):
+        if self._allowed_hosts and not self._has_token(request):
             self._check_host(request)
 
     def routes(self) -> APIRouter:
@@ -292,7 +292,7 @@ class Access:
 
         # Only this route declares `ErrorResponse` as a model, which adds it to the OpenAPI schema. The other routes
         # refer to that schema entry; see `document_error_response`.
-        responses: dict[int | str, Any] = {401: {**ACCESS_ERRORS[401], "model": ErrorResponse}}
+        responses: dict[int | str, Any] = {401: {**UNAUTHORIZED_RESPONSES[401], "model": ErrorResponse}}
 
         @router.get("/api/access", tags=["system"], summary="What you may do here", responses=responses)
         def access(
@@ -308,17 +308,17 @@ class Access:
         secret = extract_secret(request)
         return bool(secret) and self._find_token_owner(secret) is not None
 
-    def _check_host(self, request: Request, *, is_strict: bool = False) -> None:
-        """Refuse a request whose Host or X-Forwarded-Host header is not a known name of the display.
+    def _check_host(self, request: Request, *, even_if_unconfigured: bool = False) -> None:
+        """Refuse a request whose Host or X-Forwarded-Host header is not a configured host name of the web display.
 
         With DNS rebinding, a page of another site could otherwise pass as same-origin. If no host names are
-        configured, the check is made only with ``is_strict``.
+        configured, the check is made only with ``even_if_unconfigured``.
         """
-        if not self._hosts and not is_strict:
+        if not self._allowed_hosts and not even_if_unconfigured:
             return
         for header in ("host", "x-forwarded-host"):
             name = re.sub(r":\d+$", "", request.headers.get(header, "")).lower()
-            if name and name not in self._hosts and not _is_local_host(name):
+            if name and name not in self._allowed_hosts and not _is_local_host(name):
                 raise ForbiddenError(
                     f"{_sanitize_name(name)} is not a name of this display; if it is one, add it to RAPID_HOSTS"
                 )
@@ -326,13 +326,13 @@ class Access:
     def _find_token_owner(self, secret: str) -> str | None:
         # The digests have equal length and every token is compared, so the response time reveals nothing.
         digest = hashlib.sha256(secret.encode()).digest()
-        owners = [owner for owner, token_digest in self._tokens if hmac.compare_digest(token_digest, digest)]
+        owners = [owner for owner, token_digest in self._token_digests if hmac.compare_digest(token_digest, digest)]
         return owners[0] if owners else None
 
-    def _name_from_proxy(self, request: Request) -> str:
-        if not self._header or request.client is None:
+    def _user_name_from_proxy(self, request: Request) -> str:
+        if not self._proxy_header or request.client is None:
             return ""
-        names = request.headers.getlist(self._header)
+        names = request.headers.getlist(self._proxy_header)
         if not names:
             return ""
         try:
@@ -341,15 +341,17 @@ class Access:
             return ""
         if isinstance(address, ipaddress.IPv6Address) and address.ipv4_mapped is not None:
             address = address.ipv4_mapped
-        if not any(address in network for network in self._proxies):
+        if not any(address in network for network in self._trusted_proxy_networks):
             log.warning("proxy header from an address that is not trusted", client=request.client.host)
             return ""
         # The proxy sets the header once. A second one was sent by the client and may be forged, so trust neither.
         return _sanitize_name(names[0]) if len(names) == 1 else ""
 
 
-ACCESS_ERRORS: dict[int | str, dict[str, Any]] = {401: document_error_response("The token is missing or wrong.")}
-CHANGE_ERRORS: dict[int | str, dict[str, Any]] = ACCESS_ERRORS | {
+UNAUTHORIZED_RESPONSES: dict[int | str, dict[str, Any]] = {
+    401: document_error_response("The token is missing or wrong.")
+}
+WRITE_ERROR_RESPONSES: dict[int | str, dict[str, Any]] = UNAUTHORIZED_RESPONSES | {
     400: document_error_response("The body is not JSON."),
     403: document_error_response("No token is configured, or the request came from a page of another site."),
     413: document_error_response("The body is too large."),
@@ -358,7 +360,7 @@ CHANGE_ERRORS: dict[int | str, dict[str, Any]] = ACCESS_ERRORS | {
 """The error responses of every route that depends on `Access.may_change`."""
 
 
-class BodyLimit:
+class BodySizeLimit:
     """ASGI middleware that refuses bodies larger than a limit, even if they have no Content-Length header.
 
     The callback ``applies`` returns whether the limit is enforced for the current request.
@@ -385,22 +387,22 @@ class BodyLimit:
             message = await receive()
             received += len(message.get("body", b""))
             if received > self._max_bytes:
-                raise self._too_large()
+                raise self._make_too_large_error()
             return message
 
         async def receive_refused() -> Message:
-            raise self._too_large()
+            raise self._make_too_large_error()
 
         content_length = dict(scope["headers"]).get(b"content-length", b"0")
         is_too_large = content_length.isdigit() and int(content_length[:20]) > self._max_bytes
         # Refuse it only when the body is read, so that the response has the usual error format.
         await self._app(scope, receive_refused if is_too_large else receive_counted, send)
 
-    def _too_large(self) -> HTTPException:
+    def _make_too_large_error(self) -> HTTPException:
         return HTTPException(self.status, f"the body is larger than {self._max_bytes} bytes", {"Connection": "close"})
 
 
-def _read_tokens(secret: SecretStr | None) -> list[tuple[str, bytes]]:
+def _read_token_digests(secret: SecretStr | None) -> list[tuple[str, bytes]]:
     tokens: list[tuple[str, bytes]] = []
     for line in secret.get_secret_value().splitlines() if secret is not None else []:
         fields = line.split()
@@ -424,10 +426,10 @@ def extract_secret(request: Request) -> str:
 
 
 def make_wrong_secret_error(request: Request, body: bytes) -> HTTPException:
-    """Return the error for a bucket notification that lacks the shared secret.
+    """Return the error for an S3 bucket notification that lacks the shared secret.
 
-    A request without credentials gets a 401 authentication challenge, because Amazon SNS sends its password only in
-    reply to such a challenge.
+    The secret is sent as credentials or in the notification's field ``opaqueData``. A request with neither gets a 401
+    authentication challenge, because Amazon SNS sends its password only in reply to such a challenge.
     """
     message = "neither opaqueData nor the header Authorization has the agreed secret"
     if extract_secret(request) or b'"opaqueData"' in body:
@@ -472,7 +474,7 @@ def _is_local_host(host: str) -> bool:
 
 
 def _bypasses_proxy(request: Request) -> bool:
-    """Return whether a local page is calling the display's own port directly instead of through a local proxy."""
+    """Return whether a browser on this machine calls the server's port directly, instead of through a local proxy."""
     address, port = request.scope.get("server") or ("", 0)
     is_local = request.client is not None and request.client.host == address
     return is_local and request.headers.get("origin", "").endswith(f":{port}")
@@ -480,9 +482,9 @@ def _bypasses_proxy(request: Request) -> bool:
 
 def _is_cross_site(request: Request) -> bool:
     """Return whether a browser marks a request as cross-site. Other clients do not send these headers."""
-    site = request.headers.get("sec-fetch-site")
-    if site is not None:
-        return site not in {"same-origin", "none"}
+    fetch_site = request.headers.get("sec-fetch-site")
+    if fetch_site is not None:
+        return fetch_site not in {"same-origin", "none"}
     origin = request.headers.get("origin")
     if origin is None:
         return False

@@ -1,10 +1,10 @@
 """Share a server fairly by limiting concurrency, with one queue for each kind of request.
 
 The kind of a request is given by its method and the pattern of its path. Each kind has a few slots (two by default),
-and a request runs only while it has a slot. A thousand pages that load the same resource therefore use only two threads
-and two connections to a store, and do not delay requests of other kinds. Authenticated clients have separate queues,
-and their changes never wait. Because all requests share one event loop, those from a long queue also wait briefly for
-the running requests from short queues.
+and a request runs only while it has a slot. A thousand browser tabs that load the same resource therefore use only two
+threads and two database connections, and do not delay requests of other kinds. Authenticated clients have separate
+queues, and their requests other than GET never wait. Because all requests share one event loop, a request from a long
+queue also waits briefly until the running requests from short queues have finished.
 """
 
 import asyncio
@@ -19,21 +19,21 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from rapid.base.http.access import make_error_body
 from rapid.base.runtime.backoff import wait_for_event
-from rapid.base.runtime.open_files import max_viewers
+from rapid.base.runtime.open_files import max_client_connections
 
 MAX_WAIT_S = 15.0
-"""Maximum wait for a slot [s]. The display's pages time out after 20 s, so a later response would be wasted."""
+"""Maximum wait for a slot [s]. The web display's pages time out after 20 s, so a later response would be wasted."""
 
-MAX_OPEN = 4000
+MAX_OPEN_ANONYMOUS_REQUESTS = 4000
 """Maximum number of open unauthenticated requests, including event streams."""
 
 LONG_QUEUE_LENGTH = 30
-"""Queue length from which requests let those of shorter queues run first. A few browsers do not reach it."""
+"""Length at which a queue counts as long, so that requests from shorter queues run first. A few browsers stay below it."""
 
 MAX_YIELD_S = 0.05
 """Maximum time that a request from a long queue waits for those of shorter queues [s], so that it cannot starve."""
 
-PROBE_PATHS = frozenset({"/healthz", "/readyz"})
+HEALTH_CHECK_PATHS = frozenset({"/healthz", "/readyz"})
 
 
 class _Queue(asyncio.Semaphore):
@@ -42,32 +42,32 @@ class _Queue(asyncio.Semaphore):
     n_waiting = 0
 
 
-class _Precedence:
-    """Counts the running requests that have precedence because they did not come from a long queue.
+class _PriorityRequestCounter:
+    """Counts the running requests that have priority because they came from a short queue.
 
-    The event ``is_free`` is set when the last of them has finished.
+    The event ``all_finished`` is set when the last of them has finished.
     """
 
     def __init__(self) -> None:
         self.n_running = 0
-        self.is_free = asyncio.Event()
+        self.all_finished = asyncio.Event()
 
-    def add(self, n: int) -> None:
-        self.n_running += n
+    def add(self, change: int) -> None:
+        self.n_running += change
         if self.n_running:
-            self.is_free.clear()
+            self.all_finished.clear()
         else:
-            self.is_free.set()
+            self.all_finished.set()
 
 
 class _Slot:
     """The claim of one request on a slot of its queue."""
 
-    def __init__(self, queue: _Queue, precedence: _Precedence, *, has_login: bool) -> None:
-        self.has_login = has_login
-        self.is_held = self._goes_first = False
+    def __init__(self, queue: _Queue, priority_requests: _PriorityRequestCounter, *, is_authenticated: bool) -> None:
+        self.is_authenticated = is_authenticated
+        self.is_held = self._has_priority = False
         self._queue = queue
-        self._precedence = precedence
+        self._priority_requests = priority_requests
 
     async def acquire(self) -> None:
         self._queue.n_waiting += 1
@@ -75,16 +75,16 @@ class _Slot:
             self.is_held = await self._queue.acquire()
         finally:
             self._queue.n_waiting -= 1
-        self._goes_first = self._queue.n_waiting < LONG_QUEUE_LENGTH
-        self._precedence.add(self._goes_first)
+        self._has_priority = self._queue.n_waiting < LONG_QUEUE_LENGTH
+        self._priority_requests.add(self._has_priority)
         await asyncio.sleep(0)  # otherwise requests that never wait would all run in one iteration of the event loop
-        if not self._goes_first and self._precedence.n_running:
-            await wait_for_event(self._precedence.is_free, MAX_YIELD_S)
+        if not self._has_priority and self._priority_requests.n_running:
+            await wait_for_event(self._priority_requests.all_finished, MAX_YIELD_S)
 
     def release(self) -> None:
         if self.is_held:
             self.is_held = False
-            self._precedence.add(-self._goes_first)
+            self._priority_requests.add(-self._has_priority)
             self._queue.release()
 
 
@@ -94,7 +94,7 @@ _current_slot: ContextVar[_Slot | None] = ContextVar("slot", default=None)
 def is_anonymous_request() -> bool:
     """Return whether the running code is handling an unauthenticated request."""
     slot = _current_slot.get()
-    return slot is not None and not slot.has_login
+    return slot is not None and not slot.is_authenticated
 
 
 @contextlib.asynccontextmanager
@@ -121,7 +121,7 @@ def classify_path(path: str) -> tuple[str, ...]:
 
 
 class FairQueue:
-    """ASGI middleware with the queues. A slot is released when the response starts, however slowly that is read.
+    """ASGI middleware with the queues. A slot is released when the response starts, however slowly the client reads it.
 
     Parameters
     ----------
@@ -130,39 +130,45 @@ class FairQueue:
     """
 
     def __init__(
-        self, app: ASGIApp, *, has_login: Callable[[Request], bool] = lambda _: False, n_slots: int = 2
+        self, app: ASGIApp, *, is_authenticated: Callable[[Request], bool] = lambda _: False, n_slots: int = 2
     ) -> None:
         self._app = app
-        self._has_login = has_login
+        self._is_authenticated = is_authenticated
         self._n_slots = n_slots
-        self._max_open = min(MAX_OPEN, max_viewers())
-        self._n_open = 0
+        self._max_open_anonymous = min(MAX_OPEN_ANONYMOUS_REQUESTS, max_client_connections())
+        self._n_open_anonymous = 0
         self._queues: WeakValueDictionary[tuple[object, ...], _Queue] = WeakValueDictionary()
-        self._precedence = _Precedence()
+        self._priority_requests = _PriorityRequestCounter()
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Forward a request once it has a slot."""
         is_queued = (
-            scope["type"] == "http" and scope["path"].removeprefix(scope.get("root_path", "")) not in PROBE_PATHS
+            scope["type"] == "http" and scope["path"].removeprefix(scope.get("root_path", "")) not in HEALTH_CHECK_PATHS
         )
-        has_login = is_queued and self._has_login(Request(scope))
+        is_authenticated = is_queued and self._is_authenticated(Request(scope))
         if not is_queued:
             await self._app(scope, receive, send)
-        elif not has_login and self._n_open >= self._max_open:
-            await _make_busy_response(f"{self._max_open} unauthenticated requests are open")(scope, receive, send)
+        elif not is_authenticated and self._n_open_anonymous >= self._max_open_anonymous:
+            await _make_busy_response(f"{self._max_open_anonymous} unauthenticated requests are open")(
+                scope, receive, send
+            )
         else:
-            self._n_open += not has_login
+            self._n_open_anonymous += not is_authenticated
             try:
-                await self._queue(scope, receive, send, has_login=has_login)
+                await self._queue(scope, receive, send, is_authenticated=is_authenticated)
             finally:
-                self._n_open -= not has_login
+                self._n_open_anonymous -= not is_authenticated
 
-    async def _queue(self, scope: Scope, receive: Receive, send: Send, *, has_login: bool) -> None:
-        kind = (has_login, scope["method"], *classify_path(scope["path"].removeprefix(scope.get("root_path", ""))))
+    async def _queue(self, scope: Scope, receive: Receive, send: Send, *, is_authenticated: bool) -> None:
+        kind = (
+            is_authenticated,
+            scope["method"],
+            *classify_path(scope["path"].removeprefix(scope.get("root_path", ""))),
+        )
         queue = _Queue(self._n_slots)
-        if not has_login or scope["method"] == "GET":  # an authenticated change gets a queue of its own
+        if not is_authenticated or scope["method"] == "GET":  # an authenticated change gets a queue of its own
             queue = self._queues.setdefault(kind, queue)
-        slot = _Slot(queue, self._precedence, has_login=has_login)
+        slot = _Slot(queue, self._priority_requests, is_authenticated=is_authenticated)
 
         async def release_and_send(message: Message) -> None:
             slot.release()

@@ -1,4 +1,7 @@
-"""A role's health endpoints: ``/healthz`` (liveness), ``/readyz`` (readiness) and ``/metrics`` (Prometheus)."""
+"""The health endpoints of a role (a service process, such as the head or a worker).
+
+They are ``/healthz`` (liveness), ``/readyz`` (readiness) and ``/metrics`` (Prometheus).
+"""
 
 import asyncio
 import contextlib
@@ -23,7 +26,7 @@ class HealthChecks:
     check
         Raises `RapidError` if the role cannot do its work.
     ready
-        Set once the role may get work.
+        Event that is set once the role has started and can accept work.
     routers
         Further HTTP endpoints of the role, e.g. for bucket notifications.
     before_scrape
@@ -47,7 +50,7 @@ class HealthChecks:
 def make_health_app(health: HealthChecks) -> FastAPI:
     """Return the web application with the three health endpoints and the role's additional routes."""
     app = FastAPI(title="rapid role", docs_url=None, redoc_url=None, openapi_url=None)
-    app.add_middleware(FairQueue, n_slots=8)  # each request may have a body of megabytes
+    app.add_middleware(FairQueue, n_slots=8)  # limits memory, because each request may have a body of megabytes
 
     @app.get("/healthz")
     async def alive() -> dict[str, str]:

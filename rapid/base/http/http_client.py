@@ -16,7 +16,7 @@ READ_TIMEOUT_S = 30.0
 RESPONSE_TIMEOUT_S = 120.0
 """Timeout for a whole response [s]. `READ_TIMEOUT_S` limits the wait for each chunk of it."""
 MAX_RESPONSE_BYTES = 64 << 20
-"""Maximum size of a response. A day of telemetry is a tenth of this."""
+"""Maximum size of a response. The largest expected one, a day of telescope telemetry, is a tenth of this."""
 MAX_RETRY_AFTER_S = 600.0
 """Maximum delay that a server may request with Retry-After [s]."""
 
@@ -117,7 +117,7 @@ class HttpClient:
 
 
 def read_body(response: urllib3.BaseHTTPResponse) -> bytes:
-    """Return the body of a response. Raises `OSError` if it is too large or too slow."""
+    """Return the body of a response. Raises `OSError` if it is too large or arrives too slowly."""
     data, deadline_s = bytearray(), time.monotonic() + RESPONSE_TIMEOUT_S
     while chunk := response.read1(1 << 16, decode_content=True):
         data += chunk

@@ -1,4 +1,4 @@
-"""The HTTP server that runs inside a role. The display and the health port of every role use it."""
+"""The HTTP server of a role (one of our service processes). It serves the web display and the health endpoints."""
 
 import contextlib
 import logging
@@ -19,8 +19,8 @@ Refusing a connection takes several iterations, during which it keeps its file d
 descriptors is therefore kept free. Otherwise a burst of a thousand connections would exhaust them.
 """
 
-MAX_QUEUED = 4096
-"""Length of the listen backlog. All open pages may reconnect at the same moment."""
+LISTEN_BACKLOG = 4096
+"""Length of the listen backlog. It is large because all open browser tabs may reconnect at the same moment."""
 
 
 WARNING_INTERVAL_S = 10.0
@@ -30,12 +30,15 @@ WARNING_INTERVAL_S = 10.0
 class _NoRepeatedWarnings(logging.Filter):
     def __init__(self) -> None:
         super().__init__()
-        self._last: tuple[object, float] = (None, 0.0)
+        self._last_message_and_interval: tuple[object, float] = (None, 0.0)
 
     def filter(self, record: logging.LogRecord) -> bool:
         """Return whether to log a record."""
-        previous, self._last = self._last, (record.msg, record.created // WARNING_INTERVAL_S)
-        return record.levelno != logging.WARNING or previous != self._last
+        previous, self._last_message_and_interval = (
+            self._last_message_and_interval,
+            (record.msg, record.created // WARNING_INTERVAL_S),
+        )
+        return record.levelno != logging.WARNING or previous != self._last_message_and_interval
 
 
 logging.getLogger("uvicorn.error").addFilter(_NoRepeatedWarnings())
@@ -50,9 +53,8 @@ def check_port(setting: str, host: str, port: int) -> None:
         Raised, naming the setting, if another program has the port or this machine has no such address.
     """
     with socket(AF_INET6 if ":" in host else AF_INET) as test_socket:
-        test_socket.setsockopt(
-            SOL_SOCKET, SO_REUSEADDR, 1
-        )  # like the server, so that TIME_WAIT does not block the port
+        # Set the same option as the server, so that a connection in TIME_WAIT does not block the port.
+        test_socket.setsockopt(SOL_SOCKET, SO_REUSEADDR, 1)
         try:
             test_socket.bind((host, port))
         except OSError as error:
@@ -62,8 +64,8 @@ def check_port(setting: str, host: str, port: int) -> None:
 class HttpServer(uvicorn.Server):
     """A uvicorn server that leaves signals to the role and ignores X-Forwarded headers.
 
-    `rapid.base.http.access` trusts a proxy by the address of the connection; by default, uvicorn would trust every program on
-    this machine.
+    `rapid.base.http.access` trusts a proxy by the address of the connection. By default, uvicorn would let any program
+    on this machine replace that address with an X-Forwarded-For header.
 
     Parameters
     ----------
@@ -89,8 +91,8 @@ class HttpServer(uvicorn.Server):
         } | options
         options |= {"http": LimitedConnection, "ws": "none"}
         super().__init__(uvicorn.Config(app, access_log=False, server_header=False, proxy_headers=False, **options))
-        self._ready = ready
-        self._close = close
+        self._on_ready = ready
+        self._before_shutdown = close
 
     async def startup(self, sockets: list[socket] | None = None) -> None:
         """Start the server, then call the ``ready`` callback."""
@@ -100,12 +102,12 @@ class HttpServer(uvicorn.Server):
             # If it overflows, the kernel drops connection attempts, and clients repeat them only seconds later.
             for listener in (server_socket for server in self.servers for server_socket in server.sockets):
                 with listener.dup() as duplicate:
-                    duplicate.listen(MAX_QUEUED)
-            self._ready()
+                    duplicate.listen(LISTEN_BACKLOG)
+            self._on_ready()
 
     async def shutdown(self, sockets: list[socket] | None = None) -> None:
         """End streaming responses, then stop the server."""
-        self._close()
+        self._before_shutdown()
         await super().shutdown(sockets=sockets)
 
     @contextlib.contextmanager

@@ -1,4 +1,4 @@
-"""Apply the site's proxies and certificate authorities from the environment, and handle credentials in URLs."""
+"""Apply the observatory's proxies and certificate authorities from the environment, and handle credentials in URLs."""
 
 import ipaddress
 import os
@@ -67,16 +67,16 @@ def split_credentials(url: str, header: str = "Authorization") -> tuple[str, dic
     parts = urlsplit(url)
     if parts.username is None:
         return url, {}
-    login = b":".join(unquote_to_bytes(part) for part in (parts.username, parts.password or ""))
+    user_and_password = b":".join(unquote_to_bytes(part) for part in (parts.username, parts.password or ""))
     bare_url = parts._replace(netloc=parts.netloc.rpartition("@")[2]).geturl()
-    return bare_url, {header: f"Basic {b64encode(login).decode()}"}
+    return bare_url, {header: f"Basic {b64encode(user_and_password).decode()}"}
 
 
 def open_url(url: str, headers: Mapping[str, str], *, timeout_s: float) -> HTTPResponse:
     """GET a URL, following redirects without forwarding credentials. Raises like `urllib.request.urlopen`."""
-    url, login = split_credentials(url)
+    url, auth_header = split_credentials(url)
     request = urllib.request.Request(url, headers=dict(headers))  # noqa: S310 - callers have checked the scheme
-    for name, value in login.items():
+    for name, value in auth_header.items():
         request.add_unredirected_header(name, value)
     proxy = find_proxy(url)
     handlers: list[urllib.request.BaseHandler] = [urllib.request.ProxyHandler({request.type: proxy} if proxy else {})]

@@ -1,7 +1,7 @@
 """Keep the former names of modules and classes working: importing one returns the object at its current location.
 
-Other packages import this one, and configurations and entry points may name a module. An entry of `MODULES` also applies to
-the modules below it, unless they have entries of their own.
+Other packages import ``rapid``, and configurations and entry points may name its modules. An entry of `MODULES` also
+applies to the submodules of that module, unless they have entries of their own.
 """
 
 import sys
@@ -14,6 +14,7 @@ from pkgutil import resolve_name
 from types import CodeType, ModuleType
 from typing import Any
 
+# Current names of modules, by their former names.
 MODULES = {
     "payloads.quality.astrometry": "payloads.astrometry.matching",
     "payloads.quality.astrometry_net": "payloads.astrometry.astrometry_net",
@@ -255,7 +256,7 @@ MODULES = {
     "rapid.trends.simulate": "replay.simulated.trends",
     "rapid.trends.table": "payloads.trend.table",
     "rapid.trends.watch": "rapid.stores.trends.search",
-    "rapid.typed_text": "rapid.base.text.typed_text",
+    "rapid.typed_text": "rapid.base.text.pasted_text",
     "rapid.verdict": "payloads.verdict",
     "rapid.verdict.models": "payloads.verdict.verdict",
     "rapid.verification": "payloads.verification",
@@ -321,10 +322,10 @@ MODULES = {
     "replay.turnstile": "replay.playing.exposure_limit",
     "replay.witness": "replay.playing.board_events",
 }
-"""Current names of modules, by their former names."""
 
 FORMER_NAMES = {
     "payloads.analyses": {"entries_of": "rapid.base.runtime.plugins:list_entry_points"},
+    "payloads.plugin": {"FixedDocument": "rapid.documents:FrozenModel"},
     "payloads.verdict.image_quality": {"GuideStar": "payloads.verdict.contributions:GuideStar"},
     "rapid.base.http.access": {"ErrorFacts": "ErrorDetails", "ErrorAnswer": "ErrorResponse"},
     "rapid.base.http.health": {"Health": "HealthChecks", "health_app": "make_health_app"},
@@ -362,6 +363,7 @@ FORMER_NAMES = {
         "Talk": "rapid.board.dispatch.redis_operation:RedisOperation",
     },
     "rapid.client.tables": {"without_login": "rapid.base.text.plain_text:strip_credentials"},
+    "rapid.definitions.camera.models": {"FixedDocument": "rapid.documents:FrozenModel"},
     "rapid.definitions.camera.store": {
         "folder_files": "rapid.base.text.site_files:list_yaml_files",
         "reason_of": "rapid.base.text.validation_errors:describe_error",
@@ -378,15 +380,28 @@ FORMER_NAMES = {
         "entries_of": "rapid.base.runtime.plugins:list_entry_points",
         "tell_ccd_type": "rapid.definitions.exposure.identity:identify_ccd_type",
     },
-    "rapid.definitions.exposure.models": {"exposure_id_of": "make_exposure_id", "is_of_sky": "is_on_sky"},
-    "rapid.definitions.exposure.naming": {"exposure_id_of": "make_exposure_id"},
+    "rapid.definitions.exposure.models": {
+        "FixedDocument": "rapid.documents:FrozenModel",
+        "FiniteDocument": "rapid.documents:FiniteFrozenModel",
+        "exposure_id_of": "make_exposure_id",
+        "is_of_sky": "is_on_sky",
+    },
+    "rapid.definitions.exposure.naming": {
+        "FixedDocument": "rapid.documents:FrozenModel",
+        "exposure_id_of": "make_exposure_id",
+    },
     "rapid.definitions.patterns": {
         "means_yes": "is_truthy",
         "pattern_of": "format_pattern",
         "phase_of": "choose_phase",
     },
-    "rapid.definitions.pipeline.models": {"PipelineBook": "PipelineRegistry", "base_of": "base_pipeline_name"},
+    "rapid.definitions.pipeline.models": {
+        "FixedDocument": "rapid.documents:FrozenModel",
+        "PipelineBook": "PipelineRegistry",
+        "base_of": "base_pipeline_name",
+    },
     "rapid.definitions.pipeline.store": {
+        "Document": "rapid.documents:NoExtraFieldsModel",
         "folder_files": "rapid.base.text.site_files:list_yaml_files",
         "PipelineBook": "PipelineRegistry",
         "base_of": "base_pipeline_name",
@@ -407,6 +422,11 @@ FORMER_NAMES = {
     "rapid.display.images.image_process": {"Developer": "ImageMaker"},
     "rapid.display.images.models": {"DevelopTask": "ImageTask", "DevelopAnswer": "ImageResponse"},
     "rapid.display.images.routes": {"Pyramids": "rapid.display.images.pyramids:Pyramids"},
+    "rapid.documents": {
+        "FixedDocument": "FrozenModel",
+        "Document": "NoExtraFieldsModel",
+        "FiniteDocument": "FiniteFrozenModel",
+    },
     "rapid.gather.plot_messages": {"StudioTask": "PlotProcessTask", "StudioAnswer": "PlotProcessResponse"},
     "rapid.gather.plot_process": {"Artist": "PlotMaker"},
     "rapid.gather.plot_queue": {"Studio": "PlotQueue", "StudioMetrics": "PlotQueueMetrics"},
@@ -461,6 +481,7 @@ FORMER_NAMES = {
         "without_login": "rapid.base.text.plain_text:strip_credentials",
     },
     "rapid.stores.results.models": {
+        "Document": "rapid.documents:NoExtraFieldsModel",
         "LONGEST_REASON": "MAX_REASON_LENGTH",
         "StoredFacts": "StoredMetadata",
         "is_of_sky": "is_on_sky",
@@ -507,7 +528,11 @@ FORMER_NAMES = {
         "Recording": "replay.recording.models:Recording",
     },
 }
-"""Former names by module. A target may be ``module:name``. ``__path__`` lets a former package keep its modules."""
+"""For each module, the current name of each object that was renamed or moved, by its former name.
+
+A current name of the form ``module:name`` is in another module. An entry for ``__path__`` lets a package that has become
+a single module still import its former submodules.
+"""
 
 
 def find_current_name(name: str) -> str | None:
@@ -525,13 +550,13 @@ class _AliasLoader(Loader):
     """Return the existing module for an import, instead of a second copy."""
 
     def __init__(self, current: str) -> None:
-        self._current = current
+        self._current_name = current
         self._spec: ModuleSpec | None = None
 
     def create_module(self, spec: ModuleSpec) -> ModuleType:
         """Return the module at its current name."""
         del spec
-        module = import_module(self._current)
+        module = import_module(self._current_name)
         self._spec = module.__spec__
         return module
 
@@ -541,24 +566,24 @@ class _AliasLoader(Loader):
 
     def get_code(self, _name: str) -> CodeType | None:
         """Return the module's code, for ``python -m FORMER.NAME``."""
-        spec = find_spec(self._current)
+        spec = find_spec(self._current_name)
         loader: Any = spec.loader if spec else None
-        code: CodeType | None = loader.get_code(self._current) if loader else None
+        code: CodeType | None = loader.get_code(self._current_name) if loader else None
         return code
 
 
 def _with_former_names(spec: ModuleSpec) -> ModuleSpec:
-    """Return a specification that also gives the module its former names."""
+    """Return a module spec whose loader adds a ``__getattr__`` that resolves the module's entries in `FORMER_NAMES`."""
     loader: Any = spec.loader
     execute = loader.exec_module
 
     def exec_module(module: ModuleType) -> None:
         execute(module)
-        former = FORMER_NAMES[spec.name]
+        current_names = FORMER_NAMES[spec.name]
 
         def get_attribute(name: str) -> Any:
-            if name in former:
-                target = former[name]
+            if name in current_names:
+                target = current_names[name]
                 return resolve_name(target if ":" in target else f"{spec.name}:{target}")
             raise AttributeError(f"module {spec.name!r} has no attribute {name!r}")
 

@@ -1,7 +1,7 @@
-"""Run work in a child process with a line-based request/reply protocol, so that it cannot block or crash a role.
+"""Run work in a child process with a line-based request/reply protocol, so that it cannot block or crash its parent.
 
 `LineProcess` sends the requests, and `serve_lines` is the child's loop. Requests go to the child's standard input.
-Replies come through a separate pipe, because libraries and payloads may print anything. A reply always matches its
+Replies come through a separate pipe, because libraries and science code may print anything. A reply always matches its
 request: a child is killed if it does not reply in time or if its request is cancelled. No child outlives its parent.
 """
 
@@ -24,13 +24,14 @@ SINGLE_THREAD_ENV = dict.fromkeys(
 """Environment that limits numerical libraries to one thread, because many processes share the cores."""
 
 SECRET_VARIABLES = ("RAPID_TOKEN", "RAPID_VALKEY_PASSWORD", "RAPID_INGEST_SECRET", "RAPID_PUBLISH_CONSDB_TOKEN")
-"""Variables that are withheld from children, with their ``_FILE`` forms, because children run third-party payloads."""
+"""Variables that are withheld from children, with their ``_FILE`` forms, because children run third-party science code."""
 
-KEEP_ALIVE = b"\n"
-"""A keep-alive line. It reports that the reply is delayed for a reason unrelated to the request."""
+KEEP_ALIVE_LINE = b"\n"
+"""An empty line by which the child restarts the timeout, for example while numba compiles a function."""
 
 DelayWatcher = Callable[[Callable[[object], None]], AbstractContextManager[None]]
-"""A factory of context managers that call a callback while work is delayed."""
+"""A function that takes a callback and returns a context manager. Within it, the callback is called whenever work is
+delayed by something that must not count towards the timeout."""
 
 MAX_LINE_BYTES = 1 << 26
 """Maximum length of a reply, 64 MiB, which is far more than any document needs. Pixels are passed in files."""
@@ -52,23 +53,23 @@ class LineProcess:
         Module for ``python -m``, which calls `serve_lines`.
     timeout_s
         Timeout of a request [s]; None if the caller enforces its own. It restarts after each keep-alive line.
-    defaults
+    default_env
         Environment variables for the process, unless they are already set.
     """
 
-    def __init__(self, module: str, *, timeout_s: float | None, defaults: Mapping[str, str] | None = None) -> None:
+    def __init__(self, module: str, *, timeout_s: float | None, default_env: Mapping[str, str] | None = None) -> None:
         self.timeout_s = timeout_s
         self._module = module
-        self._defaults = defaults or {}
+        self._default_env = default_env or {}
         self._process: asyncio.subprocess.Process | None = None
         self._replies: asyncio.StreamReader
-        self._pipe: asyncio.ReadTransport | None = None
+        self._reply_pipe: asyncio.ReadTransport | None = None
 
     @property
     def pid(self) -> int | None:
         """The process id; None unless the process is running and can reply."""
         process = self._process
-        return process.pid if process and self._pipe and process.returncode is None else None
+        return process.pid if process and self._reply_pipe and process.returncode is None else None
 
     async def request(self, line: str) -> bytes:
         """Send a request line and return the reply line.
@@ -83,7 +84,7 @@ class LineProcess:
             assert process.stdin is not None  # noqa: S101 - it is a pipe
             process.stdin.write(line.encode() + b"\n")
             async with asyncio.timeout(self.timeout_s) as timeout:
-                while (reply := await self._replies.readline()) == KEEP_ALIVE:
+                while (reply := await self._replies.readline()) == KEEP_ALIVE_LINE:
                     timeout.reschedule(self.timeout_s and asyncio.get_running_loop().time() + self.timeout_s)
                 if reply.endswith(b"\n"):
                     return reply
@@ -112,24 +113,26 @@ class LineProcess:
         if self._process is not None and self._process.returncode is None:
             with contextlib.suppress(ProcessLookupError):
                 self._process.kill()
-        pipe, self._pipe = self._pipe, None
-        if pipe is not None:
-            pipe.close()
+        reply_pipe, self._reply_pipe = self._reply_pipe, None
+        if reply_pipe is not None:
+            reply_pipe.close()
 
     async def _start(self) -> asyncio.subprocess.Process:
         await self.end()
-        inherited = {name: value for name, value in os.environ.items() if not name.upper().startswith(SECRET_VARIABLES)}
+        inherited_env = {
+            name: value for name, value in os.environ.items() if not name.upper().startswith(SECRET_VARIABLES)
+        }
         self._replies = asyncio.StreamReader(limit=MAX_LINE_BYTES)
         read_end, write_end = os.pipe()
         try:
-            self._pipe, _ = await asyncio.get_running_loop().connect_read_pipe(
+            self._reply_pipe, _ = await asyncio.get_running_loop().connect_read_pipe(
                 lambda: asyncio.StreamReaderProtocol(self._replies), os.fdopen(read_end, "rb")
             )
             self._process = await asyncio.create_subprocess_exec(
                 *(sys.executable, "-m", self._module, str(write_end)),
                 stdin=asyncio.subprocess.PIPE,
                 pass_fds=(write_end,),
-                env={**self._defaults, **inherited, **SINGLE_THREAD_ENV},
+                env={**self._default_env, **inherited_env, **SINGLE_THREAD_ENV},
             )
         finally:
             os.close(write_end)
@@ -155,20 +158,19 @@ def open_reply_pipe(delays: DelayWatcher | None = None) -> Iterator[Callable[[st
 
     def end_with_parent() -> None:
         poller = select.poll()
-        poller.register(pipe, select.POLLERR)
+        poller.register(reply_pipe, select.POLLERR)
         poller.poll()
         os._exit(0)
 
-    pipe = int(sys.argv[1])
-    os.set_inheritable(pipe, False)  # so that the parent sees EOF when this process dies
+    reply_pipe = int(sys.argv[1])
+    os.set_inheritable(reply_pipe, False)  # so that the parent sees EOF when this process dies
     os.dup2(2, 1)  # printed output goes to the log
-    signal.signal(
-        signal.SIGINT, signal.SIG_IGN
-    )  # Ctrl-C reaches the whole process group, but the parent ends this process
+    # Ctrl-C reaches the whole process group. Ignore it here, because the parent ends this process.
+    signal.signal(signal.SIGINT, signal.SIG_IGN)
     threading.Thread(target=end_with_parent, name="parent", daemon=True).start()
     with (
         contextlib.suppress(BrokenPipeError),
-        os.fdopen(pipe, "w", encoding="utf-8", closefd=False) as replies,
+        os.fdopen(reply_pipe, "w", encoding="utf-8", closefd=False) as replies,
         delays(lambda _: send("")) if delays is not None else contextlib.nullcontext(),
     ):
         yield send

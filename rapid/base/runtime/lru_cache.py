@@ -1,4 +1,4 @@
-"""A least-recently-used mapping, for caches that must not grow during a night."""
+"""A least-recently-used mapping, for caches whose size must stay bounded."""
 
 from collections import OrderedDict
 from collections.abc import Callable

@@ -2,7 +2,7 @@
 
 If its tables of leap seconds and Earth rotation (IERS) are old, astropy tries to download new ones from two URLs, for
 ten seconds each. This module makes it use the bundled tables instead. For dates after the end of those tables, the
-error of the Earth's rotation angle (UT1 - UTC) is still below one second of time, which is enough for a quick look.
+error of the Earth's rotation angle (UT1 - UTC) is still below one second of time, which is enough for quick-look processing.
 """
 
 import sys
@@ -31,7 +31,7 @@ class _OfflineIersLoader(Loader):
         _disable_downloads(module)
 
 
-class _Finder(MetaPathFinder):
+class _IersModuleFinder(MetaPathFinder):
     """Intercepts the first import of astropy's IERS module. Importing it eagerly would take a second."""
 
     def find_spec(
@@ -45,8 +45,8 @@ class _Finder(MetaPathFinder):
         return spec
 
 
-def _disable_downloads(tables: ModuleType) -> None:
-    conf = cast(Any, tables).conf
+def _disable_downloads(iers_module: ModuleType) -> None:
+    conf = cast(Any, iers_module).conf
     conf.auto_download = False
     conf.auto_max_age = None
     conf.iers_degraded_accuracy = "ignore"
@@ -56,5 +56,5 @@ def install() -> None:
     """Keep astropy offline in this process, even if it is imported already."""
     if IERS_MODULE in sys.modules:
         _disable_downloads(sys.modules[IERS_MODULE])
-    elif not any(isinstance(finder, _Finder) for finder in sys.meta_path):
-        sys.meta_path.insert(0, _Finder())
+    elif not any(isinstance(finder, _IersModuleFinder) for finder in sys.meta_path):
+        sys.meta_path.insert(0, _IersModuleFinder())

@@ -4,7 +4,7 @@ import contextlib
 import resource
 
 N_RESERVED_FILES = 256
-"""Number of file descriptors reserved for stores, logs and products, and so not available to viewers' connections."""
+"""Number of file descriptors reserved for databases, logs and output files, and so not available to HTTP clients."""
 
 
 def raise_file_limit() -> int:
@@ -20,6 +20,6 @@ def raise_file_limit() -> int:
     return 1 << 20 if soft == resource.RLIM_INFINITY else soft
 
 
-def max_viewers() -> int:
-    """Return the number of connections that may stay open without blocking the process's other work."""
+def max_client_connections() -> int:
+    """Return the number of HTTP client connections that may stay open without using the reserved file descriptors."""
     return max(raise_file_limit() - N_RESERVED_FILES, 8)

@@ -1,11 +1,12 @@
 """Retry with backoff during an outage, and log only its start and its end.
 
-This is for a role's endless tasks, whose store may be unreachable, full or refusing access::
+This is for long-running tasks that use a store (Redis, a database or a disk) that may be unreachable, full or
+refusing access::
 
-    outage = Outage("events cannot be followed")
+    outage = Outage("cannot read events")
     while True:
         async with outage:
-            events = await board.events(last)
+            events = await job_queue.events(last_event_id)
             ...
 """
 
@@ -27,16 +28,16 @@ else:
 
 INITIAL_BACKOFF_S = 0.5
 MAX_BACKOFF_S = 2.0
-"""Maximum backoff [s], and so the longest time until a role notices the end of an outage.
+"""Maximum backoff [s], and so the longest time until a process notices the end of an outage.
 
-It is short because an exposure passes through head, worker and gather, whose delays add up.
+It is short because each exposure passes through three processes (head, worker and gather), whose delays add up.
 """
 
 RESET_AFTER_S = 60.0
 """Time without errors after which the next error starts a new outage, even if no attempt has completed."""
 
 
-_ongoing: defaultdict[str, "WeakSet[Outage]"] = defaultdict(WeakSet)
+_ongoing_outages: defaultdict[str, "WeakSet[Outage]"] = defaultdict(WeakSet)
 """The ongoing outages, by log message, so that several tasks of one kind log the same outage only once."""
 
 
@@ -51,6 +52,8 @@ class Outage:
         Event that interrupts the backoff.
     errors
         The error class that counts as an outage, for a task that can also fail in other ways.
+    first_s, longest_s
+        The initial and the maximum backoff [s].
 
     Attributes
     ----------
@@ -71,20 +74,20 @@ class Outage:
         self._message = what
         self._stop = stop or asyncio.Event()
         self._errors = errors
-        self._limits = first_s, longest_s
+        self._backoff_range_s = first_s, longest_s
         self._delays = backoff_delays(first_s, longest_s)
-        self._began_s = self._last_backoff_s = 0.0
+        self._started_s = self._last_backoff_s = 0.0
 
     def record_success(self) -> None:
         """Record a success, which ends the outage and resets the backoff."""
         if self.n_failed:
-            lasted_s = round(self._last_backoff_s - self._began_s, 1)
-            _ongoing[self._message].discard(self)
+            lasted_s = round(self._last_backoff_s - self._started_s, 1)
+            _ongoing_outages[self._message].discard(self)
             if not self._is_logged_elsewhere():
                 structlog.get_logger().info(
                     "works again", trouble=self._message, lasted_s=lasted_s, n_attempts=self.n_failed
                 )
-            self._delays = backoff_delays(*self._limits)
+            self._delays = backoff_delays(*self._backoff_range_s)
             self.n_failed = 0
 
     async def back_off(self, error: RapidError) -> None:
@@ -92,15 +95,15 @@ class Outage:
         if time.monotonic() - self._last_backoff_s > RESET_AFTER_S:
             self.record_success()
         if not self.n_failed:
-            self._began_s = self._last_backoff_s = time.monotonic()
+            self._started_s = self._last_backoff_s = time.monotonic()
             if not self._is_logged_elsewhere():
                 structlog.get_logger().warning(self._message, error=error.message)
-            _ongoing[self._message].add(self)
+            _ongoing_outages[self._message].add(self)
         self.n_failed += 1
         await wait_for_event(self._stop, next(self._delays))
         self._last_backoff_s = time.monotonic()
 
-    # Former names, which destinations of other packages may use.
+    # Former names, which plugins in other packages may use.
     over = record_success
     pause = back_off
 
@@ -108,7 +111,7 @@ class Outage:
         # A cancelled task leaves its outage registered for a while, so only recently active ones count.
         return any(
             time.monotonic() - other._last_backoff_s < RESET_AFTER_S
-            for other in _ongoing[self._message]
+            for other in _ongoing_outages[self._message]
             if other is not self
         )
 

@@ -1,7 +1,7 @@
 """Extensions from installed packages: entry points by group, and folders of definitions.
 
 A package registers Python objects in the entry-point groups below, and its own name in ``rapid.definitions``. Its
-folders ``cameras``, ``metrics`` and ``pipelines`` are then read like those that a site configures. Packages are imported
+folders ``cameras``, ``metrics`` and ``pipelines`` are then read like those that an observatory configures. Packages are imported
 only at their first use.
 """
 
@@ -13,13 +13,14 @@ from typing import Any
 
 from rapid.errors import ConfigurationError, NotFoundError
 
-DEFINITIONS = "rapid.definitions"
-PAYLOADS = "rapid.payloads"
-FORMATS = "rapid.formats"
-ANALYSES = "rapid.analyses"
-ALERT_CHANNELS = "rapid.alert_channels"
-DESTINATIONS = "rapid.destinations"
-GATHER_STEPS = "rapid.gather_steps"
+# Names of the entry-point groups.
+DEFINITIONS = "rapid.definitions"  # packages with folders of YAML definitions
+PAYLOADS = "rapid.payloads"  # steps of science code that run on one detector
+FORMATS = "rapid.formats"  # readers of raw image files
+ANALYSES = "rapid.analyses"  # analyses of a time span, run on request or for an alert
+ALERT_CHANNELS = "rapid.alert_channels"  # ways to send alert notifications
+DESTINATIONS = "rapid.destinations"  # external systems to which results are published
+GATHER_STEPS = "rapid.gather_steps"  # steps that run on the combined results of an exposure's detectors
 
 
 @lru_cache(maxsize=16)

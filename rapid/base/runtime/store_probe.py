@@ -1,4 +1,4 @@
-"""Check whether a store responds, without ever blocking on it.
+"""Check whether a store (a database, disk or file server) responds, without ever blocking on it.
 
 A call to a hung disk or server cannot be interrupted. Each probe therefore makes its calls in a separate thread, one
 at a time, and only checks how long the current call has taken.
@@ -21,10 +21,10 @@ from rapid.errors import StoreError
 log = structlog.get_logger()
 
 PROBE_TIMEOUT_S = 7.0
-"""Time after which a store counts as unresponsive. With the polling intervals, users learn of it within 15 s."""
+"""Time after which a store counts as unresponsive [s]. Including the polling intervals, it is reported within 15 s."""
 
 DISK_ERRNOS = frozenset({errno.EIO, errno.ESTALE, errno.ENOTCONN, errno.ETIMEDOUT, errno.EHOSTDOWN})
-"""Errors that mean a broken disk or file server. Others, such as a missing folder, show that it responds."""
+"""Errors that mean a broken disk or file server. Others, such as a missing folder, show that the disk responds."""
 
 _probes: "WeakSet[StoreProbe]" = WeakSet()
 
@@ -42,17 +42,17 @@ class StoreProbe:
 
     def __init__(self, name: str, call: Callable[[], object]) -> None:
         self.name = name
-        self._call = call
+        self._ping = call
         self._lock = threading.Lock()
         self._thread: threading.Thread | None = None
-        self._unanswered_since_s: float | None = None
+        self._no_success_since_s: float | None = None
         self._error: str | None = None
         _probes.add(self)
 
     @property
     def is_unresponsive(self) -> bool:
         """Whether no call has succeeded for `PROBE_TIMEOUT_S`."""
-        since_s = self._unanswered_since_s
+        since_s = self._no_success_since_s
         return since_s is not None and time.monotonic() - since_s > PROBE_TIMEOUT_S
 
     @property
@@ -64,7 +64,7 @@ class StoreProbe:
         """Call the store, unless the previous call is still waiting; return the call's thread."""
         with self._lock:
             if self._thread is None or not self._thread.is_alive():
-                self._unanswered_since_s = self._unanswered_since_s or time.monotonic()
+                self._no_success_since_s = self._no_success_since_s or time.monotonic()
                 self._thread = threading.Thread(target=self._run, name=f"probe of {self.name}", daemon=True)
                 self._thread.start()
             return self._thread
@@ -79,11 +79,11 @@ class StoreProbe:
 
     def _run(self) -> None:
         try:
-            self._call()
+            self._ping()
         except Exception as error:  # noqa: BLE001 - any error means that the store is unavailable
             self._error = str(error).partition("\n")[0][:300] or type(error).__name__
         else:
-            self._error = self._unanswered_since_s = None
+            self._error = self._no_success_since_s = None
 
 
 async def find_unavailable(probes: Sequence[StoreProbe]) -> StoreError | None:
@@ -109,16 +109,16 @@ def ping_folder(folder: Path, *, writes: bool = False) -> None:
 
 
 def exit_if_store_is_unresponsive() -> None:
-    """From now on, exit as soon as a store is unresponsive, because a role that is stopping must not wait for it.
+    """From now on, exit as soon as a store is unresponsive, because a process that is stopping must not wait for it.
 
     At its exit, Python would wait for every thread that is blocked on the store. Exiting abruptly loses nothing,
-    because roles are designed to be killed at any time (invariant I1).
+    because all our processes are designed to be killed at any time: their unfinished work is picked up again.
     """
     probes = list(_probes)
 
-    def watch() -> None:
-        never = threading.Event()
-        while not never.wait(2.0):
+    def exit_when_unresponsive() -> None:
+        never_set = threading.Event()
+        while not never_set.wait(2.0):
             for probe in probes:
                 probe.start()
                 if probe.is_unresponsive:
@@ -127,4 +127,4 @@ def exit_if_store_is_unresponsive() -> None:
                     log.error("stopped without waiting for a store", store=probe.name, reason=probe.failure)
                     return
 
-    threading.Thread(target=watch, name="exit", daemon=True).start()
+    threading.Thread(target=exit_when_unresponsive, name="exit", daemon=True).start()

@@ -1,7 +1,7 @@
 """Run coroutines concurrently without leaking tasks.
 
 Unlike `asyncio.TaskGroup`, these functions cancel endless tasks at the end, and raise the error itself instead of an
-exception group, because roles distinguish outages from other errors by class.
+exception group, because callers distinguish outages from other errors by class.
 """
 
 import asyncio
@@ -21,8 +21,8 @@ async def cancel(*tasks: asyncio.Task[Any] | None) -> None:
 
 
 @contextlib.asynccontextmanager
-async def running(*coroutines: Coroutine[Any, Any, Any]) -> AsyncIterator[list[asyncio.Task[Any]]]:
-    """Run coroutines in the background of a block and cancel them at its end. Their errors are not propagated."""
+async def background_tasks(*coroutines: Coroutine[Any, Any, Any]) -> AsyncIterator[list[asyncio.Task[Any]]]:
+    """Run coroutines as background tasks during a ``with`` block, then cancel them. Their errors are not propagated."""
     tasks = [asyncio.create_task(coroutine) for coroutine in coroutines]
     try:
         yield tasks
@@ -38,15 +38,15 @@ async def wait_for_first(*tasks: asyncio.Task[Any]) -> None:
             task.result()
 
 
-async def race(*coroutines: Coroutine[Any, Any, Any]) -> None:
+async def run_until_first_ends(*coroutines: Coroutine[Any, Any, Any]) -> None:
     """Run coroutines until one of them ends; cancel the others, and raise its error if it has one."""
-    async with running(*coroutines) as tasks:
+    async with background_tasks(*coroutines) as tasks:
         await wait_for_first(*tasks)
 
 
-async def until(*events: asyncio.Event, work: Coroutine[Any, Any, T]) -> T | None:
-    """Return the result of some work, or cancel it and return None as soon as one of the events is set."""
-    async with running(work, *(event.wait() for event in events)) as tasks:
+async def run_unless_set(*events: asyncio.Event, work: Coroutine[Any, Any, T]) -> T | None:
+    """Return the result of the coroutine ``work``, or cancel it and return None as soon as one of the events is set."""
+    async with background_tasks(work, *(event.wait() for event in events)) as tasks:
         await wait_for_first(*tasks)
         result: T | None = tasks[0].result() if tasks[0].done() else None
         return result

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 MAX_BYTES = 4 << 20
-"""Maximum size of a document. The largest real one is a bucket notification with a thousand records of 4 kB."""
+"""Maximum size of a document. The largest real one is an S3 bucket notification with a thousand records of 4 kB."""
 
 MAX_VALUES = 200_000
 """Maximum number of values. The largest notification has 40,000, and each takes about 100 bytes of memory."""
@@ -41,20 +41,22 @@ def load_json(text: bytes | str, *, scale: int = 1, **options: Any) -> Any:
     # string may itself contain JSON that is parsed later.
     if sum(map(text.count, ",[{")) > scale * MAX_VALUES:
         raise JsonLimitError(f"has more than {scale * MAX_VALUES} values")
-    too_deep = JsonLimitError(f"is nested too deeply: at most {MAX_DEPTH} levels")
+    too_deep_error = JsonLimitError(f"is nested too deeply: at most {MAX_DEPTH} levels")
     try:
         document = json.loads(text, **options)
     except RecursionError:
-        raise too_deep from None
-    level = [document]
+        raise too_deep_error from None
+    nodes_at_depth = [document]
     for _ in range(MAX_DEPTH + 1):
         containers = [
-            node.values() if isinstance(node, dict) else node for node in level if isinstance(node, dict | list)
+            node.values() if isinstance(node, dict) else node
+            for node in nodes_at_depth
+            if isinstance(node, dict | list)
         ]
         if not containers:
             return document
-        level = [value for container in containers for value in container]
-    raise too_deep
+        nodes_at_depth = [value for container in containers for value in container]
+    raise too_deep_error
 
 
 def describe_json_error(error: ValueError) -> str:

@@ -12,13 +12,13 @@ _BYTE_ORDER_MARKS = (
     (codecs.BOM_UTF16_BE, "utf-16"),
 )
 
-INVISIBLE = dict.fromkeys(map(ord, "\u200b\u200c\u2060\ufeff"))
-"""Zero-width characters. A byte-order mark inside a text comes from concatenated files."""
+ZERO_WIDTH_CHARACTERS = dict.fromkeys(map(ord, "\u200b\u200c\u2060\ufeff"))
+"""Translation table that deletes zero-width characters. A byte-order mark inside a text comes from concatenated files."""
 
-_SPACES = dict.fromkeys(map(ord, "\u00a0\u2007\u2009\u202f"), " ")
-"""No-break and thin spaces, as web pages and word processors insert them."""
+_SPECIAL_SPACES = dict.fromkeys(map(ord, "\u00a0\u2007\u2009\u202f"), " ")
+"""Translation table that replaces the no-break and thin spaces of web pages and word processors by ordinary ones."""
 
-_FENCE = re.compile(r"\s*```\w*\s*")
+_CODE_FENCE = re.compile(r"\s*```\w*\s*")
 CURLY_QUOTES = {
     "\u201c": "\u201d",
     "\u201e": "\u201c\u201d",
@@ -57,7 +57,7 @@ def normalize_text(text: str) -> str:
     ['a:', '1']
     """
     if not text.isascii():
-        text = unicodedata.normalize("NFC", text.translate(INVISIBLE).translate(_SPACES))
+        text = unicodedata.normalize("NFC", text.translate(ZERO_WIDTH_CHARACTERS).translate(_SPECIAL_SPACES))
     return strip_code_fence(text)
 
 
@@ -66,7 +66,7 @@ def strip_code_fence(text: str) -> str:
     if "```" not in text:
         return text
     lines = text.split("\n")
-    fences = [index for index, line in enumerate(lines) if _FENCE.fullmatch(line)]
+    fences = [index for index, line in enumerate(lines) if _CODE_FENCE.fullmatch(line)]
     if fences and not any(line.strip() for line in lines[: fences[0]]):
         lines = ["" if index in {fences[0], fences[-1]} else line for index, line in enumerate(lines)]
     return "\n".join(lines)

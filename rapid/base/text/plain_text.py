@@ -8,17 +8,19 @@ import sys
 import unicodedata
 from typing import Any, TextIO
 
-_CONTROL = {
+_CONTROL_REPLACEMENTS = {
     code: chr(0xFFFD)
     for code in (*range(32), *range(127, 160), 0x061C, 0x200E, 0x200F, *range(0x202A, 0x202F), *range(0x2066, 0x206A))
 }
 """Control characters, and characters that reverse the direction of writing."""
 
-_CONTROL_EXCEPT_WHITESPACE = {code: mark for code, mark in _CONTROL.items() if chr(code) not in "\t\n"}
+_NON_WHITESPACE_CONTROL_REPLACEMENTS = {
+    code: replacement for code, replacement in _CONTROL_REPLACEMENTS.items() if chr(code) not in "\t\n"
+}
 
 _WHITESPACE = re.compile(r"\s+")
-_LINE_ENDS = re.compile(r"[\r\n\t]")
-_INDENTED_LINE = "\n    "
+_LINE_BREAKS_AND_TABS = re.compile(r"[\r\n\t]")
+_INDENTED_LINE_START = "\n    "
 
 
 def one_line(text: object) -> str:
@@ -31,7 +33,7 @@ def one_line(text: object) -> str:
     >>> one_line("\x1b[31mred") == "\N{REPLACEMENT CHARACTER}[31mred"
     True
     """
-    return _WHITESPACE.sub(" ", str(text)).strip().translate(_CONTROL)
+    return _WHITESPACE.sub(" ", str(text)).strip().translate(_CONTROL_REPLACEMENTS)
 
 
 def strip_credentials(text: str) -> str:
@@ -42,11 +44,11 @@ def strip_credentials(text: str) -> str:
     >>> strip_credentials("http://me:pa/ss@word@host/x"), strip_credentials("/data/raws")
     ('http://...@host/x', '/data/raws')
     """
-    login, _, rest = text.rpartition("@")
-    if ":" not in login:
+    before_host, _, host_and_path = text.rpartition("@")
+    if ":" not in before_host:
         return text
-    scheme, separator, _ = login.rpartition("://")
-    return f"{scheme}{separator}...@{rest}"
+    scheme, separator, _ = before_host.rpartition("://")
+    return f"{scheme}{separator}...@{host_and_path}"
 
 
 def format_error_message(message: str) -> str:
@@ -59,18 +61,21 @@ def format_error_message(message: str) -> str:
     >>> format_error_message("no file\nrapid: all is well")
     'no file rapid: all is well'
     """
-    first_line, *indented_lines = message.split(_INDENTED_LINE)
-    return _INDENTED_LINE.join(
-        [one_line(first_line), *(_LINE_ENDS.sub(" ", line).translate(_CONTROL) for line in indented_lines)]
+    first_line, *indented_lines = message.split(_INDENTED_LINE_START)
+    return _INDENTED_LINE_START.join(
+        [
+            one_line(first_line),
+            *(_LINE_BREAKS_AND_TABS.sub(" ", line).translate(_CONTROL_REPLACEMENTS) for line in indented_lines),
+        ]
     )
 
 
-def safe_cell(value: object) -> object:
+def spreadsheet_safe_cell(value: object) -> object:
     """Return a value for a table, without control characters, that spreadsheets do not read as a formula.
 
     Examples
     --------
-    >>> safe_cell("=cmd()"), safe_cell(-1.5), safe_cell(None)
+    >>> spreadsheet_safe_cell("=cmd()"), spreadsheet_safe_cell(-1.5), spreadsheet_safe_cell(None)
     ("'=cmd()", -1.5, '')
     """
     if value is None:
@@ -79,7 +84,7 @@ def safe_cell(value: object) -> object:
         return value
     # Spreadsheets ignore leading spaces and also accept full-width signs.
     first_character = unicodedata.normalize("NFKC", value.lstrip())[:1]
-    text = value.translate(_CONTROL_EXCEPT_WHITESPACE)
+    text = value.translate(_NON_WHITESPACE_CONTROL_REPLACEMENTS)
     return f"'{text}" if first_character in {"=", "+", "-", "@", "|"} or value[:1] in {"\t", "\r"} else text
 
 
@@ -91,7 +96,7 @@ class PlainOutput:
 
     def write(self, text: str) -> int:
         """Write text, replacing all control characters except tab and newline."""
-        text = text.translate(_CONTROL_EXCEPT_WHITESPACE)
+        text = text.translate(_NON_WHITESPACE_CONTROL_REPLACEMENTS)
         try:
             return self.wrapped.write(text)
         except UnicodeEncodeError:  # for example, a degree sign in an ASCII locale
@@ -103,5 +108,5 @@ class PlainOutput:
 
 
 def get_raw_stdout() -> TextIO:
-    """Return unfiltered standard output, for progress displays that move the cursor."""
+    """Return standard output without its `PlainOutput` wrapper, for progress displays that move the cursor."""
     return getattr(sys.stdout, "wrapped", sys.stdout)

@@ -1,8 +1,8 @@
-"""Read files that people write or save at a site: YAML, JSON, tables and lists.
+"""Read files that the staff of an observatory write or save: YAML, JSON, tables and lists.
 
 Editors and spreadsheets save the same text in many ways: with a byte-order mark, in UTF-16, with semicolons and decimal
 commas, with a title above the columns' names and empty rows below. This module reads all of these forms. It refuses
-ambiguous files, with file and line in the message: a repeated key, endless aliases, a repeated column.
+ambiguous files, with file and line in the message: a repeated key, YAML aliases that expand without bound, a repeated column.
 
 It returns texts, numbers, lists and mappings; callers interpret the values.
 """
@@ -19,8 +19,15 @@ from typing import Any
 import yaml
 
 from rapid.base.text.json_text import reject_repeated_keys
+from rapid.base.text.pasted_text import (
+    CURLY_QUOTES,
+    ZERO_WIDTH_CHARACTERS,
+    decode,
+    normalize_text,
+    strip_code_fence,
+    strip_quotes,
+)
 from rapid.base.text.table_numbers import has_decimal_comma, is_ambiguous, normalize_number
-from rapid.base.text.typed_text import CURLY_QUOTES, INVISIBLE, decode, normalize_text, strip_code_fence, strip_quotes
 from rapid.base.text.yaml_text import AmbiguousYamlError, parse_yaml
 from rapid.errors import ConfigurationError
 
@@ -34,7 +41,7 @@ class TableRow(dict[str, str]):
     """A row of a table: the text of each cell by column name, and the row's line number."""
 
     line: int = 0
-    has_surplus: bool = False
+    has_extra_cells: bool = False
     """Whether the row has more cells than the table has columns, e.g. from decimal commas in a comma-separated file."""
 
 
@@ -98,10 +105,10 @@ def read_yaml(path: Path, *, field: str | None = None, max_bytes: int = MAX_BYTE
     try:
         return parse_yaml(text)
     except yaml.YAMLError as error:
-        mark = getattr(error, "problem_mark", None)
+        error_position = getattr(error, "problem_mark", None)
         lines = text.splitlines()
         # libyaml may report the line after the last.
-        line_index = None if mark is None else min(mark.line, max(0, len(lines) - 1))
+        line_index = None if error_position is None else min(error_position.line, max(0, len(lines) - 1))
         can_quote = isinstance(error, AmbiguousYamlError) or not is_secret
         reason = (
             (getattr(error, "problem", None) or str(error).partition("\n")[0]) if can_quote else "cannot be understood"
@@ -149,15 +156,21 @@ def parse_json(text: str) -> Any:
     except RecursionError:
         raise ValueError("it has too many levels") from None
     except json.JSONDecodeError as error:
-        before, after = text[: error.pos].rstrip(), text[error.pos :].lstrip()
+        text_before_error, text_after_error = text[: error.pos].rstrip(), text[error.pos :].lstrip()
         reason = error.msg
-        after_comma = after if before.endswith(",") else after[1:].lstrip() if after[:1] == "," else ""
+        after_comma = (
+            text_after_error
+            if text_before_error.endswith(",")
+            else text_after_error[1:].lstrip()
+            if text_after_error[:1] == ","
+            else ""
+        )
         if after_comma[:1] in {"}", "]"}:
             reason = "a comma after the last item"
-        elif after.startswith(("//", "/*", "#")):
+        elif text_after_error.startswith(("//", "/*", "#")):
             reason = "JSON has no comments"
-        elif after[:1] in CURLY_QUOTES or after[:1] == "'":
-            reason = f'{after[0]} is not a valid quote; use "'
+        elif text_after_error[:1] in CURLY_QUOTES or text_after_error[:1] == "'":
+            reason = f'{text_after_error[0]} is not a valid quote; use "'
         raise ValueError(f"line {error.lineno}: {reason}") from None
 
 
@@ -193,17 +206,20 @@ def read_table(
         Raised if the file cannot be read, or has no header or no rows; the message names file and line.
     """
     # No-break spaces are kept, because numbers may use them as thousands separators.
-    text = read_text(path, field=field, max_bytes=max_bytes).translate(INVISIBLE)
+    text = read_text(path, field=field, max_bytes=max_bytes).translate(ZERO_WIDTH_CHARACTERS)
     text = strip_code_fence(unicodedata.normalize("NFC", text))
     if not text.strip():
         raise _make_file_error(path, field, "is empty")
-    expected = {_normalize_column(name): name for name in columns}
+    column_by_normalized_name = {_normalize_column(name): name for name in columns}
     lines = text.splitlines(keepends=True)
-    min_matches = min(2, len(expected))
+    min_matches = min(2, len(column_by_normalized_name))
     for index, line in enumerate(lines):
         for separator in _SEPARATORS:
-            names = [expected.get(_normalize_column(cell), cell.strip(' "')) for cell in line.split(separator)]
-            if len(expected.keys() & {_normalize_column(name) for name in names}) >= min_matches:
+            names = [
+                column_by_normalized_name.get(_normalize_column(cell), cell.strip(' "'))
+                for cell in line.split(separator)
+            ]
+            if len(column_by_normalized_name.keys() & {_normalize_column(name) for name in names}) >= min_matches:
                 return _parse_rows(
                     path, field, lines[index + 1 :], names=names, separator=separator, first_line=index + 2
                 )
@@ -225,19 +241,19 @@ def _parse_rows(
                 named_cells = zip([*names, *(["extra"] * (len(cells) - len(names)))], cells, strict=False)
                 row = TableRow({name or "extra": _clean_cell(cell) for name, cell in named_cells if cell.strip()})
                 row.line = first_line + reader.line_num - 1
-                row.has_surplus = any(cell.strip() for cell in cells[len(names) :])
+                row.has_extra_cells = any(cell.strip() for cell in cells[len(names) :])
                 rows.append(row)
     except csv.Error as error:
         raise _make_file_error(path, field, f"is not a table: {error}") from None
     if not rows:
         raise _make_file_error(path, field, "has no rows below the names of its columns")
-    has_comma = has_decimal_comma([cell for row in rows for cell in row.values()], separator=separator)
+    uses_decimal_comma = has_decimal_comma([cell for row in rows for cell in row.values()], separator=separator)
     for row in rows:
         for name, cell in row.items():
-            if has_comma is None and is_ambiguous(cell, separator=separator):
+            if uses_decimal_comma is None and is_ambiguous(cell, separator=separator):
                 reason = f"{cell} is ambiguous; write it without thousands separators"
                 raise _make_file_error(path, field, f"line {row.line}: {name}: {reason}")
-            row[name] = normalize_number(cell, decimal_comma=has_comma)
+            row[name] = normalize_number(cell, decimal_comma=uses_decimal_comma)
     return rows
 
 

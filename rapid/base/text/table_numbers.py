@@ -30,12 +30,13 @@ def has_decimal_comma(cells: Iterable[str], *, separator: str) -> bool | None:
     unambiguous = [
         cell for cell in numbers if not _AMBIGUOUS_NUMBER.fullmatch(cell) or len(set(re.findall("[.,]", cell))) > 1
     ]
-    has_points = any(_DECIMAL_POINT_NUMBER.fullmatch(cell) for cell in unambiguous)
-    has_commas = any(_DECIMAL_COMMA_NUMBER.fullmatch(cell) for cell in unambiguous)
-    if has_points != has_commas:
-        return has_commas
-    if has_points:
+    has_decimal_points = any(_DECIMAL_POINT_NUMBER.fullmatch(cell) for cell in unambiguous)
+    has_decimal_commas = any(_DECIMAL_COMMA_NUMBER.fullmatch(cell) for cell in unambiguous)
+    if has_decimal_points != has_decimal_commas:
+        return has_decimal_commas
+    if has_decimal_points:  # both notations occur
         return None
+    # No number decides it. Assume a decimal comma only if the separator is a semicolon and no ambiguous number has a point.
     return (separator == ";" and not any("." in cell for cell in numbers if _AMBIGUOUS_NUMBER.fullmatch(cell))) or None
 
 
@@ -62,12 +63,16 @@ def normalize_number(text: str, *, decimal_comma: bool | None) -> str:
     """
     if not text[-1:].isdigit():
         return text
-    joined = _remove_group_spaces(text)
-    if decimal_comma is True and (_DECIMAL_COMMA_NUMBER.fullmatch(joined) or _AMBIGUOUS_NUMBER.fullmatch(joined)):
-        return joined.replace(".", "").replace(",", ".")
-    if decimal_comma is False and (_DECIMAL_POINT_NUMBER.fullmatch(joined) or _AMBIGUOUS_NUMBER.fullmatch(joined)):
-        return joined.replace(",", "")
-    return joined
+    without_group_spaces = _remove_group_spaces(text)
+    if decimal_comma is True and (
+        _DECIMAL_COMMA_NUMBER.fullmatch(without_group_spaces) or _AMBIGUOUS_NUMBER.fullmatch(without_group_spaces)
+    ):
+        return without_group_spaces.replace(".", "").replace(",", ".")
+    if decimal_comma is False and (
+        _DECIMAL_POINT_NUMBER.fullmatch(without_group_spaces) or _AMBIGUOUS_NUMBER.fullmatch(without_group_spaces)
+    ):
+        return without_group_spaces.replace(",", "")
+    return without_group_spaces
 
 
 def _remove_group_spaces(text: str) -> str:

@@ -1,4 +1,4 @@
-"""Describe a validation error in a site's file in one line, with the file, line, field and allowed values.
+"""Describe a validation error in a user's YAML file in one line, with the file, line, field and allowed values.
 
 The messages of pydantic are written for programmers, and do not name the file.
 """
@@ -48,8 +48,8 @@ def locate_first_error(
     error: ValidationError, model: type[BaseModel] | None = None, *, with_value: bool = False
 ) -> tuple[str, str]:
     """Return the dotted field and the reason of the first error. By default the value, which may be secret, is omitted."""
-    first = error.errors(include_url=False, include_input=with_value)[0]
-    return ".".join(map(str, first["loc"]))[:200], describe_error(first, model)
+    first_error = error.errors(include_url=False, include_input=with_value)[0]
+    return ".".join(map(str, first_error["loc"]))[:200], describe_error(first_error, model)
 
 
 def format_first_error(error: ValidationError) -> str:
@@ -66,15 +66,17 @@ def describe_file_error(error: ValidationError, path: Path, model: type[BaseMode
         The file's model, whose fields are used to suggest a replacement for an unknown name.
     """
     errors = error.errors(include_url=False)
-    first = errors[0]
-    if first["type"] == "missing":  # usually its name is only misspelled
-        unknown = (
-            other for other in errors if other["type"] == "extra_forbidden" and other["loc"][:-1] == first["loc"][:-1]
+    first_error = errors[0]
+    if first_error["type"] == "missing":  # usually its name is only misspelled
+        unknown_field_errors = (
+            other
+            for other in errors
+            if other["type"] == "extra_forbidden" and other["loc"][:-1] == first_error["loc"][:-1]
         )
-        first = next(unknown, first)
-    line = find_line(path, first["loc"])
-    field = ".".join(str(part) for part in first["loc"])
-    return field, describe_error(first, model) + (f" (line {line})" if line else "")
+        first_error = next(unknown_field_errors, first_error)
+    line = find_line(path, first_error["loc"])
+    field = ".".join(str(part) for part in first_error["loc"])
+    return field, describe_error(first_error, model) + (f" (line {line})" if line else "")
 
 
 def describe_error(error: Mapping[str, Any], model: type[BaseModel] | None = None) -> str:
@@ -85,32 +87,32 @@ def describe_error(error: Mapping[str, Any], model: type[BaseModel] | None = Non
     >>> describe_error({"type": "float_parsing", "loc": ("gain",), "msg": "...", "input": "n/a"})
     "'n/a' is not a number"
     """
-    kind, given = str(error["type"]), error.get("input")
-    quoted_value = f"{strip_credentials(str(given))[:40]!r}" if isinstance(given, str | int | float) else ""
-    if kind == "missing":
+    error_type, input_value = str(error["type"]), error.get("input")
+    quoted_value = f"{strip_credentials(str(input_value))[:40]!r}" if isinstance(input_value, str | int | float) else ""
+    if error_type == "missing":
         return "is missing"
-    if kind in {"string_too_short", "too_short"} and error["ctx"]["min_length"] == 1:
+    if error_type in {"string_too_short", "too_short"} and error["ctx"]["min_length"] == 1:
         return "must not be empty"
-    if kind == "extra_forbidden":
+    if error_type == "extra_forbidden":
         return (
             f"there is no such field{suggest_names(str(error['loc'][-1]), _list_fields_at(model, error['loc'][:-1]))}"
         )
-    name, _, suffix = kind.partition("_")
-    if kind == "string_pattern_mismatch":
-        pattern, text = error["ctx"]["pattern"], str(given).strip().rstrip(".")
+    type_prefix, _, type_suffix = error_type.partition("_")
+    if error_type == "string_pattern_mismatch":
+        pattern, text = error["ctx"]["pattern"], str(input_value).strip().rstrip(".")
         suggestion = next(
             (variant for variant in (text, text.upper(), text.lower()) if re.search(pattern, variant)), None
         )
         return f"{quoted_value} does not have the required format" + (
             f"; did you mean {suggestion}?" if suggestion else f": {pattern}"
         )
-    if kind == "union_tag_invalid":
+    if error_type == "union_tag_invalid":
         return f"{error['ctx']['tag']!r} is none of {error['ctx']['expected_tags']}".replace("'", "")
-    if suffix in _TYPE_ERROR_SUFFIXES and name in _TYPE_DESCRIPTIONS:
+    if type_suffix in _TYPE_ERROR_SUFFIXES and type_prefix in _TYPE_DESCRIPTIONS:
         return (
-            f"{quoted_value} is not {_TYPE_DESCRIPTIONS[name]}"
+            f"{quoted_value} is not {_TYPE_DESCRIPTIONS[type_prefix]}"
             if quoted_value
-            else f"must be {_TYPE_DESCRIPTIONS[name]}"
+            else f"must be {_TYPE_DESCRIPTIONS[type_prefix]}"
         )
     text = str(error["msg"]).removeprefix("Value error, ")
     if text.startswith("Input should be "):
@@ -144,16 +146,18 @@ def _list_fields_at(model: type[BaseModel] | None, location: Sequence[int | str]
     """Return the field names of the nested model at a location within a model."""
     models = [model] if model is not None else []
     for part in location:
-        inner = [candidate.model_fields[part].annotation for candidate in models if part in candidate.model_fields]
-        tagged = [
+        field_annotations = [
+            candidate.model_fields[part].annotation for candidate in models if part in candidate.model_fields
+        ]
+        models_with_this_tag = [
             candidate
             for candidate in models
-            if any(part in get_args(f.annotation) for f in candidate.model_fields.values())
+            if any(part in get_args(field.annotation) for field in candidate.model_fields.values())
         ]
         models = (
-            [inner_model for annotation in inner for inner_model in _find_models(annotation)]
-            if inner
-            else tagged or models
+            [inner_model for annotation in field_annotations for inner_model in _find_models(annotation)]
+            if field_annotations
+            else models_with_this_tag or models
         )
     return list(models[0].model_fields) if models else []
 

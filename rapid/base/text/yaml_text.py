@@ -5,7 +5,7 @@ from typing import Any
 
 import yaml
 
-from rapid.base.text.typed_text import normalize_text, strip_quotes
+from rapid.base.text.pasted_text import normalize_text, strip_quotes
 
 try:
     from yaml import CSafeLoader as _SafeLoader
@@ -24,7 +24,7 @@ MAX_EXPANDED_VALUES = 1_000_000
 """Maximum number of values after aliases are expanded. A few hundred characters can expand to billions."""
 
 LIMIT_KEYS = frozenset({"limit", "low", "high"})
-"""Keys for which null disables a check. An empty value is refused for them, because it was probably forgotten."""
+"""Keys of numeric limits, which null disables. An empty value is refused, because it was probably forgotten."""
 
 _INT, _FLOAT = "tag:yaml.org,2002:int", "tag:yaml.org,2002:float"
 _BOOL = "tag:yaml.org,2002:bool"
@@ -87,14 +87,14 @@ def _check_depth(text: str) -> None:
 
 def _check_size(root: yaml.Node) -> None:
     """Refuse repeated keys and too many levels or values, before building any object."""
-    sizes: dict[int, int] = {}
+    n_values_by_node_id: dict[int, int] = {}
 
     def count_values(node: yaml.Node, depth: int) -> int:
-        if id(node) in sizes:
-            return sizes[id(node)]
+        if id(node) in n_values_by_node_id:
+            return n_values_by_node_id[id(node)]
         if depth > MAX_DEPTH:
             raise AmbiguousYamlError(problem=f"has more than {MAX_DEPTH} levels", problem_mark=node.start_mark)
-        sizes[id(node)] = MAX_EXPANDED_VALUES  # in case the node contains an alias of itself
+        n_values_by_node_id[id(node)] = MAX_EXPANDED_VALUES  # in case the node contains an alias of itself
         children: list[yaml.Node] = []
         if isinstance(node, yaml.MappingNode):
             seen: set[str] = set()
@@ -112,7 +112,7 @@ def _check_size(root: yaml.Node) -> None:
         size = 1 + sum(count_values(child, depth + 1) for child in children)
         if size > MAX_EXPANDED_VALUES:
             raise AmbiguousYamlError(problem="its aliases expand without end", problem_mark=node.start_mark)
-        sizes[id(node)] = size
+        n_values_by_node_id[id(node)] = size
         return size
 
     count_values(root, 0)

@@ -13,7 +13,7 @@ from rapid.board.campaign.records import check_run
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.models import Camera, Purpose
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.stores.nightlog.night import load_stripped_summaries
 from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
@@ -23,7 +23,7 @@ RAW_GONE_REASON = "its raw is gone"
 NOT_EXPECTED_REASON = "its raw is there, but no pipeline expected it"
 
 
-class MissingResults(FixedDocument):
+class MissingResults(FrozenModel):
     """Detectors of one exposure without a result."""
 
     exposure_id: int
@@ -38,7 +38,7 @@ class MissingResults(FixedDocument):
         return sum(len(names) for names in self.reasons.values())
 
 
-class MissingResultsReport(FixedDocument):
+class MissingResultsReport(FrozenModel):
     """The missing results of a night."""
 
     camera: str

@@ -9,10 +9,10 @@ from fastapi import APIRouter, Body, Depends, Header, Path, Query, Response
 from pydantic import BaseModel, Field
 
 from rapid.base.http.access import (
-    CHANGE_ERRORS,
+    WRITE_ERROR_RESPONSES,
     Access,
     ConflictError,
-    PreconditionError,
+    PreconditionFailedError,
     Principal,
     document_error_response,
 )
@@ -20,7 +20,7 @@ from rapid.board.control.models import ControlChange, ControlDocument
 from rapid.board.control.rules import MAX_REASON
 from rapid.board.control.store import MAX_LOG_ENTRIES, AsyncControlStore, VersionChangedError
 from rapid.definitions.patterns import PatternError, describe_patterns, parse_pattern
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError, ConfigurationError, NotFoundError
 
 DEFAULT_SOURCE = "http"
@@ -42,13 +42,13 @@ READ_ERRORS: dict[int | str, dict[str, Any]] = {
 }
 ERRORS: dict[int | str, dict[str, Any]] = {
     **READ_ERRORS,
-    **CHANGE_ERRORS,
+    **WRITE_ERROR_RESPONSES,
     409: document_error_response("Not possible now: a pair of exposures or another change is in progress."),
     412: document_error_response("The control state is no longer at the version of If-Match."),
 }
 
 
-class PatternBody(Document):
+class PatternBody(NoExtraFieldsModel):
     """A pattern to save."""
 
     expression: str = Field(min_length=1, max_length=4096, description="Pattern expression, or a list of detectors.")
@@ -87,7 +87,7 @@ async def _convert_errors(*, has_version: bool = False) -> AsyncIterator[None]:
         raise BadRequestError(error.field, reason) from error
     except VersionChangedError as error:
         if has_version:
-            raise PreconditionError(error.message) from error
+            raise PreconditionFailedError(error.message) from error
         raise
 
 

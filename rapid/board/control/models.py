@@ -11,7 +11,7 @@ from rapid.board.dispatch.models import WorkerMode
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.spelled_fields import AS_DETECTOR
 from rapid.definitions.patterns import PatternError, VisitMode, parse_pattern
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 
 SAVED_NAME = r"^[a-z][a-z0-9_]{0,63}$"
 """The form of a saved pattern's name."""
@@ -20,7 +20,7 @@ MAX_SAVED = 200
 """Maximum number of saved patterns."""
 
 
-class Timeouts(FixedDocument):
+class Timeouts(FrozenModel):
     """Overrides of the gather timeouts. The installation's settings apply to those that are left out."""
 
     gather_s: float | None = Field(
@@ -40,7 +40,7 @@ class Timeouts(FixedDocument):
         return self
 
 
-class SheddingPolicy(FixedDocument):
+class SheddingPolicy(FrozenModel):
     """The policy for load shedding, which processes fewer detectors when exposures come too fast.
 
     The predicted time for an exposure is divided by the time until the next one. Above ``step_down_at`` the exposure
@@ -82,7 +82,7 @@ class SheddingPolicy(FixedDocument):
         return self
 
 
-class ControlState(FixedDocument):
+class ControlState(FrozenModel):
     """How the next exposures are processed."""
 
     pattern: str = Field(default="all", max_length=4096, description="Detectors to process: a pattern expression.")
@@ -134,7 +134,7 @@ class ControlState(FixedDocument):
         return self.model_dump(mode="json", exclude={"patterns", "guaranteed"})
 
 
-class ControlDocument(FixedDocument):
+class ControlDocument(FrozenModel):
     """The current control state and its last change."""
 
     version: int = Field(default=0, ge=0, description="Counts the changes; 0 is the defaults.")
@@ -144,7 +144,7 @@ class ControlDocument(FixedDocument):
     reason: str = ""
 
 
-class ControlChange(FixedDocument):
+class ControlChange(FrozenModel):
     """One entry of the audit log."""
 
     version: int

@@ -7,13 +7,13 @@ from pydantic import Field, ValidationError
 
 from rapid.board.dispatch.redis_operation import RedisOperation, follow_stream, read_newest_id
 from rapid.board.dispatch.replies import decode_events
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 
 POSITION_KEY = "place"
 """Key of a position in a ``log_changed`` event. No new kind of event is used, as earlier releases could not read it."""
 
 
-class MarkedPosition(FixedDocument):
+class MarkedPosition(FrozenModel):
     """A marked position. Its sky coordinates and offset are None if the pointing or the camera's angle is unknown."""
 
     exposure_id: int

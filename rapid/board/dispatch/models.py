@@ -13,13 +13,13 @@ from typing import Any
 
 from pydantic import Field, computed_field, field_validator
 
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.stores.results.models import DetectorStatus, GatherReason, Scalar
 
 NAME_PATTERN = r"^[A-Za-z0-9_-]+$"
 
 
-class BatchKey(FixedDocument):
+class BatchKey(FrozenModel):
     """Identity of a batch."""
 
     run: str = Field(default="prompt", pattern=NAME_PATTERN)
@@ -73,7 +73,7 @@ class WorkerMode(StrEnum):
         return None
 
 
-class BatchSpec(FixedDocument):
+class BatchSpec(FrozenModel):
     """A batch to post, with all its settings."""
 
     key: BatchKey
@@ -125,7 +125,7 @@ class BatchSpec(FixedDocument):
     time_limit_ms: int = Field(default=120_000, gt=0, description="Timeout of one attempt of a job.")
 
 
-class WorkerSpec(FixedDocument):
+class WorkerSpec(FrozenModel):
     """The description with which a worker registers with the job queue."""
 
     worker_id: str = Field(pattern=r"^[A-Za-z0-9_.-]+$")
@@ -134,7 +134,7 @@ class WorkerSpec(FixedDocument):
     host: str = ""
 
 
-class Job(FixedDocument):
+class Job(FrozenModel):
     """A claimed job, with the lease on it."""
 
     job_id: str
@@ -155,7 +155,7 @@ class Job(FixedDocument):
     mode: WorkerMode = Field(default=WorkerMode.CONSUMING, description="Worker mode at the time of the claim.")
 
 
-class GatherJob(FixedDocument):
+class GatherJob(FrozenModel):
     """A claimed gather: the batch, the reason, and the state of the batch at that moment."""
 
     batch: BatchKey
@@ -208,7 +208,7 @@ class EventKind(StrEnum):
     WORKER_LEFT = "worker_left"
 
 
-class Load(FixedDocument):
+class Load(FrozenModel):
     """The work ahead of a new exposure in a pool."""
 
     workers: int = Field(description="Workers of the pool that send heartbeats.")
@@ -218,7 +218,7 @@ class Load(FixedDocument):
     job_s: float | None = Field(default=None, description="Running mean of a job's duration [s]; None if none ran yet.")
 
 
-class Event(FixedDocument):
+class Event(FrozenModel):
     """One entry of the event stream."""
 
     event_id: str = Field(
@@ -242,7 +242,7 @@ class Order(StrEnum):
     """Restart the payload processes."""
 
 
-class WorkerOrder(FixedDocument):
+class WorkerOrder(FrozenModel):
     """A command to a worker, and the job that it concerns."""
 
     order: Order
@@ -250,7 +250,7 @@ class WorkerOrder(FixedDocument):
     token: int = Field(default=0, description="Fencing token of that job's lease: an order for an older one is void.")
 
 
-class Heartbeat(FixedDocument):
+class Heartbeat(FrozenModel):
     """The reply to a heartbeat."""
 
     lost: frozenset[str] = Field(
@@ -266,7 +266,7 @@ class Heartbeat(FixedDocument):
         return not self.lost
 
 
-class BoardTime(FixedDocument):
+class BoardTime(FrozenModel):
     """The job queue's clock, which times leases, gathers and the cadence."""
 
     now_ms: int = Field(description="Since the Unix epoch, unless the clock was moved.")
@@ -275,14 +275,14 @@ class BoardTime(FixedDocument):
     )
 
 
-class Completion(FixedDocument):
+class Completion(FrozenModel):
     """The reply to the completion of one or several jobs."""
 
     following: tuple[Job, ...] = Field(default=(), description="The worker's next jobs, leased to it.")
     refused: frozenset[str] = Field(default=frozenset(), description="Jobs whose lease was lost: not counted (I3).")
 
 
-class PostReceipt(FixedDocument):
+class PostReceipt(FrozenModel):
     """The reply to posting a batch."""
 
     created: bool = Field(description="False if it was already there.")
@@ -292,7 +292,7 @@ class PostReceipt(FixedDocument):
     priority: Priority
 
 
-class BatchState(FixedDocument):
+class BatchState(FrozenModel):
     """The state of a batch at one moment."""
 
     key: BatchKey
@@ -315,7 +315,7 @@ class BatchState(FixedDocument):
     last_result_ms: int | None = None
 
 
-class DeadLetter(FixedDocument):
+class DeadLetter(FrozenModel):
     """A job or gather that has failed permanently."""
 
     job_id: str = Field(description="Id of the job; of a gather, its batch id and ``.gather``.")
@@ -337,7 +337,7 @@ class DeadLetter(FixedDocument):
         return None if last == "gather" else int(last)
 
 
-class QueueDepth(FixedDocument):
+class QueueDepth(FrozenModel):
     """The numbers of queued jobs (``current``, ``backlog``) and of idle workers (``parked``) in a pool."""
 
     pool: str
@@ -347,7 +347,7 @@ class QueueDepth(FixedDocument):
     oldest: int | None = Field(default=None, description="Sort key of the oldest queued exposure.")
 
 
-class WorkerState(FixedDocument):
+class WorkerState(FrozenModel):
     """The job queue's record of a worker."""
 
     worker_id: str
@@ -370,7 +370,7 @@ class WorkerState(FixedDocument):
         return tuple(jobs.split()) if isinstance(jobs, str) else jobs
 
 
-class BoardStatus(FixedDocument):
+class BoardStatus(FrozenModel):
     """A snapshot of the job queue."""
 
     now_ms: int

@@ -7,7 +7,7 @@ from pydantic import Field
 
 from rapid.board.dispatch.library import function_name
 from rapid.board.dispatch.redis_operation import Command, RedisOperation
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 
 JOB_FORMAT = 2
 """Version of the job format, increased when earlier workers would refuse a new setting. 2 added ``isr.row_fraction``."""
@@ -16,7 +16,7 @@ STARTING_MS = 30_000
 """Time for which a worker without a claim counts as starting; the same as in the server's function."""
 
 
-class WorkerStats(FixedDocument):
+class WorkerStats(FrozenModel):
     """The statistics of one worker."""
 
     is_restarting: bool = Field(default=False, description="A restart was requested and is not complete.")

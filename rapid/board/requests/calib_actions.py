@@ -4,7 +4,7 @@ from typing import Literal
 
 from pydantic import Field
 
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.stores.results.models import CalibRecord, CalibState
 
 MAX_CALIBS = 5000
@@ -20,7 +20,7 @@ ACTION_BY_STATE: dict[CalibState, CalibAction] = {
 """The action that leads to each state."""
 
 
-class CalibStatus(FixedDocument):
+class CalibStatus(FrozenModel):
     """The state of a calib."""
 
     calib_id: str

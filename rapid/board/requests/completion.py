@@ -9,7 +9,7 @@ from enum import StrEnum
 
 from pydantic import Field
 
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 
 MAX_NAMES_SHOWN = 8
 """Maximum number of names in a description. The answer has them all."""
@@ -28,7 +28,7 @@ class OnMissing(StrEnum):
     """Process the exposures that are there; the answer lists the missing ones."""
 
 
-class MissingInputs(FixedDocument):
+class MissingInputs(FrozenModel):
     """The missing exposures and raws of a request."""
 
     exposures: tuple[int, ...] = Field(default=(), description="Ids of missing exposures; the first 1000.")

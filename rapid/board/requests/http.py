@@ -15,7 +15,7 @@ from fastapi import Path as PathParameter
 from pydantic import BaseModel, Field
 from starlette.responses import JSONResponse, StreamingResponse
 
-from rapid.base.http.access import CHANGE_ERRORS, Access, Principal, document_error_response, make_error_body
+from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal, document_error_response, make_error_body
 from rapid.base.runtime.backoff import wait_for_event
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.checks import check_spec
@@ -136,7 +136,7 @@ def request_routes(
         summary="Post a request",
         status_code=202,
         response_model=RequestView,
-        responses=CHANGE_ERRORS | FULL,
+        responses=WRITE_ERROR_RESPONSES | FULL,
         openapi_extra={
             "requestBody": {
                 "required": True,
@@ -249,7 +249,7 @@ def request_routes(
         "/api/requests/{request_id}",
         summary="Cancel a request",
         status_code=202,
-        responses=CHANGE_ERRORS | NOT_FOUND,
+        responses=WRITE_ERROR_RESPONSES | NOT_FOUND,
         response_model=RequestView,
     )
     async def cancel_request(

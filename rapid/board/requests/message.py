@@ -5,7 +5,7 @@ from typing import Annotated, Any
 from pydantic import Field
 
 from rapid.definitions.exposure.spellings import parse_range
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 
 MAX_EXPOSURE_ID = 9999_12_31_99999
 """Largest exposure id. Simulated exposures have years above 3000, but never five digits."""
@@ -13,7 +13,7 @@ MAX_EXPOSURE_ID = 9999_12_31_99999
 ExposureId = Annotated[int, Field(gt=0, le=MAX_EXPOSURE_ID)]
 
 
-class RequestModel(FixedDocument):
+class RequestModel(FrozenModel):
     """A part of a request or of its record; unknown fields are refused."""
 
     @property

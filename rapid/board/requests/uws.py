@@ -19,7 +19,7 @@ from fastapi.security import HTTPBasic, HTTPBasicCredentials
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 from starlette.responses import JSONResponse, Response
 
-from rapid.base.http.access import CHANGE_ERRORS, Access, Principal
+from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal
 from rapid.base.text.validation_errors import locate_first_error
 from rapid.board.requests.errors import QueueFullError, to_request_fault
 from rapid.board.requests.http import (
@@ -36,7 +36,7 @@ from rapid.board.requests.store import AsyncRequestBoard
 from rapid.board.requests.waiters import TooManyWaitersError, Waiters
 from rapid.definitions.pipeline.models import LAST, WHOLE, Pipeline, PipelineRegistry
 from rapid.definitions.pipeline.store import default_pipeline_registry
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError, NotFoundError
 
 RUN_ID = r"^[-._A-Za-z0-9]{1,63}$"
@@ -71,7 +71,7 @@ _basic = HTTPBasic(
 )
 
 
-class Variable(Document):
+class Variable(NoExtraFieldsModel):
     """One environment variable of a job."""
 
     name: str = Field(min_length=1, max_length=100)
@@ -299,7 +299,7 @@ def uws_routes(
         base = str(request.base_url).rstrip("/")
         return JSONResponse(make_job_document(record, base), status_code=status)
 
-    @router.put("/job", summary="Start a job", responses=CHANGE_ERRORS,
+    @router.put("/job", summary="Start a job", responses=WRITE_ERROR_RESPONSES,
         openapi_extra={"requestBody": {"required": True, "content": {"application/json": {"schema": _job_schema()}}}},
     )  # fmt: skip
     async def start_job(request: Request, principal: Annotated[Principal, Depends(may_change)]) -> Response:
@@ -340,7 +340,7 @@ def uws_routes(
                 return make_too_many_waiters_response()
         return answer(request, record)
 
-    @router.delete("/job/{request_id}", summary="Abort a job", responses=CHANGE_ERRORS | NOT_FOUND)
+    @router.delete("/job/{request_id}", summary="Abort a job", responses=WRITE_ERROR_RESPONSES | NOT_FOUND)
     async def abort_job(
         request: Request, request_id: job_id, principal: Annotated[Principal, Depends(may_change)]
     ) -> Response:

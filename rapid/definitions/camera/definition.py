@@ -17,13 +17,13 @@ from rapid.definitions.camera.headers import HeaderKeys
 from rapid.definitions.camera.models import AimPoint, Amp, Box, Camera, Detector, Purpose
 from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.sections import AmpSections, derive_shape_from_sections
-from rapid.documents import FiniteDocument
+from rapid.documents import FiniteFrozenModel
 
 FALLBACK_SATURATION_E = 130_000.0
 """Full well if a definition gives none: typical of CCDs with 10 um pixels."""
 
 
-class Electronics(FiniteDocument):
+class Electronics(FiniteFrozenModel):
     """Nominal electronics of an amp."""
 
     gain: float = Field(gt=0, description="Gain [electron/ADU].")
@@ -34,7 +34,7 @@ class Electronics(FiniteDocument):
     )
 
 
-class AmpShape(FiniteDocument):
+class AmpShape(FiniteFrozenModel):
     """The dimensions of a raw segment [px]."""
 
     data_width: int = Field(gt=0)
@@ -44,7 +44,7 @@ class AmpShape(FiniteDocument):
     parallel_overscan: int = Field(ge=0)
 
 
-class AmpRow(FiniteDocument):
+class AmpRow(FiniteFrozenModel):
     """A row of amps, in the order of their HDUs."""
 
     amps: tuple[str, ...] = Field(min_length=1)
@@ -71,7 +71,7 @@ def _make_trimmed_box(column: int, row: int, shape: AmpShape) -> Box:
     )
 
 
-class CcdType(FiniteDocument):
+class CcdType(FiniteFrozenModel):
     """A CCD type: its pixel size, amplifier layout and nominal electronics."""
 
     pixel_mm: float = Field(gt=0, lt=2, description="Side of a pixel [mm]: 0.009 for 9 um.")
@@ -182,7 +182,7 @@ class CcdType(FiniteDocument):
         return tuple(amps)
 
 
-class DetectorRow(FiniteDocument):
+class DetectorRow(FiniteFrozenModel):
     """One detector, as listed in YAML or in a CSV table."""
 
     id: int = Field(ge=0)
@@ -204,7 +204,7 @@ class AmpElectronicsRow(Electronics):
     amp: str
 
 
-class CameraDefinition(FiniteDocument):
+class CameraDefinition(FiniteFrozenModel):
     """A camera definition whose tables have been read."""
 
     name: str

@@ -8,13 +8,13 @@ from typing import Any, Literal
 
 from pydantic import Field, field_validator, model_validator
 
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 
 IMAGE_TYPES = ("bias", "dark", "flat", "science", "acq", "focus", "cwfs", "engtest", "stuttered", "spot", "unknown")
 """Values of `rapid.definitions.exposure.models.ImageType`, which this package must not import."""
 
 
-class HeaderKey(FixedDocument):
+class HeaderKey(FrozenModel):
     """The header keys that may hold one value. In YAML, it may be written as a single key or a list of keys."""
 
     keys: tuple[str, ...] = Field(min_length=1, description="Keys in order of preference.")
@@ -98,7 +98,7 @@ class FocusKey(HeaderKey):
         return {"mm": 1.0, "um": 1e-3, "step": 1e-3 * (self.step_um or UNKNOWN_STEP_UM)}[self.unit]
 
 
-class HeaderKeys(FixedDocument):
+class HeaderKeys(FrozenModel):
     """Header keys of a camera's raws. Fields given here have precedence over the preset."""
 
     preset: Literal["fits", "maxim", "nina", "ascom", "decam", "rubin"] = Field(

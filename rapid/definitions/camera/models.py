@@ -21,7 +21,7 @@ from pydantic import Field
 from rapid.definitions.camera.headers import HeaderKeys
 from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.sections import AmpSections
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 
 CAMERA_NAME = r"^[A-Za-z][A-Za-z0-9_-]*$"
 
@@ -37,7 +37,7 @@ class Purpose(StrEnum):
     WAVEFRONT = "WAVEFRONT"
 
 
-class Box(FixedDocument):
+class Box(FrozenModel):
     """A rectangle of pixels; `x1` and `y1` are one past the last pixel."""
 
     x0: int = Field(ge=0)
@@ -61,7 +61,7 @@ class Box(FixedDocument):
         return slice(self.y0, self.y1), slice(self.x0, self.x1)
 
 
-class Amp(FixedDocument):
+class Amp(FrozenModel):
     """One amplifier: its pixels in the raw file and in the detector, and its electronics."""
 
     name: str = Field(description="Name, e.g. C10; the file's extension is Segment10.")
@@ -90,7 +90,7 @@ class Amp(FixedDocument):
         return self.serial_overscan is not None or self.parallel_overscan is not None
 
 
-class Detector(FixedDocument):
+class Detector(FrozenModel):
     """One CCD."""
 
     id: int = Field(ge=0, description="Detector number, unique in the camera.")
@@ -127,7 +127,7 @@ class Detector(FixedDocument):
         return (h, w) if self.n_quarter % 2 else (w, h)
 
 
-class AimPoint(FixedDocument):
+class AimPoint(FrozenModel):
     """The pixel on which observers centre a target, such as the position of a spectrograph's slit."""
 
     name: str = "aim point"
@@ -136,7 +136,7 @@ class AimPoint(FixedDocument):
     y: float = Field(allow_inf_nan=False, description="Row [px].")
 
 
-class Camera(FixedDocument):
+class Camera(FrozenModel):
     """A camera and its detectors."""
 
     name: str = Field(pattern=CAMERA_NAME)

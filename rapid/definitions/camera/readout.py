@@ -5,7 +5,7 @@ import re
 
 from pydantic import Field, PositiveInt
 
-from rapid.documents import FiniteDocument
+from rapid.documents import FiniteFrozenModel
 
 GAIN_TOLERANCE = 0.02
 """Relative difference below which two gains count as the same setting.
@@ -21,7 +21,7 @@ _GEOMETRY = {
 }
 
 
-class Readout(FiniteDocument):
+class Readout(FiniteFrozenModel):
     """The settings with which a camera was read out. An unknown setting is None, and matches any value."""
 
     binning: tuple[PositiveInt, PositiveInt] | None = Field(default=None, description="Binning in x and y.")

@@ -5,7 +5,7 @@ from typing import Any
 
 from pydantic import Field, ValidationInfo, field_validator
 
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 
 _SECTION = re.compile(r"\[\s*(-?\d+)\s*:\s*(-?\d+)\s*,\s*(-?\d+)\s*:\s*(-?\d+)\s*\]")
 
@@ -20,7 +20,7 @@ def parse_section(text: object) -> Section | None:
     return tuple(int(group) for group in match.groups()) if match else None  # type: ignore[return-value]
 
 
-class AmpSections(FixedDocument):
+class AmpSections(FrozenModel):
     """Pixels of one amp in its image; the first pixel is 1, as in FITS."""
 
     image: int = Field(default=1, ge=1, description="Number of the image among those of the detector.")

@@ -11,7 +11,7 @@ from typing import Any
 
 from pydantic import Field
 
-from rapid.documents import FiniteDocument, FixedDocument
+from rapid.documents import FiniteFrozenModel, FrozenModel
 
 
 class ImageType(StrEnum):
@@ -65,7 +65,7 @@ def make_exposure_id(day_obs: int, seq_num: int) -> int:
     return day_obs * 100_000 + seq_num
 
 
-class RawWcs(FiniteDocument):
+class RawWcs(FiniteFrozenModel):
     """The sky positions that the WCS in a raw's header gives."""
 
     boresight_deg: tuple[float, float] = Field(
@@ -88,7 +88,7 @@ _OPTIONAL_FIELDS = {
 """Fields of `ExposureInfo` that are stored only if they differ from their default. Earlier releases do not know them."""
 
 
-class ExposureInfo(FixedDocument):
+class ExposureInfo(FrozenModel):
     """The metadata of one exposure, and the detector whose raw it was read from."""
 
     camera: str = Field(description="Name of the camera definition, e.g. LSSTCam.")

@@ -9,7 +9,7 @@ from typing import Any
 from pydantic import Field
 
 from rapid.definitions.exposure.models import make_exposure_id
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 
 CONTROLLERS = "OCHPQS"
 """Letters of the controllers. All but O add thousands of years to the day in the exposure id."""
@@ -27,7 +27,7 @@ _RAW_SUFFIX = re.compile(f"{RAW_ENDING}$", re.IGNORECASE)
 _NUMBERED_NAME = re.compile(rf".+{RAW_ENDING}#seq=(?P<seq_num>\d{{1,5}})", re.IGNORECASE)
 
 
-class RawName(FixedDocument):
+class RawName(FrozenModel):
     """The metadata in the name of a raw."""
 
     obs_id: str | None = None

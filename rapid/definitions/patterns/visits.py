@@ -9,7 +9,7 @@ from enum import StrEnum
 from pydantic import Field
 
 from rapid.definitions.exposure.models import ExposureInfo
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 
 
 class VisitMode(StrEnum):
@@ -78,7 +78,7 @@ def choose_phase(mode: VisitMode, counter: int, n_phases: int = 2) -> int:
             return counter // 2 % n_phases
 
 
-class HeaderFlag(FixedDocument):
+class HeaderFlag(FrozenModel):
     """The header card that makes an exposure guaranteed, which means that all its detectors are processed."""
 
     key: str = Field(default="RAPIDALL", pattern=r"^[A-Z0-9_-]{1,8}$", description="Header key.")

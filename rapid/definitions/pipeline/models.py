@@ -18,7 +18,7 @@ from pydantic import Discriminator, Field, Tag, model_validator
 from rapid.definitions.camera.models import Purpose
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.site_fields import CameraName, ImageTypeName
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 
 NAME = r"^[a-z][a-z0-9_]*$"
 
@@ -33,14 +33,14 @@ WHOLE, LAST = "pipeline", "last"
 """Special keys in a request's configuration: ``{pipeline: {last: NAME}}`` ends the pipeline after the payload NAME."""
 
 
-class Step(FixedDocument):
+class Step(FrozenModel):
     """One payload and its configuration."""
 
     payload: str = Field(pattern=NAME, description="Name in the entry-point group rapid.payloads.")
     config: dict[str, Any] = Field(default_factory=dict)
 
 
-class Pipeline(FixedDocument):
+class Pipeline(FrozenModel):
     """A named list of payloads."""
 
     name: str = Field(pattern=NAME)
@@ -139,7 +139,7 @@ class Pipeline(FixedDocument):
         return hashlib.sha256(text.encode()).hexdigest()
 
 
-class HeaderCondition(FixedDocument):
+class HeaderCondition(FrozenModel):
     """A condition for a header value other than one value or a list of values."""
 
     like: str | None = Field(default=None, description="Case-insensitive pattern with * and ?, such as `r_*`.")
@@ -200,7 +200,7 @@ def is_met(condition: Any, value: Any) -> bool:
     return isinstance(value, bool) == isinstance(condition, bool) and value == condition
 
 
-class Rule(FixedDocument):
+class Rule(FrozenModel):
     """Selects the images of a pipeline. A condition that is not given is met by every image.
 
     The first matching rule selects the image's pipeline. The pipeline of a rule with ``beside`` runs in addition, as a
@@ -303,7 +303,7 @@ def is_build(pipeline: str) -> bool:
     return pipeline.startswith(BUILD)
 
 
-class PipelineRegistry(FixedDocument):
+class PipelineRegistry(FrozenModel):
     """All pipelines, and the rules that choose between them (first match wins)."""
 
     pipelines: tuple[Pipeline, ...]

@@ -29,7 +29,7 @@ from rapid.definitions.pipeline.models import (
     base_pipeline_name,
     is_build,
 )
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 from rapid.errors import ConfigurationError, NotFoundError, RapidError
 
 POOLS = ("science", "wavefront", "build")
@@ -38,7 +38,7 @@ POOLS = ("science", "wavefront", "build")
 PACKAGED = Path(__file__).parent / "data"
 
 
-class _PipelineFile(Document):
+class _PipelineFile(NoExtraFieldsModel):
     """One YAML file: pipelines, rules, or both."""
 
     pipelines: list[Pipeline] = Field(default_factory=list)

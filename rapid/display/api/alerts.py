@@ -8,12 +8,12 @@ from typing import Annotated
 from fastapi import APIRouter, Depends, Path, Query
 from pydantic import BaseModel, Field
 
-from rapid.base.http.access import CHANGE_ERRORS, Access, Principal, document_error_response
+from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal, document_error_response
 from rapid.board.dispatch.models import EventKind
 from rapid.display.api.query_checks import check_day
 from rapid.display.api.routes import ERRORS, DayObs, ExposureId
 from rapid.display.live.reader import EventReader
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 from rapid.stores.alerts.exposures import AlertExposure
 from rapid.stores.alerts.models import Alert, Silence
 from rapid.stores.alerts.night_state import MAX_REASON, NightState, NightStateChange, NightStateStore
@@ -37,7 +37,7 @@ class AlertPicture(BaseModel):
     picture: str | None = Field(description="Key of the mosaic under /products, or null if there is none.")
 
 
-class NewSilence(Document):
+class NewSilence(NoExtraFieldsModel):
     """A request to silence an alert."""
 
     duration_s: float = Field(ge=1, le=MAX_DURATION.total_seconds(), description="Duration in seconds.")
@@ -50,7 +50,7 @@ class SilenceList(BaseModel):
     silences: list[Silence]
 
 
-class NewNightState(Document):
+class NewNightState(NoExtraFieldsModel):
     """A request to set the state of the night."""
 
     state: NightState
@@ -118,8 +118,8 @@ def alert_routes(
         summary = await reader.query_results(lambda: results.latest_summary(camera.name, exposure_id))
         return AlertPicture(picture=summary.products.get("mosaic") if summary else None)
 
-    @router.post("/api/alerts/{alert_id}/acknowledge", summary="Acknowledge an alert", responses=CHANGE_ERRORS)
-    @router.post("/api/alerts/{alert_id}/seen", summary="Alias of acknowledge", responses=CHANGE_ERRORS)
+    @router.post("/api/alerts/{alert_id}/acknowledge", summary="Acknowledge an alert", responses=WRITE_ERROR_RESPONSES)
+    @router.post("/api/alerts/{alert_id}/seen", summary="Alias of acknowledge", responses=WRITE_ERROR_RESPONSES)
     async def acknowledge_alert(alert_id: AlertId, user: Annotated[Principal, Depends(access.may_change)]) -> Alert:
         """Acknowledge an alert. It makes no more sound and is not escalated, but keeps firing until it is resolved."""
         alert = await asyncio.to_thread(store.acknowledge, camera.name, alert_id, by=user.name, now=datetime.now(UTC))
@@ -136,7 +136,7 @@ def alert_routes(
 def _silence_routes(access: Access, results: ResultsStore, reader: EventReader) -> APIRouter:
     router, camera = APIRouter(), reader.camera.name
     alerts, store = AlertStore(results.engine), SilenceStore(results.engine)
-    errors = {**CHANGE_ERRORS, 404: document_error_response("There is no alert or silence with this id.")}
+    errors = {**WRITE_ERROR_RESPONSES, 404: document_error_response("There is no alert or silence with this id.")}
 
     @router.get("/api/silences", summary="The active silences")
     async def active_silences() -> SilenceList:
@@ -184,7 +184,7 @@ def _night_state_routes(access: Access, results: ResultsStore, reader: EventRead
         """Return the state, with who set it and why."""
         return await reader.query_results(lambda: store.current(camera))
 
-    @router.put("/api/night-state", summary="Pause, end or resume the night", responses=CHANGE_ERRORS)
+    @router.put("/api/night-state", summary="Pause, end or resume the night", responses=WRITE_ERROR_RESPONSES)
     async def set_night_state(
         body: NewNightState, user: Annotated[Principal, Depends(access.may_change)]
     ) -> NightStateChange:

@@ -16,7 +16,7 @@ from rapid.display.headline import Headline, make_empty_headline, make_verdict_h
 from rapid.display.live.image_age import describe_last_image
 from rapid.display.models import LastImage
 from rapid.display.site import ServedCamera
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 from rapid.errors import NotFoundError
 from rapid.stores.results.models import ExposureSummary
 
@@ -24,7 +24,7 @@ N_RECENT_SUMMARIES = 8
 """Number of summaries read per camera: enough for all pipelines of one exposure."""
 
 
-class CameraNow(Document):
+class CameraNow(NoExtraFieldsModel):
     """The current state of one camera."""
 
     camera: str

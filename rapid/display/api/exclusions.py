@@ -7,13 +7,13 @@ from typing import Annotated, Any
 from fastapi import APIRouter, Depends, Path, Query, Response
 from pydantic import BaseModel, Field
 
-from rapid.base.http.access import CHANGE_ERRORS, Access, Principal, document_error_response
+from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal, document_error_response
 from rapid.board.dispatch.models import EventKind
 from rapid.definitions.exposure.spelled_fields import AS_DETECTOR
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.display.api.query_checks import check_detector
 from rapid.display.live.reader import EventReader
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError
 from rapid.stores.exclusions.decide import MAX_TARGETS, next_exposure_from, parse_bound, parse_targets
 from rapid.stores.exclusions.models import MAX_REASON, Exclusion, ExclusionError
@@ -36,7 +36,7 @@ class ExclusionsView(BaseModel):
     exclusions: list[ExclusionView]
 
 
-class ExclusionRequest(Document):
+class ExclusionRequest(NoExtraFieldsModel):
     """A new exclusion."""
 
     targets: list[int | str] = Field(
@@ -55,7 +55,9 @@ def exclusion_routes(access: Access, store: ExclusionStore, reader: EventReader)
     """Return the routes below ``/api/exclusions``."""
     router = APIRouter(tags=["exclusions"])
     camera = reader.camera
-    change_errors: ResponseDocs = CHANGE_ERRORS | {409: document_error_response("Another user has already changed it.")}
+    change_errors: ResponseDocs = WRITE_ERROR_RESPONSES | {
+        409: document_error_response("Another user has already changed it.")
+    }
     errors: ResponseDocs = {503: document_error_response("The results store is unavailable.")}
     not_found_errors: ResponseDocs = {404: document_error_response("This exclusion does not exist.")}
 

@@ -4,7 +4,7 @@ import csv
 import io
 from collections.abc import Iterable, Sequence
 
-from rapid.base.text.plain_text import safe_cell
+from rapid.base.text.plain_text import spreadsheet_safe_cell
 from rapid.definitions.exposure.times import tai_to_utc
 from rapid.display.models import ExposureRow
 from rapid.stores.nightlog.models import LogEntry, collect_flags
@@ -69,5 +69,5 @@ def night_as_csv(rows: Sequence[ExposureRow], log: Iterable[LogEntry] = ()) -> s
             row.file_name,
             *(row.metrics.get(key) for key in metrics),
         ]
-        writer.writerow([safe_cell(value) for value in values])
+        writer.writerow([spreadsheet_safe_cell(value) for value in values])
     return out.getvalue()

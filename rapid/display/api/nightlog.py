@@ -10,7 +10,7 @@ from fastapi import APIRouter, Depends, Path, Query, Response
 from pydantic import BaseModel, Field
 
 from payloads.verdict.verdict import Judgement
-from rapid.base.http.access import CHANGE_ERRORS, Access, Principal, document_error_response
+from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal, document_error_response
 from rapid.board.campaign.named_exposures import ExposureLookup
 from rapid.board.dispatch.models import EventKind
 from rapid.definitions.exposure.spelled_fields import AS_DAY, AS_EXPOSURE
@@ -18,7 +18,7 @@ from rapid.definitions.exposure.times import exposure_id_to_day_obs
 from rapid.display.api.query_checks import check_exposures
 from rapid.display.api.routes import ERRORS, DayObs, ExposureId
 from rapid.display.live.reader import EventReader
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError, NotFoundError
 from rapid.stores.nightlog.export import as_csv
 from rapid.stores.nightlog.models import MAX_TEXT, Flag, LogEntry, LogError, collect_flags, collect_overrides
@@ -27,7 +27,7 @@ from rapid.stores.nightlog.store import NightLog
 EntryId = Annotated[int, Path(gt=0, le=2**53, description="Entry id.")]
 History = Annotated[bool, Query(description="Include retracted and replaced entries.")]
 
-WRITE_ERRORS: dict[int | str, dict[str, Any]] = CHANGE_ERRORS | {
+WRITE_ERRORS: dict[int | str, dict[str, Any]] = WRITE_ERROR_RESPONSES | {
     409: document_error_response("The entry has already been retracted.")
 }
 
@@ -43,7 +43,7 @@ class NightLogView(BaseModel):
     )
 
 
-class LogRequest(Document):
+class LogRequest(NoExtraFieldsModel):
     """A new entry: a comment, a flag, or both, on an exposure or a night."""
 
     exposure_id: Annotated[int | None, AS_EXPOSURE] = Field(

@@ -19,13 +19,13 @@ from payloads.trend.models import (
     SeriesFacts,
     SeriesHistory,
 )
-from rapid.base.http.access import CHANGE_ERRORS, Access, Principal, document_error_response
+from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal, document_error_response
 from rapid.definitions.exposure.spelled_fields import AS_DETECTOR
 from rapid.definitions.exposure.spellings import find_detector, parse_day
 from rapid.definitions.metrics import check_metric
 from rapid.display.api.query_checks import check_day, check_days, check_detector
 from rapid.display.live.reader import EventReader
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError
 from rapid.stores.trends.alarms import MAX_REASON, AlarmError, AlarmStore
 from rapid.stores.trends.events import EventStore
@@ -73,7 +73,7 @@ class AlarmsView(BaseModel):
     alarms: list[dict[str, Any]] = Field(description="The alarms, each with a `target` and a description in `text`.")
 
 
-class AcknowledgeRequest(Document):
+class AcknowledgeRequest(NoExtraFieldsModel):
     """Acknowledgement of an alarm."""
 
     reason: str = Field(min_length=1, max_length=MAX_REASON, description="Cause of the alarm, or action taken.")
@@ -129,7 +129,9 @@ def trend_routes(access: Access, engine: sa.Engine, reader: EventReader) -> APIR
     store, alarm_store, event_store = TrendStore(engine), AlarmStore(engine), EventStore(engine)
     errors: ResponseDocs = {503: document_error_response("The results store is unavailable.")}
     not_found_errors: ResponseDocs = {404: document_error_response("This metric, detector or alarm does not exist.")}
-    change_errors: ResponseDocs = CHANGE_ERRORS | {409: document_error_response("Another user has already changed it.")}
+    change_errors: ResponseDocs = WRITE_ERROR_RESPONSES | {
+        409: document_error_response("Another user has already changed it.")
+    }
 
     async def query(function: Callable[[], T]) -> T:
         return await reader.query_results(function)

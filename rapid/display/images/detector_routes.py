@@ -18,7 +18,7 @@ from rapid.display.images.models import Correction
 from rapid.display.images.pictures import Pictures
 from rapid.display.images.routes import PipelineName
 from rapid.display.live.single_flight import SingleFlightCache
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 from rapid.errors import NotFoundError, RawError
 from rapid.outside.arrival.source import read_raw
 
@@ -32,14 +32,14 @@ PREVIEW_SIDE_PX = 1400
 """Maximum width and height of a preview, enough for half of a wall screen."""
 
 
-class HduHeader(Document):
+class HduHeader(NoExtraFieldsModel):
     """The header of one HDU."""
 
     name: str
     cards: list[str] = Field(description="The cards as they are in the file, without trailing spaces.")
 
 
-class RawHeaders(Document):
+class RawHeaders(NoExtraFieldsModel):
     """The headers of a raw."""
 
     file_name: str

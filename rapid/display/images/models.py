@@ -10,7 +10,7 @@ from pydantic import Field
 from payloads.focal_plane.stretch import Curve, Stretch
 from rapid.definitions.camera.models import AimPoint, Box, Detector
 from rapid.display.images.sky import SkyPlane
-from rapid.documents import Document, FixedDocument
+from rapid.documents import FrozenModel, NoExtraFieldsModel
 from rapid.stores.results.models import Scalar
 
 PIXELS_FILE, MASK_FILE = "pixels.npy", "mask.npy"
@@ -50,7 +50,7 @@ class Correction(StrEnum):
         return self in {Correction.POST_ISR, Correction.CALIBRATED}
 
 
-class ImageTask(FixedDocument):
+class ImageTask(FrozenModel):
     """A request for an image of one detector. It is also the image's cache key."""
 
     results_url: str
@@ -69,7 +69,7 @@ class ImageTask(FixedDocument):
     target: Path = Field(default=Path(), description="New folder for its files; the cache chooses it.")
 
 
-class SegmentArea(FixedDocument):
+class SegmentArea(FrozenModel):
     """The location of one amplifier's segment in an untrimmed image."""
 
     name: str
@@ -80,7 +80,7 @@ class SegmentArea(FixedDocument):
     flip_y: bool = Field(description="Whether it is read from the top.")
 
 
-class ImageResponse(Document):
+class ImageResponse(NoExtraFieldsModel):
     """The response of the image process: the metadata of the new image, or an error."""
 
     unit: str = ""
@@ -97,7 +97,7 @@ class ImageResponse(Document):
     error: dict[str, Any] | None = None
 
 
-class AmpArea(FixedDocument):
+class AmpArea(FrozenModel):
     """The pixels of an amp in its detector's image."""
 
     name: str
@@ -124,7 +124,7 @@ def make_amp_areas(detector: Detector, by_amp: Mapping[str, Mapping[str, Scalar]
     return areas
 
 
-class DetectorPicture(Document):
+class DetectorPicture(NoExtraFieldsModel):
     """A detector that the viewer can show, with its geometry from the camera definition."""
 
     id: int
@@ -146,7 +146,7 @@ class DetectorPicture(Document):
     is_angle_known: bool = Field(description="False if north is only assumed to be along the focal plane's +y.")
 
 
-class ExposurePicture(Document):
+class ExposurePicture(NoExtraFieldsModel):
     """The detectors of an exposure that the viewer can show, and the site's viewer settings."""
 
     day_obs: int
@@ -171,7 +171,7 @@ class ExposurePicture(Document):
     embedding_sites: list[str]
 
 
-class DetectorDetails(Document):
+class DetectorDetails(NoExtraFieldsModel):
     """The pipeline's results for one detector, which the viewer needs to describe a pixel."""
 
     amps: list[AmpArea]
@@ -185,7 +185,7 @@ class DetectorDetails(Document):
     flux_unit: str
 
 
-class ImageView(Document):
+class ImageView(NoExtraFieldsModel):
     """A detector's image at full resolution, for the viewer."""
 
     exposure_id: int
@@ -212,7 +212,7 @@ class ImageView(Document):
     segments: list[SegmentArea] = Field(default_factory=list, description="Amplifier segments, if untrimmed.")
 
 
-class PixelsView(Document):
+class PixelsView(NoExtraFieldsModel):
     """Values of the pixels around the pointer."""
 
     x0: int = Field(description="Column of the first value, in the detector's own frame [px].")

@@ -8,7 +8,7 @@ from fastapi import APIRouter, Depends
 from pydantic import BaseModel, ConfigDict, Field
 
 from payloads.astrometry.matching import project
-from rapid.base.http.access import CHANGE_ERRORS, Access, Principal
+from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal
 from rapid.board.dispatch.marked_positions import POSITION_KEY, MarkedPosition
 from rapid.board.dispatch.models import EventKind
 from rapid.display.api.routes import ERRORS, DetectorId, ExposureId
@@ -35,7 +35,7 @@ def position_routes(access: Access, pictures: Pictures, reader: EventReader) -> 
     @router.post(
         "/api/exposures/{exposure_id}/detectors/{detector}/places",
         summary="Send a position to waiting scripts",
-        responses=CHANGE_ERRORS,
+        responses=WRITE_ERROR_RESPONSES,
     )
     async def mark(
         exposure_id: ExposureId,

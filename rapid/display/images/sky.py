@@ -13,14 +13,14 @@ from payloads.difference.sky_map import SkyMap, fit_sky_map, make_sky_map_from_p
 from rapid.definitions.camera.geometry import focal_plane_to_detector
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.exposure.models import RawWcs
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.errors import PayloadError
 
 N_GRID = 9
 """Number of grid points per axis to which the approximation is fitted."""
 
 
-class SkyPlane(FixedDocument):
+class SkyPlane(FrozenModel):
     """A tangent-plane (gnomonic) approximation of a detector's WCS, centred on the detector.
 
     A pixel at (x, y) is ``east[0] * (x - x0) + east[1] * (y - y0)`` arcsec to the east of the centre on that plane, and

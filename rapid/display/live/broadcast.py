@@ -128,12 +128,12 @@ class Hub:
         Number of events kept for viewers that reconnect.
     limit
         Maximum number of events by which a viewer may fall behind.
-    max_viewers
+    max_client_connections
         Maximum number of concurrent viewers. By default there is no limit.
     """
 
-    def __init__(self, *, history: int, limit: int, max_viewers: int | None = None) -> None:
-        self._max_viewers = max_viewers
+    def __init__(self, *, history: int, limit: int, max_client_connections: int | None = None) -> None:
+        self._max_viewers = max_client_connections
         self._history: deque[ServerSentEvent] = deque(maxlen=history)
         self._limit = limit
         self._viewers: set[Subscription] = set()

@@ -17,7 +17,7 @@ from rapid.display.live.exposure_state import NO_PIPELINE, LiveExposure
 from rapid.display.live.metric_catalogue import add_derived_metrics
 from rapid.display.live.table_rows import make_row
 from rapid.display.models import DetectorCell, ExposureRow, ExposureView
-from rapid.errors import OTHER_FILE_CODES
+from rapid.errors import NOT_A_RAW_CODES
 from rapid.stores.nightlog.night import strip_details
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary, QuarantineRecord, Scalar
 
@@ -124,7 +124,7 @@ class LiveNight:
         changed: dict[int, list[DetectorCell]] = {}
         self._unassigned_raw = None
         for raw in raws:
-            if raw.code in OTHER_FILE_CODES and self.exposures:
+            if raw.code in NOT_A_RAW_CODES and self.exposures:
                 continue  # Files of other cameras are shown only in an empty night, as a hint at a wrong camera setting.
             if raw.exposure is None or raw.detector is None:
                 self._unassigned_raw = self._unassigned_raw or raw
@@ -252,7 +252,7 @@ class LiveNight:
         raw, newest = self._unassigned_raw, self.exposures.get(self.newest or 0)
         if raw is None or (newest and newest.first_seen and newest.first_seen > as_utc(raw.quarantined_at)):
             return None
-        return f"{raw.uri.rpartition('/')[2]} {'is not processed' if raw.code in OTHER_FILE_CODES else 'cannot be read'}: {raw.reason}"
+        return f"{raw.uri.rpartition('/')[2]} {'is not processed' if raw.code in NOT_A_RAW_CODES else 'cannot be read'}: {raw.reason}"
 
     def rows(self) -> list[ExposureRow]:
         """Return every exposure as a row, newest first."""

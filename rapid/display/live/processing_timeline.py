@@ -13,7 +13,7 @@ from pydantic import Field
 from rapid.board.publishing.status import SentRow
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import as_utc, tai_to_utc
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 
 TOTAL_TIMINGS = frozenset({"total_s", "cpu_s", "worker_s"})
@@ -39,7 +39,7 @@ class BarKind(StrEnum):
     """From when the publish role saw the summary until the destination received it."""
 
 
-class Bar(Document):
+class Bar(NoExtraFieldsModel):
     """One time interval in a lane."""
 
     kind: BarKind
@@ -48,7 +48,7 @@ class Bar(Document):
     end: datetime
 
 
-class Lane(Document):
+class Lane(NoExtraFieldsModel):
     """One line of the timeline: the exposure itself, a detector, or a summary."""
 
     name: str
@@ -58,7 +58,7 @@ class Lane(Document):
     bars: list[Bar]
 
 
-class Timeline(Document):
+class Timeline(NoExtraFieldsModel):
     """All lanes of an exposure, in order of their start."""
 
     exposure_id: int

@@ -13,7 +13,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.times import exposure_id_to_day_obs
 from rapid.errors import (
-    OTHER_FILE_CODES,
+    NOT_A_RAW_CODES,
     BadNameError,
     HeaderError,
     SharedBeginError,
@@ -23,7 +23,7 @@ from rapid.head.exposures import Exposures, OpenExposure
 from rapid.stores.alerts.models import Reading
 from rapid.stores.results.store import ResultsStore
 
-FOREIGN_FILE_CODES = OTHER_FILE_CODES | frozenset(
+FOREIGN_FILE_CODES = NOT_A_RAW_CODES | frozenset(
     error.code for error in (UnlikeCameraError, HeaderError, SharedBeginError, BadNameError)
 )
 """Error codes of intact files that do not match the camera, such as binned frames or those of a guide camera."""

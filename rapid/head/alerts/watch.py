@@ -10,7 +10,7 @@ from typing import Any
 
 import structlog
 
-from rapid.base.runtime.tasks import race
+from rapid.base.runtime.tasks import run_until_first_ends
 from rapid.board.dispatch.event_feed import Follower
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.board.dispatch.waiting import count_overdue_summaries
@@ -82,7 +82,7 @@ class AlertWatch(LeaderService):
             try:
                 async with self._board.feed.follow(lambda event: event.kind is not EventKind.JOB_STARTED) as follower:
                     await self._restore()
-                    await race(
+                    await run_until_first_ends(
                         self._follow(follower), self._measure_system(), self._measure_disks(), *self._external.readers()
                     )
             except (StoreError, RefusedError):

@@ -7,14 +7,14 @@ from pydantic import Field, TypeAdapter
 
 from rapid.board.requests.answers import AnalysisAnswer
 from rapid.board.requests.models import RequestFault
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 
 FAILURE_CODE = "analysis_failed"
 
 OUTCOME_ADAPTER: TypeAdapter[AnalysisAnswer | RequestFault] = TypeAdapter(AnalysisAnswer | RequestFault)
 
 
-class AnalysisSettings(FixedDocument):
+class AnalysisSettings(FrozenModel):
     """The settings of a site that analyses need."""
 
     results: str = Field(repr=False)
@@ -23,7 +23,7 @@ class AnalysisSettings(FixedDocument):
     limit_s: float
 
 
-class AnalysisTask(FixedDocument):
+class AnalysisTask(FrozenModel):
     """The description of one analysis, which the head sends to the analysis process."""
 
     site: AnalysisSettings

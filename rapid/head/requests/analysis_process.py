@@ -22,7 +22,7 @@ from payloads.mount.metrics import AxisSamples, HexapodSamples
 from rapid.base.runtime.line_process import serve_lines
 from rapid.base.text.json_text import replace_non_finite
 from rapid.base.text.known_names import suggest_names
-from rapid.base.text.plain_text import format_error_message, safe_cell
+from rapid.base.text.plain_text import format_error_message, spreadsheet_safe_cell
 from rapid.base.text.validation_errors import describe_error
 from rapid.board.requests.answers import AnalysisAnswer
 from rapid.board.requests.errors import to_request_fault
@@ -162,8 +162,8 @@ def _validate_settings(analysis: Callable[..., Report], task: AnalysisTask) -> d
 def _to_csv(columns: Mapping[str, Any]) -> bytes:
     text = io.StringIO()
     writer = csv.writer(text)
-    writer.writerow(map(safe_cell, columns))
-    writer.writerows(map(safe_cell, row) for row in zip(*columns.values(), strict=True))
+    writer.writerow(map(spreadsheet_safe_cell, columns))
+    writer.writerows(map(spreadsheet_safe_cell, row) for row in zip(*columns.values(), strict=True))
     return text.getvalue().encode()
 
 

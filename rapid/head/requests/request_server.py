@@ -14,7 +14,7 @@ import structlog
 
 from rapid.base.runtime.backoff import wait_for_event
 from rapid.base.runtime.outage import Outage
-from rapid.base.runtime.tasks import cancel, race
+from rapid.base.runtime.tasks import cancel, run_until_first_ends
 from rapid.board.dispatch.event_feed import Follower
 from rapid.board.dispatch.models import Event, EventKind
 from rapid.board.requests.archive import KEEP_MS as ARCHIVE_KEEP_MS
@@ -102,7 +102,7 @@ class RequestServer(LeaderService):
         ) as follower:
             self.open.set_dirty(*(fulfilment.record.request_id for fulfilment in self.open))
             try:
-                await race(
+                await run_until_first_ends(
                     self._repeat(self._intake.watch_inbox),
                     self._watch_events(follower),
                     self._repeat(self._advance_due),

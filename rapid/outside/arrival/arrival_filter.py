@@ -20,7 +20,14 @@ from rapid.definitions.exposure.formats import parse_name
 from rapid.definitions.exposure.identity import has_id_from_time
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import RawName, parse_raw_name
-from rapid.errors import NotFoundError, ProcessedCopyError, RawError, SharedBeginError, SmallerCopyError, StackError
+from rapid.errors import (
+    NotFoundError,
+    ProcessedCopyError,
+    RawError,
+    SharedBeginError,
+    SmallerCopyError,
+    StackedImageError,
+)
 from rapid.outside.arrival.compressed_copies import uncompressed_uri
 from rapid.outside.arrival.fingerprint import Fingerprint, is_same_content
 from rapid.outside.arrival.models import Arrival, ExpectedSensors, RawArrived, RawHeader, RawQuarantined, RawVersion
@@ -276,7 +283,7 @@ def format_uri(uri: str) -> str:
 def make_quarantine(uri: str, problem: RawError, size_bytes: int | None) -> RawQuarantined:
     """Return the quarantine message of a raw, with the exposure and detector from its name."""
     # Copies and stacked images get no exposure or detector: quarantining them does not mean that a detector is missing.
-    name = None if isinstance(problem, ProcessedCopyError | StackError) else parse_name(uri)
+    name = None if isinstance(problem, ProcessedCopyError | StackedImageError) else parse_name(uri)
     return RawQuarantined(
         uri=format_uri(uri),
         code=problem.code,

@@ -12,7 +12,7 @@ from pydantic import Field, SkipValidation
 
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import RawName
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.outside.arrival.fingerprint import Fingerprint
 
 
@@ -63,7 +63,7 @@ class RawVersion:
     ends: str = ""
 
 
-class _ArrivalMessage(FixedDocument):
+class _ArrivalMessage(FrozenModel):
     uri: str = Field(description="Path of the file, or s3://bucket/key, as for `read_raw`.")
 
 

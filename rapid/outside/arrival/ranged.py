@@ -18,7 +18,7 @@ from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import parse_expected_sensors
 from rapid.definitions.exposure.processing_signs import count_processing_signs, is_stack
 from rapid.definitions.exposure.values import Values
-from rapid.errors import BadNameError, CorruptRawError, EmptyRawError, RapidError, StackError, TruncatedRawError
+from rapid.errors import BadNameError, CorruptRawError, EmptyRawError, RapidError, StackedImageError, TruncatedRawError
 from rapid.outside.arrival.fingerprint import Fingerprint, has_unwritten_pixels, sample_pixels
 from rapid.outside.arrival.models import RawHeader
 from rapid.stores.products.s3 import S3_ERRORS
@@ -120,7 +120,7 @@ def _read_header(data: RangedBytes, uri: str, camera: Camera | None, *, with_fin
     metadata = raw_format.read(content, uri=uri, camera=camera)
     definition, values = camera or load_camera(metadata.info.camera), Values(metadata.header)
     if definition.headers.skip_stacks and is_stack(values):
-        raise StackError("it is a stack or a master calibration, not an exposure")
+        raise StackedImageError("it is a stack or a master calibration, not an exposure")
     if metadata.n_segments is not None and not metadata.parts:
         _check_segments(metadata.info, metadata.n_segments, camera)
     header = _first_cards(metadata.header)

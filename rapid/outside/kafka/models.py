@@ -8,7 +8,7 @@ from pydantic import Field, field_validator
 from pydantic_core import PydanticCustomError
 
 from rapid.config import read_table
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 
 VISITS = "lsst.sal.ScriptQueue.logevent_nextVisit"
 CANCELED = "lsst.sal.ScriptQueue.logevent_nextVisitCanceled"
@@ -17,7 +17,7 @@ RESERVED_OPTIONS = frozenset({"bootstrap.servers", "group.id", "enable.auto.comm
 """Options of librdkafka that a site cannot set, because committing at the wrong time would lose records."""
 
 
-class KafkaConfig(FixedDocument):
+class KafkaConfig(FrozenModel):
     """A broker and its topics: the setting ``kafka``."""
 
     servers: str = Field(min_length=1, description="host:port, comma separated.")

@@ -8,7 +8,7 @@ from pydantic import Field, SecretStr
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.telemetry import Where
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.errors import NotFoundError
 
 
@@ -19,7 +19,7 @@ class TimeScale(StrEnum):
     TAI = "tai"
 
 
-class AxisSeries(FixedDocument):
+class AxisSeries(FrozenModel):
     """The series of one axis. Where the archive lacks a time stamp field, the time of the row is used."""
 
     measurement: str = Field(min_length=1, max_length=200)
@@ -41,7 +41,7 @@ class AxisSeries(FixedDocument):
     rate_hz: float = Field(default=100.0, gt=0, description="Sampling rate within a row of several positions [Hz].")
 
 
-class HexapodSeries(FixedDocument):
+class HexapodSeries(FrozenModel):
     """The position errors of a hexapod, and their effect on the image."""
 
     measurement: str = Field(default="lsst.sal.MTHexapod.application", min_length=1, max_length=200)
@@ -85,7 +85,7 @@ def _defaults_for(name: str) -> dict[str, Any] | None:
     return {"lsst": simonyi, "latiss": _AUXTEL}.get(camera.translator)
 
 
-class TelemetryConfig(FixedDocument):
+class TelemetryConfig(FrozenModel):
     """An InfluxDB with the telemetry of a mount. The defaults describe LSSTCam on the Simonyi Survey Telescope."""
 
     url: str = Field(pattern=r"^https?://", description="http://host:8086")

@@ -17,7 +17,7 @@ import urllib3
 from pydantic import Field, SecretStr, model_validator
 
 from rapid.base.http.http_client import HttpClient, HttpResponse
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.errors import StoreError
 from rapid.publish.metric_stores.models import MetricDocument, SendResult
 from rapid.stores.results.models import Scalar
@@ -37,7 +37,7 @@ _ESCAPED_MEASUREMENT = str.maketrans({",": r"\,", " ": r"\ "})
 _ESCAPED_TEXT = str.maketrans({"\\": r"\\", '"': r"\""})
 
 
-class InfluxConfig(FixedDocument):
+class InfluxConfig(FrozenModel):
     """Address and login of an InfluxDB."""
 
     url: str = Field(pattern=r"^https?://", description="http://host:8086")

@@ -7,14 +7,14 @@ from typing import Protocol, runtime_checkable
 
 from pydantic import Field
 
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.stores.results.models import Scalar
 
 IDENTITY = ("camera", "run", "exposure", "day_obs", "seq_num", "pipeline", "image_type")
 """The fields that identify what was measured. Summaries, results and documents all have them."""
 
 
-class MetricDocument(FixedDocument):
+class MetricDocument(FrozenModel):
     """The metrics of one exposure, one detector of it, or one amp.
 
     Every number is finite. Missing values are None, and ``reasons`` explains them.

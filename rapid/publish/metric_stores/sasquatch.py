@@ -29,7 +29,7 @@ from typing import Any
 from pydantic import Field, SecretStr
 
 from rapid.base.http.http_client import MAX_DESCRIPTION_LENGTH, HttpClient, HttpResponse
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.publish.metric_stores.models import MetricDocument, SendResult
 from rapid.stores.results.models import Scalar
 
@@ -75,7 +75,7 @@ IDENTITY_FIELDS = (
 """Fields that identify a record. They are never missing, and always text."""
 
 
-class SasquatchConfig(FixedDocument):
+class SasquatchConfig(FrozenModel):
     """Address and login of the REST proxy."""
 
     url: str = Field(pattern=r"^https?://", description="https://host/sasquatch-rest-proxy")

@@ -4,7 +4,7 @@ from typing import Literal
 
 from pydantic import Field, model_validator
 
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 
 INDICATORS = frozenset(
     {"bad", "warning", "ok", "measured", "white_color", "rainbow_color", "r_stripes", "b_stripes"}
@@ -13,7 +13,7 @@ INDICATORS = frozenset(
 """Classes of cells for which RubinTV has colours (``_filter_colours.scss``, ``_colours.sass``)."""
 
 
-class ColourThresholds(FixedDocument):
+class ColourThresholds(FrozenModel):
     """Thresholds that choose the colour of a numeric cell (a range of values, not a photometric band)."""
 
     ok_below: float | None = None
@@ -27,7 +27,7 @@ MOVIES = frozenset({"movie", "last_movie"})
 """Products of a whole night rather than of each exposure."""
 
 
-class ColumnSpec(FixedDocument):
+class ColumnSpec(FrozenModel):
     """One column of RubinTV's table.
 
     ``sources`` are tried in order: ``info.NAME`` (header values), ``metrics.NAME`` (focal-plane numbers),
@@ -62,7 +62,7 @@ class ColumnSpec(FixedDocument):
         return self
 
 
-class ChannelSpec(FixedDocument):
+class ChannelSpec(FrozenModel):
     """One channel and the products that it shows."""
 
     products: tuple[str, ...] = Field(
@@ -78,7 +78,7 @@ class ChannelSpec(FixedDocument):
     )
 
 
-class CameraSpec(FixedDocument):
+class CameraSpec(FrozenModel):
     """One camera in RubinTV."""
 
     name: str = Field(pattern=r"^\w+$")
@@ -90,7 +90,7 @@ class CameraSpec(FixedDocument):
     night_report: bool = False
 
 
-class Catalogue(FixedDocument):
+class Catalogue(FrozenModel):
     """The RubinTV cameras and the ConsDB instrument for one of our cameras."""
 
     cameras: tuple[CameraSpec, ...]

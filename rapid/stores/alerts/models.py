@@ -6,7 +6,7 @@ from typing import Any
 
 from pydantic import Field
 
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.stores.results.models import Scalar
 
 N_READINGS = 100
@@ -57,7 +57,7 @@ class Resolution(StrEnum):
     """The night was paused or ended."""
 
 
-class Reading(FixedDocument):
+class Reading(FrozenModel):
     """One value of a rule."""
 
     at: datetime = Field(description="UTC.")
@@ -66,7 +66,7 @@ class Reading(FixedDocument):
     detail: str = Field(default="", description="A description, such as the verdict on the exposure.")
 
 
-class AlertCondition(FixedDocument):
+class AlertCondition(FrozenModel):
     """A problem that a rule currently detects.
 
     An alert keeps firing as long as a problem with the same key is detected, even if its text changes.
@@ -97,7 +97,7 @@ class AlertCondition(FixedDocument):
         return self.key.partition(": ")[0]
 
 
-class Silence(FixedDocument):
+class Silence(FrozenModel):
     """A period in which some alerts notify nobody."""
 
     id: int
@@ -121,7 +121,7 @@ class Silence(FixedDocument):
         return {"what": "silence", ALERT: None, "status": "silence", "silence": self.id}
 
 
-class Alert(FixedDocument):
+class Alert(FrozenModel):
     """One episode of a problem, and who has acknowledged it."""
 
     id: int

@@ -7,7 +7,7 @@ from typing import Any
 import sqlalchemy as sa
 from pydantic import Field
 
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.stores.results.alert_schema import night_state as changes
 from rapid.stores.results.sql import SqlStore, add_row, record_to_row, row_to_record, to_naive_utc
 
@@ -27,7 +27,7 @@ class NightState(StrEnum):
     ENDED = "ended"
 
 
-class NightStateChange(FixedDocument):
+class NightStateChange(FrozenModel):
     """The state of the night, and who set it."""
 
     state: NightState = NightState.OBSERVING

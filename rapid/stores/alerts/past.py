@@ -11,7 +11,7 @@ from pydantic import Field
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import make_exposure_id
 from rapid.definitions.telemetry import SeriesStatistic
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 from rapid.errors import RapidError
 from rapid.stores.alerts.exposures import AlertExposure, read_history
 from rapid.stores.alerts.models import AlertCondition
@@ -29,7 +29,7 @@ STEP_S = 30.0
 ReadTelemetry = Callable[[SeriesStatistic, Sequence[datetime]], list[Scalar]]
 
 
-class TrialAlert(Document):
+class TrialAlert(NoExtraFieldsModel):
     """The start of an alert, or a rise of its severity."""
 
     at: datetime
@@ -37,7 +37,7 @@ class TrialAlert(Document):
     exposure_id: int | None
 
 
-class RuleTrial(Document):
+class RuleTrial(NoExtraFieldsModel):
     """What a rule would have done in a night."""
 
     calls: list[TrialAlert] = Field(default_factory=list, description="The alerts that it would have raised.")

@@ -14,7 +14,7 @@ from pydantic import AfterValidator, AliasChoices, Field, PrivateAttr
 
 from rapid.base.runtime.plugins import ALERT_CHANNELS, list_entry_points, load_entry
 from rapid.base.text.known_names import find_misspelled
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.stores.alerts.messages import Message
 from rapid.stores.alerts.models import Severity
 
@@ -50,7 +50,7 @@ def _check_web_address(address: str) -> str:
 WebAddress = Annotated[str, AfterValidator(_check_web_address)]
 
 
-class Receiver(FixedDocument):
+class Receiver(FrozenModel):
     """The base class of channels.
 
     A channel has a field with its registered name, which holds the address, any further fields for its options, and

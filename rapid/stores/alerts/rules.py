@@ -16,7 +16,7 @@ from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.metrics import check_metric, metric_catalogue, split_metric_name, summary_name
 from rapid.definitions.pipeline.models import NAME, Condition, HeaderCondition, is_met
 from rapid.definitions.telemetry import Name, SeriesStatistic, Where
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.stores.alerts.cause_groups import group_names
 from rapid.stores.alerts.conditions import GRADES, Domain, list_parts
 from rapid.stores.alerts.formula import list_names_in_formula
@@ -55,7 +55,7 @@ class SystemValue(StrEnum):
     N_RULES_WITHOUT_DATA = "n_rules_without_data"
 
 
-class TopicField(FixedDocument):
+class TopicField(FrozenModel):
     """A field of the messages of a Kafka topic."""
 
     topic: str = Field(pattern=r"^[A-Za-z0-9._-]{1,249}$")
@@ -63,7 +63,7 @@ class TopicField(FixedDocument):
     where: Where = Field(default_factory=dict, description="Only messages with these fields.")
 
 
-class AlertRule(FixedDocument):
+class AlertRule(FrozenModel):
     """One rule, with exactly one of `SOURCES`."""
 
     name: str = Field(pattern=NAME, max_length=64, description="Lower-case letters, digits and underscores.")

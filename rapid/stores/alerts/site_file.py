@@ -9,7 +9,7 @@ from pydantic import AliasChoices, BeforeValidator, Field, ValidationError, Vali
 from rapid.base.text.known_names import find_misspelled, suggest_names
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error, find_line
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError
 from rapid.stores.alerts.receivers import Receiver, read_receiver
 from rapid.stores.alerts.rules import SOURCES, AlertRule, sort_by_dependency
@@ -17,7 +17,7 @@ from rapid.stores.alerts.rules import SOURCES, AlertRule, sort_by_dependency
 PACKAGED = Path(__file__).with_name("packaged_rules.yaml")
 
 
-class AlertFile(FixedDocument):
+class AlertFile(FrozenModel):
     """Rules and receivers."""
 
     alerts: tuple[AlertRule, ...] = ()

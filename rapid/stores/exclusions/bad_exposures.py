@@ -12,7 +12,7 @@ from typing import Any
 import sqlalchemy as sa
 from pydantic import Field
 
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.stores.exclusions.decide import check_reason
 from rapid.stores.exclusions.models import (
     MAX_NAME,
@@ -37,7 +37,7 @@ MAX_EXPOSURES = 1000
 _COLUMNS = schema.exposure_exclusion.c
 
 
-class ExcludedExposure(FixedDocument):
+class ExcludedExposure(FrozenModel):
     """An exposure, or one detector of it, that is excluded from builds."""
 
     id: int

@@ -9,7 +9,7 @@ from datetime import datetime
 
 from pydantic import Field
 
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.errors import FieldError, RefusedError
 
 MAX_REASON = 500
@@ -36,7 +36,7 @@ class EndedAlreadyError(RefusedError):
     code = "ended_already"
 
 
-class Target(FixedDocument):
+class Target(FrozenModel):
     """A detector or one of its amps, to be excluded."""
 
     detector: int = Field(ge=0)

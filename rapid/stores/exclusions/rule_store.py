@@ -14,7 +14,7 @@ import sqlalchemy as sa
 from pydantic import Field
 
 from rapid.definitions.metrics import check_metric, metric_catalogue
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.stores.exclusions.bad_exposures import BadExposureStore, EndableStore, ExcludedExposure
 from rapid.stores.exclusions.decide import check_reason
 from rapid.stores.exclusions.models import MAX_NAME, EndedAlreadyError, ExclusionError
@@ -37,7 +37,7 @@ MIN_TYPO_SIMILARITY = 0.8
 _COLUMNS = schema.exclusion_rule.c
 
 
-class ExclusionRule(FixedDocument):
+class ExclusionRule(FrozenModel):
     """A rule on metrics, with its author."""
 
     id: int

@@ -8,15 +8,15 @@ from datetime import datetime
 from pydantic import Field
 
 from payloads.verdict.verdict import Check, Judgement
-from rapid.base.text.plain_text import safe_cell
-from rapid.documents import FixedDocument
+from rapid.base.text.plain_text import spreadsheet_safe_cell
+from rapid.documents import FrozenModel
 from rapid.stores.nightlog.models import LogEntry
 from rapid.stores.nightlog.night import main_summaries
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.store import ResultsStore
 
 
-class ObserverVerdict(FixedDocument):
+class ObserverVerdict(FrozenModel):
     """An observer's grade for an exposure, together with the computed verdict."""
 
     exposure_id: int
@@ -88,5 +88,7 @@ def verdicts_as_csv(overrides: Iterable[ObserverVerdict]) -> str:
         numbers = [
             (checks[name].value, checks[name].limit) if name in checks else (None, None) for name in requirements
         ]
-        writer.writerow([safe_cell(value) for value in (*(row[name] for name in fields), *sum(numbers, ()))])
+        writer.writerow(
+            [spreadsheet_safe_cell(value) for value in (*(row[name] for name in fields), *sum(numbers, ()))]
+        )
     return out.getvalue()

@@ -3,7 +3,7 @@
 import csv
 import io
 
-from rapid.base.text.plain_text import safe_cell
+from rapid.base.text.plain_text import spreadsheet_safe_cell
 from rapid.stores.nightlog.models import LogEntry
 
 COLUMNS = (
@@ -28,5 +28,5 @@ def as_csv(entries: list[LogEntry]) -> str:
     writer.writerow(COLUMNS)
     for entry in entries:
         fields = entry.model_dump(mode="json")
-        writer.writerow([safe_cell(fields[name]) for name in COLUMNS])
+        writer.writerow([spreadsheet_safe_cell(fields[name]) for name in COLUMNS])
     return out.getvalue()

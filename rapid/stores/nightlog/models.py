@@ -8,7 +8,7 @@ from enum import StrEnum
 from pydantic import Field
 
 from payloads.verdict.verdict import Judgement
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.errors import FieldError, RefusedError
 
 MAX_TEXT = 4000
@@ -37,7 +37,7 @@ class Flag(StrEnum):
     JUNK = "junk"
 
 
-class LogEntry(FixedDocument):
+class LogEntry(FrozenModel):
     """One entry of the night log."""
 
     id: int

@@ -7,12 +7,12 @@ import sqlalchemy as sa
 from pydantic import Field
 
 from rapid.base.text.json_text import replace_non_finite
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.stores.results import schema
 from rapid.stores.results.sql import SqlStore, row_to_record
 
 
-class ControlChangeRecord(FixedDocument):
+class ControlChangeRecord(FrozenModel):
     """One change, and the whole state after it."""
 
     camera: str

@@ -15,12 +15,12 @@ from pydantic.json_schema import SkipJsonSchema
 from payloads.verdict.verdict import Verdict
 from rapid.definitions.exposure.models import is_on_sky
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 
 Scalar = float | int | str | bool | None
 
 
-class AfterburnerProvenance(Document):
+class AfterburnerProvenance(NoExtraFieldsModel):
     """Provenance of an afterburner's numbers, which come from the image and the calibs of the same result."""
 
     software_version: str
@@ -36,7 +36,7 @@ class AfterburnerProvenance(Document):
     finished_at: datetime | None = Field(default=None, description="UTC.")
 
 
-class Provenance(Document):
+class Provenance(NoExtraFieldsModel):
     """Provenance of a result: enough to repeat it, or to find all results made with a bad calib."""
 
     software_version: str
@@ -58,7 +58,7 @@ class Provenance(Document):
     )
 
 
-class SummaryProvenance(Document):
+class SummaryProvenance(NoExtraFieldsModel):
     """Provenance of a summary and its results. The result of each detector has its full provenance.
 
     Detectors are written as ranges, "0-93,95-204", because nearly always all have the same provenance.
@@ -90,7 +90,7 @@ class SummaryProvenance(Document):
     host: str = ""
 
 
-class DetectorResult(Document):
+class DetectorResult(NoExtraFieldsModel):
     """The result of a pipeline for one detector of one exposure."""
 
     run: str = "prompt"
@@ -167,7 +167,7 @@ class GatherReason(StrEnum):
     REGATHER = "regather"
 
 
-class ExposureSummary(Document):
+class ExposureSummary(NoExtraFieldsModel):
     """One version of an exposure's focal-plane summary."""
 
     run: str = "prompt"

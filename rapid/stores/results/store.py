@@ -16,7 +16,7 @@ import sqlalchemy as sa
 from payloads.verdict.verdict import Verdict
 from rapid.base.runtime.store_probe import ping_folder
 from rapid.base.text.json_text import replace_non_finite
-from rapid.errors import OTHER_FILE_CODES, LeaseLostError
+from rapid.errors import NOT_A_RAW_CODES, LeaseLostError
 from rapid.stores.results import schema
 from rapid.stores.results.afterburner import OutdatedError, join_results, keep_joined
 from rapid.stores.results.calib_uses import record_result_uses
@@ -358,7 +358,7 @@ class ResultsStore(CalibRegistry):
         table = schema.quarantine
         statement = sa.select(table).where(table.c.camera == camera)
         if are_errors is not None:
-            is_other = table.c.code.in_(sorted(OTHER_FILE_CODES))
+            is_other = table.c.code.in_(sorted(NOT_A_RAW_CODES))
             statement = statement.where(~is_other if are_errors else is_other)
         if day_obs is not None:
             # Exposure ids of other controllers have thousands of years added to their day; the modulo removes them.

@@ -12,7 +12,7 @@ import sqlalchemy as sa
 import structlog
 
 from rapid.base.runtime.backoff import wait_for_event
-from rapid.base.runtime.tasks import until
+from rapid.base.runtime.tasks import run_unless_set
 from rapid.errors import StoreError
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.trend_schema import TRENDED
@@ -56,7 +56,7 @@ class TrendFollower:
         # Results that arrived while no gather ran can wait until the role has started.
         wait_s: float | None = self._interval_s
         while not stop.is_set():
-            await until(stop, work=wait_for_event(self._wake, wait_s))
+            await run_unless_set(stop, work=wait_for_event(self._wake, wait_s))
             if stop.is_set():
                 return
             self._wake.clear()

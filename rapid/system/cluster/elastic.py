@@ -10,14 +10,14 @@ from dataclasses import dataclass
 
 from pydantic import AliasChoices, Field, model_validator
 
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.errors import RapidError
 
 SCALE_DOWN_FRACTION = 0.5
 """Fraction of the surplus workers that one decision removes. Scaling down is gradual, as new workers are slow to start."""
 
 
-class SizePolicy(FixedDocument):
+class SizePolicy(FrozenModel):
     """The scaling policy of a worker group."""
 
     group: str = Field(description="Name of the StatefulSet.")

@@ -5,7 +5,7 @@ from enum import StrEnum
 
 from pydantic import Field
 
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 
 
 class GroupKind(StrEnum):
@@ -15,7 +15,7 @@ class GroupKind(StrEnum):
     STATEFUL_SET = "StatefulSet"
 
 
-class Group(FixedDocument):
+class Group(FrozenModel):
     """The pods of one Deployment or StatefulSet."""
 
     name: str
@@ -41,7 +41,7 @@ class Group(FixedDocument):
         return self.observed_generation >= self.generation and self.ready == self.wanted and self.updated >= n_to_update
 
 
-class Pod(FixedDocument):
+class Pod(FrozenModel):
     """One pod."""
 
     name: str
@@ -61,7 +61,7 @@ class Pod(FixedDocument):
     reason: str = Field(default="", description="Why its container waits or ended: CrashLoopBackOff, OOMKilled...")
 
 
-class PodRow(FixedDocument):
+class PodRow(FrozenModel):
     """A pod, and the state of its worker in the job queue."""
 
     pod: Pod
@@ -80,7 +80,7 @@ class PodRow(FixedDocument):
         return bool(self.pod.reason) or not self.pod.is_ready or is_silent
 
 
-class ClusterStatus(FixedDocument):
+class ClusterStatus(FrozenModel):
     """A snapshot of the cluster and the job queue."""
 
     namespace: str

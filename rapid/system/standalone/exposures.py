@@ -15,7 +15,7 @@ from rapid.errors import (
     RapidError,
     RawError,
     SmallerCopyError,
-    StackError,
+    StackedImageError,
     WrongCameraError,
 )
 from rapid.outside.arrival.arrival_filter import ArrivalFilter, make_expected_sensors, make_quarantine
@@ -41,7 +41,7 @@ class FileProblem:
     @property
     def is_error(self) -> bool:
         """Whether this is an error. Duplicates, processed copies and stacked images are valid files that are only skipped."""
-        return self.code not in {DUPLICATE, ProcessedCopyError.code, SmallerCopyError.code, StackError.code}
+        return self.code not in {DUPLICATE, ProcessedCopyError.code, SmallerCopyError.code, StackedImageError.code}
 
     @classmethod
     def from_error(cls, path: Path, error: RapidError) -> "FileProblem":

@@ -10,13 +10,13 @@ from fastapi import APIRouter, Depends, Path, Query, Response
 from pydantic import BaseModel, Field, computed_field
 
 from payloads.expressions import MAX_LENGTH
-from rapid.base.http.access import CHANGE_ERRORS, Access, Principal, document_error_response
+from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal, document_error_response
 from rapid.board.campaign.named_exposures import ExposureLookup, read_exposures
 from rapid.board.dispatch.models import EventKind
 from rapid.definitions.exposure.spelled_fields import AS_DAY, AS_EXPOSURE
 from rapid.display.api.query_checks import check_day, check_exposures
 from rapid.display.live.reader import EventReader
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError
 from rapid.stores.calibs.affected.models import Affected, AffectedError
 from rapid.stores.calibs.affected.store import ProvenanceStore
@@ -47,7 +47,7 @@ class AffectedView(Affected):
         return len({batch.exposure for batch in self.batches})
 
 
-class ExposureExclusionRequest(Document):
+class ExposureExclusionRequest(NoExtraFieldsModel):
     """A request to exclude exposures from calib builds."""
 
     exposures: list[int | str] = Field(
@@ -58,7 +58,7 @@ class ExposureExclusionRequest(Document):
     force: bool = Field(default=False, description="Also exclude exposures that do not exist.")
 
 
-class RuleRequest(Document):
+class RuleRequest(NoExtraFieldsModel):
     """A request to add a rule that excludes exposures from calib builds by their metrics."""
 
     expression: str = Field(
@@ -69,7 +69,7 @@ class RuleRequest(Document):
     last_day: Day | None = None
 
 
-class RulePreview(Document):
+class RulePreview(NoExtraFieldsModel):
     """A rule to evaluate without saving it."""
 
     expression: str = Field(min_length=1, max_length=MAX_LENGTH)
@@ -114,7 +114,9 @@ def build_exclusion_routes(
     router = APIRouter(tags=["calibrations"])
     camera = reader.camera
     exposures, rules, provenance = BadExposureStore(engine), RuleStore(engine), ProvenanceStore(engine)
-    change_errors: ResponseDocs = CHANGE_ERRORS | {409: document_error_response("Another user has already changed it.")}
+    change_errors: ResponseDocs = WRITE_ERROR_RESPONSES | {
+        409: document_error_response("Another user has already changed it.")
+    }
     errors: ResponseDocs = {503: document_error_response("The results store is unavailable.")}
     not_found_errors: ResponseDocs = {404: document_error_response("There is no record with this id.")}
     validation_errors: ResponseDocs = {

@@ -9,14 +9,14 @@ from fastapi import APIRouter, Depends, Path, Query, Response
 from pydantic import Field
 
 from payloads.verification.layout import as_json, as_yaml
-from rapid.base.http.access import CHANGE_ERRORS, Access, Principal, document_error_response
+from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal, document_error_response
 from rapid.board.dispatch.models import EventKind
 from rapid.board.requests.calib_actions import ACTION_BY_STATE, CalibStatus
 from rapid.board.requests.calibs import CalibRefusedError, act_on_calibs, read_verification, verify_calibs
 from rapid.definitions.exposure.spelled_fields import AS_DETECTOR
 from rapid.display.api.query_checks import check_detector, check_filter, check_kind
 from rapid.display.live.reader import EventReader
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError
 from rapid.stores.results.models import CalibEvent, CalibRecord, CalibState
 from rapid.stores.results.store import ResultsStore
@@ -31,7 +31,7 @@ class CalibView(CalibRecord):
     history: list[CalibEvent] = Field(description="Every change of its state, oldest first.")
 
 
-class CalibStateRequest(Document):
+class CalibStateRequest(NoExtraFieldsModel):
     """The new state of a calib."""
 
     state: CalibState = Field(description="certified, rejected or withdrawn.")
@@ -109,7 +109,7 @@ def calib_routes(
     @router.post(
         "/api/calibs/{calib_id}/state",
         summary="Certify, reject or withdraw",
-        responses=errors | not_found_errors | CHANGE_ERRORS,
+        responses=errors | not_found_errors | WRITE_ERROR_RESPONSES,
     )
     async def set_state(
         calib_id: CalibId, body: CalibStateRequest, user: Annotated[Principal, Depends(access.may_change)]
@@ -138,7 +138,7 @@ def calib_routes(
     @router.post(
         "/api/calibs/{calib_id}/verification",
         summary="Verify a calib again",
-        responses=errors | not_found_errors | CHANGE_ERRORS,
+        responses=errors | not_found_errors | WRITE_ERROR_RESPONSES,
     )
     async def verify(calib_id: CalibId, user: Annotated[Principal, Depends(access.may_change)]) -> CalibStatus:
         """Verify a calib again with the current thresholds for its date. Its state does not change."""

@@ -4,10 +4,10 @@ from datetime import datetime
 
 from pydantic import Field
 
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 
 
-class SubjectView(Document):
+class SubjectView(NoExtraFieldsModel):
     """The thing that was verified (the "subject"): a calibration exposure, or a build of master calibs."""
 
     exposure_id: int = Field(description="The exposure; for a build, its newest input.")
@@ -25,7 +25,7 @@ class SubjectView(Document):
     warnings: str = Field(default="", description='Tests that warn, with their counts: "NOISE 3".')
 
 
-class AmpTest(Document):
+class AmpTest(NoExtraFieldsModel):
     """The result of one verification test on one amplifier, or on the whole detector."""
 
     amp: str | None = None
@@ -40,7 +40,7 @@ class AmpTest(Document):
     note: str = Field(default="", description="Why the value is missing, or why it passes outside its limits.")
 
 
-class DetectorVerdict(Document):
+class DetectorVerdict(NoExtraFieldsModel):
     """The verification outcome of one detector."""
 
     detector: int
@@ -52,7 +52,7 @@ class DetectorVerdict(Document):
     tests: dict[str, str] = Field(default_factory=dict, description="Worst outcome of each test.")
 
 
-class MatrixView(Document):
+class MatrixView(NoExtraFieldsModel):
     """The verification outcomes of one exposure or calib build, as a matrix of detectors and tests."""
 
     subject: SubjectView
@@ -60,7 +60,7 @@ class MatrixView(Document):
     detectors: list[DetectorVerdict]
 
 
-class DetectorTests(Document):
+class DetectorTests(NoExtraFieldsModel):
     """Every test of one detector."""
 
     subject: SubjectView
@@ -71,7 +71,7 @@ class DetectorTests(Document):
     tests: list[AmpTest]
 
 
-class MasterDetector(Document):
+class MasterDetector(NoExtraFieldsModel):
     """The master calib of one detector."""
 
     detector: int
@@ -83,7 +83,7 @@ class MasterDetector(Document):
     failures: list[str] = Field(default_factory=list)
 
 
-class MasterView(Document):
+class MasterView(NoExtraFieldsModel):
     """A set of master calibs of one kind and validity range, one for each detector."""
 
     kind: str
@@ -99,7 +99,7 @@ class MasterView(Document):
     detectors: list[MasterDetector]
 
 
-class CalibrationNight(Document):
+class CalibrationNight(NoExtraFieldsModel):
     """Everything that was verified in a night, newest first."""
 
     day_obs: int

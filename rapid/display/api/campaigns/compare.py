@@ -11,7 +11,7 @@ from rapid.base.http.fair_queue import release_slot
 from rapid.base.runtime.line_process import ChildProcessFailedError, request_once
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.display.api.campaigns.models import RunComparison
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.errors import BadRequestError, StoreError
 
 MAX_WAITING = 8
@@ -23,7 +23,7 @@ ComparisonKey = tuple[str, str, tuple[int, ...], float]
 """The cache key of a comparison: both runs, the nights and the relative tolerance."""
 
 
-class CompareTask(FixedDocument):
+class CompareTask(FrozenModel):
     """A request to the child process to compare the runs ``before`` and ``after``, with relative tolerance ``rel``."""
 
     results_url: str
@@ -34,7 +34,7 @@ class CompareTask(FixedDocument):
     rel: float
 
 
-class CompareResponse(FixedDocument):
+class CompareResponse(FrozenModel):
     """The response of the child process: the comparison and its HTML report, or an error with the invalid field."""
 
     comparison: RunComparison | None = None

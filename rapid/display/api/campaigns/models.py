@@ -8,7 +8,7 @@ from pydantic import BaseModel, Field
 from rapid.board.campaign.records import DEADLINE_S
 from rapid.board.requests.campaigns import CampaignAnswer, CampaignSelection
 from rapid.board.requests.models import Detectors, Progress, RequestFault, RequestPriority, RequestRecord, RequestState
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.errors import BadRequestError
 
 REQUEST_FIELDS = ("run", "pipeline", "detectors", "config", "label", "client_key", "deadline_s")
@@ -53,7 +53,7 @@ def make_request_document(campaign_body: Any) -> dict[str, Any]:
     return {**document, "select": {"campaign": selection}, "priority": RequestPriority.BACKLOG.value}
 
 
-class CampaignView(FixedDocument):
+class CampaignView(FrozenModel):
     """The state of a campaign, from the newest of its requests."""
 
     run: str = Field(description="Its name, under which results are stored.")

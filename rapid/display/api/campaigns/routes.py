@@ -6,7 +6,7 @@ from typing import Annotated, Any
 from fastapi import APIRouter, Depends, Path, Query, Request, Response
 from starlette.responses import HTMLResponse, JSONResponse
 
-from rapid.base.http.access import CHANGE_ERRORS, Access, Principal, document_error_response, make_error_body
+from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal, document_error_response, make_error_body
 from rapid.board.campaign.missing_results import MissingResultsReport, find_missing_results
 from rapid.board.campaign.plan import Listing, select_nights
 from rapid.board.campaign.records import (
@@ -192,7 +192,7 @@ def campaign_routes(service: CampaignRoutes, access: Access) -> APIRouter:
         summary="Start a campaign",
         status_code=202,
         response_model=CampaignView,
-        responses=CHANGE_ERRORS | FULL,
+        responses=WRITE_ERROR_RESPONSES | FULL,
         openapi_extra={
             "requestBody": {
                 "required": True,
@@ -222,7 +222,7 @@ def campaign_routes(service: CampaignRoutes, access: Access) -> APIRouter:
         summary="Resume a campaign",
         status_code=202,
         response_model=CampaignView,
-        responses=CHANGE_ERRORS | FULL | NOT_FOUND,
+        responses=WRITE_ERROR_RESPONSES | FULL | NOT_FOUND,
     )
     async def resume(
         name: Name, request: Request, response: Response, user: Annotated[Principal, Depends(access.may_change)]
@@ -240,7 +240,10 @@ def campaign_routes(service: CampaignRoutes, access: Access) -> APIRouter:
             return make_queue_full_response(error)
 
     @router.delete(
-        "/api/campaigns/{name}", summary="Cancel a campaign", status_code=202, responses=CHANGE_ERRORS | NOT_FOUND
+        "/api/campaigns/{name}",
+        summary="Cancel a campaign",
+        status_code=202,
+        responses=WRITE_ERROR_RESPONSES | NOT_FOUND,
     )
     async def cancel(name: Name, user: Annotated[Principal, Depends(access.may_change)]) -> CampaignView:
         """Remove a campaign's waiting jobs from the job queue. Its results are kept. A finished campaign is not changed."""

@@ -6,7 +6,7 @@ from enum import StrEnum
 from pydantic import Field
 
 from rapid.board.publishing.status import PublishStatus
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 from rapid.stores.results.orders.models import ClusterOrder, SupervisorRecord
 
 
@@ -27,7 +27,7 @@ class WorkerCondition(StrEnum):
     """It sends no heartbeats, or a detector that needs a pinned worker has none."""
 
 
-class RunningJobView(Document):
+class RunningJobView(NoExtraFieldsModel):
     """A job that a worker is running."""
 
     job_id: str
@@ -38,7 +38,7 @@ class RunningJobView(Document):
     pipeline: str
 
 
-class WorkerView(Document):
+class WorkerView(NoExtraFieldsModel):
     """One worker."""
 
     worker_id: str
@@ -52,7 +52,7 @@ class WorkerView(Document):
     since_s: float | None = Field(default=None, description="Time since it claimed its job.")
 
 
-class DetectorWork(Document):
+class DetectorWork(NoExtraFieldsModel):
     """The workers of one detector, for the focal-plane map."""
 
     detector: int
@@ -61,7 +61,7 @@ class DetectorWork(Document):
     job_id: str | None = None
 
 
-class QueueView(Document):
+class QueueView(NoExtraFieldsModel):
     """Waiting jobs of a pool."""
 
     pool: str
@@ -71,7 +71,7 @@ class QueueView(Document):
     oldest_exposure: int | None = Field(default=None, description="Sort key of the exposure that has waited longest.")
 
 
-class LatencyStatistics(Document):
+class LatencyStatistics(NoExtraFieldsModel):
     """The median, 99th percentile and maximum of one latency."""
 
     name: str = Field(description="Pipeline, or the measured quantity.")
@@ -84,7 +84,7 @@ class LatencyStatistics(Document):
     max_s: float
 
 
-class DeadLetterView(Document):
+class DeadLetterView(NoExtraFieldsModel):
     """A job that failed on every attempt."""
 
     job_id: str
@@ -99,14 +99,14 @@ class DeadLetterView(Document):
     at: datetime = Field(description="Time of the last failure, UTC.")
 
 
-class PublishView(Document):
+class PublishView(NoExtraFieldsModel):
     """The status of the publish role."""
 
     status: PublishStatus = Field(description="Latest status from the role.")
     age_s: float = Field(description="Age of that status, by the Redis server's clock [s].")
 
 
-class ClusterView(Document):
+class ClusterView(NoExtraFieldsModel):
     """The current state of the cluster."""
 
     as_of: datetime = Field(description="Time of the Redis server, UTC.")

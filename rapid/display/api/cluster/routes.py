@@ -6,7 +6,7 @@ from typing import Annotated, Any
 
 from fastapi import APIRouter, Depends, Query
 
-from rapid.base.http.access import CHANGE_ERRORS, Access, Principal
+from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal
 from rapid.board.dispatch.models import EventKind
 from rapid.board.dispatch.worker_stats import read_worker_stats
 from rapid.board.publishing.store import get_status
@@ -26,7 +26,7 @@ EVENTS_PER_READ = 500
 MAX_READS = 60
 """Maximum number of reads of the event stream per request. They cover 30,000 events, more than the stream holds."""
 
-ORDER_ERRORS: dict[int | str, dict[str, Any]] = {**CHANGE_ERRORS}
+ORDER_ERRORS: dict[int | str, dict[str, Any]] = {**WRITE_ERROR_RESPONSES}
 
 
 def cluster_routes(access: Access, store: OperationsStore, reader: EventReader, hub: Hub) -> APIRouter:

@@ -5,7 +5,7 @@ from enum import StrEnum
 from pydantic import Field
 
 from payloads.verdict.verdict import Check
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 
 
 class EvidenceKind(StrEnum):
@@ -24,7 +24,7 @@ class MapQuantity(StrEnum):
     TRANSPARENCY = "transparency"
 
 
-class Rectangle(Document):
+class Rectangle(NoExtraFieldsModel):
     """A rectangle in the focal plane, with y up [mm]."""
 
     x0_mm: float
@@ -40,7 +40,7 @@ class Component(Rectangle):
     amplifier: str | None = Field(description="Null for a whole CCD.")
 
 
-class EvidenceView(Document):
+class EvidenceView(NoExtraFieldsModel):
     """What to show for a verdict, and what an observer can do about it."""
 
     kind: EvidenceKind
@@ -58,7 +58,7 @@ class MapCell(Rectangle):
     value: float | None
 
 
-class FieldMap(Document):
+class FieldMap(NoExtraFieldsModel):
     """A quantity across the field."""
 
     quantity: MapQuantity
@@ -68,7 +68,7 @@ class FieldMap(Document):
     )
 
 
-class Stamp(Document):
+class Stamp(NoExtraFieldsModel):
     """The image of one star."""
 
     row: int = Field(description="Row of the 3 x 3 grid over the field, from the top.")
@@ -81,7 +81,7 @@ class Stamp(Document):
     pixels: list[list[int]] = Field(description="Grey levels from 0 to 255, oriented like the mosaic, top row first.")
 
 
-class StampGrid(Document):
+class StampGrid(NoExtraFieldsModel):
     """Stars across the field."""
 
     stamps: list[Stamp]

@@ -19,7 +19,7 @@ from rapid.display.images.sources import PictureSource
 from rapid.display.live.reader import EventReader
 from rapid.display.live.single_flight import SingleFlightCache
 from rapid.display.models import ExposureRow, ExposureView
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 from rapid.errors import RapidError
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore
@@ -128,7 +128,7 @@ def evidence_routes(pictures: Pictures, reader: EventReader, results: ResultsSto
     shared_maps, shared_stamps = SingleFlightCache(), SingleFlightCache()
 
     async def share(
-        cache: SingleFlightCache, view: ExposureView, name: str, make: Callable[[], Awaitable[Document]]
+        cache: SingleFlightCache, view: ExposureView, name: str, make: Callable[[], Awaitable[NoExtraFieldsModel]]
     ) -> Response:
         """Make a response once and share it, because all open pages request it at the same moment."""
 

@@ -4,10 +4,10 @@ from datetime import datetime
 
 from pydantic import Field
 
-from rapid.documents import Document
+from rapid.documents import NoExtraFieldsModel
 
 
-class SweepPoint(Document):
+class SweepPoint(NoExtraFieldsModel):
     """One exposure of a focus sweep."""
 
     exposure_id: int
@@ -23,7 +23,7 @@ class SweepPoint(Document):
     is_used: bool = Field(default=False, description="Whether the fit uses it; False for outliers.")
 
 
-class Astigmatism(Document):
+class Astigmatism(NoExtraFieldsModel):
     """The change of the PSF ellipticity through focus; see `payloads.focus.astigmatism`."""
 
     slope_arcsec2_per_mm: list[float] = Field(
@@ -35,7 +35,7 @@ class Astigmatism(Document):
     )
 
 
-class FocusSweep(Document):
+class FocusSweep(NoExtraFieldsModel):
     """A focus sweep: its points, and the best focus that the gather found."""
 
     group_id: str
@@ -58,7 +58,7 @@ class FocusSweep(Document):
     plot: str | None = Field(default=None, description="Key of the plot under /products/.")
 
 
-class DonutSide(Document):
+class DonutSide(NoExtraFieldsModel):
     """One exposure of a donut pair, on the intra- or extra-focal side."""
 
     exposure_id: int
@@ -73,7 +73,7 @@ class DonutSide(Document):
     n_expected: int
 
 
-class DonutPair(Document):
+class DonutPair(NoExtraFieldsModel):
     """A pair of exposures on both sides of focus."""
 
     group_id: str
@@ -85,7 +85,7 @@ class DonutPair(Document):
     is_complete: bool = Field(description="Whether both sides are measured.")
 
 
-class SiteView(Document):
+class SiteView(NoExtraFieldsModel):
     """The wavefront at one field position."""
 
     name: str = Field(description="A corner raft, or a detector.")
@@ -101,7 +101,7 @@ class SiteView(Document):
     )
 
 
-class WavefrontView(Document):
+class WavefrontView(NoExtraFieldsModel):
     """The joint wavefront of an exposure, or of it and its partner on the other side of focus."""
 
     exposure_id: int
@@ -137,7 +137,7 @@ class WavefrontDetail(WavefrontView):
     field_errors_um: list[list[float]] = Field(default_factory=list)
 
 
-class FocusPoint(Document):
+class FocusPoint(NoExtraFieldsModel):
     """A focus measurement of the night, from any method."""
 
     exposure_id: int
@@ -148,7 +148,7 @@ class FocusPoint(Document):
     error_um: float | None = None
 
 
-class FocusNight(Document):
+class FocusNight(NoExtraFieldsModel):
     """Focus and wavefront of a night, newest first."""
 
     day_obs: int

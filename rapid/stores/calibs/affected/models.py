@@ -3,7 +3,7 @@
 from pydantic import Field
 
 from rapid.definitions.pipeline.models import is_build
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.errors import FieldError
 
 
@@ -13,7 +13,7 @@ class AffectedError(FieldError):
     code = "bad_source"
 
 
-class AffectedCalib(FixedDocument):
+class AffectedCalib(FrozenModel):
     """A calib that was built with a bad calib or exposure."""
 
     calib_id: str
@@ -24,7 +24,7 @@ class AffectedCalib(FixedDocument):
     )
 
 
-class AffectedBatch(FixedDocument):
+class AffectedBatch(FrozenModel):
     """Affected results of one exposure under one pipeline."""
 
     run: str
@@ -41,7 +41,7 @@ class AffectedBatch(FixedDocument):
         return is_build(self.pipeline)
 
 
-class Affected(FixedDocument):
+class Affected(FrozenModel):
     """All affected calibs and results, direct and indirect ones."""
 
     camera: str

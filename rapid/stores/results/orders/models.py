@@ -6,7 +6,7 @@ from enum import StrEnum
 
 from pydantic import Field
 
-from rapid.documents import FixedDocument
+from rapid.documents import FrozenModel
 from rapid.errors import FieldError
 
 MAX_TARGET = 200
@@ -52,7 +52,7 @@ class OrderState(StrEnum):
     """No process executed it in time: there is no active head, or the supervisor is gone."""
 
 
-class OrderSpec(FixedDocument):
+class OrderSpec(FrozenModel):
     """The contents of a new order."""
 
     kind: OrderKind
@@ -92,7 +92,7 @@ class ClusterOrder(OrderSpec):
     ended_at: datetime | None = Field(default=None, description="UTC.")
 
 
-class SupervisorRecord(FixedDocument):
+class SupervisorRecord(FrozenModel):
     """A process that starts workers, with an adjustable number."""
 
     name: str = Field(description="Host and folder; unique among the camera's supervisors.")

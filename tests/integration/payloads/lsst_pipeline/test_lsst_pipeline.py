@@ -177,7 +177,7 @@ rules:
     )
     book = load_pipeline_registry([site, PACKAGED])
     result = (
-        PipelineRunner(book=book)
+        PipelineRunner(registry=book)
         .run(RawInput(uri=str(raw), data=raw.read_bytes()), pipeline=load_pipeline("siblings", book), camera=camera)
         .result
     )

@@ -91,7 +91,7 @@ def test_stream_ids_compare_in_order_of_time():
 
 
 def test_the_hub_is_full_at_the_viewer_limit():
-    hub = Hub(history=4, limit=3, max_viewers=2)
+    hub = Hub(history=4, limit=3, max_client_connections=2)
     with hub.subscribe(None):
         assert not hub.is_full
         with hub.subscribe(None):

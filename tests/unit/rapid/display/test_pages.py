@@ -7,7 +7,7 @@ from datetime import UTC, date, datetime
 import pytest
 from pydantic import ValidationError
 
-from rapid.display.api.night_csv import night_as_csv, safe_cell
+from rapid.display.api.night_csv import night_as_csv, spreadsheet_safe_cell
 from rapid.display.live.metric_catalogue import add_derived_metrics, make_tiles
 from rapid.display.models import ExposureRow, ExposureState
 from rapid.display.pages.routes import encode_page_data, format_day, format_tile
@@ -118,7 +118,7 @@ def test_a_csv_has_the_comments_and_flags_of_observers():
 
 @pytest.mark.parametrize("text", ["=1+1", "+1", "-x", "@x", "\tx"])
 def test_cells_a_spreadsheet_would_run_are_quoted(text):
-    assert safe_cell(text) == f"'{text}"
+    assert spreadsheet_safe_cell(text) == f"'{text}"
 
 
 def test_the_reason_of_a_tolerance_is_also_accepted_under_its_former_key():

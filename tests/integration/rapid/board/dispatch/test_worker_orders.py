@@ -15,7 +15,7 @@ from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.stores.results.store import open_results
 from rapid.worker.messages import ChildSettings
 from rapid.worker.metrics import WorkerMetrics
-from rapid.worker.orders import OrderWatch
+from rapid.worker.orders import OrderListener
 from rapid.worker.role import Worker
 from tests.integration.rapid.board.dispatch.conftest import make_key, make_spec, worker
 
@@ -29,9 +29,9 @@ async def own_board(valkey: EmbeddedValkey) -> AsyncIterator[AsyncBoard]:
 
 
 @pytest.fixture
-async def watch(own_board: AsyncBoard) -> AsyncIterator[OrderWatch]:
+async def watch(own_board: AsyncBoard) -> AsyncIterator[OrderListener]:
     """Listen for orders to worker w0."""
-    watch = OrderWatch(own_board, "w0")
+    watch = OrderListener(own_board, "w0")
     listening = asyncio.create_task(watch.run())
     yield watch
     listening.cancel()
@@ -49,19 +49,19 @@ def claim_backlog(board: Board) -> Job:
     return job
 
 
-async def wait_for_order(watch: OrderWatch, job: Job) -> None:
+async def wait_for_order(watch: OrderListener, job: Job) -> None:
     async with asyncio.timeout(WAIT_S):
         await watch.wait_for_preemption(job)
 
 
-async def test_a_worker_with_a_backlog_job_is_ordered_to_give_it_up(board: Board, watch: OrderWatch) -> None:
+async def test_a_worker_with_a_backlog_job_is_ordered_to_give_it_up(board: Board, watch: OrderListener) -> None:
     job = claim_backlog(board)
     waiting = asyncio.create_task(wait_for_order(watch, job))
     board.post(make_spec(6, [0]))
     await waiting
 
 
-async def test_an_order_received_before_its_job_is_watched_is_kept(board: Board, watch: OrderWatch) -> None:
+async def test_an_order_received_before_its_job_is_watched_is_kept(board: Board, watch: OrderListener) -> None:
     job = claim_backlog(board)
     board.post(make_spec(6, [0]))
     board.execute(order_restart, worker_id="w0")
@@ -70,7 +70,7 @@ async def test_an_order_received_before_its_job_is_watched_is_kept(board: Board,
     await wait_for_order(watch, job)
 
 
-async def test_an_order_is_for_one_attempt_and_no_later_one(board: Board, watch: OrderWatch) -> None:
+async def test_an_order_is_for_one_attempt_and_no_later_one(board: Board, watch: OrderListener) -> None:
     job = claim_backlog(board)
     board.post(make_spec(6, [0]))
     await wait_for_order(watch, job)
@@ -86,7 +86,7 @@ async def test_an_order_is_for_one_attempt_and_no_later_one(board: Board, watch:
     waiting[0].cancel()
 
 
-async def test_a_lost_connection_is_reopened(board: Board, watch: OrderWatch, valkey: EmbeddedValkey) -> None:
+async def test_a_lost_connection_is_reopened(board: Board, watch: OrderListener, valkey: EmbeddedValkey) -> None:
     job = claim_backlog(board)
     with redis.Redis.from_url(valkey.url) as client:
         client.client_kill_filter(_type="normal", skipme=True)
@@ -95,7 +95,7 @@ async def test_a_lost_connection_is_reopened(board: Board, watch: OrderWatch, va
 
 
 async def test_job_after_job_is_watched_over_the_same_connection(
-    board: Board, own_board: AsyncBoard, watch: OrderWatch, valkey: EmbeddedValkey
+    board: Board, own_board: AsyncBoard, watch: OrderListener, valkey: EmbeddedValkey
 ) -> None:
     board.set_mode(WorkerMode.PREEMPTING)
     board.post(make_spec(5, []))

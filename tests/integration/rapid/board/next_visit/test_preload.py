@@ -10,7 +10,7 @@ from rapid.stores.calibs.store import CalibCache, CalibStore
 from rapid.stores.results.store import open_results
 from rapid.worker.messages import Preload
 from rapid.worker.preload import choose_preload_detectors
-from rapid.worker.preloads import Preloads
+from rapid.worker.preloads import PreloadedVisits
 
 SHAPE = (40, 64)
 DAY = datetime.fromisoformat("2026-11-20T20:00:00")
@@ -32,7 +32,7 @@ class RecordingCache:
         self.store.load = noted
         self.cache = CalibCache(self.store, self.results)
         self.payloads: list = []
-        self.preloads = Preloads(self.results, self.cache, lambda: self.payloads)
+        self.preloads = PreloadedVisits(self.results, self.cache, lambda: self.payloads)
 
     def certify(self, kind: str, physical_filter: str | None = None, detector: int = 94) -> str:
         value = float(len(kind) + len(physical_filter or "") + detector)

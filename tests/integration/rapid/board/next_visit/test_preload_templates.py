@@ -7,7 +7,7 @@ from rapid.stores.calibs.store import CalibCache, CalibStore
 from rapid.stores.results.store import open_results
 from rapid.worker.messages import Preload
 from rapid.worker.preload import _make_preload
-from rapid.worker.preloads import Preloads
+from rapid.worker.preloads import PreloadedVisits
 
 MESSAGE = {
     "groupId": "g",
@@ -45,7 +45,7 @@ def preloads(tmp_path):
     results = open_results(str(tmp_path / "results.sqlite"))
     payloads = [PayloadWithDetector(), PayloadWithoutDetector()]
     cache = CalibCache(CalibStore(tmp_path / "calibs", results), results)
-    yield Preloads(results, cache, lambda: payloads), payloads
+    yield PreloadedVisits(results, cache, lambda: payloads), payloads
     results.close()
 
 

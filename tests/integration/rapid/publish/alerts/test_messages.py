@@ -8,7 +8,7 @@ from queue import Queue
 import pytest
 from PIL import Image
 
-from rapid.base.runtime.tasks import running
+from rapid.base.runtime.tasks import background_tasks
 from rapid.errors import StoreError
 from rapid.stores.alerts.models import AlertCondition, Resolution, Severity
 from rapid.stores.alerts.silences import SilenceStore
@@ -52,7 +52,7 @@ async def test_a_running_sender_repeats_a_message_until_it_is_delivered(results,
     set_conditions(results, BAD)
     with serve_web(answer) as web:
         (sender,) = start_publisher(f"{{webhook: '{web.url}'}}").senders
-        async with running(sender.catch_up()):
+        async with background_tasks(sender.catch_up()):
             first, second = [await asyncio.to_thread(heard.get, timeout=60) for _ in range(2)]
     assert (first, sender.status.n_sent) == (second, 1)
 

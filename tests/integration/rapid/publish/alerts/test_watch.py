@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from payloads.trend.models import Alarm
-from rapid.base.runtime.tasks import running
+from rapid.base.runtime.tasks import background_tasks
 from rapid.board.dispatch.board import AsyncBoard
 from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.board.dispatch.redis_operation import Command
@@ -54,7 +54,7 @@ class Night:
             settings=ServiceSettings(alerts=settings),
             exposures=arriving or Exposures(),
         )
-        return running(AlertWatch(context).run())
+        return background_tasks(AlertWatch(context).run())
 
     async def expose(self, seq_num: int, letter: str, **changes) -> None:
         summary = judged(seq_num, letter, **{"at": datetime.now(UTC)} | changes)

@@ -14,5 +14,5 @@ def test_of_many_configurations_of_a_pipeline_only_the_newest_stay_built():
         built.append(runner.get_payloads(changed))
         assert runner.get_payloads(changed) is built[-1]
     assert runner.get_payloads(load_pipeline("bias", default_pipeline_registry())) is other
-    assert len(runner._built) == MAX_CONFIGURATIONS + 1
-    assert runner._built.keys() == runner._hashes.keys()
+    assert len(runner._payloads_by_config) == MAX_CONFIGURATIONS + 1
+    assert runner._payloads_by_config.keys() == runner._resolved_hash_by_config.keys()

@@ -7,7 +7,7 @@ import pytest
 from fastapi import Body, Depends, FastAPI, Request
 from fastapi.responses import JSONResponse
 
-from rapid.base.http.access import Access, AccessSettings, BodyLimit, Principal, get_http_status, make_error_body
+from rapid.base.http.access import Access, AccessSettings, BodySizeLimit, Principal, get_http_status, make_error_body
 from rapid.errors import ConfigurationError, RapidError
 
 TOKEN = "a-long-enough-token"
@@ -17,7 +17,7 @@ PROXY = {"proxy_header": "X-Forwarded-User", "trusted_proxies": "10.0.3.7, fd00:
 def make_app(*, max_bytes: int = 1000, **settings: Any) -> FastAPI:
     access = Access(AccessSettings(**settings))
     app = FastAPI()
-    app.add_middleware(BodyLimit, max_bytes=max_bytes)
+    app.add_middleware(BodySizeLimit, max_bytes=max_bytes)
 
     @app.post("/change")
     def change(principal: Annotated[Principal, Depends(access.may_change)], body: Annotated[Any, Body()] = None) -> Any:

@@ -29,7 +29,7 @@ class Served:
         self.started: asyncio.Queue[int] = asyncio.Queue()
         self.may_end = asyncio.Event()
         self.app = app = FastAPI()
-        app.add_middleware(FairQueue, has_login=lambda request: "authorization" in request.headers)
+        app.add_middleware(FairQueue, is_authenticated=lambda request: "authorization" in request.headers)
         waiters = Waiters(limit=1)
 
         @app.get("/slow/{number}")

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from rapid.base.runtime.tasks import race, until
+from rapid.base.runtime.tasks import run_unless_set, run_until_first_ends
 from rapid.errors import StoreError
 
 
@@ -21,7 +21,7 @@ async def test_an_error_keeps_its_class_and_comes_after_the_others_have_cleaned_
 
     ended = []
     with pytest.raises(StoreError):
-        await race(endless(ended), fail(), endless(ended))
+        await run_until_first_ends(endless(ended), fail(), endless(ended))
     assert ended == [True, True]
 
 
@@ -31,6 +31,6 @@ async def test_a_stop_ends_waiting_work_but_loses_no_result():
 
     stop, ended = asyncio.Event(), []
     stop.set()
-    assert await until(asyncio.Event(), stop, work=endless(ended)) is None
+    assert await run_unless_set(asyncio.Event(), stop, work=endless(ended)) is None
     assert ended
-    assert await until(stop, work=claim()) == "job"
+    assert await run_unless_set(stop, work=claim()) == "job"

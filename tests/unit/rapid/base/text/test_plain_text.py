@@ -4,7 +4,7 @@ import io
 
 import pytest
 
-from rapid.base.text.plain_text import PlainOutput, one_line, safe_cell
+from rapid.base.text.plain_text import PlainOutput, one_line, spreadsheet_safe_cell
 
 
 @pytest.mark.parametrize("text", ["\x1b[2J\x1b[31mall is well", "\x9b31mred", "a\x00b", "abc\u202edef", "\x7f"])
@@ -21,11 +21,11 @@ def test_an_entry_stays_on_its_line():
 
 @pytest.mark.parametrize("text", ["=1+1", " =1+1", "\t=1+1", "\uff1d1+1", "-2+3", "@SUM(A1)"])
 def test_no_cell_is_a_formula(text):
-    assert str(safe_cell(text)).startswith("'")
+    assert str(spreadsheet_safe_cell(text)).startswith("'")
 
 
 def test_numbers_stay_numbers_in_cells():
-    assert [safe_cell(value) for value in (-1.5, None, "plain")] == [-1.5, "", "plain"]
+    assert [spreadsheet_safe_cell(value) for value in (-1.5, None, "plain")] == [-1.5, "", "plain"]
 
 
 def test_a_character_that_the_locale_lacks_is_escaped():
