@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 
 from payloads.measured import Metric
 from rapid.definitions.camera.models import Detector
-from rapid.definitions.camera.strips import BLOCK_ROWS, choose_strips
+from rapid.definitions.camera.strips import STRIP_ALIGNMENT_ROWS, choose_strips
 
 Array = NDArray[np.float64]
 
@@ -71,8 +71,8 @@ class RowStrips:
 
     def spread_binned(self, binned: NDArray[np.float32]) -> NDArray[np.float32]:
         """Return a binned image at the size of the detector's, with NaN in the gaps."""
-        full_size = np.full((self.detector_height // BLOCK_ROWS, binned.shape[1]), np.nan, dtype=np.float32)
-        full_size[self.rows[BLOCK_ROWS // 2 :: BLOCK_ROWS] // BLOCK_ROWS] = binned
+        full_size = np.full((self.detector_height // STRIP_ALIGNMENT_ROWS, binned.shape[1]), np.nan, dtype=np.float32)
+        full_size[self.rows[STRIP_ALIGNMENT_ROWS // 2 :: STRIP_ALIGNMENT_ROWS] // STRIP_ALIGNMENT_ROWS] = binned
         return full_size
 
     def scale_counts(self, metrics: MutableMapping[str, Metric], names: Iterable[str]) -> None:

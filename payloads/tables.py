@@ -96,7 +96,7 @@ def with_units(units: Mapping[str, str], endings: Mapping[str, str]) -> MetricTa
     overrides = MetricTable(
         units={end: units_by_symbol.get(symbol, symbol) for end, symbol in endings.items()}, metrics=metrics
     )
-    return metric_table().with_more(overrides)
+    return metric_table().updated_with(overrides)
 
 
 def _is_time(value: object) -> bool:

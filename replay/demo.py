@@ -30,7 +30,7 @@ from rapid.base.text.plain_text import get_raw_stdout
 from rapid.board.control.store import AsyncControlStore
 from rapid.board.dispatch.board import AsyncBoard
 from rapid.board.dispatch.models import BoardStatus, EventKind
-from rapid.definitions.pipeline.models import is_build
+from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError, StoreError
 from rapid.head.calibs.decide import MIN_SEQUENCE_LENGTH
@@ -384,7 +384,9 @@ class Demo:
         (self.folder / "report.html").write_text(report, encoding="utf-8")
         results.close()
         by_exposure = {
-            s.exposure: s for s in summaries if not is_build(s.pipeline) and not s.pipeline.startswith(WAVEFRONT)
+            s.exposure: s
+            for s in summaries
+            if not is_calib_build_pipeline(s.pipeline) and not s.pipeline.startswith(WAVEFRONT)
         }
         self.console.print()
         sweeps = [s for s in by_exposure.values() if s.metrics.get("best_focus_mm") is not None]

@@ -18,9 +18,9 @@ from payloads.isr.inputs import (
 )
 from payloads.isr.linearity import make_linearity_splines
 from payloads.plugin import EXCLUDED, CalibPlane, Frame
-from payloads.raw.segments import OpenSegments
+from payloads.raw.segments import UndecodedSegments
 from rapid.definitions.camera.models import Amp
-from rapid.definitions.exposure.values import Values
+from rapid.definitions.exposure.values import HeaderValues
 from rapid.errors import PayloadError
 
 MAX_CACHED_VALUES = 512
@@ -55,7 +55,7 @@ class Corrections:
         self.config = config
         self._derived: dict[str, OrderedDict[Any, Any]] = {}
 
-    def choose(self, frame: Frame, opened: OpenSegments, excluded: Collection[str]) -> IsrInputs:
+    def choose(self, frame: Frame, opened: UndecodedSegments, excluded: Collection[str]) -> IsrInputs:
         """Return the corrections for a raw, and record them and their calibs in the frame.
 
         Raises
@@ -66,13 +66,13 @@ class Corrections:
         inputs = replace(self._from_calibs(frame, opened.amps, excluded), adc_max=self._adc_max(frame, opened))
         return _with_gain_setting(inputs, frame) if self.config.gain else inputs
 
-    def _adc_max(self, frame: Frame, segments: OpenSegments) -> int:
+    def _adc_max(self, frame: Frame, segments: UndecodedSegments) -> int:
         """Return the maximum count: the configured or the camera's value, limited by the file's format."""
         is_set = "adc_max" in self.config.model_fields_set
         camera_max = None if is_set else frame.camera.adc_max
         # The configured default is the maximum of Rubin's converters, and does not apply to other cameras.
         default_max = self.config.adc_max if is_set or frame.camera.headers.preset == "rubin" else INT32_MAX
-        maximum = int(min(camera_max or default_max, segments.largest_count))
+        maximum = int(min(camera_max or default_max, segments.max_representable_adu))
         return maximum if is_set or camera_max or maximum != UINT16_MAX else MAX_SHIFTED_COUNT
 
     def find_excluded_amps(self, frame: Frame) -> dict[str, str]:
@@ -270,7 +270,9 @@ def _with_gain_setting(inputs: IsrInputs, frame: Frame) -> IsrInputs:
     key = frame.camera.headers.gain
     if key is None or not frame.info.image_type.is_sky:
         return inputs
-    ratio = np.float32((Values(frame.header).number(*key.keys, low=0.001, high=1000.0) or key.nominal) / key.nominal)
+    ratio = np.float32(
+        (HeaderValues(frame.header).number(*key.keys, low=0.001, high=1000.0) or key.nominal) / key.nominal
+    )
     if np.isclose(ratio, 1.0):
         return inputs
     frame.applied.append("gain_setting")

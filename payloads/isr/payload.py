@@ -32,7 +32,7 @@ from payloads.isr.steps import run_steps
 from payloads.isr.strips import cut_inputs, full_frame_reason, segment_rows
 from payloads.plugin import Frame
 from payloads.raw.guider import measure_stamps
-from payloads.raw.segments import OpenSegments, SegmentReader
+from payloads.raw.segments import SegmentReader, UndecodedSegments
 from payloads.row_strips import RowStrips
 from rapid.definitions.camera.models import Amp, Box
 from rapid.definitions.exposure.fits_header import scan
@@ -104,7 +104,7 @@ class Isr:
             frame.applied.append("measure_stamps")
             return
         frame.detector = raw_detector(structure, frame)
-        opened = OpenSegments(structure, frame.detector)
+        opened = UndecodedSegments(structure, frame.detector)
         excluded = self._corrections.find_excluded_amps(frame)
         inputs = self._corrections.choose(frame, opened, excluded)
         # Release an image that this frame may still have from an earlier run.

@@ -15,7 +15,7 @@ from payloads.isr.inputs import AmpLayout
 from payloads.isr.streaming import stream_row
 from payloads.kernel import kernel
 from payloads.raw import rice
-from payloads.raw.segments import OpenSegments
+from payloads.raw.segments import UndecodedSegments
 
 LANES = 64
 """Number of overscan rows sorted together: they fill half of the first-level cache."""
@@ -126,7 +126,12 @@ def read_stack(stack: NDArray[np.int32], layout: AmpLayout, out: ReadOut) -> Non
 
 
 def read_segments(
-    segments: OpenSegments, layout: AmpLayout, out: ReadOut, scratch: "Scratch", *, rows: NDArray[np.intp] | None = None
+    segments: UndecodedSegments,
+    layout: AmpLayout,
+    out: ReadOut,
+    scratch: "Scratch",
+    *,
+    rows: NDArray[np.intp] | None = None,
 ) -> bool:
     """Decode a raw directly from its file.
 

@@ -9,12 +9,14 @@ from payloads.measured import number_of
 from payloads.night.exposures import NightExposure, begin_utc, get_exposure_time, get_filter
 from payloads.night.models import Count, Series, SeriesPoint, Spread
 from payloads.night.totals import OUT_OF_FOCUS, Night
-from rapid.definitions.metrics import MetricDescription, metric_catalogue, summary_name, unit_to_symbol
+from rapid.definitions.metrics import MetricDescription, metric_catalogue, metric_name_in_summary, unit_to_symbol
 
 
 def get_reported_metrics() -> dict[str, MetricDescription]:
     """Return the metrics shown in night reports, keyed by their names in a summary."""
-    return {summary_name(name): metric for name, metric in metric_catalogue().items() if metric.report is not None}
+    return {
+        metric_name_in_summary(name): metric for name, metric in metric_catalogue().items() if metric.report is not None
+    }
 
 
 def count_exposures(exposures: Iterable[NightExposure]) -> list[Count]:

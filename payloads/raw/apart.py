@@ -1,8 +1,8 @@
-"""Decode unusual compressed images with astropy, in a separate process.
+"""Decode images with uncommon FITS compressions by astropy, isolated in a child process.
 
 Our own decoder reads Rice tiles of whole rows. Other compressed images (HCOMPRESS, PLIO, gzip, quantised floats) are
-decoded by C code that trusts its input: a damaged stream can overwrite memory and crash the process. A crash here
-affects only a process with this one image, and the raw is reported as damaged. The process is kept for the next image.
+decoded by C code that trusts its input: a damaged stream can overwrite memory and crash the process. A crash in the child
+affects only this one image, and the raw file is reported as damaged. Otherwise the child is reused for the next image.
 """
 
 import atexit
@@ -21,10 +21,10 @@ from numpy.typing import NDArray
 from rapid.errors import CorruptRawError
 
 TIMEOUT_S = 60.0
-"""Timeout for one image. A segment takes less than a second, but starting the process on a busy machine may take ten."""
-LENGTH_BYTES = 8
-"""Size in bytes of the length prefix of each block on the pipes."""
-MAX_MEMORY = 8 << 30
+"""Timeout for one image. Decoding takes less than a second, but starting the process on a busy machine may take ten."""
+LENGTH_PREFIX_BYTES = 8
+"""Size in bytes of the length prefix of each message on the pipes."""
+MAX_MEMORY_BYTES = 8 << 30
 """Maximum address space of the process in bytes, because a bad header may ask for any size."""
 
 
@@ -69,10 +69,10 @@ class DecoderProcess:
             timer = threading.Timer(timeout_s, kill_process)
             timer.start()
             try:
-                process.stdin.write(len(data).to_bytes(LENGTH_BYTES, "little") + data)
+                process.stdin.write(len(data).to_bytes(LENGTH_PREFIX_BYTES, "little") + data)
                 process.stdin.flush()
-                response = json.loads(_read_block(process.stdout))
-                content = _read_block(process.stdout)
+                response = json.loads(_read_message(process.stdout))
+                pixel_bytes = _read_message(process.stdout)
             except (OSError, EOFError) as error:
                 self.close()
                 reason = f"not decoded within {timeout_s:g} s" if timed_out.is_set() else f"decoder ended ({error})"
@@ -81,7 +81,7 @@ class DecoderProcess:
                 timer.cancel()
         if "error" in response:
             raise CorruptRawError(response["error"])
-        return np.frombuffer(bytearray(content), dtype=response["dtype"]).reshape(response["shape"])
+        return np.frombuffer(bytearray(pixel_bytes), dtype=response["dtype"]).reshape(response["shape"])
 
     def _ensure_process(self) -> subprocess.Popen[bytes]:
         """Return the process; start a new one if there is none, it has ended, or it belongs to our parent process."""
@@ -111,16 +111,16 @@ class DecoderProcess:
         process.wait()
 
 
-def _read_block(stream: Any) -> bytes:
-    """Read the length of the next block, then the block; raise EOFError if the stream ends early."""
-    size = stream.read(LENGTH_BYTES)
-    if len(size) < LENGTH_BYTES:
+def _read_message(stream: Any) -> bytes:
+    """Read the length prefix of the next message, then the message; raise EOFError if the stream ends early."""
+    length_prefix = stream.read(LENGTH_PREFIX_BYTES)
+    if len(length_prefix) < LENGTH_PREFIX_BYTES:
         raise EOFError("no response")
-    n = int.from_bytes(size, "little")
-    block: bytes = stream.read(n)
-    if len(block) < n:
+    n_bytes = int.from_bytes(length_prefix, "little")
+    message: bytes = stream.read(n_bytes)
+    if len(message) < n_bytes:
         raise EOFError("incomplete response")
-    return block
+    return message
 
 
 def _decode(data: bytes) -> NDArray[Any]:
@@ -137,22 +137,22 @@ def serve_requests(requests: BinaryIO, responses: BinaryIO) -> None:
     """Decode the requested files one by one until the input ends."""
     while True:
         try:
-            data = _read_block(requests)
+            fits_bytes = _read_message(requests)
         except EOFError:
             return
-        content = b""
+        pixel_bytes = b""
         try:
-            pixels = _decode(data)
+            pixels = _decode(fits_bytes)
             response = {"dtype": pixels.dtype.str, "shape": pixels.shape}
-            content = pixels.tobytes()
+            pixel_bytes = pixels.tobytes()
         except Exception as error:  # noqa: BLE001 - the caller gets any error that a bad file causes in astropy
             response = {"error": str(error) or type(error).__name__}
-        description = json.dumps(response).encode()
+        response_json = json.dumps(response).encode()
         responses.write(
-            len(description).to_bytes(LENGTH_BYTES, "little")
-            + description
-            + len(content).to_bytes(LENGTH_BYTES, "little")
-            + content
+            len(response_json).to_bytes(LENGTH_PREFIX_BYTES, "little")
+            + response_json
+            + len(pixel_bytes).to_bytes(LENGTH_PREFIX_BYTES, "little")
+            + pixel_bytes
         )
         responses.flush()
 
@@ -161,7 +161,7 @@ def main() -> None:
     """Serve requests on standard input and output. Anything that C code prints is discarded."""
     import resource
 
-    resource.setrlimit(resource.RLIMIT_AS, (MAX_MEMORY, MAX_MEMORY))
+    resource.setrlimit(resource.RLIMIT_AS, (MAX_MEMORY_BYTES, MAX_MEMORY_BYTES))
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     responses = os.fdopen(os.dup(1), "wb")
     os.dup2(2, 1)

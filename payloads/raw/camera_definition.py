@@ -11,28 +11,36 @@ from payloads.raw.camera_electronics import (
     DEFAULT_NOISE_E,
     estimate_saturation_adu,
     make_amp_table,
-    measure_count_step,
+    measure_adu_step,
     measure_gain,
     measure_noise_adu,
     read_electronics,
 )
-from payloads.raw.camera_keys import choose_header_preset, combine_headers, header_lines, read_filter
-from payloads.raw.camera_layout import InferredCcdType, InferredLayout, find_layout, lit_section, read_binning
-from payloads.raw.camera_lines import QUESTION, to_flow_yaml, value_line
-from payloads.raw.camera_optics import optics_lines, pixel_area_deg2
-from payloads.raw.camera_samples import Sample, choose_samples, merged_header, read_image_type
-from payloads.raw.camera_site import site_lines
+from payloads.raw.camera_keys import choose_header_preset, combine_headers, format_header_lines, read_filter
+from payloads.raw.camera_layout import (
+    InferredCcdType,
+    InferredLayout,
+    find_layout,
+    read_binning,
+    read_illuminated_section,
+)
+from payloads.raw.camera_lines import GUESS_MARKER, format_value_line, to_flow_yaml
+from payloads.raw.camera_optics import format_optics_lines, pixel_area_deg2
+from payloads.raw.camera_samples import SampleRaw, choose_samples, merged_header, read_image_type
+from payloads.raw.camera_site import format_site_lines
 from payloads.raw.known_instruments import InstrumentPreset, find_instrument
 from rapid.definitions.exposure.common_keys import FILTER_KEYS
 from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.readout_keys import read_readout
-from rapid.definitions.exposure.values import Values
+from rapid.definitions.exposure.values import HeaderValues
 
 MAX_NOISE_RATIO = 1.5
-"""Maximum ratio between the measured read noise and the header's. A larger ratio means that the header is out of date."""
+"""Maximum ratio between the measured read noise and that in the header. Above it, the header value is flagged."""
 
-IS_GUESS_LINE = "      is_guess: true  # calibs may disagree with gain and read_noise; set to false once both are right"
+GUESSED_ELECTRONICS_LINE = (
+    "      is_guess: true  # calibs may disagree with gain and read_noise; set to false once both are right"
+)
 
 
 def make_camera_name(instrument: str) -> str:
@@ -40,63 +48,71 @@ def make_camera_name(instrument: str) -> str:
     return re.sub(r"[^A-Za-z0-9]", "", instrument).lstrip("0123456789") or "MyCamera"
 
 
-def infer_definition(instrument: str, files: Sequence[Sample], *, name: str = "") -> str:
-    """Return the definition of a camera as YAML. Lines marked with `QUESTION` have a value that is not in the headers.
+def infer_definition(instrument: str, files: Sequence[SampleRaw], *, name: str = "") -> str:
+    """Return the definition of a camera as YAML. Values that are not from the headers are marked with `GUESS_MARKER`.
 
     Parameters
     ----------
     instrument
         The name of the instrument in the headers.
     files
-        Paths and structures of its raws, in any order.
+        Paths and scanned FITS structures of the camera's raw files, in any order.
     name
         Name of the camera; by default that of the instrument.
     """
     name = name or make_camera_name(instrument)
     files = choose_samples(files)[0]
     path, structure = files[0]
-    values = Values(combine_headers(files))
+    values = HeaderValues(combine_headers(files))
     instrument_preset = find_instrument(instrument, values.text("TELESCOP") or "") or InstrumentPreset()
-    layout = find_layout(structure.images, lit=lit_section(values, instrument_preset.lit_section))
-    full_adu = instrument_preset.full_adu or estimate_saturation_adu([raw for _, raw in files])
-    amp_rows = make_amp_table(layout, structure.primary, full_adu=full_adu)
-    header_electronics = read_electronics(layout.detectors[0].images[0], structure.primary, layout.types[0].amps[0].key)
-    count_step = (
-        measure_count_step([raw for _, raw in files])
+    layout = find_layout(
+        structure.images, default_data_section=read_illuminated_section(values, instrument_preset.lit_section)
+    )
+    saturation_adu = instrument_preset.full_adu or estimate_saturation_adu([raw for _, raw in files])
+    amp_rows = make_amp_table(layout, structure.primary, default_saturation_adu=saturation_adu)
+    header_electronics = read_electronics(
+        layout.detectors[0].images[0], structure.primary, layout.types[0].amps[0].key_suffix
+    )
+    adu_step = (
+        measure_adu_step([raw for _, raw in files])
         if instrument_preset.shifts_counts and header_electronics.gain
         else 1
     )
     header_electronics = replace(
         header_electronics,
-        gain=header_electronics.gain and header_electronics.gain / count_step,
-        full_adu=header_electronics.full_adu or instrument_preset.full_adu,
+        gain=header_electronics.gain and header_electronics.gain / adu_step,
+        saturation_adu=header_electronics.saturation_adu or instrument_preset.full_adu,
     )
-    full_adu = header_electronics.full_adu or full_adu
-    preset = choose_header_preset(values, instrument)
+    saturation_adu = header_electronics.saturation_adu or saturation_adu
+    header_preset = choose_header_preset(values, instrument)
     pixel_um = _read_pixel_size(values) or (
         instrument_preset.pixel_um and instrument_preset.pixel_um * read_binning(values)
     )
     measured_gain = None if header_electronics.gain else _measure_gain_in_flats(files, layout)
-    gain = header_electronics.gain or measured_gain or header_electronics.setting or 1.0
+    gain = header_electronics.gain or measured_gain or header_electronics.ambiguous_gain or 1.0
     noise_adu = next(filter(None, (_measure_first_amp_noise(raw, layout) for _, raw in files)), None)
-    code = (re.sub(r"[^A-Z]", "", name.upper()) + "XX")[:2]
+    exposure_name_prefix = (re.sub(r"[^A-Z]", "", name.upper()) + "XX")[:2]
     filters = sorted(
-        {filter_name for _, raw in files if (filter_name := read_filter(Values(merged_header(raw)), instrument_preset))}
+        {
+            filter_name
+            for _, raw in files
+            if (filter_name := read_filter(HeaderValues(merged_header(raw)), instrument_preset))
+        }
     )
-    if preset == "decam":
+    if header_preset == "decam":
         filters = sorted({filter_name.split()[0] for filter_name in filters})
     lines = [
-        f"# Written from the header of {json.dumps(path.name)}. Lines with {QUESTION} are guesses: check them.",
+        f"# Written from the header of {json.dumps(path.name)}. Lines with {GUESS_MARKER} are guesses: check them.",
         f"name: {json.dumps(name)}",
         f"aliases: {json.dumps([instrument] if instrument else [])}",
-        f"code: {json.dumps(code)}  # prefix of the exposure names",
-        *header_lines(files, values, preset, instrument_preset),
+        f"code: {json.dumps(exposure_name_prefix)}  # prefix of the exposure names",
+        *format_header_lines(files, values, header_preset, instrument_preset),
         _readout_line(files, layout),
-        *optics_lines(values, instrument_preset, pixel_um),
-        value_line(
+        *format_optics_lines(values, instrument_preset, pixel_um),
+        format_value_line(
             "parity", _read_parity(values, layout), 1, "with +y to the north, +x is to the east (1) or to the west (-1)"
         ),
-        *site_lines(files, values, instrument_preset),
+        *format_site_lines(files, values, instrument_preset),
         f"filters: {json.dumps(filters)}",
         f"witness_detector: {layout.detectors[len(layout.detectors) // 2].number}",
         "ccd_types:",
@@ -104,29 +120,38 @@ def infer_definition(instrument: str, files: Sequence[Sample], *, name: str = ""
     pixel_comment = "size of a pixel, as binned" + (
         "; x_mm and y_mm scale with it" if len(layout.detectors) > 1 else ""
     )
-    if (n_rows := values.integer("YBINNING", "CCDYBIN", "DETYBIN", low=1, high=64)) not in {None, read_binning(values)}:
+    if (y_binning := values.integer("YBINNING", "CCDYBIN", "DETYBIN", low=1, high=64)) not in {
+        None,
+        read_binning(values),
+    }:
         lines.append(
-            f"  {QUESTION} binned {read_binning(values)} x {n_rows}: the FWHM is correct only for square pixels"
+            f"  {GUESS_MARKER} binned {read_binning(values)} x {y_binning}: the FWHM is correct only for square pixels"
         )
     for ccd_type in layout.types:
         lines += [
             f"  {ccd_type.name}:",
-            value_line("    pixel_mm", pixel_um and pixel_um / 1000.0, 0.005, pixel_comment),
+            format_value_line("    pixel_mm", pixel_um and pixel_um / 1000.0, 0.005, pixel_comment),
             *_amp_lines(ccd_type),
             "    electronics:",
-            value_line(
+            format_value_line(
                 "      gain",
                 header_electronics.gain,
                 gain,
-                _describe_gain(header_electronics.gain, measured_gain, count_step),
+                _describe_gain(header_electronics.gain, measured_gain, adu_step),
             ),
             _noise_line(header_electronics.read_noise, noise_adu and noise_adu * gain),
-            *([] if header_electronics.gain and (header_electronics.read_noise or noise_adu) else [IS_GUESS_LINE]),
-            value_line(
+            *(
+                []
+                if header_electronics.gain and (header_electronics.read_noise or noise_adu)
+                else [GUESSED_ELECTRONICS_LINE]
+            ),
+            format_value_line(
                 "      saturation_e",
-                header_electronics.full_adu and header_electronics.gain and header_electronics.full_adu * gain,
-                full_adu * gain,
-                f"full well [electron]: {full_adu:.0f} counts x gain",
+                header_electronics.saturation_adu
+                and header_electronics.gain
+                and header_electronics.saturation_adu * gain,
+                saturation_adu * gain,
+                f"full well [electron]: {saturation_adu:.0f} counts x gain",
             ),
         ]
     lines += [
@@ -137,11 +162,11 @@ def infer_definition(instrument: str, files: Sequence[Sample], *, name: str = ""
     return "\n".join(lines) + "\n"
 
 
-def _readout_line(files: Sequence[Sample], layout: InferredLayout) -> str:
+def _readout_line(files: Sequence[SampleRaw], layout: InferredLayout) -> str:
     """Return the line with the most frequent readout mode, preferably of the exposures of the sky."""
     sky_raws = [structure for _, structure in files if read_image_type(structure).is_sky]
     modes = Counter(
-        read_readout(Values(merged_header(raw))) for raw in sky_raws or [structure for _, structure in files]
+        read_readout(HeaderValues(merged_header(raw))) for raw in sky_raws or [structure for _, structure in files]
     )
     per_detector_fields = {"size", "origin", "section", "gain", "offset"} if len(layout.detectors) > 1 else set()
     default_mode = modes.most_common(1)[0][0].model_dump(mode="json", exclude_none=True, exclude=per_detector_fields)
@@ -154,36 +179,38 @@ def _measure_first_amp_noise(structure: FitsStructure, layout: InferredLayout) -
     return measure_noise_adu(structure, structure.images[0], layout.types[0].amps[0], is_bias=is_bias)
 
 
-def _measure_gain_in_flats(files: Sequence[Sample], layout: InferredLayout) -> float | None:
-    """Return the gain of a camera with one amp, if two flats of a filter are among the raws."""
+def _measure_gain_in_flats(files: Sequence[SampleRaw], layout: InferredLayout) -> float | None:
+    """Return the gain of a single-amplifier camera by photon transfer; None without two flats of the same filter."""
     if len(layout.detectors) > 1 or len(layout.types[0].amps) > 1:
         return None
     flats, biases = (
         [raw for _, raw in files if read_image_type(raw) is image_type]
         for image_type in (ImageType.FLAT, ImageType.BIAS)
     )
-    filters = [Values(merged_header(raw)).text(*FILTER_KEYS) for raw in flats]
+    filters = [HeaderValues(merged_header(raw)).text(*FILTER_KEYS) for raw in flats]
     pairs = [flats[n : n + 2] for n in range(len(flats) - 1) if filters[n] == filters[n + 1]]
     gains = [gain for pair in pairs[:3] if (gain := measure_gain(pair, biases, layout.types[0].amps[0]))]
     return float(f"{statistics.median(gains):.3g}") if gains else None
 
 
-def _describe_gain(from_header: float | None, measured: float | None, step: int) -> str:
+def _describe_gain(from_header: float | None, measured: float | None, adu_step: int) -> str:
+    """Return the YAML comment for the gain. ``adu_step`` is the spacing of the ADU values that occur in the pixels."""
     if from_header is None:
         origin = ", measured in the flats" if measured else " (two flats and a bias would give it)"
         return f"electron/ADU{origin}; change saturation_e and a measured read_noise by the same factor"
-    return f"electron/ADU: EGAIN / {step}, the step of the counts" if step > 1 else "electron/ADU"
+    return f"electron/ADU: EGAIN / {adu_step}, the step of the counts" if adu_step > 1 else "electron/ADU"
 
 
 def _noise_line(from_header: float | None, measured: float | None) -> str:
+    """Return the YAML line with the read noise [electron], marked as a guess if header and measurement disagree."""
     if from_header is None and measured is not None:
         return f"      read_noise: {measured:.3g}  # electron, measured in the raws with this gain"
     if from_header and measured and not 1.0 / MAX_NOISE_RATIO < measured / from_header < MAX_NOISE_RATIO:
-        return f"      read_noise: {from_header:.7g}  {QUESTION} electron; {measured:.3g} was measured, so this or the gain is wrong"
-    return value_line("      read_noise", from_header, DEFAULT_NOISE_E, "electron")
+        return f"      read_noise: {from_header:.7g}  {GUESS_MARKER} electron; {measured:.3g} was measured, so this or the gain is wrong"
+    return format_value_line("      read_noise", from_header, DEFAULT_NOISE_E, "electron")
 
 
-def _read_pixel_size(values: Values) -> float | None:
+def _read_pixel_size(values: HeaderValues) -> float | None:
     """Return the size of a pixel as binned. XPIXSZ and XPIXELSZ include the binning; other keys do not."""
     binned = values.number("XPIXSZ", "XPIXELSZ", low=0.5, high=100.0)
     if binned is not None:
@@ -192,28 +219,31 @@ def _read_pixel_size(values: Values) -> float | None:
     return unbinned and unbinned * read_binning(values)
 
 
-def _read_parity(values: Values, layout: InferredLayout) -> int | None:
-    """Return the camera's parity from the coordinates of an image; None if the header has none."""
-    area, axis = pixel_area_deg2(values), (values.text("CTYPE1") or "")[:3]
-    if not area or axis not in {"RA-", "DEC"}:
+def _read_parity(values: HeaderValues, layout: InferredLayout) -> int | None:
+    """Return the camera's parity (handedness on the sky, 1 or -1) from the WCS; None if the header has no WCS."""
+    wcs_determinant, first_axis_type = pixel_area_deg2(values), (values.text("CTYPE1") or "")[:3]
+    if not wcs_determinant or first_axis_type not in {"RA-", "DEC"}:
         return None
     amps = layout.types[0].amps
-    ccd_section = amps[0].place if len(amps) > 1 else None
-    # An amp that is read from the far side of one axis is a mirror image of its CCD.
+    ccd_section = amps[0].ccd_section if len(amps) > 1 else None
+    # The image of an amplifier whose readout is reversed along exactly one axis is a mirror image of its CCD.
     is_mirrored = ccd_section is not None and (ccd_section[0] > ccd_section[1]) != (ccd_section[2] > ccd_section[3])
-    is_east = (area > 0) == (axis == "RA-")
-    return 1 if is_east != is_mirrored else -1
+    is_x_eastward = (wcs_determinant > 0) == (first_axis_type == "RA-")
+    return 1 if is_x_eastward != is_mirrored else -1
 
 
 def _amp_lines(ccd_type: InferredCcdType) -> list[str]:
     """Return the lines that describe the amplifiers of a CCD type."""
     lines = []
-    for key, value in ccd_type.shape.items():
-        question = f"  {QUESTION} {ccd_type.questions[key]}" if key in ccd_type.questions else ""
+    for key, value in ccd_type.definition_entries.items():
+        guess_comment = f"  {GUESS_MARKER} {ccd_type.guess_comments[key]}" if key in ccd_type.guess_comments else ""
         if key == "sections":
-            lines += [f"    {key}:{question}", *(f"      {name}: {to_flow_yaml(amp)}" for name, amp in value.items())]
+            lines += [
+                f"    {key}:{guess_comment}",
+                *(f"      {name}: {to_flow_yaml(amp)}" for name, amp in value.items()),
+            ]
         else:
-            lines.append(f"    {key}: {to_flow_yaml(value)}{question}")
+            lines.append(f"    {key}: {to_flow_yaml(value)}{guess_comment}")
     return lines
 
 
@@ -225,10 +255,10 @@ def _detector_lines(layout: InferredLayout, pixel_mm: float) -> list[str]:
     has_positions = len(detectors) == 1 or len({(detector.x_px, detector.y_px) for detector in detectors}) == len(
         detectors
     )
-    question = "" if has_positions else f"  {QUESTION} position of each detector"
+    guess_comment = "" if has_positions else f"  {GUESS_MARKER} position of each detector"
     return [
-        f"  - {{id: {detector.number}, name: {detector.name}, physical_type: {detector.kind}, "
+        f"  - {{id: {detector.number}, name: {detector.name}, physical_type: {detector.ccd_type_name}, "
         f"x_mm: {(detector.x_px - x0) * pixel_mm:.7g}, y_mm: {(detector.y_px - y0) * pixel_mm:.7g}"
-        f"{', n_quarter: 2' if detector.is_upside_down else ''}}}{question if detector is detectors[0] else ''}"
+        f"{', n_quarter: 2' if detector.is_upside_down else ''}}}{guess_comment if detector is detectors[0] else ''}"
         for detector in detectors
     ]

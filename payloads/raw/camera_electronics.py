@@ -10,11 +10,11 @@ from numpy.typing import NDArray
 
 from payloads.isr.statistics import clipped_statistics
 from payloads.raw.camera_layout import InferredAmp, InferredLayout
-from payloads.raw.rice_hdu import readable_buffer
-from payloads.raw.segments import decode_image, image_shape, largest_count
+from payloads.raw.rice_hdu import padded_file_buffer
+from payloads.raw.segments import decode_image, image_shape, max_representable_adu
 from rapid.definitions.camera.sections import Section
 from rapid.definitions.exposure.fits_header import FitsStructure, Hdu
-from rapid.definitions.exposure.values import Values
+from rapid.definitions.exposure.values import HeaderValues
 
 _GAIN_KEYS = ("EGAIN", "GAINA", "ESO DET OUT1 CONAD", "CCDGAIN", "E-GAIN", "GAIN_E", "EPERADU")
 """Keys with the gain in electron/ADU. GAIN is ambiguous, because many programs write the camera's gain setting there."""
@@ -42,10 +42,10 @@ MIN_VARIANCE_RATIO = 3.0
 """Minimum ratio of the variance in flats to the variance of the read noise, for measuring the gain."""
 
 MAX_SATURATED_FRACTION = 0.01
-"""Maximum fraction of a flat's pixels at its highest count. A flat with more is saturated."""
+"""Maximum fraction of a flat's pixels that have its maximum value. A flat with more counts as saturated."""
 
 MIN_CLIPPED_PIXELS = 10
-"""Minimum number of bright pixels with exactly the highest count that indicates clipping."""
+"""Minimum number of bright pixels with exactly the image's maximum value for the image to count as clipped."""
 
 MAX_16_BIT_ADU = 65_535
 MIN_16_BIT_SATURATION_ADU = 60_000
@@ -63,42 +63,46 @@ class HeaderElectronics:
 
     Attributes
     ----------
-    setting
+    ambiguous_gain
         The value of GAIN, which may be in electron/ADU or may be a camera setting.
-    full_adu
+    saturation_adu
         The saturation level in ADU.
     """
 
     gain: float | None
     read_noise: float | None
-    full_adu: float | None
-    setting: float | None = None
+    saturation_adu: float | None
+    ambiguous_gain: float | None = None
 
 
-def read_electronics(image: Hdu, primary: Mapping[str, Any], key: str = "") -> HeaderElectronics:
+def read_electronics(image: Hdu, primary: Mapping[str, Any], key_suffix: str = "") -> HeaderElectronics:
     """Return the electronic properties of an amplifier from the headers.
 
     Parameters
     ----------
-    key
-        The suffix of the header keys, if several amplifiers share an image.
+    key_suffix
+        The suffix of this amplifier's header keys, such as A in GAINA, if several amplifiers share an image.
     """
-    image_values, primary_values = Values(image.header), Values(primary)
+    image_values, primary_values = HeaderValues(image.header), HeaderValues(primary)
 
-    def number(stem: str, keys: Sequence[str], low: float, high: float) -> float | None:
-        keys = [f"{stem}{key}"[:8]] if key else keys
+    def read_number(key_prefix: str, keys: Sequence[str], low: float, high: float) -> float | None:
+        keys = [f"{key_prefix}{key_suffix}"[:8]] if key_suffix else keys
         return image_values.number(*keys, low=low, high=high) or primary_values.number(*keys, low=low, high=high)
 
-    noise = number("RDNOISE", _NOISE_KEYS, 0.01, 1000.0)
-    gain = number("GAIN", _GAIN_KEYS, 0.001, 1000.0)
-    preferred = primary_values if image.index == 0 else image_values
-    setting = preferred.number("GAIN", low=0.01, high=20.0) or primary_values.number("GAIN", low=0.01, high=20.0)
+    noise = read_number("RDNOISE", _NOISE_KEYS, 0.01, 1000.0)
+    gain = read_number("GAIN", _GAIN_KEYS, 0.001, 1000.0)
+    preferred_header = primary_values if image.index == 0 else image_values
+    ambiguous_gain = preferred_header.number("GAIN", low=0.01, high=20.0) or primary_values.number(
+        "GAIN", low=0.01, high=20.0
+    )
     # GAIN is taken as electron/ADU if it is in an extension or comes with a read noise. Programs that write a camera
     # setting into GAIN use the primary header and give no read noise.
-    if gain is None and setting and (noise or image.index > 0):
-        gain = setting
-    full_adu = number("SATURAT", _SATURATION_KEYS, 100.0, 1e10) or image_values.number("SATURATE", low=100.0, high=1e10)
-    return HeaderElectronics(gain, noise, full_adu, setting)
+    if gain is None and ambiguous_gain and (noise or image.index > 0):
+        gain = ambiguous_gain
+    saturation_adu = read_number("SATURAT", _SATURATION_KEYS, 100.0, 1e10) or image_values.number(
+        "SATURATE", low=100.0, high=1e10
+    )
+    return HeaderElectronics(gain, noise, saturation_adu, ambiguous_gain)
 
 
 def measure_noise_adu(structure: FitsStructure, image: Hdu, amp: InferredAmp, *, is_bias: bool) -> float | None:
@@ -106,19 +110,20 @@ def measure_noise_adu(structure: FitsStructure, image: Hdu, amp: InferredAmp, *,
     section = amp.overscan or amp.overscan_rows or (amp.data if is_bias else None)
     if section is None:
         return None
-    pixels = _cut_section(read_pixels(structure, image), section)
+    pixels = _extract_section(read_pixels(structure, image), section)
     if pixels.size < MIN_NOISE_PIXELS or pixels.shape[1] < 2:
         return None
     # Differences between neighbouring pixels cancel the bias level.
     differences = np.diff(pixels, axis=1)
     statistics = clipped_statistics(differences[np.isfinite(differences)].astype(np.float32))
-    return statistics[2] / math.sqrt(2.0) if statistics and statistics[2] > 0 else None
+    noise_of_differences = statistics[2] if statistics else 0.0
+    return noise_of_differences / math.sqrt(2.0) if noise_of_differences > 0 else None
 
 
 def read_pixels(structure: FitsStructure, image: Hdu) -> NDArray[Any]:
     """Return the pixels of an image [ADU]."""
     pixels = np.empty(image_shape(image), dtype=np.int32)
-    buffer = readable_buffer(structure, image.data_offset + image.data_length)
+    buffer = padded_file_buffer(structure, image.data_offset + image.data_length)
     non_integer = decode_image(structure, buffer, image, pixels)
     return pixels if non_integer is None else non_integer
 
@@ -134,43 +139,43 @@ def measure_gain(flats: Sequence[FitsStructure], biases: Sequence[FitsStructure]
     flats
         Two flats of one filter.
     biases
-        Raws for the offset and the read noise of an amp without overscan.
+        Bias exposures, which give the bias level and the read noise of an amplifier without overscan.
     """
     if amp.overscan is None and amp.overscan_rows is None and not biases:
         return None
     images = [read_pixels(raw, raw.images[0]) for raw in flats]
     overscan = amp.overscan or amp.overscan_rows
-    unlit = (
-        _cut_section(images[0], overscan)
+    bias_pixels = (
+        _extract_section(images[0], overscan)
         if overscan
-        else _cut_section(read_pixels(biases[0], biases[0].images[0]), amp.data)[::2, ::2]
+        else _extract_section(read_pixels(biases[0], biases[0].images[0]), amp.data)[::2, ::2]
     )
-    bias_statistics = clipped_statistics(unlit.ravel())
+    bias_statistics = clipped_statistics(bias_pixels.ravel())
     if bias_statistics is None:
         return None
-    first, second = (_cut_section(image, amp.data)[::2, ::2] - bias_statistics[1] for image in images)
-    level, second_level = float(np.nanmedian(first)), float(np.nanmedian(second))
+    first_flat, second_flat = (_extract_section(image, amp.data)[::2, ::2] - bias_statistics[1] for image in images)
+    first_level, second_level = float(np.nanmedian(first_flat)), float(np.nanmedian(second_flat))
     if (
-        min(level, second_level) <= 0
-        or first.size < MIN_GAIN_PIXELS
-        or np.mean(first == np.nanmax(first)) > MAX_SATURATED_FRACTION
+        min(first_level, second_level) <= 0
+        or first_flat.size < MIN_GAIN_PIXELS
+        or np.mean(first_flat == np.nanmax(first_flat)) > MAX_SATURATED_FRACTION
     ):
         return None
-    ratio = float(np.nansum(first) / np.nansum(second))
-    difference = clipped_statistics((first - ratio * second).ravel())
-    read_variance = (1.0 + ratio**2) * bias_statistics[2] ** 2
-    if difference is None or difference[2] ** 2 <= MIN_VARIANCE_RATIO * read_variance:
+    flux_ratio = float(np.nansum(first_flat) / np.nansum(second_flat))
+    difference_statistics = clipped_statistics((first_flat - flux_ratio * second_flat).ravel())
+    read_variance = (1.0 + flux_ratio**2) * bias_statistics[2] ** 2
+    if difference_statistics is None or difference_statistics[2] ** 2 <= MIN_VARIANCE_RATIO * read_variance:
         return None
-    return (1.0 + ratio) * float(np.nanmean(first)) / (difference[2] ** 2 - read_variance)
+    return (1.0 + flux_ratio) * float(np.nanmean(first_flat)) / (difference_statistics[2] ** 2 - read_variance)
 
 
-def _cut_section(image: NDArray[Any], section: Section) -> NDArray[np.float64]:
+def _extract_section(image: NDArray[Any], section: Section) -> NDArray[np.float64]:
     x1, x2, y1, y2 = section
     return image[y1 - 1 : y2, x1 - 1 : x2].astype(np.float64)
 
 
-def measure_count_step(files: Sequence[FitsStructure]) -> int:
-    """Return the step between the counts of raws: 16 or 4 if a driver has shifted 12 or 14 bits to fill 16, otherwise 1."""
+def measure_adu_step(files: Sequence[FitsStructure]) -> int:
+    """Return the spacing of the ADU values in raws: 16 or 4 if a driver has scaled 12 or 14 bits to 16, otherwise 1."""
     images = (read_pixels(raw, raw.images[0]) for raw in files[:MAX_FILES_READ])
     counts = np.unique(np.concatenate([pixels[:: max(1, len(pixels) // 200)].ravel() for pixels in images]))
     counts = counts[counts < MIN_16_BIT_SATURATION_ADU]  # some drivers set all bits of a saturated pixel
@@ -180,11 +185,11 @@ def measure_count_step(files: Sequence[FitsStructure]) -> int:
 def estimate_saturation_adu(files: Sequence[FitsStructure]) -> float:
     """Return an estimate of the saturation level of a camera [ADU].
 
-    This is the count at which bright stars are clipped, as with 12-bit or 14-bit converters. Otherwise it is the maximum of
-    the files' data type. That is too large for 32-bit files: for them it is 65535 if some pixels are nearly that bright, and
-    otherwise a power of two above all pixels.
+    This is the value at which bright stars are clipped, as with 12-bit or 14-bit converters. If none are clipped, it is
+    the maximum of the files' data type. For 32-bit files that maximum is unrealistic, so the estimate is 65535 if the
+    brightest pixel is just below that, and otherwise 2**n - 1 above all pixels, with n at least 20.
     """
-    type_maximum = min(largest_count(raw.images[0]) for raw in files)
+    type_maximum = min(max_representable_adu(raw.images[0]) for raw in files)
     peak, is_clipped = 0, False
     for structure in files[:MAX_FILES_READ]:
         pixels = read_pixels(structure, structure.images[0])
@@ -204,33 +209,37 @@ def estimate_saturation_adu(files: Sequence[FitsStructure]) -> float:
     return float(max((1 << peak.bit_length()) - 1, MAX_20_BIT_ADU))
 
 
-def make_amp_table(layout: InferredLayout, primary: Mapping[str, Any], *, full_adu: float) -> list[dict[str, Any]]:
-    """Return the rows of the table `amps`, or no rows if the amplifiers have no individual values.
+def make_amp_table(
+    layout: InferredLayout, primary: Mapping[str, Any], *, default_saturation_adu: float
+) -> list[dict[str, Any]]:
+    """Return the rows of the definition's table ``amps``; no rows if the headers give no gain for each amplifier.
 
     Parameters
     ----------
-    full_adu
+    default_saturation_adu
         The saturation level to use if the headers have none.
     """
     rows: list[dict[str, Any]] = []
     types = {ccd_type.name: ccd_type for ccd_type in layout.types}
     for detector in layout.detectors:
-        for amp in types[detector.kind].amps:
-            amp_values = _read_amp_electronics(detector.images, amp, primary)
-            if amp_values.gain is None:
+        for amp in types[detector.ccd_type_name].amps:
+            amp_electronics = _read_amp_electronics(detector.images, amp, primary)
+            if amp_electronics.gain is None:
                 return []
             rows.append(
                 {
                     "detector": detector.number,
                     "amp": amp.name,
-                    "gain": amp_values.gain,
-                    "read_noise": amp_values.read_noise or DEFAULT_NOISE_E,
-                    "saturation_e": round((amp_values.full_adu or full_adu) * amp_values.gain, 1),
-                    **({} if amp_values.read_noise else {"is_guess": True}),
+                    "gain": amp_electronics.gain,
+                    "read_noise": amp_electronics.read_noise or DEFAULT_NOISE_E,
+                    "saturation_e": round(
+                        (amp_electronics.saturation_adu or default_saturation_adu) * amp_electronics.gain, 1
+                    ),
+                    **({} if amp_electronics.read_noise else {"is_guess": True}),
                 }
             )
     return rows if len(rows) > 1 else []
 
 
 def _read_amp_electronics(images: Sequence[Hdu], amp: InferredAmp, primary: Mapping[str, Any]) -> HeaderElectronics:
-    return read_electronics(images[amp.image - 1], primary, amp.key)
+    return read_electronics(images[amp.image_number - 1], primary, amp.key_suffix)

@@ -5,14 +5,14 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from payloads.raw.camera_lines import QUESTION, to_flow_yaml
-from payloads.raw.camera_samples import Sample, merged_header
+from payloads.raw.camera_lines import GUESS_MARKER, to_flow_yaml
+from payloads.raw.camera_samples import SampleRaw, merged_header
 from payloads.raw.known_instruments import InstrumentPreset
 from rapid.definitions.camera.headers import TimeKey
 from rapid.definitions.exposure.common_keys import (
     EXPOSURE_TIME_KEYS,
     FILTER_KEYS,
-    TYPE_KEYS,
+    IMAGE_TYPE_KEYS,
     filter_in_wheels,
     find_begin,
 )
@@ -22,9 +22,20 @@ from rapid.definitions.exposure.naming import parse_raw_name
 from rapid.definitions.exposure.processing_signs import is_stack
 from rapid.definitions.exposure.times import is_time_scale
 from rapid.definitions.exposure.translate import Translator, parse_image_type
-from rapid.definitions.exposure.values import Values
+from rapid.definitions.exposure.values import HeaderValues
 
-NUMBER_KEYS = ("EXPNUM", "SEQNUM", "RUN", "FRAMENO", "FRAMENUM", "IMGNUM", "PICNUM", "OBSNUM", "OBSID", "EXPID")
+EXPOSURE_NUMBER_KEYS = (
+    "EXPNUM",
+    "SEQNUM",
+    "RUN",
+    "FRAMENO",
+    "FRAMENUM",
+    "IMGNUM",
+    "PICNUM",
+    "OBSNUM",
+    "OBSID",
+    "EXPID",
+)
 """Header keys with the number of an exposure."""
 
 FOCUS_KEYS = ("FOCUSPOS", "FOCPOS", "FOCUSSTP", "FOCSTEP", "FOCPOSN", "TELFOCUS", "FOCUSVAL", "FOCUS")
@@ -44,20 +55,20 @@ _DATE_FORMATS = tuple(
 _FILTER_KEY_PATTERN = re.compile("FILT|BAND$")
 
 
-def combine_headers(files: Sequence[Sample]) -> dict[str, Any]:
+def combine_headers(files: Sequence[SampleRaw]) -> dict[str, Any]:
     """Return the first raw's header plus the keys that only other raws have. Biases often lack filter, focus and site."""
     headers = (merged_header(raw) for _, raw in reversed(files))
     return {key: value for header in headers for key, value in header.items() if value not in (None, "")}
 
 
-def read_filter(values: Values, instrument: InstrumentPreset) -> str | None:
+def read_filter(values: HeaderValues, instrument_preset: InstrumentPreset) -> str | None:
     """Return the filter name of a raw, which combines the filters if there are several wheels."""
-    in_wheels = filter_in_wheels(values, instrument.headers.get("filter_wheels", ()))
-    return in_wheels or values.text(*FILTER_KEYS) or Translator().physical_filter(values)
+    combined_wheel_filters = filter_in_wheels(values, instrument_preset.headers.get("filter_wheels", ()))
+    return combined_wheel_filters or values.text(*FILTER_KEYS) or Translator().physical_filter(values)
 
 
-def choose_header_preset(values: Values, instrument: str) -> str:
-    """Return the preset of header keys for the program that wrote a raw."""
+def choose_header_preset(values: HeaderValues, instrument: str) -> str:
+    """Return the name of the header preset (a known set of header keys) for the program that wrote a raw."""
     program = (values.text("SWCREATE", "CREATOR", "SOFTWARE", "PROGRAM") or "").upper()
     if instrument.upper() == "DECAM":
         return "decam"
@@ -68,19 +79,21 @@ def choose_header_preset(values: Values, instrument: str) -> str:
     return "ascom" if "ASCOM" in f"{program} {instrument.upper()}" else "fits"
 
 
-def header_lines(files: Sequence[Sample], values: Values, preset: str, instrument: InstrumentPreset) -> list[str]:
+def format_header_lines(
+    files: Sequence[SampleRaw], values: HeaderValues, header_preset: str, instrument_preset: InstrumentPreset
+) -> list[str]:
     """Return the lines of the ``headers`` section of a definition."""
     structure = files[0][1]
     lines = [
         "headers:",
-        f"  preset: {preset}",
-        *(f"  {key}: {to_flow_yaml(value)}" for key, value in instrument.headers.items()),
+        f"  preset: {header_preset}",
+        *(f"  {key}: {to_flow_yaml(value)}" for key, value in instrument_preset.headers.items()),
     ]
-    if "seq_num" not in instrument.headers:
+    if "seq_num" not in instrument_preset.headers:
         lines.append(_numbering_line(files))
-    if 2 * sum(is_stack(Values(merged_header(raw))) for _, raw in files) < len(files):
+    if 2 * sum(is_stack(HeaderValues(merged_header(raw))) for _, raw in files) < len(files):
         lines.append("  skip_stacks: true  # images that other programs have combined are not exposures")
-    if "begin" not in instrument.headers:
+    if "begin" not in instrument_preset.headers:
         lines += _time_lines(combine_headers(files[:1]))
     if values.text(*EXPOSURE_TIME_KEYS) is None:
         time_key = next(
@@ -88,64 +101,66 @@ def header_lines(files: Sequence[Sample], values: Values, preset: str, instrumen
             None,
         )
         guess = f"exposure_time_s: {time_key}" if time_key else "# exposure_time_s: KEY"
-        lines.append(f"  {guess}  {QUESTION} key of the exposure time [s]")
-    for key in TYPE_KEYS:
-        type_names = {Values(merged_header(raw)).text(key) for _, raw in files}
-        unknown = sorted(
+        lines.append(f"  {guess}  {GUESS_MARKER} key of the exposure time [s]")
+    for key in IMAGE_TYPE_KEYS:
+        type_names = {HeaderValues(merged_header(raw)).text(key) for _, raw in files}
+        unknown_types = sorted(
             type_name for type_name in type_names if type_name and parse_image_type(type_name) is ImageType.UNKNOWN
         )
-        if unknown:
-            meanings = dict.fromkeys(unknown, "science")
+        if unknown_types:
+            guessed_type_mapping = dict.fromkeys(unknown_types, "science")
             lines.append(
-                f"  image_type: {{keys: {key}, values: {to_flow_yaml(meanings)}}}  {QUESTION} bias, dark, flat or science"
+                f"  image_type: {{keys: {key}, values: {to_flow_yaml(guessed_type_mapping)}}}  {GUESS_MARKER} bias, dark, flat or science"
             )
         if values.text(key) is not None:
             break
     else:
         lines.append(
-            f"  # image_type: KEY  {QUESTION} these files have no key that distinguishes bias, dark, flat and science"
+            f"  # image_type: KEY  {GUESS_MARKER} these files have no key that distinguishes bias, dark, flat and science"
         )
-    has_filter = "physical_filter" in instrument.headers or read_filter(values, instrument) is not None
+    has_filter = "physical_filter" in instrument_preset.headers or read_filter(values, instrument_preset) is not None
     if not has_filter and (similar_key := _find_text_key(structure, _FILTER_KEY_PATTERN)):
-        lines.append(f"  physical_filter: {similar_key}  {QUESTION} key of the filter")
-    if len(structure.images) == 1 and (nominal := values.number("EGAIN", low=0.001, high=1000.0)):
+        lines.append(f"  physical_filter: {similar_key}  {GUESS_MARKER} key of the filter")
+    if len(structure.images) == 1 and (nominal_gain := values.number("EGAIN", low=0.001, high=1000.0)):
         lines.append(
-            f"  gain: {{keys: EGAIN, nominal: {nominal:.7g}}}  # images of the sky follow the camera's setting"
+            f"  gain: {{keys: EGAIN, nominal: {nominal_gain:.7g}}}  # images of the sky follow the camera's setting"
         )
-    focus = next((key for key in FOCUS_KEYS if values.number(key) is not None), None)
+    focus_key = next((key for key in FOCUS_KEYS if values.number(key) is not None), None)
     similar_key = next(
         (key for key in combine_headers(files) if _FOCUS_KEY_PATTERN.fullmatch(key) and values.number(key)), None
     )
-    if (key_used := focus or similar_key) is not None and "focus" not in instrument.headers:
-        unit = "step" if float(values.number(key_used) or 0).is_integer() else "mm"
-        question = "its unit" if focus else "key of the focuser's position, and its unit"
-        lines.append(f"  focus: {{keys: {key_used}, unit: {unit}}}  {QUESTION} {question}: mm, um or step")
+    if (chosen_focus_key := focus_key or similar_key) is not None and "focus" not in instrument_preset.headers:
+        unit = "step" if float(values.number(chosen_focus_key) or 0).is_integer() else "mm"
+        guess_comment = "its unit" if focus_key else "key of the focuser's position, and its unit"
+        lines.append(
+            f"  focus: {{keys: {chosen_focus_key}, unit: {unit}}}  {GUESS_MARKER} {guess_comment}: mm, um or step"
+        )
     return lines
 
 
 def _time_lines(header: Mapping[str, Any]) -> list[str]:
-    """Return the lines about the start time of an exposure, or no lines if the usual keys have it."""
-    values = Values(header)
-    scale = values.text("TIMESYS") or "UTC"
+    """Return the YAML lines that say where the header has the start time; no lines if it is in the usual keys."""
+    values = HeaderValues(header)
+    time_scale = values.text("TIMESYS") or "UTC"
     lines = (
         []
-        if is_time_scale(scale)
-        else [f"  {QUESTION} TIMESYS {json.dumps(scale)} is read as UTC: set the camera to write UTC"]
+        if is_time_scale(time_scale)
+        else [f"  {GUESS_MARKER} TIMESYS {json.dumps(time_scale)} is read as UTC: set the camera to write UTC"]
     )
     if find_begin(values) is not None:
         return lines
-    # DATE is when the file was written.
+    # Try DATE last, because it is usually the time at which the file was written.
     for key in sorted(header, key=lambda key: (key == "DATE", "END" in key, "OBS" not in key)):
         for date_format in (None, *_DATE_FORMATS) if re.search(r"\d[-/.]\d+[-/.]\d", str(header[key])) else ():
             if find_begin(values, TimeKey(keys=(key,), format=date_format)) is not None:
                 guess = to_flow_yaml({"keys": key, "format": date_format}) if date_format else key
                 return [
                     *lines,
-                    f"  begin: {guess}  {QUESTION} start of the exposure; the first raw has {json.dumps(header[key])}",
+                    f"  begin: {guess}  {GUESS_MARKER} start of the exposure; the first raw has {json.dumps(header[key])}",
                 ]
     return [
         *lines,
-        f"  # begin: KEY  {QUESTION} key with the start date; add `time: KEY` if the time is separate",
+        f"  # begin: KEY  {GUESS_MARKER} key with the start date; add `time: KEY` if the time is separate",
     ]
 
 
@@ -156,14 +171,14 @@ def _find_text_key(structure: FitsStructure, pattern: re.Pattern[str]) -> str | 
     )
 
 
-def _numbering_line(files: Sequence[Sample]) -> str:
-    """Return the line with the key that numbers exposures; its values must not repeat, because they become ids."""
-    headers = [Values(merged_header(raw)) for _, raw in files]
-    for key in NUMBER_KEYS:
+def _numbering_line(files: Sequence[SampleRaw]) -> str:
+    """Return the YAML line that says how exposures are numbered. A key is used only if its values never repeat."""
+    headers = [HeaderValues(merged_header(raw)) for _, raw in files]
+    for key in EXPOSURE_NUMBER_KEYS:
         numbers = [values.integer(key) for values in headers]
         if None not in numbers and len(set(numbers)) == len(files):
             return f"  seq_num: {key}" + (
-                f"  {QUESTION} a number that no other exposure of the night has" if len(files) < 2 else ""
+                f"  {GUESS_MARKER} a number that no other exposure of the night has" if len(files) < 2 else ""
             )
     names = [parse_raw_name(path.name) for path, _ in files]
     if all(name is not None and name.seq_num is not None for name in names):

@@ -2,7 +2,7 @@
 
 import yaml
 
-from rapid.definitions.camera.guesses import QUESTION as QUESTION
+from rapid.definitions.camera.guesses import GUESS_MARKER as GUESS_MARKER
 
 
 def to_flow_yaml(value: object) -> str:
@@ -14,7 +14,7 @@ def to_flow_yaml(value: object) -> str:
     )
 
 
-def value_line(key: str, from_header: float | None, guess: float, comment: str) -> str:
-    """Return the line for a number from the headers, or for a marked guess if the headers lack it."""
+def format_value_line(key: str, from_header: float | None, guess: float, comment: str) -> str:
+    """Return the YAML line ``key: value  # comment``, with the header's value, or else with a guess marked as such."""
     value = f"{key}: {guess if from_header is None else from_header:.7g}"
-    return f"{value}  {QUESTION} {comment}" if from_header is None else f"{value}  # {comment}"
+    return f"{value}  {GUESS_MARKER} {comment}" if from_header is None else f"{value}  # {comment}"

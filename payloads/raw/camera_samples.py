@@ -1,4 +1,4 @@
-"""Choose the raws from which a new camera is inferred, among all the files of a folder in any order."""
+"""Choose, among the files of a folder, the raws from which the definition of a new camera is inferred."""
 
 from collections import Counter
 from collections.abc import Sequence
@@ -6,17 +6,18 @@ from pathlib import Path
 from typing import Any
 
 from payloads.raw.segments import image_shape
-from rapid.definitions.exposure.common_keys import TYPE_KEYS
+from rapid.definitions.exposure.common_keys import IMAGE_TYPE_KEYS
 from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.translate import merge_headers, parse_image_type
-from rapid.definitions.exposure.values import Values
+from rapid.definitions.exposure.values import HeaderValues
 from rapid.errors import CorruptRawError
 
-Sample = tuple[Path, FitsStructure]
+SampleRaw = tuple[Path, FitsStructure]
+"""The path of a raw file and its scanned headers."""
 
 
-def choose_samples(files: Sequence[Sample]) -> tuple[list[Sample], list[Path]]:
+def choose_samples(files: Sequence[SampleRaw]) -> tuple[list[SampleRaw], list[Path]]:
     """Return the raws of the most common size, and the paths of the others.
 
     Science images come first, because their headers are the most complete.
@@ -42,5 +43,5 @@ def merged_header(structure: FitsStructure) -> dict[str, Any]:
 
 def read_image_type(structure: FitsStructure) -> ImageType:
     """Return the image type of a raw from the usual keys."""
-    values = Values(merged_header(structure))
-    return parse_image_type(*(values.text(key) for key in TYPE_KEYS))
+    values = HeaderValues(merged_header(structure))
+    return parse_image_type(*(values.text(key) for key in IMAGE_TYPE_KEYS))

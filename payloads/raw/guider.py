@@ -1,4 +1,4 @@
-"""Measure the stamps of a guider file: level, peak and centroid of each.
+"""Measure the background level, peak and centroid of each postage-stamp image in a guider file.
 
 A guider file holds a time series of small images, the stamps. They are its image HDUs in chronological order, and most
 are named ``IMAGE``. A second image of each stamp (``RAWSTAMP``) is ignored.
@@ -12,7 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.plugin import Frame
-from payloads.raw.rice_hdu import readable_buffer
+from payloads.raw.rice_hdu import padded_file_buffer
 from payloads.raw.segments import decode_image, image_shape
 from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.errors import CorruptRawError
@@ -34,9 +34,9 @@ def measure_centroid(stamp: NDArray[np.float32], *, threshold_sigma: float = 5.0
     x, y : float, px
         Origin at the centre of the first pixel. None without a pixel above the threshold.
     """
-    level = float(np.median(stamp))
-    scatter = 1.4826 * float(np.median(np.abs(stamp - level)))
-    signal = np.where(stamp > level + threshold_sigma * max(scatter, 1e-6), stamp - level, 0.0)
+    background_adu = float(np.median(stamp))
+    scatter = 1.4826 * float(np.median(np.abs(stamp - background_adu)))
+    signal = np.where(stamp > background_adu + threshold_sigma * max(scatter, 1e-6), stamp - background_adu, 0.0)
     total = float(signal.sum())
     if total <= 0 or int((signal > 0).sum()) < 3:
         return None
@@ -70,13 +70,13 @@ def read_stamps(structure: FitsStructure) -> Iterator[Stamp]:
     indices = [hdu.index for hdu in structure.hdus if hdu.is_image and hdu.name.upper() != "RAWSTAMP"][:MAX_STAMPS]
     if not indices:
         raise CorruptRawError("the guider file has no stamps")
-    last = max(structure.hdus[index].data_offset + structure.hdus[index].data_length for index in indices)
-    buffer = readable_buffer(structure, last)
+    data_end_offset = max(structure.hdus[index].data_offset + structure.hdus[index].data_length for index in indices)
+    buffer = padded_file_buffer(structure, data_end_offset)
     for index in indices:
         hdu = structure.hdus[index]
         counts = np.empty(image_shape(hdu), dtype=np.int32)
-        non_integer = decode_image(structure, buffer, hdu, counts)
-        image = (counts if non_integer is None else non_integer).astype(np.float32)
+        float_pixels = decode_image(structure, buffer, hdu, counts)
+        image = (counts if float_pixels is None else float_pixels).astype(np.float32)
         yield Stamp(image, hdu.header.get("STMPTMJD") or hdu.header.get("STMPTIME"))
 
 
@@ -91,18 +91,18 @@ def measure_stamps(structure: FitsStructure, frame: Frame) -> None:
     table: dict[str, list[Any]] = {
         name: [] for name in ("stamp", "time", "mean_adu", "median_adu", "peak_adu", "x_px", "y_px", "flux_adu")
     }
-    for index, entry in enumerate(read_stamps(structure)):
-        stamp = entry.image
+    for index, timed_stamp in enumerate(read_stamps(structure)):
+        stamp = timed_stamp.image
         centre = measure_centroid(stamp)
-        level = float(np.median(stamp))
+        background_adu = float(np.median(stamp))
         table["stamp"].append(index)
-        table["time"].append(entry.time)
+        table["time"].append(timed_stamp.time)
         table["mean_adu"].append(float(stamp.mean()))
-        table["median_adu"].append(level)
+        table["median_adu"].append(background_adu)
         table["peak_adu"].append(float(stamp.max()))
         table["x_px"].append(centre[0] if centre else None)
         table["y_px"].append(centre[1] if centre else None)
-        table["flux_adu"].append(float((stamp - level).sum()) if centre else None)
+        table["flux_adu"].append(float((stamp - background_adu).sum()) if centre else None)
     frame.tables["stamps"] = table
     xs = np.array([x for x in table["x_px"] if x is not None])
     ys = np.array([y for y in table["y_px"] if y is not None])

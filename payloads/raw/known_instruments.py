@@ -10,7 +10,7 @@ from pydantic import Field
 
 from rapid.documents import FrozenModel
 
-PACKAGED = Path(__file__).parent / "data" / "instruments.yaml"
+PRESETS_FILE = Path(__file__).parent / "data" / "instruments.yaml"
 
 
 class InstrumentPreset(FrozenModel):
@@ -24,21 +24,23 @@ class InstrumentPreset(FrozenModel):
     latitude_deg: float | None = None
     longitude_deg: float | None = None
     elevation_m: float | None = None
-    full_adu: float | None = Field(default=None, description="Saturation level.")
+    full_adu: float | None = Field(default=None, description="Saturation level [ADU].")
     lit_section: str | None = Field(
         default=None,
-        description="Illuminated section of the unbinned CCD, for raws with DETWIN1 in place of DATASEC.",
+        description="Illuminated section of the unbinned CCD, for raws that give a readout window (DETWIN1) but no DATASEC.",
     )
     shifts_counts: bool = Field(
         default=False,
         description="Whether 12-bit or 14-bit counts are scaled to 16 bits, while EGAIN refers to unscaled counts.",
     )
-    headers: dict[str, Any] = Field(default_factory=dict, description="Lines for `headers` of the definition.")
+    headers: dict[str, Any] = Field(
+        default_factory=dict, description="Entries for `headers` in the camera's definition."
+    )
 
 
 @cache
 def _load_instruments() -> tuple[InstrumentPreset, ...]:
-    return tuple(map(InstrumentPreset.model_validate, yaml.safe_load(PACKAGED.read_text(encoding="utf-8"))))
+    return tuple(map(InstrumentPreset.model_validate, yaml.safe_load(PRESETS_FILE.read_text(encoding="utf-8"))))
 
 
 def find_instrument(instrument: str, telescope: str = "") -> InstrumentPreset | None:

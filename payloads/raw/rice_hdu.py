@@ -15,7 +15,7 @@ MAX_BLOCK_SIZE = 1 << 16
 
 @dataclass(frozen=True)
 class RiceTiles:
-    """The tiles of one HDU; each has complete rows.
+    """The Rice-compressed tiles of one HDU. Each tile consists of complete image rows.
 
     Attributes
     ----------
@@ -24,11 +24,13 @@ class RiceTiles:
     descriptors : ndarray of shape (n_tiles, 2), int64
         Length and offset in the heap of each tile's stream [bytes].
     heap, limit
-        Position of the heap in the file, and of the first byte after it.
+        Offsets in the file of the binary table's heap, which holds the compressed data, and of the first byte after it.
+    byte_pix, block_size
+        BYTEPIX and BLOCKSIZE of the compression: bytes per pixel, and pixels per Rice block.
     rows_per_tile
         Rows per tile; the last tile may have fewer.
     zero
-        Offset to add to every pixel.
+        BZERO, the offset to add to every pixel.
     """
 
     hdu: Hdu
@@ -61,13 +63,13 @@ class RiceTiles:
         partial_tile = out[n_full_tiles * self.rows_per_tile :].reshape(
             -1, max(1, (n_rows % self.rows_per_tile) * n_columns)
         )
-        for first_tile, part in ((0, full_tiles), (n_full_tiles, partial_tile)):
+        for first_tile, tile_pixels in ((0, full_tiles), (n_full_tiles, partial_tile)):
             status, tile = rice.decode_rows(
                 buffer,
-                self.descriptors[first_tile : first_tile + len(part)],
+                self.descriptors[first_tile : first_tile + len(tile_pixels)],
                 self.heap,
                 self.limit,
-                part,
+                tile_pixels,
                 self.byte_pix,
                 self.block_size,
             )
@@ -94,7 +96,7 @@ def find_rice_tiles(structure: FitsStructure, hdu: Hdu) -> RiceTiles | None:
     Raises
     ------
     CorruptRawError
-        Raised if the table of the tiles is not plausible.
+        Raised if the table's heap offset (THEAP) is impossible.
     """
     header = hdu.header
     nx, ny = header.get("ZNAXIS1"), header.get("ZNAXIS2")
@@ -105,8 +107,8 @@ def find_rice_tiles(structure: FitsStructure, hdu: Hdu) -> RiceTiles | None:
     }
     byte_pix, block_size = parameters.get("BYTEPIX", 4), parameters.get("BLOCKSIZE", 32)
     rows_per_tile = header.get("ZTILE2", 1)
-    zero = header.get("BZERO", 0)
-    form = re.match(r"^\s*1?([PQ])B", str(header.get("TFORM1", "")))
+    bzero = header.get("BZERO", 0)
+    column_format = re.match(r"^\s*1?([PQ])B", str(header.get("TFORM1", "")))
     if not (
         str(header.get("ZCMPTYPE")).strip() in {"RICE_1", "RICE_ONE"}
         and header.get("TFIELDS") == 1
@@ -121,34 +123,34 @@ def find_rice_tiles(structure: FitsStructure, hdu: Hdu) -> RiceTiles | None:
         and 0 < block_size <= MAX_BLOCK_SIZE
         and "ZBLANK" not in header
         and header.get("BSCALE", 1) == 1
-        and isinstance(zero, int | float)
-        and zero == int(zero)
+        and isinstance(bzero, int | float)
+        and bzero == int(bzero)
         # For 16-bit images with an offset, the sum stays within 32 bits.
-        and (zero == 0 or (header.get("ZBITPIX") in {8, 16} and abs(zero) <= 1 << 16))
-        and form is not None
+        and (bzero == 0 or (header.get("ZBITPIX") in {8, 16} and abs(bzero) <= 1 << 16))
+        and column_format is not None
     ):
         return None
-    step, dtype = (16, ">i8") if form.group(1) == "Q" else (8, ">i4")
-    if header.get("NAXIS1") != step:
+    descriptor_bytes, dtype = (16, ">i8") if column_format.group(1) == "Q" else (8, ">i4")
+    if header.get("NAXIS1") != descriptor_bytes:
         return None
     n_tiles = int(header["NAXIS2"])
-    heap = header.get("THEAP", step * n_tiles)
-    if not isinstance(heap, int) or heap < step * n_tiles or heap > hdu.data_length:
-        raise CorruptRawError(f"{hdu.name}: THEAP is {heap!r}", field="THEAP")
-    table = np.frombuffer(structure.data, dtype=dtype, count=2 * n_tiles, offset=hdu.data_offset)
+    heap_offset = header.get("THEAP", descriptor_bytes * n_tiles)
+    if not isinstance(heap_offset, int) or heap_offset < descriptor_bytes * n_tiles or heap_offset > hdu.data_length:
+        raise CorruptRawError(f"{hdu.name}: THEAP is {heap_offset!r}", field="THEAP")
+    descriptor_table = np.frombuffer(structure.data, dtype=dtype, count=2 * n_tiles, offset=hdu.data_offset)
     return RiceTiles(
         hdu=hdu,
-        descriptors=table.reshape(n_tiles, 2).astype(np.int64),
-        heap=hdu.data_offset + heap,
+        descriptors=descriptor_table.reshape(n_tiles, 2).astype(np.int64),
+        heap=hdu.data_offset + heap_offset,
         limit=hdu.data_offset + hdu.data_length,
         byte_pix=byte_pix,
         block_size=block_size,
         rows_per_tile=rows_per_tile,
-        zero=int(zero),
+        zero=int(bzero),
     )
 
 
-def readable_buffer(structure: FitsStructure, last_byte: int) -> NDArray[np.uint8]:
+def padded_file_buffer(structure: FitsStructure, last_byte: int) -> NDArray[np.uint8]:
     """Return the file as an array that extends at least `rice.WINDOW_BYTES` beyond ``last_byte``.
 
     The file is copied and padded only if it is too short for that.

@@ -1,8 +1,8 @@
-"""Read the amp segments of a raw as one array of counts.
+"""Read the segments of a raw, which are the images of its amplifiers, as one array of counts.
 
 Uncompressed image HDUs and RICE_1-compressed ones are decoded here; astropy decodes other compressions, in a separate
-process. If a header has another overscan than the camera's definition (older readouts, test stands), its DATASEC is
-used, provided that it fits.
+process. If a raw's overscan differs in size from that in the camera's definition (older readouts, test stands), the
+header's DATASEC locates the imaging pixels, provided that their size matches the definition.
 """
 
 import re
@@ -15,7 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.raw.apart import decoder
-from payloads.raw.rice_hdu import RiceTiles, find_rice_tiles, readable_buffer
+from payloads.raw.rice_hdu import RiceTiles, find_rice_tiles, padded_file_buffer
 from rapid.definitions.camera.models import Amp, Box, Detector
 from rapid.definitions.camera.sections import parse_section as parse_section
 from rapid.definitions.exposure.fits_header import BLOCK, CARD, FitsStructure, Hdu
@@ -23,7 +23,7 @@ from rapid.errors import CorruptRawError, UnlikeCameraError
 
 MAX_PIXELS = 1 << 26
 """Maximum number of pixels in a segment: far more than any CCD has, but within a worker's memory."""
-MAX_FIELDS = 999
+MAX_TABLE_COLUMNS = 999
 """Maximum number of table columns in the FITS standard; a compressed image has one to seven."""
 
 _AUXILIARY_HDU_NAME = re.compile(r"^(MASK|BPM|DQ|FLAG|ERR|VAR|UNCERT|WEIGHT|WHT|THUMB|PREVIEW)", re.IGNORECASE)
@@ -38,7 +38,7 @@ class Segments:
     pixels : ndarray of shape (n_amps, raw_height, raw_width), int32 or float32, ADU
         Unchanged counts, indexed ``[amp, y, x]``. The next call may reuse the buffer.
     amps
-        The camera's amps, with the boxes of this raw.
+        The camera's amplifiers, with their imaging and overscan regions as they are in this raw.
     """
 
     pixels: NDArray[Any]
@@ -65,7 +65,7 @@ def image_shape(hdu: Hdu) -> tuple[int, int]:
 
 
 def _with_header_geometry(amp: Amp, hdu: Hdu, shape: tuple[int, int]) -> Amp:
-    """Return the amp with the boxes from this raw's header."""
+    """Return the amplifier with the imaging and overscan regions that this raw's header gives."""
     ny, nx = shape
     section = parse_section(hdu.header.get("DATASEC"))
     if section is None:
@@ -84,24 +84,24 @@ def _with_header_geometry(amp: Amp, hdu: Hdu, shape: tuple[int, int]) -> Amp:
             field="DATASEC",
         )
     data = Box(x0=x1 - 1, y0=y1 - 1, width=width, height=height)
-    serial = Box(x0=data.x1, y0=data.y0, width=nx - data.x1, height=height) if nx > data.x1 else None
-    parallel = Box(x0=data.x0, y0=data.y1, width=width, height=ny - data.y1) if ny > data.y1 else None
+    serial_overscan = Box(x0=data.x1, y0=data.y0, width=nx - data.x1, height=height) if nx > data.x1 else None
+    parallel_overscan = Box(x0=data.x0, y0=data.y1, width=width, height=ny - data.y1) if ny > data.y1 else None
     return amp.model_copy(
         update={
             "raw_width": nx,
             "raw_height": ny,
             "data": data,
-            "serial_overscan": serial,
-            "parallel_overscan": parallel,
+            "serial_overscan": serial_overscan,
+            "parallel_overscan": parallel_overscan,
         }
     )
 
 
 def _binning_hint(nx: int, ny: int, amp: Amp) -> str:
     """Return a hint for the error message if an image seems to be binned."""
-    for n in range(2, 9):
-        if abs(amp.raw_width - n * nx) < n and abs(amp.raw_height - n * ny) < n:
-            return f" (binned {n} x {n}? add `readout` to the definition, as `rapid camera new` does)"
+    for binning in range(2, 9):
+        if abs(amp.raw_width - binning * nx) < binning and abs(amp.raw_height - binning * ny) < binning:
+            return f" (binned {binning} x {binning}? add `readout` to the definition, as `rapid camera new` does)"
     return ""
 
 
@@ -126,9 +126,9 @@ def matches_detector(structure: FitsStructure, detector: Detector) -> bool:
 
 def drop_auxiliary_images(images: Sequence[Hdu]) -> tuple[Hdu, ...]:
     """Return the images of a detector without masks, errors and previews, which some programs add."""
-    named = [hdu for hdu in images if not _AUXILIARY_HDU_NAME.search(hdu.name)] or images
-    sizes = [prod(image_shape(hdu)) for hdu in named]
-    return tuple(hdu for hdu, size in zip(named, sizes, strict=True) if 4 * size > max(sizes))
+    science_images = [hdu for hdu in images if not _AUXILIARY_HDU_NAME.search(hdu.name)] or images
+    sizes = [prod(image_shape(hdu)) for hdu in science_images]
+    return tuple(hdu for hdu, size in zip(science_images, sizes, strict=True) if 4 * size > max(sizes))
 
 
 def _match_amps_to_hdus(structure: FitsStructure, detector: Detector) -> list[tuple[Amp, Hdu]]:
@@ -176,14 +176,14 @@ def _middle_plane(hdu: Hdu) -> int:
 def _read_blank(hdu: Hdu) -> int | None:
     """Return the count that marks a blank pixel in an integer image; None if there is none."""
     blank = hdu.header.get("BLANK")
-    scale, zero = _read_scaling(hdu.header)
+    bscale, bzero = _read_scaling(hdu.header)
     bits = hdu.header.get("ZBITPIX" if hdu.is_compressed_image else "BITPIX")
-    is_integer = isinstance(bits, int) and bits > 0 and scale == 1.0 and zero == int(zero)
-    return blank + int(zero) if is_integer and type(blank) is int and abs(blank) < 1 << 62 else None
+    is_integer = isinstance(bits, int) and bits > 0 and bscale == 1.0 and bzero == int(bzero)
+    return blank + int(bzero) if is_integer and type(blank) is int and abs(blank) < 1 << 62 else None
 
 
 def _extract_extension(structure: FitsStructure, hdu: Hdu) -> bytes:
-    """Return a file with only this extension, so that the others cost no time and their faults do not matter."""
+    """Return a FITS file with only this extension, so that astropy neither reads nor fails on the other HDUs."""
     previous = structure.hdus[hdu.index - 1]
     begin = previous.data_offset + -(-previous.data_length // BLOCK) * BLOCK
     content = bytes(structure.data[begin : hdu.data_offset + hdu.data_length])
@@ -194,7 +194,7 @@ def _extract_extension(structure: FitsStructure, hdu: Hdu) -> bytes:
 
 def _decode_astropy(structure: FitsStructure, hdu: Hdu, shape: tuple[int, ...]) -> NDArray[Any]:
     n_fields = hdu.header.get("TFIELDS")
-    if not isinstance(n_fields, int) or not 1 <= n_fields <= MAX_FIELDS:
+    if not isinstance(n_fields, int) or not 1 <= n_fields <= MAX_TABLE_COLUMNS:
         # Astropy looks up the header keys of every column, which would take a minute for a million columns.
         raise CorruptRawError(f"{hdu.name or hdu.index}: TFIELDS is {n_fields!r}", hdu=hdu.index, field="TFIELDS")
     try:
@@ -209,20 +209,20 @@ def _decode_astropy(structure: FitsStructure, hdu: Hdu, shape: tuple[int, ...]) 
 
 
 def _read_scaling(header: dict[str, Any]) -> tuple[float, float]:
-    scale, zero = header.get("BSCALE", 1.0), header.get("BZERO", 0.0)
+    bscale, bzero = header.get("BSCALE", 1.0), header.get("BZERO", 0.0)
     return (
-        float(scale) if isinstance(scale, int | float) else 1.0,
-        float(zero) if isinstance(zero, int | float) else 0.0,
+        float(bscale) if isinstance(bscale, int | float) else 1.0,
+        float(bzero) if isinstance(bzero, int | float) else 0.0,
     )
 
 
-def largest_count(hdu: Hdu) -> float:
+def max_representable_adu(hdu: Hdu) -> float:
     """Return the largest count that the data type of an image can represent [ADU]; infinite for floats."""
     bits = hdu.header.get("ZBITPIX" if hdu.is_compressed_image else "BITPIX")
     if not isinstance(bits, int) or bits <= 0:
         return inf
-    scale, zero = _read_scaling(hdu.header)
-    return (255 if bits == 8 else (1 << (bits - 1)) - 1) * scale + zero
+    bscale, bzero = _read_scaling(hdu.header)
+    return (255 if bits == 8 else (1 << (bits - 1)) - 1) * bscale + bzero
 
 
 def decode_image(
@@ -253,17 +253,17 @@ def decode_image(
         data = _decode_astropy(structure, hdu, out.shape)
     else:
         data = _decode_uncompressed(structure, hdu, out.shape)
-        scale, zero = _read_scaling(hdu.header)
-        if data.dtype.kind in "iu" and scale == 1.0 and zero == int(zero):
-            if zero:
-                data = data.astype(np.int64) + int(zero)
+        bscale, bzero = _read_scaling(hdu.header)
+        if data.dtype.kind in "iu" and bscale == 1.0 and bzero == int(bzero):
+            if bzero:
+                data = data.astype(np.int64) + int(bzero)
         else:
-            data = data * scale + zero
+            data = data * bscale + bzero
     if data.dtype.kind not in "iu":
         return data
     limits = np.iinfo(np.int32)
-    may_exceed = data.dtype.itemsize > 4 or (data.dtype.kind == "u" and data.dtype.itemsize == 4)
-    if may_exceed and (int(data.min()) < limits.min or int(data.max()) > limits.max):
+    may_exceed_int32 = data.dtype.itemsize > 4 or (data.dtype.kind == "u" and data.dtype.itemsize == 4)
+    if may_exceed_int32 and (int(data.min()) < limits.min or int(data.max()) > limits.max):
         return data.astype(np.float64)
     np.copyto(out, data, casting="unsafe")
     return _with_blanks(out, hdu)
@@ -277,25 +277,28 @@ def _with_blanks(pixels: NDArray[np.int32], hdu: Hdu) -> NDArray[np.float32] | N
     return np.where(is_blank, np.float32(np.nan), pixels.astype(np.float32))
 
 
-class SectionedImages:
-    """The images of amps that a definition describes by sections. Each is decoded once, for its first amp."""
+class SegmentExtractor:
+    """Extracts segments from images that contain several amplifiers, by the FITS sections in the camera's definition.
+
+    Each image is decoded only once, when the first of its amplifiers is requested.
+    """
 
     def __init__(self, structure: FitsStructure) -> None:
         self._structure = structure
         self._pixels: dict[int, NDArray[Any]] = {}
 
     @classmethod
-    def of(cls, structure: FitsStructure, pairs: list[tuple[Amp, Hdu]]) -> "SectionedImages | None":
-        """Return the images of amps; None if the amps have no sections.
+    def from_amps(cls, structure: FitsStructure, amp_hdu_pairs: list[tuple[Amp, Hdu]]) -> "SegmentExtractor | None":
+        """Return an extractor for pairs of amplifier and HDU; None if the definition gives no sections for them.
 
         Raises
         ------
         UnlikeCameraError
             Raised if a section extends beyond the image.
         """
-        if any(amp.sections is None for amp, _ in pairs):
+        if any(amp.sections is None for amp, _ in amp_hdu_pairs):
             return None
-        for amp, hdu in pairs:
+        for amp, hdu in amp_hdu_pairs:
             ny, nx = image_shape(hdu)
             for section in amp.sections.all_sections if amp.sections else ():
                 if section[1] > nx or section[3] > ny:
@@ -305,7 +308,9 @@ class SectionedImages:
                     )
         return cls(structure)
 
-    def cut(self, buffer: NDArray[np.uint8], amp: Amp, hdu: Hdu, out: NDArray[np.int32]) -> NDArray[Any] | None:
+    def extract_segment(
+        self, buffer: NDArray[np.uint8], amp: Amp, hdu: Hdu, out: NDArray[np.int32]
+    ) -> NDArray[Any] | None:
         """Put an amp's segment into ``out``; return it instead if it is not all 32-bit integers.
 
         The segment is in readout order: the image, then its overscan columns and rows with the nearest first, wherever
@@ -314,8 +319,8 @@ class SectionedImages:
         pixels = self._pixels.get(hdu.index)
         if pixels is None:
             full_image = np.empty(image_shape(hdu), dtype=np.int32)
-            non_integer = decode_image(self._structure, buffer, hdu, full_image)
-            pixels = self._pixels[hdu.index] = full_image if non_integer is None else non_integer
+            float_pixels = decode_image(self._structure, buffer, hdu, full_image)
+            pixels = self._pixels[hdu.index] = full_image if float_pixels is None else float_pixels
         segment = out if pixels.dtype == np.int32 else np.empty(out.shape, dtype=pixels.dtype)
         if amp.sections is None:
             raise CorruptRawError(f"{amp.name} has no section in an image of several amps")
@@ -327,13 +332,13 @@ class SectionedImages:
         return None if segment is out else segment
 
 
-class OpenSegments:
-    """The segments of one raw before decoding, in the order of a detector's amps.
+class UndecodedSegments:
+    """The segments (amplifier images) of one raw, located in the file but not yet decoded, in amplifier order.
 
     Attributes
     ----------
     amps
-        The camera's amps, with the boxes of this raw.
+        The camera's amplifiers, with their imaging and overscan regions as they are in this raw.
     shape
         Rows and columns of every segment [px].
     buffer : ndarray of uint8
@@ -347,33 +352,33 @@ class OpenSegments:
 
     def __init__(self, structure: FitsStructure, detector: Detector) -> None:
         self._structure = structure
-        self._pairs = _match_amps_to_hdus(structure, detector)
-        self._sectioned = SectionedImages.of(structure, self._pairs)
-        shapes = {image_shape(hdu) for _, hdu in self._pairs}
-        if self._sectioned is not None:
-            shapes = {(self._pairs[0][0].raw_height, self._pairs[0][0].raw_width)}
+        self._amp_hdu_pairs = _match_amps_to_hdus(structure, detector)
+        self._segment_extractor = SegmentExtractor.from_amps(structure, self._amp_hdu_pairs)
+        shapes = {image_shape(hdu) for _, hdu in self._amp_hdu_pairs}
+        if self._segment_extractor is not None:
+            shapes = {(self._amp_hdu_pairs[0][0].raw_height, self._amp_hdu_pairs[0][0].raw_width)}
         if len(shapes) != 1:
             raise CorruptRawError(f"segments of different sizes: {sorted(shapes)}")
         self.shape = shape = shapes.pop()
         self.amps = tuple(
             amp if shape == (amp.raw_height, amp.raw_width) else _with_header_geometry(amp, hdu, shape)
-            for amp, hdu in self._pairs
+            for amp, hdu in self._amp_hdu_pairs
         )
-        compressed = [hdu for _, hdu in self._pairs if hdu.is_compressed_image]
-        self.buffer = readable_buffer(structure, max((h.data_offset + h.data_length for h in compressed), default=0))
+        compressed = [hdu for _, hdu in self._amp_hdu_pairs if hdu.is_compressed_image]
+        self.buffer = padded_file_buffer(structure, max((h.data_offset + h.data_length for h in compressed), default=0))
 
     def __len__(self) -> int:
-        return len(self._pairs)
+        return len(self._amp_hdu_pairs)
 
     @property
-    def largest_count(self) -> float:
+    def max_representable_adu(self) -> float:
         """Largest count that the data types of all segments can represent [ADU]: 65,535 for most 16-bit cameras."""
-        return min(largest_count(hdu) for _, hdu in self._pairs)
+        return min(max_representable_adu(hdu) for _, hdu in self._amp_hdu_pairs)
 
     def tiles(self, index: int) -> RiceTiles | None:
         """Return a segment's tiles; None if our decoder cannot read them."""
-        hdu = self._pairs[index][1]
-        if self._sectioned is not None or not hdu.is_compressed_image or _read_blank(hdu) is not None:
+        hdu = self._amp_hdu_pairs[index][1]
+        if self._segment_extractor is not None or not hdu.is_compressed_image or _read_blank(hdu) is not None:
             return None
         return find_rice_tiles(self._structure, hdu)
 
@@ -385,21 +390,21 @@ class OpenSegments:
         CorruptRawError
             Raised if it is damaged; the message names the segment.
         """
-        if self._sectioned is not None:
-            return self._sectioned.cut(self.buffer, *self._pairs[index], out)
-        return decode_image(self._structure, self.buffer, self._pairs[index][1], out)
+        if self._segment_extractor is not None:
+            return self._segment_extractor.extract_segment(self.buffer, *self._amp_hdu_pairs[index], out)
+        return decode_image(self._structure, self.buffer, self._amp_hdu_pairs[index][1], out)
 
 
 class SegmentReader:
     """Reads raws one after the other into the same buffer."""
 
     def __init__(self) -> None:
-        self._stack: NDArray[np.int32] | None = None
+        self._pixel_buffer: NDArray[np.int32] | None = None
 
     def _buffer(self, shape: tuple[int, int, int]) -> NDArray[np.int32]:
-        if self._stack is None or self._stack.shape != shape:
-            self._stack = np.empty(shape, dtype=np.int32)
-        return self._stack
+        if self._pixel_buffer is None or self._pixel_buffer.shape != shape:
+            self._pixel_buffer = np.empty(shape, dtype=np.int32)
+        return self._pixel_buffer
 
     def read(self, structure: FitsStructure, detector: Detector) -> Segments:
         """Read all segments of a detector.
@@ -421,20 +426,20 @@ class SegmentReader:
         CorruptRawError
             Raised if a segment is missing, damaged or of a wrong size; the message names it.
         """
-        return self.read_all(OpenSegments(structure, detector))
+        return self.read_all(UndecodedSegments(structure, detector))
 
-    def read_all(self, segments: OpenSegments) -> Segments:
+    def read_all(self, segments: UndecodedSegments) -> Segments:
         """Read all segments of an opened raw, like `read`."""
         amp_pixels = self._buffer((len(segments), *segments.shape))
-        non_integer: dict[int, NDArray[Any]] = {}
+        float_pixels: dict[int, NDArray[Any]] = {}
         for index in range(len(segments)):
             data = segments.decode(index, amp_pixels[index])
             if data is not None:
-                non_integer[index] = data
-        if not non_integer:
+                float_pixels[index] = data
+        if not float_pixels:
             return Segments(amp_pixels, segments.amps)
         # Some segment has values that are not 32-bit integers.
         floats = amp_pixels.astype(np.float32)
-        for index, data in non_integer.items():
+        for index, data in float_pixels.items():
             floats[index] = data
         return Segments(floats, segments.amps)

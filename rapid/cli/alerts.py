@@ -175,13 +175,15 @@ def unsilence(
 
 def _make_mixed_sensors_warning(rule: "AlertRule", settings: "RoleSettings", begin: datetime, end: datetime) -> str:
     """Return a warning, as the end of a sentence, if a rule's telemetry mixes several sensors or cannot be checked."""
-    from rapid.definitions.telemetry import describe_mixture
+    from rapid.definitions.telemetry import describe_mixed_sensors
     from rapid.outside.telemetry.influx import open_telemetry
 
     if rule.telemetry is None or not settings.telemetry:
         return ""
     try:
-        return describe_mixture(open_telemetry(settings.telemetry, read_s=60).list_sensors(rule.telemetry, begin, end))
+        return describe_mixed_sensors(
+            open_telemetry(settings.telemetry, read_s=60).list_sensors(rule.telemetry, begin, end)
+        )
     except RapidError as error:
         return f"could not be checked for mixed sensors: {error.message}"
 

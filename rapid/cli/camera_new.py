@@ -12,20 +12,20 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from payloads.raw.camera_definition import infer_definition, make_camera_name
-from payloads.raw.camera_samples import Sample, choose_samples, merged_header, read_image_type
+from payloads.raw.camera_samples import SampleRaw, choose_samples, merged_header, read_image_type
 from payloads.raw.known_instruments import find_instrument
 from payloads.raw.segments import image_shape
 from rapid.definitions.camera.guesses import find_guesses
 from rapid.definitions.camera.models import CAMERA_NAME, Camera
 from rapid.definitions.camera.store import list_cameras, load_camera, load_guesses
-from rapid.definitions.exposure.common_keys import TYPE_KEYS
+from rapid.definitions.exposure.common_keys import IMAGE_TYPE_KEYS
 from rapid.definitions.exposure.compressed_files import is_compressed
 from rapid.definitions.exposure.fits_header import FitsStructure, scan
 from rapid.definitions.exposure.identity import choose_camera
 from rapid.definitions.exposure.naming import parse_raw_name
-from rapid.definitions.exposure.processing_signs import count_processing_signs
+from rapid.definitions.exposure.processing_signs import count_processing_indications
 from rapid.definitions.exposure.reader import read_info
-from rapid.definitions.exposure.values import Values
+from rapid.definitions.exposure.values import HeaderValues
 from rapid.errors import NotFoundError, RawError, RefusedError, WrongCameraError
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.ranged import RangedBytes
@@ -116,7 +116,7 @@ def infer_camera(paths: Iterable[Path], folder: Path, *, name: str = "") -> Infe
         advice = "A raw is a complete FITS or XISF file with an image"
         raise NotFoundError("readable", "raw", owner=", ".join(map(str, paths[:3])) or "the folder", advice=advice)
     first, structure = samples[0]
-    instrument = Values(merged_header(structure)).text("INSTRUME") or ""
+    instrument = HeaderValues(merged_header(structure)).text("INSTRUME") or ""
     with contextlib.suppress(WrongCameraError):
         defined_camera = choose_camera(merged_header(structure), name=parse_raw_name(first.name))
         if load_guesses(defined_camera.name)[0].parent.resolve() != folder.resolve():
@@ -142,22 +142,22 @@ def infer_camera(paths: Iterable[Path], folder: Path, *, name: str = "") -> Infe
     return InferredCamera(camera, path, _list_guessed_lines(text), question, is_new=is_new, is_readable=not unreadable)
 
 
-def _sample_headers(raws: Sequence[Path]) -> list[Sample]:
+def _sample_headers(raws: Sequence[Path]) -> list[SampleRaw]:
     """Sample the files evenly, and return the headers of those from the most frequent instrument.
 
     Files with more signs of processing than the least processed sky exposure are left out, as calibrated copies.
     """
-    by_instrument: dict[str | None, list[Sample]] = {}
+    by_instrument: dict[str | None, list[SampleRaw]] = {}
     for path in raws[:: math.ceil(len(raws) / MAX_HEADERS_READ) or 1]:
         with contextlib.suppress(RawError, OSError):
             structure = scan_headers(path)
             if structure.images:
-                by_instrument.setdefault(Values(merged_header(structure)).text("INSTRUME"), []).append(
+                by_instrument.setdefault(HeaderValues(merged_header(structure)).text("INSTRUME"), []).append(
                     (path, structure)
                 )
     samples = max(by_instrument.values(), key=len, default=[])
     n_processing_signs = [
-        count_processing_signs(Values(merged_header(structure)), str(path)) for path, structure in samples
+        count_processing_indications(HeaderValues(merged_header(structure)), str(path)) for path, structure in samples
     ]
     sky_counts = [
         count
@@ -200,12 +200,12 @@ def choose_raws(raws: Sequence[Path]) -> list[Path]:
     RawError
         Raised for a file that is not a raw.
     """
-    samples: list[Sample] = []
+    samples: list[SampleRaw] = []
     counts: Counter[Hashable] = Counter()
     for path in raws:
         structure = scan_headers(path)
-        values = Values(merged_header(structure))
-        kind = values.text("INSTRUME"), values.text(*TYPE_KEYS), tuple(map(image_shape, structure.images[:1]))
+        values = HeaderValues(merged_header(structure))
+        kind = values.text("INSTRUME"), values.text(*IMAGE_TYPE_KEYS), tuple(map(image_shape, structure.images[:1]))
         filters = tuple(str(value) for key, value in merged_header(structure).items() if re.search("FI?LT", key))
         counts.update([kind, (kind, filters)])
         if counts[kind] <= MAX_SAMPLES_PER_TYPE or (counts[kind, filters] == 1 and len(samples) < MAX_SAMPLES):
@@ -226,7 +226,7 @@ def find_unreadable(camera: Path, raws: Sequence[Path]) -> str | None:
 
 def needs_camera_option(raw: Path) -> bool:
     """Return whether a raw's header lacks the camera's name, so that commands need --camera."""
-    return Values(merged_header(scan_headers(raw))).text("INSTRUME") is None
+    return HeaderValues(merged_header(scan_headers(raw))).text("INSTRUME") is None
 
 
 def write_new_camera(raws: Sequence[Path], folder: Path = Path(), *, name: str = "") -> tuple[Path, list[str]]:
@@ -248,7 +248,7 @@ def write_new_camera(raws: Sequence[Path], folder: Path = Path(), *, name: str =
     if name and not re.fullmatch(CAMERA_NAME, name):
         raise RefusedError(f"--name {name!r}: use letters, digits, - and _, and start with a letter")
     files = [(path, _scan_file(path)) for path in raws]
-    instruments = {Values(merged_header(structure)).text("INSTRUME") or "" for _, structure in files}
+    instruments = {HeaderValues(merged_header(structure)).text("INSTRUME") or "" for _, structure in files}
     if len(instruments) > 1:
         raise WrongCameraError(f"raws of more than one camera: {', '.join(sorted(instruments))}")
     instrument = instruments.pop()
@@ -265,7 +265,7 @@ def write_new_camera(raws: Sequence[Path], folder: Path = Path(), *, name: str =
 
 def camera_from_preset(raw: Path) -> tuple[Camera, list[str]] | None:
     """Return the camera of a raw whose instrument has a preset, with the guessed values; None for other raws."""
-    values = Values(merged_header(scan_headers(raw)))
+    values = HeaderValues(merged_header(scan_headers(raw)))
     if find_instrument(values.text("INSTRUME") or "", values.text("TELESCOP") or "") is None:
         return None
     with tempfile.TemporaryDirectory(prefix="rapid-camera-") as folder:

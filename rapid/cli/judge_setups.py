@@ -12,7 +12,7 @@ from pathlib import Path
 from payloads.raw.camera_samples import merged_header, read_image_type
 from payloads.raw.segments import image_shape
 from rapid.cli.camera_new import scan_headers
-from rapid.definitions.exposure.values import Values
+from rapid.definitions.exposure.values import HeaderValues
 from rapid.errors import NotFoundError, RawError, UnreadableRawError
 
 FOCAL_LENGTH_TOLERANCE = 0.1
@@ -62,7 +62,7 @@ def read_setup(path: Path) -> FileSetup:
         raise UnreadableRawError(f"the file cannot be read: {error.strerror}") from error
     if not structure.images:
         raise RawError("the file has no image")
-    values = Values(merged_header(structure))
+    values = HeaderValues(merged_header(structure))
     return FileSetup(
         path=path,
         is_sky=read_image_type(structure).is_sky,

@@ -94,9 +94,9 @@ def _describe_selection(text: str, camera: "Camera", phase: int, n_phases: int, 
 
 
 def _format_ranges(ids: frozenset[int]) -> str:
-    from rapid.definitions.patterns.pattern import find_runs
+    from rapid.definitions.patterns.pattern import find_consecutive_ranges
 
-    return ",".join(str(first) if first == last else f"{first}-{last}" for first, last in find_runs(ids))
+    return ",".join(str(first) if first == last else f"{first}-{last}" for first, last in find_consecutive_ranges(ids))
 
 
 def _list_patterns(camera: "Camera", *, as_json: bool, plot: Path | None) -> None:

@@ -1,1 +1,1 @@
-"""The definitions of exposures, cameras, patterns, pipelines and metrics."""
+"""The definitions of exposures, cameras, detector selections (patterns), pipelines and metrics."""

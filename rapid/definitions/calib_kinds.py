@@ -1,4 +1,4 @@
-"""The kinds of calib. Commands, requests, pages, pipelines, the head and the workers all read this list.
+"""The kinds of calibration product ("calib"), such as master bias or flat. All parts of the system read this list.
 
 The list is Python and not YAML, because ``rapid --help`` and the scripting client need it and load no YAML parser.
 """
@@ -9,24 +9,26 @@ from typing import Literal
 
 @dataclass(frozen=True)
 class CalibKind:
-    """A kind of calib. The pipeline ``build_NAME`` builds it with the payload of that name, or else as a clipped mean.
+    """A kind of calibration product.
+
+    The pipeline ``build_NAME`` builds it, with the payload ``build_NAME`` if there is one, or else as a clipped mean.
 
     Attributes
     ----------
     image_types, min_inputs
         The image types and the minimum number of the exposures that it is built from.
     sequence
-        The calibration sequence after which the head builds it. A ``ramp`` is pairs of flats at several levels.
+        The calibration sequence after which it is built automatically. A ``ramp`` is pairs of flats at several levels.
     needs
         The kinds that must be built before it. If it is built as a clipped mean, any bias, dark or flat in this
         list is first applied to its input exposures.
     affects
-        The image types of the calibration exposures whose trends change when this calib is replaced.
+        The image types of the calibration exposures whose measured metrics change when this calib is replaced.
     is_per_filter, needs_one_filter
         Whether each filter has its own calib, and whether all inputs must have the same filter.
     is_table_of_curves
-        Whether its table has a curve for each amp; excluded amps then have no row.
-    can_wait
+        Whether it is a table with a fitted curve for each amplifier; excluded amplifiers then have no row.
+    can_be_deferred
         Whether its build may be deferred until the backlog is processed. The previous night's calib is good enough
         to be used in the meantime.
     """
@@ -42,7 +44,7 @@ class CalibKind:
     is_per_filter: bool = False
     needs_one_filter: bool = False
     is_table_of_curves: bool = False
-    can_wait: bool = False
+    can_be_deferred: bool = False
     time_limit_s: float = 600.0
 
 
@@ -109,7 +111,7 @@ _KINDS = (
         sequence="darks_and_flats",
         needs=("bias", "dark", "flat"),
         affects=("bias", "dark", "flat"),
-        can_wait=True,
+        can_be_deferred=True,
         time_limit_s=900.0,
     ),
 )
@@ -117,6 +119,7 @@ _KINDS = (
 CALIB_KINDS = {kind.name: kind for kind in _KINDS}
 
 GAINS = CalibKind("gains", "Measured like a calib, but only reported.", image_types=("flat",))
+"""The gains of a pair of flats. They are computed like a calib, but never applied, so they are not in `CALIB_KINDS`."""
 
 
 def calib_kind(name: str) -> CalibKind:
@@ -125,7 +128,7 @@ def calib_kind(name: str) -> CalibKind:
 
 
 def kinds_built_after(sequence: str) -> list[str]:
-    """Return the kinds that the head builds after a sequence, starting with those that have the fewest prerequisites.
+    """Return the kinds that are built automatically after a calibration sequence, fewest prerequisites first.
 
     Examples
     --------

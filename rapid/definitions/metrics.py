@@ -27,26 +27,26 @@ from rapid.errors import ConfigurationError
 PACKAGED = Path(__file__).with_name("metrics.yaml")
 PATH_VARIABLE = "RAPID_METRICS_PATH"
 
-_STATISTIC = re.compile(r"(.+)_(median|mean|scatter|total|min|max|stdev|rms|spread|p10|p90)")
-_ERROR = re.compile(r"(.+)_error(_.+)?")
+_STATISTIC_NAME = re.compile(r"(.+)_(median|mean|scatter|total|min|max|stdev|rms|spread|p10|p90)")
+_UNCERTAINTY_NAME = re.compile(r"(.+)_error(_.+)?")
 _DETECTOR_COUNT_PREFIX = "n_detectors_"
-_SYMBOLS = {
+_UNIT_SYMBOLS = {
     "arcsec": "″", "electron": "e⁻", "adu": "ADU", "um": "µm", "pix": "px", "deg_C": "°C", "Mbyte": "MB", "byte": "B", " / ": "/"
 }  # fmt: skip
 
 
-class Tile(FrozenModel):
-    """The use of a metric in a tile of the display, which shows one big number."""
+class DisplayTile(FrozenModel):
+    """How a metric appears in a tile of the web display: a box that shows one large number."""
 
     id: str = Field(description="Metrics with the same id are alternatives: the first measured one is shown.")
     page: Literal["sky", "calibration"] = "sky"
     title: str = ""
     is_note: bool = Field(default=False, description="Show it as a small note below the tile.")
     is_optional: bool = Field(default=False, description="Show the tile only in nights with a measured value.")
-    needs: str = Field(default="", description="Source of the measurement, shown if there is no value.")
+    needs: str = Field(default="", description="What the measurement requires; shown if there is no value.")
 
 
-class ReportUsage(FrozenModel):
+class NightReportUsage(FrozenModel):
     """The use of a metric in the reports of a night."""
 
     title: str = ""
@@ -56,11 +56,11 @@ class ReportUsage(FrozenModel):
         description="Tab and name of its plot in RubinTV's report; metrics with the same plot are alternatives.",
     )
     is_plotted: bool = Field(default=False, description="Plot it through the night in our own report.")
-    better: Literal["smaller", "larger"] = "smaller"
+    better: Literal["smaller", "larger"] = "smaller"  # the direction in which values are better
 
 
 class RubinTVColumn(FrozenModel):
-    """A column of RubinTV's table; the fields are those of the columns in ``rubintv.yaml``."""
+    """A column of the table in RubinTV, the observatory's web display. The fields are those in ``rubintv.yaml``."""
 
     name: str
     digits: int = Field(default=4, ge=1)
@@ -69,11 +69,11 @@ class RubinTVColumn(FrozenModel):
 
 
 class ConsDBColumn(FrozenModel):
-    """Columns of ConsDB's quick-look tables for a metric."""
+    """The names of a metric's columns in the quick-look tables of ConsDB, the observatory's consolidated database."""
 
-    detector: str = ""
+    detector: str = ""  # column with the value of each detector
     visit: str = Field(default="", description="Column with the minimum, median and maximum over the detectors.")
-    visit_total: str = ""
+    visit_total: str = ""  # column with the sum over the detectors
     exposure: str = Field(default="", description="Column with the median, mean and maximum over the detectors.")
     whole: str = Field(default="", description="Column of a visit for a metric of the whole exposure.")
     whole_exposure: str = Field(default="", description="Column of an exposure for a metric of the whole exposure.")
@@ -91,8 +91,8 @@ class MetricDescription(FrozenModel):
     of_exposure: bool = Field(default=False, description="Measured on a whole exposure, not on each detector.")
     column: bool = Field(default=False, description="Show it among the first columns of a night's table.")
     map: str = Field(default="", pattern=r"^\w*$", description="Product with its map of the focal plane, if any.")
-    tile: Tile | None = None
-    report: ReportUsage | None = None
+    tile: DisplayTile | None = None
+    report: NightReportUsage | None = None
     rubintv: dict[str, RubinTVColumn] = Field(default_factory=dict, description="By group of columns.")
     consdb: ConsDBColumn = ConsDBColumn()
 
@@ -101,7 +101,7 @@ class MetricDescription(FrozenModel):
         """The symbol of the unit."""
         return unit_to_symbol(self.unit or "")
 
-    def with_more(self, other: "MetricDescription") -> "MetricDescription":
+    def updated_with(self, other: "MetricDescription") -> "MetricDescription":
         """Return this description, updated with the fields that another entry sets."""
         return self.model_copy(update={field: getattr(other, field) for field in other.model_fields_set})
 
@@ -114,12 +114,14 @@ class MetricTable(FrozenModel):
         default_factory=dict, description="By name; * in it stands for any text."
     )
 
-    def with_more(self, other: "MetricTable") -> "MetricTable":
+    def updated_with(self, other: "MetricTable") -> "MetricTable":
         """Return this table updated by the entries of another."""
         metrics = dict(self.metrics)
         for name, metric in other.metrics.items():
-            metrics[name] = metrics[name].with_more(metric) if name in metrics else metric
+            metrics[name] = metrics[name].updated_with(metric) if name in metrics else metric
         return MetricTable(units=self.units | other.units, metrics=metrics)
+
+    with_more = updated_with  # its former name
 
     def describe(self, name: str) -> MetricDescription:
         """Return the description of a metric, from its entry and from its name."""
@@ -127,9 +129,9 @@ class MetricTable(FrozenModel):
         description = (
             _describe_statistic(self.describe(base), statistic)
             if statistic
-            else self._describe_by_name(name).with_more(self._match_wildcard(name))
+            else self._describe_by_name(name).updated_with(self._match_wildcard(name))
         )
-        return description.with_more(self.metrics.get(name, MetricDescription()))
+        return description.updated_with(self.metrics.get(name, MetricDescription()))
 
     def _describe_by_name(self, name: str) -> MetricDescription:
         suffix = next((candidate for candidate in _iter_suffixes(name) if candidate in self.units), "")
@@ -141,10 +143,10 @@ class MetricTable(FrozenModel):
     def _match_wildcard(self, name: str) -> MetricDescription:
         """Return the first entry with a ``*`` that matches a name; an empty one if there is none."""
         for pattern, metric in self.metrics.items():
-            before, star, after = pattern.partition("*")
-            if star and len(name) >= len(pattern) and name.startswith(before) and name.endswith(after):
-                part = name[len(before) : len(name) - len(after)].replace("_", " ")
-                return metric.model_copy(update={"title": metric.title.replace("*", part)})
+            prefix, star, suffix = pattern.partition("*")
+            if star and len(name) >= len(pattern) and name.startswith(prefix) and name.endswith(suffix):
+                matched_text = name[len(prefix) : len(name) - len(suffix)].replace("_", " ")
+                return metric.model_copy(update={"title": metric.title.replace("*", matched_text)})
         return MetricDescription()
 
 
@@ -160,19 +162,19 @@ def split_metric_name(name: str) -> tuple[str, str]:
     """
     if name.startswith(_DETECTOR_COUNT_PREFIX):
         return name.removeprefix(_DETECTOR_COUNT_PREFIX), "detectors"
-    if match := _STATISTIC.fullmatch(name):
+    if match := _STATISTIC_NAME.fullmatch(name):
         return match[1], match[2]
-    if match := _ERROR.fullmatch(name):
+    if match := _UNCERTAINTY_NAME.fullmatch(name):
         return f"{match[1]}{match[2] or ''}", "error"
     return name, ""
 
 
-def summary_name(name: str) -> str:
-    """Return the name of a metric in a summary, which has the median of metrics that are measured on each detector.
+def metric_name_in_summary(name: str) -> str:
+    """Return a metric's name in an exposure's summary. Per-detector metrics appear there as their median.
 
     Examples
     --------
-    >>> summary_name("psf_e"), summary_name("best_focus_mm"), summary_name("n_stars_total")
+    >>> metric_name_in_summary("psf_e"), metric_name_in_summary("best_focus_mm"), metric_name_in_summary("n_stars_total")
     ('psf_e_median', 'best_focus_mm', 'n_stars_total')
     """
     return name if split_metric_name(name)[1] or describe(name).of_exposure else f"{name}_median"
@@ -209,7 +211,7 @@ def unit_to_symbol(unit: str) -> str:
     """
     if unit == "deg":
         return "°"
-    for name, symbol in _SYMBOLS.items():
+    for name, symbol in _UNIT_SYMBOLS.items():
         unit = unit.replace(name, symbol)
     return unit.replace("2", "²")
 
@@ -232,7 +234,7 @@ def load_metrics(*folders: Path) -> MetricTable:
             for name in site_table.metrics:
                 if suggestion := find_misspelled(name, table.metrics):
                     raise ConfigurationError(PATH_VARIABLE, f"{file}: metrics.{name}: did you mean {suggestion}?")
-            table = table.with_more(site_table)
+            table = table.updated_with(site_table)
     return table
 
 
@@ -258,8 +260,10 @@ def _read(file: Path) -> MetricTable:
 
 
 @lru_cache(maxsize=4)
-def _load_table(path: str) -> MetricTable:
-    return load_metrics(*definition_folders("metrics"), *(Path(part) for part in path.split(os.pathsep) if part))
+def _load_table(search_path: str) -> MetricTable:
+    return load_metrics(
+        *definition_folders("metrics"), *(Path(folder) for folder in search_path.split(os.pathsep) if folder)
+    )
 
 
 def check_site_metrics() -> None:
@@ -269,13 +273,13 @@ def check_site_metrics() -> None:
 
 
 def metric_table() -> MetricTable:
-    """Return the table of this installation: ours, with the entries of installed packages and of the site."""
+    """Return the metric table of this installation: the packaged one, updated by installed packages and the site."""
     return _load_table(os.environ.get(PATH_VARIABLE, ""))
 
 
 @lru_cache(maxsize=4)
-def _load_catalogue(path: str) -> Mapping[str, MetricDescription]:
-    table = _load_table(path)
+def _load_catalogue(search_path: str) -> Mapping[str, MetricDescription]:
+    table = _load_table(search_path)
     return MappingProxyType({name: table.describe(name) for name in table.metrics})
 
 
@@ -285,7 +289,7 @@ def metric_catalogue() -> Mapping[str, MetricDescription]:
 
 
 def check_metric(name: str) -> str:
-    """Return a metric name, or a pattern with * and ?, unless it is a misspelling of a listed metric.
+    """Return a metric name, which may have the wildcards * and ?, unless it is a misspelling of a listed metric.
 
     Other unknown names are accepted, because a site's payloads may have metrics that are not listed.
 
@@ -305,18 +309,30 @@ def check_metric(name: str) -> str:
     prefix = re.split(r"[*?\[]", name)[0]
     catalogue = metric_catalogue()
     if prefix == name:
-        parts = [name, split_metric_name(name)[0]]
-        is_known = any(fnmatchcase(part, listed) for listed in catalogue for part in parts)
+        name_variants = [name, split_metric_name(name)[0]]
+        is_known = any(fnmatchcase(variant, listed_name) for listed_name in catalogue for variant in name_variants)
         mistakes = (
-            () if is_known else ((part, correct) for part in parts if (correct := find_misspelled(part, catalogue)))
+            ()
+            if is_known
+            else (
+                (variant, correct_name)
+                for variant in name_variants
+                if (correct_name := find_misspelled(variant, catalogue))
+            )
         )
         suggestion = next(
-            (name.replace(part, correct) if part in name else correct for part, correct in mistakes), None
+            (
+                name.replace(variant, correct_name) if variant in name else correct_name
+                for variant, correct_name in mistakes
+            ),
+            None,
         )
-    elif any(listed.startswith(prefix) for listed in catalogue):
+    elif any(listed_name.startswith(prefix) for listed_name in catalogue):
         suggestion = None
     else:
-        prefixes = {listed[: len(prefix) + extra]: listed for extra in (-1, 1, 0) for listed in catalogue}
+        prefixes = {
+            listed_name[: len(prefix) + extra]: listed_name for extra in (-1, 1, 0) for listed_name in catalogue
+        }
         suggestion = prefixes.get(find_misspelled(prefix, prefixes) or "")
     if suggestion is not None:
         raise ValueError(f"no metric {name}; did you mean {suggestion}?")
@@ -324,8 +340,8 @@ def check_metric(name: str) -> str:
 
 
 @lru_cache(maxsize=4096)
-def _describe(path: str, name: str) -> MetricDescription:
-    return _load_table(path).describe(name)
+def _describe(search_path: str, name: str) -> MetricDescription:
+    return _load_table(search_path).describe(name)
 
 
 def describe(name: str) -> MetricDescription:

@@ -1,4 +1,4 @@
-"""The folder in which an installation keeps what it has learned about the sky: Gaia stars and camera orientations."""
+"""Names of the folder that caches astrometric reference data: Gaia stars and the measured orientations of cameras."""
 
 SKY_FOLDER = "sky"
 """The name of the folder within the data folder."""

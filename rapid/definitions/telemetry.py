@@ -6,32 +6,34 @@ from pydantic import Field
 
 from rapid.documents import FrozenModel
 
-Name = Annotated[str, Field(min_length=1, max_length=200)]
-Where = dict[Name, str | bool | int | Annotated[float, Field(allow_inf_nan=False)]]
+InfluxName = Annotated[str, Field(min_length=1, max_length=200)]
+SampleFilter = dict[InfluxName, str | bool | int | Annotated[float, Field(allow_inf_nan=False)]]
 
 
 class SeriesName(FrozenModel):
-    """One field of a measurement in the telemetry archive."""
+    """Identifies a time series in the telemetry database (InfluxDB): a measurement (its term for a table) and a field."""
 
-    measurement: Name
-    field: Name
-    where: Where = Field(default_factory=dict, description="Only samples with these tags or fields: {salIndex: 301}.")
+    measurement: InfluxName
+    field: InfluxName
+    where: SampleFilter = Field(
+        default_factory=dict, description="Only samples with these tags or fields: {salIndex: 301}."
+    )
 
 
 class SeriesStatistic(SeriesName):
-    """One number from the newest samples of a series."""
+    """A statistic (``take``) of the samples of a series in the last ``last_s`` seconds."""
 
     last_s: float = Field(default=60.0, gt=0, le=86_400, description="Age of the oldest sample that counts [s].")
     take: Literal["mean", "median", "min", "max", "spread", "stddev", "sum", "last"] = "mean"
     every_s: float = Field(default=60.0, ge=1, le=86_400, description="Time between two queries [s].")
 
 
-def describe_mixture(sensors: dict[str, list[str]]) -> str:
-    """Return the end of a sentence about a series that mixes sensors, given the values that tell them apart.
+def describe_mixed_sensors(sensors: dict[str, list[str]]) -> str:
+    """Return the end of a warning that a series mixes several sensors. ``sensors`` has the differing values of each tag.
 
     Examples
     --------
-    >>> describe_mixture({"salIndex": ["204", "301"]}), describe_mixture({})
+    >>> describe_mixed_sensors({"salIndex": ["204", "301"]}), describe_mixed_sensors({})
     ('mixes 2 sensors (salIndex 204, 301). Select one, as in `where: {salIndex: 204}`.', '')
     """
     if not sensors:

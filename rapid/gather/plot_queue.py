@@ -25,7 +25,7 @@ from rapid.base.runtime.tasks import run_unless_set
 from rapid.board.dispatch.board import AsyncBoard
 from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.definitions.exposure.times import chronological_key
-from rapid.definitions.pipeline.models import is_build
+from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import Retry, StoreError
 from rapid.gather.plot_messages import PLOTS_DURATION, NightTask, PlotProcessResponse, PlotProcessTask, PlotTask
 from rapid.stores.nightlog.night import strip_details
@@ -97,7 +97,7 @@ class PlotQueue:
 
     def enqueue(self, summary: ExposureSummary) -> None:
         """Add a summary to the queue, in place of an older version of it. Call this from the event loop's thread."""
-        if is_build(summary.pipeline):
+        if is_calib_build_pipeline(summary.pipeline):
             return
         batch = _make_batch_key(summary)
         self._waiting.pop(batch.id, None)

@@ -23,7 +23,7 @@ from rapid.board.dispatch.settings import GATHER_LEASE_MS
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
-from rapid.definitions.pipeline.models import base_pipeline_name, is_build
+from rapid.definitions.pipeline.models import base_pipeline_name, is_calib_build_pipeline
 from rapid.errors import LeaseLostError, RapidError, Retry, StoreError
 from rapid.gather.afterburner import add_afterburner, find_base_summary
 from rapid.gather.decide import is_waiting_for_raws, summarise
@@ -246,7 +246,7 @@ class SummaryMaker:
         detector_results = self._results.results(
             summary.exposure, camera=summary.camera, run=summary.run, pipeline=summary.pipeline
         )
-        if self._draws_mosaics and not is_build(gather.batch.pipeline):
+        if self._draws_mosaics and not is_calib_build_pipeline(gather.batch.pipeline):
             with self._drawing_lock:  # one at a time, because the images of a whole focal plane are large
                 add_mosaics(summary, detector_results, self._products, self._array_pool)
         self._add_field_metrics(summary, detector_results)

@@ -12,7 +12,7 @@ import redis
 
 from rapid.board.dispatch import keys
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
-from rapid.definitions.pipeline.models import is_build
+from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 from replay.checking.invariants import RUN, RawStateChecker, truncate_problems
@@ -115,7 +115,7 @@ def late_starts(history: JobHistory) -> Iterator[str]:
     by_pipeline: dict[str, list[tuple[int, int, str, int]]] = {}
     for (batch, detector), starts in history.starts.items():
         key = BatchKey.parse(batch)
-        if key.run == RUN and batch in history.posted_ms and not is_build(key.pipeline):
+        if key.run == RUN and batch in history.posted_ms and not is_calib_build_pipeline(key.pipeline):
             by_pipeline.setdefault(key.pipeline, []).append((starts[0], key.exposure_id, batch, detector))
     for started in by_pipeline.values():
         started.sort()
@@ -158,7 +158,7 @@ def changed_controls(versions: Iterable[ExposureSummary]) -> Iterator[str]:
     """I9: an exposure records its control state, and never changes it."""
     first: dict[tuple[int, str], object] = {}
     for summary in sorted(versions, key=lambda entry: (entry.exposure, entry.pipeline, entry.version)):
-        if summary.run != RUN or is_build(summary.pipeline):
+        if summary.run != RUN or is_calib_build_pipeline(summary.pipeline):
             continue
         if "version" not in summary.control:
             yield f"{summary.exposure} {summary.pipeline}: its summary records no control state"

@@ -18,7 +18,7 @@ from astropy.io import fits
 from rapid.board.dispatch.board import Board
 from rapid.board.dispatch.models import BatchKey, BatchState
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.pipeline.models import AFTER, Pipeline, base_pipeline_name, is_build
+from rapid.definitions.pipeline.models import AFTERBURNER_SUFFIX, Pipeline, base_pipeline_name, is_calib_build_pipeline
 from rapid.errors import NotFoundError
 from rapid.head.services.run_plans import RunPlans
 from rapid.stores.products.directory import DirectoryStore
@@ -152,7 +152,7 @@ class RawStateChecker:
         states = [self._board.state(key) for key in self._board.recent(MAX_BATCHES)]
         batches: dict[int, list[BatchState]] = {}
         for state in states:
-            if state is not None and not is_build(state.key.pipeline):
+            if state is not None and not is_calib_build_pipeline(state.key.pipeline):
                 batches.setdefault(state.key.exposure_id, []).append(state)
         return batches
 
@@ -161,10 +161,10 @@ class RawStateChecker:
         final_states = {exposure_id: ExposureStates() for exposure_id in self._delivered.raws}
         for exposure_id, exposure_states in final_states.items():
             for pipeline, detectors in self._results.finished_detectors(self._camera, exposure_id).items():
-                if not is_build(pipeline):
+                if not is_calib_build_pipeline(pipeline):
                     exposure_states.add(pipeline, "finished", detectors)
         for row in self._results.failures(self._camera, limit=QUERY_LIMIT):
-            if not is_build(row["pipeline"]):
+            if not is_calib_build_pipeline(row["pipeline"]):
                 final_states.setdefault(row["exposure"], ExposureStates()).add(
                     row["pipeline"], "failed", [row["detector"]]
                 )
@@ -249,7 +249,7 @@ class RawStateChecker:
             for pipeline, stored_detectors in self._results.finished_detectors(self._camera, exposure_id).items():
                 n_finished += len(stored_detectors) if (exposure_id, pipeline) not in queued else 0
                 summary = self._results.latest_summary(self._camera, exposure_id, pipeline=pipeline)
-                if summary is not None and (exposure_id, pipeline + AFTER) not in queued:
+                if summary is not None and (exposure_id, pipeline + AFTERBURNER_SUFFIX) not in queued:
                     n_finished += summary.n_afterburned
         counters = self._board.status().counters
         counted = counters.get("finished", 0) - counters.get("results_replaced", 0)
@@ -334,7 +334,7 @@ class RawStateChecker:
                 delivery = raws.get(result.detector)
                 if (
                     delivery is not None
-                    and not is_build(result.pipeline)
+                    and not is_calib_build_pipeline(result.pipeline)
                     and result.provenance.raw_sha256 != delivery.sha256
                 ):
                     yield f"{exposure_id} detector {result.detector}: result of another raw"
@@ -364,7 +364,7 @@ class RawStateChecker:
             yield f"{key} belongs to no summary, and no gather ended while it was made"
 
     def _find_result_problems(self, result: DetectorResult) -> Iterator[str]:
-        if is_build(result.pipeline):
+        if is_calib_build_pipeline(result.pipeline):
             return
         key = result.products.get("binned")
         if key is None:

@@ -14,7 +14,7 @@ from payloads.raw.segments import SegmentReader, Segments
 from rapid.definitions.camera.models import Amp, Detector
 from rapid.definitions.exposure.fits_header import FitsStructure, scan
 from rapid.errors import ConfigurationError
-from replay.simulated.fits_writer import Value, raw_bytes
+from replay.simulated.fits_writer import CardValue, raw_bytes
 
 N_STAMPS = 48
 STAMP_PX = 32
@@ -28,7 +28,7 @@ def keep_rice(structure: FitsStructure, data: bytes, detector: Detector) -> byte
     if any(hdu.is_compressed_image for hdu in structure.hdus):
         return data
     segments = SegmentReader().read(structure, detector)
-    primary: dict[str, Value] = {
+    primary: dict[str, CardValue] = {
         key: value
         for key, value in structure.primary.items()
         if key not in {"SIMPLE", "BITPIX", "NAXIS", "EXTEND", "COMMENT", "HISTORY", ""}

@@ -13,7 +13,7 @@ from rapid.definitions.camera.models import Amp, Detector
 from rapid.definitions.exposure.fits_cards import BLOCK as BLOCK
 from rapid.definitions.exposure.fits_cards import CARD as CARD
 from rapid.definitions.exposure.fits_cards import Cards as Cards
-from rapid.definitions.exposure.fits_cards import Value as Value
+from rapid.definitions.exposure.fits_cards import CardValue as CardValue
 from rapid.definitions.exposure.fits_cards import card as card
 from rapid.definitions.exposure.fits_cards import card_text as card_text
 from rapid.definitions.exposure.fits_cards import format_cards as format_cards
@@ -30,7 +30,7 @@ def _format_section(x0: int, x1: int, y0: int, y1: int) -> str:
     return f"[{x0}:{x1},{y0}:{y1}]"
 
 
-def _segment_cards(amp: Amp, detector: Detector, channel: int) -> list[tuple[str, Value, str]]:
+def _segment_cards(amp: Amp, detector: Detector, channel: int) -> list[tuple[str, CardValue, str]]:
     box, trimmed = amp.data, amp.trimmed
     x0, x1 = trimmed.x0 + 1, trimmed.x1
     y0, y1 = trimmed.y0 + 1, trimmed.y1
@@ -54,7 +54,7 @@ def segment_hdu(pixels: NDArray[np.int32], amp: Amp, detector: Detector, channel
     ny, nx = pixels.shape
     segment_cards = _segment_cards(amp, detector, channel)
     if not compress:
-        cards: list[tuple[str, Value, str]] = [
+        cards: list[tuple[str, CardValue, str]] = [
             ("XTENSION", "IMAGE", ""),
             ("BITPIX", 32, ""),
             ("NAXIS", 2, ""),
@@ -100,7 +100,7 @@ def segment_hdu(pixels: NDArray[np.int32], amp: Amp, detector: Detector, channel
 def conditions_hdu(temperature_c: float) -> bytes:
     """Return the small table of electronics conditions that follows the segments."""
     row = np.array([temperature_c], dtype=">f4").tobytes()
-    cards: list[tuple[str, Value, str]] = [
+    cards: list[tuple[str, CardValue, str]] = [
         ("XTENSION", "BINTABLE", ""),
         ("BITPIX", 8, ""),
         ("NAXIS", 2, ""),
@@ -118,7 +118,7 @@ def conditions_hdu(temperature_c: float) -> bytes:
 
 
 def raw_bytes(
-    primary: Mapping[str, Value], stack: NDArray[np.int32], detector: Detector, *, compress: bool = True
+    primary: Mapping[str, CardValue], stack: NDArray[np.int32], detector: Detector, *, compress: bool = True
 ) -> bytes:
     """Return the bytes of a raw FITS file.
 
@@ -129,7 +129,7 @@ def raw_bytes(
     stack : ndarray of shape (n_amps, raw_height, raw_width), int32, ADU
         Segments in the order of the detector's amps.
     """
-    cards: list[tuple[str, Value, str]] = [
+    cards: list[tuple[str, CardValue, str]] = [
         ("SIMPLE", True, "conforms to FITS standard"),
         ("BITPIX", 8, ""),
         ("NAXIS", 0, ""),

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import TypeVar
 
 from rapid.errors import ConfigurationError
-from replay.simulated.fits_writer import Value, card_text
+from replay.simulated.fits_writer import CardValue, card_text
 
 OBS_ID, DETECTOR = "{obs_id}", "{detector}"
 
@@ -24,7 +24,7 @@ _SECTION = re.compile(r"\[(night|detector|exposure|raw)((?: [A-Za-z0-9_]+)*)\]")
 _LINE = re.compile(r"(?P<key>[^=]{1,64}?)\s*=\s?(?P<value>.*)")
 _INTEGER = re.compile(r"[+-]?\d+$")
 
-HeaderValues = dict[str, Value]
+HeaderValues = dict[str, CardValue]
 Name = TypeVar("Name", bound=Hashable)
 
 
@@ -35,7 +35,7 @@ class RawMetadata:
     exposure: int
     obs_id: str
     detector: str
-    header: Mapping[str, Value]
+    header: Mapping[str, CardValue]
 
 
 @dataclass
@@ -71,7 +71,7 @@ class NightHeaders:
             headers._store_key(key, all_raws, [cards.get(key, _ABSENT) for cards in templated])
         return headers
 
-    def _store_key(self, key: str, raws: list[RawMetadata], values: "list[Value | _Absent]") -> None:
+    def _store_key(self, key: str, raws: list[RawMetadata], values: "list[CardValue | _Absent]") -> None:
         """Store a key at the most general level at which its value is constant."""
         first = values[0]
         if not isinstance(first, _Absent) and all(_is_same_card(value, first) for value in values):
@@ -188,27 +188,29 @@ def _is_same_card(first: object, other: object) -> bool:
     return type(first) is type(other) and first == other
 
 
-def _group_values(names: Sequence[Name], values: "Sequence[Value | _Absent]") -> "dict[Name, Value | _Absent] | None":
+def _group_values(
+    names: Sequence[Name], values: "Sequence[CardValue | _Absent]"
+) -> "dict[Name, CardValue | _Absent] | None":
     """Return the value for each name, or None if any name has several different values."""
-    by_name: dict[Name, Value | _Absent] = {}
+    by_name: dict[Name, CardValue | _Absent] = {}
     for name, value in zip(names, values, strict=True):
         if not _is_same_card(by_name.setdefault(name, value), value):
             return None
     return by_name
 
 
-def _insert_placeholders(raw: RawMetadata, value: Value) -> Value:
+def _insert_placeholders(raw: RawMetadata, value: CardValue) -> CardValue:
     if not isinstance(value, str):
         return value
     text = value.encode("ascii", "replace").decode().rstrip()  # FITS ignores blanks at the end
     return text.replace(raw.obs_id, OBS_ID).replace(raw.detector, DETECTOR)
 
 
-def _format_card(item: tuple[str, Value]) -> str:
+def _format_card(item: tuple[str, CardValue]) -> str:
     return card_text(*item).rstrip()
 
 
-def _read_value(text: str, number: int) -> Value:
+def _read_value(text: str, number: int) -> CardValue:
     text = text.strip()
     if not text:
         return None

@@ -12,7 +12,7 @@ from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.naming import raw_key
 from rapid.errors import ConfigurationError
-from replay.simulated.fits_writer import Value, raw_bytes, write_atomically
+from replay.simulated.fits_writer import CardValue, raw_bytes, write_atomically
 from replay.simulated.plan import NightPlan, PlannedExposure
 from replay.simulated.render import Renderer, StarTruth
 
@@ -38,7 +38,7 @@ def directory_sink(root: Path) -> Sink:
     return put
 
 
-def primary_header(exposure: PlannedExposure, camera: Camera, detector: Detector) -> dict[str, Value]:
+def primary_header(exposure: PlannedExposure, camera: Camera, detector: Detector) -> dict[str, CardValue]:
     """Return the primary header's keys as the camera writes them."""
     begin = exposure.begin.isoformat(timespec="milliseconds")
     mjd = (

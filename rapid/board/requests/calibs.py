@@ -14,7 +14,7 @@ from payloads.verification.thresholds import load_thresholds
 from rapid.board.requests.calib_actions import MAX_CALIBS as MAX_CALIBS  # others import it from here
 from rapid.board.requests.calib_actions import CalibAction, CalibStatus
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.pipeline.models import is_build
+from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import NotFoundError, RapidError
 from rapid.stores.calibs.replace import withdraw
 from rapid.stores.results.models import CalibRecord, CalibState, DetectorResult
@@ -160,7 +160,9 @@ def read_verification(
         for result in results.results(exposure, camera=camera.name, run=run, pipeline=pipeline)
         if result.verification is not None
     ]
-    chosen = min(((is_build(result.pipeline), result.pipeline) for result in verified), default=(False, ""))[1]
+    chosen = min(
+        ((is_calib_build_pipeline(result.pipeline), result.pipeline) for result in verified), default=(False, "")
+    )[1]
     verified = [result for result in verified if result.pipeline == chosen]
     verdict = roll_up_results(verified, camera=camera, thresholds=load_thresholds(thresholds))
     if verdict is None:

@@ -17,7 +17,13 @@ from rapid.definitions.camera.models import Camera, Purpose
 from rapid.definitions.exposure.spellings import check_exposure_id, find_detectors
 from rapid.definitions.metrics import check_metric
 from rapid.definitions.patterns import PatternError, parse_pattern
-from rapid.definitions.pipeline.models import LAST, WHOLE, Pipeline, PipelineRegistry, base_pipeline_name
+from rapid.definitions.pipeline.models import (
+    LAST_PAYLOAD_KEY,
+    PIPELINE_CONFIG_KEY,
+    Pipeline,
+    PipelineRegistry,
+    base_pipeline_name,
+)
 from rapid.definitions.pipeline.store import find_payload, load_pipeline
 from rapid.definitions.telemetry import SeriesName
 from rapid.errors import BadRequestError, ConfigurationError, NotFoundError
@@ -70,9 +76,9 @@ def check_config(pipeline: Pipeline, config: Mapping[str, Mapping[str, Any]]) ->
     """
     afterburner = pipeline.afterburner if pipeline.after_runs == "every" else ()
     payload_names = [step.payload for step in (*pipeline.steps, *afterburner)]
-    _check_last_step_setting(pipeline, config.get(WHOLE, {}))
+    _check_last_step_setting(pipeline, config.get(PIPELINE_CONFIG_KEY, {}))
     for name in config:
-        if name not in payload_names and name != WHOLE:
+        if name not in payload_names and name != PIPELINE_CONFIG_KEY:
             payloads = ", ".join(payload_names)
             raise BadRequestError(
                 f"config.{name[:60]}", f"pipeline {pipeline.name} has no such payload (it has {payloads})"
@@ -94,9 +100,10 @@ def check_config(pipeline: Pipeline, config: Mapping[str, Mapping[str, Any]]) ->
 def _check_last_step_setting(pipeline: Pipeline, pipeline_settings: Mapping[str, Any]) -> None:
     steps = [step.payload for step in pipeline.steps]
     for setting, value in pipeline_settings.items():
-        if setting != LAST or value not in steps:
+        if setting != LAST_PAYLOAD_KEY or value not in steps:
             raise BadRequestError(
-                f"config.{WHOLE}.{setting[:60]}", f"only {LAST} can be set for a whole pipeline: {' or '.join(steps)}"
+                f"config.{PIPELINE_CONFIG_KEY}.{setting[:60]}",
+                f"only {LAST_PAYLOAD_KEY} can be set for a whole pipeline: {' or '.join(steps)}",
             )
 
 

@@ -34,7 +34,7 @@ from rapid.board.requests.query import read_data_query
 from rapid.board.requests.reading import read_json, read_spec
 from rapid.board.requests.store import AsyncRequestBoard
 from rapid.board.requests.waiters import TooManyWaitersError, Waiters
-from rapid.definitions.pipeline.models import LAST, WHOLE, Pipeline, PipelineRegistry
+from rapid.definitions.pipeline.models import LAST_PAYLOAD_KEY, PIPELINE_CONFIG_KEY, Pipeline, PipelineRegistry
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError, NotFoundError
@@ -166,7 +166,7 @@ def _translate_pipeline(name: str, parts: list[str], registry: PipelineRegistry)
         steps = [step.payload for step in pipeline.steps]
         valid_parts, fields = [name, *steps], {"pipeline": pipeline.name}
         if parts and name not in parts and (indices := [steps.index(part) for part in parts if part in steps]):
-            fields["config"] = {WHOLE: {LAST: steps[max(indices)]}}
+            fields["config"] = {PIPELINE_CONFIG_KEY: {LAST_PAYLOAD_KEY: steps[max(indices)]}}
     else:
         if _fold_name(name).startswith("verify"):
             kinds = ", ".join(f"verify{kind.title()}" for kind in _list_verifiers(registry))

@@ -20,7 +20,7 @@ from rapid.definitions.camera.sections import AmpSections, derive_shape_from_sec
 from rapid.documents import FiniteFrozenModel
 
 FALLBACK_SATURATION_E = 130_000.0
-"""Full well if a definition gives none: typical of CCDs with 10 um pixels."""
+"""Full well if a definition gives none [electron]: typical of CCDs with 10 um pixels."""
 
 
 class Electronics(FiniteFrozenModel):
@@ -35,7 +35,7 @@ class Electronics(FiniteFrozenModel):
 
 
 class AmpShape(FiniteFrozenModel):
-    """The dimensions of a raw segment [px]."""
+    """The dimensions of a raw segment, which is the untrimmed image of one amplifier [px]."""
 
     data_width: int = Field(gt=0)
     data_height: int = Field(gt=0)
@@ -65,7 +65,7 @@ class AmpRow(FiniteFrozenModel):
 
 @lru_cache(maxsize=1024)
 def _make_trimmed_box(column: int, row: int, shape: AmpShape) -> Box:
-    """Return the box of an amp in the trimmed image. It is shared by all CCDs, because a camera has thousands of amps."""
+    """Return the region of an amplifier in the trimmed image. It is cached, because a camera has thousands of them."""
     return Box(
         x0=column * shape.data_width, y0=row * shape.data_height, width=shape.data_width, height=shape.data_height
     )
@@ -145,12 +145,12 @@ class CcdType(FiniteFrozenModel):
         raw_width = shape.serial_prescan + shape.data_width + shape.serial_overscan
         raw_height = shape.data_height + shape.parallel_overscan
         data = Box(x0=shape.serial_prescan, y0=0, width=shape.data_width, height=shape.data_height)
-        serial = (
+        serial_overscan = (
             Box(x0=data.x1, y0=0, width=shape.serial_overscan, height=shape.data_height)
             if shape.serial_overscan
             else None
         )
-        parallel = (
+        parallel_overscan = (
             Box(x0=data.x0, y0=data.y1, width=shape.data_width, height=shape.parallel_overscan)
             if shape.parallel_overscan
             else None
@@ -159,7 +159,7 @@ class CcdType(FiniteFrozenModel):
         for row in self.rows:
             for index, name in enumerate(row.amps):
                 column = index if row.columns == "ascending" else len(row.amps) - 1 - index
-                values = electronics.get(name, self.electronics)
+                amp_electronics = electronics.get(name, self.electronics)
                 amps.append(
                     Amp(
                         name=name,
@@ -168,15 +168,15 @@ class CcdType(FiniteFrozenModel):
                         raw_width=raw_width,
                         raw_height=raw_height,
                         data=data,
-                        serial_overscan=serial,
-                        parallel_overscan=parallel,
+                        serial_overscan=serial_overscan,
+                        parallel_overscan=parallel_overscan,
                         flip_x=row.flip_x[index] if isinstance(row.flip_x, tuple) else row.flip_x,
                         flip_y=row.flip_y[index] if isinstance(row.flip_y, tuple) else row.flip_y,
                         trimmed=_make_trimmed_box(column, row.row, shape),
-                        gain=values.gain,
-                        read_noise=values.read_noise,
-                        saturation=values.saturation_e / values.gain,
-                        is_guess=values.is_guess,
+                        gain=amp_electronics.gain,
+                        read_noise=amp_electronics.read_noise,
+                        saturation=amp_electronics.saturation_e / amp_electronics.gain,
+                        is_guess=amp_electronics.is_guess,
                     )
                 )
         return tuple(amps)
@@ -194,7 +194,7 @@ class DetectorRow(FiniteFrozenModel):
     x_mm: float
     y_mm: float
     z_mm: float = 0.0
-    n_quarter: int = Field(default=0, ge=0, le=3)
+    n_quarter: int = Field(default=0, ge=0, le=3)  # counter-clockwise quarter turns in the focal plane
 
 
 class AmpElectronicsRow(Electronics):
@@ -205,7 +205,7 @@ class AmpElectronicsRow(Electronics):
 
 
 class CameraDefinition(FiniteFrozenModel):
-    """A camera definition whose tables have been read."""
+    """A camera definition with its CSV tables loaded. `Camera` describes the fields that both models have."""
 
     name: str
     aliases: tuple[str, ...] = ()
@@ -226,8 +226,8 @@ class CameraDefinition(FiniteFrozenModel):
     elevation_m: float = 0.0
     filters: tuple[str, ...] = ()
     adc_max: int | None = Field(default=None, gt=0)
-    night_turns_utc_h: float | None = Field(default=None, ge=0, lt=24)
-    witness_detector: int
+    night_turns_utc_h: float | None = Field(default=None, ge=0, lt=24)  # hour at which the observing day changes
+    witness_detector: int  # the detector that represents the whole camera
     aim_point: AimPoint | None = None
     ccd_types: dict[str, CcdType] = Field(min_length=1)
     other_types: tuple[str, ...] = Field(
@@ -246,13 +246,13 @@ class CameraDefinition(FiniteFrozenModel):
         if not isinstance(document, dict) or "pixel_arcsec" not in document:
             return document
         other_fields = {key: value for key, value in document.items() if key != "pixel_arcsec"}
-        is_known = document["pixel_arcsec"] is not None
-        if not is_known and "plate_scale_arcsec_per_mm" in other_fields:
+        has_pixel_scale = document["pixel_arcsec"] is not None
+        if not has_pixel_scale and "plate_scale_arcsec_per_mm" in other_fields:
             return other_fields
         try:
             pixel_mm = dict(next(iter(document["ccd_types"].values())))["pixel_mm"]
-            plate_scale = (float(document["pixel_arcsec"]) if is_known else 1.0) / float(pixel_mm)
-            return other_fields | {"plate_scale_arcsec_per_mm": plate_scale, "has_pixel_scale": is_known}
+            plate_scale = (float(document["pixel_arcsec"]) if has_pixel_scale else 1.0) / float(pixel_mm)
+            return other_fields | {"plate_scale_arcsec_per_mm": plate_scale, "has_pixel_scale": has_pixel_scale}
         except (LookupError, AttributeError, TypeError, ValueError, ZeroDivisionError, StopIteration):
             raise ValueError("pixel_arcsec must be a number, and needs pixel_mm of the first of ccd_types") from None
 
@@ -270,22 +270,22 @@ class CameraDefinition(FiniteFrozenModel):
             raise ValueError(f"witness_detector {self.witness_detector} is not among the detectors")
         if self.aim_point is not None and self.aim_point.detector not in ids:
             raise ValueError(f"aim_point: detector {self.aim_point.detector} is not among the detectors")
-        listed = {entry.detector for entry in self.amps}
+        ids_with_amp_rows = {entry.detector for entry in self.amps}
         # Rows for unknown detectors are allowed, because the table may be that of a larger camera. But if a known
         # detector also has no rows, its number was probably mistyped.
-        if listed and listed - ids and ids - listed:
+        if ids_with_amp_rows and ids_with_amp_rows - ids and ids - ids_with_amp_rows:
             raise ValueError(
-                f"amps: detector {min(listed - ids)} is not among the detectors; {min(ids - listed)} has no amps"
+                f"amps: detector {min(ids_with_amp_rows - ids)} is not among the detectors; {min(ids - ids_with_amp_rows)} has no amps"
             )
         rows = Counter((entry.detector, entry.amp) for entry in self.amps)
-        if duplicate := next((key for key, n_rows in rows.items() if n_rows > 1), None):
+        if duplicate := next((row_key for row_key, n_rows in rows.items() if n_rows > 1), None):
             raise ValueError(f"amps: amp {duplicate[1]} of detector {duplicate[0]} is listed twice")
         n_amps = Counter(entry.detector for entry in self.amps)
         max_amps = max(n_amps.values(), default=0)
-        incomplete = [key for key in sorted(listed) if n_amps[key] < max_amps]
-        if {*incomplete} - ids and {*incomplete} & ids:
-            unknown, partial = min({*incomplete} - ids), min({*incomplete} & ids)
-            raise ValueError(f"amps: detector {unknown} is not among the detectors; {partial} lacks an amp")
+        ids_with_missing_amps = [row_key for row_key in sorted(ids_with_amp_rows) if n_amps[row_key] < max_amps]
+        if {*ids_with_missing_amps} - ids and {*ids_with_missing_amps} & ids:
+            unknown_id, incomplete_id = min({*ids_with_missing_amps} - ids), min({*ids_with_missing_amps} & ids)
+            raise ValueError(f"amps: detector {unknown_id} is not among the detectors; {incomplete_id} lacks an amp")
         amps = {name for ccd_type in self.ccd_types.values() for name in ccd_type.amp_names}
         for entry in self.amps:
             if entry.amp not in amps:
@@ -313,18 +313,18 @@ class CameraDefinition(FiniteFrozenModel):
             raise ValueError("scale_down must be a positive whole number")
         rows = self.detectors
         if only is not None:
-            kept = only if isinstance(only, list) else [only]
-            if any(isinstance(item, list | dict) for item in kept):
+            only_entries = only if isinstance(only, list) else [only]
+            if any(isinstance(item, list | dict) for item in only_entries):
                 raise ValueError("only must be one list of rafts, detector names and numbers")
-            # Raws write detector 23 as 023.
-            selectors = {str(int(text)) if text.isdecimal() else text.upper() for text in map(str, kept)}
+            # File names write detector 23 as 023, so leading zeros are dropped.
+            selectors = {str(int(text)) if text.isdecimal() else text.upper() for text in map(str, only_entries)}
             names_by_id = {row.id: {row.name.upper(), row.name.split("_")[0].upper(), str(row.id)} for row in rows}
             unknown = sorted(selectors - set().union(*names_by_id.values()))
             if unknown or not selectors:
                 raise ValueError(f"only {unknown or []} keeps no detector")
             rows = tuple(row for row in rows if names_by_id[row.id] & selectors)
-        witness = changes.get("witness_detector", self.witness_detector)
-        if witness not in {row.id for row in rows} and "witness_detector" not in changes:
+        witness_detector = changes.get("witness_detector", self.witness_detector)
+        if witness_detector not in {row.id for row in rows} and "witness_detector" not in changes:
             changes["witness_detector"] = rows[len(rows) // 2].id
         types = {name: ccd_type.scaled_down(factor) for name, ccd_type in self.ccd_types.items()}
         kept_ids = {row.id for row in rows}

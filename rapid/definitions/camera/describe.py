@@ -42,18 +42,18 @@ def describe(camera: Camera) -> str:
         "",
         "  raft  detectors  purpose    type     pixels       names",
     ]
-    for raft, members in rafts.items():
+    for raft, raft_detectors in rafts.items():
         for purpose in Purpose:
-            detectors = [detector for detector in members if detector.purpose is purpose]
+            detectors = [detector for detector in raft_detectors if detector.purpose is purpose]
             if not detectors:
                 continue
             ids = f"{detectors[0].id}-{detectors[-1].id}" if len(detectors) > 1 else f"{detectors[0].id}"
             if len(detectors) > 1 and detectors[-1].id - detectors[0].id != len(detectors) - 1:
                 ids = ",".join(str(detector.id) for detector in detectors)
-            kinds = "/".join(sorted({detector.physical_type for detector in detectors}))
-            sizes = f"{detectors[0].width}x{detectors[0].height}"
+            ccd_types = "/".join(sorted({detector.physical_type for detector in detectors}))
+            size_text = f"{detectors[0].width}x{detectors[0].height}"
             slots = " ".join(detector.slot for detector in detectors)
-            lines.append(f"  {raft:<5} {ids:<10} {purpose.value.lower():<10} {kinds:<8} {sizes:<12} {slots}")
+            lines.append(f"  {raft:<5} {ids:<10} {purpose.value.lower():<10} {ccd_types:<8} {size_text:<12} {slots}")
     return "\n".join(lines)
 
 

@@ -12,7 +12,7 @@ from numpy.typing import ArrayLike, NDArray
 from rapid.definitions.camera.models import Camera, Detector
 
 _Scalar = TypeVar("_Scalar", bound=np.generic)
-_QUARTERS = ((1, 0), (0, 1), (-1, 0), (0, -1))
+_QUARTER_TURN_COS_SIN = ((1, 0), (0, 1), (-1, 0), (0, -1))
 """Exact cosine and sine of 0 to 3 quarter turns."""
 
 
@@ -30,7 +30,7 @@ def detector_to_focal_plane(
     -------
     x_mm, y_mm : ndarray of float64, mm
     """
-    cos, sin = _QUARTERS[detector.n_quarter]
+    cos, sin = _QUARTER_TURN_COS_SIN[detector.n_quarter]
     u = (np.asarray(x_px, dtype=np.float64) - (detector.width - 1) / 2) * detector.pixel_mm
     v = (np.asarray(y_px, dtype=np.float64) - (detector.height - 1) / 2) * detector.pixel_mm
     return detector.x_mm + cos * u - sin * v, detector.y_mm + sin * u + cos * v
@@ -43,7 +43,7 @@ def focal_plane_to_detector(
 
     Positions outside the detector give coordinates beyond its edges.
     """
-    cos, sin = _QUARTERS[detector.n_quarter]
+    cos, sin = _QUARTER_TURN_COS_SIN[detector.n_quarter]
     u = np.asarray(x_mm, dtype=np.float64) - detector.x_mm
     v = np.asarray(y_mm, dtype=np.float64) - detector.y_mm
     x_px = (cos * u + sin * v) / detector.pixel_mm + (detector.width - 1) / 2

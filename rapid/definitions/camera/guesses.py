@@ -1,9 +1,9 @@
-"""Find the guessed values in a camera's definition: the lines that are marked with a question."""
+"""Find the guessed values in a camera's definition: the lines that are marked with the comment ``# ?``."""
 
 import re
 from dataclasses import dataclass
 
-QUESTION = "# ?"
+GUESS_MARKER = "# ?"
 """Marks a line of a definition whose value is not from the headers."""
 
 
@@ -37,11 +37,13 @@ def find_guesses(text: str) -> list[Guess]:
     """
     guesses = []
     for number, line in enumerate(text.splitlines(), 1):
-        before, mark, question = line.partition(QUESTION)
-        setting = re.match(r"\s*(?P<off># )?(?:- )?\{?(?P<key>\w+):\s*(?P<value>.*?)\s*(?:  #.*)?$", before)
-        if mark and setting:
-            value = "" if setting["off"] else setting["value"]
+        entry_text, marker, question = line.partition(GUESS_MARKER)
+        setting = re.match(
+            r"\s*(?P<commented_out># )?(?:- )?\{?(?P<key>\w+):\s*(?P<value>.*?)\s*(?:  #.*)?$", entry_text
+        )
+        if marker and setting:
+            value = "" if setting["commented_out"] else setting["value"]
             guesses.append(Guess(number, setting["key"], value, question.strip()))
-        elif mark and not before.strip():
+        elif marker and not entry_text.strip():
             guesses.append(Guess(number, "", "", question.strip()))
     return guesses

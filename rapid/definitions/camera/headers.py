@@ -1,7 +1,7 @@
 """The ``headers`` section of a camera definition, which says which header keys hold which metadata.
 
-`rapid.definitions.exposure.common_keys` applies it to raws. The Rubin Observatory's cameras have their own translators, and
-use the preset ``rubin``, which maps nothing.
+`rapid.definitions.exposure.common_keys` applies it to raws. The Rubin Observatory's cameras have their own header
+translators, and use the preset ``rubin``, which leaves all keys as they are.
 """
 
 from typing import Any, Literal
@@ -11,7 +11,7 @@ from pydantic import Field, field_validator, model_validator
 from rapid.documents import FrozenModel
 
 IMAGE_TYPES = ("bias", "dark", "flat", "science", "acq", "focus", "cwfs", "engtest", "stuttered", "spot", "unknown")
-"""Values of `rapid.definitions.exposure.models.ImageType`, which this package must not import."""
+"""Values of `rapid.definitions.exposure.models.ImageType`, repeated here because that package imports this one."""
 
 
 class HeaderKey(FrozenModel):
@@ -39,7 +39,7 @@ class MappedKey(HeaderKey):
     )
 
     def meaning(self, text: str) -> str:
-        """Return the meaning of a header value."""
+        """Return what ``values`` maps a header value to; an unlisted value is returned unchanged."""
         return {key.strip().lower(): value for key, value in self.values.items()}.get(text.strip().lower(), text)
 
 
@@ -72,13 +72,13 @@ class AngleKey(HeaderKey):
 
 
 class GainKey(HeaderKey):
-    """Header keys with electron/ADU, for cameras whose gain can be set."""
+    """Header keys with the gain in electron/ADU, for cameras whose gain can be set."""
 
     nominal: float = Field(gt=0, description="The header value at which the definition's gain applies.")
 
 
 UNKNOWN_STEP_UM = 1.0
-"""Size that fits and plots assume for a focuser's step if none is given [um]."""
+"""Size of a focuser step that focus fits and plots assume if the definition gives none [um]."""
 
 
 class FocusKey(HeaderKey):
@@ -144,5 +144,5 @@ class HeaderKeys(FrozenModel):
 
     @property
     def is_numbered_by_time(self) -> bool:
-        """Whether the time replaces a missing sequence number."""
+        """Whether a raw without a sequence number gets one from its start time."""
         return (self.number_by or ("time" if self.preset in {"maxim", "nina", "ascom"} else "header")) == "time"

@@ -24,9 +24,10 @@ from rapid.definitions.camera.sections import AmpSections
 from rapid.documents import FrozenModel
 
 CAMERA_NAME = r"^[A-Za-z][A-Za-z0-9_-]*$"
+"""Regular expression for a valid camera name."""
 
 Parity = Literal[-1, 1]
-"""Where +x lies with +y to the north: 1 to the east, -1 to the west."""
+"""Handedness of the focal plane on the sky: if +y points north, +x points east (1) or west (-1)."""
 
 
 class Purpose(StrEnum):
@@ -76,8 +77,8 @@ class Amp(FrozenModel):
         description="Sections of the amp in an image that several amps share. Its segment is then made from the "
         "imaging columns, and its overscan on their right, the nearest column first.",
     )
-    flip_x: bool = Field(description="Raw columns run against detector x.")
-    flip_y: bool = Field(description="Raw rows run against detector y.")
+    flip_x: bool = Field(description="Whether raw columns run opposite to the detector's x axis.")
+    flip_y: bool = Field(description="Whether raw rows run opposite to the detector's y axis.")
     trimmed: Box = Field(description="Where the imaging pixels go in the trimmed detector image.")
     gain: float = Field(gt=0, description="Nominal gain [electron/ADU].")
     read_noise: float = Field(ge=0, description="Nominal read noise [electron].")
@@ -95,8 +96,8 @@ class Detector(FrozenModel):
 
     id: int = Field(ge=0, description="Detector number, unique in the camera.")
     name: str = Field(description="Name, e.g. R22_S11.")
-    raft: str
-    slot: str
+    raft: str  # the group of CCDs that it is mounted in, e.g. R22
+    slot: str  # its position within the raft, e.g. S11
     purpose: Purpose
     physical_type: str = Field(description="E2V, ITL, ITL_G, ITL_WF, ...")
     vendor: str

@@ -14,7 +14,7 @@ from rapid.errors import ConfigurationError, NotFoundError
 def canonical_name(name: str) -> str:
     """Return the exact name of a camera from its name or alias; an unknown name is returned unchanged.
 
-    An unknown name may be that of a camera whose definition only the site's roles have.
+    An unknown name is not an error, because the camera may be defined only on the machines that run the system.
 
     Examples
     --------
@@ -52,6 +52,7 @@ def validate_camera_name(name: str) -> str:
 
 @lru_cache(maxsize=256)
 def _read_name(name: str, _search_path: str) -> str:
+    """Return a camera's canonical name. ``_search_path`` is only part of the cache key."""
     from rapid.definitions.camera.store import camera_name
 
     try:

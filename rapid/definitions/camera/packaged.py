@@ -4,6 +4,7 @@ from functools import lru_cache
 from pathlib import Path
 
 PACKAGED = Path(__file__).parent / "data"
+"""The folder with the camera definitions that come with this package."""
 
 
 def is_packaged(name: str) -> bool:

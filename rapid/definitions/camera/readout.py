@@ -13,7 +13,7 @@ GAIN_TOLERANCE = 0.02
 Some observatories write a measured gain into the header, which varies slightly from exposure to exposure.
 """
 
-_GEOMETRY = {
+_GEOMETRY_NAME_PATTERNS = {
     "binning": r"bin(\d+)x(\d+)",
     "size": r"(\d+)x(\d+)",
     "origin": r"at(\d+)x(\d+)",
@@ -37,14 +37,16 @@ class Readout(FiniteFrozenModel):
 
     @classmethod
     def geometry_from_name(cls, name: str) -> "Readout":
-        """Return the binning, size, origin and section in the name of a mode.
+        """Return the binning, size, origin and section that are encoded in the `name` of a readout mode.
 
         Examples
         --------
         >>> Readout.geometry_from_name("bin2x2,350x250,gain200") == Readout(binning=(2, 2), size=(350, 250))
         True
         """
-        matches = {field: re.search(rf"(?:^|,){pattern}(?:,|$)", name) for field, pattern in _GEOMETRY.items()}
+        matches = {
+            field: re.search(rf"(?:^|,){pattern}(?:,|$)", name) for field, pattern in _GEOMETRY_NAME_PATTERNS.items()
+        }
         return cls.model_validate({field: tuple(map(int, match.groups())) for field, match in matches.items() if match})
 
     def differences_from(self, default: "Readout") -> "Readout":

@@ -10,11 +10,11 @@ from rapid.definitions.camera.models import Amp, Box, Camera, Detector
 from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.sections import AmpSections, Section, parse_section
 
-MIN_OVERSCAN = 4
+MIN_OVERSCAN_LINES = 4
 """Minimum number of rows or columns beside the image that count as an overscan."""
 
-_derived: LruCache[tuple[int, str], tuple[Camera, Camera]] = LruCache(32)
-"""Derived cameras by the ``id`` of the default camera and by mode.
+_derived_cameras: LruCache[tuple[int, str], tuple[Camera, Camera]] = LruCache(32)
+"""Derived cameras, keyed by Python's ``id()`` of the camera in its default mode and by the name of the mode.
 
 Each value includes a reference to its default camera, so that Python cannot reuse that ``id`` for another object.
 """
@@ -35,27 +35,36 @@ def camera_in_mode(camera: Camera, readout_mode: str) -> Camera:
     if not readout_mode:
         return camera
     with _lock:
-        return _derived.fetch((id(camera), readout_mode), lambda: (camera, _derive(camera, readout_mode)))[1]
+        return _derived_cameras.fetch(
+            (id(camera), readout_mode), lambda: (camera, _derive_camera(camera, readout_mode))
+        )[1]
 
 
-def _derive(camera: Camera, readout_mode: str) -> Camera:
+def _derive_camera(camera: Camera, readout_mode: str) -> Camera:
     mode, default = Readout.geometry_from_name(readout_mode), camera.readout
-    ratios = [new / old for new, old in zip(mode.binning or (), default.binning or (), strict=False)] or [1.0, 1.0]
+    binning_ratios = [new / old for new, old in zip(mode.binning or (), default.binning or (), strict=False)] or [
+        1.0,
+        1.0,
+    ]
     detectors = camera.detectors
-    if mode != Readout() and ratios[0] == ratios[1]:
+    if mode != Readout() and binning_ratios[0] == binning_ratios[1]:
         with contextlib.suppress(ValueError):
-            detectors = tuple(_detector_in_mode(detector, mode, default, ratios[0]) for detector in detectors)
+            detectors = tuple(_detector_in_mode(detector, mode, default, binning_ratios[0]) for detector in detectors)
     detectors = tuple(
         _replace_fields(detector, amps=tuple(amp.model_copy(update={"is_guess": True}) for amp in detector.amps))
         for detector in detectors
     )
     fields = {name: getattr(camera, name) for name in Camera.model_fields}
     if camera.aim_point is not None:
-        aim, old = camera.aim_point, camera.by_id[camera.aim_point.detector]
+        aim_point, old = camera.aim_point, camera.by_id[camera.aim_point.detector]
         new = next(detector for detector in detectors if detector.id == old.id)
-        x = ((aim.x - (old.width - 1) / 2) * old.pixel_mm + old.x_mm - new.x_mm) / new.pixel_mm + (new.width - 1) / 2
-        y = ((aim.y - (old.height - 1) / 2) * old.pixel_mm + old.y_mm - new.y_mm) / new.pixel_mm + (new.height - 1) / 2
-        fields["aim_point"] = aim.model_copy(update={"x": x, "y": y})
+        x = ((aim_point.x - (old.width - 1) / 2) * old.pixel_mm + old.x_mm - new.x_mm) / new.pixel_mm + (
+            new.width - 1
+        ) / 2
+        y = ((aim_point.y - (old.height - 1) / 2) * old.pixel_mm + old.y_mm - new.y_mm) / new.pixel_mm + (
+            new.height - 1
+        ) / 2
+        fields["aim_point"] = aim_point.model_copy(update={"x": x, "y": y})
     return Camera(**{**fields, "detectors": detectors, "variants": {}})
 
 
@@ -64,26 +73,28 @@ def _replace_fields(detector: Detector, **changes: object) -> Detector:
     return Detector.model_validate({**{name: getattr(detector, name) for name in Detector.model_fields}, **changes})
 
 
-def _detector_in_mode(detector: Detector, mode: Readout, default: Readout, ratio: float) -> Detector:
-    """Return a detector in a mode whose pixels are ``ratio`` times as large; raise `ValueError` if that is not possible."""
-    first = detector.amps[0]
-    old_size = default.size or (first.raw_width, first.raw_height)
-    binned_size = (int(old_size[0] / ratio), int(old_size[1] / ratio))
+def _detector_in_mode(detector: Detector, mode: Readout, default: Readout, binning_ratio: float) -> Detector:
+    """Return a detector in a mode whose pixels are ``binning_ratio`` times as large; raise `ValueError` if that is not possible."""
+    first_amp = detector.amps[0]
+    old_size = default.size or (first_amp.raw_width, first_amp.raw_height)
+    binned_size = (int(old_size[0] / binning_ratio), int(old_size[1] / binning_ratio))
     size = mode.size or (binned_size if default.size is None else old_size)
     is_full_frame = all(abs(new - old) <= 1 for new, old in zip(size, binned_size, strict=True))
-    if first.sections is not None and is_full_frame:
+    if first_amp.sections is not None and is_full_frame:
         amps = _make_amps(
-            detector, {amp.name: _scale_sections(amp.sections, ratio) for amp in detector.amps if amp.sections}
+            detector, {amp.name: _scale_sections(amp.sections, binning_ratio) for amp in detector.amps if amp.sections}
         )
-    elif first.sections is not None and len(detector.amps) > 1:
+    elif first_amp.sections is not None and len(detector.amps) > 1:
         raise ValueError("the amplifiers of a window cannot be placed")
-    elif first.sections is not None and mode.section is not None:
-        amps = _make_amps(detector, {first.name: _window_sections(first.sections, mode.section, size, ratio)})
+    elif first_amp.sections is not None and mode.section is not None:
+        amps = _make_amps(
+            detector, {first_amp.name: _window_sections(first_amp.sections, mode.section, size, binning_ratio)}
+        )
     else:
-        data = _data_box(first, mode.section, size, ratio)
+        data = _data_box(first_amp, mode.section, size, binning_ratio)
         amps = tuple(_resize_amp(amp, data, size) for amp in detector.amps)
     width, height = max(amp.trimmed.x1 for amp in amps), max(amp.trimmed.y1 for amp in amps)
-    pixel_mm, x_mm, y_mm = detector.pixel_mm * ratio, detector.x_mm, detector.y_mm
+    pixel_mm, x_mm, y_mm = detector.pixel_mm * binning_ratio, detector.x_mm, detector.y_mm
     if default.origin is not None and not is_full_frame and len(amps) == 1:
         x0, y0 = mode.origin or default.origin
         x_mm += (x0 + width / 2) * pixel_mm - (default.origin[0] + detector.width / 2) * detector.pixel_mm
@@ -91,23 +102,29 @@ def _detector_in_mode(detector: Detector, mode: Readout, default: Readout, ratio
     return _replace_fields(detector, amps=amps, width=width, height=height, pixel_mm=pixel_mm, x_mm=x_mm, y_mm=y_mm)
 
 
-def _data_box(amp: Amp, section: Section | None, size: tuple[int, int], ratio: float) -> Box:
-    """Return the imaging pixels of a segment: by the header's section, by the definition's, or else all pixels."""
+def _data_box(amp: Amp, section: Section | None, size: tuple[int, int], binning_ratio: float) -> Box:
+    """Return the imaging region of a raw segment: from the header's DATASEC, else from the definition, else all pixels."""
     if section is not None:
         x1, x2, y1, y2 = section
         data = Box(x0=x1 - 1, y0=y1 - 1, width=x2 - x1 + 1, height=y2 - y1 + 1)
     else:
-        height = min(int(amp.data.height / ratio), size[1])
-        data = Box(x0=math.ceil(amp.data.x0 / ratio), y0=0, width=int(amp.data.width / ratio), height=height)
-    has_margin = section is not None or (amp.sections is None and (amp.has_overscan or amp.data.x0 > 0))
+        height = min(int(amp.data.height / binning_ratio), size[1])
+        data = Box(
+            x0=math.ceil(amp.data.x0 / binning_ratio), y0=0, width=int(amp.data.width / binning_ratio), height=height
+        )
+    has_non_imaging_pixels = section is not None or (amp.sections is None and (amp.has_overscan or amp.data.x0 > 0))
     is_inside_segment = data.x1 <= size[0] and data.y1 <= size[1]
-    return data if has_margin and is_inside_segment else Box(x0=0, y0=0, width=size[0], height=size[1])
+    return data if has_non_imaging_pixels and is_inside_segment else Box(x0=0, y0=0, width=size[0], height=size[1])
 
 
 def _resize_amp(amp: Amp, data: Box, size: tuple[int, int]) -> Amp:
-    n_columns, n_rows = size[0] - data.x1, size[1] - data.y1
-    has_columns = amp.serial_overscan is not None and amp.sections is None and n_columns >= MIN_OVERSCAN
-    has_rows = amp.parallel_overscan is not None and amp.sections is None and n_rows >= MIN_OVERSCAN
+    n_overscan_columns, n_overscan_rows = size[0] - data.x1, size[1] - data.y1
+    has_serial_overscan = (
+        amp.serial_overscan is not None and amp.sections is None and n_overscan_columns >= MIN_OVERSCAN_LINES
+    )
+    has_parallel_overscan = (
+        amp.parallel_overscan is not None and amp.sections is None and n_overscan_rows >= MIN_OVERSCAN_LINES
+    )
     column, row = amp.trimmed.x0 // amp.data.width, amp.trimmed.y0 // amp.data.height
     return amp.model_copy(
         update={
@@ -115,28 +132,32 @@ def _resize_amp(amp: Amp, data: Box, size: tuple[int, int]) -> Amp:
             "raw_width": size[0],
             "raw_height": size[1],
             "data": data,
-            "serial_overscan": Box(x0=data.x1, y0=data.y0, width=n_columns, height=data.height)
-            if has_columns
+            "serial_overscan": Box(x0=data.x1, y0=data.y0, width=n_overscan_columns, height=data.height)
+            if has_serial_overscan
             else None,
-            "parallel_overscan": Box(x0=data.x0, y0=data.y1, width=data.width, height=n_rows) if has_rows else None,
+            "parallel_overscan": Box(x0=data.x0, y0=data.y1, width=data.width, height=n_overscan_rows)
+            if has_parallel_overscan
+            else None,
             "trimmed": Box(x0=column * data.width, y0=row * data.height, width=data.width, height=data.height),
         }
     )
 
 
-def _scale_sections(sections: AmpSections, ratio: float) -> AmpSections:
+def _scale_sections(sections: AmpSections, binning_ratio: float) -> AmpSections:
     scaled = {
-        name: _scale_section(text, ratio) for name, text in sections.model_dump(exclude={"image"}).items() if text
+        name: _scale_section(text, binning_ratio)
+        for name, text in sections.model_dump(exclude={"image"}).items()
+        if text
     }
     return AmpSections(image=sections.image, **scaled)
 
 
-def _window_sections(sections: AmpSections, data: Section, size: tuple[int, int], ratio: float) -> AmpSections:
-    """Return the sections of a window. Its overscan is at the same distance from the image as in the definition."""
-    full_frame, overscan = _scale_sections(sections, ratio), None
+def _window_sections(sections: AmpSections, data: Section, size: tuple[int, int], binning_ratio: float) -> AmpSections:
+    """Return the sections of a subframe readout. Its overscan is as far from the image as in the full frame."""
+    full_frame, overscan = _scale_sections(sections, binning_ratio), None
     if columns := full_frame.overscan_section:
-        side = 0 if columns[0] < full_frame.data_section[0] else 1
-        first, last = (column + data[side] - full_frame.data_section[side] for column in columns[:2])
+        edge_index = 0 if columns[0] < full_frame.data_section[0] else 1
+        first, last = (column + data[edge_index] - full_frame.data_section[edge_index] for column in columns[:2])
         overscan = f"[{first}:{last},{data[2]}:{data[3]}]" if first >= 1 and last <= size[0] else None
     return AmpSections(image=sections.image, data="[{}:{},{}:{}]".format(*data), overscan=overscan)
 
@@ -149,7 +170,7 @@ def _make_amps(detector: Detector, sections: dict[str, AmpSections]) -> tuple[Am
     return CcdType.model_validate({"pixel_mm": detector.pixel_mm, "sections": sections}).make_amps(electronics)
 
 
-def _scale_section(text: str, ratio: float) -> str:
+def _scale_section(text: str, binning_ratio: float) -> str:
     """Return a section in larger pixels, without those that lie only partly inside it.
 
     Examples
@@ -159,6 +180,6 @@ def _scale_section(text: str, ratio: float) -> str:
     """
     section, ranges = parse_section(text) or (1, 1, 1, 1), []
     for limits in (section[:2], section[2:]):
-        low, high = math.ceil((min(limits) - 1) / ratio) + 1, int(max(limits) / ratio)
+        low, high = math.ceil((min(limits) - 1) / binning_ratio) + 1, int(max(limits) / binning_ratio)
         ranges.append(f"{low}:{high}" if limits[0] <= limits[1] else f"{high}:{low}")
     return f"[{','.join(ranges)}]"

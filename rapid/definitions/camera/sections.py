@@ -1,4 +1,4 @@
-"""Describe amps at any position in the images of a raw, by sections such as ``[57:1080,51:4146]`` as in FITS headers."""
+"""Describe where amplifiers are in the images of a raw, by FITS sections such as ``[57:1080,51:4146]``."""
 
 import re
 from typing import Any
@@ -61,7 +61,7 @@ class AmpSections(FrozenModel):
 
     @property
     def place_section(self) -> Section:
-        """The amp's section of the assembled CCD. A range is descending if the amp is read from the far side."""
+        """The parsed ``place``: the amplifier's section of the assembled CCD. A descending range means a flipped readout."""
         return parse_section(self.place) or self.data_section
 
     @property
@@ -118,11 +118,15 @@ def derive_shape_from_sections(sections: dict[str, AmpSections]) -> dict[str, An
     sizes = {_size(section) for section in ccd_sections.values()}
     corners = {name: (min(section[:2]), min(section[2:])) for name, section in ccd_sections.items()}
     name_by_corner = {corner: name for name, corner in corners.items()}
-    lefts, bottoms = (sorted({corner[axis] for corner in corners.values()}) for axis in (0, 1))
-    if len(sizes) != 1 or len(name_by_corner) != len(lefts) * len(bottoms) or len(name_by_corner) != len(ccd_sections):
+    left_edges, bottom_edges = (sorted({corner[axis] for corner in corners.values()}) for axis in (0, 1))
+    if (
+        len(sizes) != 1
+        or len(name_by_corner) != len(left_edges) * len(bottom_edges)
+        or len(name_by_corner) != len(ccd_sections)
+    ):
         raise ValueError("the amps must be a grid of rectangles of one size")
     width, height = sizes.pop()
-    grid = [[name_by_corner[left, bottom] for left in lefts] for bottom in bottoms]
+    grid = [[name_by_corner[left, bottom] for left in left_edges] for bottom in bottom_edges]
     return {
         "amp": {
             "data_width": width,

@@ -1,7 +1,7 @@
 """Find and load cameras: those of this package, of other packages, and of a site.
 
 ``RAPID_CAMERA_PATH`` names folders with a site's YAML files; they are searched first, then those of installed packages
-(`rapid.base.runtime.plugins`), then ours.
+(`rapid.base.runtime.plugins`), then the definitions that come with this package.
 """
 
 import contextlib
@@ -33,7 +33,7 @@ MAX_BASES = 4
 """Maximum length of a chain of cameras that are based on each other; a longer chain is taken to be circular."""
 
 
-def _folders() -> list[Path]:
+def _search_folders() -> list[Path]:
     search_path = os.environ.get("RAPID_CAMERA_PATH", "")
     return [
         *(Path(folder) for folder in search_path.split(os.pathsep) if folder),
@@ -63,9 +63,9 @@ def _read_rows(table: Path, model: type[BaseModel], *, field: str) -> list[Any]:
         try:
             entries.append(model.model_validate({name: value for name, value in row.items() if name in columns}))
         except ValidationError as error:
-            first = error.errors(include_url=False)[0]
+            first_error = error.errors(include_url=False)[0]
             raise ConfigurationError(
-                field, f"{table} line {row.line}: {first['loc'][0]}: {describe_error(first, model)}"
+                field, f"{table} line {row.line}: {first_error['loc'][0]}: {describe_error(first_error, model)}"
             ) from None
     return entries
 
@@ -74,7 +74,7 @@ def _read_rows(table: Path, model: type[BaseModel], *, field: str) -> list[Any]:
 def _read_packaged_rows(table: Path, model: type[BaseModel], *, field: str) -> list[Any]:  # noqa: ARG001 - as `_read_rows`
     """Return the rows of a table of this package, on which most cameras are based.
 
-    Every role reads these tables at its start. They are known to be regular CSV, so the checks for spreadsheet
+    Every process reads these tables at its start. They are known to be regular CSV, so the checks for spreadsheet
     exports are skipped; with the checks, reading takes ten times as long.
     """
     with table.open(encoding="utf-8", newline="") as lines:
@@ -82,8 +82,8 @@ def _read_packaged_rows(table: Path, model: type[BaseModel], *, field: str) -> l
 
 
 def _find_base(name: str, path: Path) -> Path:
-    """Return the base of a definition. A site's camera may be based on the packaged one of the same name."""
-    base_path = _find(name)
+    """Return the file that a definition's ``base`` names. A site's camera may extend the packaged one of the same name."""
+    base_path = _find_definition_file(name)
     if base_path.resolve() != path.resolve():
         return base_path
     return next(
@@ -96,12 +96,12 @@ def _read_definition(path: Path, depth: int = 0) -> "definition.CameraDefinition
     document.setdefault("name", path.stem)
     base = document.pop("base", None)
     read_rows = _read_packaged_rows if path.parent == PACKAGED else _read_rows
-    for field, row in (("detectors", definition.DetectorRow), ("amps", definition.AmpElectronicsRow)):
+    for field, row_model in (("detectors", definition.DetectorRow), ("amps", definition.AmpElectronicsRow)):
         if isinstance(document.get(field), str):
             table = path.parent / Path(document[field]).name
-            document[field] = read_rows(table, row, field=f"{path.name}: {field}")
+            document[field] = read_rows(table, row_model, field=f"{path.name}: {field}")
     if base is None:
-        if (parity := _parity_at_rubin(document)) is not None:
+        if (parity := _find_rubin_parity(document)) is not None:
             document = {"headers": {"preset": "rubin"}, "parity": parity, **document}
         return definition.CameraDefinition.model_validate(document)
     if depth > MAX_BASES:
@@ -111,7 +111,7 @@ def _read_definition(path: Path, depth: int = 0) -> "definition.CameraDefinition
 
 @lru_cache(maxsize=1)
 def _rubin_parities() -> dict[str, int]:
-    """Return the parity of the Rubin Observatory's cameras, which this package defines, by every name and alias."""
+    """Return the parity (handedness on the sky) of each packaged Rubin Observatory camera, by name and alias."""
     packaged = [_read_yaml(path) for path in PACKAGED.glob("*.yaml")]
     rubin_cameras = [document for document in packaged if document.get("headers") == {"preset": "rubin"}]
     return {
@@ -121,8 +121,8 @@ def _rubin_parities() -> dict[str, int]:
     }
 
 
-def _parity_at_rubin(document: dict[str, Any]) -> int | None:
-    """Return the parity of a camera of the Rubin Observatory that a site describes itself; None for other cameras."""
+def _find_rubin_parity(document: dict[str, Any]) -> int | None:
+    """Return the packaged parity if a site's definition has the name of a Rubin Observatory camera; otherwise None."""
     aliases = document.get("aliases")
     names = [document["name"], *(aliases if isinstance(aliases, list) else [])]
     return next(
@@ -134,13 +134,13 @@ def _parity_at_rubin(document: dict[str, Any]) -> int | None:
 def _definition_files() -> dict[str, Path]:
     """Return the definition files by name. A site's file replaces the package's file of the same name."""
     files: dict[str, Path] = {}
-    for folder in _folders():
+    for folder in _search_folders():
         for path in list_yaml_files(folder):
             files.setdefault(path.stem, path)
     return files
 
 
-def _find(name: str) -> Path:
+def _find_definition_file(name: str) -> Path:
     files = _definition_files()
     lower_name = name.lower()
     for stem, path in files.items():
@@ -158,7 +158,7 @@ def _find(name: str) -> Path:
 
 
 @lru_cache(maxsize=32)
-def _load(path: Path) -> "Camera":
+def _load_camera_file(path: Path) -> "Camera":
     try:
         return _read_definition(path).to_camera()
     except ValidationError as error:
@@ -172,9 +172,10 @@ def _load(path: Path) -> "Camera":
 
 @lru_cache(maxsize=128)
 def _resolve_path(name_or_path: str, _search_path: str) -> Path:
+    """Return the file of a camera's definition. ``_search_path`` is only part of the cache key."""
     if is_yaml_name(name_or_path):
         return Path(name_or_path)
-    return _find(name_or_path)
+    return _find_definition_file(name_or_path)
 
 
 def load_camera(name_or_path: str) -> "Camera":
@@ -187,7 +188,7 @@ def load_camera(name_or_path: str) -> "Camera":
     ConfigurationError
         Raised, naming file and field, for a definition that is not valid.
     """
-    return _load(_resolve_path(name_or_path, os.environ.get("RAPID_CAMERA_PATH", "")))
+    return _load_camera_file(_resolve_path(name_or_path, os.environ.get("RAPID_CAMERA_PATH", "")))
 
 
 def camera_name(name_or_path: str) -> str:
@@ -221,7 +222,7 @@ def portable_definition(name_or_path: str) -> str:
     document = _read_yaml(path)
     base = document.get("base")
     is_self_contained = not any(isinstance(document.get(field), str) for field in ("detectors", "amps"))
-    if is_self_contained and (base is None or _find(str(base)).parent == PACKAGED):
+    if is_self_contained and (base is None or _find_definition_file(str(base)).parent == PACKAGED):
         return read_text(path)
     definition = _read_definition(path)
     fields = definition.model_dump(mode="json", exclude_defaults=True)
@@ -243,8 +244,8 @@ def site_filters() -> list[str] | None:
         with contextlib.suppress(ConfigurationError):  # loading that camera reports it
             document = {} if path.parent == PACKAGED else _read_yaml(path)
             if "ccd_types" in document or "filters" in document:
-                listed = document.get("filters")
-                filters = [*(filters or ()), *map(str, listed if isinstance(listed, list) else ())]
+                listed_filters = document.get("filters")
+                filters = [*(filters or ()), *map(str, listed_filters if isinstance(listed_filters, list) else ())]
     return filters
 
 

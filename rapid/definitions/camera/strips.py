@@ -1,4 +1,4 @@
-"""Choose the strips of rows that the quick look measures when it samples only a fraction of a CCD."""
+"""Choose the strips of rows that are measured when, to save time, only a fraction of a CCD is processed."""
 
 from rapid.definitions.camera.models import Detector
 
@@ -8,10 +8,10 @@ N_STRIPS = 8
 If a quarter of the rows is measured, the unmeasured rows between two strips then span less than a tenth of the CCD.
 """
 MIN_STRIP_ROWS = 96
-"""Minimum height of a strip. Stars within 16 px or more of its edges cannot be measured."""
+"""Minimum height of a strip. It must be generous, because a margin of at least 16 px at each edge is unusable for stars."""
 MAX_STRIP_FRACTION = 0.7
 """Maximum fraction of the rows in strips. Above it, strips save too little time, and all rows are measured."""
-BLOCK_ROWS = 8
+STRIP_ALIGNMENT_ROWS = 8
 """Strips start and end at multiples of this number of rows, so that they cover whole rows of the binned image."""
 
 
@@ -29,13 +29,13 @@ def choose_strips(detector: Detector, fraction: float) -> tuple[range, ...]:
     """
     amp_rows = detector.amps[0].data.height
     n_strips = -(-N_STRIPS * amp_rows // detector.height)
-    period = amp_rows / n_strips
-    n_rows = max(_round_to_blocks(fraction * period), MIN_STRIP_ROWS)
+    strip_spacing = amp_rows / n_strips
+    n_rows = max(_round_to_binned_rows(fraction * strip_spacing), MIN_STRIP_ROWS)
     is_grid = {amp.trimmed.y0 for amp in detector.amps} == set(range(0, detector.height, amp_rows))
     has_uniform_rows = len({(amp.trimmed.y0, amp.flip_y) for amp in detector.amps}) == detector.height / amp_rows
-    if n_rows > MAX_STRIP_FRACTION * period or not (is_grid and has_uniform_rows):
+    if n_rows > MAX_STRIP_FRACTION * strip_spacing or not (is_grid and has_uniform_rows):
         return ()
-    starts = (_round_to_blocks((n + 0.5) * period - n_rows / 2) for n in range(n_strips))
+    starts = (_round_to_binned_rows((n + 0.5) * strip_spacing - n_rows / 2) for n in range(n_strips))
     return tuple(range(start, start + n_rows) for start in starts)
 
 
@@ -44,5 +44,5 @@ def measured_fraction(detector: Detector, fraction: float) -> float:
     return sum(map(len, choose_strips(detector, fraction))) / detector.amps[0].data.height or 1.0
 
 
-def _round_to_blocks(n_rows: float) -> int:
-    return BLOCK_ROWS * round(n_rows / BLOCK_ROWS)
+def _round_to_binned_rows(n_rows: float) -> int:
+    return STRIP_ALIGNMENT_ROWS * round(n_rows / STRIP_ALIGNMENT_ROWS)

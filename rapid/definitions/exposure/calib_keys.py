@@ -1,8 +1,8 @@
 """Match calibs to exposures by filter, readout mode and sensor temperature.
 
-The registry keeps one series of calibs for each kind, detector and *key*. The key is stored in a calib's
-``physical_filter``: it is the filter of a flat, followed by the mode in brackets unless that is the camera's default.
-Earlier releases, which compare only that field, therefore never apply a calib of another mode.
+The calib registry keeps one series of calibs for each kind, detector and *key*. The key is the filter (for flats),
+followed by the readout mode in brackets unless that is the camera's default. It is stored in a calib's field
+``physical_filter``, so that earlier releases, which compare only that field, never apply a calib of another mode.
 """
 
 from zlib import crc32
@@ -16,7 +16,7 @@ MAX_KEY_LENGTH = 64
 """Maximum length of a key, which is the width of its database column."""
 
 _GEOMETRIC_KINDS = {"flat", "defects"}
-"""Kinds that depend on the pixels that are read, but not on gain, offset or speed."""
+"""Kinds of calib that depend on binning and readout window, but not on gain, offset or readout speed."""
 
 
 def calib_key(kind: str, exposure: ExposureInfo | StoredMetadata) -> str:

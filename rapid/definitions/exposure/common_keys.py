@@ -15,7 +15,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.equinoxes import Equinox
 from rapid.definitions.exposure.naming import RawName
 from rapid.definitions.exposure.times import date_to_day_obs
-from rapid.definitions.exposure.values import Values, from_iso, from_mjd
+from rapid.definitions.exposure.values import HeaderValues, mjd_to_datetime, parse_iso_datetime
 
 _BEGIN_KEYS = TimeKey(
     keys=(
@@ -65,7 +65,7 @@ _ALTERNATIVE_KEYS = {
 """Alternative keys of some observatories and programs, by the usual key for the same value."""
 
 FILTER_KEYS = ("FILTER", *_ALTERNATIVE_KEYS["FILTER"])
-TYPE_KEYS = ("IMGTYPE", "OBSTYPE", "IMAGETYP", *_ALTERNATIVE_KEYS["IMGTYPE"])
+IMAGE_TYPE_KEYS = ("IMGTYPE", "OBSTYPE", "IMAGETYP", *_ALTERNATIVE_KEYS["IMGTYPE"])
 
 _USUAL_KEYS = {
     "FILTER": ("FILTER", "FILTER1", "FILTER2", "FILTPOS", "FILPOS"),
@@ -77,14 +77,14 @@ EXPOSURE_TIME_KEYS = (*_USUAL_KEYS["EXPTIME"], *_ALTERNATIVE_KEYS["EXPTIME"])
 
 _OPEN_SLOT = re.compile(r"(open|air|empty|clear|none)[\d_ -]*", re.IGNORECASE)
 _TIME_OF_DAY = re.compile(r"(?:^|T)(\d{1,2})[: ](\d{1,2})(?:[: ](\d{1,2}(?:\.\d*)?))?Z?$")
-FIRST_YEAR = 1990
-"""No exposure id has an earlier year."""
+MIN_YEAR = 1990
+"""The earliest plausible year of an exposure; exposure ids cannot have an earlier one."""
 
-_DAY_FIRST = re.compile(r"(\d\d)/(\d\d)/(\d\d)")
+_DAY_FIRST_DATE = re.compile(r"(\d\d)/(\d\d)/(\d\d)")
 """Matches the DD/MM/YY dates that FITS files had until 1999."""
 
 
-def with_common_keys(header: Mapping[str, Any], camera: Camera, name: RawName | None = None) -> Mapping[str, Any]:
+def with_standard_keys(header: Mapping[str, Any], camera: Camera, name: RawName | None = None) -> Mapping[str, Any]:
     """Return the header of a camera's raw with the keys that our translators read.
 
     Parameters
@@ -92,67 +92,67 @@ def with_common_keys(header: Mapping[str, Any], camera: Camera, name: RawName | 
     header
         Not modified.
     name
-        Metadata from the file's name. Its day has precedence over a day guessed from a date without time.
+        Metadata from the file's name. If it has an observing day, none is guessed from a header date without a time.
 
     Examples
     --------
     >>> from rapid.definitions.camera.store import load_camera
     >>> header = {"IMGTYPE": "BIAS"}
-    >>> with_common_keys(header, load_camera("LSSTCam")) is header
+    >>> with_standard_keys(header, load_camera("LSSTCam")) is header
     True
     """
     keys = camera.headers
-    values = Values(header)
-    changes: dict[str, Any] = {}
-    mapped: tuple[tuple[HeaderKey | None, str, tuple[str, ...]], ...] = (
+    values = HeaderValues(header)
+    key_overrides: dict[str, Any] = {}
+    key_mappings: tuple[tuple[HeaderKey | None, str, tuple[str, ...]], ...] = (
         (keys.seq_num, "SEQNUM", ()),
         (keys.physical_filter, "FILTER", ("FILTER1", "FILTER2")),
         (keys.exposure_time_s, "EXPTIME", ("SHUTTIME",)),
         (keys.object_name, "OBJECT", ()),
         (keys.image_type, "IMGTYPE", ("OBSTYPE", "TESTTYPE", "IMAGETYP")),
     )
-    for key, target, alternatives in mapped:
+    for key, standard_key, alternatives in key_mappings:
         if key is not None and (text := values.text(*key.keys)) is not None:
-            changes |= {
+            key_overrides |= {
                 **dict.fromkeys(alternatives),
-                target: key.meaning(text) if isinstance(key, MappedKey) else text,
+                standard_key: key.meaning(text) if isinstance(key, MappedKey) else text,
             }
     if keys.focus is not None and (position := values.number(*keys.focus.keys)) is not None:
-        changes["FOCUSZ"] = position * keys.focus.unit_mm
+        key_overrides["FOCUSZ"] = position * keys.focus.unit_mm
     if keys.filter_wheels is not None and (text := filter_in_wheels(values, keys.filter_wheels.keys)):
-        changes |= {"FILTER": text, "FILTER1": None, "FILTER2": None}
+        key_overrides |= {"FILTER": text, "FILTER1": None, "FILTER2": None}
     is_rubin = has_rubin_headers(camera)
     if not is_rubin:
-        for target, alternatives in _ALTERNATIVE_KEYS.items():
+        for standard_key, alternatives in _ALTERNATIVE_KEYS.items():
             if (
-                target not in changes
-                and values.text(*_USUAL_KEYS[target]) is None
+                standard_key not in key_overrides
+                and values.text(*_USUAL_KEYS[standard_key]) is None
                 and (text := values.text(*alternatives))
             ):
-                changes[target] = text
-        slots = [values.text(f"FILTER{number}") for number in (1, 2, 3)]
-        if "FILTER" not in changes and (text := values.text("FILTER")) is not None and text in slots:
-            changes |= {"FILTER1": None, "FILTER2": None}  # FILTER already combines the wheels
-        changes |= _running_number(Values({**header, **changes}), keys.seq_num is not None)
+                key_overrides[standard_key] = text
+        wheel_filters = [values.text(f"FILTER{number}") for number in (1, 2, 3)]
+        if "FILTER" not in key_overrides and (text := values.text("FILTER")) is not None and text in wheel_filters:
+            key_overrides |= {"FILTER1": None, "FILTER2": None}  # FILTER already combines the wheels
+        key_overrides |= _seq_num_from_counter(HeaderValues({**header, **key_overrides}), keys.seq_num is not None)
     if keys.preset == "decam" and keys.physical_filter is None and (text := values.text("FILTER")) is not None:
-        changes["FILTER"] = text.split()[0]  # "g DECam SDSS c0001 4720.0 1520.0"
-    if keys.day_obs is not None and (night := _read_moment(values, keys.day_obs, None)[1]) is not None:
-        changes["DAYOBS"] = str(date_to_day_obs(night))
+        key_overrides["FILTER"] = text.split()[0]  # "g DECam SDSS c0001 4720.0 1520.0"
+    if keys.day_obs is not None and (night := _read_datetime(values, keys.day_obs, None)[1]) is not None:
+        key_overrides["DAYOBS"] = str(date_to_day_obs(night))
     if not is_rubin or keys.begin is not None:
-        changes |= _read_dates(values, keys.begin or _BEGIN_KEYS, keys.time or _TIME_KEYS, name)
+        key_overrides |= _read_dates(values, keys.begin or _BEGIN_KEYS, keys.time or _TIME_KEYS, name)
     if not is_rubin or keys.time_scale is not None:
-        changes["TIMESYS"] = values.text("TIMESYS") or keys.time_scale or "UTC"
+        key_overrides["TIMESYS"] = values.text("TIMESYS") or keys.time_scale or "UTC"
     if not is_rubin or keys.ra is not None:
-        changes |= _read_pointing(values, keys.ra, keys.dec)
-    return {**header, **changes} if changes else header
+        key_overrides |= _read_pointing(values, keys.ra, keys.dec)
+    return {**header, **key_overrides} if key_overrides else header
 
 
-def filter_in_wheels(values: Values, keys: Iterable[str]) -> str | None:
-    """Return the filters in the beam, joined by ``~``; None if the header has none of the keys.
+def filter_in_wheels(values: HeaderValues, keys: Iterable[str]) -> str | None:
+    """Return the filters of all wheels, joined by ``~``, without open slots; None if the header has none of the keys.
 
     Examples
     --------
-    >>> [filter_in_wheels(Values({"A": "open1-6", "B": b}), "AB") for b in ("r_G0303", "Open")]
+    >>> [filter_in_wheels(HeaderValues({"A": "open1-6", "B": b}), "AB") for b in ("r_G0303", "Open")]
     ['r_G0303', 'empty']
     """
     slots = [" ".join(name.split()) for key in keys if (name := values.text(key))]
@@ -164,55 +164,57 @@ def has_rubin_headers(camera: Camera) -> bool:
     return camera.headers.preset == "rubin" or camera.translator != "lsst"
 
 
-def _running_number(values: Values, is_mapped: bool) -> dict[str, Any]:
-    """Return the number of an exposure within its night: the last five digits of a number that is never reset.
+def _seq_num_from_counter(values: HeaderValues, is_mapped: bool) -> dict[str, Any]:
+    """Return SEQNUM as the last five digits of an exposure counter that is never reset; empty if there is no counter.
 
-    EXPNUM is always such a number. In a header with EXPNUM, SEQNUM counts only within one sequence and restarts, so it
-    is ignored, unless the camera's definition maps a key to it (``is_mapped``).
+    EXPNUM is always such a counter. SEQNUM may restart with each sequence, so it is used only if the camera's definition
+    has mapped a key to it (``is_mapped``).
     """
-    running = values.integer("SEQNUM") if is_mapped else values.integer("EXPNUM")
-    return {} if running is None else {"SEQNUM": running % 100_000}
+    exposure_counter = values.integer("SEQNUM") if is_mapped else values.integer("EXPNUM")
+    return {} if exposure_counter is None else {"SEQNUM": exposure_counter % 100_000}
 
 
-def _read_dates(values: Values, begin: TimeKey, time: HeaderKey, name: RawName | None) -> dict[str, Any]:
+def _read_dates(values: HeaderValues, begin: TimeKey, time: HeaderKey, name: RawName | None) -> dict[str, Any]:
     """Return the header keys for the start and end of the exposure. A date without any time gives only DAYOBS."""
-    moment, day = _read_moment(values, begin, time)
+    timestamp, day = _read_datetime(values, begin, time)
     dates: dict[str, Any] = dict.fromkeys(("MJD-BEG", "DATE-OBS", "MJD-OBS"))
-    dates["DATE-BEG"] = moment and moment.isoformat()
+    dates["DATE-BEG"] = timestamp and timestamp.isoformat()
     has_day_obs = values.text("DAYOBS", "OBS-NITE", "OBSID") is not None or (
         name is not None and name.day_obs is not None
     )
-    if moment is None and day is not None and not has_day_obs:
+    if timestamp is None and day is not None and not has_day_obs:
         dates["DAYOBS"] = str(date_to_day_obs(day - timedelta(hours=12)))
     if _is_date_only(values.text("DATE-END")):
         dates["DATE-END"] = None
     return dates
 
 
-def find_begin(values: Values, key: TimeKey = _BEGIN_KEYS) -> datetime | None:
+def find_begin(values: HeaderValues, key: TimeKey = _BEGIN_KEYS) -> datetime | None:
     """Return the start of an exposure in the header's time scale, if these keys have a date with a time."""
-    moment = _read_moment(values, key, _TIME_KEYS)[0]
-    return moment if moment is not None and moment.year >= FIRST_YEAR else None
+    timestamp = _read_datetime(values, key, _TIME_KEYS)[0]
+    return timestamp if timestamp is not None and timestamp.year >= MIN_YEAR else None
 
 
-def _read_moment(values: Values, key: TimeKey, time: HeaderKey | None) -> tuple[datetime | None, datetime | None]:
-    """Return the first date with a time among the keys, and the first date, which may have none."""
+def _read_datetime(
+    values: HeaderValues, key: TimeKey, time: HeaderKey | None
+) -> tuple[datetime | None, datetime | None]:
+    """Return two values from the date keys: the first date that has a time of day, and the first date of any kind."""
     day: datetime | None = None
     for name in key.keys:
         text = values.text(name)
         if text is None:
             continue
-        moment = _parse_date(text, key.format)
-        if moment is None:
+        timestamp = _parse_date(text, key.format)
+        if timestamp is None:
             continue
-        day = day or moment
+        day = day or timestamp
         has_time = bool(re.search("%[HIcXs]", key.format)) if key.format else not _is_date_only(text)
         if has_time:
-            return moment, day
-        clocks = (_TIME_OF_DAY.search(values.text(time_key) or "") for time_key in (time.keys if time else ()))
-        if clock := next(filter(None, clocks), None):
-            hours, minutes, seconds = int(clock[1]), int(clock[2]), float(clock[3] or 0)
-            return moment + timedelta(hours=hours, minutes=minutes, seconds=seconds), day
+            return timestamp, day
+        time_matches = (_TIME_OF_DAY.search(values.text(time_key) or "") for time_key in (time.keys if time else ()))
+        if time_match := next(filter(None, time_matches), None):
+            hours, minutes, seconds = int(time_match[1]), int(time_match[2]), float(time_match[3] or 0)
+            return timestamp + timedelta(hours=hours, minutes=minutes, seconds=seconds), day
     numbers = (
         values.number(time_key, low=1e-6, high=86_401.0) for time_key in (time.keys if time else ()) if "UT" in time_key
     )
@@ -225,18 +227,18 @@ def _read_moment(values: Values, key: TimeKey, time: HeaderKey | None) -> tuple[
 def _parse_date(text: str, date_format: str | None) -> datetime | None:
     if date_format is not None:
         try:
-            return from_iso(datetime.strptime(text, date_format).isoformat())  # noqa: DTZ007 - TIMESYS gives the scale
+            return parse_iso_datetime(datetime.strptime(text, date_format).isoformat())  # noqa: DTZ007 - TIMESYS gives the scale
         except ValueError:
             return None
-    if old := _DAY_FIRST.fullmatch(text):
-        text = f"19{old[3]}-{old[2]}-{old[1]}"
-    elif short := re.fullmatch(r"(\d\d)(0[1-9]|1[0-2])([0-3]\d)", text):
-        text = f"{19 if int(short[1]) >= FIRST_YEAR % 100 else 20}{short[1]}-{short[2]}-{short[3]}"
-    moment = from_iso(text.replace("/", "-"))
-    if moment is None and (days := re.fullmatch(r"(24)?(\d{5}(?:\.\d*)?)", text)):
+    if day_first_match := _DAY_FIRST_DATE.fullmatch(text):
+        text = f"19{day_first_match[3]}-{day_first_match[2]}-{day_first_match[1]}"
+    elif compact_match := re.fullmatch(r"(\d\d)(0[1-9]|1[0-2])([0-3]\d)", text):
+        text = f"{19 if int(compact_match[1]) >= MIN_YEAR % 100 else 20}{compact_match[1]}-{compact_match[2]}-{compact_match[3]}"
+    timestamp = parse_iso_datetime(text.replace("/", "-"))
+    if timestamp is None and (julian_match := re.fullmatch(r"(24)?(\d{5}(?:\.\d*)?)", text)):
         # Seven digits before the point are a Julian date, which starts at noon.
-        moment = from_mjd(float(days[2]) - (0.5 if days[1] else 0.0))
-    return moment
+        timestamp = mjd_to_datetime(float(julian_match[2]) - (0.5 if julian_match[1] else 0.0))
+    return timestamp
 
 
 def _is_date_only(text: str | None) -> bool:
@@ -247,13 +249,13 @@ def _is_date_only(text: str | None) -> bool:
     )
 
 
-def find_pointing(values: Values) -> tuple[float | None, float | None]:
+def find_pointing(values: HeaderValues) -> tuple[float | None, float | None]:
     """Return the right ascension and declination that the usual keys give [deg]."""
     pointing = _read_pointing(values, None, None)
     return pointing["RASTART"], pointing["DECSTART"]
 
 
-def _read_pointing(values: Values, ra: AngleKey | None, dec: HeaderKey | None) -> dict[str, Any]:
+def _read_pointing(values: HeaderValues, ra: AngleKey | None, dec: HeaderKey | None) -> dict[str, Any]:
     """Return the pointing of the telescope from the first pair of keys that has one, in ICRS."""
     key_pairs = zip(ra.keys, dec.keys, strict=True) if ra and dec else _POINTING_KEYS
     pointing: dict[str, Any] = {name: None for pair in _POINTING_KEYS for name in pair}
@@ -264,6 +266,6 @@ def _read_pointing(values: Values, ra: AngleKey | None, dec: HeaderKey | None) -
             continue
         if ra and ra.unit == "hour" and values.number(ra_key) is not None:
             ra_deg *= 15.0
-        ra_deg, dec_deg = Equinox.of(values).to_icrs(ra_deg, dec_deg)
+        ra_deg, dec_deg = Equinox.from_header(values).to_icrs(ra_deg, dec_deg)
         return {**pointing, "RASTART": ra_deg, "DECSTART": dec_deg}
     return pointing

@@ -23,7 +23,7 @@ DECOMPRESS_CHUNK_BYTES = 1 << 22
 READ_CHUNK_BYTES = 1 << 20
 """Bytes read at a time."""
 MAX_MEMBERS = 4096
-"""Maximum number of members of a compressed file; some programs write one per 64 KiB."""
+"""Maximum number of members (concatenated compressed streams) in a file; some programs write one per 64 KiB."""
 MAX_XZ_MEMORY = 80 << 20
 """Maximum memory for xz. A file declares how much it needs, up to 4 GiB; ``xz -9`` needs 65 MiB."""
 CACHED_END_BYTES = 32 * 1024
@@ -116,7 +116,7 @@ def decompress_chunks(read: Callable[[int, int], bytes]) -> Iterator[bytes]:
     if read(0, len(XISF_SIGNATURE)) == XISF_SIGNATURE:
         yield xisf_to_fits(read(0, MAX_DECOMPRESSED_BYTES), max_bytes=MAX_DECOMPRESSED_BYTES)
         return
-    position = n_members = n_expanded = 0
+    position = n_members = n_decompressed_bytes = 0
     # Members follow one another; bytes after the last one are padding.
     while (decompressor := _make_decompressor(read(position, 6))) is not None:
         n_members += 1
@@ -124,23 +124,23 @@ def decompress_chunks(read: Callable[[int, int], bytes]) -> Iterator[bytes]:
             raise CorruptRawError(f"compressed file of more than {MAX_MEMBERS} members")
         while not decompressor.eof:
             needs_input = decompressor.needs_input
-            block = read(position, READ_CHUNK_BYTES) if needs_input else b""
-            position += len(block)
+            compressed_bytes = read(position, READ_CHUNK_BYTES) if needs_input else b""
+            position += len(compressed_bytes)
             try:
-                chunk = decompressor.decompress(block, DECOMPRESS_CHUNK_BYTES)
+                chunk = decompressor.decompress(compressed_bytes, DECOMPRESS_CHUNK_BYTES)
             except (zlib.error, lzma.LZMAError, OSError) as error:
                 raise CorruptRawError(f"damaged compressed file: {error}") from error
-            if needs_input and not block and not chunk and not decompressor.eof:
+            if needs_input and not compressed_bytes and not chunk and not decompressor.eof:
                 raise TruncatedRawError("the compressed file ends too early", got_bytes=position)
-            n_expanded += len(chunk)
-            if n_expanded > MAX_DECOMPRESSED_BYTES:
+            n_decompressed_bytes += len(chunk)
+            if n_decompressed_bytes > MAX_DECOMPRESSED_BYTES:
                 raise CorruptRawError(f"expands to more than {MAX_DECOMPRESSED_BYTES} bytes")
             if chunk:
                 yield chunk
         position -= len(decompressor.unused_data)
 
 
-def expand(data: Any) -> Any:
+def decompress_if_needed(data: Any) -> Any:
     """Return the content of a compressed file, or other data unchanged. `decompress_chunks` lists the errors."""
     if not is_compressed(data):
         return data
@@ -160,37 +160,37 @@ class DecompressedRanges:
 
     def __init__(self, read: Callable[[int, int], bytes]) -> None:
         self._read = read
-        self._begin = b""
+        self._first_bytes = b""
         last_chunks: deque[bytes] = deque()
         self.size = 0
         for chunk in decompress_chunks(read):
-            if len(self._begin) < CACHED_END_BYTES:
-                self._begin += chunk[: CACHED_END_BYTES - len(self._begin)]
+            if len(self._first_bytes) < CACHED_END_BYTES:
+                self._first_bytes += chunk[: CACHED_END_BYTES - len(self._first_bytes)]
             self.size += len(chunk)
             last_chunks.append(chunk[-CACHED_END_BYTES:])
             while len(last_chunks) > 1 and sum(map(len, last_chunks)) - len(last_chunks[0]) >= CACHED_END_BYTES:
                 last_chunks.popleft()
-        self._end = b"".join(last_chunks)[-CACHED_END_BYTES:]
+        self._last_bytes = b"".join(last_chunks)[-CACHED_END_BYTES:]
         self._chunks: Iterator[bytes] = iter(())
-        self._start = self.size
+        self._chunk_offset = self.size
         self._chunk = b""
 
     def fetch(self, offset: int, length: int) -> bytes:
         """Return bytes of the content; fewer at its end."""
         stop = min(offset + length, self.size)
-        if stop <= len(self._begin):
-            return self._begin[offset:stop]
-        if offset >= self.size - len(self._end):
-            index = offset - (self.size - len(self._end))
-            return self._end[index : index + stop - offset]
-        if offset < self._start:
-            self._chunks, self._start, self._chunk = decompress_chunks(self._read), 0, b""
+        if stop <= len(self._first_bytes):
+            return self._first_bytes[offset:stop]
+        if offset >= self.size - len(self._last_bytes):
+            index = offset - (self.size - len(self._last_bytes))
+            return self._last_bytes[index : index + stop - offset]
+        if offset < self._chunk_offset:
+            self._chunks, self._chunk_offset, self._chunk = decompress_chunks(self._read), 0, b""
         chunks = []
         while offset < stop:
-            while self._start + len(self._chunk) <= offset:
-                self._start += len(self._chunk)
+            while self._chunk_offset + len(self._chunk) <= offset:
+                self._chunk_offset += len(self._chunk)
                 self._chunk = next(self._chunks)
-            part = self._chunk[offset - self._start : stop - self._start]
+            part = self._chunk[offset - self._chunk_offset : stop - self._chunk_offset]
             chunks.append(part)
             offset += len(part)
         return b"".join(chunks)

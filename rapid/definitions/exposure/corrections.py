@@ -1,25 +1,25 @@
 """Corrections of headers that are known to be wrong.
 
 The corrections come from the Rubin Observatory's list (lsst/obs_lsst, ``fix_header`` of each translator, April 2026). They
-matter when an old night is replayed. A new correction is one more line in a table.
+matter when an old night is reprocessed. To add a correction, add an entry to one of the tables below.
 """
 
 from collections.abc import Mapping
 from typing import Any
 
-from rapid.definitions.exposure.values import Values
+from rapid.definitions.exposure.values import HeaderValues
 
-_DOME_CLOSED = (
+_DOME_CLOSED_RANGES = (
     (20250518, 0, 99_999), (20250703, 743, 745), (20250704, 832, 834), (20250705, 1, 736), (20250707, 744, 823),
     (20250707, 864, 943), (20250714, 258, 781), (20250715, 205, 1218), (20250819, 4, 1052),
 )  # fmt: skip
-"""Day, first and last sequence number of LSSTCam exposures under a closed dome that the header calls open."""
+"""Day, first and last sequence number of LSSTCam exposures taken with the dome closed, although the header says open."""
 
-_TRUE_FILTERS = ((20250609, 76, 578, "z_20", "z"), (20260315, 49, 109, "i_39", "i"))
-"""Day, first and last sequence number, and the LSSTCam filter that really was in the beam."""
+_FILTER_CORRECTIONS = ((20250609, 76, 578, "z_20", "z"), (20260315, 49, 109, "i_39", "i"))
+"""Day, first and last sequence number, and the name and band of the LSSTCam filter that really was in the beam."""
 
 
-_BLOCK_T417 = frozenset({
+_BLOCK_T417_DAYS = frozenset({
     20250415, 20250416, 20250417, 20250418, 20250421, 20250423, 20250424, 20250425, 20250503, 20250504, 20250512,
     20250522, 20250524, 20250826, 20250827, 20250828,
 })  # fmt: skip
@@ -33,16 +33,16 @@ def corrected_lsstcam(header: Mapping[str, Any], day_obs: int, seq_num: int) -> 
         changes["FILTER2"] = None
     if header.get("FILTER") == "ph_05":
         changes["FILTER"] = "ph_5"
-    if header.get("PROGRAM") == "BLOCK-417" and day_obs in _BLOCK_T417:
+    if header.get("PROGRAM") == "BLOCK-417" and day_obs in _BLOCK_T417_DAYS:
         changes["PROGRAM"] = "BLOCK-T417"
-    rotation = Values(header).number("ROTPA")
+    rotation = HeaderValues(header).number("ROTPA")
     if rotation is not None and 20250301 < day_obs < 20250422:
-        changes["ROTPA"] = rotation - 90.0  # the angle was still that of the camera mounted before
+        changes["ROTPA"] = rotation - 90.0  # the header still used the previous camera's angle
     elif rotation is not None and day_obs == 20250422 and seq_num < 251:
         changes["ROTPA"] = (rotation - 180.0 + 180.0) % 360.0 - 180.0
-    if any(day == day_obs and first <= seq_num <= last for day, first, last in _DOME_CLOSED):
-        changes["VIGN_MIN"] = "FULLY"
-    for day, first, last, name, band in _TRUE_FILTERS:
+    if any(day == day_obs and first <= seq_num <= last for day, first, last in _DOME_CLOSED_RANGES):
+        changes["VIGN_MIN"] = "FULLY"  # fully vignetted: no light from the sky
+    for day, first, last, name, band in _FILTER_CORRECTIONS:
         if day == day_obs and first <= seq_num <= last:
             changes.update(FILTER=name, FILTBAND=band)
     return {**header, **changes} if changes else header
@@ -53,11 +53,11 @@ def corrected_latiss(header: Mapping[str, Any]) -> Mapping[str, Any]:
 
     Until 2021 its headers changed meaning several times: image type in GROUPID, angles in radians or hours.
     """
-    values = Values(header)
+    values = HeaderValues(header)
     changes: dict[str, Any] = {}
-    begin = values.moment("BEG", "OBS")
-    if begin is None:  # the clock said 1970: use the time of writing instead
-        begin = values.moment("")
+    begin = values.timestamp_tai("BEG", "OBS")
+    if begin is None:  # an unset clock wrote 1970: use the time at which the file was written
+        begin = values.timestamp_tai("")
         changes.update({"DATE-BEG": header.get("DATE"), "MJD-BEG": header.get("MJD"), "DATE-END": None})
     begin_iso = begin.isoformat() if begin else "9999"
     if begin_iso >= "2021-10-29":
@@ -65,7 +65,7 @@ def corrected_latiss(header: Mapping[str, Any]) -> Mapping[str, Any]:
     if begin_iso < "2020-02-01":
         changes.update({"DATE-END": None, "MJD-END": None})
     if begin_iso < "2019-11-07":
-        _move_image_type(values, changes)
+        _recover_image_type_from_group_id(values, changes)
     if begin_iso < "2020-01-27T20" and (values.text("IMGTYPE") or "").upper() == "OBJECT":
         changes["IMGTYPE"] = "ENGTEST"
     if begin_iso > "2019-06-24":
@@ -84,7 +84,8 @@ def corrected_latiss(header: Mapping[str, Any]) -> Mapping[str, Any]:
     return {**header, **changes}
 
 
-def _move_image_type(values: Values, changes: dict[str, Any]) -> None:
+def _recover_image_type_from_group_id(values: HeaderValues, changes: dict[str, Any]) -> None:
+    """Add to ``changes`` the image type that early LATISS headers have in GROUPID instead of IMGTYPE."""
     group = values.text("GROUPID")
     if group is None or group.startswith("test"):
         return

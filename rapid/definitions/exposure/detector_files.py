@@ -1,6 +1,6 @@
 """Files with the images of several detectors: find the images of each detector, and read one detector's raw.
 
-The rest of the system knows raws of one detector. A file with several detectors is treated as several raws. Each has
+The rest of the system assumes that a raw has one detector, so a file with several is treated as several raws. Each has
 its own URI, for example ``night/0042.fits#detector=3&hdu=5,6``: only these HDUs of the file are read.
 """
 
@@ -12,10 +12,12 @@ from typing import Any
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.exposure.fits_header import BLOCK, FitsStructure, Hdu, scan
 from rapid.definitions.exposure.naming import RAW_ENDING
-from rapid.definitions.exposure.values import Values
+from rapid.definitions.exposure.values import HeaderValues
 from rapid.errors import CorruptRawError
 
-_PART_URI = re.compile(rf"(?P<file>.+{RAW_ENDING})#detector=(?P<detector>\d+)&hdu=(?P<hdus>\d+(?:,\d+)*)", re.I | re.S)
+_DETECTOR_URI = re.compile(
+    rf"(?P<file>.+{RAW_ENDING})#detector=(?P<detector>\d+)&hdu=(?P<hdus>\d+(?:,\d+)*)", re.I | re.S
+)
 _NUMBERED_URI = re.compile(rf"(?P<file>.+{RAW_ENDING})#seq=\d+", re.I | re.S)
 
 DETECTOR_KEYS = ("CCDNUM", "CCDNAME", "DETPOS", "EXTNAME")
@@ -23,7 +25,7 @@ DETECTOR_KEYS = ("CCDNUM", "CCDNAME", "DETPOS", "EXTNAME")
 
 
 @dataclass(frozen=True)
-class FilePart:
+class DetectorHdus:
     """The images of one detector in a file of several."""
 
     detector: Detector
@@ -42,7 +44,7 @@ def split_uri(uri: str) -> tuple[str, int | None, tuple[int, ...]]:
     >>> split_uri("a/0042.fits.fz#detector=3&hdu=5,6"), split_uri("a/0042.fits")
     (('a/0042.fits.fz', 3, (5, 6)), ('a/0042.fits', None, ()))
     """
-    match = _PART_URI.fullmatch(uri)
+    match = _DETECTOR_URI.fullmatch(uri)
     if match is None:
         numbered = _NUMBERED_URI.fullmatch(uri)
         return numbered["file"] if numbered else uri, None, ()
@@ -63,7 +65,7 @@ def numbered_uri(file: str, seq_num: int) -> str:
 def read_detector_key(header: Any, camera: Camera) -> Detector | None:
     """Return the detector that the header of an image gives by number, name or slot; None if it gives none."""
     mapping = camera.headers.detector
-    values = Values(header)
+    values = HeaderValues(header)
     for key in mapping.keys if mapping else DETECTOR_KEYS:
         text = values.text(key)
         if text is None:
@@ -89,8 +91,8 @@ def _normalise(name: str) -> str:
     return re.sub(r"[^A-Z0-9]", "", name.upper())
 
 
-def find_parts(structure: FitsStructure, camera: Camera) -> list[FilePart]:
-    """Return the detectors of a file with several detectors; an empty result for a raw of one detector.
+def find_detector_hdus(structure: FitsStructure, camera: Camera) -> list[DetectorHdus]:
+    """Return the HDUs of each detector in a multi-detector file; an empty list for a raw of one detector.
 
     Images without a known detector of the camera, such as those of its focus sensors, are left out. If no image names a
     detector, and the number of images fits the camera, they are assigned in order.
@@ -104,17 +106,17 @@ def find_parts(structure: FitsStructure, camera: Camera) -> list[FilePart]:
         if named_detector is not None:
             by_detector.setdefault(named_detector.id, []).append(hdu)
     if not by_detector:
-        sizes = [len({amp.hdu for amp in detector.amps}) for detector in camera.detectors]
-        if sum(sizes) != len(images):
+        image_counts = [len({amp.hdu for amp in detector.amps}) for detector in camera.detectors]
+        if sum(image_counts) != len(images):
             return []
         remaining = iter(images)
         by_detector = {
             detector.id: [next(remaining) for _ in range(n)]
-            for detector, n in zip(camera.detectors, sizes, strict=True)
+            for detector, n in zip(camera.detectors, image_counts, strict=True)
         }
     if len(by_detector) < 2:
         return []
-    return [FilePart(camera.by_id[number], tuple(hdus)) for number, hdus in by_detector.items()]
+    return [DetectorHdus(camera.by_id[number], tuple(hdus)) for number, hdus in by_detector.items()]
 
 
 def extract_hdus(data: Any, hdus: Sequence[int]) -> bytes:

@@ -7,7 +7,7 @@ import math
 import re
 from dataclasses import dataclass
 
-from rapid.definitions.exposure.values import Values
+from rapid.definitions.exposure.values import HeaderValues
 
 FIRST_FK5_YEAR = 1984.0
 """Without RADESYS, an earlier equinox is Besselian (FK4)."""
@@ -21,20 +21,22 @@ class Equinox:
     is_fk4: bool = False
 
     @classmethod
-    def of(cls, values: Values) -> "Equinox":
+    def from_header(cls, values: HeaderValues) -> "Equinox":
         """Return the frame that RADESYS and EQUINOX give. EPOCH is the old name of EQUINOX.
 
         Examples
         --------
-        >>> [Equinox.of(Values(keys)).year for keys in ({"EPOCH": "B1950"}, {"RADESYS": "FK4"}, {"EQUINOX": 0})]
+        >>> [Equinox.from_header(HeaderValues(keys)).year for keys in ({"EPOCH": "B1950"}, {"RADESYS": "FK4"}, {"EQUINOX": 0})]
         [1950.0, 1950.0, 2000.0]
         """
-        system = (values.text("RADESYS", "RADECSYS") or "").upper()
-        if system == "ICRS":
+        reference_system = (values.text("RADESYS", "RADECSYS") or "").upper()
+        if reference_system == "ICRS":
             return cls()
         matches = (re.fullmatch(r"[JB]?((?:18|19|20|21)\d\d(?:\.\d*)?)", values.text(key) or "") for key in _YEAR_KEYS)
-        year = next((float(match[1]) for match in matches if match), 1950.0 if system.startswith("FK4") else 2000.0)
-        return cls(year, system.startswith("FK4") or (system != "FK5" and year < FIRST_FK5_YEAR))
+        year = next(
+            (float(match[1]) for match in matches if match), 1950.0 if reference_system.startswith("FK4") else 2000.0
+        )
+        return cls(year, reference_system.startswith("FK4") or (reference_system != "FK5" and year < FIRST_FK5_YEAR))
 
     def to_icrs(self, ra_deg: float, dec_deg: float) -> tuple[float, float]:
         """Return a position in this frame as right ascension and declination in ICRS [deg]."""

@@ -3,12 +3,15 @@
 from collections.abc import Iterable
 
 BLOCK = 2880
+"""Size of a FITS block in bytes."""
 CARD = 80
-Value = str | int | float | bool | None
-Cards = Iterable[tuple[str, Value, str]]
+"""Size of a header card in bytes."""
+CardValue = str | int | float | bool | None
+Cards = Iterable[tuple[str, CardValue, str]]
+"""Header cards as key, value and comment."""
 
 
-def card_text(key: str, value: Value, comment: str = "") -> str:
+def card_text(key: str, value: CardValue, comment: str = "") -> str:
     """Return a header card of any length as readable text."""
     name = f"{key:<8}" if len(key) <= 8 and key == key.upper() and " " not in key else f"HIERARCH {key}"
     if value is None:
@@ -28,7 +31,7 @@ def card_text(key: str, value: Value, comment: str = "") -> str:
     return text
 
 
-def card(key: str, value: Value, comment: str = "") -> str:
+def card(key: str, value: CardValue, comment: str = "") -> str:
     """Return one 80-character header card.
 
     Examples
@@ -42,7 +45,7 @@ def card(key: str, value: Value, comment: str = "") -> str:
     return f"{text:<80}"
 
 
-def format_cards(key: str, value: Value, comment: str = "") -> str:
+def format_cards(key: str, value: CardValue, comment: str = "") -> str:
     """Return one card, or several with ``CONTINUE`` for a long text (FITS standard, section 4.2.1.2)."""
     if not isinstance(value, str) or len(card_text(key, value)) <= CARD:
         return card(key, value, comment)

@@ -1,6 +1,6 @@
 """Scan the structure of a FITS file in memory: headers and positions of the data, no pixels.
 
-Made for raws on arrival. A raw of 19 HDUs takes a few milliseconds. Damaged files are safe: every number is checked
+It is fast enough to run on every arriving raw: 19 HDUs take a few milliseconds. Damage is safe: every number is checked
 before use, and errors name the HDU and the bytes concerned. Follows the FITS standard 4.0 (2018), sections 3 and 4;
 reads ``CONTINUE`` and ``HIERARCH`` too.
 """
@@ -12,7 +12,7 @@ from functools import cached_property, lru_cache
 from math import prod
 from typing import Any
 
-from rapid.definitions.exposure.compressed_files import expand, find_unsupported_program
+from rapid.definitions.exposure.compressed_files import decompress_if_needed, find_unsupported_program
 from rapid.errors import CorruptRawError, EmptyRawError, NotFitsError, TruncatedRawError
 
 BLOCK = 2880
@@ -34,8 +34,8 @@ MAX_CARDS = 400_000
 
 _NUMBER = re.compile(rb"[+-]?(\d+\.?\d*|\.\d+)([EeDd][+-]?\d+)?$")
 _INTEGER = re.compile(rb"[+-]?\d+$")
-_CARDS = struct.Struct(f"{CARD}s" * (BLOCK // CARD))
-_BITPIX = {8, 16, 32, 64, -32, -64}
+_BLOCK_OF_CARDS = struct.Struct(f"{CARD}s" * (BLOCK // CARD))
+_VALID_BITPIX = {8, 16, 32, 64, -32, -64}
 
 
 @dataclass(frozen=True)
@@ -69,25 +69,27 @@ class Hdu:
 
     @property
     def is_image(self) -> bool:
-        """Whether this HDU holds an image, compressed or not. A side of 0 pixels means that no data follow."""
+        """Whether this HDU holds an image, compressed or not. An axis of length 0 means that there are no data."""
         kind = str(self.header.get("XTENSION") or ("IMAGE" if "SIMPLE" in self.header else "")).strip()
-        sides = self.sides
-        return (kind == "IMAGE" or self.is_compressed_image) and len(sides) >= 2 and 0 not in sides
+        axis_lengths = self.axis_lengths
+        return (kind == "IMAGE" or self.is_compressed_image) and len(axis_lengths) >= 2 and 0 not in axis_lengths
 
     @property
-    def sides(self) -> tuple[int, ...]:
+    def axis_lengths(self) -> tuple[int, ...]:
         """Pixels along each axis of an image, columns first."""
         prefix = "Z" if self.is_compressed_image else ""
         n_axes = self.header.get(f"{prefix}NAXIS", 0)
         if not isinstance(n_axes, int) or n_axes > MAX_AXES:
             return ()
-        sides = [self.header.get(f"{prefix}NAXIS{axis}") for axis in range(1, n_axes + 1)]
-        return tuple(side if type(side) is int else 1 for side in sides)  # readers of the pixels refuse others
+        axis_lengths = [self.header.get(f"{prefix}NAXIS{axis}") for axis in range(1, n_axes + 1)]
+        return tuple(
+            length if type(length) is int else 1 for length in axis_lengths
+        )  # the pixel decoders reject non-integer lengths
 
     @property
     def n_planes(self) -> int:
         """Number of planes of an image: more than one for colour images and time series."""
-        return prod(self.sides[2:])
+        return prod(self.axis_lengths[2:])
 
 
 @dataclass(frozen=True)
@@ -151,7 +153,7 @@ def _parse_value(text: bytes) -> Any:
     return _decode_text(token)
 
 
-# The segments of a raw, and the raws of an exposure, repeat most of their cards.
+# Cached, because the HDUs of a raw, and the raws of an exposure, repeat most of their cards.
 @lru_cache(maxsize=8192)
 def _parse_card(card: bytes) -> tuple[str | None, Any]:
     """Return the key and value of a card; the key is None for comments, ``CONTINUE`` and ``END``."""
@@ -172,7 +174,7 @@ def _read_header(data: Any, start: int, file_size: int, index: int) -> tuple[dic
             raise TruncatedRawError(
                 f"HDU {index}: the file ends inside its header", hdu=index, wanted_bytes=end, got_bytes=file_size
             )
-        for card in _CARDS.unpack(data[end - BLOCK : end]):
+        for card in _BLOCK_OF_CARDS.unpack(data[end - BLOCK : end]):
             key, value = _parse_card(card)
             if key in header:
                 last_key = None
@@ -206,16 +208,16 @@ def _data_length(header: dict[str, Any], index: int) -> int:
     if n_axes > 999:
         raise CorruptRawError(f"HDU {index}: NAXIS is {n_axes}", hdu=index, field="NAXIS")
     bitpix: Any = header.get("BITPIX")
-    if bitpix not in _BITPIX:
+    if bitpix not in _VALID_BITPIX:
         raise CorruptRawError(f"HDU {index}: BITPIX is {bitpix!r}", hdu=index, field="BITPIX")
     if n_axes == 0:
         return 0
-    elements = 1
+    n_elements = 1
     for axis in range(1, n_axes + 1):
-        elements *= _require_integer(header, f"NAXIS{axis}", index)
-    groups = 1 if index == 0 else _require_integer(header, "GCOUNT", index, 1)
-    extra = 0 if index == 0 else _require_integer(header, "PCOUNT", index, 0)
-    return abs(int(bitpix)) // 8 * groups * (extra + elements)
+        n_elements *= _require_integer(header, f"NAXIS{axis}", index)
+    n_groups = 1 if index == 0 else _require_integer(header, "GCOUNT", index, 1)
+    heap_size = 0 if index == 0 else _require_integer(header, "PCOUNT", index, 0)
+    return abs(int(bitpix)) // 8 * n_groups * (heap_size + n_elements)
 
 
 def scan(data: Any) -> FitsStructure:
@@ -243,7 +245,7 @@ def scan(data: Any) -> FitsStructure:
     """
     if len(data) == 0:
         raise EmptyRawError("the file is empty")
-    data = expand(data)
+    data = decompress_if_needed(data)
     file_size = len(data)
     if file_size == 0:
         raise EmptyRawError("the compressed file is empty")

@@ -30,16 +30,18 @@ class RawMetadata:
 
     Attributes
     ----------
+    info
+        The translated metadata of the exposure and detector.
     header
         Further metadata of the file, for a pipeline's rules and for payloads.
     data
         The bytes that payloads get: decompressed if the file was compressed.
     n_segments
-        Number of images in the file; None if the number cannot show whether the file is complete.
+        Number of images (amplifier segments) in the file; None if the format cannot use it to check completeness.
     ccd_type
-        The CCD type, for cameras in which a position can have different types.
+        The CCD type, for test stands in which CCDs of different vendors were mounted at the same position.
     parts
-        The metadata of each detector by URI, for a file with several; see `rapid.definitions.exposure.detector_files`.
+        For a multi-detector file, the metadata of each detector by URI; see `rapid.definitions.exposure.detector_files`.
     images
         The HDUs with pixels, for a FITS file.
     """
@@ -70,7 +72,7 @@ class RawFormat(Protocol):
         ------
         RawError
             Raised as the subclass for the fault. `TruncatedRawError` is for a file that may still be being written: the
-            arrival service waits until it is complete.
+            file watcher then waits until it is complete.
         """
         ...
 
@@ -124,12 +126,12 @@ def load_format(name: str) -> RawFormat:
 
 
 def format_names() -> tuple[str, ...]:
-    """Return the names of all formats, ours first."""
+    """Return the names of all formats, the built-in one first."""
     return (FITS, *(name for name in list_entry_points(FORMATS) if name != FITS))
 
 
 def _formats(camera: Camera | None) -> Iterator[RawFormat]:
-    """Yield the possible formats of a file. Other packages' formats are imported only if ours do not fit."""
+    """Yield the possible formats of a file. Other packages' formats are imported only if the built-in one does not fit."""
     if camera is not None:
         yield load_format(camera.raw_format)
         return
@@ -150,7 +152,7 @@ def parse_name(path: str, camera: Camera | None = None) -> RawName | None:
 
 
 def choose_format(uri: str, camera: Camera | None = None) -> RawFormat:
-    """Return the format of a raw: the camera's, or the first that knows such names, or FITS."""
+    """Return the format of a raw: the camera's, else the first that recognises the file name, else FITS."""
     if camera is not None:
         return load_format(camera.raw_format)
     return next(

@@ -13,21 +13,21 @@ from rapid.definitions.exposure.detector_files import read_detector_key
 from rapid.definitions.exposure.models import ExposureInfo, make_exposure_id
 from rapid.definitions.exposure.naming import CONTROLLERS, RawName, exposure_id_for, make_obs_id
 from rapid.definitions.exposure.times import leap_seconds
-from rapid.definitions.exposure.values import Values
+from rapid.definitions.exposure.values import HeaderValues
 from rapid.errors import HeaderError, NotFoundError, WrongCameraError
 
 _OBS_ID = re.compile(r"([A-Z]{2})_([A-Z])_(\d{8})_(\d{1,6})")
-_CHIP = re.compile(r"(R[0-9X]{2})[-_]?(S[0-9GW][0-9])")
+_RAFT_AND_SLOT = re.compile(r"(R[0-9X]{2})[-_]?(S[0-9GW][0-9])")
 _GENERIC_INSTRUMENTS = {"lsstcamera", "camera"}
-"""Values of INSTRUME that several cameras share; the two-letter code decides."""
+"""Values of INSTRUME that several cameras share; the two-letter camera code (such as MC) then identifies the camera."""
 
 _TEST_STAND_DATE_IDS_END = datetime.fromisoformat("2023-05-24T23:00:00")
 """Test stand 8 numbered its exposures by date until this time (the next one was TS_C_20230524_000906)."""
 
 
 @dataclass(frozen=True)
-class Identity:
-    """The exposure that a raw belongs to."""
+class ExposureIdentity:
+    """The identifiers of the exposure that a raw belongs to; `ExposureInfo` describes them."""
 
     exposure_id: int
     obs_id: str
@@ -45,21 +45,23 @@ def _normalise_names(names: tuple[str, ...]) -> frozenset[str]:
     return frozenset(map(_normalise, names))
 
 
-def _spellings(camera: Camera) -> frozenset[str]:
+def _normalised_camera_names(camera: Camera) -> frozenset[str]:
     return _normalise_names((camera.name, *camera.aliases))
 
 
-def _read_camera_code(values: Values, name: RawName | None) -> str | None:
+def _read_camera_code(values: HeaderValues, name: RawName | None) -> str | None:
     code = values.text("CAMCODE", "TELCODE")
     if code is None and (match := _OBS_ID.match(values.text("OBSID", "IMGNAME") or "")):
         code = match[1]
     return code or (name.code if name else None)
 
 
-def _guess_instrument(values: Values, code: str | None) -> str | None:
+def _guess_instrument(values: HeaderValues, code: str | None) -> str | None:
     """Return the instrument from other keys, for a header without a usable INSTRUME."""
-    stand = values.text("TSTAND") or ""
-    if stand.upper().startswith("TS8") or (code is None and "RTM" in (values.text("RAFTNAME") or "") and stand == ""):
+    test_stand = values.text("TSTAND") or ""
+    if test_stand.upper().startswith("TS8") or (
+        code is None and "RTM" in (values.text("RAFTNAME") or "") and test_stand == ""
+    ):
         return "LSST-TS8"
     if values.text("DETNAME") == "RXX_S00" or "aux" in (values.text("TELESCOP") or "").lower():
         return "LATISS"
@@ -81,17 +83,21 @@ def choose_camera(header: Mapping[str, Any], *, camera: Camera | None = None, na
     WrongCameraError
         Raised if the header names another camera than ``camera``, or one that is not defined.
     """
-    values = Values(header)
+    values = HeaderValues(header)
     code = _read_camera_code(values, name)
     instrument = values.text("INSTRUME")
     if instrument is None or _normalise(instrument) in _GENERIC_INSTRUMENTS:
-        is_expected = camera is not None and instrument is not None and _normalise(instrument) in _spellings(camera)
+        is_expected = (
+            camera is not None and instrument is not None and _normalise(instrument) in _normalised_camera_names(camera)
+        )
         instrument = _guess_instrument(values, code) or (
             instrument if is_expected and code in {None, camera and camera.code} else None
         )
     if camera is not None:
         header_camera = instrument or code
-        matches = _normalise(instrument) in _spellings(camera) if instrument else code in {None, camera.code}
+        matches = (
+            _normalise(instrument) in _normalised_camera_names(camera) if instrument else code in {None, camera.code}
+        )
         if not matches:
             raise WrongCameraError(
                 f"this raw is of {header_camera}, not of {camera.name}",
@@ -104,7 +110,7 @@ def choose_camera(header: Mapping[str, Any], *, camera: Camera | None = None, na
             return load_camera(instrument)
         except NotFoundError:
             for candidate in list_cameras():
-                if _normalise(instrument) in _spellings(load_camera(candidate)):
+                if _normalise(instrument) in _normalised_camera_names(load_camera(candidate)):
                     return load_camera(candidate)
             raise WrongCameraError(
                 f"No description of camera {instrument!r}. `rapid camera new FILE` writes one.", instrument=instrument
@@ -116,13 +122,13 @@ def choose_camera(header: Mapping[str, Any], *, camera: Camera | None = None, na
 
 
 def _seconds_of_night(begin: datetime, camera: Camera) -> int:
-    """Return the whole seconds from the start of its observing day to a moment in TAI."""
+    """Return the whole seconds from the start of the observing day to ``begin``, which is in TAI."""
     shifted = begin - timedelta(seconds=leap_seconds(begin)) - camera.night_turn
     return shifted.hour * 3600 + shifted.minute * 60 + shifted.second
 
 
 def has_id_from_time(info: ExposureInfo, camera: Camera) -> bool:
-    """Whether an exposure got its id from its start, so that another one of the same second has the same id."""
+    """Whether an exposure's id was derived from its start time. Another one of the same second would get the same id."""
     return (
         camera.headers.is_numbered_by_time
         and info.begin is not None
@@ -131,7 +137,7 @@ def has_id_from_time(info: ExposureInfo, camera: Camera) -> bool:
 
 
 def with_seq_num(info: ExposureInfo, seq_num: int) -> ExposureInfo:
-    """Return the values of an exposure with another sequence number, and the ids that follow from it."""
+    """Return a copy of an exposure's metadata with another sequence number, and the ids that follow from it."""
     exposure_id = exposure_id_for(info.controller, info.day_obs, seq_num)
     obs_id = make_obs_id(info.obs_id[:2], info.controller, info.day_obs, seq_num)
     return info.model_copy(update={"seq_num": seq_num, "exposure_id": exposure_id, "obs_id": obs_id})
@@ -145,7 +151,7 @@ def _parse_day_obs(digits: object) -> int | None:
         return None
 
 
-def _read_day_obs(values: Values, begin: datetime | None, camera: Camera) -> int | None:
+def _read_day_obs(values: HeaderValues, begin: datetime | None, camera: Camera) -> int | None:
     for key in ("DAYOBS", "OBS-NITE"):
         day = _parse_day_obs(re.sub(r"\D", "", (values.text(key) or "").split("T")[0].removesuffix(".0")))
         if day is not None:
@@ -155,17 +161,17 @@ def _read_day_obs(values: Values, begin: datetime | None, camera: Camera) -> int
 
 def identify_exposure(
     header: Mapping[str, Any], *, camera: Camera, name: RawName | None, begin: datetime | None
-) -> Identity:
+) -> ExposureIdentity:
     """Return the ids of the exposure that a raw belongs to.
 
-    DAYOBS, SEQNUM and CONTRLLR decide; OBSID fills what is missing, then the file's name.
+    The keys DAYOBS, SEQNUM and CONTRLLR have priority. Missing values are taken from OBSID, then from the file's name.
 
     Raises
     ------
     HeaderError
         Raised, naming the key, if neither the header nor the name has a value.
     """
-    values = Values(header)
+    values = HeaderValues(header)
     obs_id = values.text("OBSID", "IMGNAME")
     parsed_id = _OBS_ID.match(obs_id or "") or _OBS_ID.match((name.obs_id if name else None) or "")
     if camera.translator == "ts8" and begin is not None and (begin < _TEST_STAND_DATE_IDS_END or parsed_id is None):
@@ -201,7 +207,7 @@ def identify_exposure(
     if seq_num is None or seq_num > 99_999:
         raise HeaderError("SEQNUM", "missing or not a number from 0 to 99999, and OBSID does not give it")
     default_obs_id = make_obs_id(parsed_id[1] if parsed_id else camera.code, controller, day_obs, seq_num)
-    return Identity(
+    return ExposureIdentity(
         exposure_id=exposure_id_for(controller, day_obs, seq_num),
         obs_id=obs_id if obs_id and _OBS_ID.fullmatch(obs_id) else default_obs_id,
         controller=controller,
@@ -210,7 +216,7 @@ def identify_exposure(
     )
 
 
-def _test_stand_identity(values: Values, begin: datetime, obs_id: str | None, camera: Camera) -> Identity:
+def _test_stand_identity(values: HeaderValues, begin: datetime, obs_id: str | None, camera: Camera) -> ExposureIdentity:
     # The test stand took several series a day and restarted its sequence numbers for each, so they are not unique. The
     # id is therefore the header's date to a tenth of a second, whether that is the start or the end of the exposure.
     date = values.text("DATE-OBS", "DATE-BEG") or begin.isoformat()
@@ -220,7 +226,7 @@ def _test_stand_identity(values: Values, begin: datetime, obs_id: str | None, ca
         raise HeaderError("DATE-OBS", "missing, and exposures of this stand get their id from it")
     seq_num = values.integer("SEQNUM", high=99_999) or 0
     file_name = (values.text("FILENAME") or "").removesuffix(".fits")
-    return Identity(
+    return ExposureIdentity(
         exposure_id=exposure_id,
         obs_id=obs_id or file_name or str(make_exposure_id(day_obs, seq_num)),
         controller=(values.text("CONTRLLR") or "C")[:1].upper(),
@@ -233,8 +239,8 @@ def identify_detector(header: Mapping[str, Any], *, camera: Camera, name: RawNam
     """Return the detector that a raw belongs to.
 
     For cameras of other observatories, the detector in the URI or in the images' headers comes first.
-    RAFTBAY and CCDSLOT decide, then CHIPID, the file's name, and the CCD's serial number. A camera with one raft
-    accepts any raft name, because test stands name their bays freely.
+    Then come RAFTBAY and CCDSLOT, CHIPID, the file's name, and the CCD's serial number. A camera with one raft accepts
+    any raft name, because test stands use arbitrary names for the raft's position.
 
     Raises
     ------
@@ -245,14 +251,14 @@ def identify_detector(header: Mapping[str, Any], *, camera: Camera, name: RawNam
         return camera.detectors[0]
     if camera.headers.preset != "rubin":
         number = name.detector if name else None
-        if identified := camera.by_id.get(-1 if number is None else number) or read_detector_key(header, camera):
-            return identified
-    values = Values(header)
-    rafts, slots = values.text("RAFTBAY", "RAFTNAME"), values.text("CCDSLOT", "SENSNAME")
+        if matching_detector := camera.by_id.get(-1 if number is None else number) or read_detector_key(header, camera):
+            return matching_detector
+    values = HeaderValues(header)
+    header_raft, header_slot = values.text("RAFTBAY", "RAFTNAME"), values.text("CCDSLOT", "SENSNAME")
     candidates: list[str] = []
-    if rafts and slots:
-        candidates.append(f"{rafts}_{slots}")
-    if match := _CHIP.search(values.text("CHIPID", "DETNAME", "CCDNAME") or ""):
+    if header_raft and header_slot:
+        candidates.append(f"{header_raft}_{header_slot}")
+    if match := _RAFT_AND_SLOT.search(values.text("CHIPID", "DETNAME", "CCDNAME") or ""):
         candidates.append(f"{match[1]}_{match[2]}")
     if name and name.detector_name:
         candidates.append(name.detector_name)
@@ -261,11 +267,11 @@ def identify_detector(header: Mapping[str, Any], *, camera: Camera, name: RawNam
             return camera.by_name[candidate]
     if len({detector.raft for detector in camera.detectors}) == 1:
         by_slot = {detector.slot: detector for detector in camera.detectors}
-        for slot in (slots, *(candidate.rsplit("_", 1)[-1] for candidate in candidates)):
+        for slot in (header_slot, *(candidate.rsplit("_", 1)[-1] for candidate in candidates)):
             if slot in by_slot:
                 return by_slot[slot]
-        if identified := by_slot.get(_find_slot_by_serial(values)):
-            return identified
+        if matching_detector := by_slot.get(_find_slot_by_serial(values)):
+            return matching_detector
     serial = _read_serial(values)
     for detector in camera.detectors:
         if serial and detector.serial == serial:
@@ -279,12 +285,12 @@ def identify_detector(header: Mapping[str, Any], *, camera: Camera, name: RawNam
     raise HeaderError("RAFTBAY, CCDSLOT", "missing, and no other key gives the detector")
 
 
-def _read_serial(values: Values) -> str | None:
+def _read_serial(values: HeaderValues) -> str | None:
     serial = values.text("LSST_NUM", "DETSER")
     return serial.removesuffix("-Dev") if serial else None
 
 
-def _find_slot_by_serial(values: Values) -> str:
+def _find_slot_by_serial(values: HeaderValues) -> str:
     """Return the slot of a CCD from its position in LSSTCam or ComCam, where the rafts were moved unchanged."""
     serial = _read_serial(values)
     for camera_name in ("LSSTCam", "LSSTComCam"):
@@ -297,16 +303,16 @@ def _find_slot_by_serial(values: Values) -> str:
 def identify_ccd_type(header: Mapping[str, Any], segment: Mapping[str, Any]) -> str | None:
     """Return the CCD type of a raw, E2V or ITL; None if the headers do not give it.
 
-    For `Camera.detector`, on stands that tested both vendors' CCDs.
+    The result selects the variant in `Camera.detector`, for test stands that tested CCDs of both vendors.
 
     Parameters
     ----------
     header, segment
         Primary header, and header of the first image segment.
     """
-    for text in (Values(header).text("CCD_MANU"), _read_serial(Values(header))):
+    for text in (HeaderValues(header).text("CCD_MANU"), _read_serial(HeaderValues(header))):
         for vendor in ("E2V", "ITL"):
             if (text or "").upper().startswith(vendor):
                 return vendor
-    section = re.sub(r"\s", "", Values(segment).text("DATASEC") or "")
+    section = re.sub(r"\s", "", HeaderValues(segment).text("DATASEC") or "")
     return {"[11:522,1:2002]": "E2V", "[4:512,1:2000]": "ITL"}.get(section)

@@ -21,17 +21,17 @@ class ImageType(StrEnum):
     DARK = "dark"
     FLAT = "flat"
     SCIENCE = "science"
-    ACQ = "acq"
+    ACQ = "acq"  # target acquisition
     FOCUS = "focus"
-    CWFS = "cwfs"
-    ENGTEST = "engtest"
-    STUTTERED = "stuttered"
-    SPOT = "spot"
+    CWFS = "cwfs"  # curvature wavefront sensing, with defocused stars
+    ENGTEST = "engtest"  # engineering test
+    STUTTERED = "stuttered"  # the charge is shifted in steps during the exposure
+    SPOT = "spot"  # artificial spots of light
     UNKNOWN = "unknown"
 
     @property
     def is_calibration(self) -> bool:
-        """Whether it is a calibration without light of the sky: bias, dark or flat."""
+        """Whether it is a calibration exposure: bias, dark or flat."""
         return self in {ImageType.BIAS, ImageType.DARK, ImageType.FLAT}
 
     @property
@@ -93,15 +93,18 @@ class ExposureInfo(FrozenModel):
 
     camera: str = Field(description="Name of the camera definition, e.g. LSSTCam.")
     exposure_id: int = Field(
-        gt=0, description="day_obs * 100000 + seq_num, controller's thousand years added to day_obs."
+        gt=0,
+        description="day_obs * 100000 + seq_num, with the controller's offset (`controller_offset`) added to day_obs.",
     )
-    obs_id: str = Field(description="The summit's name of the exposure, e.g. MC_O_20251115_000226.")
+    obs_id: str = Field(description="The observatory's name of the exposure, e.g. MC_O_20251115_000226.")
     controller: str = Field(pattern=r"^[A-Z]$", description="Camera controller: O, C, H, P, Q or S.")
     day_obs: int = Field(ge=19900101, le=99991231, description="Observing day, YYYYMMDD at UTC-12 h, as in the obs id.")
     seq_num: int = Field(ge=0, lt=100_000)
     detector: int = Field(ge=0)
     detector_name: str
-    is_guider: bool = Field(default=False, description="A guider file: stamps instead of amp segments.")
+    is_guider: bool = Field(
+        default=False, description="Whether it is a guider file, with postage stamps instead of amplifiers."
+    )
     image_type: ImageType
     reason: str | None = None
     program: str | None = None
@@ -152,6 +155,6 @@ class ExposureInfo(FrozenModel):
     )
 
     def to_stored(self) -> dict[str, Any]:
-        """Return the ``info`` of a batch or summary: the exposure's values as JSON, without those of the detector."""
-        always = self.model_dump(mode="json", exclude=_DETECTOR_FIELDS | _OPTIONAL_FIELDS)
-        return always | self.model_dump(mode="json", include=_OPTIONAL_FIELDS, exclude_defaults=True)
+        """Return the exposure's metadata as it is stored with results (``info``): JSON, without the detector's fields."""
+        required_fields = self.model_dump(mode="json", exclude=_DETECTOR_FIELDS | _OPTIONAL_FIELDS)
+        return required_fields | self.model_dump(mode="json", include=_OPTIONAL_FIELDS, exclude_defaults=True)

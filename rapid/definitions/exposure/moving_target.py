@@ -2,14 +2,24 @@
 
 import re
 
-from rapid.definitions.exposure.values import Values
+from rapid.definitions.exposure.values import HeaderValues
 
-_KIND_KEYS = ("SRCTYPE", "TARGTYPE", "OBJTYPE", "TRACKSYS", "TRACKING", "TRACKMOD", "TRAKMODE", "TRK_MODE", "TEL-TRAC")
-_MOVING = re.compile(
+_TARGET_TYPE_KEYS = (
+    "SRCTYPE",
+    "TARGTYPE",
+    "OBJTYPE",
+    "TRACKSYS",
+    "TRACKING",
+    "TRACKMOD",
+    "TRAKMODE",
+    "TRK_MODE",
+    "TEL-TRAC",
+)
+_MOVING_TARGET_PATTERN = re.compile(
     r"non[ _-]?sid|(minor|major)[ _-]?planet|^planet$|asteroid|comet|satellite|moving|ephem|^lunar|^solar",
     re.IGNORECASE,
 )
-_FLAG_KEYS = ("NONSIDER", "NONSID", "NON_SID", "NON-SID", "MTFLAG", "MOVTARG")
+_NON_SIDEREAL_FLAG_KEYS = ("NONSIDER", "NONSID", "NON_SID", "NON-SID", "MTFLAG", "MOVTARG")
 _RA_RATE_KEYS = ("RATRACK", "RARATE", "RA_RATE", "RA-RATE", "TRKRATRA", "DRACOSD", "ESO TEL TARG ADDVELALPHA")
 _DEC_RATE_KEYS = ("DECTRACK", "DECRATE", "DEC_RATE", "DEC-RATE", "TRKRATDE", "ESO TEL TARG ADDVELDELTA")
 _SIDEREAL_RATES = (15.041, 15.041 / 3600, 1.0)
@@ -21,12 +31,12 @@ _MIN_RATE = 1e-4
 """Smaller rates are rounding errors in any of the usual units."""
 
 
-def is_moving_target(values: Values) -> bool:
+def is_moving_target(values: HeaderValues) -> bool:
     """Return whether a header declares non-sidereal tracking.
 
     Examples
     --------
-    >>> [is_moving_target(Values(keys)) for keys in ({"SRCTYPE": "MINORPLANET"}, {"DECTRACK": -0.2}, {"RARATE": 15.04})]
+    >>> [is_moving_target(HeaderValues(keys)) for keys in ({"SRCTYPE": "MINORPLANET"}, {"DECTRACK": -0.2}, {"RARATE": 15.04})]
     [True, True, False]
     """
     if values.number("TRACFRAC") == 0.0:  # Las Cumbres: the target moves, but the telescope follows the stars
@@ -36,6 +46,6 @@ def is_moving_target(values: Values) -> bool:
     return (
         not is_sidereal
         or dec_rate >= _MIN_RATE
-        or any(values.is_set(key) for key in _FLAG_KEYS)
-        or any(_MOVING.search(values.text(key) or "") for key in _KIND_KEYS)
+        or any(values.is_set(key) for key in _NON_SIDEREAL_FLAG_KEYS)
+        or any(_MOVING_TARGET_PATTERN.search(values.text(key) or "") for key in _TARGET_TYPE_KEYS)
     )

@@ -1,4 +1,4 @@
-"""File names and ids of exposures and raws: the summit's present ones, and older ones.
+"""File names and ids of exposures and raws, by the present and former conventions of the Rubin Observatory.
 
 A known file name gives the exposure and detector before the file is read. For other names the header decides.
 """
@@ -12,7 +12,10 @@ from rapid.definitions.exposure.models import make_exposure_id
 from rapid.documents import FrozenModel
 
 CONTROLLERS = "OCHPQS"
-"""Letters of the controllers. All but O add thousands of years to the day in the exposure id."""
+"""Letters of the controllers: the systems that command a camera or simulate one. O is the observatory control system.
+
+To keep exposure ids unique, the other controllers add 1000 years times their position in this string to the day.
+"""
 
 _LAST_DAY_OF_OFFSET = {"C": 20231004, "P": 20250417, "S": 20250417, "Q": 20250417}
 """The last day on which each controller added its offset, for those that have stopped doing so."""
@@ -67,7 +70,7 @@ def exposure_id_for(controller: str, day_obs: int, seq_num: int) -> int:
 
 
 def make_obs_id(code: str, controller: str, day_obs: int, seq_num: int) -> str:
-    """Return the summit's name of an exposure.
+    """Return the observatory's name of an exposure (its OBSID).
 
     Examples
     --------
@@ -78,7 +81,7 @@ def make_obs_id(code: str, controller: str, day_obs: int, seq_num: int) -> str:
 
 
 def raw_key(camera: str, obs_id: str, detector_name: str, *, guider: bool = False) -> str:
-    """Return the summit's key of a raw, relative to the bucket or directory.
+    """Return the path of a raw by the observatory's convention, relative to the bucket or directory.
 
     Examples
     --------
@@ -96,33 +99,33 @@ def parse_raw_name(path: str) -> RawName | None:
     A FITS file with an unknown kind of name gives an empty `RawName`: its header decides.
     """
     name = path.rsplit("/", 1)[-1]
-    if numbered := _NUMBERED_NAME.fullmatch(name):  # of a fast series: `rapid.outside.arrival.exposure_numbers`
-        return RawName(seq_num=int(numbered["seq_num"]))
-    name, _, part = name.partition("#detector=")  # of a file with several: `rapid.definitions.exposure.detector_files`
+    if numbered_match := _NUMBERED_NAME.fullmatch(name):  # see `rapid.outside.arrival.exposure_numbers`
+        return RawName(seq_num=int(numbered_match["seq_num"]))
+    name, _, detector_fragment = name.partition("#detector=")  # see `rapid.definitions.exposure.detector_files`
     if name.startswith(".") or not _RAW_SUFFIX.search(name):
         return None
     fields: dict[str, Any] = {"is_guider": "_guider" in name}
-    if part:
-        fields["detector"] = int(part.partition("&")[0])
+    if detector_fragment:
+        fields["detector"] = int(detector_fragment.partition("&")[0])
     stem = _RAW_SUFFIX.sub("", name)
-    if old := _OLD_NAME.fullmatch(stem):
-        if len(old["exposure"]) == 13:  # longer ids are test-stand dates, or have six-digit sequence numbers
-            exposure_id = int(old["exposure"])
+    if old_name_match := _OLD_NAME.fullmatch(stem):
+        if len(old_name_match["exposure"]) == 13:  # longer ids are test-stand dates, or have six-digit sequence numbers
+            exposure_id = int(old_name_match["exposure"])
             fields.update(exposure_id=exposure_id, seq_num=exposure_id % 100_000)
-        if old["raft"]:
-            fields["detector_name"] = f"{old['raft']}_{old['slot']}"
-        if not (old["raft"] or "").startswith("RTM"):  # a stand numbers detectors across its rafts
-            fields["detector"] = int(old["detector"])
+        if old_name_match["raft"]:
+            fields["detector_name"] = f"{old_name_match['raft']}_{old_name_match['slot']}"
+        if not (old_name_match["raft"] or "").startswith("RTM"):  # test stands number detectors across all tested rafts
+            fields["detector"] = int(old_name_match["detector"])
         return RawName(**fields)
-    if obs := _OBS_ID.search(stem):
-        day_obs, seq_num = int(obs["day_obs"]), int(obs["seq_num"])
+    if obs_id_match := _OBS_ID.search(stem):
+        day_obs, seq_num = int(obs_id_match["day_obs"]), int(obs_id_match["seq_num"])
         fields.update(
-            obs_id=make_obs_id(obs["code"], obs["controller"], day_obs, seq_num),
-            code=obs["code"],
-            controller=obs["controller"],
+            obs_id=make_obs_id(obs_id_match["code"], obs_id_match["controller"], day_obs, seq_num),
+            code=obs_id_match["code"],
+            controller=obs_id_match["controller"],
             day_obs=day_obs,
             seq_num=seq_num,
-            exposure_id=exposure_id_for(obs["controller"], day_obs, seq_num) if seq_num < 100_000 else None,
+            exposure_id=exposure_id_for(obs_id_match["controller"], day_obs, seq_num) if seq_num < 100_000 else None,
         )
     if sensor := _SENSOR.search(stem):
         fields["detector_name"] = f"{sensor['raft']}_{sensor['slot']}"

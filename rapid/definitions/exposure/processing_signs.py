@@ -2,44 +2,44 @@
 
 import re
 
-from rapid.definitions.exposure.values import Values
+from rapid.definitions.exposure.values import HeaderValues
 
 _CALIBRATION_KEYS = (
     "CALSTAT", "CCDPROC", "ZEROCOR", "BIASCOR", "DARKCOR", "FLATCOR", "BIASCORR", "DARKCORR", "FLATCORR", "SUBBIAS",
     "SUBDARK", "SUBTRACT_BIAS", "SUBTRACT_DARK", "FLAT_CORRECT", "PROCTYPE",
 )  # fmt: skip
 _STEP_NOT_APPLIED_VALUES = {"RAW", "OMIT", "PERFORM", "NO", "F", "0"}
-_COUNT_KEYS = ("NCOMBINE", "STACKCNT", "NSTACK", "NUMSTACK", "NSTACKED")
+_STACK_COUNT_KEYS = ("NCOMBINE", "STACKCNT", "NSTACK", "NUMSTACK", "NSTACKED")
 _PROCESSED_FOLDER = re.compile(r"(pre)?process(ed)?|calibrated|registered|aligned|reduced|debayered|cosmetized", re.I)
 _PROCESSED_NAME = re.compile(r"^(r_|pp_|bkg_)|[_-](c|cc|d|r|cal|red|proc|calibrated|reduced)\.", re.IGNORECASE)
-"""The prefixes of Siril and the suffixes of PixInsight and others."""
+"""File name prefixes of the program Siril, and suffixes of PixInsight and others, that mark processed images."""
 
 
-def is_stack(values: Values) -> bool:
+def is_stack(values: HeaderValues) -> bool:
     """Return whether a header says that its image is a stack, which is a combination of several exposures.
 
     Examples
     --------
-    >>> [is_stack(Values(keys)) for keys in ({"STACKCNT": 12}, {"IMAGETYP": "Master Flat"}, {"NCOMBINE": 1})]
+    >>> [is_stack(HeaderValues(keys)) for keys in ({"STACKCNT": 12}, {"IMAGETYP": "Master Flat"}, {"NCOMBINE": 1})]
     [True, True, False]
     """
     image_type = (values.text("IMAGETYP", "IMGTYPE", "OBSTYPE") or "").lower()
-    return values.integer(*_COUNT_KEYS, low=2) is not None or "master" in image_type
+    return values.integer(*_STACK_COUNT_KEYS, low=2) is not None or "master" in image_type
 
 
-def count_processing_signs(values: Values, uri: str) -> int:
-    """Return the number of signs that a file was processed. Of two files of one exposure, the raw has fewer.
+def count_processing_indications(values: HeaderValues, uri: str) -> int:
+    """Return how many indications there are that a file was processed. Of two files of one exposure, the raw has fewer.
 
-    No sign is proof by itself: some cameras write floating-point pixels, and some observatories deliver only calibrated
+    No indication is proof: some cameras write floating-point pixels, and some observatories deliver only calibrated
     images.
 
     Examples
     --------
-    >>> count_processing_signs(Values({"BITPIX": -32, "CALSTAT": "BDF"}), "night/process/pp_light_1.fit")
+    >>> count_processing_indications(HeaderValues({"BITPIX": -32, "CALSTAT": "BDF"}), "night/process/pp_light_1.fit")
     4
     """
     *folders, name = uri.split("/")
-    signs = (
+    indications = (
         any(
             (values.text(key) or "NO").upper() not in _STEP_NOT_APPLIED_VALUES or values.is_set(key)
             for key in _CALIBRATION_KEYS
@@ -51,4 +51,4 @@ def count_processing_signs(values: Values, uri: str) -> int:
         any(_PROCESSED_FOLDER.fullmatch(folder) for folder in folders[-3:]),
         _PROCESSED_NAME.search(name) is not None,
     )
-    return sum(signs)
+    return sum(indications)

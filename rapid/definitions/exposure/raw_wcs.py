@@ -1,7 +1,7 @@
 """Read the WCS in a raw's header: the sky positions of its pixels, and the camera's angle.
 
-Without astropy, which the head does not load. Sources: FITS standard 4.0, section 8; Calabretta & Greisen 2002, A&A 395,
-1077; the conventions SIP and TPV of the FITS registry.
+It avoids astropy, which is too slow to import for the process that schedules jobs. References: FITS standard 4.0,
+section 8; Calabretta & Greisen 2002, A&A 395, 1077; the distortion conventions SIP and TPV of the FITS registry.
 """
 
 import math
@@ -13,15 +13,15 @@ from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.camera.sections import parse_section
 from rapid.definitions.exposure.equinoxes import Equinox, tilt_pole
 from rapid.definitions.exposure.models import RawWcs
-from rapid.definitions.exposure.values import Values
+from rapid.definitions.exposure.values import HeaderValues
 
 WCS_KEY = re.compile(r"(CTYPE|CRVAL|CRPIX|CDELT|CROTA|CD\d_|PC\d_|CD00\d00|PC00\d00|PV\d_|[AB]_\d_)\d+")
 N_NEWTON_STEPS = 8
-N_GRID = 9
+N_GRID_POINTS = 9
 """Number of sampled pixels along each side of a detector."""
 MAX_SCALE_RATIO = 4.0
 """A WCS whose pixels are this much larger or smaller than the camera's is a placeholder, such as CDELT = 1."""
-MAX_DEGREE = 7
+MAX_DISTORTION_DEGREE = 7
 """Highest power in a distortion."""
 
 _PROJECTIONS: dict[str, Callable[[float], float]] = {
@@ -31,14 +31,16 @@ _PROJECTIONS: dict[str, Callable[[float], float]] = {
     "STG": lambda radius: 2 * math.atan(radius / 2),
     "ZEA": lambda radius: 2 * math.asin(radius / 2),
 }
-"""The angle from the reference point for a radius in the plane of projection [rad]."""
+"""For each projection, the function from a radius in its plane to the angle from the reference point [rad]."""
 _TPV_POWERS = [
-    powers for n in range(MAX_DEGREE + 1) for powers in [*((n - j, j, 0) for j in range(n + 1)), *[(0, 0, n)] * (n % 2)]
+    powers
+    for n in range(MAX_DISTORTION_DEGREE + 1)
+    for powers in [*((n - j, j, 0) for j in range(n + 1)), *[(0, 0, n)] * (n % 2)]
 ]
-"""The powers of the same axis, the other axis and the radius, indexed by the number in a PV key."""
+"""For each coefficient PVi_n of TPV, by n: the powers of coordinate i, of the other coordinate, and of the radius."""
 
 
-def read_wcs(values: Values, camera: Camera, detector: Detector) -> RawWcs | None:
+def read_wcs(values: HeaderValues, camera: Camera, detector: Detector) -> RawWcs | None:
     """Return the sky positions of a detector's pixels; None without an equatorial WCS that makes sense.
 
     Parameters
@@ -52,11 +54,14 @@ def read_wcs(values: Values, camera: Camera, detector: Detector) -> RawWcs | Non
     # The origin of the focal plane, in the pixels of this detector.
     origin = -complex(detector.x_mm, detector.y_mm) / 1j**detector.n_quarter / detector.pixel_mm
     right, top = detector.width - 1, detector.height - 1
-    grid = [(right * i / (N_GRID - 1), top * j / (N_GRID - 1)) for i, j in product(range(N_GRID), repeat=2)]
+    grid = [
+        (right * i / (N_GRID_POINTS - 1), top * j / (N_GRID_POINTS - 1))
+        for i, j in product(range(N_GRID_POINTS), repeat=2)
+    ]
     try:
         return RawWcs(
-            boresight_deg=wcs.to_sky(origin.real + right / 2, origin.imag + top / 2, is_distorted=False),
-            points=tuple((x, y, *wcs.to_sky(x, y, is_distorted=True)) for x, y in grid),
+            boresight_deg=wcs.to_sky(origin.real + right / 2, origin.imag + top / 2, apply_distortion=False),
+            points=tuple((x, y, *wcs.to_sky(x, y, apply_distortion=True)) for x, y in grid),
         )
     except (ValueError, OverflowError, ZeroDivisionError):  # pixels beyond the edge of the projection
         return None
@@ -65,25 +70,25 @@ def read_wcs(values: Values, camera: Camera, detector: Detector) -> RawWcs | Non
 class _HeaderWcs:
     """The WCS keys of a header, for the pixels of the trimmed detector."""
 
-    def __init__(self, values: Values, detector: Detector) -> None:
+    def __init__(self, values: HeaderValues, detector: Detector) -> None:
         self._values = values
         self._amp = amp = min(detector.amps, key=lambda candidate: candidate.hdu)
         self._ctypes = [values.text(f"CTYPE{axis}") or "" for axis in (1, 2)]
-        self._order = -1 if self._ctypes[0].startswith("DEC") else 1
+        self._axis_order = -1 if self._ctypes[0].startswith("DEC") else 1
         self._matrix = _matrix(values)
-        self._ra_deg, self._dec_deg = [values.number(f"CRVAL{axis}") or 0.0 for axis in (1, 2)][:: self._order]
+        self._ra_deg, self._dec_deg = [values.number(f"CRVAL{axis}") or 0.0 for axis in (1, 2)][:: self._axis_order]
         section = amp.sections.data_section if amp.sections else parse_section(values.text("DATASEC"))
         if section is None or abs(section[1] - section[0]) + 1 != amp.data.width:
             section = (amp.data.x0 + 1, amp.data.x1, amp.data.y0 + 1, amp.data.y1)
         self._first_px = min(section[:2]), min(section[2:])
-        is_sip, powers = self._ctypes[0].endswith("-SIP"), list(product(range(MAX_DEGREE + 1), repeat=2))
+        is_sip, powers = self._ctypes[0].endswith("-SIP"), list(product(range(MAX_DISTORTION_DEGREE + 1), repeat=2))
         self._sip = [[(a, p, q) for p, q in powers if is_sip and (a := values.number(f"{n}_{p}_{q}"))] for n in "AB"]
         is_tpv = self._ctypes[0][5:] == "TPV" or (
             self._ctypes[0][5:] == "TAN" and values.has("PV1_5")
         )  # as SCAMP writes it
         self._tpv = [self._tpv_terms(axis) for axis in (1, 2)] if is_tpv else None
         self._zpn = [values.number(f"PV2_{n}") or 0.0 for n in range(21)] if self._ctypes[0][5:8] == "ZPN" else None
-        self._equinox = Equinox.of(values)
+        self._equinox = Equinox.from_header(values)
 
     def _tpv_terms(self, axis: int) -> list[tuple[float, int, int, int]]:
         coefficients = (self._values.number(f"PV{axis}_{n}") for n in range(len(_TPV_POWERS)))
@@ -91,11 +96,11 @@ class _HeaderWcs:
         return [(factor, *powers) for factor, powers in zip(factors, _TPV_POWERS, strict=True) if factor]
 
     def is_usable(self, pixel_arcsec: float) -> bool:
-        """Whether it is of the sky, in a known projection, and not a placeholder."""
+        """Whether the WCS is equatorial, has a supported projection, and is not a placeholder."""
         (a, b), (c, d) = self._matrix
         ratio = 3600 * math.sqrt(abs(a * d - b * c)) / pixel_arcsec
         return (
-            [kind[:4] for kind in self._ctypes][:: self._order] == ["RA--", "DEC-"]
+            [kind[:4] for kind in self._ctypes][:: self._axis_order] == ["RA--", "DEC-"]
             and self._ctypes[0][5:8] in {*_PROJECTIONS, "ZPN"}
             and None not in [self._values.number(key) for key in ("CRVAL1", "CRVAL2", "CRPIX1", "CRPIX2")]
             and abs(self._dec_deg) <= 90
@@ -103,25 +108,31 @@ class _HeaderWcs:
             and 1 / MAX_SCALE_RATIO < ratio < MAX_SCALE_RATIO
         )
 
-    def to_sky(self, x: float, y: float, *, is_distorted: bool) -> tuple[float, float]:
+    def to_sky(self, x: float, y: float, *, apply_distortion: bool) -> tuple[float, float]:
         """Return the right ascension and declination of a pixel [deg].
 
-        Distortion polynomials are valid only on the detector, so ``is_distorted`` must be false for points outside it.
+        Distortion polynomials are valid only on the detector, so ``apply_distortion`` must be false for points outside it.
         """
         amp, values = self._amp, self._values
         u = self._first_px[0] + (amp.trimmed.x1 - 1 - x if amp.flip_x else x - amp.trimmed.x0)
         v = self._first_px[1] + (amp.trimmed.y1 - 1 - y if amp.flip_y else y - amp.trimmed.y0)
         u, v = u - (values.number("CRPIX1") or 0.0), v - (values.number("CRPIX2") or 0.0)
-        if is_distorted:
+        if apply_distortion:
             du, dv = (sum(a * u**p * v**q for a, p, q in terms) for terms in self._sip)
             u, v = u + du, v + dv
-        plane = [by_u * u + by_v * v for by_u, by_v in self._matrix]
-        if is_distorted and self._tpv:
-            plane = [
-                sum(a * plane[axis] ** p * plane[1 - axis] ** q * math.hypot(*plane) ** r for a, p, q, r in terms)
+        intermediate_deg = [u_coefficient * u + v_coefficient * v for u_coefficient, v_coefficient in self._matrix]
+        if apply_distortion and self._tpv:
+            intermediate_deg = [
+                sum(
+                    a
+                    * intermediate_deg[axis] ** p
+                    * intermediate_deg[1 - axis] ** q
+                    * math.hypot(*intermediate_deg) ** r
+                    for a, p, q, r in terms
+                )
                 for axis, terms in enumerate(self._tpv)
             ]
-        east, north = (math.radians(value) for value in plane[:: self._order])
+        east, north = (math.radians(value) for value in intermediate_deg[:: self._axis_order])
         pole_deg = values.number("LONPOLE")
         if pole_deg is None:
             pole_deg = 0.0 if self._dec_deg == 90.0 else 180.0
@@ -140,7 +151,7 @@ def _zpn_angle(radius: float, coefficients: list[float]) -> float:
     return angle
 
 
-def angle_from_wcs(values: Values, detector: Detector, parity: int) -> float | None:
+def angle_from_wcs(values: HeaderValues, detector: Detector, parity: int) -> float | None:
     """Return the position angle of the focal plane's +y, from north through east [deg].
 
     None without an equatorial WCS, and for one that is a mirror image of the camera's definition.
@@ -162,8 +173,8 @@ def angle_from_wcs(values: Values, detector: Detector, parity: int) -> float | N
     return round(angle + 90 * parity * detector.n_quarter, 6) % 360
 
 
-def _matrix(values: Values) -> list[list[float]]:
-    """Return the matrix from pixels to the sky, from any of its three spellings."""
+def _matrix(values: HeaderValues) -> list[list[float]]:
+    """Return the matrix from pixels to the sky, from the keys CD, or PC with CDELT, or CDELT with CROTA2."""
     axes = (1, 2)
     cd, pc = (
         {(i, j): values.number(f"{name}{i}_{j}", f"{name}00{i}00{j}") for i in axes for j in axes}

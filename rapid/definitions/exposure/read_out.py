@@ -1,4 +1,9 @@
-"""Find what was left out of an exposure: CCDs that the camera did not read out, and rows that were not measured."""
+"""Find what was left out of an exposure: CCDs that the camera did not read out, and rows that were not measured.
+
+``control`` is the operators' settings under which an exposure was processed. Its ``pattern`` is the selection of
+detectors. Under overload, the system processes less (load shedding): ``shed_level`` is then above 0, ``shed_to`` is the
+reduced selection of detectors, and ``row_fraction`` is the fraction of the rows that is measured.
+"""
 
 from collections.abc import Iterable, Mapping
 from typing import Any
@@ -7,7 +12,7 @@ from rapid.definitions.camera.models import Camera
 
 
 def selects_all_detectors(control: Mapping[str, Any]) -> bool:
-    """Whether neither a pattern nor load shedding has left out whole detectors. Some rows may still be left out."""
+    """Whether neither the detector selection nor load shedding left out whole detectors. Rows may still be left out."""
     return control.get("pattern") == "all" and (not control.get("shed_level") or control.get("shed_to") == "all")
 
 
@@ -32,7 +37,7 @@ def detectors_not_read_out(camera: Camera, control: Mapping[str, Any], known: It
     control
         Control settings of the exposure. A missing detector counts as not read out only if all detectors were selected.
     known
-        Detectors that the exposure has, in any state.
+        Detectors for which the exposure has a record, whether they were processed or not.
 
     Examples
     --------

@@ -5,7 +5,7 @@ or raises a specific error.
 """
 
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.detector_files import find_parts, split_uri
+from rapid.definitions.exposure.detector_files import find_detector_hdus, split_uri
 from rapid.definitions.exposure.fits_header import FitsStructure, scan
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import parse_raw_name
@@ -51,7 +51,7 @@ def read_info(
 
 
 def read_parts(structure: FitsStructure, *, uri: str, camera: Camera) -> dict[str, ExposureInfo]:
-    """Return the metadata of each detector's raw by URI, for a file with several; an empty result for a raw of one.
+    """Return the metadata of each detector by URI for a multi-detector file; an empty mapping for any other raw.
 
     Raises
     ------
@@ -60,9 +60,11 @@ def read_parts(structure: FitsStructure, *, uri: str, camera: Camera) -> dict[st
     """
     if split_uri(uri)[1] is not None:
         return {}
-    by_uri = {}
-    for part in find_parts(structure, camera):
-        part_uri = part.uri(uri)
-        name = parse_raw_name(part_uri)
-        by_uri[part_uri] = translate(structure.primary, segment=part.hdus[0].header, camera=camera, name=name)
-    return by_uri
+    info_by_uri = {}
+    for detector_hdus in find_detector_hdus(structure, camera):
+        detector_uri = detector_hdus.uri(uri)
+        name = parse_raw_name(detector_uri)
+        info_by_uri[detector_uri] = translate(
+            structure.primary, segment=detector_hdus.hdus[0].header, camera=camera, name=name
+        )
+    return info_by_uri

@@ -4,7 +4,7 @@ import re
 
 from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.sections import parse_section
-from rapid.definitions.exposure.values import Values
+from rapid.definitions.exposure.values import HeaderValues
 
 _X_BINNING_KEYS = ("XBINNING", "CCDXBIN", "DETXBIN", "BINX", "XBIN", "CCDBIN1", "COLBIN", "ESO DET WIN1 BINX")
 _Y_BINNING_KEYS = ("YBINNING", "CCDYBIN", "DETYBIN", "BINY", "YBIN", "CCDBIN2", "ROWBIN", "ESO DET WIN1 BINY")
@@ -16,7 +16,7 @@ _MIN_KELVIN = 60.0
 """A sensor temperature above this number is in kelvin."""
 
 
-def read_binning_factors(values: Values) -> tuple[int, int] | None:
+def read_binning_factors(values: HeaderValues) -> tuple[int, int] | None:
     """Return the binning in x and y; None if the header does not give it."""
     x, y = (values.integer(*keys, low=1, high=_MAX_BINNING) for keys in (_X_BINNING_KEYS, _Y_BINNING_KEYS))
     if x is not None:
@@ -25,12 +25,12 @@ def read_binning_factors(values: Values) -> tuple[int, int] | None:
     return (int(match[1]), int(match[2] or match[1])) if match else None
 
 
-def read_readout(values: Values) -> Readout:
+def read_readout(values: HeaderValues) -> Readout:
     """Return the readout mode of a raw, from the merged header of the file and its first image.
 
     Examples
     --------
-    >>> read_readout(Values({"CCDSUM": "2 2", "NAXIS1": 350, "NAXIS2": 250, "OFFSET": 30})).name
+    >>> read_readout(HeaderValues({"CCDSUM": "2 2", "NAXIS1": 350, "NAXIS2": 250, "OFFSET": 30})).name
     'bin2x2,350x250,offset30'
     """
     width, height = (values.integer(f"ZNAXIS{axis}", f"NAXIS{axis}", low=1) for axis in (1, 2))
@@ -48,7 +48,7 @@ def read_readout(values: Values) -> Readout:
     )
 
 
-def _read_dark_temperature(values: Values) -> float | None:
+def _read_dark_temperature(values: HeaderValues) -> float | None:
     """Return the temperature by which darks are matched.
 
     It is None for a sensor without a set point: its temperature drifts all the time, so no dark would match.
@@ -62,7 +62,7 @@ def _read_dark_temperature(values: Values) -> float | None:
     return float(round(set_point_c))
 
 
-def sensor_temperature_c(values: Values) -> float | None:
+def sensor_temperature_c(values: HeaderValues) -> float | None:
     """Return the temperature of the sensor [degree Celsius]."""
     temperature = values.number(*_TEMPERATURE_KEYS, low=-273.0, high=330.0)
     return temperature - 273.15 if temperature is not None and temperature > _MIN_KELVIN else temperature

@@ -1,4 +1,4 @@
-"""Pydantic types for the fields of site files that name a camera, image type, band, metric or day.
+"""Pydantic types for fields of a site's configuration files that name a camera, image type, band, metric or day.
 
 Each name is checked when it is read. Otherwise an entry with a misspelled name would silently apply to nothing.
 """
@@ -30,17 +30,18 @@ USUAL_FILTERS = ("U", "B", "V", "R", "I", "Rc", "Ic", "J", "H", "K", "Ks", "L", 
 
 
 def _to_day_number(value: Any) -> Any:
-    return parse_day(value.isoformat()[:10] if isinstance(value, date) else value) if _is_day(value) else value
+    return parse_day(value.isoformat()[:10] if isinstance(value, date) else value) if _has_day_type(value) else value
 
 
 def _to_date(value: Any) -> Any:
-    if not _is_day(value) or isinstance(value, date):
+    if not _has_day_type(value) or isinstance(value, date):
         return value
     day = str(parse_day(value))
     return date(int(day[:4]), int(day[4:6]), int(day[6:]))
 
 
-def _is_day(value: Any) -> bool:
+def _has_day_type(value: Any) -> bool:
+    """Whether a value has a type in which an observing day can be written."""
     return isinstance(value, int | str | date) and not isinstance(value, bool)
 
 
@@ -51,7 +52,7 @@ def _check_metric_name(name: str) -> str:
 
 
 def _check_band(name: str) -> str:
-    """Return a band, or a filter of the site's own cameras. Case matters for them: R is not r."""
+    """Validate and return a band, or a filter of the site's own cameras. Filter names are case-sensitive: R is not r."""
     if name.strip() in BANDS:
         return name.strip()
     from rapid.definitions.camera.store import site_filters
@@ -90,14 +91,14 @@ ONE_OR_MANY = BeforeValidator(lambda value: (value,) if type(value) in {str, int
 """Annotation of a list in which a single value needs no brackets: ``bands: r``."""
 
 CameraName = Annotated[str, AfterValidator(_check_camera)]
-"""A camera name. It may be of another telescope, because several telescopes may share a file."""
+"""A camera name. An undefined camera only causes a warning, because several telescopes may share a file."""
 
 ImageTypeName = Annotated[str, AfterValidator(lambda name: resolve_name(name, IMAGE_TYPES, what="image type"))]
 BandName = Annotated[str, AfterValidator(_check_band)]
 """A band, or the name of any other filter."""
 
 MetricPattern = Annotated[str, AfterValidator(_check_metric_name)]
-"""A metric, or several with * and ?."""
+"""A metric name, which may contain the wildcards * and ?."""
 
 DayNumber = Annotated[int, BeforeValidator(_to_day_number)]
 """An observing day, written 20261120 or 2026-11-20."""

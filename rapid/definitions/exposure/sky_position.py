@@ -1,7 +1,7 @@
 """Compute the altitude of a target and of the sun, and the airmass, to check header values.
 
-The formulae are accurate to about 0.1 degree. They need neither astropy, which the head does not load, nor tables of
-the Earth's rotation.
+The formulae are accurate to about 0.1 degree. They need neither astropy, which is slow to import, nor tables of the
+Earth's rotation.
 """
 
 import math
@@ -44,21 +44,21 @@ class Site:
         return altitude_at_hour_angle(self.sidereal_time_deg(utc) - ra_deg, dec_deg, self.latitude_deg)
 
     def sidereal_time_deg(self, utc: datetime) -> float:
-        """Return the local mean sidereal time, which is not reduced to one turn."""
+        """Return the local mean sidereal time, not wrapped to the range from 0 to 360 degrees."""
         return 280.4606 + 360.9856474 * _days_since_j2000(utc) + self.longitude_deg
 
     @property
-    def mirrored(self) -> "Site":
+    def with_opposite_longitude(self) -> "Site":
         """The site that is meant if the longitude was written positive to the west."""
         return Site(self.latitude_deg, (180.0 - self.longitude_deg) % 360.0 - 180.0)
 
     @property
     def is_in_radians(self) -> bool:
-        """Whether the numbers must be radians: as degrees, they lie in the open sea of the Gulf of Guinea."""
+        """Whether the coordinates must be in radians: read as degrees, they would lie at sea, near (0, 0)."""
         return 0 < abs(self.latitude_deg) <= math.pi / 2 and 0 < abs(self.longitude_deg) <= 2 * math.pi
 
     @property
-    def from_radians(self) -> "Site":
+    def converted_from_radians(self) -> "Site":
         """The site that is meant if the numbers are radians."""
         return Site(math.degrees(self.latitude_deg), (math.degrees(self.longitude_deg) + 180.0) % 360.0 - 180.0)
 

@@ -1,6 +1,6 @@
-"""Types for pydantic fields with days, exposures and detectors: in HTTP requests, plans and settings.
+"""Pydantic validators for fields with observing days, exposure ids and detectors, in HTTP requests and settings.
 
-They accept all forms of `rapid.definitions.exposure.spellings`. Detector names depend on the camera, which must be set
+They accept all notations of `rapid.definitions.exposure.spellings`. Detector names depend on the camera, which must be set
 first with `using_camera`.
 """
 
@@ -42,7 +42,7 @@ def _check_exposure(value: int | None) -> int | None:
     return value if value is None else check_exposure_id(value)
 
 
-# Place these after a field's limits, which then apply to the number and appear in the schema.
+# In `Annotated`, put these after a field's limits, so that the limits apply to the parsed number and are in the schema.
 AS_DAY = BeforeValidator(_read_day)
 """Reads an observing day: 20261120 or 2026-11-20."""
 

@@ -1,4 +1,4 @@
-"""Read observing days, exposures and detectors in all the forms that users write.
+"""Parse observing days, exposure ids and detectors in all the notations that users write.
 
 A day is ``20261120`` or ``2026-11-20``; exposures are an id, or a range whose end may omit the digits that both share
 (``2026112000012-15``, ``2026112000012..15``); a detector is ``23``, ``023``, ``R22_S11`` or ``r22s11``, several are
@@ -17,14 +17,14 @@ if TYPE_CHECKING:
 
 _DAY = re.compile(r"(\d{4})-?(\d{2})-?(\d{2})")
 _RANGE = re.compile(r"(\d{1,19})\s*(?:-|\.\.)\s*(?:\.\.\.)?(\d{1,19})")
-_DAYS = re.compile(r"(\d{4}-?\d\d-?\d\d)\s*(?:-|\.\.)\s*(?:\.\.\.)?(\d{4}-?\d\d-?\d\d|\d\d)")
+_DAY_RANGE = re.compile(r"(\d{4}-?\d\d-?\d\d)\s*(?:-|\.\.)\s*(?:\.\.\.)?(\d{4}-?\d\d-?\d\d|\d\d)")
 _NUMBER_RANGE = re.compile(r"(\d{1,6})\s*(?:\.\.|-)\s*(\d{1,6})")
 
 ID_DIGITS = 13
 """Digits of an exposure id: eight for the day, five for the number within the night."""
 
 TEST_STAND_ID_DIGITS = 15
-"""Digits of an early id of the test stands: the date to a tenth of a second."""
+"""Digits of the exposure ids that test stands used at first: the date and time to a tenth of a second."""
 
 
 def parse_day(value: int | str) -> int:
@@ -54,7 +54,7 @@ def parse_days(text: str) -> tuple[int, int]:
     >>> parse_days("2026-11-20..2026-11-24") == parse_days("20261120-24") == (20261120, 20261124)
     True
     """
-    match = _DAYS.fullmatch(text.strip()) if text.isascii() else None
+    match = _DAY_RANGE.fullmatch(text.strip()) if text.isascii() else None
     if match is None:
         return parse_day(text), parse_day(text)
     first, last = parse_day(match[1]), match[2]
@@ -62,7 +62,7 @@ def parse_days(text: str) -> tuple[int, int]:
 
 
 def check_exposure_id(exposure_id: int) -> int:
-    """Return an exposure id if it can be one: a day of the calendar and a number within the night.
+    """Return an exposure id unchanged if it is a valid date followed by a sequence number; otherwise raise ValueError.
 
     Examples
     --------
@@ -92,8 +92,8 @@ def parse_range(text: str) -> tuple[int, int] | None:
     if match is None:
         return None
     first, last = match.groups()
-    is_short = len(first) == ID_DIGITS and len(last) < 6
-    return int(first), int(first[: -len(last)] + last if is_short else last)
+    is_end_abbreviated = len(first) == ID_DIGITS and len(last) < 6
+    return int(first), int(first[: -len(last)] + last if is_end_abbreviated else last)
 
 
 def parse_exposures(text: str) -> tuple[int, int]:
@@ -119,13 +119,13 @@ def find_detectors(text: int | str, camera: "Camera") -> "list[Detector]":
     """Return the detectors named in a text, each once, in the same order."""
     detectors: dict[int, Detector] = {}
     for item in str(text).split(","):
-        numbers = _NUMBER_RANGE.fullmatch(item.strip()) if item.isascii() else None
-        if numbers is None:
-            detectors.update({detector.id: detector for detector in _find_named(item.strip(), camera)})
+        range_match = _NUMBER_RANGE.fullmatch(item.strip()) if item.isascii() else None
+        if range_match is None:
+            detectors.update({detector.id: detector for detector in _find_by_name_or_number(item.strip(), camera)})
             continue
-        first, last = (int(part) for part in numbers.groups())
+        first, last = (int(part) for part in range_match.groups())
         for number in (first, last):
-            _find_named(str(number), camera)
+            _find_by_name_or_number(str(number), camera)
         if last < first:
             raise ValueError(f"{item.strip()}: the last detector is before the first")
         detectors.update({detector.id: detector for detector in camera.detectors if first <= detector.id <= last})
@@ -143,8 +143,8 @@ def matches_detector_name(text: int | str, detector: "Detector") -> bool:
     [True, True, True, True, True, False]
     """
     for item in str(text).split(","):
-        numbers = _NUMBER_RANGE.fullmatch(item.strip()) if item.isascii() else None
-        if numbers is not None and int(numbers[1]) <= detector.id <= int(numbers[2]):
+        range_match = _NUMBER_RANGE.fullmatch(item.strip()) if item.isascii() else None
+        if range_match is not None and int(range_match[1]) <= detector.id <= int(range_match[2]):
             return True
         normalised = _normalise(item)
         if normalised in {_normalise(detector.name), detector.raft.upper()} or (
@@ -166,7 +166,7 @@ def _normalise(name: str) -> str:
     return re.sub(r"[\s_-]", "", name).upper()
 
 
-def _find_named(item: str, camera: "Camera") -> "list[Detector]":
+def _find_by_name_or_number(item: str, camera: "Camera") -> "list[Detector]":
     normalised = _normalise(item)
     # In a camera with one raft, a detector may have the name of another camera's raft: prefer the detector.
     exact = [detector for detector in camera.detectors if _normalise(detector.name) == normalised]

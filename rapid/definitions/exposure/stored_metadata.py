@@ -1,4 +1,4 @@
-"""Typed access to the exposure metadata in the ``info`` of a batch or summary.
+"""Typed access to the exposure metadata that is stored with jobs and results, in their field ``info``.
 
 That mapping is an `ExposureInfo` as JSON, written by this or any earlier release. It stays a mapping, so that a document is
 written back as it was read. A value that is missing or has another type reads as None.
@@ -56,7 +56,7 @@ class HeaderConflict:
 
 
 class _LazyField(Generic[T]):
-    """A descriptor that reads the key of its own name on access, because most callers need one value of many exposures."""
+    """A descriptor that converts the key of its own name only on access, because most callers need just one field."""
 
     def __init__(self, read: Callable[[object], T | None]) -> None:
         self._read = read
@@ -69,7 +69,7 @@ class _LazyField(Generic[T]):
 
 
 class StoredMetadata:
-    """The metadata in a stored ``info``, with the names, units and types of `ExposureInfo`.
+    """The stored metadata of an exposure, as attributes with the names, units and types of `ExposureInfo`.
 
     Examples
     --------
@@ -116,12 +116,12 @@ class StoredMetadata:
 
     @property
     def file_name(self) -> str | None:
-        """Name of the raw without its folder; ``*`` stands for the detector if each has a file."""
+        """File name of the raw, without its folder. If each detector has its own file, ``*`` replaces the detector's name."""
         return _as_text(self.info.get("file_name"))
 
     @property
     def readout_mode(self) -> str:
-        """Name of the binning, window, gain and offset; empty for the camera's default mode."""
+        """The readout mode (binning, window, gain and offset), such as ``bin2x2``; empty for the camera's default mode."""
         return _as_text(self.info.get("readout_mode")) or ""
 
     @property

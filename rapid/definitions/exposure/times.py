@@ -1,7 +1,7 @@
 """Times of exposures: headers use TAI, clocks UTC; observing days start at noon UTC; exposure ids start with the day.
 
-Exposures of other controllers (a simulator, a test stand) have a thousand years or more added to their day. The
-functions here remove these years before they compare exposures.
+The ids of exposures from simulators and test stands have a multiple of 1000 years added to their day (the *controller
+offset*), so that they differ from those of real exposures. The functions here remove it before they compare exposures.
 """
 
 from collections.abc import Iterable
@@ -40,12 +40,12 @@ def is_time_scale(scale: str) -> bool:
     return name in _TAI_OFFSETS_S or name.startswith(("UT", "GMT"))
 
 
-def tai_minus(scale: str, moment: datetime) -> float:
-    """Return TAI minus another time scale at a moment [s]. Scales without a name here are kinds of UTC: UT1, GMT, UTC(NTP).
+def tai_offset_s(scale: str, moment: datetime) -> float:
+    """Return TAI minus another time scale at a given time [s]. Unlisted scales, such as UT1 or GMT, count as UTC.
 
     Examples
     --------
-    >>> tai_minus("UTC", datetime(2026, 1, 1)), tai_minus("TT", datetime(2026, 1, 1)), tai_minus("gps", datetime(2026, 1, 1))
+    >>> tai_offset_s("UTC", datetime(2026, 1, 1)), tai_offset_s("TT", datetime(2026, 1, 1)), tai_offset_s("gps", datetime(2026, 1, 1))
     (37.0, -32.184, 19.0)
     """
     name = scale.strip().upper().split("(")[0]
@@ -53,7 +53,7 @@ def tai_minus(scale: str, moment: datetime) -> float:
 
 
 def as_utc(moment: datetime) -> datetime:
-    """Return a moment with its zone; one without a zone is in UTC, as in our tables and documents."""
+    """Return a timezone-aware datetime. A naive one is taken as UTC, as in our database and JSON documents."""
     return moment if moment.tzinfo is not None else moment.replace(tzinfo=UTC)
 
 
@@ -101,7 +101,7 @@ def day_obs_at(utc: datetime) -> int:
 
 
 def last_night(days: Iterable[int], *, now: datetime) -> int | None:
-    """Return the newest observing day up to tomorrow; if all are later, as in a simulation, the newest of them.
+    """Return the latest observing day that is not after tomorrow. If all are, as in a simulation, return the latest.
 
     This keeps a single raw with a wrong date from being taken for the current night.
 
@@ -138,7 +138,7 @@ def exposure_id_to_day_obs(exposure_id: int) -> int:
 
 
 def chronological_key(exposure_id: int) -> int:
-    """Return a number that grows with the time of an exposure, for any controller.
+    """Return a sort key that orders exposure ids by time, by removing the millennium and with it any controller offset.
 
     Examples
     --------

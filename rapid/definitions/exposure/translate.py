@@ -1,11 +1,11 @@
 """Translate the headers of a raw into an `ExposureInfo`.
 
-A translator belongs to a family of cameras; a camera definition names its own (``translator``). All share
+Each translator serves a family of cameras, and a camera definition names one in ``translator``. All of them use
 `rapid.definitions.exposure.identity` and `rapid.definitions.exposure.values`. If the exposure or the detector is missing,
 they raise `HeaderError`; any other missing or impossible value becomes None.
 
-Units: FOCUSZ is millimetres, the defocus of the camera as the observatory writes it; PRESSURE below 10000
-is hectopascal, above it pascal; dates are TAI.
+Units: FOCUSZ, the camera's focus offset, is in millimetres. PRESSURE is in hectopascal if it is below 10000, and in
+pascal otherwise. Dates are TAI.
 """
 
 import re
@@ -18,10 +18,10 @@ from pydantic import ValidationError
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.readout_modes import camera_in_mode
-from rapid.definitions.exposure.common_keys import has_rubin_headers, with_common_keys
+from rapid.definitions.exposure.common_keys import has_rubin_headers, with_standard_keys
 from rapid.definitions.exposure.corrections import corrected_latiss, corrected_lsstcam
-from rapid.definitions.exposure.cross_check import CheckedAirmass, Observation, check_airmass, site_in_header
-from rapid.definitions.exposure.identity import Identity, choose_camera, identify_detector, identify_exposure
+from rapid.definitions.exposure.cross_check import CheckedAirmass, TimeAndPointing, check_airmass, site_in_header
+from rapid.definitions.exposure.identity import ExposureIdentity, choose_camera, identify_detector, identify_exposure
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.moving_target import is_moving_target
 from rapid.definitions.exposure.naming import RawName
@@ -29,7 +29,7 @@ from rapid.definitions.exposure.raw_wcs import WCS_KEY, angle_from_wcs, read_wcs
 from rapid.definitions.exposure.readout_keys import read_readout, sensor_temperature_c
 from rapid.definitions.exposure.sky_position import Site
 from rapid.definitions.exposure.times import tai_to_utc
-from rapid.definitions.exposure.values import Values
+from rapid.definitions.exposure.values import HeaderValues
 from rapid.errors import ConfigurationError, HeaderError
 
 _IMAGE_TYPES = {
@@ -71,7 +71,7 @@ _IMAGE_TYPES = {
     "CWFS": ImageType.CWFS,
     "ENGTEST": ImageType.ENGTEST,
     "ENGINEERING": ImageType.ENGTEST,
-    # Pocket pumping and X-ray hits: illuminated like a flat or dark, but useless for building one.
+    # Pocket pumping and Fe-55 X-ray tests resemble flats and darks, but must not go into a master flat or dark.
     "PPUMP": ImageType.ENGTEST,
     "FE55": ImageType.ENGTEST,
     "STUTTERED": ImageType.STUTTERED,
@@ -86,19 +86,19 @@ REQUIREMENT_KEYS = {
     "REQSKY": "sky",
     "REQUSABL": "usable",
 }
-"""Header keys with the observer's limits for the exposure."""
+"""Header keys with the observer's quality limits for the exposure, and the name of the requirement that each sets."""
 
 _BAND = re.compile(r"(?:(?i:SDSS|Sloan|LSST)[ _.-]?)?([ugrizy])['ps]?(?:[_~. ].*)?")
-_WHITE = re.compile(r"(?:empty|ef|ph|white|clear).*", re.IGNORECASE)
+_NO_FILTER = re.compile(r"(?:empty|ef|ph|white|clear).*", re.IGNORECASE)
 _EMPTY_SLOT = re.compile(r"empty_?\d*", re.IGNORECASE)
 
 _FOCUS_TARGET = re.compile(r"(auto)?[ _-]?focus(?![a-z])", re.IGNORECASE)
-"""Most programs have no image type for focus sweeps, so observers say it in the name of the target."""
+"""Matches target names of focus sweeps. Most programs have no image type for them, so observers use the name."""
 
 MAX_FOCUS_MM = 10_000.0
 """Maximum focuser position. It is large because the zero point of a focuser is arbitrary."""
 
-_FIRST_LIGHT = {"LSSTCam": 20250301, "LSSTComCam": 20240824, "LATISS": 20200101}
+_FIRST_LIGHT_DAY_OBS = {"LSSTCam": 20250301, "LSSTComCam": 20240824, "LATISS": 20200101}
 """First observing day of a camera on its telescope. Before, in the laboratory, it saw no sky."""
 
 
@@ -121,7 +121,7 @@ def parse_image_type(*spellings: str | None) -> ImageType:
 
 
 def filter_to_band(physical_filter: str | None) -> str | None:
-    """Return the band of a filter: u, g, r, i, z, y, white for none in the beam, or None if it is not known.
+    """Return the band of a filter: u, g, r, i, z, y, or white for no filter; None if it is not known.
 
     Examples
     --------
@@ -131,7 +131,7 @@ def filter_to_band(physical_filter: str | None) -> str | None:
     first = (physical_filter or "").split("~")[0]
     if match := _BAND.fullmatch(first):
         return match[1]
-    return "white" if _WHITE.fullmatch(first) else None
+    return "white" if _NO_FILTER.fullmatch(first) else None
 
 
 class Translator:
@@ -147,26 +147,26 @@ class Translator:
         """Return the header with its known errors corrected."""
         if camera.name != "LSSTCam":
             return header
-        identity = identify_exposure(header, camera=camera, name=name, begin=self.begin(Values(header)))
+        identity = identify_exposure(header, camera=camera, name=name, begin=self.begin(HeaderValues(header)))
         return corrected_lsstcam(header, identity.day_obs, identity.seq_num)
 
-    def begin(self, values: Values) -> datetime | None:
+    def begin(self, values: HeaderValues) -> datetime | None:
         """Return the start of the exposure, TAI."""
-        return values.moment("BEG", "OBS")
+        return values.timestamp_tai("BEG", "OBS")
 
-    def exposure_time_s(self, values: Values) -> float | None:
+    def exposure_time_s(self, values: HeaderValues) -> float | None:
         """Return the time the shutter was open: the measured one, otherwise the requested one."""
         measured = values.number("SHUTTIME", low=0.0, high=1e5)
         return measured or values.number(*self.exposure_time_keys, low=0.0, high=1e5)
 
-    def image_type(self, values: Values) -> ImageType:
+    def image_type(self, values: HeaderValues) -> ImageType:
         """Return the image type of the exposure."""
-        kind = parse_image_type(*(values.text(key) for key in self.image_type_keys))
-        if kind is ImageType.UNKNOWN and values.number("EXPTIME") == 0.0 and not values.has("N_STAMPS"):
+        image_type = parse_image_type(*(values.text(key) for key in self.image_type_keys))
+        if image_type is ImageType.UNKNOWN and values.number("EXPTIME") == 0.0 and not values.has("N_STAMPS"):
             return ImageType.BIAS
-        return kind
+        return image_type
 
-    def physical_filter(self, values: Values) -> str | None:
+    def physical_filter(self, values: HeaderValues) -> str | None:
         """Return the filters in the beam, joined by ``~``, empty slots at the end left out."""
         names = [name for key in ("FILTER", "FILTER1", "FILTER2") if (name := values.text(key))]
         names = ["empty" if _EMPTY_SLOT.fullmatch(name) else name for name in names]
@@ -176,24 +176,26 @@ class Translator:
             return {2: "g", 3: "r", 4: "i", 5: "z", 6: "y"}.get(position)
         return "~".join(names) or None
 
-    def can_see_sky(self, values: Values, image_type: ImageType, identity: Identity, camera: Camera) -> bool | None:
+    def can_see_sky(
+        self, values: HeaderValues, image_type: ImageType, identity: ExposureIdentity, camera: Camera
+    ) -> bool | None:
         """Whether light of the sky could reach the detector; None if unknown."""
-        is_simulated = identity.controller in "HPQS"
-        if identity.day_obs < _FIRST_LIGHT.get(camera.name, 0) and not is_simulated:
+        is_simulated = identity.controller in "HPQS"  # the controllers of simulators
+        if identity.day_obs < _FIRST_LIGHT_DAY_OBS.get(camera.name, 0) and not is_simulated:
             return False
         if values.number("SHUTTIME") == 0.0:
             return False
         vignetted = (values.text("VIGN_MIN") or "").upper()
         if vignetted:
             return {"FULLY": False, "UNKNOWN": None}.get(vignetted, True)
-        if camera.code == "TS" or image_type.is_calibration:
+        if camera.code == "TS" or image_type.is_calibration:  # TS is a laboratory test stand
             return False
         return True if image_type is ImageType.SCIENCE and (is_simulated or camera.name != "LSSTCam") else None
 
     def translate(self, header: Mapping[str, Any], *, camera: Camera, name: RawName | None) -> ExposureInfo:
         """Return the metadata of a raw whose camera is known."""
         header = self.correct(header, camera, name)
-        values = Values(header)
+        values = HeaderValues(header)
         begin = self.begin(values)
         identity = identify_exposure(header, camera=camera, name=name, begin=begin)
         detector = identify_detector(header, camera=camera, name=name)
@@ -201,14 +203,14 @@ class Translator:
         is_sky = image_type in {ImageType.SCIENCE, ImageType.ACQ}
         if is_sky and camera.headers.focus is not None and _FOCUS_TARGET.match(values.text("OBJECT") or ""):
             image_type = ImageType.FOCUS
-        readout_changes = (
+        non_default_readout = (
             Readout() if has_rubin_headers(camera) else read_readout(values).differences_from(camera.readout)
         )
-        mode_camera = camera_in_mode(camera, readout_changes.name)
-        detector = mode_camera.by_id[detector.id]
+        camera_in_readout_mode = camera_in_mode(camera, non_default_readout.name)
+        detector = camera_in_readout_mode.by_id[detector.id]
         exposure_time_s = self.exposure_time_s(values)
         physical_filter = self.physical_filter(values)
-        end = values.moment("END")
+        end = values.timestamp_tai("END")
         if begin and (end is None or end < begin):
             end = begin + timedelta(seconds=exposure_time_s) if exposure_time_s is not None else None
         ra_deg, dec_deg = _read_pointing(values, image_type)
@@ -220,17 +222,17 @@ class Translator:
         angle_deg = values.number("ROTPA", "ROTANGLE", low=-720.0, high=720.0)
         # The convention of ROTANGLE differs between telescopes, so the WCS is preferred.
         if not has_rubin_headers(camera) and values.number("ROTPA") is None:
-            by_wcs = angle_from_wcs(values, detector, camera.parity)
-            angle_deg = angle_deg if by_wcs is None else by_wcs
+            wcs_angle_deg = angle_from_wcs(values, detector, camera.parity)
+            angle_deg = angle_deg if wcs_angle_deg is None else wcs_angle_deg
         can_see_sky = self.can_see_sky(values, image_type, identity, camera)
         is_simulated = (
             identity.controller in "HPQS"
-            or values.is_true("SIMULATE")
+            or values.has_true_key_containing("SIMULATE")
             or (values.text("INSTRUME") or "").lower().endswith("sim")
         )
         checked_airmass = CheckedAirmass()
         if not image_type.is_calibration:
-            observation = Observation(tai_to_utc(begin), exposure_time_s, ra_deg, dec_deg)
+            observation = TimeAndPointing(tai_to_utc(begin), exposure_time_s, ra_deg, dec_deg)
             is_real_sky = image_type.is_sky and can_see_sky is not False and not is_simulated
             checked_airmass = _checked_airmass(values, observation, camera, is_real_sky=is_real_sky)
         if elevation_deg is None or "altitude" in checked_airmass.conflicts:
@@ -256,7 +258,7 @@ class Translator:
             end=end,
             exposure_time_s=exposure_time_s,
             requested_time_s=values.number("EXPTIME", low=0.0, high=1e5),
-            # A dark time shorter than the exposure is nonsense that LATISS wrote for a while.
+            # For a while, LATISS wrote dark times shorter than the exposure time; these are impossible and dropped.
             dark_time_s=values.number("DARKTIME", low=max(0.0, (exposure_time_s or 0.0) - 0.5), high=1e5),
             physical_filter=physical_filter,
             band=filter_to_band(physical_filter) or filter_to_band(values.text("FILTBAND")),
@@ -279,14 +281,14 @@ class Translator:
             simulated=is_simulated,
             header_conflicts=checked_airmass.conflicts,
             is_moving_target=image_type.is_sky and is_moving_target(values),
-            readout_mode=readout_changes.name,
-            pixel_scale_arcsec=mode_camera.pixel_scale_arcsec if readout_changes.binning else None,
-            dark_temperature_c=readout_changes.temperature_c,
+            readout_mode=non_default_readout.name,
+            pixel_scale_arcsec=camera_in_readout_mode.pixel_scale_arcsec if non_default_readout.binning else None,
+            dark_temperature_c=non_default_readout.temperature_c,
             sensor_temperature_c=None if has_rubin_headers(camera) else sensor_temperature_c(values),
         )
 
 
-def _read_requirements(values: Values) -> dict[str, float] | None:
+def _read_requirements(values: HeaderValues) -> dict[str, float] | None:
     """Return the limits that a header sets for its own exposure; None if there are none."""
     limits = {name: values.number(key, low=1e-6, high=1e6) for key, name in REQUIREMENT_KEYS.items()}
     return {name: limit for name, limit in limits.items() if limit is not None} or None
@@ -301,11 +303,11 @@ class LatissTranslator(Translator):
         """Return the header with its known errors corrected."""
         return corrected_latiss(header)
 
-    def exposure_time_s(self, values: Values) -> float | None:
+    def exposure_time_s(self, values: HeaderValues) -> float | None:
         """Return the requested exposure time; LATISS does not measure its shutter time."""
         return values.number("EXPTIME", low=0.0, high=1e5)
 
-    def physical_filter(self, values: Values) -> str | None:
+    def physical_filter(self, values: HeaderValues) -> str | None:
         """Return filter and grating joined by ``~``, or None if neither is given."""
         filter_name, grating = values.text("FILTER"), values.text("GRATING")
         if filter_name is None and grating is None:
@@ -317,11 +319,11 @@ class LatissTranslator(Translator):
 class Ts8Translator(Translator):
     """Test stand 8: the date of a raw is the end of its exposure. Early ids were made from that date."""
 
-    def begin(self, values: Values) -> datetime | None:
+    def begin(self, values: HeaderValues) -> datetime | None:
         """Return the start of the exposure, TAI."""
-        triggered = values.text("DATE-TRG")
-        if triggered is not None and triggered == values.text("DATE-OBS"):
-            end = values.moment("OBS")
+        trigger_time = values.text("DATE-TRG")
+        if trigger_time is not None and trigger_time == values.text("DATE-OBS"):
+            end = values.timestamp_tai("OBS")
             return end and end - timedelta(seconds=self.exposure_time_s(values) or 0.0)
         return super().begin(values)
 
@@ -338,7 +340,7 @@ def _lower(text: str | None) -> str | None:
     return text.lower() if text else None
 
 
-def _read_pointing(values: Values, image_type: ImageType) -> tuple[float | None, float | None]:
+def _read_pointing(values: HeaderValues, image_type: ImageType) -> tuple[float | None, float | None]:
     """Return right ascension and declination, only as a pair, and only if the telescope tracked them."""
     tracking = (values.text("TRACKSYS") or "RADEC").upper()
     if image_type in {ImageType.BIAS, ImageType.FLAT} or tracking not in {"RADEC", "SIDEREAL"}:
@@ -351,8 +353,10 @@ def _read_pointing(values: Values, image_type: ImageType) -> tuple[float | None,
     return None, None
 
 
-def _checked_airmass(values: Values, observation: Observation, camera: Camera, *, is_real_sky: bool) -> CheckedAirmass:
-    """Return the consistent airmass, at the camera's site or else at the header's."""
+def _checked_airmass(
+    values: HeaderValues, observation: TimeAndPointing, camera: Camera, *, is_real_sky: bool
+) -> CheckedAirmass:
+    """Return the cross-checked airmass, for the site in the camera's definition or else for that in the header."""
     has_site = bool(camera.latitude_deg and camera.longitude_deg)
     site = Site(camera.latitude_deg, camera.longitude_deg) if has_site else site_in_header(values)
     return check_airmass(values, observation, site if is_real_sky else None)
@@ -402,10 +406,12 @@ def translate(
             header = {**{key: segment[key] for key in ("LSST_NUM", "FILTER") if key in segment}, **primary}
         else:
             header = merge_headers(primary, segment)  # primary headers of other observatories may be almost empty
-    header = with_common_keys(header, camera, name)
+    header = with_standard_keys(header, camera, name)
     try:
         return TRANSLATORS[camera.translator]().translate(header, camera=camera, name=name)
     except ValidationError as error:
         # Each value was checked as it was read, so only an id out of range can fail here.
-        first = error.errors()[0]
-        raise HeaderError(str(first["loc"][0]), f"{first['input']!r} is impossible: {first['msg']}") from error
+        first_error = error.errors()[0]
+        raise HeaderError(
+            str(first_error["loc"][0]), f"{first_error['input']!r} is impossible: {first_error['msg']}"
+        ) from error

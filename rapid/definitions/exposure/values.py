@@ -11,9 +11,9 @@ from math import isfinite
 from typing import Any
 
 from rapid.definitions.exposure.times import day_obs_at_tai as day_obs_of  # noqa: F401 - its former name
-from rapid.definitions.exposure.times import tai_minus
+from rapid.definitions.exposure.times import tai_offset_s
 
-_BLANK = {"", "NONE", "NULL", "NAN", "UNDEFINED", "N/A", "UNSPECIFIED"}
+_BLANK_VALUES = {"", "NONE", "NULL", "NAN", "UNDEFINED", "N/A", "UNSPECIFIED"}
 _SEXAGESIMAL = re.compile(r"([+-]?)\s*(\d{1,3})[:\s]\s*(\d{1,2})[:\s]\s*(\d{1,2}(?:\.\d*)?)")
 _LENIENT_DATE = re.compile(
     r"(?P<date>\d{4}[-/]\d{1,2}[-/]\d{1,2})"
@@ -30,7 +30,7 @@ LATEST_DATE = datetime.fromisoformat("2200-01-01")
 """Later dates are errors, and date arithmetic fails near the end of the calendar."""
 
 
-class Values:
+class HeaderValues:
     """Typed access to a header. Each method takes the possible keys of a value in order of preference.
 
     Parameters
@@ -49,7 +49,7 @@ class Values:
             if isinstance(value, bool) or value is None:
                 continue
             text = str(value).strip()
-            if text.upper() not in _BLANK:
+            if text.upper() not in _BLANK_VALUES:
                 return text
         return None
 
@@ -76,7 +76,7 @@ class Values:
         return None
 
     def angle_deg(self, *keys: str, low: float, high: float, hours: bool = False) -> float | None:
-        """Return the first angle in range [degree]; ``hours`` is the unit of one written as 12:34:56 or 12 34 56."""
+        """Return the first angle from ``low`` to ``high`` [degree]. With ``hours``, sexagesimal values are in hours."""
         for key in keys:
             value = self._header.get(key)
             if isinstance(value, str) and (match := _SEXAGESIMAL.fullmatch(value.strip())):
@@ -88,23 +88,26 @@ class Values:
                 return number
         return None
 
-    def moment(self, *events: str) -> datetime | None:
-        """Return the first date of ``DATE-event`` or ``MJD-event``, as TAI without a zone.
+    def timestamp_tai(self, *key_suffixes: str) -> datetime | None:
+        """Return the first valid ``DATE-x`` or ``MJD-x`` for these key suffixes x, such as BEG or END, as naive TAI.
 
         Rubin's dates are TAI unless TIMESYS names another scale.
         """
-        scale = self.text("TIMESYS") or "TAI"
-        for event in events:
-            suffix = f"-{event}" if event else ""
-            for moment in (from_iso(self.text(f"DATE{suffix}")), from_mjd(self.number(f"MJD{suffix}"))):
+        time_scale = self.text("TIMESYS") or "TAI"
+        for key_suffix in key_suffixes:
+            suffix = f"-{key_suffix}" if key_suffix else ""
+            for moment in (
+                parse_iso_datetime(self.text(f"DATE{suffix}")),
+                mjd_to_datetime(self.number(f"MJD{suffix}")),
+            ):
                 if moment is not None:
-                    return moment + timedelta(seconds=tai_minus(scale, moment))
+                    return moment + timedelta(seconds=tai_offset_s(time_scale, moment))
         return None
 
-    def is_true(self, key_part: str) -> bool:
+    def has_true_key_containing(self, key_part: str) -> bool:
         """Whether any key that contains ``key_part`` has a true value."""
         for key, value in self._header.items():
-            if key_part in key and value and str(value).strip().upper() not in {*_BLANK, "0", "F", "FALSE"}:
+            if key_part in key and value and str(value).strip().upper() not in {*_BLANK_VALUES, "0", "F", "FALSE"}:
                 return True
         return False
 
@@ -117,7 +120,7 @@ class Values:
         return any(key in self._header for key in keys)
 
 
-def from_iso(text: str | None) -> datetime | None:
+def parse_iso_datetime(text: str | None) -> datetime | None:
     """Return an ISO 8601 date without a zone; None if it is not a date, or from a clock that was not set."""
     if text is None:
         return None
@@ -146,7 +149,7 @@ def _from_lenient_date(text: str) -> datetime | None:
         return None
 
 
-def from_mjd(mjd: float | None) -> datetime | None:
+def mjd_to_datetime(mjd: float | None) -> datetime | None:
     """Return a modified Julian date as a date; None if it is impossible."""
     if mjd is None or not 0 < mjd < 2_000_000:
         return None

@@ -9,13 +9,13 @@ import tempfile
 from collections.abc import Mapping
 from typing import Any
 
-from rapid.definitions.exposure.fits_cards import BLOCK, Value, header
+from rapid.definitions.exposure.fits_cards import BLOCK, CardValue, header
 from rapid.errors import CorruptRawError, NotFitsError, TruncatedRawError
 
 SIGNATURE = b"XISF0100"
 
 _STRUCTURE_KEYS = ("SIMPLE", "BITPIX", "NAXIS", "BZERO", "BSCALE", "EXTEND", "END", "COMMENT", "HISTORY", "CONTINUE")
-_PROPERTIES = {
+_FITS_KEY_BY_PROPERTY = {
     "Instrument:Camera:Name": "INSTRUME",
     "Instrument:ExposureTime": "EXPTIME",
     "Instrument:Filter:Name": "FILTER",
@@ -71,9 +71,9 @@ def _check_size(metadata: Mapping[str, Any], n_bytes: int, max_bytes: int) -> No
         raise CorruptRawError(f"the XISF image has more than {max_bytes} bytes")
 
 
-def _read_keywords(metadata: Mapping[str, Any]) -> dict[str, Value]:
+def _read_keywords(metadata: Mapping[str, Any]) -> dict[str, CardValue]:
     properties = metadata["XISFProperties"]
-    texts = {key: properties[name].get("value") for name, key in _PROPERTIES.items() if name in properties}
+    texts = {key: properties[name].get("value") for name, key in _FITS_KEY_BY_PROPERTY.items() if name in properties}
     if "imageType" in metadata:
         texts["IMAGETYP"] = metadata["imageType"]
     texts |= {key: cards[0]["value"] for key, cards in metadata["FITSKeywords"].items()}
@@ -84,7 +84,7 @@ def _read_keywords(metadata: Mapping[str, Any]) -> dict[str, Value]:
     }
 
 
-def _parse_value(text: str) -> Value:
+def _parse_value(text: str) -> CardValue:
     """Return a keyword's value with its type; XISF stores all as text."""
     for number_type in (int, float):
         with contextlib.suppress(ValueError):
@@ -94,15 +94,19 @@ def _parse_value(text: str) -> Value:
     return {"T": True, "F": False}.get(text, text)
 
 
-def _as_fits(pixels: Any, keywords: Mapping[str, Value]) -> bytes:
+def _as_fits(pixels: Any, keywords: Mapping[str, CardValue]) -> bytes:
     """Return a FITS file of an array of shape (n_channels, height, width)."""
-    n_bytes, kind = pixels.dtype.itemsize, pixels.dtype.kind
-    sides = pixels.shape[:0:-1] if len(pixels) == 1 else pixels.shape[::-1]
-    zero = 1 << (8 * n_bytes - 1) if kind == "u" and n_bytes > 1 else 0
-    cards: dict[str, Value] = {"SIMPLE": True, "BITPIX": 8 * n_bytes * (-1 if kind == "f" else 1), "NAXIS": len(sides)}
-    cards |= {f"NAXIS{axis}": int(side) for axis, side in enumerate(sides, 1)}
-    if zero:
-        cards["BZERO"] = zero
-        pixels = pixels ^ pixels.dtype.type(zero)  # FITS has only signed integers
+    bytes_per_pixel, dtype_kind = pixels.dtype.itemsize, pixels.dtype.kind
+    axis_lengths = pixels.shape[:0:-1] if len(pixels) == 1 else pixels.shape[::-1]
+    bzero = 1 << (8 * bytes_per_pixel - 1) if dtype_kind == "u" and bytes_per_pixel > 1 else 0
+    cards: dict[str, CardValue] = {
+        "SIMPLE": True,
+        "BITPIX": 8 * bytes_per_pixel * (-1 if dtype_kind == "f" else 1),
+        "NAXIS": len(axis_lengths),
+    }
+    cards |= {f"NAXIS{axis}": int(length) for axis, length in enumerate(axis_lengths, 1)}
+    if bzero:
+        cards["BZERO"] = bzero
+        pixels = pixels ^ pixels.dtype.type(bzero)  # FITS has only signed integers
     data: bytes = pixels.astype(pixels.dtype.newbyteorder(">")).tobytes()
     return header((key, value, "") for key, value in {**cards, **keywords}.items()) + data + bytes(-len(data) % BLOCK)

@@ -1,7 +1,8 @@
-"""Patterns select the detectors to process, and may change from exposure to exposure.
+"""A *pattern* is an expression that selects the CCDs to process, such as ``raft_checkerboard`` or ``all - R22``.
 
-The functions are pure: they take cameras and expressions, and return sets of detector numbers. `rapid.board.control` stores
-the current pattern and the saved ones. The head evaluates the pattern once for each exposure.
+A pattern may have several *phases*: sets of CCDs that consecutive exposures use in turn. The functions are pure: they take
+cameras and expressions, and return sets of detector numbers. `rapid.board.control` stores the current pattern and those
+that operators have saved by name. The head process, which enqueues jobs, evaluates the pattern once for each exposure.
 """
 
 from rapid.definitions.patterns.catalogue import BuiltIn

@@ -1,7 +1,8 @@
-"""The built-in patterns: names, arguments and shapes.
+"""The built-in patterns (named CCD selections), with their aliases and arguments.
 
-The canonical name is that of the summit's Rapid Analysis, if it has the pattern. Case, ``-``, ``_`` and spaces within
-a name are ignored, so RubinTV's ``5_ON_A_DIE`` is ``5-on-a-die``. `BuiltIn.aliases` has RubinTV's other names.
+A pattern may have several *phases*: sets of CCDs that consecutive exposures use in turn. The canonical name is that in
+the Rubin Observatory's own Rapid Analysis, if it has the pattern. Case, ``-``, ``_`` and spaces within a name are ignored,
+so ``5_ON_A_DIE``, as the observatory's web display RubinTV writes it, is ``5-on-a-die``. Other names are aliases.
 """
 
 import re
@@ -77,7 +78,7 @@ class BuiltIn:
 
     @property
     def needs_arguments(self) -> bool:
-        """Whether the name alone is not a pattern."""
+        """Whether the pattern has required arguments."""
         return any(parameter.required for parameter in self.parameters)
 
 
@@ -85,11 +86,11 @@ def _without_arguments(make: Callable[[Layout], Cycle]) -> Callable[[Layout, tup
     return lambda layout, _: make(layout)
 
 
-def _purpose(purpose: Purpose) -> Callable[[Layout, tuple[str, ...]], Cycle]:
+def _select_by_purpose(purpose: Purpose) -> Callable[[Layout, tuple[str, ...]], Cycle]:
     return lambda layout, _: (layout.with_purpose(purpose),)
 
 
-def _vendor(name: str) -> Callable[[Layout, tuple[str, ...]], Cycle]:
+def _select_by_vendor(name: str) -> Callable[[Layout, tuple[str, ...]], Cycle]:
     return lambda layout, _: (layout.ids_by_vendor.get(name.upper(), frozenset()),)
 
 
@@ -101,11 +102,11 @@ def _parse_in_range(text: str, name: str, minimum: int, maximum: int) -> int:
 
 
 def _with_width(make: Callable[[Layout, int], Cycle]) -> Callable[[Layout, tuple[str, ...]], Cycle]:
-    def shape(layout: Layout, arguments: tuple[str, ...]) -> Cycle:
+    def select_detectors(layout: Layout, arguments: tuple[str, ...]) -> Cycle:
         maximum = max(layout.detectors.n_rows, layout.detectors.n_columns)
         return make(layout, _parse_in_range(arguments[0], "width", 1, maximum) if arguments else 1)
 
-    return shape
+    return select_detectors
 
 
 def _rings(layout: Layout, arguments: tuple[str, ...]) -> Cycle:
@@ -130,8 +131,8 @@ def _unvignetted(layout: Layout, arguments: tuple[str, ...]) -> Cycle:
     return shapes.unvignetted(layout, radius_deg)
 
 
-def _by_name(kind: str, groups: Callable[[Layout], dict[str, frozenset[int]]]) -> Callable[..., Cycle]:
-    def shape(layout: Layout, arguments: tuple[str, ...]) -> Cycle:
+def _select_by_group_name(kind: str, groups: Callable[[Layout], dict[str, frozenset[int]]]) -> Callable[..., Cycle]:
+    def select_detectors(layout: Layout, arguments: tuple[str, ...]) -> Cycle:
         ids_by_name = groups(layout)
         for name in arguments:
             if name.upper() not in ids_by_name:
@@ -140,10 +141,10 @@ def _by_name(kind: str, groups: Callable[[Layout], dict[str, frozenset[int]]]) -
                 )
         return (frozenset().union(*(ids_by_name[name.upper()] for name in arguments)),)
 
-    return shape
+    return select_detectors
 
 
-_WIDTH = Parameter("width", "whole", "width in detectors, 1 by default")
+_WIDTH_PARAMETER = Parameter("width", "whole", "width in detectors, 1 by default")
 
 BUILT_INS = (
     BuiltIn(
@@ -184,9 +185,9 @@ BUILT_INS = (
     BuiltIn(
         "diagonal2", "from the upper left to the lower right", _without_arguments(shapes.diagonal2), ("antidiagonal",)
     ),
-    BuiltIn("horizontal", "the middle row", _with_width(shapes.horizontal), parameters=(_WIDTH,)),
-    BuiltIn("vertical", "the middle column", _with_width(shapes.vertical), parameters=(_WIDTH,)),
-    BuiltIn("cross", "middle row and middle column", _with_width(shapes.cross), ("cardinals",), (_WIDTH,)),
+    BuiltIn("horizontal", "the middle row", _with_width(shapes.horizontal), parameters=(_WIDTH_PARAMETER,)),
+    BuiltIn("vertical", "the middle column", _with_width(shapes.vertical), parameters=(_WIDTH_PARAMETER,)),
+    BuiltIn("cross", "middle row and middle column", _with_width(shapes.cross), ("cardinals",), (_WIDTH_PARAMETER,)),
     BuiltIn("crosses", "a cross in each raft; phase 1: the rafts' corners", _without_arguments(shapes.crosses)),
     BuiltIn(
         "rings",
@@ -212,16 +213,21 @@ BUILT_INS = (
         ("all_unvignetted",),
         (Parameter("radius_deg", "number", "field radius [deg]; by default that of the camera's definition"),),
     ),
-    BuiltIn("e2v", "science detectors made by e2v", _vendor("E2V")),
-    BuiltIn("itl", "science detectors made by ITL", _vendor("ITL")),
+    BuiltIn("e2v", "science detectors made by e2v", _select_by_vendor("E2V")),
+    BuiltIn("itl", "science detectors made by ITL", _select_by_vendor("ITL")),
     BuiltIn(
         "full_focal_plane_guiders",
         "lower left four detectors of each raft, which are the guiders in full-focal-plane guiding",
         _without_arguments(shapes.full_focal_plane_guiders),
         ("full_focal_plane_guider_mode",),
     ),
-    BuiltIn("wavefront", "wavefront sensors", _purpose(Purpose.WAVEFRONT), ("cwfs", "wavefronts", "wavefront_sensors")),
-    BuiltIn("guiders", "guide sensors", _purpose(Purpose.GUIDER), ("guider",)),
+    BuiltIn(
+        "wavefront",
+        "wavefront sensors",
+        _select_by_purpose(Purpose.WAVEFRONT),
+        ("cwfs", "wavefronts", "wavefront_sensors"),
+    ),
+    BuiltIn("guiders", "guide sensors", _select_by_purpose(Purpose.GUIDER), ("guider",)),
     BuiltIn(
         "usdf_testing",
         "the middle raft and the next one on the diagonal, a small set for tests",
@@ -230,7 +236,7 @@ BUILT_INS = (
     BuiltIn(
         "raft",
         "every detector of a raft; the raft's name alone means the same",
-        _by_name("raft", lambda layout: dict(layout.ids_by_raft)),
+        _select_by_group_name("raft", lambda layout: dict(layout.ids_by_raft)),
         ("rafts",),
         (Parameter("RAFT", "name", "name of the raft", required=True),),
         many=True,
@@ -238,7 +244,7 @@ BUILT_INS = (
     BuiltIn(
         "slot",
         "the detectors in the same slot of every raft",
-        _by_name("slot", lambda layout: dict(layout.ids_by_slot)),
+        _select_by_group_name("slot", lambda layout: dict(layout.ids_by_slot)),
         ("slots",),
         (Parameter("SLOT", "name", "name of the slot, as S11", required=True),),
         many=True,
@@ -246,7 +252,7 @@ BUILT_INS = (
     BuiltIn(
         "vendor",
         "science detectors of a vendor; the vendor's name alone means the same",
-        _by_name("vendor", lambda layout: dict(layout.ids_by_vendor)),
+        _select_by_group_name("vendor", lambda layout: dict(layout.ids_by_vendor)),
         ("vendors",),
         (Parameter("VENDOR", "name", "name of the vendor", required=True),),
         many=True,
@@ -275,6 +281,6 @@ def find_built_in(name: str) -> BuiltIn | None:
     return _by_normalised_name().get(normalise_name(name))
 
 
-def spellings() -> list[list[str]]:
-    """Return the words of every name: ``["ultra", "minimal"]``."""
+def list_name_words() -> list[list[str]]:
+    """Return every name and alias of the built-in patterns, split into words: ``["ultra", "minimal"]``."""
     return [re.split(r"[-_]", name) for built_in in BUILT_INS for name in (built_in.name, *built_in.aliases)]

@@ -1,4 +1,4 @@
-"""Errors in pattern expressions, with their position."""
+"""Errors in pattern expressions (CCD selections), with their position in the text."""
 
 from rapid.errors import ConfigurationError
 
@@ -27,13 +27,13 @@ class PatternError(ConfigurationError):
     code = "bad_pattern"
 
     def __init__(self, reason: str, text: str, column: int = 1) -> None:
-        shown, index = _excerpt(text, column)
-        pointer = f"\n    {shown}\n    {' ' * index}^" if shown.strip() else ""
+        shown_excerpt, index = _excerpt(text, column)
+        caret_lines = f"\n    {shown_excerpt}\n    {' ' * index}^" if shown_excerpt.strip() else ""
         # The expression may be very long, but a log line must be short.
-        excerpt = text if len(text) <= 4 * EXCERPT_LENGTH else shown
-        super().__init__("pattern", reason, column=column, text=excerpt)
-        # Without the field: the caller puts the name of its own field before the message.
-        self.message = f"{reason}, at column {column}{pointer}"
+        logged_text = text if len(text) <= 4 * EXCERPT_LENGTH else shown_excerpt
+        super().__init__("pattern", reason, column=column, text=logged_text)
+        # Replace the base class's message, which starts with the field "pattern": the caller adds its own field name.
+        self.message = f"{reason}, at column {column}{caret_lines}"
         self.args = (self.message,)
         self.reason = reason
         self.text = text
@@ -43,8 +43,8 @@ class PatternError(ConfigurationError):
 def _excerpt(text: str, column: int) -> tuple[str, int]:
     """Return the part of an expression around a column, safe for a terminal, and the column's index in it."""
     start = max(0, min(column - 1 - EXCERPT_LENGTH // 2, len(text) - EXCERPT_LENGTH))
-    part = text[start : start + EXCERPT_LENGTH]
+    excerpt = text[start : start + EXCERPT_LENGTH]
     # Each character is replaced by exactly one, so that the caret stays aligned.
-    printable = "".join(c if " " <= c <= "~" else " " if c.isspace() else "?" for c in part)
-    before, after = "..." if start else "", "..." if start + EXCERPT_LENGTH < len(text) else ""
-    return f"{before}{printable}{after}", len(before) + column - 1 - start
+    printable = "".join(c if " " <= c <= "~" else " " if c.isspace() else "?" for c in excerpt)
+    leading_ellipsis, trailing_ellipsis = "..." if start else "", "..." if start + EXCERPT_LENGTH < len(text) else ""
+    return f"{leading_ellipsis}{printable}{trailing_ellipsis}", len(leading_ellipsis) + column - 1 - start

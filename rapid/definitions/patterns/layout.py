@@ -1,7 +1,7 @@
 """Arrange a camera's science detectors on a grid of rows and columns.
 
-Named patterns use grid cells instead of lists, so they work for any camera. The cells are computed from the positions and
-sizes in the camera's definition. Rows are counted from the bottom of the focal plane, and columns from its left edge.
+Patterns (named CCD selections) are defined by grid cells instead of detector lists, so they work for any camera. The cells
+are computed from the camera's definition. Rows are counted from the bottom of the focal plane, and columns from its left.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -14,7 +14,7 @@ from statistics import median
 from rapid.definitions.camera.models import Camera, Detector, Purpose
 
 PITCH_TOLERANCE = 0.05
-"""Relative difference below which two pitches are equal; positions and sizes vary a little."""
+"""Relative difference below which the row pitch and the column pitch count as equal."""
 
 
 @dataclass(frozen=True)
@@ -25,19 +25,19 @@ class GridCell:
     ----------
     row, column
         From the lower left, from 0.
-    up, right
-        Twice the distance from the centre of the grid, in cells, so that it is an integer for even and odd grids.
+    row_offset, column_offset
+        The offset from the centre of the grid in half cells, so that it is an integer for even and odd grids.
     """
 
     row: int
     column: int
-    up: int
-    right: int
+    row_offset: int
+    column_offset: int
 
 
 @dataclass(frozen=True)
 class Grid:
-    """Grid cells by key, and the pitch of the rows and columns [mm]."""
+    """The grid cells of detectors or rafts, by their number or name, and the pitch of the rows and columns [mm]."""
 
     cells: Mapping[object, GridCell]
     n_rows: int
@@ -46,14 +46,14 @@ class Grid:
     column_pitch_mm: float
 
     @property
-    def nearest_up(self) -> int:
-        """The smallest absolute value of `GridCell.up`; 0 if a row is in the middle."""
-        return min(abs(cell.up) for cell in self.cells.values())
+    def min_row_offset(self) -> int:
+        """The smallest absolute value of `GridCell.row_offset`; 0 if a row is in the middle."""
+        return min(abs(cell.row_offset) for cell in self.cells.values())
 
     @property
-    def nearest_right(self) -> int:
-        """The smallest absolute value of `GridCell.right`."""
-        return min(abs(cell.right) for cell in self.cells.values())
+    def min_column_offset(self) -> int:
+        """The smallest absolute value of `GridCell.column_offset`."""
+        return min(abs(cell.column_offset) for cell in self.cells.values())
 
 
 @dataclass(frozen=True)
@@ -63,7 +63,7 @@ class Layout:
     Attributes
     ----------
     science
-        Science detectors; every detector of a camera that has none.
+        Numbers of the science detectors; all detectors if the camera has no science detector.
     detectors
         The grid of the science detectors, by number.
     rafts
@@ -109,7 +109,10 @@ class Layout:
         Uses the cells, so that shifts of a few micrometres do not make a pattern asymmetric.
         """
         cell = self.cell(detector_id)
-        return cell.right / 2 * self.detectors.column_pitch_mm, cell.up / 2 * self.detectors.row_pitch_mm
+        return (
+            cell.column_offset / 2 * self.detectors.column_pitch_mm,
+            cell.row_offset / 2 * self.detectors.row_pitch_mm,
+        )
 
     @cached_property
     def field_radius_deg(self) -> Mapping[int, float]:
@@ -129,28 +132,28 @@ class Layout:
         return max(self.detectors.row_pitch_mm, self.detectors.column_pitch_mm)
 
     @property
-    def reach_mm(self) -> float:
+    def max_offset_mm(self) -> float:
         """Distance from the middle of the focal plane to the middle of the last detector on its longer axis [mm]."""
         return max(abs(distance) for i in self.science for distance in self.offset_from_centre_mm(i))
 
 
 def _group_into_rows(points: Mapping[object, tuple[float, float]], height_mm: float) -> list[list[object]]:
-    """Return the keys of points of about the same height together, rows from the bottom, each from left to right."""
+    """Group the keys of points with about the same y into rows, from the bottom, each sorted from left to right."""
     rows: list[list[object]] = []
-    last = -float("inf")
+    previous_y_mm = -float("inf")
     for key in sorted(points, key=lambda k: points[k][1]):
-        if points[key][1] - last > height_mm / 2:
+        if points[key][1] - previous_y_mm > height_mm / 2:
             rows.append([])
         rows[-1].append(key)
-        last = points[key][1]
+        previous_y_mm = points[key][1]
     return [sorted(row, key=lambda k: points[k][0]) for row in rows]
 
 
 def _to_grid_indices(values: Sequence[float], pitch: float) -> list[int]:
     """Return the indices of ascending values on a grid of about this pitch, from 0, without duplicates."""
     indices = [0]
-    for before, value in pairwise(values):
-        indices.append(indices[-1] + max(1, round((value - before) / pitch)))
+    for previous_value, value in pairwise(values):
+        indices.append(indices[-1] + max(1, round((value - previous_value) / pitch)))
     return indices
 
 
@@ -184,18 +187,19 @@ def make_grid(points: Mapping[object, tuple[float, float]], *, width_mm: float, 
     shifted against each other.
     """
     rows = _group_into_rows(points, height_mm)
-    heights = [median(points[key][1] for key in row) for row in rows]
-    row_pitch = median([b - a for a, b in pairwise(heights)] or [height_mm])
+    row_y_mm = [median(points[key][1] for key in row) for row in rows]
+    row_pitch = median([b - a for a, b in pairwise(row_y_mm)] or [height_mm])
     column_pitch = _column_pitch(points, rows, width_mm)
     if abs(row_pitch - column_pitch) < PITCH_TOLERANCE * row_pitch:
         row_pitch = column_pitch = (row_pitch + column_pitch) / 2
     left = min(x for x, _ in points.values())
     indices: dict[object, tuple[int, int]] = {}
-    for number, row in zip(_to_grid_indices(heights, row_pitch), rows, strict=True):
+    for row_index, row in zip(_to_grid_indices(row_y_mm, row_pitch), rows, strict=True):
         xs = [points[key][0] for key in row]
-        first = floor((xs[0] - left) / column_pitch + 0.5)
+        first_column = floor((xs[0] - left) / column_pitch + 0.5)
         indices |= {
-            key: (number, first + step) for key, step in zip(row, _to_grid_indices(xs, column_pitch), strict=True)
+            key: (row_index, first_column + step)
+            for key, step in zip(row, _to_grid_indices(xs, column_pitch), strict=True)
         }
     n_rows = 1 + max(row for row, _ in indices.values())
     n_columns = 1 + max(column for _, column in indices.values())
@@ -216,8 +220,14 @@ def _detector_grid(detectors: Sequence[Detector]) -> Grid:
 
 
 def _raft_grid(rafts: Mapping[str, Sequence[Detector]]) -> Grid:
-    x_extents = {raft: _extent((d.x_mm, d.focal_plane_size_mm[0]) for d in members) for raft, members in rafts.items()}
-    y_extents = {raft: _extent((d.y_mm, d.focal_plane_size_mm[1]) for d in members) for raft, members in rafts.items()}
+    x_extents = {
+        raft: _extent((d.x_mm, d.focal_plane_size_mm[0]) for d in raft_detectors)
+        for raft, raft_detectors in rafts.items()
+    }
+    y_extents = {
+        raft: _extent((d.y_mm, d.focal_plane_size_mm[1]) for d in raft_detectors)
+        for raft, raft_detectors in rafts.items()
+    }
     return make_grid(
         {raft: (sum(x_extents[raft]) / 2, sum(y_extents[raft]) / 2) for raft in rafts},
         width_mm=median(end - begin for begin, end in x_extents.values()),
@@ -264,7 +274,7 @@ def _make_layout(key: _CameraKey) -> Layout:
         science=frozenset(d.id for d in science),
         detectors=_detector_grid(science),
         rafts=_raft_grid(rafts),
-        raft_grids={raft: _detector_grid(members) for raft, members in rafts.items()},
+        raft_grids={raft: _detector_grid(raft_detectors) for raft, raft_detectors in rafts.items()},
         ids_by_raft=_group_by_name((d.raft, d.id) for d in detectors),
         ids_by_slot=_group_by_name((d.slot, d.id) for d in detectors),
         ids_by_vendor=_group_by_name((d.vendor or d.physical_type, d.id) for d in science),

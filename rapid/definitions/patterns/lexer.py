@@ -1,7 +1,7 @@
-"""Split a pattern expression into names, numbers and operators.
+"""Split a pattern expression (a CCD selection) into names, numbers and operators.
 
 This step also finds the names of built-in patterns, because they may contain blanks and dashes (``5 on a die``,
-``ultra-minimal``), which have another meaning between other words.
+``ultra-minimal``). Anywhere else, a blank separates tokens and a dash is an operator.
 """
 
 import re
@@ -9,7 +9,7 @@ import unicodedata
 from dataclasses import dataclass
 from enum import Enum
 
-from rapid.definitions.patterns.catalogue import find_built_in, normalise_name, spellings
+from rapid.definitions.patterns.catalogue import find_built_in, list_name_words, normalise_name
 from rapid.definitions.patterns.errors import PatternError
 
 MAX_LENGTH = 4096
@@ -45,7 +45,7 @@ class Token:
 def _compile_built_in_names() -> re.Pattern[str]:
     # A "-" with spaces around it subtracts. Within a known name, a single "-" or spaces only separate its words.
     separator = r"(?:[-_]|\s*)"
-    names = sorted((separator.join(map(re.escape, words)) for words in spellings()), key=len, reverse=True)
+    names = sorted((separator.join(map(re.escape, words)) for words in list_name_words()), key=len, reverse=True)
     return re.compile(rf"(?:{'|'.join(names)})(?![A-Za-z0-9_])", re.IGNORECASE | re.ASCII)
 
 
@@ -57,7 +57,7 @@ _OTHER_TOKENS = re.compile(
     r"|(?P<NUMBER>[0-9]+)"
     r"|(?P<SIGN>\.\.|[|&~^,()\[\]@-])"
 )
-_HINTS = {
+_HINT_BY_INVALID_CHARACTER = {
     "+": "for a union write |",
     "!": "for an inversion write ~",
     "/": "for a difference write -",
@@ -90,25 +90,31 @@ def tokenize(text: str) -> list[Token]:
         if text[position].isspace():
             position += 1
             continue
-        if phrase := _BUILT_IN_NAMES.match(text, position):
-            tokens.append(Token(TokenKind.BUILT_IN, _built_in(phrase.group(), text, position + 1), position + 1))
-            position = phrase.end()
+        if built_in_match := _BUILT_IN_NAMES.match(text, position):
+            tokens.append(
+                Token(
+                    TokenKind.BUILT_IN,
+                    _canonical_built_in_name(built_in_match.group(), text, position + 1),
+                    position + 1,
+                )
+            )
+            position = built_in_match.end()
             continue
-        other = _OTHER_TOKENS.match(text, position)
-        if other is None:
+        token_match = _OTHER_TOKENS.match(text, position)
+        if token_match is None:
             raise PatternError(_describe_unexpected(text[position]), text, position + 1)
-        kind = TokenKind[other.lastgroup or "SIGN"]
+        kind = TokenKind[token_match.lastgroup or "SIGN"]
         if kind in {TokenKind.NUMBER, TokenKind.RANGE, TokenKind.DECIMAL}:
-            _check_digits(other.group(), text, position + 1)
-        tokens.append(Token(kind, other.group(), position + 1))
-        position = other.end()
+            _check_digits(token_match.group(), text, position + 1)
+        tokens.append(Token(kind, token_match.group(), position + 1))
+        position = token_match.end()
     tokens.append(Token(TokenKind.END, "", len(text) + 1))
     return tokens
 
 
-def _built_in(phrase: str, text: str, column: int) -> str:
+def _canonical_built_in_name(phrase: str, text: str, column: int) -> str:
     """Return the canonical name of a built-in pattern. An ambiguous phrase such as ``all-unvignetted`` is refused."""
-    for dash in (index for index, sign in enumerate(phrase) if sign == "-"):
+    for dash in (index for index, character in enumerate(phrase) if character == "-"):
         before, after = phrase[:dash], phrase[dash + 1 :]
         if find_built_in(before) is not None and find_built_in(after) is not None:
             raise PatternError(
@@ -129,7 +135,11 @@ def _check_digits(number: str, text: str, column: int) -> None:
             raise PatternError(f"a number of {len(digits)} digits is too large", text, column)
 
 
-def _describe_unexpected(sign: str) -> str:
-    hint = f" ({_HINTS[sign]})" if sign in _HINTS else ""
-    shown = f"'{sign}'" if "!" <= sign <= "~" else f"U+{ord(sign):04X} {unicodedata.name(sign, 'without a name')}"
+def _describe_unexpected(character: str) -> str:
+    hint = f" ({_HINT_BY_INVALID_CHARACTER[character]})" if character in _HINT_BY_INVALID_CHARACTER else ""
+    shown = (
+        f"'{character}'"
+        if "!" <= character <= "~"
+        else f"U+{ord(character):04X} {unicodedata.name(character, 'without a name')}"
+    )
     return f"{shown} is not allowed in a pattern{hint}"

@@ -1,4 +1,4 @@
-"""List the known patterns, for people, pages and programs."""
+"""List the built-in and saved patterns (CCD selections), for the command line and the web pages."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -16,7 +16,11 @@ def list_patterns(camera: Camera | None = None) -> tuple[BuiltIn, ...]:
     """
     if camera is None:
         return BUILT_INS
-    return tuple(built_in for built_in in BUILT_INS if built_in.needs_arguments or _sizes(built_in.name, camera, {}))
+    return tuple(
+        built_in
+        for built_in in BUILT_INS
+        if built_in.needs_arguments or _count_detectors_per_phase(built_in.name, camera, {})
+    )
 
 
 def describe_patterns(camera: Camera, named: Mapping[str, str] | None = None) -> list[dict[str, Any]]:
@@ -24,6 +28,8 @@ def describe_patterns(camera: Camera, named: Mapping[str, str] | None = None) ->
 
     Each has ``name``, ``usage``, ``aliases``, ``description``, ``needs_arguments``, ``saved``, ``expression`` (of
     saved ones), ``sizes`` (detectors in each phase; `None` if it needs arguments or selects nothing here) and ``phases``.
+    A phase is one of the sets of detectors that consecutive exposures use in turn. ``named`` has the expressions of
+    the saved patterns, by name.
     """
     saved = {} if named is None else named
     rows: list[dict[str, Any]] = [
@@ -35,7 +41,7 @@ def describe_patterns(camera: Camera, named: Mapping[str, str] | None = None) ->
             "needs_arguments": built_in.needs_arguments,
             "saved": False,
             "expression": None,
-            **_counts(None if built_in.needs_arguments else _sizes(built_in.name, camera, {})),
+            **_size_fields(None if built_in.needs_arguments else _count_detectors_per_phase(built_in.name, camera, {})),
         }
         for built_in in BUILT_INS
     ]
@@ -48,21 +54,21 @@ def describe_patterns(camera: Camera, named: Mapping[str, str] | None = None) ->
             "needs_arguments": False,
             "saved": True,
             "expression": text,
-            **_counts(_sizes(name, camera, saved)),
+            **_size_fields(_count_detectors_per_phase(name, camera, saved)),
         }
         for name, text in sorted(saved.items())
     ]
     return rows
 
 
-def _counts(sizes: list[int] | None) -> dict[str, Any]:
+def _size_fields(sizes: list[int] | None) -> dict[str, Any]:
     return {"sizes": sizes or None, "phases": len(sizes) if sizes else None}
 
 
-def _sizes(text: str, camera: Camera, named: Mapping[str, str]) -> list[int]:
-    """Return the number of detectors in each phase; nothing if the pattern cannot be used or is empty for the camera."""
+def _count_detectors_per_phase(text: str, camera: Camera, saved_patterns: Mapping[str, str]) -> list[int]:
+    """Return the number of detectors in each phase; an empty list if the pattern is invalid or empty for the camera."""
     try:
-        sizes = [len(phase) for phase in parse_pattern(text).cycle(camera, named)]
+        sizes = [len(phase) for phase in parse_pattern(text).cycle(camera, saved_patterns)]
     except PatternError:
         return []
     return sizes if any(sizes) else []

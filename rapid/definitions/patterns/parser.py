@@ -1,4 +1,4 @@
-"""Read pattern expressions.
+"""Parse pattern expressions, which select the CCDs to process.
 
 The operators, from lowest to highest precedence::
 
@@ -8,7 +8,7 @@ The operators, from lowest to highest precedence::
     a - b        difference
     ~a           all science detectors that are not in a
     a, b, c      a list, as 1,2,5-9
-    a[1] or a@1  one phase of a
+    a[1] or a@1  one phase of a: one of the sets that consecutive exposures use in turn
     (a)
 
 The operators are those of Python's sets. A list is one operand, so ``all - 1,2`` removes both.
@@ -21,18 +21,27 @@ from typing import NoReturn
 from rapid.definitions.patterns.catalogue import BuiltIn, Parameter, find_built_in
 from rapid.definitions.patterns.errors import PatternError
 from rapid.definitions.patterns.lexer import Token, TokenKind, tokenize
-from rapid.definitions.patterns.tree import Call, Complement, Ids, Join, Operator, Part, Phase, Word
+from rapid.definitions.patterns.tree import (
+    BuiltInCall,
+    Complement,
+    DetectorRange,
+    FixedPhase,
+    NameNode,
+    Node,
+    Operator,
+    SetOperation,
+)
 
 MAX_DEPTH = 20
 """Maximum depth of nested parentheses and inversions, far below Python's recursion limit."""
 
-_BY_PRECEDENCE = (Operator.UNION, Operator.EXCLUSIVE, Operator.INTERSECTION, Operator.DIFFERENCE)
+_OPERATORS_BY_PRECEDENCE = (Operator.UNION, Operator.EXCLUSIVE, Operator.INTERSECTION, Operator.DIFFERENCE)
 _PHASE_ARGUMENT = re.compile(r"phase([0-9]+)", re.IGNORECASE | re.ASCII)
-_OPERANDS = {TokenKind.NUMBER, TokenKind.DECIMAL, TokenKind.RANGE, TokenKind.BUILT_IN, TokenKind.WORD}
+_OPERAND_TOKEN_KINDS = {TokenKind.NUMBER, TokenKind.DECIMAL, TokenKind.RANGE, TokenKind.BUILT_IN, TokenKind.WORD}
 
 
 @lru_cache(maxsize=512)
-def parse(text: str) -> Part:
+def parse(text: str) -> Node:
     """Return the syntax tree of an expression.
 
     Raises
@@ -53,124 +62,129 @@ class _Parser:
         self._depth = 0
 
     @property
-    def _next(self) -> Token:
+    def _lookahead(self) -> Token:
         return self._tokens[self._position]
 
-    def _next_token(self) -> Token:
-        token = self._next
+    def _consume_token(self) -> Token:
+        token = self._lookahead
         if token.kind is not TokenKind.END:
             self._position += 1
         return token
 
-    def _at(self, *signs: str) -> bool:
-        return self._next.kind is TokenKind.SIGN and self._next.text in signs
+    def _is_at_symbol(self, *symbols: str) -> bool:
+        return self._lookahead.kind is TokenKind.SIGN and self._lookahead.text in symbols
 
     def _fail(self, reason: str, column: int | None = None) -> NoReturn:
-        raise PatternError(reason, self._text, self._next.column if column is None else column)
+        raise PatternError(reason, self._text, self._lookahead.column if column is None else column)
 
-    def _expect(self, sign: str, opened: Token) -> None:
-        if not self._at(sign):
+    def _expect(self, closing_bracket: str, opening_bracket: Token) -> None:
+        if not self._is_at_symbol(closing_bracket):
             self._fail(
-                f"expected {sign!r} to close the {opened.text!r} of column {opened.column}{self._describe_actual()}"
+                f"expected {closing_bracket!r} to close the {opening_bracket.text!r} of column {opening_bracket.column}{self._describe_lookahead()}"
             )
-        self._next_token()
+        self._consume_token()
 
-    def _describe_actual(self) -> str:
-        return ", not the end" if self._next.kind is TokenKind.END else f", not {_truncate(self._next.text)!r}"
+    def _describe_lookahead(self) -> str:
+        return (
+            ", not the end" if self._lookahead.kind is TokenKind.END else f", not {_truncate(self._lookahead.text)!r}"
+        )
 
-    def _descend(self, column: int) -> None:
+    def _enter_nesting_level(self, column: int) -> None:
         self._depth += 1
         if self._depth > MAX_DEPTH:
             self._fail(f"more than {MAX_DEPTH} nested parentheses and inversions", column)
 
-    def parse_expression(self) -> Part:
+    def parse_expression(self) -> Node:
         if len(self._tokens) == 1:
             self._fail("the expression is empty", 1)
-        part = self._join(0)
-        if self._next.kind is TokenKind.END:
-            return part
-        if self._at(")", "]"):
-            self._fail(f"{self._next.text!r} closes nothing")
-        if self._next.kind in _OPERANDS or self._at("(", "~"):
-            self._fail(f"expected | & ^ - or a comma before {_truncate(self._next.text)!r}")
-        return self._fail(f"expected | & ^ - or a comma{self._describe_actual()}")
+        node = self._parse_binary_operation(0)
+        if self._lookahead.kind is TokenKind.END:
+            return node
+        if self._is_at_symbol(")", "]"):
+            self._fail(f"{self._lookahead.text!r} closes nothing")
+        if self._lookahead.kind in _OPERAND_TOKEN_KINDS or self._is_at_symbol("(", "~"):
+            self._fail(f"expected | & ^ - or a comma before {_truncate(self._lookahead.text)!r}")
+        return self._fail(f"expected | & ^ - or a comma{self._describe_lookahead()}")
 
-    def _join(self, level: int) -> Part:
-        """Return operands joined by the operator of a level, or the only one."""
-        if level == len(_BY_PRECEDENCE):
-            return self._complement()
-        operator, start = _BY_PRECEDENCE[level], self._next.column
-        operands = [self._join(level + 1)]
-        while self._at(operator.value):
-            sign = self._next_token()
-            operands.append(self._join(level + 1))
+    def _parse_binary_operation(self, level: int) -> Node:
+        """Parse operands joined by the operator of a precedence level; a single operand is returned as it is."""
+        if level == len(_OPERATORS_BY_PRECEDENCE):
+            return self._parse_complement()
+        operator, start = _OPERATORS_BY_PRECEDENCE[level], self._lookahead.column
+        operands = [self._parse_binary_operation(level + 1)]
+        while self._is_at_symbol(operator.value):
+            operator_token = self._consume_token()
+            operands.append(self._parse_binary_operation(level + 1))
             if operator is Operator.DIFFERENCE and len(operands) == 2:
-                self._refuse_spaced_range(operands, start, sign)
-        return operands[0] if len(operands) == 1 else Join(operator, tuple(operands), start)
+                self._refuse_spaced_range(operands, start, operator_token)
+        return operands[0] if len(operands) == 1 else SetOperation(operator, tuple(operands), start)
 
-    def _refuse_spaced_range(self, operands: list[Part], start: int, sign: Token) -> None:
+    def _refuse_spaced_range(self, operands: list[Node], start: int, operator_token: Token) -> None:
+        """Reject ``0 - 9``, which is a difference of two detectors but was probably meant as the range ``0-9``."""
         match operands:
-            # An operand in parentheses starts after them, as in (0) - 9.
-            case [Ids(column=column) as low, Ids() as high] if low.is_single and high.is_single and column == start:
+            # (0) - 9 is allowed. It is recognised by its first operand, which starts after the parenthesis.
+            case [DetectorRange(column=column) as low, DetectorRange() as high] if (
+                low.is_single and high.is_single and column == start
+            ):
                 self._fail(
                     f"{low} - {high} takes one detector from another: write {low}-{high} or {low}..{high} for the range",
-                    sign.column,
+                    operator_token.column,
                 )
 
-    def _complement(self) -> Part:
-        if not self._at("~"):
-            return self._listing()
-        sign = self._next_token()
-        self._descend(sign.column)
-        part = Complement(self._complement(), sign.column)
+    def _parse_complement(self) -> Node:
+        if not self._is_at_symbol("~"):
+            return self._parse_list()
+        operator_token = self._consume_token()
+        self._enter_nesting_level(operator_token.column)
+        node = Complement(self._parse_complement(), operator_token.column)
         self._depth -= 1
-        return part
+        return node
 
-    def _listing(self) -> Part:
-        start = self._next.column
-        items = [self._with_phase()]
-        while self._at(","):
-            self._next_token()
-            if self._at("~"):
+    def _parse_list(self) -> Node:
+        start = self._lookahead.column
+        items = [self._parse_phase_suffix()]
+        while self._is_at_symbol(","):
+            self._consume_token()
+            if self._is_at_symbol("~"):
                 self._fail("put what is inverted within a list into parentheses")
-            items.append(self._with_phase())
-        return items[0] if len(items) == 1 else Join(Operator.LISTING, tuple(items), start)
+            items.append(self._parse_phase_suffix())
+        return items[0] if len(items) == 1 else SetOperation(Operator.LISTING, tuple(items), start)
 
-    def _with_phase(self) -> Part:
-        start = self._next.column
-        part = self._atom()
-        if not self._at("[", "@"):
-            return part
-        sign = self._next_token()
-        if self._next.kind is not TokenKind.NUMBER:
-            self._fail(f"expected the number of a phase{self._describe_actual()}")
-        part = Phase(part, int(self._next_token().text), start)
-        if sign.text == "[":
-            self._expect("]", sign)
-        if self._at("[", "@"):
+    def _parse_phase_suffix(self) -> Node:
+        start = self._lookahead.column
+        node = self._parse_atom()
+        if not self._is_at_symbol("[", "@"):
+            return node
+        operator_token = self._consume_token()
+        if self._lookahead.kind is not TokenKind.NUMBER:
+            self._fail(f"expected the number of a phase{self._describe_lookahead()}")
+        node = FixedPhase(node, int(self._consume_token().text), start)
+        if operator_token.text == "[":
+            self._expect("]", operator_token)
+        if self._is_at_symbol("[", "@"):
             self._fail("a phase is already chosen")
-        return part
+        return node
 
-    def _atom(self) -> Part:
-        token = self._next_token()
+    def _parse_atom(self) -> Node:
+        token = self._consume_token()
         match token.kind:
             case TokenKind.SIGN if token.text in {"(", "["}:
-                self._descend(token.column)
-                part = self._join(0)
+                self._enter_nesting_level(token.column)
+                node = self._parse_binary_operation(0)
                 self._expect(")" if token.text == "(" else "]", token)
                 self._depth -= 1
-                return part
+                return node
             case TokenKind.NUMBER:
-                return self._number(token)
+                return self._parse_number(token)
             case TokenKind.RANGE:
                 first, last = token.text.split("-")
-                return self._range(int(first), int(last), token.column)
+                return self._make_range(int(first), int(last), token.column)
             case TokenKind.BUILT_IN:
-                return self._built_in(token)
+                return self._parse_built_in(token)
             case TokenKind.WORD:
-                if self._at("("):
+                if self._is_at_symbol("("):
                     self._fail(f"no pattern {_truncate(token.text)!r} takes arguments", token.column)
-                return Word(token.text, token.column)
+                return NameNode(token.text, token.column)
             case TokenKind.DECIMAL:
                 return self._fail(f"{token.text} is not a detector number", token.column)
             case TokenKind.END:
@@ -178,45 +192,50 @@ class _Parser:
             case _:
                 return self._fail(f"expected a pattern, a detector or '(', not {token.text!r}", token.column)
 
-    def _number(self, token: Token) -> Part:
+    def _parse_number(self, token: Token) -> Node:
         first = int(token.text)
-        if not self._at(".."):
-            return Ids(first, first, token.column)
-        self._next_token()
-        if self._next.kind is not TokenKind.NUMBER:
-            self._fail(f"expected the last number of the range{self._describe_actual()}")
-        return self._range(first, int(self._next_token().text), token.column)
+        if not self._is_at_symbol(".."):
+            return DetectorRange(first, first, token.column)
+        self._consume_token()
+        if self._lookahead.kind is not TokenKind.NUMBER:
+            self._fail(f"expected the last number of the range{self._describe_lookahead()}")
+        return self._make_range(first, int(self._consume_token().text), token.column)
 
-    def _range(self, first: int, last: int, column: int) -> Part:
+    def _make_range(self, first: int, last: int, column: int) -> Node:
         if last < first:
             self._fail(f"the range {first}-{last} runs backwards", column)
-        return Ids(first, last, column)
+        return DetectorRange(first, last, column)
 
-    def _built_in(self, token: Token) -> Part:
+    def _parse_built_in(self, token: Token) -> Node:
         built_in = find_built_in(token.text)
         if built_in is None:
             raise AssertionError(f"the lexer found {token.text!r}, which is not a pattern")
         arguments: list[Token] = []
-        if self._at("("):
-            opened = self._next_token()
-            while not self._at(")"):
-                if arguments and not self._at(","):
-                    self._expect(")", opened)
+        if self._is_at_symbol("("):
+            opening_bracket = self._consume_token()
+            while not self._is_at_symbol(")"):
+                if arguments and not self._is_at_symbol(","):
+                    self._expect(")", opening_bracket)
                 if arguments:
-                    self._next_token()
-                if self._next.kind not in {TokenKind.NUMBER, TokenKind.DECIMAL, TokenKind.WORD, TokenKind.BUILT_IN}:
-                    self._fail(f"expected an argument of {built_in.name}{self._describe_actual()}")
-                arguments.append(self._next_token())
-            self._next_token()
+                    self._consume_token()
+                if self._lookahead.kind not in {
+                    TokenKind.NUMBER,
+                    TokenKind.DECIMAL,
+                    TokenKind.WORD,
+                    TokenKind.BUILT_IN,
+                }:
+                    self._fail(f"expected an argument of {built_in.name}{self._describe_lookahead()}")
+                arguments.append(self._consume_token())
+            self._consume_token()
             if not arguments:
-                self._fail(f"{built_in.name} has empty parentheses: {_usage(built_in)}", opened.column)
+                self._fail(f"{built_in.name} has empty parentheses: {_usage(built_in)}", opening_bracket.column)
             if len(arguments) == 1 and (phase := _PHASE_ARGUMENT.fullmatch(arguments[0].text)):
-                # The form of the summit's Rapid Analysis: ccd_checkerboard(phase1).
+                # The notation of the Rubin Observatory's own software: ccd_checkerboard(phase1).
                 if len(phase[1]) > 9:
                     self._fail("a phase of so many digits is too large", arguments[0].column)
-                return Phase(Call(built_in.name, (), token.column), int(phase[1]), token.column)
+                return FixedPhase(BuiltInCall(built_in.name, (), token.column), int(phase[1]), token.column)
         self._check_arguments(built_in, arguments, token)
-        return Call(built_in.name, tuple(argument.text for argument in arguments), token.column)
+        return BuiltInCall(built_in.name, tuple(argument.text for argument in arguments), token.column)
 
     def _check_arguments(self, built_in: BuiltIn, arguments: list[Token], token: Token) -> None:
         if not arguments and built_in.needs_arguments:
@@ -227,13 +246,13 @@ class _Parser:
             self._fail(f"{built_in.name} takes no such argument ({allowed}): {_usage(built_in)}", extra.column)
         for index, argument in enumerate(arguments):
             parameter = built_in.parameters[min(index, len(built_in.parameters) - 1)]
-            if not _fits(parameter, argument.kind):
+            if not _accepts_token_kind(parameter, argument.kind):
                 expected = {"whole": "a whole number", "number": "a number", "name": "a name"}[parameter.kind]
                 shown = _truncate(argument.text)
                 self._fail(f"{parameter.name} of {built_in.name} must be {expected}, not {shown}", argument.column)
 
 
-def _fits(parameter: Parameter, kind: TokenKind) -> bool:
+def _accepts_token_kind(parameter: Parameter, kind: TokenKind) -> bool:
     match parameter.kind:
         case "whole":
             return kind is TokenKind.NUMBER

@@ -1,4 +1,4 @@
-"""Patterns: the detectors of a camera to process, which may change from exposure to exposure."""
+"""A pattern selects the CCDs to process. It may have several *phases*: sets that consecutive exposures use in turn."""
 
 import re
 from collections.abc import Collection, Mapping
@@ -11,17 +11,17 @@ from rapid.definitions.patterns.evaluate import Evaluator
 from rapid.definitions.patterns.layout import get_layout
 from rapid.definitions.patterns.parser import parse
 from rapid.definitions.patterns.shapes import Cycle
-from rapid.definitions.patterns.tree import Complement, Join, Part, Phase, Word
+from rapid.definitions.patterns.tree import Complement, FixedPhase, NameNode, Node, SetOperation
 
-SAVED_NAME = re.compile(r"[a-z][a-z0-9_]{0,63}", re.ASCII)
-_NO_NAMES: Mapping[str, str] = {}
+SAVED_PATTERN_NAME = re.compile(r"[a-z][a-z0-9_]{0,63}", re.ASCII)
+_NO_SAVED_PATTERNS: Mapping[str, str] = {}
 
 
 @dataclass(frozen=True)
 class Pattern:
     """A parsed expression, which can be used for any camera.
 
-    ``str`` returns its canonical text. Two patterns are equal if their parts are equal, also if the texts differ.
+    ``str`` returns its canonical text. Two patterns are equal if their syntax trees are equal, also if the texts differ.
 
     Attributes
     ----------
@@ -31,7 +31,7 @@ class Pattern:
         The original text; errors name a position in it.
     """
 
-    part: Part
+    part: Node
     text: str = field(compare=False)
 
     def __str__(self) -> str:
@@ -53,8 +53,7 @@ class Pattern:
         named
             The expressions of the saved patterns, by name.
         exclude
-            Excluded detectors. They are removed at the end. If none is left, this is not an error of the
-            pattern.
+            Detectors to remove from the result. It is not an error if this removes all of them.
 
         Raises
         ------
@@ -69,9 +68,9 @@ class Pattern:
         cycle = self.cycle(camera, named)
         selected = cycle[phase % len(cycle)]
         if not selected:
-            shown = str(self) if len(str(self)) <= 80 else f"{str(self)[:80]}..."
-            which = f" in phase {phase % len(cycle)}" if len(cycle) > 1 else ""
-            raise PatternError(f"{shown} selects no detector of {camera.name}{which}", self.text)
+            truncated_text = str(self) if len(str(self)) <= 80 else f"{str(self)[:80]}..."
+            phase_text = f" in phase {phase % len(cycle)}" if len(cycle) > 1 else ""
+            raise PatternError(f"{truncated_text} selects no detector of {camera.name}{phase_text}", self.text)
         return selected - frozenset(exclude)
 
     def phases(self, camera: Camera, named: Mapping[str, str] | None = None) -> int:
@@ -92,24 +91,24 @@ class Pattern:
         PatternError
             Raised as by `phases`.
         """
-        return Evaluator(get_layout(camera), _NO_NAMES if named is None else named).cycle(self.part, self.text)
+        return Evaluator(get_layout(camera), _NO_SAVED_PATTERNS if named is None else named).cycle(self.part, self.text)
 
     @property
     def words(self) -> frozenset[str]:
         """Names in it other than built-in patterns, in lower case: rafts, detectors, vendors, saved patterns."""
-        words: set[str] = set()
+        names: set[str] = set()
         remaining = [self.part]
         while remaining:
             match remaining.pop():
-                case Word(text=text):
-                    words.add(text.lower())
-                case Complement(of=part) | Phase(of=part):
-                    remaining.append(part)
-                case Join(operands=parts):
-                    remaining += parts
+                case NameNode(text=text):
+                    names.add(text.lower())
+                case Complement(operand=node) | FixedPhase(operand=node):
+                    remaining.append(node)
+                case SetOperation(operands=nodes):
+                    remaining += nodes
                 case _:
                     pass
-        return frozenset(words)
+        return frozenset(names)
 
 
 def parse_pattern(text: str) -> Pattern:
@@ -143,7 +142,7 @@ def check_saved_name(name: str, camera: Camera | None = None) -> None:
     PatternError
         Raised if the name is not valid, or already has a meaning.
     """
-    if not SAVED_NAME.fullmatch(name):
+    if not SAVED_PATTERN_NAME.fullmatch(name):
         raise PatternError(
             "a name has 1 to 64 lower-case letters, digits and underscores, and starts with a letter", name
         )
@@ -162,7 +161,7 @@ def check_saved_name(name: str, camera: Camera | None = None) -> None:
 
 
 def format_pattern(ids: Collection[int], camera: Camera) -> Pattern:
-    """Return a short pattern for a set of detectors drawn on the focal plane, with complete rafts by name.
+    """Return a short pattern that selects exactly these detectors, with complete rafts written by name.
 
     Raises
     ------
@@ -186,22 +185,22 @@ def format_pattern(ids: Collection[int], camera: Camera) -> Pattern:
         if members <= remaining and len(members) > 1 and find_built_in(raft) is None:
             items.append(spelling_by_upper_name[raft])
             remaining -= members
-    items += [str(first) if first == last else f"{first}-{last}" for first, last in find_runs(remaining)]
+    items += [str(first) if first == last else f"{first}-{last}" for first, last in find_consecutive_ranges(remaining)]
     return parse_pattern(",".join(items))
 
 
-def find_runs(ids: Collection[int]) -> list[tuple[int, int]]:
-    """Return the first and last of each run of neighbouring numbers, ascending.
+def find_consecutive_ranges(ids: Collection[int]) -> list[tuple[int, int]]:
+    """Return the first and last number of each range of consecutive numbers, ascending.
 
     Examples
     --------
-    >>> find_runs({7, 1, 2, 3})
+    >>> find_consecutive_ranges({7, 1, 2, 3})
     [(1, 3), (7, 7)]
     """
-    runs: list[tuple[int, int]] = []
+    ranges: list[tuple[int, int]] = []
     for number in sorted(ids):
-        if runs and number == runs[-1][1] + 1:
-            runs[-1] = (runs[-1][0], number)
+        if ranges and number == ranges[-1][1] + 1:
+            ranges[-1] = (ranges[-1][0], number)
         else:
-            runs.append((number, number))
-    return runs
+            ranges.append((number, number))
+    return ranges

@@ -1,8 +1,8 @@
-"""The detectors that a worker is pinned to: a list, or its share as a member of a group.
+"""Find the detectors that a worker is pinned (dedicated) to: an explicit list, or its share within a group of workers.
 
-A worker of a StatefulSet has its ordinal in its name (``worker-science-17`` is the 18th), so one setting serves the whole
-group. Each share consists of neighbouring detectors. The last workers of a group have the last rafts, where a new version
-is tried first (`rapid.system.cluster.rollout`).
+A worker of a Kubernetes StatefulSet has its ordinal in its name (``worker-science-17`` is the 18th), so one setting serves
+the whole group. Each share consists of neighbouring detectors. The workers with the highest ordinals get the highest
+detector numbers; a new software version is tried on them first (`rapid.system.cluster.rollout`).
 """
 
 import re
@@ -13,8 +13,8 @@ from rapid.definitions.patterns.errors import PatternError
 from rapid.definitions.patterns.pattern import parse_pattern
 from rapid.errors import ConfigurationError
 
-_BY_ORDINAL = re.compile(r"^ordinal/(?P<size>[1-9][0-9]{0,4})(?:\s+of\s+(?P<pattern>.+))?$")
-_ORDINAL = re.compile(r"-([0-9]{1,6})$")
+_SHARE_SETTING = re.compile(r"^ordinal/(?P<size>[1-9][0-9]{0,4})(?:\s+of\s+(?P<pattern>.+))?$")
+_ORDINAL_SUFFIX = re.compile(r"-([0-9]{1,6})$")
 
 
 def pinned_detectors(text: str, camera: Camera, name: str) -> frozenset[int]:
@@ -24,7 +24,9 @@ def pinned_detectors(text: str, camera: Camera, name: str) -> frozenset[int]:
     ----------
     text
         Numbers, comma separated; or ``ordinal/N``, for the N workers of a group whose names end in -0, -1, ..., or
-        ``ordinal/N of PATTERN`` for a group that serves only those detectors. Ordinals are taken modulo N.
+        ``ordinal/N of PATTERN`` for a group that serves only that CCD selection. Ordinals are taken modulo N.
+        name
+            Name of the worker.
 
     Raises
     ------
@@ -45,21 +47,21 @@ def pinned_detectors(text: str, camera: Camera, name: str) -> frozenset[int]:
     text = text.strip()
     if not text:
         return frozenset()
-    if match := _BY_ORDINAL.match(text):
-        ordinal = _ORDINAL.search(name)
+    if match := _SHARE_SETTING.match(text):
+        ordinal = _ORDINAL_SUFFIX.search(name)
         if ordinal is None:
             raise ConfigurationError("pinned", f"{text!r} needs a worker whose name ends in -NUMBER, not {name!r}")
-        return _share(camera, match["pattern"] or "all", int(ordinal[1]), int(match["size"]))
+        return _detectors_of_ordinal(camera, match["pattern"] or "all", int(ordinal[1]), int(match["size"]))
     try:
         return frozenset(detector.id for detector in find_detectors(text.rstrip(", "), camera))
     except ValueError as error:
         raise ConfigurationError("pinned", f"{error}; a share of them is ordinal/N [of PATTERN]") from None
 
 
-def _share(camera: Camera, pattern: str, ordinal: int, size: int) -> frozenset[int]:
+def _detectors_of_ordinal(camera: Camera, pattern: str, ordinal: int, group_size: int) -> frozenset[int]:
     try:
         detectors = sorted(parse_pattern(pattern).detectors(camera))
     except PatternError as error:
         raise ConfigurationError("pinned", error.message) from error
-    index = ordinal % size
-    return frozenset(detectors[index * len(detectors) // size : (index + 1) * len(detectors) // size])
+    index = ordinal % group_size
+    return frozenset(detectors[index * len(detectors) // group_size : (index + 1) * len(detectors) // group_size])

@@ -1,8 +1,8 @@
-"""The shapes of named patterns, for any camera.
+"""The geometric shapes of the built-in patterns (named CCD selections), for any camera.
 
-Each function takes a `Layout` and returns the *cycle* of the pattern: the set of detectors of each phase, in order.
-Phases without detectors are left out, so for a camera with one CCD, every shape is that CCD. The sets for LSSTCam are those
-of the summit's Rapid Analysis; the functions name its formulas as sources.
+A pattern may have several *phases*: sets of detectors that consecutive exposures use in turn. Each function takes a
+`Layout` and returns a `Cycle` of these sets. Empty phases are left out, so for a camera with one CCD, every shape is
+that CCD. For LSSTCam, the sets equal those of the Rubin Observatory's own software, rubintv_production.
 """
 
 from collections.abc import Callable, Iterable
@@ -11,26 +11,27 @@ from math import atan2, floor, hypot, tau
 from rapid.definitions.patterns.layout import Grid, Layout
 
 Cycle = tuple[frozenset[int], ...]
+"""The detector numbers of each phase, in order."""
 
 
-def halves(layout: Layout, is_first: Callable[[int], bool]) -> Cycle:
-    """Return the science detectors that pass a test, then the others."""
-    first = frozenset(i for i in layout.science if is_first(i))
-    return tuple(part for part in (first, layout.science - first) if part)
+def split_into_two_phases(layout: Layout, is_in_first_phase: Callable[[int], bool]) -> Cycle:
+    """Return two phases: the science detectors that pass a test, then the others."""
+    first_phase = frozenset(i for i in layout.science if is_in_first_phase(i))
+    return tuple(phase for phase in (first_phase, layout.science - first_phase) if phase)
 
 
 def ccd_checkerboard(layout: Layout) -> Cycle:
     """Return every other detector, then the rest; phase 0 does not have the lower left one of the grid.
 
-    Source: ``((x % 2) + (y % 2) + phase) % 2`` of the camera control of rubintv_production.
+    The formula is ``((x % 2) + (y % 2) + phase) % 2``, as in the camera control of rubintv_production.
     """
-    return halves(layout, lambda i: (layout.cell(i).row + layout.cell(i).column) % 2 == 1)
+    return split_into_two_phases(layout, lambda i: (layout.cell(i).row + layout.cell(i).column) % 2 == 1)
 
 
 def raft_checkerboard(layout: Layout) -> Cycle:
     """Return every other raft, then the rest."""
-    odd = {raft for raft, cell in layout.rafts.cells.items() if (cell.row + cell.column) % 2 == 1}
-    return halves(layout, lambda i: layout.camera.by_id[i].raft in odd)
+    odd_rafts = {raft for raft, cell in layout.rafts.cells.items() if (cell.row + cell.column) % 2 == 1}
+    return split_into_two_phases(layout, lambda i: layout.camera.by_id[i].raft in odd_rafts)
 
 
 def crosses(layout: Layout) -> Cycle:
@@ -39,9 +40,9 @@ def crosses(layout: Layout) -> Cycle:
     def in_cross(detector_id: int) -> bool:
         grid = layout.raft_grids[layout.camera.by_id[detector_id].raft]
         cell = grid.cells[detector_id]
-        return abs(cell.up) == grid.nearest_up or abs(cell.right) == grid.nearest_right
+        return abs(cell.row_offset) == grid.min_row_offset or abs(cell.column_offset) == grid.min_column_offset
 
-    return halves(layout, in_cross)
+    return split_into_two_phases(layout, in_cross)
 
 
 def rings(layout: Layout, n: int) -> Cycle:
@@ -49,27 +50,27 @@ def rings(layout: Layout, n: int) -> Cycle:
 
     The last ring includes the corners.
     """
-    zone_mm = (layout.reach_mm + layout.pitch_mm / 2) / (2 * n)
-    return halves(
-        layout, lambda i: min(floor(hypot(*layout.offset_from_centre_mm(i)) / zone_mm + 1e-9), 2 * n - 1) % 2 == 1
+    ring_width_mm = (layout.max_offset_mm + layout.pitch_mm / 2) / (2 * n)
+    return split_into_two_phases(
+        layout, lambda i: min(floor(hypot(*layout.offset_from_centre_mm(i)) / ring_width_mm + 1e-9), 2 * n - 1) % 2 == 1
     )
 
 
 def max_rings(layout: Layout) -> int:
     """Return the largest number of rings; rings and gaps are one detector wide, from the middle along the longer axis."""
-    return max(1, floor((layout.reach_mm / layout.pitch_mm + 1) / 2 + 1e-9))
+    return max(1, floor((layout.max_offset_mm / layout.pitch_mm + 1) / 2 + 1e-9))
 
 
 def spiral(layout: Layout, arms: int, turns: int) -> Cycle:
     """Return the arms of an Archimedean spiral, counter-clockwise outwards, then the gaps between them."""
-    reach_mm = layout.reach_mm or 1.0
+    max_offset_mm = layout.max_offset_mm or 1.0
 
     def in_arm(detector_id: int) -> bool:
         x, y = layout.offset_from_centre_mm(detector_id)
         # Rounded, so that rounding errors do not decide about a detector exactly on an edge.
-        return round(arms * (atan2(y, x) / tau - turns * hypot(x, y) / reach_mm), 9) % 1 < 0.5
+        return round(arms * (atan2(y, x) / tau - turns * hypot(x, y) / max_offset_mm), 9) % 1 < 0.5
 
-    return halves(layout, in_arm)
+    return split_into_two_phases(layout, in_arm)
 
 
 def _single_phase_cycle(ids: Iterable[int]) -> Cycle:
@@ -78,14 +79,14 @@ def _single_phase_cycle(ids: Iterable[int]) -> Cycle:
 
 def horizontal(layout: Layout, width: int = 1) -> Cycle:
     """Return the middle rows, as many as `width`; at least one, two if the middle is between rows."""
-    max_offset = max(width - 1, layout.detectors.nearest_up)
-    return _single_phase_cycle(i for i in layout.science if abs(layout.cell(i).up) <= max_offset)
+    max_offset = max(width - 1, layout.detectors.min_row_offset)
+    return _single_phase_cycle(i for i in layout.science if abs(layout.cell(i).row_offset) <= max_offset)
 
 
 def vertical(layout: Layout, width: int = 1) -> Cycle:
     """Return the middle columns, like `horizontal` for rows."""
-    max_offset = max(width - 1, layout.detectors.nearest_right)
-    return _single_phase_cycle(i for i in layout.science if abs(layout.cell(i).right) <= max_offset)
+    max_offset = max(width - 1, layout.detectors.min_column_offset)
+    return _single_phase_cycle(i for i in layout.science if abs(layout.cell(i).column_offset) <= max_offset)
 
 
 def cross(layout: Layout, width: int = 1) -> Cycle:
@@ -95,12 +96,12 @@ def cross(layout: Layout, width: int = 1) -> Cycle:
 
 def diagonal(layout: Layout) -> Cycle:
     """Return the diagonal from the lower left to the upper right."""
-    return _single_phase_cycle(i for i in layout.science if layout.cell(i).up == layout.cell(i).right)
+    return _single_phase_cycle(i for i in layout.science if layout.cell(i).row_offset == layout.cell(i).column_offset)
 
 
 def diagonal2(layout: Layout) -> Cycle:
     """Return the diagonal from the upper left to the lower right."""
-    return _single_phase_cycle(i for i in layout.science if layout.cell(i).up == -layout.cell(i).right)
+    return _single_phase_cycle(i for i in layout.science if layout.cell(i).row_offset == -layout.cell(i).column_offset)
 
 
 def both_diagonals(layout: Layout) -> Cycle:
@@ -114,15 +115,19 @@ def star(layout: Layout) -> Cycle:
 
 
 def _five_on_a_die_keys(grid: Grid) -> set[object]:
-    """Return the keys in the middle of a grid and half-way to its four corners."""
+    """Return the keys of the cells in the middle of a grid and half-way to its four corners."""
 
     def half_way_offset(n: int) -> int:
-        # The first offset, in the unit of `GridCell.up`, at or beyond half of the outermost one, n - 1.
+        # The smallest offset, in half cells, that is at least half of the outermost one, which is n - 1.
         return next(offset for offset in range((n - 1) % 2, n, 2) if 2 * offset >= n - 1)
 
-    up, right = half_way_offset(grid.n_rows), half_way_offset(grid.n_columns)
-    middle = (grid.nearest_up, grid.nearest_right)
-    return {key for key, cell in grid.cells.items() if (abs(cell.up), abs(cell.right)) in {middle, (up, right)}}
+    row_offset, column_offset = half_way_offset(grid.n_rows), half_way_offset(grid.n_columns)
+    middle = (grid.min_row_offset, grid.min_column_offset)
+    return {
+        key
+        for key, cell in grid.cells.items()
+        if (abs(cell.row_offset), abs(cell.column_offset)) in {middle, (row_offset, column_offset)}
+    }
 
 
 def five_on_a_die(layout: Layout) -> Cycle:
@@ -136,7 +141,7 @@ def five_on_a_die(layout: Layout) -> Cycle:
 def full_focal_plane_guiders(layout: Layout) -> Cycle:
     """Return the lower left four detectors of each raft, which are the guiders if the whole focal plane guides.
 
-    Source: sensor digits at most 1 in ``setFullFocalPlaneGuidersOn`` of rubintv_production.
+    As in ``setFullFocalPlaneGuidersOn`` of rubintv_production, these are the slots S00, S01, S10 and S11.
     """
     return _single_phase_cycle(
         i for i in layout.science if max(layout.cell_in_raft(i).row, layout.cell_in_raft(i).column) <= 1
@@ -146,12 +151,12 @@ def full_focal_plane_guiders(layout: Layout) -> Cycle:
 def middle_and_next_raft(layout: Layout) -> Cycle:
     """Return the raft in the middle and the next one up the diagonal."""
     grid = layout.rafts
-    middle = (grid.nearest_up, grid.nearest_right)
+    middle = (grid.min_row_offset, grid.min_column_offset)
     return _single_phase_cycle(
         layout.in_rafts(
             raft
             for raft, cell in grid.cells.items()
-            if (cell.up, cell.right) in {middle, (middle[0] + 2, middle[1] + 2)}
+            if (cell.row_offset, cell.column_offset) in {middle, (middle[0] + 2, middle[1] + 2)}
         )
     )
 

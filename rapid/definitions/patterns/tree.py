@@ -1,7 +1,7 @@
-"""The nodes of a pattern's syntax tree, which are called parts, and their conversion to text.
+"""The syntax tree of a pattern expression (a CCD selection), and its conversion to text.
 
-``str`` of a part is text that parses to an equal part. `column` is the position of a part in the original text; it is
-ignored when parts are compared.
+``str`` of a node is text that parses to an equal node. `column` is the position of a node in the original text; it is
+ignored when nodes are compared.
 """
 
 from dataclasses import dataclass, field
@@ -10,7 +10,7 @@ from typing import TypeAlias
 
 
 class Operator(Enum):
-    """The operators of a `Join`, with their symbols as values, from lowest to highest precedence."""
+    """The operators of a `SetOperation`, with their symbols as values, from lowest to highest precedence."""
 
     UNION = "|"
     EXCLUSIVE = "^"
@@ -26,7 +26,7 @@ _ATOM_PRECEDENCE = _PHASE_PRECEDENCE + 1
 
 
 @dataclass(frozen=True)
-class Ids:
+class DetectorRange:
     """Detectors by number, `first` to `last`, both included."""
 
     first: int
@@ -43,7 +43,7 @@ class Ids:
 
 
 @dataclass(frozen=True)
-class Word:
+class NameNode:
     """The name of a raft, detector, vendor or saved pattern; the camera and the saved names decide which."""
 
     text: str
@@ -54,7 +54,7 @@ class Word:
 
 
 @dataclass(frozen=True)
-class Call:
+class BuiltInCall:
     """A built-in pattern by its canonical name, with arguments if it has any."""
 
     name: str
@@ -66,65 +66,67 @@ class Call:
 
 
 @dataclass(frozen=True)
-class Phase:
-    """A fixed phase of a pattern, for every exposure."""
+class FixedPhase:
+    """One fixed phase of a pattern: every exposure uses this set of detectors, instead of all sets in turn."""
 
-    of: "Part"
+    operand: "Node"
     number: int
     column: int = field(default=1, compare=False)
 
     def __str__(self) -> str:
-        return f"{_parenthesise(self.of, _ATOM_PRECEDENCE)}[{self.number}]"
+        return f"{_parenthesise(self.operand, _ATOM_PRECEDENCE)}[{self.number}]"
 
 
 @dataclass(frozen=True)
 class Complement:
     """All science detectors that are not in a pattern."""
 
-    of: "Part"
+    operand: "Node"
     column: int = field(default=1, compare=False)
 
     def __str__(self) -> str:
-        return f"~{_parenthesise(self.of, _COMPLEMENT_PRECEDENCE)}"
+        return f"~{_parenthesise(self.operand, _COMPLEMENT_PRECEDENCE)}"
 
 
 @dataclass(frozen=True)
-class Join:
+class SetOperation:
     """Two or more operands of the same operator, from left to right.
 
-    Not a tree of pairs: a chain of a thousand unions is one part, not a thousand levels deep.
+    It is not a binary tree, so that a chain of a thousand unions is one node instead of a thousand levels.
     """
 
     operator: Operator
-    operands: tuple["Part", ...]
+    operands: tuple["Node", ...]
     column: int = field(default=1, compare=False)
 
     def __str__(self) -> str:
-        sign = "," if self.operator is Operator.LISTING else f" {self.operator.value} "
+        separator = "," if self.operator is Operator.LISTING else f" {self.operator.value} "
         min_precedence = _PRECEDENCE[self.operator] + 0.25
         match self.operands:
-            case [Ids(is_single=True) as low, Ids(is_single=True), *_] if self.operator is Operator.DIFFERENCE:
+            case [DetectorRange(is_single=True) as low, DetectorRange(is_single=True), *_] if (
+                self.operator is Operator.DIFFERENCE
+            ):
                 # Without parentheses the first two would look like a range.
-                return sign.join(
+                return separator.join(
                     [f"({low})", *(_parenthesise(operand, min_precedence) for operand in self.operands[1:])]
                 )
-        return sign.join(_parenthesise(operand, min_precedence) for operand in self.operands)
+        return separator.join(_parenthesise(operand, min_precedence) for operand in self.operands)
 
 
-Part: TypeAlias = Ids | Word | Call | Phase | Complement | Join
+Node: TypeAlias = DetectorRange | NameNode | BuiltInCall | FixedPhase | Complement | SetOperation
 
 
-def _precedence(part: Part) -> float:
-    match part:
-        case Join():
-            return _PRECEDENCE[part.operator]
+def _precedence(node: Node) -> float:
+    match node:
+        case SetOperation():
+            return _PRECEDENCE[node.operator]
         case Complement():
             return _COMPLEMENT_PRECEDENCE
-        case Phase():
+        case FixedPhase():
             return _PHASE_PRECEDENCE
         case _:
             return _ATOM_PRECEDENCE
 
 
-def _parenthesise(part: Part, min_precedence: float) -> str:
-    return str(part) if _precedence(part) >= min_precedence else f"({part})"
+def _parenthesise(node: Node, min_precedence: float) -> str:
+    return str(node) if _precedence(node) >= min_precedence else f"({node})"

@@ -1,6 +1,7 @@
-"""The phase of a pattern for each exposure, and the exposures that are processed on every detector.
+"""Decide which detectors of a pattern (a CCD selection) each exposure uses, and which exposures use all detectors.
 
-The functions are pure. The caller counts the exposures, and calls them once for each.
+A pattern may have several *phases*: sets of detectors that consecutive exposures use in turn. The functions are pure. The
+caller counts the exposures, and calls them once for each.
 """
 
 from collections.abc import Collection, Mapping
@@ -13,7 +14,7 @@ from rapid.documents import FrozenModel
 
 
 class VisitMode(StrEnum):
-    """The phases of consecutive exposures.
+    """How the phase of a pattern advances from one exposure to the next.
 
     Case makes no difference, and ``-`` or a blank counts as ``_``. Names of other systems are accepted
     (RubinTV's is ``ALTERNATING_IN_TWOS``).
@@ -111,15 +112,15 @@ def is_truthy(value: object) -> bool:
 
 
 def is_guaranteed(info: ExposureInfo, ids: Collection[int], header_flag: object = None) -> bool:
-    """Whether an exposure is processed on every detector, regardless of pattern and load.
+    """Whether an exposure is *guaranteed*: processed on every detector, regardless of the CCD selection and the load.
 
     Parameters
     ----------
     ids
-        Exposures guaranteed by id, from the control state and from requests.
+        Ids of the exposures that operators or requests have declared guaranteed.
     header_flag
-        The header's value of the configured key, `None` without such a card; or `HeaderFlag.is_set` if a value is
-        configured, too.
+        The header's value for `HeaderFlag.key`, or `None` without such a card. If the flag requires a particular value,
+        pass the result of `HeaderFlag.is_set` instead.
     """
     return info.exposure_id in ids or is_truthy(header_flag)
 

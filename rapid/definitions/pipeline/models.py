@@ -1,7 +1,8 @@
-"""Pipelines: named, versioned lists of payloads with their configuration.
+"""Pipelines: named, versioned lists of payloads (steps of science code) with their configuration.
 
-Rules select the pipeline of an image. Both are read from YAML and checked at the start, so that a typing mistake is
-reported then, with its field.
+Rules select the pipeline of an image. An *afterburner* is a pipeline's second, slower stage, which runs at low priority
+after the exposure's summary exists. Pipelines and rules are read from YAML and checked at the start, so that a typing
+mistake is reported then, with its field.
 """
 
 import hashlib
@@ -21,15 +22,16 @@ from rapid.definitions.exposure.site_fields import CameraName, ImageTypeName
 from rapid.documents import FrozenModel
 
 NAME = r"^[a-z][a-z0-9_]*$"
+"""Regular expression for the name of a pipeline, payload or pool."""
 
-BUILD = "build_"
+CALIB_BUILD_PREFIX = "build_"
 """Prefix of the names of pipelines that build a calib."""
 
-AFTER = "_after"
+AFTERBURNER_SUFFIX = "_after"
 """Suffix of the names of afterburners: ``quicklook_after`` adds to the results of ``quicklook``."""
 
 
-WHOLE, LAST = "pipeline", "last"
+PIPELINE_CONFIG_KEY, LAST_PAYLOAD_KEY = "pipeline", "last"
 """Special keys in a request's configuration: ``{pipeline: {last: NAME}}`` ends the pipeline after the payload NAME."""
 
 
@@ -55,7 +57,7 @@ class Pipeline(FrozenModel):
     )
     afterburner: tuple[Step, ...] = Field(
         default=(),
-        description="Payloads that run once the exposure is gathered, as backlog, and add to the same result.",
+        description="Payloads that run at low priority after the exposure's summary is made, and add to the same result.",
     )
     after_time_limit_s: float = Field(default=600.0, gt=0, description="Timeout of the afterburner [s].")
     after_runs: Literal["every", "night"] = Field(
@@ -82,7 +84,7 @@ class Pipeline(FrozenModel):
             return None
         return self.model_copy(
             update={
-                "name": self.name + AFTER,
+                "name": self.name + AFTERBURNER_SUFFIX,
                 "description": f"Afterburner of {self.name}: adds to its results once the exposure is gathered.",
                 "steps": (self.steps[0], *self.afterburner),
                 "time_limit_s": self.after_time_limit_s,
@@ -97,18 +99,18 @@ class Pipeline(FrozenModel):
         Parameters
         ----------
         overrides
-            Configuration to merge, by payload name; a payload this pipeline does not have is an error. Under `WHOLE`,
-            ``last`` names the payload that is the last to run.
+            Configuration to merge, by payload name; a payload this pipeline does not have is an error. The special entry
+            ``{"pipeline": {"last": NAME}}`` ends the pipeline after the payload NAME.
 
         Raises
         ------
         KeyError
             Raised for a payload that is not in the pipeline or its afterburner, or for an unknown pipeline-level key.
         """
-        pipeline_config = dict(overrides.get(WHOLE, {}))
-        last = pipeline_config.pop(LAST, None)
+        pipeline_config = dict(overrides.get(PIPELINE_CONFIG_KEY, {}))
+        last_payload = pipeline_config.pop(LAST_PAYLOAD_KEY, None)
         names = {step.payload for step in (*self.steps, *self.afterburner)}
-        unknown = sorted(pipeline_config) or sorted({*overrides} - names - {WHOLE})
+        unknown = sorted(pipeline_config) or sorted({*overrides} - names - {PIPELINE_CONFIG_KEY})
         if unknown:
             raise KeyError(unknown[0])
 
@@ -120,27 +122,29 @@ class Pipeline(FrozenModel):
         configured = self.model_copy(
             update={"steps": merge_config(self.steps), "afterburner": merge_config(self.afterburner)}
         )
-        return configured if last is None else configured._truncate_after(last)
+        return configured if last_payload is None else configured._truncate_after(last_payload)
 
-    def _truncate_after(self, last: str) -> "Pipeline":
+    def _truncate_after(self, last_payload: str) -> "Pipeline":
         """Return a copy that ends with a payload, without verification and afterburner."""
-        n_kept = max((index for index, step in enumerate(self.steps, start=1) if step.payload == last), default=0)
-        if not n_kept:
-            raise KeyError(last)
-        if n_kept == len(self.steps):
+        n_kept_steps = max(
+            (index for index, step in enumerate(self.steps, start=1) if step.payload == last_payload), default=0
+        )
+        if not n_kept_steps:
+            raise KeyError(last_payload)
+        if n_kept_steps == len(self.steps):
             return self
-        return self.model_copy(update={"steps": self.steps[:n_kept], "afterburner": (), "verifies": None})
+        return self.model_copy(update={"steps": self.steps[:n_kept_steps], "afterburner": (), "verifies": None})
 
     @property
     def config_hash(self) -> str:
         """Return the sha256 of everything that affects the result."""
-        # The choice of runs that have an afterburner does not affect a result.
+        # `after_runs` only decides when the afterburner runs, so it does not affect a result.
         text = json.dumps(self.model_dump(mode="json", exclude={"description", "after_runs"}), sort_keys=True)
         return hashlib.sha256(text.encode()).hexdigest()
 
 
 class HeaderCondition(FrozenModel):
-    """A condition for a header value other than one value or a list of values."""
+    """A condition on a header value: a wildcard pattern, a range, or the presence of its key."""
 
     like: str | None = Field(default=None, description="Case-insensitive pattern with * and ?, such as `r_*`.")
     min: float | None = Field(default=None, description="Minimum value.")
@@ -169,14 +173,14 @@ class HeaderCondition(FrozenModel):
 
 
 def _choose_condition_form(condition: Any) -> str:
-    """Return the form of a condition, so that error messages are only about this form."""
+    """Return the tag of the union member that validates a condition, so that errors mention only that member."""
     if isinstance(condition, dict | HeaderCondition):
         return "condition"
     return "list" if isinstance(condition, list) else "value"
 
 
-_TRUE, _FALSE = frozenset({"yes", "on", "true", "t"}), frozenset({"no", "off", "false", "f"})
-"""Ways to write a header's logical value in YAML as a text."""
+_TRUE_STRINGS, _FALSE_STRINGS = frozenset({"yes", "on", "true", "t"}), frozenset({"no", "off", "false", "f"})
+"""Strings in YAML that match a header's logical values T and F."""
 
 HeaderValue = Annotated[str | int | float | bool, Tag("value")]
 OneCondition = Annotated[
@@ -195,7 +199,7 @@ def is_met(condition: Any, value: Any) -> bool:
     if isinstance(condition, list):
         return any(is_met(alternative, value) for alternative in condition)
     if isinstance(value, bool) and isinstance(condition, str):
-        return condition.lower() in (_TRUE if value else _FALSE)
+        return condition.lower() in (_TRUE_STRINGS if value else _FALSE_STRINGS)
     # In Python True equals 1, but not in a header.
     return isinstance(value, bool) == isinstance(condition, bool) and value == condition
 
@@ -203,8 +207,8 @@ def is_met(condition: Any, value: Any) -> bool:
 class Rule(FrozenModel):
     """Selects the images of a pipeline. A condition that is not given is met by every image.
 
-    The first matching rule selects the image's pipeline. The pipeline of a rule with ``beside`` runs in addition, as a
-    separate batch.
+    The first matching rule selects the image's main pipeline. The pipeline of a matching rule with ``beside`` runs in
+    addition to the main one, as separate jobs.
     """
 
     pipeline: str = Field(pattern=NAME)
@@ -289,18 +293,18 @@ def base_pipeline_name(pipeline: str) -> str | None:
     >>> base_pipeline_name("quicklook_after"), base_pipeline_name("quicklook")
     ('quicklook', None)
     """
-    return pipeline.removesuffix(AFTER) if pipeline.endswith(AFTER) else None
+    return pipeline.removesuffix(AFTERBURNER_SUFFIX) if pipeline.endswith(AFTERBURNER_SUFFIX) else None
 
 
-def is_build(pipeline: str) -> bool:
+def is_calib_build_pipeline(pipeline: str) -> bool:
     """Return whether a pipeline builds a calib from several exposures; its results have the id of the last one.
 
     Examples
     --------
-    >>> is_build("build_bias"), is_build("bias")
+    >>> is_calib_build_pipeline("build_bias"), is_calib_build_pipeline("bias")
     (True, False)
     """
-    return pipeline.startswith(BUILD)
+    return pipeline.startswith(CALIB_BUILD_PREFIX)
 
 
 class PipelineRegistry(FrozenModel):
@@ -312,15 +316,15 @@ class PipelineRegistry(FrozenModel):
     def get(self, name: str) -> Pipeline | None:
         """Return the pipeline of a name, or None; ``quicklook_after`` is the afterburner of ``quicklook``."""
         base = base_pipeline_name(name)
-        named = next((pipeline for pipeline in self.pipelines if pipeline.name == (base or name)), None)
-        return named.after if named is not None and base is not None else named
+        matching_pipeline = next((pipeline for pipeline in self.pipelines if pipeline.name == (base or name)), None)
+        return matching_pipeline.after if matching_pipeline is not None and base is not None else matching_pipeline
 
     @cached_property
     def beside(self) -> frozenset[str]:
         """Names of the pipelines that are never an image's main pipeline: additional ones and afterburners."""
-        chosen = {rule.pipeline for rule in self.rules if not rule.beside}
-        afterburner_names = {pipeline.name + AFTER for pipeline in self.pipelines if pipeline.afterburner}
-        return (frozenset(rule.pipeline for rule in self.rules) - chosen) | afterburner_names
+        main_pipeline_names = {rule.pipeline for rule in self.rules if not rule.beside}
+        afterburner_names = {pipeline.name + AFTERBURNER_SUFFIX for pipeline in self.pipelines if pipeline.afterburner}
+        return (frozenset(rule.pipeline for rule in self.rules) - main_pipeline_names) | afterburner_names
 
     def for_camera(self, camera: str) -> tuple[Pipeline, ...]:
         """Return the pipelines that rules can choose for images of a camera, in the rules' order."""

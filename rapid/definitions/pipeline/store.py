@@ -21,19 +21,19 @@ from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.camera.models import Purpose
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.pipeline.models import (
-    AFTER,
+    AFTERBURNER_SUFFIX,
     Pipeline,
     PipelineRegistry,
     Rule,
     Step,
     base_pipeline_name,
-    is_build,
+    is_calib_build_pipeline,
 )
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import ConfigurationError, NotFoundError, RapidError
 
 POOLS = ("science", "wavefront", "build")
-"""The pools that workers serve by default; a site may have more."""
+"""The worker pools (groups of workers that run certain pipelines) that exist by default; a site may have more."""
 
 PACKAGED = Path(__file__).parent / "data"
 
@@ -79,7 +79,7 @@ def _make_build_pipelines() -> list[Pipeline]:
 
 
 def find_payload(name: str) -> Any:
-    """Return the class that is registered as a payload; raises as `load_entry`.
+    """Return the class that is registered as a payload (a step of science code). The errors are those of `load_entry`.
 
     A kind of calib without a payload of its own is built like a bias: as the clipped mean of its inputs.
     """
@@ -109,7 +109,7 @@ def load_pipeline_registry(folders: Iterable[Path]) -> PipelineRegistry:
                 if base_pipeline_name(pipeline.name) is not None:
                     raise ConfigurationError(
                         f"{pipeline.source}.name",
-                        f"{pipeline.name}: names that end in {AFTER} are those of afterburners",
+                        f"{pipeline.name}: names that end in {AFTERBURNER_SUFFIX} are those of afterburners",
                     )
                 if pipeline.name in names_in_folder:
                     raise ConfigurationError(f"{path.name}: pipelines", f"{pipeline.name} is defined twice")
@@ -124,8 +124,10 @@ def load_pipeline_registry(folders: Iterable[Path]) -> PipelineRegistry:
         if base_pipeline_name(rule.pipeline) is not None:
             raise ConfigurationError(f"{rule.source}.pipeline", f"{rule.pipeline} runs by itself, after its pipeline")
         if rule.pipeline not in pipelines:
-            known = ", ".join(sorted(pipelines))
-            raise ConfigurationError(f"{rule.source}.pipeline", f"{rule.pipeline} is not defined (known: {known})")
+            known_names = ", ".join(sorted(pipelines))
+            raise ConfigurationError(
+                f"{rule.source}.pipeline", f"{rule.pipeline} is not defined (known: {known_names})"
+            )
     return PipelineRegistry(pipelines=tuple(pipelines.values()), rules=tuple(rules))
 
 
@@ -147,9 +149,9 @@ def default_pipeline_registry() -> PipelineRegistry:
 
 
 def main_pipeline(sizes: Mapping[str, int]) -> str:
-    """Return the pipeline whose numbers represent an exposure.
+    """Return the pipeline whose results represent an exposure on pages and in reports.
 
-    It is the one with the most detectors. A pipeline that only runs beside others, such as the slow wavefront fit, is
+    It is the one with the most detectors. An additional pipeline, such as the slow wavefront fit or an afterburner, is
     chosen only if there is no other, and a calib build only if there is nothing else.
 
     Parameters
@@ -158,10 +160,12 @@ def main_pipeline(sizes: Mapping[str, int]) -> str:
         Number of detectors by pipeline of the exposure.
     """
     try:
-        beside = default_pipeline_registry().beside
+        additional_pipelines = default_pipeline_registry().beside
     except RapidError:
-        beside = frozenset()  # starting a pipeline reports the mistake; stored results can still be read
-    return max(sizes, key=lambda name: (not is_build(name), name not in beside, sizes[name], name))
+        additional_pipelines = frozenset()  # starting a pipeline reports the mistake; stored results can still be read
+    return max(
+        sizes, key=lambda name: (not is_calib_build_pipeline(name), name not in additional_pipelines, sizes[name], name)
+    )
 
 
 @lru_cache(maxsize=1)
@@ -171,17 +175,17 @@ def packaged_pipeline_registry() -> PipelineRegistry:
 
 
 def load_pipeline(name: str, book: PipelineRegistry | None = None) -> Pipeline:
-    """Return the pipeline of a name.
+    """Return the pipeline of a name, from the registry ``book`` or by default from that of this installation.
 
     Raises
     ------
     NotFoundError
         Raised for an unknown name; the message lists the known ones.
     """
-    book = book or default_pipeline_registry()
-    pipeline = book.get(name)
+    registry = book or default_pipeline_registry()
+    pipeline = registry.get(name)
     if pipeline is None:
-        raise NotFoundError("pipeline", name, ", ".join(book.names))
+        raise NotFoundError("pipeline", name, ", ".join(registry.names))
     return pipeline
 
 
@@ -192,26 +196,28 @@ def choose_pipelines(
     *,
     purpose: Purpose = Purpose.SCIENCE,
 ) -> tuple[Pipeline, ...]:
-    """Return the pipelines of an image by the rules: the selected one, then those that run beside it.
+    """Return the pipelines of an image by the rules: the main one, then the additional ones.
+
+    ``book`` is the registry with the pipelines and rules; by default, that of this installation.
 
     Raises
     ------
     NotFoundError
         Raised if no rule chooses one.
     """
-    book = book or default_pipeline_registry()
-    matching = [
+    registry = book or default_pipeline_registry()
+    matching_rules = [
         rule
-        for rule in book.rules
+        for rule in registry.rules
         if rule.is_for(
             camera=info.camera, image_type=info.image_type, header=header, guider=info.is_guider, purpose=purpose
         )
     ]
-    chosen = next((rule.pipeline for rule in matching if not rule.beside), None)
-    if chosen is None:
+    main_pipeline_name = next((rule.pipeline for rule in matching_rules if not rule.beside), None)
+    if main_pipeline_name is None:
         raise NotFoundError("rule for image type", info.image_type.value)
-    names = dict.fromkeys([chosen, *(rule.pipeline for rule in matching if rule.beside)])
-    return tuple(load_pipeline(name, book) for name in names)
+    names = dict.fromkeys([main_pipeline_name, *(rule.pipeline for rule in matching_rules if rule.beside)])
+    return tuple(load_pipeline(name, registry) for name in names)
 
 
 def choose_pipeline(

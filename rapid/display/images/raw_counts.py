@@ -5,7 +5,7 @@ from numpy.typing import NDArray
 
 from payloads.isr.assemble import assemble, raw_detector
 from payloads.plugin import Frame
-from payloads.raw.segments import OpenSegments, SegmentReader, Segments
+from payloads.raw.segments import SegmentReader, Segments, UndecodedSegments
 from rapid.definitions.camera.models import Amp, Box
 from rapid.definitions.exposure.fits_header import scan
 from rapid.display.images.models import SegmentArea
@@ -34,12 +34,12 @@ def read_segment_areas(frame: Frame) -> list[SegmentArea]:
     return [_locate_segment(amp) for amp in _open_segments(frame).amps]
 
 
-def _open_segments(frame: Frame) -> OpenSegments:
+def _open_segments(frame: Frame) -> UndecodedSegments:
     if frame.raw is None or frame.info.is_guider:
         raise PayloadError("this raw has no image of a detector")
     structure = scan(frame.raw)
     frame.detector = raw_detector(structure, frame)
-    return OpenSegments(structure, frame.detector)
+    return UndecodedSegments(structure, frame.detector)
 
 
 def _assemble_untrimmed(segments: Segments) -> tuple[NDArray[np.float32], list[SegmentArea]]:

@@ -18,7 +18,7 @@ from rapid.definitions.camera.readout import Readout
 from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.models import RawWcs
-from rapid.definitions.pipeline.models import is_build
+from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.display.live.archive import NightArchive
 from rapid.display.live.reader import EventReader
 from rapid.display.models import ExposureView
@@ -174,7 +174,11 @@ class PictureSources:
         results = await self._reader.query_results(
             lambda: self._results.results(exposure_id, camera=camera.name, run=self._run, detector=detector)
         )
-        return [result for result in results if not is_build(result.pipeline) and result.detector in camera.by_id]
+        return [
+            result
+            for result in results
+            if not is_calib_build_pipeline(result.pipeline) and result.detector in camera.by_id
+        ]
 
     async def _find_unprocessed(self, view: ExposureView) -> tuple[dict[int, PictureSource], bool]:
         exposure_id = view.row.exposure_id
@@ -184,7 +188,7 @@ class PictureSources:
             if cell.state not in {DetectorState.FINISHED, *STATES_WITHOUT_RAW}
             and cell.detector in self._camera.by_id
             and cell.pipeline != "guider"
-            and not is_build(cell.pipeline)
+            and not is_calib_build_pipeline(cell.pipeline)
         }
         if not pipeline_by_detector:
             return {}, False

@@ -15,7 +15,7 @@ from rapid.board.dispatch.models import BatchKey
 from rapid.board.publishing.store import get_sent
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.times import exposure_id_to_day_obs
-from rapid.definitions.pipeline.models import is_build
+from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.display.explanations import explain
 from rapid.display.live.exposure_state import NO_PIPELINE
 from rapid.display.live.metric_catalogue import get_default_columns, get_unit_suffixes, make_tiles, quantities
@@ -224,8 +224,8 @@ class NightArchive:
             sent = []  # The other times come from the results store.
         return make_timeline(
             exposure_id,
-            [result for result in results if not is_build(result.pipeline)],
-            [summary for summary in await self.versions(exposure_id) if not is_build(summary.pipeline)],
+            [result for result in results if not is_calib_build_pipeline(result.pipeline)],
+            [summary for summary in await self.versions(exposure_id) if not is_calib_build_pipeline(summary.pipeline)],
             info=view.info,
             # For an exposure read from the store, first_seen is only the time of its summary, not when it was enqueued.
             posted=view.row.first_seen if is_live and view.row.first_seen != view.row.updated else None,

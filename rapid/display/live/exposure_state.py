@@ -6,7 +6,7 @@ from datetime import datetime
 from typing import Any
 
 from payloads.verdict.verdict import Verdict
-from rapid.definitions.pipeline.models import is_build
+from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.definitions.pipeline.store import main_pipeline
 from rapid.display.models import DetectorCell
 from rapid.stores.results.models import SETTLED, ExposureSummary
@@ -39,7 +39,7 @@ class LiveBatch:
     @property
     def is_build(self) -> bool:
         """Whether this builds a calib from several exposures."""
-        return is_build(self.pipeline)
+        return is_calib_build_pipeline(self.pipeline)
 
 
 @dataclass

@@ -3,7 +3,13 @@
 import math
 from collections.abc import Mapping
 
-from rapid.definitions.metrics import MetricDescription, metric_catalogue, metric_table, summary_name, unit_to_symbol
+from rapid.definitions.metrics import (
+    MetricDescription,
+    metric_catalogue,
+    metric_name_in_summary,
+    metric_table,
+    unit_to_symbol,
+)
 from rapid.display.models import QuantityView, TileView
 from rapid.display.settings import Tolerance
 from rapid.errors import ConfigurationError
@@ -22,7 +28,7 @@ def get_unit_suffixes() -> dict[str, str]:
 
 def get_default_columns() -> list[str]:
     """Return the default columns of a night's table."""
-    return [summary_name(name) for name, metric in metric_catalogue().items() if metric.column]
+    return [metric_name_in_summary(name) for name, metric in metric_catalogue().items() if metric.column]
 
 
 def _make_quantity(key: str, metric: MetricDescription, title: str) -> QuantityView:
@@ -52,10 +58,10 @@ def make_tiles(tolerances: Mapping[str, Tolerance]) -> dict[str, list[TileView]]
         if (tile_spec := metric.tile) is None:
             continue
         if tile_spec.is_note:
-            notes.append((tile_spec, _make_quantity(summary_name(name), metric, tile_spec.title)))
+            notes.append((tile_spec, _make_quantity(metric_name_in_summary(name), metric, tile_spec.title)))
             continue
         # Prefer the median over the detectors, and fall back to the metric itself.
-        keys = list(dict.fromkeys((summary_name(name), name, f"{name}_median")))
+        keys = list(dict.fromkeys((metric_name_in_summary(name), name, f"{name}_median")))
         if (existing := tiles[tile_spec.page].get(tile_spec.id)) is not None:
             existing.keys.extend(keys)
             continue

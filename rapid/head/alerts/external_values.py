@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any
 
 from rapid.definitions.pipeline.models import is_met
-from rapid.definitions.telemetry import SeriesStatistic, describe_mixture
+from rapid.definitions.telemetry import SeriesStatistic, describe_mixed_sensors
 from rapid.errors import ConfigurationError, RapidError
 from rapid.outside.kafka.models import KafkaConfig, Record, RecordOutcome
 from rapid.outside.kafka.relay import Relay
@@ -57,7 +57,7 @@ class ExternalValues:
     def read_mixed_sensors(self, now: datetime) -> dict[str, Reading]:
         """Return the number of sensors, by rule name, for the rules whose series contains samples of several."""
         return {
-            name: Reading(at=now, value=max(map(len, sensors.values())), detail=describe_mixture(sensors)[:400])
+            name: Reading(at=now, value=max(map(len, sensors.values())), detail=describe_mixed_sensors(sensors)[:400])
             for name, sensors in self._sensors.items()
             if sensors
         }

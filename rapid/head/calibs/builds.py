@@ -13,7 +13,7 @@ from rapid.board.dispatch.event_feed import WAIT_S
 from rapid.board.dispatch.models import BatchKey, BatchState, BoardStatus, Event, EventKind
 from rapid.board.dispatch.redo import RedoSkipped
 from rapid.board.requests.models import PROMPT
-from rapid.definitions.pipeline.models import is_build
+from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.head.calibs.build_inputs import find_build_inputs, find_late_calibs
 from rapid.head.calibs.decide import SEQUENCE_TYPES, CalibGroup, choose_builds
 from rapid.head.calibs.late_calibs import LateCalibs
@@ -112,7 +112,7 @@ class CalibBuilder(LeaderService):
             if key in gathered or await self._board.state(key) is not None:
                 built[group.key] = key in gathered and key not in awaited
         ungathered = find_ungathered(day_obs, await self._board.recent(MAX_RECENT), summaries)
-        ungathered |= {key.exposure_id for key in awaited if not is_build(key.pipeline)}
+        ungathered |= {key.exposure_id for key in awaited if not is_calib_build_pipeline(key.pipeline)}
         posted = [await self._post_build(group) for group in choose_builds(groups, built, ungathered=ungathered)]
         posted += [await self._build_again(group) for group in groups if built.get(group.key)]
         # Keep polling while anything is pending, because the timeout for missing raws expires without an event.
@@ -187,7 +187,7 @@ async def apply_rules(results: ResultsStore, camera: str, members: tuple[int, ..
 
 
 def _is_build_event(event: Event) -> bool:
-    return event.batch_id is not None and is_build(BatchKey.parse(event.batch_id).pipeline)
+    return event.batch_id is not None and is_calib_build_pipeline(BatchKey.parse(event.batch_id).pipeline)
 
 
 def _get_day_obs(event: Event) -> int:

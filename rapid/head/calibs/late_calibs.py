@@ -19,7 +19,7 @@ from rapid.definitions.exposure.calib_keys import calib_key
 from rapid.definitions.exposure.models import is_on_sky
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import exposure_id_to_day_obs
-from rapid.definitions.pipeline.models import PipelineRegistry, base_pipeline_name, is_build
+from rapid.definitions.pipeline.models import PipelineRegistry, base_pipeline_name, is_calib_build_pipeline
 from rapid.head.batch_tracker import BatchTracker, StoredBatch
 from rapid.stores.results.models import UNSETTLED, CalibRecord, CalibState, DetectorResult
 
@@ -70,7 +70,7 @@ class LateCalibs:
             if event.kind is not EventKind.SUMMARY_READY or event.batch_id is None:
                 continue
             key = BatchKey.parse(event.batch_id)
-            if is_build(key.pipeline):
+            if is_calib_build_pipeline(key.pipeline):
                 self.check_from(exposure_id_to_day_obs(key.exposure_id))
             elif _is_prompt_sky_batch(key, str(event.data.get("image_type"))):
                 self._unchecked.add(key)
@@ -159,5 +159,5 @@ class LateCalibs:
 
 def _is_prompt_sky_batch(key: BatchKey, image_type: str) -> bool:
     """Return whether a batch has the prompt results of a sky image."""
-    is_main_pipeline = not is_build(key.pipeline) and base_pipeline_name(key.pipeline) is None
+    is_main_pipeline = not is_calib_build_pipeline(key.pipeline) and base_pipeline_name(key.pipeline) is None
     return key.run == PROMPT and is_main_pipeline and is_on_sky(image_type, {})

@@ -75,5 +75,5 @@ class BuildPlanner:
             info=summaries[0].info if summaries else {},
             inputs=group.members,
             config={key.pipeline: {"valid_from": group.since.isoformat()}} if group.since else {},
-            priority=Priority.BACKLOG if calib_kind(group.kind).can_wait else Priority.CURRENT,
+            priority=Priority.BACKLOG if calib_kind(group.kind).can_be_deferred else Priority.CURRENT,
         )

@@ -28,7 +28,7 @@ from rapid.board.requests.answers import AnalysisAnswer
 from rapid.board.requests.errors import to_request_fault
 from rapid.board.requests.models import SERIES, RequestFault
 from rapid.definitions.exposure.times import day_obs_at, tai_to_utc
-from rapid.definitions.telemetry import SeriesName, describe_mixture
+from rapid.definitions.telemetry import SeriesName, describe_mixed_sensors
 from rapid.errors import BadRequestError, PayloadError, RapidError
 from rapid.head.requests.analysis_messages import FAILURE_CODE, AnalysisTask
 from rapid.outside.telemetry.influx import TelemetryError, TelemetryReader, open_telemetry
@@ -88,7 +88,7 @@ class StoredSpan:
         time_s, values = self._reader.samples(measurement, [field], self.begin, self.end, where=where)
         if len(values):
             series = SeriesName(measurement=measurement, field=field, where=where)
-            if mixture := describe_mixture(self._reader.list_sensors(series, self.begin, self.end)):
+            if mixture := describe_mixed_sensors(self._reader.list_sensors(series, self.begin, self.end)):
                 self.warnings[measurement] = f"Warning: {measurement} {mixture}"
         return time_s, values
 

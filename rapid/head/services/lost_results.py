@@ -10,7 +10,7 @@ import structlog
 from rapid.board.dispatch.models import BatchKey
 from rapid.board.dispatch.redo import RedoSkipped
 from rapid.board.dispatch.restore import find_batches_without_raws, restore_results
-from rapid.definitions.pipeline.models import base_pipeline_name, is_build
+from rapid.definitions.pipeline.models import base_pipeline_name, is_calib_build_pipeline
 from rapid.head.batch_tracker import StoredBatch
 from rapid.head.services.protocol import LeaderContext, LeaderService
 
@@ -51,7 +51,7 @@ class LostResults(LeaderService):
         await asyncio.Event().wait()
 
     async def _restore(self, key: BatchKey, without_raws: frozenset[BatchKey]) -> int | RedoSkipped:
-        if is_build(key.pipeline) or base_pipeline_name(key.pipeline) is not None:
+        if is_calib_build_pipeline(key.pipeline) or base_pipeline_name(key.pipeline) is not None:
             return 0  # their results belong to other batches
         if key in without_raws:
             stored = await self._batches.stored(key)

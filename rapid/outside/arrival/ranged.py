@@ -16,8 +16,8 @@ from rapid.definitions.exposure.compressed_files import MAX_DECOMPRESSED_BYTES, 
 from rapid.definitions.exposure.formats import choose_format
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import parse_expected_sensors
-from rapid.definitions.exposure.processing_signs import count_processing_signs, is_stack
-from rapid.definitions.exposure.values import Values
+from rapid.definitions.exposure.processing_signs import count_processing_indications, is_stack
+from rapid.definitions.exposure.values import HeaderValues
 from rapid.errors import BadNameError, CorruptRawError, EmptyRawError, RapidError, StackedImageError, TruncatedRawError
 from rapid.outside.arrival.fingerprint import Fingerprint, has_unwritten_pixels, sample_pixels
 from rapid.outside.arrival.models import RawHeader
@@ -118,7 +118,7 @@ def _read_header(data: RangedBytes, uri: str, camera: Camera | None, *, with_fin
     elif is_compressed(data):
         data.expand()
     metadata = raw_format.read(content, uri=uri, camera=camera)
-    definition, values = camera or load_camera(metadata.info.camera), Values(metadata.header)
+    definition, values = camera or load_camera(metadata.info.camera), HeaderValues(metadata.header)
     if definition.headers.skip_stacks and is_stack(values):
         raise StackedImageError("it is a stack or a master calibration, not an exposure")
     if metadata.n_segments is not None and not metadata.parts:
@@ -131,11 +131,11 @@ def _read_header(data: RangedBytes, uri: str, camera: Camera | None, *, with_fin
     end_bytes = data[:END_BYTES] + data[-END_BYTES:]
     # For formats other than FITS the position of the pixels is unknown, so sample the file's first and last bytes.
     samples = sample_pixels(data.__getitem__, metadata.images) or [end_bytes]
-    n_pixels = sum(math.prod(image.sides) for image in metadata.images)
+    n_pixels = sum(math.prod(image.axis_lengths) for image in metadata.images)
     return replace(
         raw,
         fingerprint=Fingerprint.of(
-            samples, metadata.info, count_processing_signs(values, uri), ends=end_bytes, n_pixels=n_pixels
+            samples, metadata.info, count_processing_indications(values, uri), ends=end_bytes, n_pixels=n_pixels
         ),
         has_unwritten_pixels=bool(metadata.images)
         and not has_rubin_headers(definition)

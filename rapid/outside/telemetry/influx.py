@@ -16,7 +16,7 @@ from rapid.base.http.http_client import HttpClient
 from rapid.base.text.plain_text import strip_credentials
 from rapid.config import read_table
 from rapid.definitions.exposure.times import leap_seconds
-from rapid.definitions.telemetry import SeriesName, SeriesStatistic, Where
+from rapid.definitions.telemetry import SampleFilter, SeriesName, SeriesStatistic
 from rapid.errors import RapidError, Retry
 from rapid.outside.telemetry.axis_rows import axis_fields, axis_samples
 from rapid.outside.telemetry.models import AxisSeries, HexapodSeries, TelemetryConfig, TimeScale
@@ -81,7 +81,13 @@ class TelemetryReader:
         self._http = HttpClient(connect_s=config.timeout_s, read_s=read_s or config.timeout_s)
 
     def samples(
-        self, measurement: str, fields: Sequence[str], begin: datetime, end: datetime, *, where: Where | None = None
+        self,
+        measurement: str,
+        fields: Sequence[str],
+        begin: datetime,
+        end: datetime,
+        *,
+        where: SampleFilter | None = None,
     ) -> NDArray[np.float64]:
         """Return the samples in which the first field is set. Row 0 has the times since ``begin`` [s]; then one row per field."""
         first_ns, last_ns = (stored_ns(moment, self.config.time_scale) for moment in (begin, end))
@@ -232,7 +238,7 @@ def read_mount(reader: TelemetryReader, config: TelemetryConfig, begin: datetime
     return MountRecord(series, hexapods, metrics)
 
 
-def _select(columns: str, measurement: str, first_ns: int, last_ns: int, where: Where) -> str:
+def _select(columns: str, measurement: str, first_ns: int, last_ns: int, where: SampleFilter) -> str:
     conditions = [f"time >= {first_ns}", f"time <= {last_ns}"]
     for name, value in where.items():
         as_text = _quote(name) + " = " + _quote(str(value), "'")

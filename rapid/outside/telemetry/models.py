@@ -7,7 +7,7 @@ from pydantic import Field, SecretStr
 
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.common_keys import has_rubin_headers
-from rapid.definitions.telemetry import Where
+from rapid.definitions.telemetry import SampleFilter
 from rapid.documents import FrozenModel
 from rapid.errors import NotFoundError
 
@@ -45,7 +45,7 @@ class HexapodSeries(FrozenModel):
     """The position errors of a hexapod, and their effect on the image."""
 
     measurement: str = Field(default="lsst.sal.MTHexapod.application", min_length=1, max_length=200)
-    where: Where = Field(default_factory=dict, description="Tags or fields that select this hexapod.")
+    where: SampleFilter = Field(default_factory=dict, description="Tags or fields that select this hexapod.")
     errors: tuple[str, str, str, str] = Field(
         default=("error0", "error1", "error3", "error4"), description="Fields with the errors in x, y [um], u, v [deg]."
     )

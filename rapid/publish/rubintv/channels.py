@@ -8,7 +8,7 @@ from pydantic import ValidationError
 
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import format_first_error
-from rapid.definitions.metrics import metric_catalogue, summary_name
+from rapid.definitions.metrics import metric_catalogue, metric_name_in_summary
 from rapid.errors import ConfigurationError
 from rapid.publish.rubintv.models import Catalogue
 
@@ -57,7 +57,7 @@ def _expand_measured(groups: dict[str, Any]) -> dict[str, Any]:
     for metric, definition in metric_catalogue().items():
         for group, column in definition.rubintv.items():
             merged = measured.setdefault(group, {}).setdefault(column.name, column.model_dump() | {"sources": []})
-            merged["sources"].append(f"metrics.{summary_name(metric)}")
+            merged["sources"].append(f"metrics.{metric_name_in_summary(metric)}")
     return {
         group: [
             spec

@@ -14,7 +14,7 @@ from rapid.board.dispatch.models import BatchState
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.read_out import detectors_not_read_out
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.definitions.pipeline.models import is_build
+from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import NotFoundError
 from rapid.publish.rubintv.models import INDICATORS, MOVIES, CameraSpec, Catalogue, ChannelSpec, ColumnSpec
 from rapid.stores.results.models import DetectorState, ExposureSummary
@@ -122,7 +122,7 @@ def merge_rows(rows: Mapping[str, Row]) -> Row:
     joined. A colour always comes from the same pipeline as its value.
     """
     merged: Row = {}
-    for pipeline in sorted(rows, key=lambda name: (is_build(name), name)):
+    for pipeline in sorted(rows, key=lambda name: (is_calib_build_pipeline(name), name)):
         for name, value in rows[pipeline].items():
             if name[0] == "_":
                 continue
@@ -189,7 +189,7 @@ def _channel_text(spec: ChannelSpec, exposure: ExposureSummary | QueuedExposure)
         return None
     if spec.image_types is not None and exposure.image_type not in spec.image_types:
         return None
-    if is_build(exposure.pipeline):
+    if is_calib_build_pipeline(exposure.pipeline):
         return None
     if isinstance(exposure, QueuedExposure):
         return WAITING

@@ -19,7 +19,7 @@ from payloads.movie import extract_tail
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.board.publishing.status import SentRow
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.pipeline.models import is_build
+from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import NotFoundError, StoreError
 from rapid.publish.messages import OutboxMessage
 from rapid.publish.outbox import Outbox
@@ -229,11 +229,11 @@ class RubinTVPublisher:
             extension = get_extension(product) or "png"
             rank = RANK_PICTURE
             make = lambda: self._products.get(product)  # noqa: E731 - as in the other branches
-        elif spec.make == "witness" and summary.n_finished and not is_build(summary.pipeline):
+        elif spec.make == "witness" and summary.n_finished and not is_calib_build_pipeline(summary.pipeline):
             extension, rank, make = "jpg", RANK_DRAWING, lambda: self._draw_witness(summary)
         elif spec.make == "stars" and summary.metrics.get("n_psf_stars_median"):
             extension, rank, make = "png", RANK_DRAWING, lambda: self._draw_stars(summary)
-        elif spec.make == "timeline" and summary.n_finished and not is_build(summary.pipeline):
+        elif spec.make == "timeline" and summary.n_finished and not is_calib_build_pipeline(summary.pipeline):
             extension, rank, make = "png", RANK_DRAWING, lambda: self._draw_timeline(summary)
         else:
             return

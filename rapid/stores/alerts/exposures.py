@@ -12,7 +12,7 @@ from payloads.verdict.verdict import Judgement
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.times import as_utc, chronological_key, exposure_id_to_day_obs, last_night, tai_to_utc
-from rapid.definitions.pipeline.models import is_build
+from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.stores.alerts.cause_groups import find_group, find_main_group, names_dead_amps
 from rapid.stores.alerts.models import N_READINGS, Alert, Reading
 from rapid.stores.results.models import DetectorState, ExposureSummary
@@ -77,7 +77,7 @@ class AlertExposure:
         is_provisional = verdict is not None and verdict.is_provisional
         if is_provisional and grade == Judgement.GOOD:
             grade = None  # a provisional Good must not resolve an alert about missing CCDs
-        if has_no_results(summary) and not is_build(summary.pipeline):
+        if has_no_results(summary) and not is_calib_build_pipeline(summary.pipeline):
             grade = None  # no image was measured, and the files may not be meant for this camera
         causes = verdict.causes if verdict else ()
         dead_amps = frozenset(name for cause in causes if names_dead_amps(cause) for name in cause.components)
@@ -89,7 +89,7 @@ class AlertExposure:
             exposure_id=summary.exposure,
             image_type=summary.image_type,
             is_sky=summary.is_sky,
-            is_master=is_build(summary.pipeline),
+            is_master=is_calib_build_pipeline(summary.pipeline),
             taken_at=tai_to_utc(summary.metadata.end or summary.metadata.begin) or known_at,
             known_at=known_at,
             verdict_text=verdict.text if verdict else "",

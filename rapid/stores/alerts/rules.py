@@ -13,9 +13,9 @@ from pydantic import AliasChoices, Field, ValidationInfo, field_validator, model
 from payloads.analyses import analysis_names
 from rapid.base.text.known_names import find_misspelled, resolve_name
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
-from rapid.definitions.metrics import check_metric, metric_catalogue, split_metric_name, summary_name
+from rapid.definitions.metrics import check_metric, metric_catalogue, metric_name_in_summary, split_metric_name
 from rapid.definitions.pipeline.models import NAME, Condition, HeaderCondition, is_met
-from rapid.definitions.telemetry import Name, SeriesStatistic, Where
+from rapid.definitions.telemetry import InfluxName, SampleFilter, SeriesStatistic
 from rapid.documents import FrozenModel
 from rapid.stores.alerts.cause_groups import group_names
 from rapid.stores.alerts.conditions import GRADES, Domain, list_parts
@@ -59,8 +59,8 @@ class TopicField(FrozenModel):
     """A field of the messages of a Kafka topic."""
 
     topic: str = Field(pattern=r"^[A-Za-z0-9._-]{1,249}$")
-    field: Name | None = Field(default=None, description="Dots lead into nested fields.")
-    where: Where = Field(default_factory=dict, description="Only messages with these fields.")
+    field: InfluxName | None = Field(default=None, description="Dots lead into nested fields.")
+    where: SampleFilter = Field(default_factory=dict, description="Only messages with these fields.")
 
 
 class AlertRule(FrozenModel):
@@ -137,7 +137,7 @@ class AlertRule(FrozenModel):
             if name.isupper():
                 raise ValueError(f"summaries have no FITS keywords like {name}, but {', '.join(sorted(NOT_METRICS))}")
             if suggestion := find_misspelled(
-                name, NOT_METRICS | {summary_name(metric) for metric in metric_catalogue()}
+                name, NOT_METRICS | {metric_name_in_summary(metric) for metric in metric_catalogue()}
             ):
                 raise ValueError(f"no value {name}; did you mean {suggestion}?")
             check_metric(name)

@@ -11,7 +11,7 @@ from payloads.night import totals
 from payloads.night.quality import get_reported_metrics
 from payloads.verdict.verdict import Judgement
 from rapid.definitions.exposure.times import chronological_key
-from rapid.definitions.pipeline.models import is_build
+from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.definitions.pipeline.store import main_pipeline
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary
 from rapid.stores.results.night import iter_summaries
@@ -34,7 +34,7 @@ def main_summaries(summaries: Iterable[ExposureSummary]) -> list[ExposureSummary
     """Return the main summary of each exposure, in order; summaries of several exposures are left out."""
     by_exposure: dict[int, dict[str, ExposureSummary]] = {}
     for summary in summaries:
-        if not is_build(summary.pipeline):
+        if not is_calib_build_pipeline(summary.pipeline):
             by_exposure.setdefault(summary.exposure, {})[summary.pipeline] = summary
     main = (
         pipelines[main_pipeline({name: candidate.n_expected for name, candidate in pipelines.items()})]

@@ -11,7 +11,7 @@ from rapid import __version__
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.read_out import detectors_not_read_out
 from rapid.definitions.exposure.times import as_utc, day_obs_at, exposure_id_to_day_obs
-from rapid.definitions.pipeline.models import is_build
+from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.nightlog.corrections import observer_verdicts
@@ -80,7 +80,9 @@ def night_report(
         failures=_count_failures(failures),
         quarantined=[f"{raw.uri.rsplit('/', 1)[-1]}: {raw.reason}" for raw in raws],
         calibrations=[
-            *summarize_calib_exposures(summary for summary in summaries if not is_build(summary.pipeline)),
+            *summarize_calib_exposures(
+                summary for summary in summaries if not is_calib_build_pipeline(summary.pipeline)
+            ),
             *summarize_masters(calibs),
         ],
         comments=comments,

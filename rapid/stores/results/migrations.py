@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Mapping
 import sqlalchemy as sa
 from sqlalchemy.schema import CreateColumn
 
-from rapid.definitions.pipeline.models import is_build
+from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.stores.results import alert_schema, changes_schema, features, log_schema, schema, sky_exposures, trend_schema
 from rapid.stores.results.calib_uses import record_calib_origin, record_result_uses
 from rapid.stores.results.changes_schema import NIGHT, SUMMARY, night_change, summary_change
@@ -113,7 +113,7 @@ def _fill_uses(connection: sa.Connection) -> None:
         for row in rows:
             for result in read_results([row]):
                 record_result_uses(connection, row.id, result)
-                if is_build(result.pipeline):
+                if is_calib_build_pipeline(result.pipeline):
                     combined = tuple(sorted(result.provenance.inputs))
                     built[result.detector, result.pipeline.removeprefix("build_"), combined].append(result.provenance)
         last = rows[-1].id

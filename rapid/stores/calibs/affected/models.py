@@ -2,7 +2,7 @@
 
 from pydantic import Field
 
-from rapid.definitions.pipeline.models import is_build
+from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.documents import FrozenModel
 from rapid.errors import FieldError
 
@@ -38,7 +38,7 @@ class AffectedBatch(FrozenModel):
     @property
     def is_build(self) -> bool:
         """Whether the result is a calib."""
-        return is_build(self.pipeline)
+        return is_calib_build_pipeline(self.pipeline)
 
 
 class Affected(FrozenModel):

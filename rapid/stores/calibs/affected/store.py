@@ -7,7 +7,7 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from rapid.definitions.pipeline.models import is_build
+from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.stores.calibs.affected.decide import compute_stages
 from rapid.stores.calibs.affected.models import Affected, AffectedBatch, AffectedCalib, AffectedError
 from rapid.stores.results import schema
@@ -187,7 +187,7 @@ class ProvenanceStore(SqlStore):
         final_stage = max((stage for _, stage in rows_by_id.values()), default=0) + 1
         batches = []
         for (run, exposure, pipeline), members in grouped.items():
-            stage = max(stage for _, stage in members) if is_build(pipeline) else final_stage
+            stage = max(stage for _, stage in members) if is_calib_build_pipeline(pipeline) else final_stage
             batches.append(
                 AffectedBatch(
                     run=run,

@@ -12,7 +12,7 @@ from payloads.isr.payload import Isr, IsrConfig
 from payloads.isr.readout import Scratch, read_segments
 from payloads.isr.steps import run_steps
 from payloads.plugin import CalibPlane
-from payloads.raw.segments import OpenSegments
+from payloads.raw.segments import UndecodedSegments
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.fits_header import scan
 from rapid.errors import CorruptRawError, PayloadError
@@ -28,7 +28,7 @@ def test_reading_from_the_file_matches_decoded_counts(detector_id, compressed):
     rng = np.random.default_rng(detector_id)
     det = detector(detector_id=detector_id)
     stack, inputs = troubled_stack(det, rng), full_inputs(det, rng)
-    found = OpenSegments(scan(raw_bytes(det, stack, compressed=compressed)), det)
+    found = UndecodedSegments(scan(raw_bytes(det, stack, compressed=compressed)), det)
     planes, readout = PlanePool().take(inputs.layout, *found.shape)
     assert read_segments(found, inputs.layout, readout, Scratch())
     run_kernels(readout, inputs, planes)

@@ -9,7 +9,7 @@ import pytest
 from astropy.io import fits
 
 from payloads.raw.apart import DecoderProcess
-from payloads.raw.rice_hdu import readable_buffer
+from payloads.raw.rice_hdu import padded_file_buffer
 from payloads.raw.segments import decode_image, image_shape
 from rapid.definitions.exposure.fits_header import scan
 from rapid.errors import CorruptRawError
@@ -28,7 +28,7 @@ def decode(data):
     structure = scan(data)
     hdu = structure.hdus[-1]
     out = np.empty(image_shape(hdu), np.int32)
-    other = decode_image(structure, readable_buffer(structure, hdu.data_offset + hdu.data_length), hdu, out)
+    other = decode_image(structure, padded_file_buffer(structure, hdu.data_offset + hdu.data_length), hdu, out)
     return out if other is None else other
 
 

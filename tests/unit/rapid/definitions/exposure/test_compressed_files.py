@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 from rapid.definitions.exposure import compressed_files
-from rapid.definitions.exposure.compressed_files import DecompressedRanges, expand
+from rapid.definitions.exposure.compressed_files import DecompressedRanges, decompress_if_needed
 
 CONTENT = np.random.default_rng(5).integers(0, 50, 300_000, np.uint8).tobytes()
 COMPRESSORS = {"gzip": gzip.compress, "bzip2": bz2.compress, "xz": lzma.compress}
@@ -25,7 +25,7 @@ def test_files_of_every_supported_program_are_decompressed_completely(compress, 
     monkeypatch.setattr(compressed_files, "READ_CHUNK_BYTES", step)
     monkeypatch.setattr(compressed_files, "DECOMPRESS_CHUNK_BYTES", 5000)
     data = compress(CONTENT[:1000]) + compress(CONTENT[1000:]) + bytes(100)
-    assert bytes(expand(data)) == CONTENT
+    assert bytes(decompress_if_needed(data)) == CONTENT
 
 
 def test_ranges_are_those_of_the_content(compress, monkeypatch):

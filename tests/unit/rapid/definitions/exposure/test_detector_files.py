@@ -9,7 +9,7 @@ from astropy.io import fits
 from payloads.raw.segments import SegmentReader
 from rapid.cli.camera_new import write_new_camera
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.detector_files import extract_hdus, find_parts
+from rapid.definitions.exposure.detector_files import extract_hdus, find_detector_hdus
 from rapid.definitions.exposure.fits_header import scan
 from rapid.definitions.exposure.reader import read_info, read_parts
 from rapid.errors import CorruptRawError, UnlikeCameraError
@@ -65,7 +65,7 @@ def test_names_of_detectors_may_have_dashes(tmp_path, monkeypatch):
     hdus = [fits.ImageHDU(np.zeros((40, 50), np.int16), fits.Header([("CCDNAME", name)])) for name in names]
     fits.HDUList([fits.PrimaryHDU(header=fits.Header([("INSTRUME", "Mega")])), *hdus]).writeto("a.fits")
     camera = load_camera(str(write_new_camera([tmp_path / "a.fits"])[0].resolve()))
-    parts = find_parts(scan((tmp_path / "a.fits").read_bytes()), camera)
+    parts = find_detector_hdus(scan((tmp_path / "a.fits").read_bytes()), camera)
     assert [(part.detector.name, part.hdus[0].index) for part in parts] == [("CCD_834095", 1), ("CCD_834105", 2)]
 
 
@@ -75,7 +75,7 @@ def test_images_without_a_detector_key_are_assigned_in_order(mosaic, tmp_path):
         [fits.PrimaryHDU(), *(fits.ImageHDU(np.full((96, 154), level, np.uint16)) for level in (1, 2, 3))]
     )
     hdus.writeto(tmp_path / "plain.fits")
-    parts = find_parts(scan((tmp_path / "plain.fits").read_bytes()), camera)
+    parts = find_detector_hdus(scan((tmp_path / "plain.fits").read_bytes()), camera)
     assert [(part.detector.id, part.hdus[0].index) for part in parts] == [(1, 1), (2, 2), (3, 3)]
 
 

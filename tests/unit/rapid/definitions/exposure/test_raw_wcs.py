@@ -12,7 +12,7 @@ from payloads.astrometry.matching import Pointing, pixels_to_field_angle
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.raw_wcs import angle_from_wcs, read_wcs
 from rapid.definitions.exposure.translate import merge_headers
-from rapid.definitions.exposure.values import Values
+from rapid.definitions.exposure.values import HeaderValues
 
 AXES = {"CTYPE1": "RA---TAN", "CTYPE2": "DEC--TAN"}
 
@@ -33,7 +33,7 @@ def test_a_pixel_step_has_the_same_direction_on_the_sky_as_in_astropy(cards):
     for x, y, n_quarter in itertools.product((10, -10), (30, -30), range(4)):
         amp = camera.detectors[0].amps[0].model_copy(update={"flip_x": x < 0, "flip_y": y < 0})
         detector = camera.detectors[0].model_copy(update={"amps": (amp,), "n_quarter": n_quarter})
-        angles = {parity: angle_from_wcs(Values(AXES | cards), detector, parity) for parity in (1, -1)}
+        angles = {parity: angle_from_wcs(HeaderValues(AXES | cards), detector, parity) for parity in (1, -1)}
         (pointing,) = (Pointing(0, 0, angle, parity) for parity, angle in angles.items() if angle is not None)
         start, end = pointing.to_plane(*pixels_to_field_angle(camera, detector, [2000, 2000 + x], [2000, 2000 + y]))
         assert (end - start) / np.hypot(*(end - start)) == pytest.approx([np.sin(theirs), np.cos(theirs)], abs=1e-4)
@@ -42,7 +42,7 @@ def test_a_pixel_step_has_the_same_direction_on_the_sky_as_in_astropy(cards):
 @pytest.mark.parametrize("cards", [{}, AXES, {"CTYPE1": "LINEAR", "CD1_1": 1.0, "CD2_2": 1.0}])
 def test_without_a_wcs_of_the_sky_there_is_no_angle(cards):
     detector = load_camera("LATISS").detectors[0]
-    assert [angle_from_wcs(Values(cards), detector, parity) for parity in (1, -1)] == [None, None]
+    assert [angle_from_wcs(HeaderValues(cards), detector, parity) for parity in (1, -1)] == [None, None]
 
 
 WHOLE = AXES | {"CRVAL1": 359.99, "CRVAL2": 61.0, "CRPIX1": -700.0, "CRPIX2": 950.5, "CD1_1": -3e-5, "CD2_2": 3e-5}
@@ -77,7 +77,7 @@ def test_pixel_positions_agree_with_astropy(cards, arcsec, is_flipped):
     camera = load_camera("LATISS")
     amp = camera.detectors[0].amps[0].model_copy(update={"flip_x": is_flipped, "flip_y": is_flipped})
     detector = camera.detectors[0].model_copy(update={"amps": (amp,)})
-    x, y, ra, dec = np.array(read_wcs(Values(WHOLE | cards), camera, detector).points).T
+    x, y, ra, dec = np.array(read_wcs(HeaderValues(WHOLE | cards), camera, detector).points).T
     u, v = (amp.trimmed.x1 - 1 - x, amp.trimmed.y1 - 1 - y) if is_flipped else (x - amp.trimmed.x0, y - amp.trimmed.y0)
     theirs = WCS(fits.Header(WHOLE | cards), fix=False).pixel_to_world(u + amp.data.x0, v + amp.data.y0)
     assert SkyCoord(ra, dec, unit="deg").separation(theirs.icrs).arcsec.max() < arcsec
@@ -88,7 +88,7 @@ def test_the_old_spelling_of_the_rotation_is_read():
     scaled = {key: value for key, value in WHOLE.items() if key[:2] != "CD"} | {"CDELT1": -3e-5, "CDELT2": 3e-5}
     turn = {(1, 1): 0.6, (1, 2): -0.8, (2, 1): 0.8, (2, 2): 0.6}
     old, new = ({key.format(*axes): value for axes, value in turn.items()} for key in ("PC00{}00{}", "PC{}_{}"))
-    unturned, *turned = (read_wcs(Values(scaled | keys), camera, camera.detectors[0]) for keys in ({}, old, new))
+    unturned, *turned = (read_wcs(HeaderValues(scaled | keys), camera, camera.detectors[0]) for keys in ({}, old, new))
     assert turned[0] == turned[1] != unturned
 
 
@@ -108,7 +108,7 @@ def test_the_old_spelling_of_the_rotation_is_read():
 )
 def test_an_implausible_wcs_is_ignored(cards):
     camera = load_camera("LATISS")
-    assert read_wcs(Values(WHOLE | cards), camera, camera.detectors[0]) is None
+    assert read_wcs(HeaderValues(WHOLE | cards), camera, camera.detectors[0]) is None
 
 
 def test_each_image_of_a_mosaic_keeps_its_own_wcs():
