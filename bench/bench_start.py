@@ -66,7 +66,7 @@ class Log:
             with self._changed:
                 if entry.get("event") == "head leads":
                     self.leads_s.append(time.monotonic())
-                elif entry.get("event") == "exposure posted":
+                elif entry.get("event") == "exposure enqueued":
                     self.posted_s.setdefault(entry["exposure_id"] % 100_000, time.monotonic())
                 self._changed.notify_all()
 

@@ -247,9 +247,9 @@ def list_(
                 raise ConfigurationError(option, f"{value!r} is not one of {', '.join(choices)}")
     _print_calibs(records, as_json=as_json)
     if not as_json and not any((kind, detector, physical_filter, state, at, as_of)):
-        from rapid.head.calibs.missing_calibs import explain_missing
+        from rapid.head.calibs.missing_calibs import explain_missing_calibs
 
-        for line in explain_missing(stores.results, stores.camera, now=stores.now):
+        for line in explain_missing_calibs(stores.results, stores.camera, now=stores.now):
             print(one_line(line))
 
 

@@ -1,4 +1,4 @@
-"""Buffer arriving raws in the background, so that a new leader finds them while it is still starting its services."""
+"""Buffer arriving raws in the background, so that a newly elected head collects them while it starts its services."""
 
 import asyncio
 import contextlib
@@ -11,15 +11,15 @@ from rapid.definitions.exposure.times import chronological_key
 from rapid.errors import StoreError
 from rapid.outside.arrival.models import Arrival
 
-MAX_WAITING = 1000
-"""Maximum number of raws that wait to be posted, at 10 kB each. This is five exposures of LSSTCam."""
+MAX_WAITING_RAWS = 1000
+"""Maximum number of raws that wait to be enqueued, at 10 kB each. This is five exposures of LSSTCam."""
 
 MAX_QUEUED_ARRIVALS = 64
 """Maximum number of arrivals that were read but not yet added to an exposure."""
 
 
 class RawSource(Protocol):
-    """The part of a raw source's interface that the head uses."""
+    """Reports the raw files that arrive in a directory or bucket; only the method that the head uses is declared."""
 
     def arrivals(self) -> AsyncIterator[Arrival]:
         """Yield arrivals, starting with the existing raws."""
@@ -41,47 +41,47 @@ class _NewestFirstQueue(asyncio.PriorityQueue[Any]):
 
 
 class ArrivalQueue:
-    """Buffers the arrivals of a source. Reading starts on construction and ends with `close`.
+    """Buffers the raws that a `RawSource` reports. Reading starts on construction and ends with `close`.
 
     Attributes
     ----------
-    inbox
-        The arrivals that were read from the source and not yet consumed, newest exposure first.
+    pending
+        The arrivals that were read and not yet consumed, newest exposure first.
     """
 
-    def __init__(self, source: RawSource) -> None:
-        self.inbox: asyncio.Queue[Arrival] = _NewestFirstQueue(maxsize=MAX_QUEUED_ARRIVALS)
-        self._source = source
-        self._filler = asyncio.create_task(self._fill())
+    def __init__(self, raw_source: RawSource) -> None:
+        self.pending: asyncio.Queue[Arrival] = _NewestFirstQueue(maxsize=MAX_QUEUED_ARRIVALS)
+        self._raw_source = raw_source
+        self._reader_task = asyncio.create_task(self._read_arrivals())
 
-    async def _fill(self) -> None:
-        arrivals = self._source.arrivals()
+    async def _read_arrivals(self) -> None:
+        arrivals = self._raw_source.arrivals()
         try:
             async for arrival in arrivals:
-                await self.inbox.put(arrival)
+                await self.pending.put(arrival)
         finally:
-            # If this task is cancelled while the inbox is full, the source must be closed explicitly.
+            # If this task is cancelled while the queue is full, the generator must be closed explicitly.
             if isinstance(arrivals, AsyncGenerator):
                 await arrivals.aclose()
 
-    async def read_batch(self, batch_wait_s: float) -> list[Arrival]:
+    async def read_burst(self, batch_wait_s: float) -> list[Arrival]:
         """Return the next arrival and those within ``batch_wait_s`` of it, so that they are enqueued together."""
-        first = asyncio.create_task(self.inbox.get())
+        first_arrival = asyncio.create_task(self.pending.get())
         try:
-            await asyncio.wait({first, self._filler}, return_when=asyncio.FIRST_COMPLETED)
+            await asyncio.wait({first_arrival, self._reader_task}, return_when=asyncio.FIRST_COMPLETED)
         finally:
-            if not first.done():
-                first.cancel()
-        if not first.done():
-            await self._filler  # raises the error that ended it
+            if not first_arrival.done():
+                first_arrival.cancel()
+        if not first_arrival.done():
+            await self._reader_task  # raises the error that ended it
             raise StoreError("the source of raws has ended")
-        arrivals = [first.result()]
+        arrivals = [first_arrival.result()]
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(batch_wait_s):
-                while len(arrivals) < MAX_WAITING:
-                    arrivals.append(await self.inbox.get())
+                while len(arrivals) < MAX_WAITING_RAWS:
+                    arrivals.append(await self.pending.get())
         return arrivals
 
     async def close(self) -> None:
-        """Stop watching the source."""
-        await cancel(self._filler)
+        """Stop reading arrivals."""
+        await cancel(self._reader_task)

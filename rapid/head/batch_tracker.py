@@ -1,7 +1,7 @@
-"""Post, requeue and track batches, for the night's processing, requests, calib builds and afterburners.
+"""Enqueue, requeue and track batches, for prompt processing, requests, calib builds and afterburners.
 
-To post a batch is to submit it to the job queue. The caller decides what a batch contains, and includes the results
-that are already stored, so that no work is done twice (invariant I2).
+A batch is all jobs of one pipeline on one exposure. The caller decides what a batch contains, and includes the results
+that are already stored, so that no work is done twice.
 """
 
 import asyncio
@@ -21,8 +21,8 @@ from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.results.models import UNSETTLED, DetectorResult, DetectorState, ExposureSummary, Scalar
 from rapid.stores.results.store import ResultsStore
 
-REGATHER_MS = 60_000
-"""Time from the first result of a reposted batch until an incomplete summary is made [ms]."""
+REQUEUED_GATHER_TIMEOUT_MS = 60_000
+"""Time from the first result of a requeued batch until a summary is made even if detectors are missing [ms]."""
 
 
 @dataclass(frozen=True)
@@ -48,7 +48,7 @@ class StoredBatch:
         return self.summary.metadata.physical_filter if self.summary else None
 
     def calib_key(self, kind: str) -> str:
-        """Return the key of the calibs of a kind that fit the exposure."""
+        """Return the lookup key (filter and readout mode) of the calibs of a kind that apply to the exposure."""
         return calib_key(kind, self.summary.metadata) if self.summary else ""
 
     def select_metrics(self, detectors: Container[int]) -> dict[int, dict[str, Scalar]]:
@@ -57,31 +57,31 @@ class StoredBatch:
 
 
 @dataclass(kw_only=True)
-class FollowedBatch:
+class TrackedBatch:
     """A batch that is tracked until it ends.
 
     Attributes
     ----------
-    wanted
+    requested_detectors
         The detectors that must reach a final state before the batch counts as ended.
-    done
-        Those of them that have reached one.
-    is_stale
+    done_detectors
+        The requested detectors that have reached a final state.
+    is_summary_stale
         Whether the batch's summary may have changed since it was last read.
     """
 
     key: BatchKey
-    wanted: frozenset[int]
-    done: set[int] = field(default_factory=set)
-    is_stale: bool = True
+    requested_detectors: frozenset[int]
+    done_detectors: set[int] = field(default_factory=set)
+    is_summary_stale: bool = True
     has_ended: bool = False
 
     def handle_event(self, event: Event) -> None:
         """Handle an event of this batch. A failed job may be retried, so final failures are read from the summary."""
         if event.kind is EventKind.SUMMARY_READY:
-            self.is_stale = True
-        elif event.kind is EventKind.JOB_FINISHED and event.detector in self.wanted and not self.has_ended:
-            self.done.add(event.detector)
+            self.is_summary_stale = True
+        elif event.kind is EventKind.JOB_FINISHED and event.detector in self.requested_detectors and not self.has_ended:
+            self.done_detectors.add(event.detector)
 
 
 class BatchTracker:
@@ -90,7 +90,7 @@ class BatchTracker:
     Parameters
     ----------
     fencing_token
-        The leader's fencing token (I8); 0 for read-only use.
+        The number of this head's term as leader, with which Redis rejects writes of a former leader; 0 for read-only use.
     """
 
     def __init__(self, camera: Camera, board: AsyncBoard, results: ResultsStore, fencing_token: int = 0) -> None:
@@ -106,7 +106,7 @@ class BatchTracker:
             self.results.latest_summary, self.camera.name, key.exposure_id, pipeline=key.pipeline, run=key.run
         )
 
-    async def stored(self, key: BatchKey) -> StoredBatch:
+    async def load_stored(self, key: BatchKey) -> StoredBatch:
         """Return the results and the newest summary of a batch."""
         rows = await asyncio.to_thread(
             self.results.results, key.exposure_id, camera=self.camera.name, run=key.run, pipeline=key.pipeline
@@ -119,69 +119,92 @@ class BatchTracker:
         exclusions = await asyncio.to_thread(self._exclusions.active, self.camera.name, begin)
         return choose_excluded(exclusions, self.camera, begin)
 
-    async def post(self, spec: BatchSpec) -> PostReceipt:
-        """Post a batch or extend it. Raises `RefusedError` if another head is the leader."""
+    async def enqueue(self, spec: BatchSpec) -> PostReceipt:
+        """Enqueue a batch or extend it. Raises `RefusedError` if another head is the leader."""
         return await self.board.post(spec, fencing_token=self._fencing_token)
 
     async def redo(self, key: BatchKey, raws: Mapping[int, str]) -> int | RedoSkipped:
-        """Requeue ended detectors of a batch as backlog; return their number, or the reason why none was queued."""
+        """Requeue detectors whose jobs have ended, at low priority; return their number, or why none was queued."""
         return await redo(self.board.connection, self.camera.name, key, raws)
 
-    async def post_again(
+    async def enqueue_again(
         self,
         key: BatchKey,
         pipeline: Pipeline,
-        stored: StoredBatch,
+        stored_batch: StoredBatch,
         *,
         raws: dict[int, str],
         config: Mapping[str, dict[str, Any]] | None = None,
         control: Mapping[str, Any] | None = None,
     ) -> None:
-        """Repost a stored batch that is no longer in Redis, as backlog in which only some detectors are unfinished.
+        """Enqueue a stored batch again that is no longer in Redis, at low priority. Only the given detectors are run.
 
         Parameters
         ----------
         raws
-            Raws of the detectors to process again; each has a stored result.
+            Raw URIs of the detectors to process again, by detector; each has a stored result.
         config
             The payload settings that the batch's run overrides.
         control
-            Additions to the control state that is stored with the batch.
+            Entries to add to the batch's record of the operator's control settings.
         """
-        summary = stored.summary
+        summary = stored_batch.summary
         statuses = dict(summary.detectors) if summary else {}
-        unchanged = stored.results.keys() - raws.keys()
-        settled = {
-            d: status for d, status in statuses.items() if d not in stored.results and status.state not in UNSETTLED
+        unchanged_detectors = stored_batch.results.keys() - raws.keys()
+        settled_without_result = {
+            detector: status
+            for detector, status in statuses.items()
+            if detector not in stored_batch.results and status.state not in UNSETTLED
         }
-        excluded = {d: s.reason or "" for d, s in settled.items() if s.state is DetectorState.EXCLUDED}
-        exclusions = await self.excluded_at(stored.begin)
-        limit_ms = int(pipeline.time_limit_s * 1000)
+        excluded = {
+            detector: status.reason or ""
+            for detector, status in settled_without_result.items()
+            if status.state is DetectorState.EXCLUDED
+        }
+        exclusions = await self.excluded_at(stored_batch.begin)
+        time_limit_ms = int(pipeline.time_limit_s * 1000)
         spec = BatchSpec(
             key=key,
             camera=self.camera.name,
-            image_type=next(iter(stored.results.values())).image_type,
-            expected=frozenset(raws) | frozenset(unchanged) | frozenset(settled),
+            image_type=next(iter(stored_batch.results.values())).image_type,
+            expected=frozenset(raws) | frozenset(unchanged_detectors) | frozenset(settled_without_result),
             raws=raws,
             excluded=excluded,
             priority=Priority.BACKLOG,
             pool=pipeline.pool,
             info=dict(summary.info) if summary else {},
             config=merge_config(exclusions.config_for(pipeline), dict(config or {})),
-            inputs=tuple(sorted({exposure_id for d in raws for exposure_id in stored.results[d].provenance.inputs})),
+            inputs=tuple(
+                sorted(
+                    {
+                        exposure_id
+                        for detector in raws
+                        for exposure_id in stored_batch.results[detector].provenance.inputs
+                    }
+                )
+            ),
             control={**(summary.control if summary else {}), **(control or {})},
-            finished=stored.select_metrics(unchanged),
-            version=stored.version,
+            finished=stored_batch.select_metrics(unchanged_detectors),
+            version=stored_batch.version,
             summary_finished=0,
-            time_limit_ms=limit_ms,
-            gather_timeout_ms=REGATHER_MS,
-            regather_timeout_ms=REGATHER_MS,
-            deadline_ms=max(4 * limit_ms, 2 * REGATHER_MS),
+            time_limit_ms=time_limit_ms,
+            gather_timeout_ms=REQUEUED_GATHER_TIMEOUT_MS,
+            regather_timeout_ms=REQUEUED_GATHER_TIMEOUT_MS,
+            deadline_ms=max(4 * time_limit_ms, 2 * REQUEUED_GATHER_TIMEOUT_MS),
         )
-        await self.post(spec)
-        for state in {status.state for status in settled.values()} - {DetectorState.EXCLUDED, DetectorState.FINISHED}:
+        await self.enqueue(spec)
+        for state in {status.state for status in settled_without_result.values()} - {
+            DetectorState.EXCLUDED,
+            DetectorState.FINISHED,
+        }:
             await self.board.settle(
-                key, state, {d: status.reason or "" for d, status in settled.items() if status.state is state}
+                key,
+                state,
+                {
+                    detector: status.reason or ""
+                    for detector, status in settled_without_result.items()
+                    if status.state is state
+                },
             )
 
     async def forget_failures(self, key: BatchKey, detectors: Iterable[int]) -> None:

@@ -1,4 +1,8 @@
-"""Read the control state and the load, and choose how to process an exposure by the rules of `rapid.head.decide`."""
+"""Choose how to process an exposure, from the operator's control settings and the workers' load.
+
+The rules are in `rapid.head.decide`. A *pattern* is a named CCD selection, such as a checkerboard, whose *phases* can
+alternate from one exposure to the next. *Load shedding* processes fewer rows or CCDs while the workers cannot keep up.
+"""
 
 import contextlib
 from collections.abc import Mapping
@@ -20,15 +24,15 @@ from rapid.definitions.pipeline.store import choose_pipeline, load_pipeline
 from rapid.errors import RapidError
 from rapid.head.decide import (
     SHED_ROW_FRACTION,
-    Cadence,
-    Choice,
+    CadenceEstimator,
     GatherTimeouts,
-    Shedder,
-    Shedding,
+    LoadShedder,
+    ProcessingChoice,
+    SheddingDecision,
     can_shed_rows,
     list_shedding_steps,
     make_choice,
-    relative_cost,
+    relative_job_time,
 )
 
 log = structlog.get_logger()
@@ -37,22 +41,22 @@ NO_LOAD = Load(workers=0, running_current=0, running_backlog=0, queued_current=0
 
 
 class ControlSource(Protocol):
-    """A source of the current control state."""
+    """Provides the operator's current control settings (the control state)."""
 
     async def read(self) -> ControlDocument:
         """Return the current control state."""
         ...
 
 
-class Chooser:
+class ProcessingChooser:
     """Chooses the detectors and pipelines for each exposure, in order of arrival.
 
     Parameters
     ----------
-    source
-        The source of the control state.
+    control_source
+        Provides the control state.
     timeouts
-        The gather timeouts that apply unless the control state overrides them.
+        The timeouts for summarising an exposure, unless the control state overrides them.
     """
 
     def __init__(
@@ -60,18 +64,18 @@ class Chooser:
         camera: Camera,
         board: AsyncBoard,
         registry: PipelineRegistry,
-        source: ControlSource,
+        control_source: ControlSource,
         timeouts: GatherTimeouts,
     ) -> None:
         self._timeouts = timeouts
         self._camera = camera
         self._board = board
         self._registry = registry
-        self._source = source
-        self._shedder = Shedder()
-        self._cadence = Cadence()
-        self._visits = 0
-        self._newest = 0
+        self._control_source = control_source
+        self._shedder = LoadShedder()
+        self._cadence = CadenceEstimator()
+        self._n_exposures_seen = 0
+        self._newest_exposure_key = 0
         self._last_row_fraction = 1.0
 
     async def resume(self) -> None:
@@ -79,7 +83,7 @@ class Chooser:
         for key in await self._board.recent(20):
             state = await self._board.state(key)
             if state is not None and "visit" in state.control:
-                self._visits = int(state.control["visit"]) + 1
+                self._n_exposures_seen = int(state.control["visit"]) + 1
                 self._shedder.level = int(state.control.get("shed_level", 0))
                 self._last_row_fraction = float(state.control.get("row_fraction", 1.0))
                 return
@@ -93,7 +97,7 @@ class Chooser:
         excluded: Mapping[int, str],
         expected: frozenset[int] | None = None,
         is_requested: bool = False,
-    ) -> Choice:
+    ) -> ProcessingChoice:
         """Return the choice for an exposure whose first raw has arrived.
 
         Parameters
@@ -105,51 +109,63 @@ class Chooser:
         is_requested
             Whether a request needs all its detectors.
         """
-        document = await self._source.read()
-        state = document.state
-        visit, self._visits = self._visits, self._visits + 1
+        control_document = await self._control_source.read()
+        control_state = control_document.state
+        exposure_index, self._n_exposures_seen = self._n_exposures_seen, self._n_exposures_seen + 1
         phase = 0
-        if state.visit_mode is not VisitMode.CONSTANT:
+        if control_state.visit_mode is not VisitMode.CONSTANT:
             with contextlib.suppress(PatternError):  # logged below
-                n_phases = parse_pattern(state.pattern).phases(self._camera, state.patterns)
-                phase = choose_phase(state.visit_mode, visit, n_phases)
-        is_newest = info.exposure_id % 10**12 > self._newest
+                n_phases = parse_pattern(control_state.pattern).phases(self._camera, control_state.patterns)
+                phase = choose_phase(control_state.visit_mode, exposure_index, n_phases)
+        is_newest = info.exposure_id % 10**12 > self._newest_exposure_key
         if is_newest:
-            self._newest = info.exposure_id % 10**12
+            self._newest_exposure_key = info.exposure_id % 10**12
             clock = await self._board.time()
             self._cadence.add_arrival(clock.now_ms / 1000 - age_s * clock.rate)
         try:
-            steps = list_shedding_steps(state, self._camera, phase)
+            shedding_steps = list_shedding_steps(control_state, self._camera, phase)
         except PatternError as error:
-            # The pattern was valid when it was set, so the camera's definition has changed since.
-            log.error("pattern cannot be used, all detectors are processed", pattern=state.pattern, error=error.message)
-            steps = [("all", self._camera.science_ids)]
+            # The CCD selection was valid when it was set, so the camera's definition has changed since.
+            log.error(
+                "pattern cannot be used, all detectors are processed",
+                pattern=control_state.pattern,
+                error=error.message,
+            )
+            shedding_steps = [("all", self._camera.science_ids)]
         guaranteed = is_requested or is_guaranteed(
-            info, state.guaranteed, header_flag=header.get(state.guaranteed_header)
+            info, control_state.guaranteed, header_flag=header.get(control_state.guaranteed_header)
         )
-        shedding = Shedding(level=0)
+        shedding = SheddingDecision(level=0)
         if is_newest and not guaranteed and not info.image_type.is_calibration:
-            read_out = (self._camera.science_ids if expected is None else expected) - excluded.keys()
-            pipeline = self._find_pipeline(info, header, state)
+            active_detectors = (self._camera.science_ids if expected is None else expected) - excluded.keys()
+            pipeline = self._find_pipeline(info, header, control_state)
             load = NO_LOAD if pipeline is None else await self._board.get_load(pipeline.pool, pipeline.name)
-            fraction = await self._shed_row_fraction(pipeline) if info.image_type.is_sky else 1.0
-            if fraction < 1:
-                steps = [steps[0], *steps]  # level 1 reduces only the rows, and keeps all detectors
-            fractions = [1.0, *[fraction] * (len(steps) - 1)]
-            sizes = [len(detectors & read_out) for _, detectors in steps]
-            costs = [self._cost(row_fraction) / self._cost(self._last_row_fraction) for row_fraction in fractions]
-            shedding = self._shedder.decide(state.shedding, sizes, load, self._cadence.seconds, costs=costs)
-            shedding = replace(shedding, row_fraction=fractions[shedding.level])
+            reduced_row_fraction = await self._shed_row_fraction(pipeline) if info.image_type.is_sky else 1.0
+            if reduced_row_fraction < 1:
+                shedding_steps = [
+                    shedding_steps[0],
+                    *shedding_steps,
+                ]  # level 1 reduces only the rows, and keeps all detectors
+            row_fraction_by_level = [1.0, *[reduced_row_fraction] * (len(shedding_steps) - 1)]
+            n_detectors_by_level = [len(detectors & active_detectors) for _, detectors in shedding_steps]
+            costs = [
+                self._relative_job_time(row_fraction) / self._relative_job_time(self._last_row_fraction)
+                for row_fraction in row_fraction_by_level
+            ]
+            shedding = self._shedder.decide(
+                control_state.shedding, n_detectors_by_level, load, self._cadence.median_interval_s, costs=costs
+            )
+            shedding = replace(shedding, row_fraction=row_fraction_by_level[shedding.level])
         if is_newest and not info.image_type.is_calibration:
             self._last_row_fraction = shedding.row_fraction
         choice = make_choice(
-            document,
+            control_document,
             self._camera,
             info,
             phase=phase,
             guaranteed=guaranteed,
             shedding=shedding,
-            steps=steps,
+            steps=shedding_steps,
             excluded=excluded,
             timeouts=self._timeouts,
         )
@@ -157,7 +173,7 @@ class Chooser:
             log.warning(
                 "load shedding reduces the processing of an exposure", exposure_id=info.exposure_id, **choice.control
             )
-        return Choice(**{**vars(choice), "control": {**choice.control, "visit": visit}})
+        return ProcessingChoice(**{**vars(choice), "control": {**choice.control, "visit": exposure_index}})
 
     def _find_pipeline(self, info: ExposureInfo, header: Mapping[str, Any], state: ControlState) -> Pipeline | None:
         """Return the pipeline of an exposure's science detectors; None if there is none for such images."""
@@ -170,10 +186,14 @@ class Chooser:
             return None
 
     async def _shed_row_fraction(self, pipeline: Pipeline | None) -> float:
-        """Return the fraction of rows to measure under overload; 1 if CCDs, pipeline or workers need all rows."""
-        if pipeline is None or not can_shed_rows(pipeline) or self._cost(SHED_ROW_FRACTION) == self._cost(1.0):
+        """Return the fraction of rows to measure under overload; 1 if the CCDs, pipeline or workers need all rows."""
+        if (
+            pipeline is None
+            or not can_shed_rows(pipeline)
+            or self._relative_job_time(SHED_ROW_FRACTION) == self._relative_job_time(1.0)
+        ):
             return 1.0
         return 1.0 if await self._board.execute(has_outdated_workers) else SHED_ROW_FRACTION
 
-    def _cost(self, row_fraction: float) -> float:
-        return relative_cost(measured_fraction(self._camera.by_id[self._camera.witness_detector], row_fraction))
+    def _relative_job_time(self, row_fraction: float) -> float:
+        return relative_job_time(measured_fraction(self._camera.by_id[self._camera.witness_detector], row_fraction))

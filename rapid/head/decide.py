@@ -1,8 +1,9 @@
-"""Decide what the head posts for an exposure. This module has no I/O or clock; `chooser` and `fan_out` call it.
+"""Decide what the head enqueues for an exposure. This module has no I/O or clock; `chooser` and `fan_out` call it.
 
-`Shedder` chooses the level of load shedding: how much of an exposure can be processed before the next one arrives.
-`make_choice` selects the detectors from that level and from the control state (invariant I9), and `plan_batches` groups
-the raws into batches.
+`LoadShedder` chooses the level of load shedding: how much of an exposure can be processed before the next one arrives.
+`make_choice` selects the detectors from that level and from the control state (the operator's settings), and
+`plan_batches` groups the raws into batches. A *pattern* is a named CCD selection, such as a checkerboard, whose *phases*
+can alternate between exposures. The *backlog* is the low-priority jobs, which run when workers are idle.
 """
 
 import statistics
@@ -20,7 +21,7 @@ from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry
 from rapid.definitions.pipeline.store import choose_pipelines, load_pipeline
 from rapid.outside.arrival.models import RawHeader
 
-WAVEFRONT_KEY = "wavefront sensors"
+WAVEFRONT_PIPELINE_KEY = "wavefront sensors"
 """Key of the wavefront sensors' pipeline among the pipelines by image type."""
 
 N_CADENCE_INTERVALS = 9
@@ -30,20 +31,20 @@ MAX_INTERVAL_S = 600.0
 """Maximum interval between exposures that counts towards the cadence [s]."""
 
 SHED_ROW_FRACTION = 0.25
-"""Fraction of each detector's rows that is measured at the first level of load shedding, before any is dropped."""
+"""Fraction of each detector's rows that is measured at the first shedding level, before any detector is dropped."""
 
 FIXED_COST_FRACTION = 0.4
 """Fraction of a job's time that does not depend on the rows: opening the file, headers, bright stars, storing."""
 
 MEAN_REMAINING_FRACTION = 0.5
-"""Average remaining fraction of a running job."""
+"""Fraction of its total time that a running job still needs, on average."""
 
 
 # Load shedding
 
 
 @dataclass(frozen=True)
-class Shedding:
+class SheddingDecision:
     """A load-shedding decision and the figures behind it, which are recorded with the exposure.
 
     Attributes
@@ -64,7 +65,7 @@ class Shedding:
     row_fraction: float = 1.0
 
 
-def relative_cost(row_fraction: float) -> float:
+def relative_job_time(row_fraction: float) -> float:
     """Return the time of a job on a fraction of the rows, relative to a job on all rows."""
     return FIXED_COST_FRACTION + (1.0 - FIXED_COST_FRACTION) * row_fraction
 
@@ -73,40 +74,40 @@ def predict_finish_s(load: Load, n_detectors: int, cost: float = 1.0) -> float |
     """Return the expected time to finish an exposure with a given number of detectors [s].
 
     Its jobs wait for the queued jobs of earlier exposures and for the running jobs, but not for the queued backlog.
-    The result is None if there are no workers or no job has run yet. ``cost`` is the duration of one of its jobs
-    relative to that of recent jobs.
+    The result is None if there are no workers or no job has run yet. ``cost`` is the duration of one of the exposure's
+    jobs relative to that of recent jobs.
     """
     if load.workers == 0 or load.job_s is None:
         return None
-    jobs = (
+    n_jobs_ahead = (
         cost * n_detectors
         + load.queued_current
         + MEAN_REMAINING_FRACTION * (load.running_current + load.running_backlog)
     )
     # Fewer jobs than workers take as long as a single job.
-    return max(jobs / load.workers, cost if n_detectors else 0.0) * load.job_s
+    return max(n_jobs_ahead / load.workers, cost if n_detectors else 0.0) * load.job_s
 
 
-class Cadence:
+class CadenceEstimator:
     """Measures the interval between exposures."""
 
     def __init__(self) -> None:
-        self._last_s: float | None = None
+        self._last_arrival_s: float | None = None
         self._intervals: deque[float] = deque(maxlen=N_CADENCE_INTERVALS)
 
     def add_arrival(self, at_s: float) -> None:
         """Add the time of an exposure's first arrival, in seconds on the Redis clock."""
-        if self._last_s is not None and 0 < at_s - self._last_s <= MAX_INTERVAL_S:
-            self._intervals.append(at_s - self._last_s)
-        self._last_s = at_s if self._last_s is None else max(at_s, self._last_s)
+        if self._last_arrival_s is not None and 0 < at_s - self._last_arrival_s <= MAX_INTERVAL_S:
+            self._intervals.append(at_s - self._last_arrival_s)
+        self._last_arrival_s = at_s if self._last_arrival_s is None else max(at_s, self._last_arrival_s)
 
     @property
-    def seconds(self) -> float | None:
+    def median_interval_s(self) -> float | None:
         """Median interval [s]; None until there are two."""
         return statistics.median(self._intervals) if len(self._intervals) >= 2 else None
 
 
-class Shedder:
+class LoadShedder:
     """Chooses the level of load shedding, with hysteresis from one exposure to the next.
 
     Parameters
@@ -117,54 +118,58 @@ class Shedder:
 
     def __init__(self, level: int = 0) -> None:
         self.level = level
-        self._n_low_load = 0
+        self._n_low_load_exposures = 0
 
     def decide(
         self,
         policy: SheddingPolicy,
-        sizes: Sequence[int],
+        n_detectors_by_level: Sequence[int],
         load: Load,
         cadence_s: float | None,
         *,
         costs: Sequence[float] = (),
-    ) -> Shedding:
+    ) -> SheddingDecision:
         """Return the level for the next exposure.
 
         Parameters
         ----------
-        sizes
+        n_detectors_by_level
             Number of detectors at each level, starting with level 0 (the whole pattern).
         cadence_s
             Measured cadence; a cadence in the policy has precedence.
         costs
             Time of a job at each level, relative to the recent jobs; by default the same.
         """
-        costs = costs or [1.0] * len(sizes)
-        max_level = len(sizes) - 1
+        costs = costs or [1.0] * len(n_detectors_by_level)
+        max_level = len(n_detectors_by_level) - 1
         level = min(self.level, max_level)
         cadence_s = policy.cadence_s or cadence_s
-        full_pattern_s = predict_finish_s(load, sizes[0], costs[0])
+        full_pattern_s = predict_finish_s(load, n_detectors_by_level[0], costs[0])
         if not policy.enabled:
-            self.level, self._n_low_load = 0, 0
-            return Shedding(0, full_pattern_s, cadence_s)
+            self.level, self._n_low_load_exposures = 0, 0
+            return SheddingDecision(0, full_pattern_s, cadence_s)
         if full_pattern_s is None or cadence_s is None:
             self.level = level
-            return Shedding(level, full_pattern_s, cadence_s)
-        ratios = [(predict_finish_s(load, *step) or 0.0) / cadence_s for step in zip(sizes, costs, strict=True)]
-        if ratios[level] > policy.step_down_at:
+            return SheddingDecision(level, full_pattern_s, cadence_s)
+        time_to_cadence_ratios = [
+            (predict_finish_s(load, *step) or 0.0) / cadence_s for step in zip(n_detectors_by_level, costs, strict=True)
+        ]
+        if time_to_cadence_ratios[level] > policy.step_down_at:
             # Shed as many levels as needed in one step, because each overload also delays the following exposures.
             sufficient_levels = (
-                deeper for deeper in range(level + 1, max_level + 1) if ratios[deeper] <= policy.step_down_at
+                higher_level
+                for higher_level in range(level + 1, max_level + 1)
+                if time_to_cadence_ratios[higher_level] <= policy.step_down_at
             )
-            level, self._n_low_load = next(sufficient_levels, max_level), 0
-        elif level and ratios[level - 1] <= policy.step_up_at:
-            self._n_low_load += 1
-            if self._n_low_load >= policy.calm_exposures:
-                level, self._n_low_load = level - 1, 0
+            level, self._n_low_load_exposures = next(sufficient_levels, max_level), 0
+        elif level and time_to_cadence_ratios[level - 1] <= policy.step_up_at:
+            self._n_low_load_exposures += 1
+            if self._n_low_load_exposures >= policy.calm_exposures:
+                level, self._n_low_load_exposures = level - 1, 0
         else:
-            self._n_low_load = 0
+            self._n_low_load_exposures = 0
         self.level = level
-        return Shedding(level, full_pattern_s, cadence_s)
+        return SheddingDecision(level, full_pattern_s, cadence_s)
 
 
 # Detectors and pipelines
@@ -172,7 +177,7 @@ class Shedder:
 
 @dataclass(frozen=True)
 class GatherTimeouts:
-    """The gather timeouts of an exposure, in milliseconds. `rapid.board.control.models.Timeouts` describes them."""
+    """The timeouts after which an exposure is summarised [ms]. `rapid.board.control.models.Timeouts` describes each."""
 
     gather_ms: int = 5_000
     regather_ms: int = 45_000
@@ -188,14 +193,14 @@ class GatherTimeouts:
 
 
 @dataclass(frozen=True)
-class Choice:
+class ProcessingChoice:
     """The detectors, pipelines and timeouts chosen for one exposure.
 
     Attributes
     ----------
     selected
         Science detectors to process now.
-    later
+    backlog_reasons
         Science detectors left for the backlog, with the reason.
     excluded
         Detectors that are excluded, with the reason.
@@ -206,7 +211,7 @@ class Choice:
     """
 
     selected: frozenset[int]
-    later: Mapping[int, str] = field(default_factory=dict)
+    backlog_reasons: Mapping[int, str] = field(default_factory=dict)
     excluded: Mapping[int, str] = field(default_factory=dict)
     pipelines: Mapping[str, str] = field(default_factory=dict)
     timeouts: GatherTimeouts = field(default_factory=GatherTimeouts)
@@ -219,7 +224,7 @@ class Choice:
 
 
 def can_shed_rows(pipeline: Pipeline) -> bool:
-    """Return whether load shedding may reduce a pipeline's rows: it has only ISR and quality, and no set fraction."""
+    """Return whether a pipeline can run on fewer rows: its only steps are ISR and quality, and it sets no row fraction."""
     steps = pipeline.steps
     return [step.payload for step in steps] == ["isr", "quality"] and "row_fraction" not in steps[0].config
 
@@ -230,17 +235,17 @@ def list_shedding_steps(state: ControlState, camera: Camera, phase: int) -> list
     Each step is intersected with the previous one, so that more shedding never adds a detector. Patterns that this
     camera lacks, that remove no detector, or that remove all detectors are skipped.
     """
-    science = camera.science_ids
+    science_ids = camera.science_ids
     named_patterns = state.patterns
-    selected = parse_pattern(state.pattern).detectors(camera, phase, named_patterns) & science
+    selected = parse_pattern(state.pattern).detectors(camera, phase, named_patterns) & science_ids
     steps = [(state.pattern, selected)]
-    for text in state.shedding.ladder:
+    for pattern_text in state.shedding.ladder:
         try:
-            remaining = steps[-1][1] & parse_pattern(text).detectors(camera, phase, named_patterns)
+            remaining = steps[-1][1] & parse_pattern(pattern_text).detectors(camera, phase, named_patterns)
         except PatternError:
             continue
         if 0 < len(remaining) < len(steps[-1][1]):
-            steps.append((text, remaining))
+            steps.append((pattern_text, remaining))
     return steps
 
 
@@ -251,11 +256,11 @@ def make_choice(
     *,
     phase: int,
     guaranteed: bool,
-    shedding: Shedding,
+    shedding: SheddingDecision,
     steps: list[tuple[str, frozenset[int]]],
     excluded: Mapping[int, str],
     timeouts: GatherTimeouts,
-) -> Choice:
+) -> ProcessingChoice:
     """Return the choice for an exposure.
 
     Parameters
@@ -270,14 +275,16 @@ def make_choice(
         The gather timeouts that apply unless the control state overrides them.
     """
     state = document.state
-    pattern, in_pattern = steps[0]
-    shed_to, selected = steps[shedding.level]
+    pattern, pattern_detectors = steps[0]
+    reduced_pattern, selected = steps[shedding.level]
     deferred_reasons: dict[int, str] = {}
     if guaranteed:
         selected = camera.science_ids
     else:
-        deferred_reasons = dict.fromkeys(camera.science_ids - in_pattern, f"not in pattern {pattern}")
-        deferred_reasons |= dict.fromkeys(in_pattern - selected, f"shed to {shed_to}: newer images go first")
+        deferred_reasons = dict.fromkeys(camera.science_ids - pattern_detectors, f"not in pattern {pattern}")
+        deferred_reasons |= dict.fromkeys(
+            pattern_detectors - selected, f"shed to {reduced_pattern}: newer images go first"
+        )
     control: dict[str, Any] = {
         "version": document.version,
         "pattern": pattern,
@@ -288,7 +295,7 @@ def make_choice(
         "shed_level": shedding.level,
     }
     if shedding.level:
-        control["shed_to"] = shed_to
+        control["shed_to"] = reduced_pattern
     if shedding.row_fraction < 1:
         control["row_fraction"] = shedding.row_fraction
     if shedding.predicted_s is not None:
@@ -296,13 +303,13 @@ def make_choice(
     if shedding.cadence_s is not None:
         control["cadence_s"] = round(shedding.cadence_s, 3)
     pipelines = {}
-    if (chosen := state.pipelines.get(info.image_type)) is not None:
-        pipelines[info.image_type.value] = chosen
+    if (chosen_pipeline := state.pipelines.get(info.image_type)) is not None:
+        pipelines[info.image_type.value] = chosen_pipeline
     if state.wavefront_pipeline is not None:
-        pipelines[WAVEFRONT_KEY] = state.wavefront_pipeline
-    return Choice(
+        pipelines[WAVEFRONT_PIPELINE_KEY] = state.wavefront_pipeline
+    return ProcessingChoice(
         selected=selected - excluded.keys(),
-        later={detector: reason for detector, reason in deferred_reasons.items() if detector not in excluded},
+        backlog_reasons={detector: reason for detector, reason in deferred_reasons.items() if detector not in excluded},
         excluded=excluded,
         pipelines=pipelines,
         timeouts=timeouts.with_overrides(state.timeouts),
@@ -315,14 +322,14 @@ def make_choice(
 
 @dataclass(frozen=True)
 class BatchPlan:
-    """A batch to post for an exposure: one pipeline and its detectors.
+    """A batch to enqueue for an exposure: one pipeline and its detectors.
 
     Attributes
     ----------
     expected
-        Detectors for which the gather waits.
+        Detectors whose results the summary waits for.
     superseded
-        Detectors left for the backlog, with the reason. The gather does not wait for them (I1).
+        Detectors left for the backlog, with the reason. The summary does not wait for them, but they are not lost.
     excluded
         Detectors that are excluded, with the reason.
     """
@@ -337,32 +344,32 @@ class BatchPlan:
 
 
 def expected_detectors(
-    camera: Camera, *, read_out: frozenset[str] | None = None, selected: frozenset[int] | None = None
+    camera: Camera, *, read_out_names: frozenset[str] | None = None, selected: frozenset[int] | None = None
 ) -> frozenset[int]:
     """Return the science detectors from which results of an exposure are expected.
 
     Parameters
     ----------
-    read_out
+    read_out_names
         Names of the detectors that were read out; None if the camera has not announced them.
     selected
         Detectors that the control state selects; None for all.
     """
     expected = camera.science_ids
-    if read_out is not None:
-        expected &= {camera.by_name[name].id for name in read_out if name in camera.by_name}
+    if read_out_names is not None:
+        expected &= {camera.by_name[name].id for name in read_out_names if name in camera.by_name}
     if selected is not None:
         expected &= selected
     return frozenset(expected)
 
 
 def plan_batches(
-    arrived: Collection[RawHeader],
+    arrived_raws: Collection[RawHeader],
     *,
     camera: Camera,
     registry: PipelineRegistry,
     expected: frozenset[int],
-    later: Mapping[int, str] | None = None,
+    backlog_reasons: Mapping[int, str] | None = None,
     excluded: Mapping[int, str] | None = None,
     pipelines: Mapping[str, str] | None = None,
 ) -> list[BatchPlan]:
@@ -374,40 +381,44 @@ def plan_batches(
 
     Parameters
     ----------
-    arrived
+    arrived_raws
         Raws of one exposure, at least one.
     expected
         Expected science detectors, from `expected_detectors`.
-    later
+    backlog_reasons
         Science detectors left for the backlog, with the reason.
     excluded
         Detectors that are excluded, with the reason.
     pipelines
-        The operator's overrides of the science detectors' pipelines, by image type. The key `WAVEFRONT_KEY` replaces the
+        The operator's overrides of the science detectors' pipelines, by image type. The key `WAVEFRONT_PIPELINE_KEY` replaces the
         pipeline that runs on wavefront sensors in addition to their quick look.
     """
-    later, excluded, pipelines = later or {}, excluded or {}, pipelines or {}
-    grouped: dict[tuple[str, bool], list[RawHeader]] = {}
-    for raw in arrived:
+    backlog_reasons, excluded, pipelines = backlog_reasons or {}, excluded or {}, pipelines or {}
+    raws_by_pipeline: dict[tuple[str, bool], list[RawHeader]] = {}
+    for raw in arrived_raws:
         detector = camera.by_id[raw.info.detector]
         is_science = detector.purpose is Purpose.SCIENCE and not raw.info.is_guider
-        chosen, *additional = choose_pipelines(raw.info, dict(raw.header), registry, purpose=detector.purpose)
-        names = [chosen.name, *(pipeline.name for pipeline in additional)]
+        chosen_pipeline, *additional = choose_pipelines(raw.info, dict(raw.header), registry, purpose=detector.purpose)
+        pipeline_names = [chosen_pipeline.name, *(pipeline.name for pipeline in additional)]
         if is_science:
-            names[0] = pipelines.get(raw.info.image_type.value, names[0])
-        elif detector.purpose is Purpose.WAVEFRONT and WAVEFRONT_KEY in pipelines:
-            names = [*names[:1], pipelines[WAVEFRONT_KEY]] if additional else [pipelines[WAVEFRONT_KEY]]
-        for name in dict.fromkeys(names):
-            grouped.setdefault((name, is_science), []).append(raw)
+            pipeline_names[0] = pipelines.get(raw.info.image_type.value, pipeline_names[0])
+        elif detector.purpose is Purpose.WAVEFRONT and WAVEFRONT_PIPELINE_KEY in pipelines:
+            pipeline_names = (
+                [*pipeline_names[:1], pipelines[WAVEFRONT_PIPELINE_KEY]]
+                if additional
+                else [pipelines[WAVEFRONT_PIPELINE_KEY]]
+            )
+        for name in dict.fromkeys(pipeline_names):
+            raws_by_pipeline.setdefault((name, is_science), []).append(raw)
     plans = []
-    for (name, is_science), raws in grouped.items():
+    for (name, is_science), raws in raws_by_pipeline.items():
         pipeline = load_pipeline(name, registry)
         uris = {raw.info.detector: raw.uri for raw in raws}
         # An excluded CCD is often not read out either. Without an explicit state it would count as missing.
         batch_detectors = expected | (camera.science_ids & excluded.keys()) if is_science else frozenset(uris)
         unannounced = dict.fromkeys(frozenset(uris) - batch_detectors, "arrived but was not announced")
         deferred = (
-            {detector: reason for detector, reason in later.items() if detector in batch_detectors}
+            {detector: reason for detector, reason in backlog_reasons.items() if detector in batch_detectors}
             if is_science
             else {}
         )

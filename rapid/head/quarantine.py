@@ -1,4 +1,4 @@
-"""Quarantine unusable raws, so that none is lost silently (I1), and release those that were repaired."""
+"""Quarantine unusable raws, so that none is lost silently, and release those that were repaired."""
 
 import asyncio
 import contextlib
@@ -18,7 +18,7 @@ from rapid.errors import (
     SharedBeginError,
     SmallerCopyError,
 )
-from rapid.head.exposures import Exposures, OpenExposure
+from rapid.head.exposures import ArrivingExposure, RecentExposures
 from rapid.head.metrics import HeadMetrics
 from rapid.outside.arrival.models import RawHeader, RawQuarantined
 from rapid.stores.results.models import MAX_REASON_LENGTH, DetectorState, QuarantineRecord
@@ -32,54 +32,54 @@ class Quarantine:
 
     Attributes
     ----------
-    problems
-        Code and reason of each quarantined raw in the results store, by URI.
+    errors_by_uri
+        Error code and reason of each quarantined raw in the results store, by URI.
     """
 
     def __init__(
-        self, camera: Camera, board: AsyncBoard, results: ResultsStore, exposures: Exposures, metrics: HeadMetrics
+        self, camera: Camera, board: AsyncBoard, results: ResultsStore, exposures: RecentExposures, metrics: HeadMetrics
     ) -> None:
         self._camera = camera
         self._board = board
         self._results = results
         self._exposures = exposures
         self._metrics = metrics
-        self.problems: dict[str, tuple[str, str]] = {}
+        self.errors_by_uri: dict[str, tuple[str, str]] = {}
 
     async def load(self) -> None:
         """Read the raws that earlier heads have quarantined."""
         records = await asyncio.to_thread(self._results.quarantined, self._camera.name, limit=100_000)
-        self.problems = {record.uri: (record.code, record.reason) for record in records}
+        self.errors_by_uri = {record.uri: (record.code, record.reason) for record in records}
 
     async def release(self, uri: str, raw: RawHeader) -> bool:
         """Release a quarantined raw that can be read now; return False if it must stay."""
         # A duplicate is readable but stays quarantined. Otherwise a restarted head that finds the duplicate first would
         # process it instead of the raw that was chosen earlier.
-        code = self.problems[uri][0]
+        code = self.errors_by_uri[uri][0]
         if code in {SharedBeginError.code, SmallerCopyError.code} and has_id_from_time(raw.info, self._camera):
             return False
         if code == ProcessedCopyError.code and raw.fingerprint is not None and raw.fingerprint.n_processing_signs:
             return False
-        del self.problems[uri]
+        del self.errors_by_uri[uri]
         await asyncio.to_thread(self._results.release_quarantine, self._camera.name, uri)
         return True
 
     async def add(self, raw: RawQuarantined) -> None:
         """Quarantine a raw, and record this in the results store, on the event stream and in its exposure.
 
-        The first two steps are skipped if an earlier head has already recorded the same problem.
+        The first two steps are skipped if an earlier head has already recorded the same error.
         """
         detector = self._camera.by_name.get(raw.detector_name or "")
-        problem = raw.code, raw.reason[:MAX_REASON_LENGTH]
-        if self.problems.get(raw.uri) != problem:
+        code_and_reason = raw.code, raw.reason[:MAX_REASON_LENGTH]
+        if self.errors_by_uri.get(raw.uri) != code_and_reason:
             # Set a placeholder first, so that a good raw still releases the quarantine if recording fails halfway.
-            self.problems[raw.uri] = ("", "")
+            self.errors_by_uri[raw.uri] = ("", "")
             await self._record(raw, detector.id if detector else None)
-            self.problems[raw.uri] = problem
+            self.errors_by_uri[raw.uri] = code_and_reason
         if raw.exposure_id is not None and detector is not None:
             exposure = self._exposures.get(raw.exposure_id)
-            exposure.quarantined[detector.id] = raw.reason
-            await self.settle(exposure)
+            exposure.quarantine_reasons[detector.id] = raw.reason
+            await self.report_to_job_queue(exposure)
 
     async def _record(self, raw: RawQuarantined, detector: int | None) -> None:
         if raw.code in NOT_A_RAW_CODES:
@@ -108,10 +108,12 @@ class Quarantine:
             EventKind.RAW_QUARANTINED, data={"uri": raw.uri, "code": raw.code, "reason": raw.reason}
         )
 
-    async def settle(self, exposure: OpenExposure) -> None:
-        """Tell the job queue which detectors of an exposure will have no result (I4)."""
-        for pipeline, expected in exposure.posted.items():
-            reasons = {detector: reason for detector, reason in exposure.quarantined.items() if detector in expected}
+    async def report_to_job_queue(self, exposure: ArrivingExposure) -> None:
+        """Mark the quarantined detectors of an exposure as final in the job queue, so the summary does not wait for them."""
+        for pipeline, expected in exposure.expected_by_pipeline.items():
+            reasons = {
+                detector: reason for detector, reason in exposure.quarantine_reasons.items() if detector in expected
+            }
             if reasons:
                 key = BatchKey(run=PROMPT, exposure_id=exposure.exposure_id, pipeline=pipeline)
                 await self._board.settle(key, DetectorState.QUARANTINED, reasons)

@@ -23,46 +23,46 @@ from rapid.stores.results.store import ResultsStore
 log = structlog.get_logger()
 
 RETRY_DELAY_S = 0.5
-"""Delay to collect further raws, and between attempts while a gather of the old raws is running [s]."""
+"""Delay before each attempt to enqueue [s]: it collects further raws, and lets a summary of the old raws finish."""
 
-SYNC_DELAY_S = 2.5
+REDIS_SYNC_DELAY_S = 2.5
 """Time after which Redis has certainly written an accepted job to disk [s]. It syncs once a second."""
 
-AUTHOR = "Rapid Analysis"
+NIGHT_LOG_AUTHOR = "Rapid Analysis"
 
 MAX_REMEMBERED_LOG_ENTRIES = 1000
 """Number of exposures whose night log entry is remembered, so that it can be updated when more raws arrive."""
 
 
-class ReplacedRaws:
-    """Enqueues jobs for the replaced raws that the fan-out finds."""
+class ReplacedRawReprocessor:
+    """Enqueues jobs for raws that replace earlier ones, as found by `rapid.head.fan_out`."""
 
     def __init__(self, camera: Camera, board: AsyncBoard, results: ResultsStore) -> None:
         self._camera = camera
         self._board = board
         self._night_log = NightLog(results.engine)
-        self._waiting: dict[BatchKey, dict[int, str]] = {}
-        self._info: dict[BatchKey, Mapping[str, Any]] = {}
-        self._days: dict[int, int] = {}
-        self._logged: dict[int, tuple[int | None, frozenset[int]]] = {}
-        """Entry in the night log and its detectors, by exposure."""
-        self._on_queued: dict[int, list[Callable[[], None]]] = {}
-        self._recording: set[asyncio.Task[None]] = set()
-        self._server = ""
+        self._waiting_raws: dict[BatchKey, dict[int, str]] = {}
+        self._metadata_by_batch: dict[BatchKey, Mapping[str, Any]] = {}
+        self._retake_day_obs: dict[int, int] = {}
+        self._log_entries: dict[int, tuple[int | None, frozenset[int]]] = {}
+        """Id of the night log entry and the detectors that it mentions, by exposure id."""
+        self._callbacks_by_exposure: dict[int, list[Callable[[], None]]] = {}
+        self._callback_tasks: set[asyncio.Task[None]] = set()
+        self._redis_server_id = ""
         self._wake = asyncio.Event()
 
     def add(
         self, key: BatchKey, raws: Mapping[int, str], *, day_obs: int, info: Mapping[str, Any], is_retaken: bool = True
     ) -> None:
-        """Add the new raws of a posted batch, by detector, with the exposure metadata that was read from them.
+        """Add the new raws of a enqueued batch, by detector, with the exposure metadata that was read from them.
 
         Only an exposure that was taken again gets an entry in the night log.
         """
         if raws:
             if is_retaken:
-                self._days[key.exposure_id] = day_obs
-            self._info[key] = info
-            self._waiting.setdefault(key, {}).update(raws)
+                self._retake_day_obs[key.exposure_id] = day_obs
+            self._metadata_by_batch[key] = info
+            self._waiting_raws.setdefault(key, {}).update(raws)
             self._wake.set()
 
     def call_when_queued(self, exposure_id: int, callback: Callable[[], None]) -> None:
@@ -70,79 +70,79 @@ class ReplacedRaws:
 
         It is not called if the job queue no longer has the exposure's batch.
         """
-        self._on_queued.setdefault(exposure_id, []).append(callback)
+        self._callbacks_by_exposure.setdefault(exposure_id, []).append(callback)
 
     async def run(self) -> None:
         """Queue jobs for the new raws until cancelled."""
-        self._server = await self._board.server_id()
+        self._redis_server_id = await self._board.server_id()
         outage = Outage("replaced raws cannot be enqueued")
         try:
             while True:
                 await self._wake.wait()
                 self._wake.clear()
-                while self._waiting:
+                while self._waiting_raws:
                     async with outage:
                         await self._queue_jobs()
         finally:
-            for task in self._recording:
+            for task in self._callback_tasks:
                 task.cancel()
 
-    def _record_soon(self, callbacks: list[Callable[[], None]]) -> None:
-        task = asyncio.create_task(self._record(callbacks))
-        self._recording.add(task)
-        task.add_done_callback(self._recording.discard)
+    def _schedule_callbacks(self, callbacks: list[Callable[[], None]]) -> None:
+        task = asyncio.create_task(self._run_callbacks_after_sync(callbacks))
+        self._callback_tasks.add(task)
+        task.add_done_callback(self._callback_tasks.discard)
 
-    async def _record(self, callbacks: list[Callable[[], None]]) -> None:
-        """Call the callbacks after `SYNC_DELAY_S`, unless Redis was restarted and may have lost the jobs."""
-        await asyncio.sleep(SYNC_DELAY_S)
+    async def _run_callbacks_after_sync(self, callbacks: list[Callable[[], None]]) -> None:
+        """Call the callbacks after `REDIS_SYNC_DELAY_S`, unless Redis was restarted and may have lost the jobs."""
+        await asyncio.sleep(REDIS_SYNC_DELAY_S)
         with contextlib.suppress(StoreError):  # the next leader finds the new raws again
-            if await self._board.server_id() == self._server:
+            if await self._board.server_id() == self._redis_server_id:
                 for callback in callbacks:
                     callback()
 
     async def _queue_jobs(self) -> None:
         await asyncio.sleep(RETRY_DELAY_S)
-        for key in list(self._waiting):
-            raws = self._waiting.pop(key)
+        for key in list(self._waiting_raws):
+            raws = self._waiting_raws.pop(key)
             queued: int | RedoSkipped = RedoSkipped.GATHERING
             try:
                 queued = await process_replaced(
-                    self._board.connection, self._camera.name, key, raws, info=self._info[key]
+                    self._board.connection, self._camera.name, key, raws, info=self._metadata_by_batch[key]
                 )
             finally:
                 if queued is RedoSkipped.GATHERING:
-                    self._waiting[key] = raws | self._waiting.get(key, {})
+                    self._waiting_raws[key] = raws | self._waiting_raws.get(key, {})
             if queued is RedoSkipped.GATHERING:
                 continue
-            if key not in self._waiting:  # otherwise newer raws were added meanwhile and need the metadata
-                self._info.pop(key, None)
+            if key not in self._waiting_raws:  # otherwise newer raws were added meanwhile and need the metadata
+                self._metadata_by_batch.pop(key, None)
             if queued is RedoSkipped.UNKNOWN:
-                self._on_queued.pop(key.exposure_id, None)
-            elif not any(other.exposure_id == key.exposure_id for other in self._waiting):
-                self._record_soon(self._on_queued.pop(key.exposure_id, []))
+                self._callbacks_by_exposure.pop(key.exposure_id, None)
+            elif not any(other.exposure_id == key.exposure_id for other in self._waiting_raws):
+                self._schedule_callbacks(self._callbacks_by_exposure.pop(key.exposure_id, []))
             log.info(
                 "replaced raws are processed again", exposure_id=key.exposure_id, n_raws=len(raws), n_queued=queued
             )
-            if key.exposure_id in self._days:
+            if key.exposure_id in self._retake_day_obs:
                 await self._write_night_log(key.exposure_id, frozenset(raws))
 
     async def _write_night_log(self, exposure_id: int, detectors: frozenset[int]) -> None:
         """Note replaced raws in the night log, with one entry per exposure."""
-        day_obs = self._days[exposure_id]
-        entry_id, logged_detectors = self._logged.get(exposure_id, (None, frozenset()))
+        day_obs = self._retake_day_obs[exposure_id]
+        entry_id, logged_detectors = self._log_entries.get(exposure_id, (None, frozenset()))
         detectors |= logged_detectors
         if detectors == logged_detectors:
             return  # another pipeline of the same raws
         names = [self._camera.by_id[detector].name for detector in detectors if detector in self._camera.by_id]
-        subject = names[0] if len(names) == 1 else f"{len(names)} detectors"
-        text = f"Retaken under the same id: new raws of {subject} replaced the earlier raws and their results."
+        detectors_text = names[0] if len(names) == 1 else f"{len(names)} detectors"
+        text = f"Retaken under the same id: new raws of {detectors_text} replaced the earlier raws and their results."
         now = datetime.now(UTC)
         try:
             entry = await asyncio.to_thread(
                 self._night_log.write,
                 self._camera.name,
                 day_obs,
-                author=AUTHOR,
+                author=NIGHT_LOG_AUTHOR,
                 now=now,
                 text=text,
                 exposure_id=exposure_id,
@@ -151,7 +151,7 @@ class ReplacedRaws:
         except (BadRecordError, RefusedError, NotFoundError) as error:
             log.warning("replaced raws cannot be noted in the night log", exposure_id=exposure_id, error=error.message)
             return
-        self._logged[exposure_id] = (entry.id, detectors)
-        while len(self._logged) > MAX_REMEMBERED_LOG_ENTRIES:
-            del self._days[(oldest := next(iter(self._logged)))], self._logged[oldest]
+        self._log_entries[exposure_id] = (entry.id, detectors)
+        while len(self._log_entries) > MAX_REMEMBERED_LOG_ENTRIES:
+            del self._retake_day_obs[(oldest := next(iter(self._log_entries)))], self._log_entries[oldest]
         await self._board.publish(EventKind.LOG_CHANGED, data={"day_obs": day_obs, "exposure_id": exposure_id})

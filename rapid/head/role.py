@@ -1,8 +1,8 @@
-"""The head role: take part in the leader election and, as the leader, post arriving exposures and run the services.
+"""The head role: take part in the leader election and, as the leader, enqueue arriving exposures and run the services.
 
-The head never polls. It keeps no essential state in memory: each new leader compares all raws with the results store
-(invariant I2), and enqueueing is idempotent. Besides the fan-out, which turns arriving raws into jobs, the leader runs
-the services that are listed in `rapid.head.services.registry`.
+The head never polls. It keeps no essential state in memory: each new leader compares all raws with the results store,
+and enqueueing is idempotent. Besides the fan-out, which turns arriving raws into jobs, the leader runs the services that
+are listed in `rapid.head.services.registry`.
 """
 
 import asyncio
@@ -20,12 +20,12 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.errors import RefusedError, StoreError
 from rapid.head.arrival_queue import ArrivalQueue, RawSource
-from rapid.head.chooser import Chooser, ControlSource
+from rapid.head.chooser import ControlSource, ProcessingChooser
 from rapid.head.decide import GatherTimeouts
-from rapid.head.exposures import PostedRawsStore
+from rapid.head.exposures import EnqueuedRawsStore
 from rapid.head.fan_out import MAX_BACKOFF_S, FanOut
 from rapid.head.metrics import HeadMetrics
-from rapid.head.replaced_raws import ReplacedRaws
+from rapid.head.replaced_raws import ReplacedRawReprocessor
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
 from rapid.head.services.registry import SERVICES
 from rapid.stores.results.store import ResultsStore
@@ -37,7 +37,7 @@ STABLE_LEADERSHIP_S = 5.0
 
 
 class Head:
-    """One head process. If there are several, they elect one leader and the others stand by (I8).
+    """One head process. If there are several, they elect one leader and the others stand by.
 
     Parameters
     ----------
@@ -50,11 +50,11 @@ class Head:
     batch_wait_s
         Time to wait for further raws after one has arrived [s], so that they are enqueued together.
     control
-        The source of the control state; by default Redis.
+        Provides the operator's control settings (the control state); by default they are read from Redis.
     timeouts
-        The gather timeouts that apply unless the control state overrides them.
-    memory
-        The record of posted raws. Pass it if the source uses it too.
+        The timeouts for summarising an exposure, unless the control state overrides them.
+    enqueued_raws
+        The record of enqueued raws. Pass it if ``source``, which reports the arriving raws, shares it.
     services
         The configuration of the leader services.
     """
@@ -72,7 +72,7 @@ class Head:
         batch_wait_s: float = 0.02,
         control: ControlSource | None = None,
         timeouts: GatherTimeouts | None = None,
-        memory: PostedRawsStore | None = None,
+        enqueued_raws: EnqueuedRawsStore | None = None,
         metrics: HeadMetrics | None = None,
         services: ServiceSettings | None = None,
     ) -> None:
@@ -81,12 +81,12 @@ class Head:
         self._camera = camera
         self._board = board
         self._results = results
-        self._source = source
+        self._raw_source = source
         self._registry = registry
         self._batch_wait_s = batch_wait_s
-        self._control = control or AsyncControlStore(board.connection, camera, registry)
+        self._control_source = control or AsyncControlStore(board.connection, camera, registry)
         self._timeouts = timeouts or GatherTimeouts()
-        self._memory = memory or PostedRawsStore(camera, results)
+        self._enqueued_raws = enqueued_raws or EnqueuedRawsStore(camera, results)
         self._metrics = metrics or HeadMetrics()
         self._settings = services or ServiceSettings()
         self.ready = asyncio.Event()
@@ -113,7 +113,7 @@ class Head:
             stopped.cancel()
             log.info("head stopped")
 
-    async def _run_as_leader(self, token: int, stopped: asyncio.Task[bool], outage: Outage) -> None:
+    async def _run_as_leader(self, fencing_token: int, stopped: asyncio.Task[bool], outage: Outage) -> None:
         """Run the leader's tasks until one of them ends, the leadership is lost, or the head is stopped.
 
         Raises
@@ -121,70 +121,73 @@ class Head:
         StoreError
             Raised if a store is unavailable or a task has failed. The caller then starts again after a backoff.
         """
-        log.info("head leads", token=token)
-        # Renew the lease from the start, because the preparation can take long after a long night.
-        tasks = {"leader lease": asyncio.create_task(self._renew_lease(token, outage))}
+        log.info("head leads", token=fencing_token)
+        # Renew the leader lease from the start, because the preparation is slow if the night has many raws.
+        tasks = {"leader lease": asyncio.create_task(self._renew_lease(fencing_token, outage))}
         # Start searching for raws at once, because listing them takes as long as the rest of the preparation.
-        arrivals = ArrivalQueue(self._source)
+        arrivals = ArrivalQueue(self._raw_source)
         try:
-            tasks |= await self._start_tasks(token, arrivals)
+            tasks |= await self._start_tasks(fencing_token, arrivals)
             await asyncio.wait({*tasks.values(), stopped}, return_when=asyncio.FIRST_COMPLETED)
             errors = {name: task.exception() for name, task in tasks.items() if task.done() and not task.cancelled()}
             for name, error in errors.items():
                 if error is not None:
                     # An unavailable store and a lost election are expected, and need no traceback.
-                    trace = None if isinstance(error, StoreError | RefusedError) else error
-                    log.error("part of the head ended", part=name, error=str(error), exc_info=trace)
+                    exc_info = None if isinstance(error, StoreError | RefusedError) else error
+                    log.error("a task of the head failed", part=name, error=str(error), exc_info=exc_info)
             if failed := [name for name, error in errors.items() if error is not None]:
                 raise StoreError(f"ended with an error: {', '.join(failed)}")
         finally:
             await cancel(*tasks.values())
             await arrivals.close()
 
-    async def _start_tasks(self, token: int, arrivals: ArrivalQueue) -> dict[str, asyncio.Task[None]]:
+    async def _start_tasks(self, fencing_token: int, arrivals: ArrivalQueue) -> dict[str, asyncio.Task[None]]:
         """Prepare the services, then start them and the fan-out. Return the tasks by name."""
-        context = LeaderContext(self._camera, self._board, self._results, self._registry, token, self._settings)
+        context = LeaderContext(self._camera, self._board, self._results, self._registry, fencing_token, self._settings)
         services = [service(context) for service in SERVICES if service.is_enabled(self._settings)]
         for service in services:
             await service.prepare()
-        chooser = Chooser(self._camera, self._board, self._registry, self._control, self._timeouts)
+        chooser = ProcessingChooser(self._camera, self._board, self._registry, self._control_source, self._timeouts)
         await chooser.resume()
-        replaced = ReplacedRaws(self._camera, self._board, self._results)
+        replaced_raw_reprocessor = ReplacedRawReprocessor(self._camera, self._board, self._results)
         fan_out = FanOut(
             context.batches,
-            self._source,
+            self._raw_source,
             self._registry,
             exposures=context.exposures,
             chooser=chooser,
             requests=context.open_requests,
-            replaced=replaced,
-            memory=self._memory,
+            replaced_raw_reprocessor=replaced_raw_reprocessor,
+            enqueued_raws=self._enqueued_raws,
             batch_wait_s=self._batch_wait_s,
             metrics=self._metrics,
         )
         tasks = {"arrivals": asyncio.create_task(fan_out.run(arrivals))}
-        for name, run in (("replaced raws", replaced.run), ("record of posted raws", self._memory.run)):
+        for name, run in (
+            ("replaced raws", replaced_raw_reprocessor.run),
+            ("record of enqueued raws", self._enqueued_raws.run),
+        ):
             tasks[name] = asyncio.create_task(_restart_after_outages(name, run))
         for service in services:
             work = _restart_after_outages(service.name, service.run) if service.restarts_after_outage else service.run()
             tasks[service.name] = asyncio.create_task(work)
         return tasks
 
-    async def _renew_lease(self, token: int, outage: Outage) -> None:
-        """Renew the leader lease. Return when it is lost, or when Redis may have lost posted jobs (I2).
+    async def _renew_lease(self, fencing_token: int, outage: Outage) -> None:
+        """Keep renewing the leader lease. Return when it is lost, or when Redis has restarted and may have lost jobs.
 
         ``outage`` is marked as over once the lease has been held for `STABLE_LEADERSHIP_S`.
         """
         server_id = await self._board.server_id()
-        began_s = time.monotonic()
+        leader_since_s = time.monotonic()
 
         async def is_same_server() -> bool:
             if await self._board.server_id() != server_id:
-                # Redis syncs its append-only file once a second, so a power cut can lose acknowledged posts. Posting
-                # them again is safe.
-                log.warning("Redis was restarted: comparing all raws again", token=token)
+                # Redis syncs its append-only file once a second, so a power cut can lose jobs that it has acknowledged.
+                # Enqueueing them again is safe.
+                log.warning("Redis was restarted: comparing all raws again", token=fencing_token)
                 return False
-            if time.monotonic() - began_s > STABLE_LEADERSHIP_S:
+            if time.monotonic() - leader_since_s > STABLE_LEADERSHIP_S:
                 outage.record_success()
             return True
 
@@ -193,7 +196,7 @@ class Head:
 
 async def _restart_after_outages(name: str, run: Callable[[], Awaitable[None]]) -> None:
     """Run a task of the leader, and restart it after each outage of a store instead of ending the leadership."""
-    outage = Outage(f"task '{name}' is waiting for a store")
+    outage = Outage(f"task '{name}' is paused: a store is unavailable")
     while True:
         async with outage:
             await run()

@@ -50,7 +50,7 @@ def make_alert_settings(settings: RoleSettings) -> "AlertSettings":
         folders=[Path(path) for path in paths if "://" not in path],
         telemetry=settings.telemetry,
         kafka=parse_kafka(settings.kafka),
-        first_worker_s=COMPILE_TIMEOUT_S if supervisor_pipe.PIPE_VARIABLE in os.environ else 0.0,
+        worker_start_timeout_s=COMPILE_TIMEOUT_S if supervisor_pipe.PIPE_VARIABLE in os.environ else 0.0,
     )
 
 

@@ -182,7 +182,7 @@ async def run_head(
     from rapid.board.next_visit.stream import VisitStream
     from rapid.definitions.pipeline.store import default_pipeline_registry
     from rapid.head.decide import GatherTimeouts
-    from rapid.head.exposures import PostedRawsStore
+    from rapid.head.exposures import EnqueuedRawsStore
     from rapid.head.requests.analysis_messages import AnalysisSettings
     from rapid.head.role import Head
     from rapid.head.services.protocol import ServiceSettings
@@ -198,8 +198,8 @@ async def run_head(
         raise ConfigurationError("raws", "a head needs the folder or bucket where raws arrive")
     camera = adopt_camera(settings.camera)
     results = await open_with_retries(lambda: asyncio.to_thread(open_results, settings.results), stop)
-    enqueued_raws = PostedRawsStore(camera, results)
-    source = source or _open_source(settings, camera, enqueued_raws.is_done, enqueued_raws.posted_in_night)
+    enqueued_raws = EnqueuedRawsStore(camera, results)
+    source = source or _open_source(settings, camera, enqueued_raws.is_processed, enqueued_raws.list_enqueued_in_night)
     # Bucket notifications arrive over HTTP at /notify, on the port of the health endpoints; listings find any that were missed.
     routers: tuple[APIRouter, ...] = ()
     if isinstance(source, BucketSource):
@@ -230,7 +230,7 @@ async def run_head(
                 round(settings.regather_timeout_s * 1000),
                 round(settings.deadline_s * 1000),
             ),
-            memory=enqueued_raws,
+            enqueued_raws=enqueued_raws,
             services=ServiceSettings(
                 control_backup=ControlBackup(control, ControlLog(results.engine)),
                 rubintv=RubinTVCommands(board, settings.redis_url, control) if settings.rubintv else None,

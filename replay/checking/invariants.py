@@ -20,7 +20,7 @@ from rapid.board.dispatch.models import BatchKey, BatchState
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import AFTERBURNER_SUFFIX, Pipeline, base_pipeline_name, is_calib_build_pipeline
 from rapid.errors import NotFoundError
-from rapid.head.services.run_plans import RunPlans
+from rapid.head.services.run_plans import RunLookup
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
@@ -390,7 +390,7 @@ def find_pending_afterburners(
     The head enqueues an afterburner after its exposure's summary, so for a moment the job queue does not show it.
     """
     afterburners = {pipeline.name: pipeline.after for pipeline in pipelines if pipeline.after is not None}
-    plans = RunPlans(camera, results)
+    plans = RunLookup(camera, results)
     for key in board.recent(MAX_BATCHES) if afterburners else ():
         after = afterburners.get(key.pipeline)
         state = board.state(key)

@@ -40,7 +40,7 @@
   nights: [worker_massacre]
 - name: a raw that was set aside and mended stays so
   file: rapid/head/fan_out.py
-  find: "if uri in self._quarantine.problems and not await self._quarantine.release(uri, raw):"
+  find: "if uri in self._quarantine.errors_by_uri and not await self._quarantine.release(uri, raw):"
   replace: "if False:"
   why: I1. A raw has two fates, a result and a quarantine that is over.
   nights: [late_detectors]
@@ -62,19 +62,19 @@
   nights: [bad_flat]
 - name: the head forgets what a restarted server lost
   file: rapid/head/role.py
-  find: "Redis was restarted: comparing all raws again\", token=token)"
-  replace: "Redis was restarted\", token=token)\n                return True"
+  find: "Redis was restarted: comparing all raws again\", token=fencing_token)"
+  replace: "Redis was restarted\", token=fencing_token)\n                return True"
   why: I2. What was posted last is gone with the server's last writes.
   nights: [redis_outage]
 - name: nothing is shed
   file: rapid/head/decide.py
-  find: "if ratios[level] > policy.step_down_at:"
+  find: "if time_to_cadence_ratios[level] > policy.step_down_at:"
   replace: "if False:"
   why: The system falls behind and does not say so.
   nights: [cloudy]
 - name: a quarantined raw settles nothing
   file: rapid/head/quarantine.py
-  find: "reasons = {detector: reason for detector, reason in exposure.quarantined.items() if detector in expected}"
+  find: "reasons = {detector: reason for detector, reason in exposure.quarantine_reasons.items() if detector in expected}"
   replace: "reasons = {}"
   why: I1, I4. The exposure waits for a raw that will never be read.
   nights: [late_detectors]

@@ -437,7 +437,7 @@ FORMER_NAMES = {
     "rapid.gather.plot_messages": {"StudioTask": "PlotProcessTask", "StudioAnswer": "PlotProcessResponse"},
     "rapid.gather.plot_process": {"Artist": "PlotMaker"},
     "rapid.gather.plot_queue": {"Studio": "PlotQueue", "StudioMetrics": "PlotQueueMetrics"},
-    "rapid.head.alerts.external_values": {"OutsideValues": "ExternalValues"},
+    "rapid.head.alerts.external_values": {"OutsideValues": "ExternalValueReader"},
     "rapid.head.decide": {"Waits": "GatherTimeouts"},
     "rapid.head.requests.find_exposures": {"Members": "MemberTracker"},
     "rapid.head.requests.known_exposures": {"KnownExposure": "LocatedExposure", "KnownExposures": "ExposureFinder"},

@@ -19,29 +19,29 @@ from rapid.errors import (
     SharedBeginError,
     UnlikeCameraError,
 )
-from rapid.head.exposures import Exposures, OpenExposure
+from rapid.head.exposures import ArrivingExposure, RecentExposures
 from rapid.stores.alerts.models import Reading
 from rapid.stores.results.store import ResultsStore
 
 FOREIGN_FILE_CODES = NOT_A_RAW_CODES | frozenset(
     error.code for error in (UnlikeCameraError, HeaderError, SharedBeginError, BadNameError)
 )
-"""Error codes of intact files that do not match the camera, such as binned frames or those of a guide camera."""
+"""Error codes of intact files that do not match the camera definition, such as binned or guide-camera frames."""
 
 MISSING_REPORT_PERIOD = timedelta(minutes=30)
-"""Time for which a missing exposure is reported."""
+"""Duration for which a missing exposure keeps being reported."""
 
 MAX_IDS_SHOWN = 5
 
 
-def is_foreign(code: object) -> bool:
+def is_foreign_file_error(code: object) -> bool:
     """Return whether an error code means that a file is intact but does not match this camera definition."""
     return code in FOREIGN_FILE_CODES
 
 
-def is_damaged(code: object) -> bool:
+def is_damaged_file_error(code: object) -> bool:
     """Return whether an error code means that a file is unreadable. A missing code counts as unreadable."""
-    return code is None or (str(code).startswith("raw_") and not is_foreign(code))
+    return code is None or (str(code).startswith("raw_") and not is_foreign_file_error(code))
 
 
 def read_modification_time(uri: str) -> datetime | None:
@@ -52,7 +52,7 @@ def read_modification_time(uri: str) -> datetime | None:
         return None
 
 
-class MissingExposures:
+class MissingExposureFinder:
     """Finds the exposures that were announced but for which no raw has arrived.
 
     An exposure is announced by the camera's list of the sensors that it has read out, and is missing if no raw follows
@@ -61,19 +61,21 @@ class MissingExposures:
 
     Parameters
     ----------
-    after_s
+    missing_after_s
         Maximum delay between the announcement and the first raw, in seconds.
     """
 
-    def __init__(self, camera: Camera, results: ResultsStore, arriving: Exposures, *, after_s: float) -> None:
+    def __init__(
+        self, camera: Camera, results: ResultsStore, recent_exposures: RecentExposures, *, missing_after_s: float
+    ) -> None:
         self._camera = camera
         self._results = results
-        self._arriving = arriving
-        self._after = timedelta(seconds=after_s)
+        self._recent_exposures = recent_exposures
+        self._missing_after = timedelta(seconds=missing_after_s)
         self._announced_at: dict[int, datetime | None] = {}
-        """The time of each announcement without raws; None if it needs no alert."""
+        """Announcement time of each exposure that has no raws yet, by exposure id; None if it needs no alert."""
         self._skipped_at: dict[str, datetime] = {}
-        """When each visit was found to be missing, by its group."""
+        """When each visit was found to be missing, by the visit's group id."""
 
     async def measure(self, now: datetime, visits: Sequence[tuple[NextVisit, int]]) -> Reading:
         """Return the number of missing exposures and their names, given the visits with their announcement times in ms."""
@@ -83,47 +85,63 @@ class MissingExposures:
         names = [f"{exposure_id % 100_000:06d}" for exposure_id in exposure_ids] or self._list_skipped_visits(
             now, visits
         )
-        more = f" and {len(names) - MAX_IDS_SHOWN} earlier ones" if len(names) > MAX_IDS_SHOWN else ""
-        detail = ", ".join(names[-MAX_IDS_SHOWN:]) + more
+        overflow_text = f" and {len(names) - MAX_IDS_SHOWN} earlier ones" if len(names) > MAX_IDS_SHOWN else ""
+        detail = ", ".join(names[-MAX_IDS_SHOWN:]) + overflow_text
         return Reading(at=now, value=len(names), exposure_id=max(exposure_ids, default=None), detail=detail)
 
     def _list_skipped_visits(self, now: datetime, visits: Sequence[tuple[NextVisit, int]]) -> list[str]:
-        arrived_s = {exposure.info.group_id: exposure.first_s for exposure in self._arriving.all() if exposure.info}
-        arrival_cutoff_s = time.monotonic() - self._after.total_seconds()
+        arrival_s_by_group = {
+            exposure.info.group_id: exposure.first_arrival_s
+            for exposure in self._recent_exposures.all()
+            if exposure.info
+        }
+        arrival_cutoff_s = time.monotonic() - self._missing_after.total_seconds()
         last_arrived_announcement_ms = max(
-            (at_ms for visit, at_ms in visits if arrived_s.get(visit.group_id, math.inf) <= arrival_cutoff_s), default=0
+            (
+                announced_ms
+                for visit, announced_ms in visits
+                if arrival_s_by_group.get(visit.group_id, math.inf) <= arrival_cutoff_s
+            ),
+            default=0,
         )
-        for visit, at_ms in visits:
-            if visit.n_images and at_ms < last_arrived_announcement_ms:
+        for visit, announced_ms in visits:
+            if visit.n_images and announced_ms < last_arrived_announcement_ms:
                 self._skipped_at.setdefault(visit.group_id, now)
         self._skipped_at = {
-            group: at
-            for group, at in self._skipped_at.items()
-            if group not in arrived_s and now - at < MISSING_REPORT_PERIOD
+            group_id: skipped_at
+            for group_id, skipped_at in self._skipped_at.items()
+            if group_id not in arrival_s_by_group and now - skipped_at < MISSING_REPORT_PERIOD
         }
-        return [f"visit {one_line(group)}" for group in self._skipped_at]
+        return [f"visit {one_line(group_id)}" for group_id in self._skipped_at]
 
     async def _list_without_raws(self, now: datetime) -> list[int]:
-        waiting = {
+        without_raws = {
             exposure.exposure_id: exposure
-            for exposure in self._arriving.all()
-            if exposure.read_out and exposure.first is None and not exposure.quarantined
+            for exposure in self._recent_exposures.all()
+            if exposure.read_out_names and exposure.first_raw is None and not exposure.quarantine_reasons
         }
-        self._announced_at = {key: at for key, at in self._announced_at.items() if key in waiting}
-        for exposure_id in waiting.keys() - self._announced_at.keys():
+        self._announced_at = {
+            announced_id: announced_at
+            for announced_id, announced_at in self._announced_at.items()
+            if announced_id in without_raws
+        }
+        for exposure_id in without_raws.keys() - self._announced_at.keys():
             self._announced_at[exposure_id] = await asyncio.to_thread(
-                self._find_announcement_time, waiting[exposure_id], now
+                self._find_announcement_time, without_raws[exposure_id], now
             )
         return sorted(
             exposure_id
-            for exposure_id, at in self._announced_at.items()
-            if at is not None and self._after <= now - at < self._after + MISSING_REPORT_PERIOD
+            for exposure_id, announced_at in self._announced_at.items()
+            if announced_at is not None
+            and self._missing_after <= now - announced_at < self._missing_after + MISSING_REPORT_PERIOD
         )
 
-    def _find_announcement_time(self, exposure: OpenExposure, now: datetime) -> datetime | None:
+    def _find_announcement_time(self, exposure: ArrivingExposure, now: datetime) -> datetime | None:
         """Return when an exposure was announced; None if it belongs to a past night or was already processed."""
-        is_past = exposure_id_to_day_obs(exposure.exposure_id) < self._camera.day_obs_at(now - MISSING_REPORT_PERIOD)
-        if is_past or self._results.latest_summary(self._camera.name, exposure.exposure_id) is not None:
+        is_past_night = exposure_id_to_day_obs(exposure.exposure_id) < self._camera.day_obs_at(
+            now - MISSING_REPORT_PERIOD
+        )
+        if is_past_night or self._results.latest_summary(self._camera.name, exposure.exposure_id) is not None:
             return None
-        seen_at = now - timedelta(seconds=time.monotonic() - exposure.first_s)
-        return min(read_modification_time(exposure.read_out_uri) or seen_at, seen_at)
+        seen_at = now - timedelta(seconds=time.monotonic() - exposure.first_arrival_s)
+        return min(read_modification_time(exposure.sensor_list_uri) or seen_at, seen_at)

@@ -1,4 +1,7 @@
-"""Read the values for alert rules from the telemetry archive and from Kafka. A failing source is only reported."""
+"""Read the values for alert rules from the telemetry archive and from Kafka.
+
+If one of them fails, the error is recorded for the affected rules and reading continues.
+"""
 
 import asyncio
 import contextlib
@@ -26,8 +29,8 @@ SENSOR_CHECK_INTERVAL_S = 600.0
 """Time between two checks of whether a rule's telemetry series contains samples of several sensors [s]."""
 
 
-class ExternalValues:
-    """Reads telemetry and Kafka, and passes each new value of a rule to the callback ``add``.
+class ExternalValueReader:
+    """Reads telemetry and Kafka, and passes each new value, with its alert rule, to the callback ``on_value``.
 
     Parameters
     ----------
@@ -39,100 +42,109 @@ class ExternalValues:
         self,
         camera: str,
         rules: Sequence[AlertRule],
-        add: Callable[[AlertRule, Any], Awaitable[None]],
+        on_value: Callable[[AlertRule, Any], Awaitable[None]],
         *,
         telemetry: Mapping[str, Any],
         kafka: KafkaConfig | None,
     ) -> None:
         self._camera = camera
-        self._series = [(rule, rule.telemetry) for rule in rules if rule.telemetry]
-        self._topics = [(rule, rule.kafka) for rule in rules if rule.kafka]
-        self._add = add
-        self._telemetry = telemetry
-        self._kafka = kafka
+        self._telemetry_rules = [(rule, rule.telemetry) for rule in rules if rule.telemetry]
+        self._kafka_rules = [(rule, rule.kafka) for rule in rules if rule.kafka]
+        self._on_value = on_value
+        self._telemetry_config = telemetry
+        self._kafka_config = kafka
         self._relay: Relay | None = None
-        self._faults: dict[str, str] = {}
-        self._sensors: dict[str, dict[str, list[str]]] = {}
+        self._errors_by_rule: dict[str, str] = {}
+        self._mixed_sensors_by_rule: dict[str, dict[str, list[str]]] = {}
 
     def read_mixed_sensors(self, now: datetime) -> dict[str, Reading]:
-        """Return the number of sensors, by rule name, for the rules whose series contains samples of several."""
+        """Return, by rule name, the sensor count of each rule whose telemetry series mixes samples of several sensors."""
         return {
             name: Reading(at=now, value=max(map(len, sensors.values())), detail=describe_mixed_sensors(sensors)[:400])
-            for name, sensors in self._sensors.items()
+            for name, sensors in self._mixed_sensors_by_rule.items()
             if sensors
         }
 
     @property
-    def faults(self) -> dict[str, str]:
+    def errors_by_rule(self) -> dict[str, str]:
         """The reason why a rule receives no values, by rule name."""
         error = self._relay.recent_error if self._relay else None
-        return self._faults | {rule.name: error for rule, _ in self._topics if error}
+        return self._errors_by_rule | {rule.name: error for rule, _ in self._kafka_rules if error}
 
     def readers(self) -> list[Coroutine[Any, Any, None]]:
         """Return coroutines that read until they are cancelled."""
-        return [*(self._poll(*pair) for pair in self._series), *([self._listen()] if self._topics else [])]
+        return [
+            *(self._poll_telemetry(*pair) for pair in self._telemetry_rules),
+            *([self._consume_kafka()] if self._kafka_rules else []),
+        ]
 
-    async def _poll(self, rule: AlertRule, series: SeriesStatistic) -> None:
-        check_sensors_s = time.monotonic()
+    async def _poll_telemetry(self, rule: AlertRule, series: SeriesStatistic) -> None:
+        next_sensor_check_s = time.monotonic()
         while True:
-            if time.monotonic() >= check_sensors_s:
-                check_sensors_s = time.monotonic() + SENSOR_CHECK_INTERVAL_S
+            if time.monotonic() >= next_sensor_check_s:
+                next_sensor_check_s = time.monotonic() + SENSOR_CHECK_INTERVAL_S
                 with contextlib.suppress(RapidError):  # an outage is reported by the next query
-                    self._sensors[rule.name] = await asyncio.to_thread(self._list_sensors, series)
+                    self._mixed_sensors_by_rule[rule.name] = await asyncio.to_thread(self._list_sensors, series)
             try:
                 value = await asyncio.to_thread(self._query, series)
             except RapidError as error:
-                self._faults[rule.name] = error.message
+                self._errors_by_rule[rule.name] = error.message
             else:
-                await self._forward(rule, value, missing=f"{series.measurement} has no new sample of {series.field}")
+                await self._forward(
+                    rule, value, error_if_missing=f"{series.measurement} has no new sample of {series.field}"
+                )
             await asyncio.sleep(series.every_s)
 
     def _list_sensors(self, series: SeriesStatistic) -> dict[str, list[str]]:
-        from rapid.outside.telemetry.influx import open_telemetry  # as in `_query`
+        from rapid.outside.telemetry.influx import open_telemetry  # deferred, because it loads numpy
 
         now = datetime.now(UTC)
         span = timedelta(seconds=max(series.last_s, SENSOR_CHECK_INTERVAL_S))
-        return open_telemetry(self._telemetry).list_sensors(series, now - span, now)
+        return open_telemetry(self._telemetry_config).list_sensors(series, now - span, now)
 
     def _query(self, series: SeriesStatistic) -> Scalar:
         from rapid.outside.telemetry.influx import open_telemetry  # deferred, because it loads numpy
 
-        return open_telemetry(self._telemetry).statistics(series, [datetime.now(UTC)])[0]
+        return open_telemetry(self._telemetry_config).statistics(series, [datetime.now(UTC)])[0]
 
-    async def _listen(self) -> None:
+    async def _consume_kafka(self) -> None:
         reason = "no Kafka broker is configured: set RAPID_KAFKA"
-        if (config := self._kafka) is not None:
-            topics = sorted({source.topic for _, source in self._topics})
+        if (config := self._kafka_config) is not None:
+            topics = sorted({kafka_field.topic for _, kafka_field in self._kafka_rules})
             subscribe = partial(Subscription, config, topics, group=f"{config.group}.{self._camera}.alerts")
             try:
                 self._relay = Relay(subscribe, partial(self._read_record, Decoder(config.schemas)), role="alerts")
                 await self._relay.run(asyncio.Event())
             except ConfigurationError as error:
                 reason = error.message
-        self._faults |= {rule.name: reason for rule, _ in self._topics}
+        self._errors_by_rule |= {rule.name: reason for rule, _ in self._kafka_rules}
         await asyncio.Event().wait()
 
     async def _read_record(self, decoder: Decoder, record: Record) -> RecordOutcome:
         if record.at_ms is not None and datetime.now(UTC).timestamp() - record.at_ms / 1000 > MAX_RECORD_AGE_S:
             return RecordOutcome.IGNORED
-        topic_rules = [(rule, source) for rule, source in self._topics if source.topic == record.topic]
+        topic_rules = [
+            (rule, kafka_field) for rule, kafka_field in self._kafka_rules if kafka_field.topic == record.topic
+        ]
         try:
             message = await asyncio.to_thread(decoder.decode, record.value or b"")
         except RapidError as error:
-            self._faults |= {rule.name: error.message for rule, _ in topic_rules}
+            self._errors_by_rule |= {rule.name: error.message for rule, _ in topic_rules}
             raise
-        for rule, source in topic_rules:
-            if all(is_met(condition, _get_field(message, name)) for name, condition in source.where.items()):
-                value = message if source.field is None else _get_field(message, source.field)
-                await self._forward(rule, value, missing=f"the last message of {source.topic} has no {source.field}")
+        for rule, kafka_field in topic_rules:
+            if all(is_met(condition, _get_field(message, name)) for name, condition in kafka_field.where.items()):
+                value = message if kafka_field.field is None else _get_field(message, kafka_field.field)
+                await self._forward(
+                    rule, value, error_if_missing=f"the last message of {kafka_field.topic} has no {kafka_field.field}"
+                )
         return RecordOutcome.TAKEN
 
-    async def _forward(self, rule: AlertRule, value: Any, *, missing: str) -> None:
+    async def _forward(self, rule: AlertRule, value: Any, *, error_if_missing: str) -> None:
         if rule.counts(value):
-            self._faults.pop(rule.name, None)
-            await self._add(rule, value)
+            self._errors_by_rule.pop(rule.name, None)
+            await self._on_value(rule, value)
         else:
-            self._faults[rule.name] = missing
+            self._errors_by_rule[rule.name] = error_if_missing
 
 
 def _get_field(message: Any, path: str) -> Any:

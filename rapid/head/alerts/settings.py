@@ -12,18 +12,18 @@ from rapid.stores.alerts.site_file import load_alerts
 
 @dataclass(frozen=True)
 class AlertSettings:
-    """The rules of a site, and the sources of their values.
+    """A site's alert rules, and where and how often the values that they test are read.
 
     Attributes
     ----------
     folders
         Folders whose free disk space is monitored.
-    every_s
+    measure_interval_s
         Time between two measurements of the system [s].
-    settle_s
-        Grace period in which a new leader finds the newest raws and queries the external sources [s].
-    first_worker_s
-        Time that the first worker may need to start [s].
+    startup_grace_s
+        Time after a head becomes the leader before it checks for missing exposures or missing telemetry [s].
+    worker_start_timeout_s
+        Time allowed for the first worker to start before "no workers" is reported [s].
     max_exposure_age_s
         Exposures and files that are older than this on arrival count as archival data [s]; None for no limit.
     missing_after_s
@@ -34,8 +34,8 @@ class AlertSettings:
     folders: Sequence[Path] = ()
     telemetry: Mapping[str, Any] = field(default_factory=dict, repr=False)
     kafka: KafkaConfig | None = field(default=None, repr=False)
-    every_s: float = 5.0
-    settle_s: float = 20.0
-    first_worker_s: float = 0.0
+    measure_interval_s: float = 5.0
+    startup_grace_s: float = 20.0
+    worker_start_timeout_s: float = 0.0
     max_exposure_age_s: float | None = None
     missing_after_s: float = 120.0

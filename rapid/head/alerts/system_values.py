@@ -12,7 +12,7 @@ from rapid.stores.alerts.models import Reading
 from rapid.stores.results.store import ResultsStore
 
 MAX_ALARM_AGE = timedelta(days=7)
-"""Maximum age of a trend alarm that raises an alert. Older ones, of which there may be months, are only displayed."""
+"""Maximum age of a trend alarm (a slow change over several nights) that raises an alert. Older ones are only shown."""
 
 
 def read_eviction_policy() -> RedisOperation[str]:
@@ -22,7 +22,7 @@ def read_eviction_policy() -> RedisOperation[str]:
     return fields[-1] if fields else "noeviction"
 
 
-def read_disks(folders: Iterable[Path], now: datetime) -> dict[str, Reading]:
+def read_free_disk_space(folders: Iterable[Path], now: datetime) -> dict[str, Reading]:
     """Return the free space of each disk [%], keyed by the first of the folders that is on that disk."""
     disks: dict[int, tuple[str, Reading]] = {}
     for folder in folders:
@@ -30,14 +30,17 @@ def read_disks(folders: Iterable[Path], now: datetime) -> dict[str, Reading]:
             usage, device = shutil.disk_usage(folder), folder.stat().st_dev
         except OSError:
             continue
-        if size := usage.used + usage.free:  # as `df` counts, without reserved blocks
+        if size := usage.used + usage.free:  # excludes reserved blocks, as `df` does
             disks.setdefault(device, (str(folder), Reading(at=now, value=round(100 * usage.free / size, 1))))
     return dict(disks.values())
 
 
 def read_trend_alarms(results: ResultsStore, camera: str, now: datetime) -> dict[str, Reading]:
-    """Return the number of open alarms by the day that raised them, so that old ones do not hide a new one."""
-    from payloads.trend.models import Alarm, AlarmState  # not needed at the head's start
+    """Count the open trend alarms per observing day on which they were raised.
+
+    Each day gets its own alert, so a new alarm is reported even while the alert of an older day is open.
+    """
+    from payloads.trend.models import Alarm, AlarmState  # deferred, so that the head starts faster
     from rapid.stores.trends.alarms import AlarmStore
 
     by_day: defaultdict[str, list[Alarm]] = defaultdict(list)

@@ -20,10 +20,15 @@ from rapid.board.requests.models import PROMPT, SERIES, RequestSpec
 from rapid.board.requests.store import AsyncRequestBoard
 from rapid.definitions.telemetry import SeriesName
 from rapid.errors import RefusedError, StoreError
-from rapid.head.alerts.arrivals import MissingExposures, is_damaged, is_foreign, read_modification_time
-from rapid.head.alerts.external_values import ExternalValues
+from rapid.head.alerts.arrivals import (
+    MissingExposureFinder,
+    is_damaged_file_error,
+    is_foreign_file_error,
+    read_modification_time,
+)
+from rapid.head.alerts.external_values import ExternalValueReader
 from rapid.head.alerts.settings import AlertSettings
-from rapid.head.alerts.system_values import MAX_ALARM_AGE, read_disks, read_eviction_policy, read_trend_alarms
+from rapid.head.alerts.system_values import MAX_ALARM_AGE, read_eviction_policy, read_free_disk_space, read_trend_alarms
 from rapid.head.services.protocol import LeaderContext, LeaderService
 from rapid.stores.alerts.exposures import AlertExposure, has_no_results, read_history
 from rapid.stores.alerts.models import Alert, AlertCondition, Reading
@@ -38,14 +43,14 @@ log = structlog.get_logger()
 RETRY_DELAY_S = 10.0
 """Delay before the alerting restarts after an unexpected error."""
 
-N_VISITS = 20
+N_ANNOUNCED_VISITS = 20
 """Number of the newest announced visits that are compared with the exposures."""
 
 N_RECENT_SUMMARIES = 20
 """Number of most recently stored summaries that a new leader reads."""
 
 
-class AlertWatch(LeaderService):
+class AlertService(LeaderService):
     """Leader service that evaluates the alert rules of a camera."""
 
     name = "alerts"
@@ -55,26 +60,26 @@ class AlertWatch(LeaderService):
         self._camera = context.camera
         self._board = context.board
         self._results = context.results
-        self._store = AlertStore(context.results.engine)
-        self._nights = NightStateStore(context.results.engine)
+        self._alert_store = AlertStore(context.results.engine)
+        self._night_states = NightStateStore(context.results.engine)
         self._settings = settings
-        self._arriving = context.exposures
+        self._recent_exposures = context.exposures
         self._started_at = datetime.now(UTC)
         self._monitor = Monitor(context.camera, settings.rules, now=self._started_at)
-        self._missing = MissingExposures(
-            context.camera, context.results, self._arriving, after_s=settings.missing_after_s
+        self._missing_exposure_finder = MissingExposureFinder(
+            context.camera, context.results, self._recent_exposures, missing_after_s=settings.missing_after_s
         )
-        self._failures: dict[int, str] = {}
-        """The error of each exposure with a failed job since the last exposure that had results."""
-        self._external = ExternalValues(
+        self._errors_by_exposure: dict[int, str] = {}
+        """Error message of each exposure that had a failed job since the last exposure with results, by exposure id."""
+        self._external_reader = ExternalValueReader(
             context.camera.name, settings.rules, self._add_value, telemetry=settings.telemetry, kafka=settings.kafka
         )
-        self._arrived_at: datetime | None = None
+        self._last_arrival_at: datetime | None = None
         self._n_unreadable = 0
-        self._workers_due_s = time.monotonic() + settings.first_worker_s
-        self._stored: list[AlertCondition] | None = None
+        self._worker_start_deadline_s = time.monotonic() + settings.worker_start_timeout_s
+        self._stored_conditions: list[AlertCondition] | None = None
         self._severities: dict[str, tuple[str, bool]] = {}
-        self._storing = asyncio.Lock()
+        self._store_lock = asyncio.Lock()
 
     async def run(self) -> None:
         """Evaluate the rules until cancelled. After a `StoreError`, a new call continues from the stored alerts."""
@@ -83,7 +88,10 @@ class AlertWatch(LeaderService):
                 async with self._board.feed.follow(lambda event: event.kind is not EventKind.JOB_STARTED) as follower:
                     await self._restore()
                     await run_until_first_ends(
-                        self._follow(follower), self._measure_system(), self._measure_disks(), *self._external.readers()
+                        self._follow_events(follower),
+                        self._measure_system(),
+                        self._measure_disks(),
+                        *self._external_reader.readers(),
                     )
             except (StoreError, RefusedError):
                 raise
@@ -94,14 +102,17 @@ class AlertWatch(LeaderService):
     async def _restore(self) -> None:
         now, rules = datetime.now(UTC), self._settings.rules
         since = now - max(RESEND_WINDOW, timedelta(seconds=max((rule.cooldown_s for rule in rules), default=0.0)))
-        alerts = await asyncio.to_thread(self._store.latest, self._camera.name, since=since)
+        alerts = await asyncio.to_thread(self._alert_store.latest, self._camera.name, since=since)
         history = await asyncio.to_thread(self._read_history)
-        self._monitor, self._stored = Monitor(self._camera, rules, now=now, alerts=alerts, history=history), None
-        self._severities = _severities(alert.trouble for alert in alerts if alert.is_open)
+        self._monitor, self._stored_conditions = (
+            Monitor(self._camera, rules, now=now, alerts=alerts, history=history),
+            None,
+        )
+        self._severities = _get_severities(alert.trouble for alert in alerts if alert.is_open)
         await self._read_night_state()
         for rule in rules:
-            if rule.system is SystemValue.N_UNREADABLE and (last := self._monitor.engine.newest(rule)):
-                self._n_unreadable, self._arrived_at = int(last.value or 0), last.at
+            if rule.system is SystemValue.N_UNREADABLE and (last_reading := self._monitor.engine.newest(rule)):
+                self._n_unreadable, self._last_arrival_at = int(last_reading.value or 0), last_reading.at
         for alert in alerts:
             await self._start_analysis(alert)
 
@@ -120,20 +131,24 @@ class AlertWatch(LeaderService):
     def _mark_if_archival(self, exposure: AlertExposure) -> AlertExposure:
         """Return the exposure, marked as not current if it is archival data.
 
-        A simulated night has any date, so its exposures are current unless their files were there before the start.
+        A simulated night can have any date. Its exposures count as current unless their files predate this service.
         """
-        if not self._is_old(exposure.taken_at, now=exposure.known_at):
+        if not self._is_archival(exposure.taken_at, now=exposure.known_at):
             return exposure
-        if exposure.values.get("simulated") and (arrived := self._arriving.find(exposure.exposure_id)):
-            written_at = read_modification_time(arrived.first.uri) if arrived.first else None
+        if exposure.values.get("simulated") and (
+            arriving_exposure := self._recent_exposures.find(exposure.exposure_id)
+        ):
+            written_at = (
+                read_modification_time(arriving_exposure.first_raw.uri) if arriving_exposure.first_raw else None
+            )
             return replace(exposure, is_current=written_at is not None and written_at >= self._started_at)
         return replace(exposure, is_current=False)
 
-    def _is_old(self, moment: datetime | None, *, now: datetime) -> bool:
+    def _is_archival(self, moment: datetime | None, *, now: datetime) -> bool:
         limit_s = self._settings.max_exposure_age_s
         return limit_s is not None and moment is not None and (now - moment).total_seconds() > limit_s
 
-    async def _follow(self, follower: Follower) -> None:
+    async def _follow_events(self, follower: Follower) -> None:
         while True:
             events = await follower.read()
             if any(event.data.get("what") == NIGHT_STATE for event in events):
@@ -150,14 +165,18 @@ class AlertWatch(LeaderService):
         exposure = await asyncio.to_thread(self._mark_if_archival, AlertExposure.from_summary(summary))
         self._monitor.add_exposure(exposure, now=datetime.now(UTC))
         await self._evaluate()
-        await self._resume_night()
+        await self._resume_night_if_observing()
         self._monitor.update_readings()
         if summary.n_finished:
-            self._failures.clear()
+            self._errors_by_exposure.clear()
             self._set_system_value(SystemValue.N_FAILED_EXPOSURES, 0)
-        elif has_no_results(summary) and exposure.is_current and (error := self._failures.get(summary.exposure)):
+        elif (
+            has_no_results(summary)
+            and exposure.is_current
+            and (error := self._errors_by_exposure.get(summary.exposure))
+        ):
             self._set_system_value(
-                SystemValue.N_FAILED_EXPOSURES, len(self._failures), error, exposure_id=summary.exposure
+                SystemValue.N_FAILED_EXPOSURES, len(self._errors_by_exposure), error, exposure_id=summary.exposure
             )
         await self._evaluate()
 
@@ -166,44 +185,48 @@ class AlertWatch(LeaderService):
         changed: dict[BatchKey, None] = {}
         for event in events:
             if event.kind is EventKind.RAW_QUARANTINED:
-                self._arrived_at = datetime.now(UTC)
+                self._last_arrival_at = datetime.now(UTC)
                 await self._count_unreadable(event.data.get("code"), event.data.get("reason"), event.data.get("uri"))
             if not event.batch_id or not event.batch_id.startswith(f"{PROMPT}."):
                 continue
             key, code = BatchKey.parse(event.batch_id), event.data.get("code")
-            if event.kind is EventKind.JOB_FAILED and not is_foreign(code):
-                self._failures[key.exposure_id] = str(event.data.get("message") or code)[:160]
-                raw = arrived.first if (arrived := self._arriving.find(key.exposure_id)) else None
+            if event.kind is EventKind.JOB_FAILED and not is_foreign_file_error(code):
+                self._errors_by_exposure[key.exposure_id] = str(event.data.get("message") or code)[:160]
+                raw = (
+                    arriving_exposure.first_raw
+                    if (arriving_exposure := self._recent_exposures.find(key.exposure_id))
+                    else None
+                )
                 await self._count_unreadable(code or "failed", event.data.get("message"), raw and raw.uri)
             elif event.kind is EventKind.JOB_FINISHED and self._n_unreadable:
                 self._set_unreadable(0, "")
             elif event.kind is EventKind.EXPOSURE_POSTED and self._monitor.recent.is_new(key.exposure_id):
-                self._arrived_at = datetime.now(UTC)
+                self._last_arrival_at = datetime.now(UTC)
             elif event.kind in {EventKind.SUMMARY_READY, EventKind.PRODUCTS_ADDED}:
                 changed[key] = None
         return list(changed)
 
     async def _count_unreadable(self, code: object, reason: object, uri: object) -> None:
-        if is_damaged(code):
+        if is_damaged_file_error(code):
             written_at = await asyncio.to_thread(read_modification_time, str(uri)) if uri else None
-            if not self._is_old(written_at, now=datetime.now(UTC)):
+            if not self._is_archival(written_at, now=datetime.now(UTC)):
                 self._set_unreadable(self._n_unreadable + 1, reason)
 
-    def _set_unreadable(self, n: int, reason: object) -> None:
-        self._n_unreadable = n
-        self._set_system_value(SystemValue.N_UNREADABLE, n, str(reason)[:160])
+    def _set_unreadable(self, n_unreadable: int, reason: object) -> None:
+        self._n_unreadable = n_unreadable
+        self._set_system_value(SystemValue.N_UNREADABLE, n_unreadable, str(reason)[:160])
 
-    # The state of the night
+    # The night's state, as set by the observers
 
     async def _read_night_state(self) -> None:
-        self._monitor.set_night(await asyncio.to_thread(self._nights.current, self._camera.name))
-        await self._resume_night()
+        self._monitor.set_night(await asyncio.to_thread(self._night_states.current, self._camera.name))
+        await self._resume_night_if_observing()
 
-    async def _resume_night(self) -> None:
-        if change := self._monitor.find_resumption():
-            self._monitor.set_night(change)
-            await asyncio.to_thread(self._nights.put, self._camera.name, change)
-            await self._board.publish(EventKind.LOG_CHANGED, data=change.to_event())
+    async def _resume_night_if_observing(self) -> None:
+        if resumed_state := self._monitor.find_resumption():
+            self._monitor.set_night(resumed_state)
+            await asyncio.to_thread(self._night_states.put, self._camera.name, resumed_state)
+            await self._board.publish(EventKind.LOG_CHANGED, data=resumed_state.to_event())
 
     # System values and external values
 
@@ -214,20 +237,20 @@ class AlertWatch(LeaderService):
         self._monitor.engine.set_system(name, {"": reading})
 
     async def _measure_system(self) -> None:
-        grace_end_s = time.monotonic() + self._settings.settle_s
+        grace_end_s = time.monotonic() + self._settings.startup_grace_s
         started_ms, can_query_config = await self._board.now_ms(), True
         while True:
             now = datetime.now(UTC)
             status = await self._board.status()
             n_workers = len(status.workers)
-            if n_workers or time.monotonic() >= self._workers_due_s:
-                self._workers_due_s = 0.0
+            if n_workers or time.monotonic() >= self._worker_start_deadline_s:
+                self._worker_start_deadline_s = 0.0
                 self._set_system_value(SystemValue.N_WORKERS, n_workers)
                 self._set_system_value(
                     SystemValue.N_OVERDUE_SUMMARIES, await self._board.execute(count_overdue_summaries, status)
                 )
             if can_query_config:
-                can_query_config = False  # a managed Redis service refuses the CONFIG command
+                can_query_config = False  # stays False if CONFIG is refused, as by managed Redis services
                 with contextlib.suppress(StoreError):
                     self._set_system_value(
                         SystemValue.EVICTION_POLICY, await self._board.connection.run(read_eviction_policy())
@@ -235,15 +258,21 @@ class AlertWatch(LeaderService):
                     can_query_config = True
             if time.monotonic() >= grace_end_s:
                 await self._read_night_state()  # in case its event was lost
-                self._monitor.update_missed_cadences(now, arrived_at=self._arrived_at)
-                visits = await self._board.execute(get_announced, N_VISITS)
+                self._monitor.update_missed_cadences(now, arrived_at=self._last_arrival_at)
+                visits = await self._board.execute(get_announced, N_ANNOUNCED_VISITS)
                 # Skip the visits that were announced before this head started: an earlier head may have received
                 # their raws, so they would be reported as missing by mistake.
-                missing = await self._missing.measure(now, [pair for pair in visits if pair[1] >= started_ms])
+                missing = await self._missing_exposure_finder.measure(
+                    now, [announcement for announcement in visits if announcement[1] >= started_ms]
+                )
                 self._monitor.engine.set_system(SystemValue.N_MISSING_EXPOSURES, {"": missing})
-                rule_errors = [f"{rule}: {reason}" for rule, reason in sorted(self._external.faults.items())]
+                rule_errors = [
+                    f"{rule}: {reason}" for rule, reason in sorted(self._external_reader.errors_by_rule.items())
+                ]
                 self._set_system_value(SystemValue.N_RULES_WITHOUT_DATA, len(rule_errors), "; ".join(rule_errors)[:400])
-                self._monitor.engine.set_system(SystemValue.N_MIXED_SENSORS, self._external.read_mixed_sensors(now))
+                self._monitor.engine.set_system(
+                    SystemValue.N_MIXED_SENSORS, self._external_reader.read_mixed_sensors(now)
+                )
                 alarms = await asyncio.to_thread(read_trend_alarms, self._results, self._camera.name, now)
                 # Processing archival calibrations raises alarms now for nights long past. Ignore those nights.
                 if self._settings.max_exposure_age_s is not None:
@@ -251,14 +280,14 @@ class AlertWatch(LeaderService):
                     alarms = {day: reading for day, reading in alarms.items() if int(day) >= first_day}
                 self._monitor.engine.set_system(SystemValue.N_TREND_ALARMS, alarms)
             await self._evaluate()
-            await asyncio.sleep(self._settings.every_s)
+            await asyncio.sleep(self._settings.measure_interval_s)
 
     async def _measure_disks(self) -> None:
         """Measure the disks in a separate task, because a hanging network disk must not block the other alerts."""
         while True:
-            disks = await asyncio.to_thread(read_disks, self._settings.folders, datetime.now(UTC))
+            disks = await asyncio.to_thread(read_free_disk_space, self._settings.folders, datetime.now(UTC))
             self._monitor.engine.set_system(SystemValue.DISK_FREE_PERCENT, disks)
-            await asyncio.sleep(self._settings.every_s)
+            await asyncio.sleep(self._settings.measure_interval_s)
 
     async def _add_value(self, rule: AlertRule, value: Any) -> None:
         self._monitor.engine.add_value(rule, value, at=datetime.now(UTC))
@@ -267,33 +296,37 @@ class AlertWatch(LeaderService):
     # Alerts
 
     async def _evaluate(self, *, only_urgent: bool = False) -> None:
-        """Store and publish changes. ``only_urgent`` skips mere updates of readings, which Kafka may send rapidly."""
-        async with self._storing:
+        """Evaluate the rules, then store and publish the alerts that changed.
+
+        With ``only_urgent``, nothing is stored unless an alert opened, closed, or changed its severity or provisional
+        state. This is for Kafka values, which may arrive at a high rate.
+        """
+        async with self._store_lock:
             now = datetime.now(UTC)
             conditions = self._monitor.decide(now)
-            old_severities, new_severities = self._severities, _severities(conditions)
-            if conditions == self._stored or (only_urgent and old_severities == new_severities):
+            old_severities, new_severities = self._severities, _get_severities(conditions)
+            if conditions == self._stored_conditions or (only_urgent and old_severities == new_severities):
                 return
             changed = await asyncio.to_thread(
-                self._store.reconcile,
+                self._alert_store.reconcile,
                 self._camera.name,
                 conditions,
                 now=now,
                 day_obs=self._monitor.recent.day_obs(now),
                 resolutions=dict(self._monitor.engine.resolutions),
             )
-            self._stored, self._severities = conditions, new_severities
+            self._stored_conditions, self._severities = conditions, new_severities
             for alert in changed:
                 is_transition = now in {alert.begun_at, alert.raised_at, alert.over_at}
-                is_final = old_severities.get(alert.trouble.key) != new_severities.get(alert.trouble.key)
-                data = alert.to_event(alert.status if is_transition else "final" if is_final else "update")
+                has_changed_state = old_severities.get(alert.trouble.key) != new_severities.get(alert.trouble.key)
+                data = alert.to_event(alert.status if is_transition else "final" if has_changed_state else "update")
                 if is_transition:
                     log.warning("alert", **data)
                 await self._start_analysis(alert)
                 await self._board.publish(EventKind.LOG_CHANGED, data=data)
 
     async def _start_analysis(self, alert: Alert) -> None:
-        """Post the request for an alert's analysis, unless it was already posted."""
+        """Submit the analysis request that an alert's rule asks for, unless it was already submitted."""
         rule = next((rule for rule in self._settings.rules if rule.name == alert.trouble.rule), None)
         if rule is None or rule.analysis is None or alert.request_id is not None or not alert.is_open:
             return
@@ -308,12 +341,12 @@ class AlertWatch(LeaderService):
             }
         )
         with contextlib.suppress(QueueFullError):  # tried again at the alert's next change
-            ticket = await AsyncRequestBoard(self._board.connection, self._camera.name).post(
+            request_id = await AsyncRequestBoard(self._board.connection, self._camera.name).post(
                 spec, by=rule.name, door="rule"
             )
-            await asyncio.to_thread(self._store.link_analysis, self._camera.name, alert.id, ticket)
+            await asyncio.to_thread(self._alert_store.link_analysis, self._camera.name, alert.id, request_id)
 
 
-def _severities(conditions: Iterable[AlertCondition]) -> dict[str, tuple[str, bool]]:
+def _get_severities(conditions: Iterable[AlertCondition]) -> dict[str, tuple[str, bool]]:
     """Return, by alert key, the properties whose change receivers must learn of immediately."""
     return {condition.key: (condition.severity, condition.is_provisional) for condition in conditions}

@@ -1,4 +1,4 @@
-"""Find the detectors with enough usable exposures for a calib, and the reasons for the others.
+"""Find the detectors that have enough usable exposures to build a calib, and explain why the other detectors do not.
 
 A detector that was off or is excluded in its exposures is not a failure: it gets no job, and the build covers the other
 detectors. When a job runs, it checks the exclusions again (`rapid.worker.child`).
@@ -18,7 +18,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.calib_keys import calib_key
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.models import Pipeline
-from rapid.head.calibs.decide import CalibGroup
+from rapid.head.calibs.decide import CalibSequence
 from rapid.head.calibs.ungrouped_sequences import MIN_DARK_TIME_FRACTION
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from rapid.stores.exclusions.decide import begin_utc, choose_excluded
@@ -32,33 +32,33 @@ NO_USABLE_INPUT = "no usable input"
 
 @dataclass(frozen=True)
 class BuildInputs:
-    """The inputs with which a build can be posted.
+    """The inputs with which a build can be enqueued.
 
     Attributes
     ----------
     raws
-        Raw of the newest exposure, by detector, for detectors with enough exposures.
-    unusable
+        URI of the newest exposure's raw, for each detector that has enough usable exposures.
+    unusable_reasons
         Reason why each of the other detectors has no calib.
-    used
-        Usable exposures among the requested ones, by detector.
+    usable_exposures
+        Ids of the exposures that the build can use, by detector.
     """
 
     raws: dict[int, str]
-    unusable: dict[int, str]
-    used: dict[int, tuple[int, ...]] = field(default_factory=dict)
+    unusable_reasons: dict[int, str]
+    usable_exposures: dict[int, tuple[int, ...]] = field(default_factory=dict)
 
-    def has_same_inputs(self, built: DetectorResult) -> bool:
+    def has_same_inputs(self, build_result: DetectorResult) -> bool:
         """Return whether a detector's earlier build used the same exposures as a new build would."""
-        return tuple(built.provenance.inputs) == self.used.get(built.detector)
+        return tuple(build_result.provenance.inputs) == self.usable_exposures.get(build_result.detector)
 
-    def batch(self, key: BatchKey, pipeline: Pipeline, **fields: Any) -> BatchSpec:
-        """Return the batch of the build; ``fields`` are its other fields."""
+    def make_batch_spec(self, key: BatchKey, pipeline: Pipeline, **fields: Any) -> BatchSpec:
+        """Return the specification of the batch that builds the calib; ``fields`` are passed on to `BatchSpec`."""
         limit_ms = int(pipeline.time_limit_s * 1000)
         return BatchSpec(
             key=key,
-            expected=frozenset(self.raws.keys() | self.unusable.keys()),
-            excluded=self.unusable,
+            expected=frozenset(self.raws.keys() | self.unusable_reasons.keys()),
+            excluded=self.unusable_reasons,
             raws=self.raws,
             pool=pipeline.pool,
             time_limit_ms=limit_ms,
@@ -72,7 +72,7 @@ def find_build_inputs(
     results: ResultsStore,
     camera: Camera,
     kind: str,
-    members: tuple[int, ...],
+    exposure_ids: tuple[int, ...],
     *,
     detectors: Collection[int] | None = None,
     min_inputs: int | None = None,
@@ -81,34 +81,38 @@ def find_build_inputs(
 
     Parameters
     ----------
-    members
+    exposure_ids
         Exposures to build from, in order; all have been processed.
     detectors
         Detectors to build for; None for all that were read out.
     min_inputs
-        Minimum number of usable exposures. The default is that of the kind.
+        Minimum number of usable exposures. The default depends on the kind of calib.
     """
-    newest = results.results(members[-1], camera=camera.name)
-    raws = _collect_raws(newest)
-    excluded = _find_exclusions(results, camera, members)
+    newest_results = results.results(exposure_ids[-1], camera=camera.name)
+    raws = _collect_raws(newest_results)
+    excluded = _find_exclusions(results, camera, exposure_ids)
     candidates = raws.keys() | excluded.keys()
     selected = {
         detector
         for detector in (candidates if detectors is None else candidates & set(detectors))
         if detector in camera.by_id and camera.by_id[detector].purpose is not Purpose.GUIDER
     }
-    needed = calib_kind(kind).min_inputs if min_inputs is None else min_inputs
-    unusable = {
+    n_required = calib_kind(kind).min_inputs if min_inputs is None else min_inputs
+    unusable_reasons = {
         detector: reason
         for detector in sorted(selected)
-        if (reason := explain_unusable(members, excluded.get(detector, {}), needed=needed, has_newest=detector in raws))
+        if (
+            reason := explain_unusable(
+                exposure_ids, excluded.get(detector, {}), min_inputs=n_required, has_newest_exposure=detector in raws
+            )
+        )
     }
-    usable_detectors = sorted(selected - unusable.keys())
-    used = {
-        detector: tuple(exposure for exposure in members if exposure not in excluded.get(detector, {}))
+    usable_detectors = sorted(selected - unusable_reasons.keys())
+    usable_exposures = {
+        detector: tuple(exposure for exposure in exposure_ids if exposure not in excluded.get(detector, {}))
         for detector in usable_detectors
     }
-    return BuildInputs({detector: raws[detector] for detector in usable_detectors}, unusable, used)
+    return BuildInputs({detector: raws[detector] for detector in usable_detectors}, unusable_reasons, usable_exposures)
 
 
 def find_late_calibs(results: ResultsStore, camera: Camera, key: BatchKey) -> dict[int, set[str]]:
@@ -117,61 +121,72 @@ def find_late_calibs(results: ResultsStore, camera: Camera, key: BatchKey) -> di
     For example, a master dark may have been built before the master bias that it should have used. The replacement
     of a bad calib does not count, because `rapid calib redo` reprocesses the affected results.
     """
-    late: dict[int, set[str]] = {}
-    needed = _list_applied_kinds(key.pipeline)
-    for built in results.results(key.exposure_id, camera=camera.name, run=key.run, pipeline=key.pipeline):
-        for kind in needed:
-            for record in _find_valid_calib(results, built, kind):
-                used = built.provenance.calibs.get(kind)
-                if used == record.calib_id or built.finished_at is None or record.created_at <= built.finished_at:
+    late_calib_ids: dict[int, set[str]] = {}
+    applied_kinds = _list_applied_kinds(key.pipeline)
+    for build_result in results.results(key.exposure_id, camera=camera.name, run=key.run, pipeline=key.pipeline):
+        for kind in applied_kinds:
+            for record in _find_valid_calib(results, build_result, kind):
+                applied_calib_id = build_result.provenance.calibs.get(kind)
+                if (
+                    applied_calib_id == record.calib_id
+                    or build_result.finished_at is None
+                    or record.created_at <= build_result.finished_at
+                ):
                     continue
-                if used is None or results.calib(camera.name, used).valid_from < record.valid_from:
-                    late.setdefault(built.detector, set()).add(record.calib_id)
-    return late
+                if (
+                    applied_calib_id is None
+                    or results.calib(camera.name, applied_calib_id).valid_from < record.valid_from
+                ):
+                    late_calib_ids.setdefault(build_result.detector, set()).add(record.calib_id)
+    return late_calib_ids
 
 
-def find_blocking_reason(results: ResultsStore, camera: Camera, group: CalibGroup) -> str | None:
+def find_blocking_reason(results: ResultsStore, camera: Camera, sequence: CalibSequence) -> str | None:
     """Return why a calib cannot be built yet; None if it can.
 
     Without overscan, only a master bias can remove the ADC's offset from darks and flats.
     """
-    if group.kind not in {"dark", "flat"} or all(amp.has_overscan for amp in camera.detectors[0].amps):
+    if sequence.kind not in {"dark", "flat"} or all(amp.has_overscan for amp in camera.detectors[0].amps):
         return None
-    metadata = _read_metadata(results, camera.name, group.members[-1])
+    metadata = _read_metadata(results, camera.name, sequence.exposure_ids[-1])
     key = calib_key("bias", metadata)
     if results.calibs(camera.name, kind="bias", physical_filter=key, at=metadata.begin, limit=1):
         return None
     return f"it needs a bias, because the camera has no overscan: take three or more biases {key}".rstrip()
 
 
-def has_longer_dark(results: ResultsStore, camera: Camera, group: CalibGroup) -> bool:
-    """Return whether a sequence's darks are too short to replace the valid dark, which may be of an earlier night."""
-    if group.image_type != "dark":
+def has_longer_dark(results: ResultsStore, camera: Camera, sequence: CalibSequence) -> bool:
+    """Return whether the master dark in use has a much longer exposure time, so these darks must not replace it."""
+    if sequence.image_type != "dark":
         return False
 
-    def time_s(exposure: int) -> float:
+    def exposure_time_s(exposure: int) -> float:
         summaries = results.summary_versions(camera.name, exposure)
         return max((summary.metadata.exposure_time_s or 0.0 for summary in summaries), default=0.0)
 
-    valid_darks = results.calibs(camera.name, kind="dark", physical_filter=group.calib_key, at=group.since, limit=1)
+    valid_darks = results.calibs(
+        camera.name, kind="dark", physical_filter=sequence.calib_key, at=sequence.valid_from, limit=1
+    )
     return any(
-        time_s(group.members[-1]) < MIN_DARK_TIME_FRACTION * time_s(summary.inputs[-1])
+        exposure_time_s(sequence.exposure_ids[-1]) < MIN_DARK_TIME_FRACTION * exposure_time_s(summary.inputs[-1])
         for summary in valid_darks
         if summary.inputs
     )
 
 
-def used_current_calibs(results: ResultsStore, built: DetectorResult) -> bool:
+def used_current_calibs(results: ResultsStore, build_result: DetectorResult) -> bool:
     """Return whether an earlier build used the currently valid calibs. Withdrawn ones without a replacement are ignored."""
-    needed = _list_applied_kinds(built.pipeline)
+    applied_kinds = _list_applied_kinds(build_result.pipeline)
     current_calibs = {
-        record.kind: record.calib_id for kind in needed for record in _find_valid_calib(results, built, kind)
+        record.kind: record.calib_id
+        for kind in applied_kinds
+        for record in _find_valid_calib(results, build_result, kind)
     }
-    return current_calibs.items() <= built.provenance.calibs.items()
+    return current_calibs.items() <= build_result.provenance.calibs.items()
 
 
 def explain_unusable(
-    members: tuple[int, ...], excluded: Mapping[int, str], *, needed: int, has_newest: bool
+    exposure_ids: tuple[int, ...], excluded: Mapping[int, str], *, min_inputs: int, has_newest_exposure: bool
 ) -> str | None:
     """Return the reason why no calib can be built from a detector's exposures, or None.
 
@@ -179,31 +194,35 @@ def explain_unusable(
     ----------
     excluded
         Excluded exposures, with the reason.
-    needed
+    min_inputs
         Minimum number of exposures.
-    has_newest
+    has_newest_exposure
         Whether the detector has a result for the newest exposure. A build's job is enqueued with that exposure's raw.
 
     Examples
     --------
-    >>> explain_unusable((1, 2), {1: "off", 2: "off"}, needed=2, has_newest=False)
+    >>> explain_unusable((1, 2), {1: "off", 2: "off"}, min_inputs=2, has_newest_exposure=False)
     'no usable input: off'
-    >>> explain_unusable((1, 2, 3), {1: "light", 3: "light"}, needed=2, has_newest=True)
+    >>> explain_unusable((1, 2, 3), {1: "light", 3: "light"}, min_inputs=2, has_newest_exposure=True)
     'no usable input: 1 of 3 exposures is left, 2 are needed; 1, 3: light'
     """
     reasons: dict[str, list[int]] = {}
-    for exposure in members:
+    for exposure in exposure_ids:
         if exposure in excluded:
             reasons.setdefault(excluded[exposure], []).append(exposure)
-    n_left = len(members) - sum(len(exposures) for exposures in reasons.values())
+    n_left = len(exposure_ids) - sum(len(exposures) for exposures in reasons.values())
     if n_left == 0:
         return f"{NO_USABLE_INPUT}: {'; '.join(reasons)}"[:300]
     details = "; ".join(f"{', '.join(map(str, exposures[:5]))}: {reason}" for reason, exposures in reasons.items())
-    if n_left < needed:
-        left = f"{n_left} of {len(members)} exposures {'is' if n_left == 1 else 'are'} left, {needed} are needed"
-        return f"{NO_USABLE_INPUT}: {left}; {details}"[:300]
-    if not has_newest:
-        return f"{NO_USABLE_INPUT} in the newest exposure; {details or members[-1]}; build it from the others"[:300]
+    if n_left < min_inputs:
+        count_text = (
+            f"{n_left} of {len(exposure_ids)} exposures {'is' if n_left == 1 else 'are'} left, {min_inputs} are needed"
+        )
+        return f"{NO_USABLE_INPUT}: {count_text}; {details}"[:300]
+    if not has_newest_exposure:
+        return f"{NO_USABLE_INPUT} in the newest exposure; {details or exposure_ids[-1]}; build it from the others"[
+            :300
+        ]
     return None
 
 
@@ -212,12 +231,21 @@ def _read_metadata(results: ResultsStore, camera: str, exposure: int) -> StoredM
     return summaries[0].metadata if summaries else StoredMetadata({})
 
 
-def _find_valid_calib(results: ResultsStore, built: DetectorResult, kind: str) -> list[CalibRecord]:
-    """Return the calib of a kind that a build would get now, if there is one."""
-    has_modes = load_camera(built.camera).readout != Readout()
-    key = calib_key(kind, _read_metadata(results, built.camera, built.exposure)) if has_modes else ""
+def _find_valid_calib(results: ResultsStore, build_result: DetectorResult, kind: str) -> list[CalibRecord]:
+    """Return the calib of a kind that the build would apply if it ran now, as a list of zero or one records."""
+    has_readout_modes = load_camera(build_result.camera).readout != Readout()
+    key = (
+        calib_key(kind, _read_metadata(results, build_result.camera, build_result.exposure))
+        if has_readout_modes
+        else ""
+    )
     return results.calibs(
-        built.camera, kind=kind, detector=built.detector, physical_filter=key, at=built.begin, limit=1
+        build_result.camera,
+        kind=kind,
+        detector=build_result.detector,
+        physical_filter=key,
+        at=build_result.begin,
+        limit=1,
     )
 
 
@@ -226,24 +254,26 @@ def _list_applied_kinds(pipeline: str) -> list[str]:
     return [name for name in calib_kind(pipeline.removeprefix("build_")).needs if not calib_kind(name).is_per_filter]
 
 
-def _collect_raws(newest: list[DetectorResult]) -> dict[int, str]:
-    return {result.detector: result.provenance.raw for result in newest if not result.pipeline.startswith("build_")}
+def _collect_raws(newest_results: list[DetectorResult]) -> dict[int, str]:
+    return {
+        result.detector: result.provenance.raw for result in newest_results if not result.pipeline.startswith("build_")
+    }
 
 
-def _find_exclusions(results: ResultsStore, camera: Camera, members: tuple[int, ...]) -> dict[int, dict[int, str]]:
+def _find_exclusions(results: ResultsStore, camera: Camera, exposure_ids: tuple[int, ...]) -> dict[int, dict[int, str]]:
     """Return the exposures excluded from builds, with the reason, by detector."""
     excluded: dict[int, dict[int, str]] = {}
     exclusions, bad_exposures = ExclusionStore(results.engine), BadExposureStore(results.engine)
-    for exposure in members:
+    for exposure in exposure_ids:
         summaries = [
             entry
             for entry in results.summary_versions(camera.name, exposure)
             if not entry.pipeline.startswith("build_")
         ]
         reasons = _find_missing_results(summaries)
-        begins = [begin for entry in summaries if (begin := entry.metadata.begin) is not None]
-        if begins:
-            begin = begin_utc(begins[0], now=datetime.now(UTC))
+        start_times = [begin for entry in summaries if (begin := entry.metadata.begin) is not None]
+        if start_times:
+            begin = begin_utc(start_times[0], now=datetime.now(UTC))
             reasons |= choose_excluded(exclusions.active(camera.name, begin), camera, begin).detectors
         for entry in bad_exposures.listed(camera.name, exposure=exposure, limit=len(camera.detectors) + 1):
             reasons |= dict.fromkeys(camera.by_id if entry.detector is None else (entry.detector,), entry.description)

@@ -1,4 +1,4 @@
-"""Enqueue builds of calibs when the afternoon's sequences are complete. This is a task of the leading head."""
+"""Enqueue the builds of calibs when their calibration sequences are complete. Only the leading head does this."""
 
 import asyncio
 import math
@@ -15,8 +15,8 @@ from rapid.board.dispatch.redo import RedoSkipped
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.head.calibs.build_inputs import find_build_inputs, find_late_calibs
-from rapid.head.calibs.decide import SEQUENCE_TYPES, CalibGroup, choose_builds
-from rapid.head.calibs.late_calibs import LateCalibs
+from rapid.head.calibs.decide import SEQUENCE_TYPES, CalibSequence, choose_builds
+from rapid.head.calibs.late_calibs import LateCalibReprocessor
 from rapid.head.calibs.planner import BuildPlanner, make_build_key
 from rapid.head.services.protocol import LeaderContext, LeaderService, ServiceSettings
 from rapid.stores.exclusions.rule_store import RuleStore
@@ -27,7 +27,7 @@ log = structlog.get_logger()
 
 CALIBRATION_PIPELINES = frozenset({"bias", "dark", "flat"})
 
-UNGROUPED_INTERVAL_S = 4.0
+UNGROUPED_POLL_INTERVAL_S = 4.0
 """Interval between checks of a sequence without a GROUPID [s]. It is polled because no event marks its end."""
 
 MISSING_RAWS_TIMEOUT_MS = 120_000
@@ -45,10 +45,10 @@ class CalibBuilder(LeaderService):
         self._results = context.results
         self._planner = BuildPlanner(context.results, context.camera, context.registry)
         self._batches = context.batches
-        self._next_check_s: dict[int, float] = {}  # by night, on the monotonic clock
+        self._next_check_s: dict[int, float] = {}  # by day_obs, on the monotonic clock
         self._rebuilt: set[tuple[str, int, frozenset[str]]] = set()
-        """Builds that were repeated for calibs that came late: kind, last exposure, and these calibs."""
-        self._late = LateCalibs(context.batches, context.registry)
+        """Builds that were repeated because an input calib came late, as (kind, last exposure id, late calib ids)."""
+        self._late_calib_reprocessor = LateCalibReprocessor(context.batches, context.registry)
 
     @classmethod
     def is_enabled(cls, settings: ServiceSettings) -> bool:
@@ -56,96 +56,121 @@ class CalibBuilder(LeaderService):
         return settings.build_calibs
 
     async def run(self) -> None:
-        """Post the builds that are due, now and after every summary that may complete a sequence."""
+        """Enqueue the builds that are due, now and after every summary that may complete a sequence."""
         async with self._board.feed.follow(lambda event: event.kind is EventKind.SUMMARY_READY) as follower:
             nights = await asyncio.to_thread(self._results.nights, self._camera.name)
             if nights:
-                await self._build(nights[0][0])
+                await self._enqueue_due_builds(nights[0][0])
             if nights and self._planner.has_ungrouped_exposures:
-                self._late.check_from(nights[:2][-1][0])
+                self._late_calib_reprocessor.check_from(nights[:2][-1][0])
             while True:
-                await self._handle_summaries(await follower.read(self._wait_s()))
+                await self._handle_summaries(await follower.read(self._next_check_delay_s()))
 
     async def _handle_summaries(self, events: list[Event]) -> None:
-        days = {_get_day_obs(event) for event in events if event.data.get("image_type") in SEQUENCE_TYPES}
-        if built := [
+        days_to_check = {_get_day_obs(event) for event in events if event.data.get("image_type") in SEQUENCE_TYPES}
+        if build_days := [
             _get_day_obs(event) for event in events if self._planner.has_ungrouped_exposures and _is_build_event(event)
         ]:
             # Newer nights are processed first, so their builds may be waiting for this calib of an older night.
-            days |= {day for day in self._next_check_s if day > min(built)}
-        for day_obs in sorted(days | {day for day, at_s in self._next_check_s.items() if at_s < time.monotonic()}):
-            await self._build(day_obs)
+            days_to_check |= {day for day in self._next_check_s if day > min(build_days)}
+        for day_obs in sorted(
+            days_to_check | {day for day, at_s in self._next_check_s.items() if at_s < time.monotonic()}
+        ):
+            await self._enqueue_due_builds(day_obs)
         if self._planner.has_ungrouped_exposures:
-            self._late.note(events)
+            self._late_calib_reprocessor.record_events(events)
             # Wait until no build is pending, so that an image is reprocessed once and not after each of the bias,
             # dark and flat builds.
             if all(map(math.isinf, self._next_check_s.values())):
-                await self._late.advance()
+                await self._late_calib_reprocessor.advance()
 
-    def _wait_s(self) -> float:
+    def _next_check_delay_s(self) -> float:
         """Return the time until a night must be checked again [s]."""
-        max_wait_s = UNGROUPED_INTERVAL_S if self._late.has_more else WAIT_S
+        max_wait_s = UNGROUPED_POLL_INTERVAL_S if self._late_calib_reprocessor.has_more_work else WAIT_S
         return min(max_wait_s, max(0.1, min(self._next_check_s.values(), default=math.inf) - time.monotonic()))
 
-    async def _build(self, day_obs: int) -> None:
+    async def _enqueue_due_builds(self, day_obs: int) -> None:
         summaries = await asyncio.to_thread(
             self._results.summaries, self._camera.name, day_obs=day_obs, limit=None, run=PROMPT
         )
-        gathered = {
+        summary_by_key = {
             BatchKey(run=PROMPT, exposure_id=summary.exposure, pipeline=summary.pipeline): summary
             for summary in summaries
         }
         incomplete_keys = [
             key
-            for key, summary in gathered.items()
+            for key, summary in summary_by_key.items()
             if summary.image_type in SEQUENCE_TYPES
             and any(detector.state in UNSETTLED for detector in summary.detectors.values())
         ]
         status = await self._board.status()
         states = {key: state for key in incomplete_keys if (state := await self._board.state(key)) is not None}
-        awaited = {key for key, state in states.items() if expects_more_results(state, status)}
-        given_up = {key.exposure_id for key in states.keys() - awaited}
-        groups = await asyncio.to_thread(self._planner.find_groups, summaries, now=datetime.now(UTC), given_up=given_up)
-        built: dict[tuple[str, int], bool] = {}
-        for group in groups:
-            key = make_build_key(group)
-            if key in gathered or await self._board.state(key) is not None:
-                built[group.key] = key in gathered and key not in awaited
-        ungathered = find_ungathered(day_obs, await self._board.recent(MAX_RECENT), summaries)
-        ungathered |= {key.exposure_id for key in awaited if not is_calib_build_pipeline(key.pipeline)}
-        posted = [await self._post_build(group) for group in choose_builds(groups, built, ungathered=ungathered)]
-        posted += [await self._build_again(group) for group in groups if built.get(group.key)]
+        awaited_keys = {key for key, state in states.items() if expects_more_results(state, status)}
+        timed_out_exposures = {key.exposure_id for key in states.keys() - awaited_keys}
+        sequences = await asyncio.to_thread(
+            self._planner.find_sequences, summaries, now=datetime.now(UTC), timed_out_exposures=timed_out_exposures
+        )
+        is_finished_by_build: dict[tuple[str, int], bool] = {}
+        for sequence in sequences:
+            key = make_build_key(sequence)
+            if key in summary_by_key or await self._board.state(key) is not None:
+                is_finished_by_build[sequence.key] = key in summary_by_key and key not in awaited_keys
+        exposures_without_summary = find_exposures_without_summary(
+            day_obs, await self._board.recent(MAX_RECENT), summaries
+        )
+        exposures_without_summary |= {
+            key.exposure_id for key in awaited_keys if not is_calib_build_pipeline(key.pipeline)
+        }
+        was_enqueued = [
+            await self._enqueue_build(sequence)
+            for sequence in choose_builds(
+                sequences, is_finished_by_build, exposures_without_summary=exposures_without_summary
+            )
+        ]
+        was_enqueued += [
+            await self._rebuild_with_late_calibs(sequence)
+            for sequence in sequences
+            if is_finished_by_build.get(sequence.key)
+        ]
         # Keep polling while anything is pending, because the timeout for missing raws expires without an event.
-        is_night_done = not ungathered and all(built.values()) and not any(posted)
-        has_open_sequence = any(group.since is not None and not group.is_whole for group in groups)
-        wait_s = UNGROUPED_INTERVAL_S if has_open_sequence else math.inf if is_night_done else WAIT_S
+        is_night_done = not exposures_without_summary and all(is_finished_by_build.values()) and not any(was_enqueued)
+        has_open_sequence = any(sequence.valid_from is not None and not sequence.is_complete for sequence in sequences)
+        wait_s = UNGROUPED_POLL_INTERVAL_S if has_open_sequence else math.inf if is_night_done else WAIT_S
         self._next_check_s[day_obs] = time.monotonic() + wait_s
 
-    async def _build_again(self, group: CalibGroup) -> bool:
+    async def _rebuild_with_late_calibs(self, sequence: CalibSequence) -> bool:
         """Repeat a build if a calib that it needs was created only afterwards; return whether a repeat was needed."""
-        key = make_build_key(group)
-        late = await asyncio.to_thread(find_late_calibs, self._results, self._camera, key)
-        late_ids = frozenset(calib for calibs in late.values() for calib in calibs)
-        if not late or (*group.key, late_ids) in self._rebuilt:
+        key = make_build_key(sequence)
+        late_calibs_by_detector = await asyncio.to_thread(find_late_calibs, self._results, self._camera, key)
+        late_ids = frozenset(calib for calibs in late_calibs_by_detector.values() for calib in calibs)
+        if not late_calibs_by_detector or (*sequence.key, late_ids) in self._rebuilt:
             return False
-        inputs = await asyncio.to_thread(find_build_inputs, self._results, self._camera, group.kind, group.members)
-        raws = {detector: uri for detector, uri in inputs.raws.items() if detector in late}
+        inputs = await asyncio.to_thread(
+            find_build_inputs, self._results, self._camera, sequence.kind, sequence.exposure_ids
+        )
+        raws = {detector: uri for detector, uri in inputs.raws.items() if detector in late_calibs_by_detector}
         if await self._batches.redo(key, raws) is RedoSkipped.GATHERING:
             return True  # the gather's summary event will trigger this check again
-        self._rebuilt.add((*group.key, late_ids))
-        log.info("calib is built again, with calibs that came late", kind=group.kind, calibs=sorted(late_ids)[:10])
+        self._rebuilt.add((*sequence.key, late_ids))
+        log.info(
+            "rebuilding a calib, because its input calibs were created after it",
+            kind=sequence.kind,
+            calibs=sorted(late_ids)[:10],
+        )
         return True
 
-    async def _post_build(self, group: CalibGroup) -> bool:
-        """Post a build if it can be made; return whether it was posted."""
-        await apply_rules(self._results, self._camera.name, group.members)
-        batch = await asyncio.to_thread(self._planner.plan_build, group)
+    async def _enqueue_build(self, sequence: CalibSequence) -> bool:
+        """Enqueue a build if it can be made; return whether it was enqueued."""
+        await apply_exclusion_rules(self._results, self._camera.name, sequence.exposure_ids)
+        batch = await asyncio.to_thread(self._planner.plan_build, sequence)
         if batch is None:
             return False  # `rapid calib list` gives the reason
-        await self._batches.post(batch)
-        log.info("calib build posted", kind=group.kind, n_inputs=len(group.members), n_detectors=len(batch.raws))
+        await self._batches.enqueue(batch)
+        log.info(
+            "calib build enqueued", kind=sequence.kind, n_inputs=len(sequence.exposure_ids), n_detectors=len(batch.raws)
+        )
         for detector, reason in batch.excluded.items():
-            log.info("no calib of a detector", kind=group.kind, detector=detector, reason=reason)
+            log.info("no calib can be built for a detector", kind=sequence.kind, detector=detector, reason=reason)
         return True
 
 
@@ -160,8 +185,10 @@ def expects_more_results(state: BatchState, status: BoardStatus) -> bool:
     return any(detector.state in active_states for detector in state.detectors.values())
 
 
-def find_ungathered(day_obs: int, recent: Iterable[BatchKey], summaries: Iterable[ExposureSummary]) -> set[int]:
-    """Return the posted calibration exposures of a night without a summary.
+def find_exposures_without_summary(
+    day_obs: int, recent: Iterable[BatchKey], summaries: Iterable[ExposureSummary]
+) -> set[int]:
+    """Return the ids of a night's calibration exposures that were enqueued but have no summary yet.
 
     Batches of other nights are ignored. Their summaries are not in ``summaries``, so they would delay the builds as long
     as the job queue remembers them.
@@ -177,10 +204,10 @@ def find_ungathered(day_obs: int, recent: Iterable[BatchKey], summaries: Iterabl
     }
 
 
-async def apply_rules(results: ResultsStore, camera: str, members: tuple[int, ...]) -> None:
-    """Apply the rules that exclude exposures by their metrics, before a build."""
+async def apply_exclusion_rules(results: ResultsStore, camera: str, exposure_ids: tuple[int, ...]) -> None:
+    """Before a build, apply the site's rules that exclude calibration exposures with bad metrics."""
     exclusions = await asyncio.to_thread(
-        lambda: RuleStore(results.engine).apply(camera, members, now=datetime.now(UTC))
+        lambda: RuleStore(results.engine).apply(camera, exposure_ids, now=datetime.now(UTC))
     )
     for exclusion in exclusions:
         log.warning("excluded from builds", what=exclusion.name, reason=exclusion.description)

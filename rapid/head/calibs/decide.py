@@ -20,31 +20,32 @@ MIN_SEQUENCE_LENGTH = 2
 
 
 @dataclass(frozen=True)
-class CalibGroup:
+class CalibSequence:
     """Calibration exposures that were taken as one sequence.
 
     Attributes
     ----------
-    members
+    exposure_ids
         Exposure ids, in order.
-    is_whole
+    is_complete
         Whether the sequence is complete: all its exposures have summaries in which every detector has a final state.
     kind
-        Kind of the calib to build from it; its image type if empty.
+        The kind of calib to build from the sequence; defaults to the image type.
     calib_key
-        Key of the calib in the registry, for exposures without a group: see `rapid.definitions.exposure.calib_keys`.
-    since
-        Start of the session or of the observing day [TAI], for exposures without a group: the calib is valid from then
-        on, so that it serves exposures that were taken earlier.
+        Only for exposures without a GROUPID: the key (filter and readout mode) under which the calib is registered.
+        See `rapid.definitions.exposure.calib_keys`.
+    valid_from
+        Only for exposures without a GROUPID: the start of the calib's validity [TAI]. It is the start of the calibration
+        session or of the observing day, so that the calib also applies to exposures that were taken before it.
     """
 
     image_type: str
     group_id: str
     physical_filter: str | None
-    members: tuple[int, ...]
-    is_whole: bool
+    exposure_ids: tuple[int, ...]
+    is_complete: bool
     kind: str = ""
-    since: datetime | None = None
+    valid_from: datetime | None = None
     calib_key: str = ""
 
     def __post_init__(self) -> None:
@@ -54,13 +55,13 @@ class CalibGroup:
     @property
     def key(self) -> tuple[str, int]:
         """Kind and last exposure, which identify the build."""
-        return self.kind, self.members[-1]
+        return self.kind, self.exposure_ids[-1]
 
 
 def _group_sequences(summaries: Iterable[ExposureSummary]) -> dict[tuple[str, str, str | None], list[ExposureSummary]]:
     """Return the calibration exposures of a night by type, GROUPID and filter, in order, each once."""
     sequences: dict[tuple[str, str, str | None], dict[int, ExposureSummary]] = {}
-    for summary in sorted(summaries, key=lambda s: s.exposure):
+    for summary in sorted(summaries, key=lambda summary: summary.exposure):
         kind = summary.image_type
         pipelines = {"quicklook"} if kind == ImageType.SPOT.value else {kind}
         if kind not in SEQUENCE_TYPES or summary.pipeline not in pipelines:
@@ -68,7 +69,7 @@ def _group_sequences(summaries: Iterable[ExposureSummary]) -> dict[tuple[str, st
         group_id = summary.metadata.group_id or ""
         if not group_id:
             continue
-        # Each image of a sequence may have its own group; the group's size is then 1.
+        # The GROUPID header may differ for each image of a sequence; each group then has one exposure.
         filter_name = summary.metadata.physical_filter if kind in {"flat", "spot"} else None
         sequences.setdefault((kind, group_id, filter_name), {})[summary.exposure] = summary
     return {key: list(group.values()) for key, group in sequences.items()}
@@ -76,90 +77,107 @@ def _group_sequences(summaries: Iterable[ExposureSummary]) -> dict[tuple[str, st
 
 def _is_ramp(flats: Sequence[ExposureSummary]) -> bool:
     """Return whether flats form a ramp: several exposure times, each with a pair of flats."""
-    times = Counter(round(s.metadata.exposure_time_s or 0.0, 3) for s in flats)
+    n_flats_by_time = Counter(round(summary.metadata.exposure_time_s or 0.0, 3) for summary in flats)
     return (
-        sum(n >= MIN_SEQUENCE_LENGTH for n in times.values()) >= MIN_RAMP_EXPOSURE_TIMES
-        and len(times) >= MIN_RAMP_EXPOSURE_TIMES
+        sum(n >= MIN_SEQUENCE_LENGTH for n in n_flats_by_time.values()) >= MIN_RAMP_EXPOSURE_TIMES
+        and len(n_flats_by_time) >= MIN_RAMP_EXPOSURE_TIMES
     )
 
 
-def find_calib_groups(summaries: Iterable[ExposureSummary], *, given_up: Collection[int] = ()) -> list[CalibGroup]:
+def find_grouped_sequences(
+    summaries: Iterable[ExposureSummary], *, timed_out_exposures: Collection[int] = ()
+) -> list[CalibSequence]:
     """Return the possible builds from a night's calibration sequences, complete or not.
 
-    A sequence has one GROUPID. It is complete when MAXINDEX exposures have summaries in which every detector has ended.
-    A raw that cannot be read therefore does not prevent calibs of the other detectors. Pairs of flats at several
-    exposure times give linearity and gains, but no flat. Spots give crosstalk. The newest complete darks and the first
-    complete flats after them give the defects.
+    A sequence has one GROUPID header value. It is complete when as many exposures as its MAXINDEX header announces have
+    summaries in which every detector has a final state. An unreadable raw therefore does not prevent the calibs of the
+    other detectors. Pairs of flats at several exposure times give linearity and gains, but no master flat. Spot exposures
+    give crosstalk. The newest complete darks and the first complete flats after them give the defects.
 
     Parameters
     ----------
     summaries
         Newest summaries of the night's calibration exposures, in any order.
-    given_up
+    timed_out_exposures
         Exposures whose missing detectors are no longer awaited.
     """
-    groups: list[CalibGroup] = []
-    for (image_type, group_id, filter_name), sequence in _group_sequences(summaries).items():
-        announced_size = max((s.metadata.group_size or 0 for s in sequence), default=0)
-        has_ended = all(summary.exposure in given_up or summary.has_ended for summary in sequence)
-        is_whole = announced_size >= MIN_SEQUENCE_LENGTH and len(sequence) >= announced_size and has_ended
-        kinds = kinds_built_after("ramp" if image_type == ImageType.FLAT.value and _is_ramp(sequence) else image_type)
-        groups += [
-            CalibGroup(
+    sequences: list[CalibSequence] = []
+    for (image_type, group_id, filter_name), sequence_summaries in _group_sequences(summaries).items():
+        announced_size = max((summary.metadata.group_size or 0 for summary in sequence_summaries), default=0)
+        has_ended = all(summary.exposure in timed_out_exposures or summary.has_ended for summary in sequence_summaries)
+        is_complete = announced_size >= MIN_SEQUENCE_LENGTH and len(sequence_summaries) >= announced_size and has_ended
+        kinds = kinds_built_after(
+            "ramp" if image_type == ImageType.FLAT.value and _is_ramp(sequence_summaries) else image_type
+        )
+        sequences += [
+            CalibSequence(
                 image_type=image_type,
                 group_id=group_id,
                 physical_filter=filter_name,
-                members=tuple(s.exposure for s in sequence),
-                is_whole=is_whole,
+                exposure_ids=tuple(summary.exposure for summary in sequence_summaries),
+                is_complete=is_complete,
                 kind=kind,
             )
             for kind in kinds
         ]
-    darks = [group for group in groups if group.kind == "dark" and group.is_whole]
+    darks = [group for group in sequences if group.kind == "dark" and group.is_complete]
     if darks:
-        dark = max(darks, key=lambda group: group.members[-1])
-        flats = [g for g in groups if g.kind == "flat" and g.is_whole and g.members[0] > dark.members[-1]]
+        dark = max(darks, key=lambda group: group.exposure_ids[-1])
+        flats = [
+            candidate
+            for candidate in sequences
+            if candidate.kind == "flat" and candidate.is_complete and candidate.exposure_ids[0] > dark.exposure_ids[-1]
+        ]
         if flats:
-            flat = min(flats, key=lambda group: group.members[-1])
-            members = dark.members + flat.members
-            groups += [replace(flat, members=members, kind=kind) for kind in kinds_built_after("darks_and_flats")]
-    return groups
+            flat = min(flats, key=lambda group: group.exposure_ids[-1])
+            exposure_ids = dark.exposure_ids + flat.exposure_ids
+            sequences += [
+                replace(flat, exposure_ids=exposure_ids, kind=kind) for kind in kinds_built_after("darks_and_flats")
+            ]
+    return sequences
 
 
 def choose_builds(
-    groups: Iterable[CalibGroup], built: Mapping[tuple[str, int], bool], *, ungathered: Collection[int] = ()
-) -> list[CalibGroup]:
+    sequences: Iterable[CalibSequence],
+    is_finished_by_build: Mapping[tuple[str, int], bool],
+    *,
+    exposures_without_summary: Collection[int] = (),
+) -> list[CalibSequence]:
     """Return the calibs to build now.
 
     Parameters
     ----------
-    groups
-        From `find_calib_groups`.
-    built
-        Whether each build that was already enqueued has finished, by its `CalibGroup.key`.
-    ungathered
+    sequences
+        The result of `find_grouped_sequences`.
+    is_finished_by_build
+        Whether each build that was already enqueued has finished, by its `CalibSequence.key`.
+    exposures_without_summary
         Calibration exposures whose jobs are enqueued but that have no summary yet.
 
     Notes
     -----
     A dark waits for a bias build in progress, a flat for bias and dark, and so on (`CalibKind.needs`); otherwise it would be
     built without them. Because the newest exposures go first, a flat may be complete before the biases are processed.
-    So a sequence also waits for the gathers of earlier calibration exposures. This wait is limited, because every
-    exposure is gathered at its deadline at the latest.
+    So a sequence also waits until earlier calibration exposures have summaries. This wait is limited, because every
+    exposure gets a summary by its deadline at the latest.
     """
-    complete_groups = [group for group in groups if group.is_whole]
-    due = []
-    for group in complete_groups:
-        if group.key in built:
+    complete_sequences = [sequence for sequence in sequences if sequence.is_complete]
+    due_builds = []
+    for sequence in complete_sequences:
+        if sequence.key in is_finished_by_build:
             continue
-        if any(exposure_id < group.members[0] for exposure_id in ungathered):
+        if any(exposure_id < sequence.exposure_ids[0] for exposure_id in exposures_without_summary):
             continue
-        blocked = any(
-            not built.get(other.key, False)
-            for other in complete_groups
-            if other.kind in calib_kind(group.kind).needs
-            and (other.since <= group.since if other.since and group.since else other.members[-1] <= group.members[-1])
+        is_blocked = any(
+            not is_finished_by_build.get(other.key, False)
+            for other in complete_sequences
+            if other.kind in calib_kind(sequence.kind).needs
+            and (
+                other.valid_from <= sequence.valid_from
+                if other.valid_from and sequence.valid_from
+                else other.exposure_ids[-1] <= sequence.exposure_ids[-1]
+            )
         )
-        if not blocked:
-            due.append(group)
-    return due
+        if not is_blocked:
+            due_builds.append(sequence)
+    return due_builds

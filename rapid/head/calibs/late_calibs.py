@@ -25,22 +25,22 @@ from rapid.stores.results.models import UNSETTLED, CalibRecord, CalibState, Dete
 
 log = structlog.get_logger()
 
-KINDS = ("bias", "dark", "flat")
+CHECKED_CALIB_KINDS = ("bias", "dark", "flat")
 
 MAX_ACTIVE_BATCHES = 20
-"""Maximum number of reprocessed batches in the job queue at a time. A campaign has the same limit."""
+"""Maximum number of reprocessed batches in the job queue at a time."""
 
 MAX_CHECKED_BATCHES = 100
 """Maximum number of batches that are checked at a time, so that builds are not delayed."""
 
 MAX_NIGHTS = 30
-"""Maximum number of nights that are reprocessed. Older ones need a campaign."""
+"""Maximum number of nights that are reprocessed automatically. Older ones need a reprocessing campaign."""
 
 CERTIFICATION_DELAY = timedelta(seconds=10)
 """Margin between a calib's creation and its certification. A job that started within it may have missed the calib."""
 
 
-class LateCalibs:
+class LateCalibReprocessor:
     """Enqueues the prompt jobs of images again when better calibs have become available."""
 
     def __init__(self, batches: BatchTracker, pipelines: PipelineRegistry) -> None:
@@ -49,23 +49,23 @@ class LateCalibs:
         self._results = batches.results
         self._pipelines = pipelines
         self._batches = batches
-        self._first_night: int | None = None
-        self._unchecked: set[BatchKey] = set()
-        self._active: set[BatchKey] = set()
-        self._tried: LruCache[BatchKey, frozenset[str]] = LruCache(10_000)
-        """The calibs for which a batch was repeated, so that a pipeline which does not apply them is repeated only once."""
+        self._first_night_to_check: int | None = None
+        self._unchecked_batches: set[BatchKey] = set()
+        self._active_batches: set[BatchKey] = set()
+        self._tried_calib_ids: LruCache[BatchKey, frozenset[str]] = LruCache(10_000)
+        """The late calibs for which each batch was rerun. A pipeline that never applies them is thus rerun only once."""
 
     @property
-    def has_more(self) -> bool:
+    def has_more_work(self) -> bool:
         """Whether batches wait to be checked or queued."""
-        return bool(self._unchecked) or self._first_night is not None
+        return bool(self._unchecked_batches) or self._first_night_to_check is not None
 
     def check_from(self, day_obs: int) -> None:
         """Schedule a check of the images of a night and of all later ones."""
-        self._first_night = min(day_obs, self._first_night or day_obs)
+        self._first_night_to_check = min(day_obs, self._first_night_to_check or day_obs)
 
-    def note(self, events: Iterable[Event]) -> None:
-        """Record new calibs, and new summaries, whose jobs may have begun before a calib was ready."""
+    def record_events(self, events: Iterable[Event]) -> None:
+        """Schedule checks after new calibs, and after new summaries, whose jobs may have begun before a calib was ready."""
         for event in events:
             if event.kind is not EventKind.SUMMARY_READY or event.batch_id is None:
                 continue
@@ -73,25 +73,25 @@ class LateCalibs:
             if is_calib_build_pipeline(key.pipeline):
                 self.check_from(exposure_id_to_day_obs(key.exposure_id))
             elif _is_prompt_sky_batch(key, str(event.data.get("image_type"))):
-                self._unchecked.add(key)
+                self._unchecked_batches.add(key)
 
     async def advance(self) -> None:
         """Check the next batches, newest first, and queue those that lack a calib."""
-        if self._first_night is not None:
-            self._unchecked |= await asyncio.to_thread(self._list_images, self._first_night)
-            self._first_night = None
-        if not self._unchecked:
+        if self._first_night_to_check is not None:
+            self._unchecked_batches |= await asyncio.to_thread(self._list_sky_batches, self._first_night_to_check)
+            self._first_night_to_check = None
+        if not self._unchecked_batches:
             return
-        for key in list(self._active):
+        for key in list(self._active_batches):
             state = await self._board.state(key)
             if state is None or not any(detector.state in UNSETTLED for detector in state.detectors.values()):
-                self._active.discard(key)
-        waiting = sorted(self._unchecked - self._active, key=lambda key: key.exposure_id, reverse=True)
+                self._active_batches.discard(key)
+        waiting = sorted(self._unchecked_batches - self._active_batches, key=lambda key: key.exposure_id, reverse=True)
         for key in waiting[:MAX_CHECKED_BATCHES]:
-            if len(self._active) < MAX_ACTIVE_BATCHES and await self._check(key):
-                self._unchecked.discard(key)
+            if len(self._active_batches) < MAX_ACTIVE_BATCHES and await self._requeue_if_calibs_late(key):
+                self._unchecked_batches.discard(key)
 
-    def _list_images(self, first_night: int) -> set[BatchKey]:
+    def _list_sky_batches(self, first_night: int) -> set[BatchKey]:
         name = self._camera.name
         return {
             key
@@ -103,14 +103,14 @@ class LateCalibs:
             )
         }
 
-    async def _check(self, key: BatchKey) -> bool:
-        """Queue the detectors of a batch that lack a calib; return False if it must be checked again."""
-        stored = await self._batches.stored(key)
-        late = await asyncio.to_thread(self._find_late_calibs, stored)
-        late_ids = frozenset(calib for calibs in late.values() for calib in calibs)
-        if not late or self._tried.get(key) == late_ids:
+    async def _requeue_if_calibs_late(self, key: BatchKey) -> bool:
+        """Queue the detectors of a batch that lack a calib; return False to be called again later."""
+        stored_batch = await self._batches.load_stored(key)
+        late_calibs_by_detector = await asyncio.to_thread(self._find_late_calibs, stored_batch)
+        late_ids = frozenset(calib for calibs in late_calibs_by_detector.values() for calib in calibs)
+        if not late_calibs_by_detector or self._tried_calib_ids.get(key) == late_ids:
             return True
-        raws = {detector: stored.results[detector].provenance.raw for detector in late}
+        raws = {detector: stored_batch.results[detector].provenance.raw for detector in late_calibs_by_detector}
         queued = await self._batches.redo(key, raws)
         if queued is RedoSkipped.GATHERING or queued == 0:
             return queued == 0  # already queued: their summary triggers another check
@@ -120,41 +120,48 @@ class LateCalibs:
             )
             if pipeline is None:
                 return True  # the pipeline's definition has since been removed
-            await self._batches.post_again(key, pipeline, stored, raws=raws)
-        self._tried[key] = late_ids
-        self._active.add(key)
-        log.info("image is processed again, with calibs that came late", batch=key.id, calibs=sorted(late_ids)[:10])
+            await self._batches.enqueue_again(key, pipeline, stored_batch, raws=raws)
+        self._tried_calib_ids[key] = late_ids
+        self._active_batches.add(key)
+        log.info(
+            "reprocessing an image, because its calibs were created after it",
+            batch=key.id,
+            calibs=sorted(late_ids)[:10],
+        )
         return True
 
-    def _find_late_calibs(self, stored: StoredBatch) -> dict[int, set[str]]:
+    def _find_late_calibs(self, stored_batch: StoredBatch) -> dict[int, set[str]]:
         """Return the calibs that the results of a batch lack, by detector."""
-        late: dict[int, set[str]] = {}
-        for result in stored.results.values():
+        late_calibs_by_detector: dict[int, set[str]] = {}
+        for result in stored_batch.results.values():
             if result.begin is None:
                 continue
             valid_calibs, _ = self._results.calibs_in_force(self._camera.name, result.detector, result.begin)
             metadata = (
-                stored.summary.metadata
-                if stored.summary
+                stored_batch.summary.metadata
+                if stored_batch.summary
                 else StoredMetadata({"physical_filter": result.physical_filter})
             )
-            for kind in KINDS:
+            for kind in CHECKED_CALIB_KINDS:
                 record = valid_calibs.get((kind, calib_key(kind, metadata)))
                 if record is not None and self._is_late(record, result):
-                    late.setdefault(result.detector, set()).add(record.calib_id)
-        return late
+                    late_calibs_by_detector.setdefault(result.detector, set()).add(record.calib_id)
+        return late_calibs_by_detector
 
     def _is_late(self, record: CalibRecord, result: DetectorResult) -> bool:
         """Return whether a calib came after a result. Replacements of bad calibs are left to `rapid calib redo`."""
-        used = result.provenance.calibs.get(record.kind)
-        if used == record.calib_id or result.finished_at is None:
+        applied_calib_id = result.provenance.calibs.get(record.kind)
+        if applied_calib_id == record.calib_id or result.finished_at is None:
             return False
         if (
             record.created_at
             < result.finished_at - timedelta(seconds=result.timings.get("total_s", 0.0)) - CERTIFICATION_DELAY
         ):
             return False
-        return used is None or self._results.calib(self._camera.name, used).state is CalibState.CERTIFIED
+        return (
+            applied_calib_id is None
+            or self._results.calib(self._camera.name, applied_calib_id).state is CalibState.CERTIFIED
+        )
 
 
 def _is_prompt_sky_batch(key: BatchKey, image_type: str) -> bool:

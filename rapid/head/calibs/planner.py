@@ -15,15 +15,15 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.head.calibs.build_inputs import find_blocking_reason, find_build_inputs, has_longer_dark
-from rapid.head.calibs.decide import CalibGroup, find_calib_groups
+from rapid.head.calibs.decide import CalibSequence, find_grouped_sequences
 from rapid.head.calibs.ungrouped_sequences import find_ungrouped_sequences
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
 
-def make_build_key(group: CalibGroup) -> BatchKey:
-    """Return the key of the batch that builds a group's calib."""
-    return BatchKey(run=PROMPT, exposure_id=group.members[-1], pipeline=f"build_{group.kind}")
+def make_build_key(sequence: CalibSequence) -> BatchKey:
+    """Return the key of the batch that builds a sequence's calib."""
+    return BatchKey(run=PROMPT, exposure_id=sequence.exposure_ids[-1], pipeline=f"build_{sequence.kind}")
 
 
 @dataclass(frozen=True)
@@ -36,44 +36,46 @@ class BuildPlanner:
 
     @property
     def has_ungrouped_exposures(self) -> bool:
-        """Whether calibration exposures may come without groups and at any time. Rubin's scripts group all of them."""
+        """Whether calibration exposures may lack a GROUPID header. Rubin's observing scripts always set it."""
         return self.camera.headers.preset != "rubin"
 
-    def find_groups(
-        self, summaries: Sequence[ExposureSummary], *, now: datetime, given_up: Collection[int] = ()
-    ) -> list[CalibGroup]:
+    def find_sequences(
+        self, summaries: Sequence[ExposureSummary], *, now: datetime, timed_out_exposures: Collection[int] = ()
+    ) -> list[CalibSequence]:
         """Return the calibration sequences among the summaries of a night.
 
         Parameters
         ----------
-        given_up
+        timed_out_exposures
             Exposures whose missing detectors are no longer awaited.
         """
-        groups = find_calib_groups(summaries, given_up=given_up)
+        sequences = find_grouped_sequences(summaries, timed_out_exposures=timed_out_exposures)
         if self.has_ungrouped_exposures:
             ungrouped = find_ungrouped_sequences(
-                summaries, now=now, given_up=given_up, night_turn=self.camera.night_turn
+                summaries, now=now, timed_out_exposures=timed_out_exposures, day_start_offset=self.camera.night_turn
             )
-            groups += [group for group in ungrouped if not has_longer_dark(self.results, self.camera, group)]
-        return groups
+            sequences += [
+                sequence for sequence in ungrouped if not has_longer_dark(self.results, self.camera, sequence)
+            ]
+        return sequences
 
-    def plan_build(self, group: CalibGroup) -> BatchSpec | None:
-        """Return the batch that builds a group's calib, or None if it must wait.
+    def plan_build(self, sequence: CalibSequence) -> BatchSpec | None:
+        """Return the batch that builds a sequence's calib, or None if the build is not possible yet.
 
         Detectors without enough usable exposures are excluded from the batch, with the reason.
         """
-        inputs = find_build_inputs(self.results, self.camera, group.kind, group.members)
-        if not (inputs.raws or inputs.unusable) or find_blocking_reason(self.results, self.camera, group):
+        inputs = find_build_inputs(self.results, self.camera, sequence.kind, sequence.exposure_ids)
+        if not (inputs.raws or inputs.unusable_reasons) or find_blocking_reason(self.results, self.camera, sequence):
             return None
-        key = make_build_key(group)
+        key = make_build_key(sequence)
         summaries = self.results.summary_versions(self.camera.name, key.exposure_id)
-        return inputs.batch(
+        return inputs.make_batch_spec(
             key,
             load_pipeline(key.pipeline, self.pipelines),
             camera=self.camera.name,
-            image_type=group.image_type,
+            image_type=sequence.image_type,
             info=summaries[0].info if summaries else {},
-            inputs=group.members,
-            config={key.pipeline: {"valid_from": group.since.isoformat()}} if group.since else {},
-            priority=Priority.BACKLOG if calib_kind(group.kind).can_be_deferred else Priority.CURRENT,
+            inputs=sequence.exposure_ids,
+            config={key.pipeline: {"valid_from": sequence.valid_from.isoformat()}} if sequence.valid_from else {},
+            priority=Priority.BACKLOG if calib_kind(sequence.kind).can_be_deferred else Priority.CURRENT,
         )

@@ -1,1 +1,1 @@
-"""Work that the leading head does on demand for users and scripts: requests, campaigns and cluster orders."""
+"""Work that the leading head does on demand for users and scripts: requests, including reprocessing campaigns."""

@@ -1,9 +1,10 @@
 """Accept or refuse each submitted request once, and answer its sender.
 
-A *post* is one entry of the inbox, the Redis stream to which clients submit requests and cancellations.
+Clients submit requests and cancellations as entries of the *inbox*, a Redis stream. The observatory's scripts instead
+*push* their requests onto Redis lists.
 
-An accepted request is written to the results store before the answer is sent (I1). A new leader can therefore continue
-it, and can answer a request whose head died between these two steps.
+An accepted request is written to the results store before the answer is sent, so that it cannot be lost. A new leader can
+therefore continue it, and can answer a request whose head died between these two steps.
 """
 
 import asyncio
@@ -26,13 +27,13 @@ from rapid.board.requests.reading import MAX_BYTES, read_request
 from rapid.board.requests.store import AsyncRequestBoard
 from rapid.errors import BadRequestError, RapidError, RefusedError, StoreError
 from rapid.head.requests.fulfilment import Fulfilment
-from rapid.head.requests.open_requests import ANSWER_KEY, OpenRequests
+from rapid.head.requests.open_requests import ANSWER_KEY_FIELD, OpenRequests
 from rapid.head.requests.request_context import RequestContext
 
 log = structlog.get_logger()
 
-PUSHED_POLL_S = 5.0
-"""Interval for reading lists with other spellings of the camera's name [s]."""
+PUSHED_LIST_POLL_INTERVAL_S = 5.0
+"""Interval at which the scripts' Redis lists are also read under other spellings of the camera's name [s]."""
 
 MAX_DUPLICATE_IDS = 50
 """Maximum number of duplicate submissions of an open request that are updated under their own ids.
@@ -56,8 +57,12 @@ def make_fulfilment(record: RequestRecord, detectors: frozenset[int] | None, con
         raise BadRequestError("request", "cannot be read")
     kind = record.spec.select.kind
     # The class is imported on first use, because it loads numpy and science code that a head otherwise does not need.
-    make: Callable[..., Fulfilment] = resolve_name(f"{__package__}.{kind.fulfilment}")
-    return make(record, detectors, context) if "detectors" in kind.allows else make(record, context)
+    fulfilment_class: Callable[..., Fulfilment] = resolve_name(f"{__package__}.{kind.fulfilment}")
+    return (
+        fulfilment_class(record, detectors, context)
+        if "detectors" in kind.allows
+        else fulfilment_class(record, context)
+    )
 
 
 class RequestIntake:
@@ -80,47 +85,49 @@ class RequestIntake:
     ) -> None:
         self._context = context
         self._board: AsyncBoard = context.board
-        self._requests = requests
-        self._is_on_cluster: bool | None = None
+        self._request_queue = requests
+        self._is_redis_cluster: bool | None = None
         self._archive = archive
         self._control = AsyncControlStore(context.board.connection, context.camera, context.registry)
-        self._open = open_requests
+        self._open_requests = open_requests
         self._max_open = max_open
 
     async def restore(self) -> None:
         """Restore the requests that Redis has lost, and continue those that have not ended."""
         open_records = await asyncio.to_thread(self._archive.open_records, self._context.camera.name)
-        ids_in_redis = set(await self._requests.open_ids())
-        is_empty = not await self._requests.recent(1)
-        for stored in open_records:
-            record = await self._read_or_none(stored.request_id)
+        ids_in_redis = set(await self._request_queue.open_ids())
+        is_redis_empty = not await self._request_queue.recent(1)
+        for archived_record in open_records:
+            record = await self._read_or_none(archived_record.request_id)
             if record is not None and record.state.is_final:
                 await asyncio.to_thread(self._archive.put, record)  # it ended, but the store missed the last update
                 continue
             if record is None or record.spec is None:
-                record = stored  # lost, or still in the inbox because its head died before answering
+                record = archived_record  # lost, or still in the inbox because its head died before answering
             await self._resume(record)
-            if stored.request_id not in ids_in_redis:
-                await self._requests.put(record, lead_token=self._context.fencing_token)
-        if is_empty:
-            ended = await asyncio.to_thread(self._archive.recent, self._context.camera.name, N_RESTORED_REQUESTS)
-            for record in reversed(ended):
+            if archived_record.request_id not in ids_in_redis:
+                await self._request_queue.put(record, lead_token=self._context.fencing_token)
+        if is_redis_empty:
+            recent_records = await asyncio.to_thread(
+                self._archive.recent, self._context.camera.name, N_RESTORED_REQUESTS
+            )
+            for record in reversed(recent_records):
                 if record.state.is_final:
-                    await self._requests.put(record, lead_token=self._context.fencing_token)
+                    await self._request_queue.put(record, lead_token=self._context.fencing_token)
         if open_records:
-            log.info("requests resumed", n_open=len(self._open))
+            log.info("requests resumed", n_open=len(self._open_requests))
 
     async def _read_or_none(self, request_id: str) -> RequestRecord | None:
         with contextlib.suppress(RapidError):
-            return await self._requests.read(request_id)
+            return await self._request_queue.read(request_id)
         return None
 
     async def _resume(self, record: RequestRecord) -> None:
         try:
-            detectors = await self._check(record.spec) if record.spec else None
-            self._open.add(make_fulfilment(record, detectors, self._context))
+            detectors = await self._validate_spec(record.spec) if record.spec else None
+            self._open_requests.add(make_fulfilment(record, detectors, self._context))
         except BadRequestError as error:
-            # It was valid when accepted, so a pipeline or pattern was removed since.
+            # It was valid when accepted, so a pipeline or a named CCD selection was removed since.
             failed = record.model_copy(
                 update={
                     "state": RequestState.FAILED,
@@ -128,9 +135,9 @@ class RequestIntake:
                     "finished_ms": await self._board.now_ms(),
                 }
             )
-            await self._open.publish(failed)
+            await self._open_requests.publish(failed)
 
-    async def _check(self, spec: RequestSpec) -> frozenset[int] | None:
+    async def _validate_spec(self, spec: RequestSpec) -> frozenset[int] | None:
         named_patterns = {}
         if isinstance(spec.detectors, str):
             named_patterns = dict((await self._control.read()).state.patterns)
@@ -139,96 +146,100 @@ class RequestIntake:
         )
 
     async def watch_inbox(self) -> None:
-        """Take the next posts from the inbox."""
-        await self._requests.open_inbox()
+        """Wait for the next entries of the inbox and handle them."""
+        await self._request_queue.open_inbox()
         # First retry the entries that Redis has delivered to this consumer but that are not acknowledged, because a
         # reply of Redis may have been lost with its connection.
-        while posts := await self._requests.next_posts(again=True):
-            await self._handle_posts(posts)
-        await self._handle_posts(await self._requests.next_posts())
+        while entries := await self._request_queue.next_posts(again=True):
+            await self._handle_entries(entries)
+        await self._handle_entries(await self._request_queue.next_posts())
 
-    async def watch_pushed(self, pushed: PushedList) -> None:
-        """Take the next requests that a script pushes to one list, under any spelling of the camera's name."""
-        if self._is_on_cluster is None:
-            self._is_on_cluster = await self._board.connection.run(is_on_cluster())
+    async def watch_pushed(self, pushed_list: PushedList) -> None:
+        """Collect the next requests that scripts push onto one Redis list, under any spelling of the camera's name."""
+        if self._is_redis_cluster is None:
+            self._is_redis_cluster = await self._board.connection.run(is_on_cluster())
         name = self._context.camera.name
-        n_collected, wait_s = 0, PUSHED_POLL_S
-        for spelling in list_spellings(name, is_on_cluster=self._is_on_cluster):
-            kind = pushed.kind if spelling == name else f"{pushed.kind} {spelling}"
-            n_collected += await self._requests.collect_pushed(
-                pushed.key(spelling), door="ocs", kind=kind, timeout_s=wait_s
+        n_collected, wait_s = 0, PUSHED_LIST_POLL_INTERVAL_S
+        for spelling in list_spellings(name, is_on_cluster=self._is_redis_cluster):
+            kind = pushed_list.kind if spelling == name else f"{pushed_list.kind} {spelling}"
+            n_collected += await self._request_queue.collect_pushed(
+                pushed_list.key(spelling), door="ocs", kind=kind, timeout_s=wait_s
             )
-            wait_s = 0.0  # other spellings are rare and need no waiting connections
+            wait_s = 0.0  # other spellings are rare, so read them without blocking
         if n_collected:
-            log.info("requests pushed by a script", kind=pushed.kind, n=n_collected)
+            log.info("requests pushed by a script", kind=pushed_list.kind, n=n_collected)
 
-    async def _handle_posts(self, posts: list[Post]) -> None:
-        for post in posts:
-            async with self._open.lock:
-                if "cancel" in post.fields and not post.is_too_large:
-                    await self._cancel(post)
+    async def _handle_entries(self, entries: list[Post]) -> None:
+        for entry in entries:
+            async with self._open_requests.lock:
+                if "cancel" in entry.fields and not entry.is_too_large:
+                    await self._cancel(entry)
                 else:
-                    await self._accept_or_refuse(post)
+                    await self._accept_or_refuse(entry)
 
-    async def _accept_or_refuse(self, post: Post) -> None:
-        """Accept or refuse one post."""
+    async def _accept_or_refuse(self, entry: Post) -> None:
+        """Accept or refuse the request in one inbox entry."""
         now_ms = await self._board.now_ms()
-        source = "ocs" if "value" in post.fields else post.text("door", 20) or "redis"
-        draft = RequestRecord(
-            request_id=post.entry_id,
+        # "ocs" is the observatory control system, whose entries have a "value". The field "door" names the client's API.
+        source = "ocs" if "value" in entry.fields else entry.text("door", 20) or "redis"
+        draft_record = RequestRecord(
+            request_id=entry.entry_id,
             camera=self._context.camera.name,
             state=RequestState.REFUSED,
             source=source,
-            asked_by=post.text("by"),
-            created_ms=int(post.entry_id.partition("-")[0]),
+            asked_by=entry.text("by"),
+            created_ms=int(entry.entry_id.partition("-")[0]),
             finished_ms=now_ms,
         )
         try:
-            if post.is_too_large:
+            if entry.is_too_large:
                 raise BadRequestError("request", f"is larger than {MAX_BYTES} bytes")
-            if post.fault is not None:
-                await self._refuse(draft.model_copy(update={"outside": post.outside}), post.fault)
+            if entry.fault is not None:
+                await self._refuse(draft_record.model_copy(update={"outside": entry.outside}), entry.fault)
                 return
-            if "value" in post.fields:
-                kind, _, spelling = post.text("kind").partition(" ")
-                key = answer_key(spelling or self._context.camera.name, kind, post.fields["value"])
-                draft = draft.model_copy(update={"outside": {ANSWER_KEY: key}})
-                spec = read_pushed(kind, post.fields["value"])
+            if "value" in entry.fields:
+                kind, _, spelling = entry.text("kind").partition(" ")
+                key = answer_key(spelling or self._context.camera.name, kind, entry.fields["value"])
+                draft_record = draft_record.model_copy(update={"outside": {ANSWER_KEY_FIELD: key}})
+                spec = read_pushed(kind, entry.fields["value"])
             else:
-                draft = draft.model_copy(update={"outside": post.outside})
-                spec = read_request(post.fields.get("request", b""))
-            draft = draft.model_copy(update={"spec": spec})
-            if await self._is_duplicate(post, spec, now_ms):
+                draft_record = draft_record.model_copy(update={"outside": entry.outside})
+                spec = read_request(entry.fields.get("request", b""))
+            draft_record = draft_record.model_copy(update={"spec": spec})
+            if await self._is_duplicate(entry, spec, now_ms):
                 return
-            await self._accept(draft, spec, post, now_ms)
+            await self._accept(draft_record, spec, entry, now_ms)
         except (BadRequestError, QueueFullError) as error:
-            await self._refuse(draft, to_request_fault(error))
+            await self._refuse(draft_record, to_request_fault(error))
         except (StoreError, RefusedError):
             raise
         except Exception as error:  # refuse this request and continue with the next
-            log.exception("request cannot be accepted", request_id=post.entry_id)
+            log.exception("request cannot be accepted", request_id=entry.entry_id)
             fault = RequestFault(code="internal_error", message=f"{type(error).__name__}: {error}"[:1000])
-            await self._refuse(draft, fault)
+            await self._refuse(draft_record, fault)
 
-    async def _refuse(self, draft: RequestRecord, fault: RequestFault) -> None:
-        log.warning("request refused", request_id=draft.request_id, code=fault.code, reason=fault.message)
-        refused = draft.model_copy(update={"error": fault})
-        await self._open.answer_script(refused)
-        await self._requests.put(
-            refused, lead_token=self._context.fencing_token, counter="requests_refused", dealt_with=(draft.request_id,)
+    async def _refuse(self, draft_record: RequestRecord, fault: RequestFault) -> None:
+        log.warning("request refused", request_id=draft_record.request_id, code=fault.code, reason=fault.message)
+        refused = draft_record.model_copy(update={"error": fault})
+        await self._open_requests.answer_pushed_request(refused)
+        await self._request_queue.put(
+            refused,
+            lead_token=self._context.fencing_token,
+            counter="requests_refused",
+            dealt_with=(draft_record.request_id,),
         )
 
-    async def _is_duplicate(self, post: Post, spec: RequestSpec, now_ms: int) -> bool:
+    async def _is_duplicate(self, entry: Post, spec: RequestSpec, now_ms: int) -> bool:
         """Return whether a submission was accepted before, under its own id or its client key; if so, answer it."""
         name, token = self._context.camera.name, self._context.fencing_token
-        stored = await asyncio.to_thread(self._archive.get, name, post.entry_id)
-        if stored is not None:  # the head died between storing the request and answering
-            if not stored.state.is_final and post.entry_id not in self._open:
-                await self._resume(stored)
-                self._open.set_dirty(post.entry_id)
-            resumed = self._open.get(post.entry_id)
-            current = resumed.record if resumed is not None else stored
-            await self._requests.put(current, lead_token=token, dealt_with=(post.entry_id,))
+        archived_record = await asyncio.to_thread(self._archive.get, name, entry.entry_id)
+        if archived_record is not None:  # the head died between storing the request and answering
+            if not archived_record.state.is_final and entry.entry_id not in self._open_requests:
+                await self._resume(archived_record)
+                self._open_requests.schedule_advance(entry.entry_id)
+            resumed = self._open_requests.get(entry.entry_id)
+            current = resumed.record if resumed is not None else archived_record
+            await self._request_queue.put(current, lead_token=token, dealt_with=(entry.entry_id,))
             return True
         if spec.client_key is None:
             return False
@@ -241,57 +252,61 @@ class RequestIntake:
             raise BadRequestError(
                 "client_key", f"was used for another request ({original.request_id})", request_id=original.request_id
             )
-        fulfilment = self._open.get(original.request_id)
+        fulfilment = self._open_requests.get(original.request_id)
         current = fulfilment.record if fulfilment else original
         if fulfilment is not None and len(current.tickets) < MAX_DUPLICATE_IDS:
-            fulfilment.record = current = current.model_copy(update={"tickets": (*current.tickets, post.entry_id)})
-        await self._requests.repeat(post.entry_id, current, lead_token=token)
-        log.info("request repeated", request_id=original.request_id, ticket=post.entry_id)
+            fulfilment.record = current = current.model_copy(update={"tickets": (*current.tickets, entry.entry_id)})
+        await self._request_queue.repeat(entry.entry_id, current, lead_token=token)
+        log.info("request repeated", request_id=original.request_id, ticket=entry.entry_id)
         return True
 
-    async def _accept(self, draft: RequestRecord, spec: RequestSpec, post: Post, now_ms: int) -> None:
-        if len(self._open) >= self._max_open:
-            raise QueueFullError(f"{len(self._open)} requests are open, and the limit is {self._max_open}; try later")
-        detectors = await self._check(spec)
+    async def _accept(self, draft_record: RequestRecord, spec: RequestSpec, entry: Post, now_ms: int) -> None:
+        if len(self._open_requests) >= self._max_open:
+            raise QueueFullError(
+                f"{len(self._open_requests)} requests are open, and the limit is {self._max_open}; try later"
+            )
+        detectors = await self._validate_spec(spec)
         if spec.run is not None:
             earlier_request = await asyncio.to_thread(self._archive.by_run, self._context.camera.name, spec.run)
             check_run(
-                spec, earlier_request, is_open=earlier_request is not None and earlier_request.request_id in self._open
+                spec,
+                earlier_request,
+                is_open=earlier_request is not None and earlier_request.request_id in self._open_requests,
             )
-        record = draft.model_copy(
+        record = draft_record.model_copy(
             update={
                 "state": RequestState.ACCEPTED,
-                "run": spec.run or f"request-{post.entry_id}",
+                "run": spec.run or f"request-{entry.entry_id}",
                 "accepted_ms": now_ms,
                 "finished_ms": None,
                 "deadline_ms": now_ms + round(spec.deadline_s * 1000),
-                "after": self._context.finder.newest or 0,
+                "after": self._context.finder.newest_exposure_key or 0,
             }
         )
         fulfilment = make_fulfilment(record, detectors, self._context)
-        await fulfilment.find_members(now_ms)
+        await fulfilment.find_exposures(now_ms)
         await asyncio.to_thread(self._archive.put, record)
-        self._open.add(fulfilment)
-        await self._requests.put(
-            record, lead_token=self._context.fencing_token, counter="requests_accepted", dealt_with=(post.entry_id,)
+        self._open_requests.add(fulfilment)
+        await self._request_queue.put(
+            record, lead_token=self._context.fencing_token, counter="requests_accepted", dealt_with=(entry.entry_id,)
         )
         log.info("request accepted", request_id=record.request_id, source=record.source, label=spec.label)
-        self._open.set_dirty(record.request_id)
+        self._open_requests.schedule_advance(record.request_id)
 
-    async def _cancel(self, post: Post) -> None:
-        request_id = post.text("cancel")
-        fulfilment = self._open.get(request_id)
+    async def _cancel(self, entry: Post) -> None:
+        request_id = entry.text("cancel")
+        fulfilment = self._open_requests.get(request_id)
         if fulfilment is None:
             record = await self._read_or_none(request_id)  # a duplicate's id resolves to the original request
-            fulfilment = self._open.get(record.request_id) if record else None
+            fulfilment = self._open_requests.get(record.request_id) if record else None
         if fulfilment is not None:
-            by = post.text("by")
-            message = f"cancelled by {by}" if by else "cancelled"
+            author = entry.text("by")
+            message = f"cancelled by {author}" if author else "cancelled"
             fault = RequestFault(code="cancelled", message=message)
             await fulfilment.end(
                 RequestState.CANCELLED, fault, reason=f"request {fulfilment.record.request_id} {message}"
             )
-            await self._open.publish_progress(fulfilment, await self._board.now_ms())
+            await self._open_requests.publish_progress(fulfilment, await self._board.now_ms())
         else:
             log.warning("no such request to cancel", request_id=request_id[:60])
-        await self._requests.dealt_with([post.entry_id])
+        await self._request_queue.dealt_with([entry.entry_id])

@@ -28,28 +28,28 @@ class AnalysisFulfilment(Fulfilment):
             config=self.spec.config,
         )
 
-    def _seconds_until_end(self) -> float:
+    def _seconds_until_span_end(self) -> float:
         return (self._make_task().time[1] - datetime.now(UTC)).total_seconds()
 
-    async def find_members(self, now_ms: int) -> None:  # noqa: ARG002 - telemetry does not follow a replay's clock
+    async def find_exposures(self, now_ms: int) -> None:  # noqa: ARG002 - telemetry does not follow a replay's clock
         """Refuse a time span that ends after the request's deadline."""
-        if self._seconds_until_end() >= self.spec.deadline_s:
+        if self._seconds_until_span_end() >= self.spec.deadline_s:
             raise BadRequestError("select.time", "ends in the future, after the request's deadline; times are UTC")
 
-    async def advance(self, now_ms: int) -> None:  # noqa: ARG002 - as above
+    async def advance(self, now_ms: int) -> None:  # noqa: ARG002 - telemetry does not follow a replay's clock
         """Start the analysis, or end the request with its outcome."""
         if self.task is None:
             self.task = asyncio.create_task(self._analyse(self._make_task()))
-            self.task.add_done_callback(lambda _: self.wake())
-        elif self.task.done() and self.ending is None:
+            self.task.add_done_callback(lambda _: self.schedule_advance())
+        elif self.task.done() and self.final_outcome is None:
             fault = self.task.result()
             await self.end(RequestState.FAILED if fault else RequestState.DONE, fault)
 
     async def _analyse(self, task: AnalysisTask) -> RequestFault | None:
-        await asyncio.sleep(self._seconds_until_end())
+        await asyncio.sleep(self._seconds_until_span_end())
         async with self._context.analysis_slots:
             self.state = RequestState.RUNNING
-            self.wake()
+            self.schedule_advance()
             process = LineProcess("rapid.head.requests.analysis_process", timeout_s=task.site.limit_s)
             try:
                 outcome = OUTCOME_ADAPTER.validate_json(await process.request(task.model_dump_json()))

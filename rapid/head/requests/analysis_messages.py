@@ -15,7 +15,17 @@ OUTCOME_ADAPTER: TypeAdapter[AnalysisAnswer | RequestFault] = TypeAdapter(Analys
 
 
 class AnalysisSettings(FrozenModel):
-    """The settings of a site that analyses need."""
+    """The settings of a site that analyses need.
+
+    Attributes
+    ----------
+    results, products
+        Locations of the results store and of the products store.
+    telemetry
+        Configuration of the telemetry archive.
+    limit_s
+        Maximum run time of an analysis [s].
+    """
 
     results: str = Field(repr=False)
     products: str = Field(repr=False)
@@ -24,7 +34,17 @@ class AnalysisSettings(FrozenModel):
 
 
 class AnalysisTask(FrozenModel):
-    """The description of one analysis, which the head sends to the analysis process."""
+    """The description of one analysis, which the head sends to the analysis process.
+
+    Attributes
+    ----------
+    analysis
+        Name of the analysis to run.
+    time
+        Start and end of the time span to analyse [UTC].
+    config
+        The request's settings, by analysis name.
+    """
 
     site: AnalysisSettings
     camera: str

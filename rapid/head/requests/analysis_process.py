@@ -43,19 +43,19 @@ from rapid.stores.results.store import open_results
 NICENESS = 5
 """Process niceness of an analysis, so that exposures have priority."""
 
-MAX_TEXT = 4000
+MAX_REPORT_TEXT_LENGTH = 4000
 """Maximum length of a report's text."""
 
 
-class StoredSpan:
-    """The `payloads.analyses.Span` of a request, read from the telemetry archive and the results store."""
+class StoredTimeSpan:
+    """Provides an analysis with the telemetry and summaries of its time span; implements `payloads.analyses.Span`."""
 
     def __init__(self, task: AnalysisTask) -> None:
         self._task = task
         self.begin, self.end = task.time
         self.series = SeriesName.model_validate(task.config[SERIES]) if SERIES in task.config else None
         self.warnings: dict[str, str] = {}
-        """A warning for each measurement in which the analysis has mixed the samples of several sensors."""
+        """A warning for each telemetry measurement (table) whose returned samples mix several sensors."""
 
     @cached_property
     def _reader(self) -> TelemetryReader:
@@ -63,7 +63,7 @@ class StoredSpan:
         return open_telemetry(self._task.site.telemetry, read_s=self._task.site.limit_s / 2)
 
     @cached_property
-    def _telescope(self) -> TelemetryConfig:
+    def _telescope_config(self) -> TelemetryConfig:
         config = self._reader.config.for_camera(self._task.camera)
         if config is None:
             raise TelemetryError(
@@ -74,7 +74,7 @@ class StoredSpan:
     @property
     def bad_motion_arcsec(self) -> float:
         """RMS image motion that counts as bad at this telescope."""
-        return self._telescope.bad_motion_arcsec
+        return self._telescope_config.bad_motion_arcsec
 
     @property
     def field_radius_deg(self) -> float:
@@ -88,21 +88,22 @@ class StoredSpan:
         time_s, values = self._reader.samples(measurement, [field], self.begin, self.end, where=where)
         if len(values):
             series = SeriesName(measurement=measurement, field=field, where=where)
-            if mixture := describe_mixed_sensors(self._reader.list_sensors(series, self.begin, self.end)):
-                self.warnings[measurement] = f"Warning: {measurement} {mixture}"
+            if mixed_sensors_text := describe_mixed_sensors(self._reader.list_sensors(series, self.begin, self.end)):
+                self.warnings[measurement] = f"Warning: {measurement} {mixed_sensors_text}"
         return time_s, values
 
     def mount(self, first_s: float, last_s: float) -> dict[str, AxisSamples]:
-        """Return the positions of the mount's axes in a part of the span."""
+        """Return the positions of the mount's axes between two times, given in seconds from the start of the span."""
         begin, end = (self.begin + timedelta(seconds=seconds) for seconds in (first_s, last_s))
-        axes = {name: self._reader.positions(axis, begin, end) for name, axis in self._telescope.axes.items()}
+        axes = {name: self._reader.positions(axis, begin, end) for name, axis in self._telescope_config.axes.items()}
         return {name: replace(axis, time_s=axis.time_s + first_s) for name, axis in axes.items()}
 
     def hexapods(self, first_s: float, last_s: float) -> dict[str, HexapodSamples]:
-        """Return the image displacements that the hexapods caused in a part of the span."""
+        """Return the image displacements caused by the hexapods between two times, in seconds from the span's start."""
         begin, end = (self.begin + timedelta(seconds=seconds) for seconds in (first_s, last_s))
         shifts = {
-            name: self._reader.hexapod_shifts(series, begin, end) for name, series in self._telescope.hexapods.items()
+            name: self._reader.hexapod_shifts(series, begin, end)
+            for name, series in self._telescope_config.hexapods.items()
         }
         return {name: replace(samples, time_s=samples.time_s + first_s) for name, samples in shifts.items()}
 
@@ -122,7 +123,7 @@ class StoredSpan:
 def run_analysis(task: AnalysisTask) -> AnalysisAnswer:
     """Run an analysis and store its files."""
     analysis = load_analysis(task.analysis)
-    span = StoredSpan(task)
+    span = StoredTimeSpan(task)
     report: object = analysis(span, **_validate_settings(analysis, task))
     if not isinstance(report, Report):
         raise PayloadError(f"must return a payloads.analyses.Report, not {type(report).__name__}")
@@ -138,25 +139,25 @@ def run_analysis(task: AnalysisTask) -> AnalysisAnswer:
         products.put(tables[name], _to_csv(columns), content_type="text/csv")
     numbers = {name: replace_non_finite(np.asarray(value).tolist()) for name, value in report.numbers.items()}
     text = " ".join((*span.warnings.values(), report.text))
-    return AnalysisAnswer(text=text[:MAX_TEXT], numbers=numbers, plots=plots, tables=tables)
+    return AnalysisAnswer(text=text[:MAX_REPORT_TEXT_LENGTH], numbers=numbers, plots=plots, tables=tables)
 
 
 def _validate_settings(analysis: Callable[..., Report], task: AnalysisTask) -> dict[str, Any]:
     """Return the settings of a request, validated against the annotations of the analysis function."""
-    given, checked = task.config.get(task.analysis, {}), {}
-    parameters = dict(list(signature(analysis, eval_str=True).parameters.items())[1:]) if given else {}
-    for name, value in given.items():
+    requested_settings, validated_settings = task.config.get(task.analysis, {}), {}
+    parameters = dict(list(signature(analysis, eval_str=True).parameters.items())[1:]) if requested_settings else {}
+    for name, value in requested_settings.items():
         field = f"config.{task.analysis}.{name}"
         if name not in parameters:
             raise BadRequestError(field, f"there is no such setting{suggest_names(name, parameters)}")
         annotation = parameters[name].annotation
         try:
-            checked[name] = (
+            validated_settings[name] = (
                 value if annotation is parameters[name].empty else TypeAdapter(annotation).validate_python(value)
             )
         except ValidationError as error:
             raise BadRequestError(field, describe_error(error.errors()[0])) from None
-    return checked
+    return validated_settings
 
 
 def _to_csv(columns: Mapping[str, Any]) -> bytes:

@@ -18,36 +18,38 @@ def _apply_requirements(summary: ExposureSummary | None, requirements: Mapping[R
     """Return the verdict regraded against the request's requirements, which the prompt processing did not use."""
     if summary is None or summary.verdict is None:
         return None
-    fwhm, zenith = (number_of(summary.metrics.get(f"psf_fwhm{part}_arcsec_median")) for part in ("", "_zenith"))
-    return regrade_with_limits(summary.verdict, requirements, fwhm_arcsec=fwhm, zenith_arcsec=zenith)
+    fwhm, zenith_fwhm = (
+        number_of(summary.metrics.get(f"psf_fwhm{suffix}_arcsec_median")) for suffix in ("", "_zenith")
+    )
+    return regrade_with_limits(summary.verdict, requirements, fwhm_arcsec=fwhm, zenith_arcsec=zenith_fwhm)
 
 
 def make_exposure_answers(
-    targets: Iterable[RequestBatch], camera: Camera, *, requirements: Mapping[Require, float] | None = None
+    batches: Iterable[RequestBatch], camera: Camera, *, requirements: Mapping[Require, float] | None = None
 ) -> tuple[tuple[ExposureAnswer, ...], tuple[str, ...]]:
-    """Return the outcome of every exposure, and a note if their metrics were omitted.
+    """Return the outcome of every exposure, and a note for the requester if the metrics were omitted.
 
     Parameters
     ----------
     requirements
-        The request's own limits, for its verdicts.
+        The request's own quality limits, against which the verdicts are regraded.
     """
-    processed = sorted(targets, key=lambda target: (target.key.exposure_id, target.key.pipeline))
-    omit_metrics = len(processed) > MAX_EXPOSURES_WITH_METRICS
+    sorted_batches = sorted(batches, key=lambda batch: (batch.key.exposure_id, batch.key.pipeline))
+    omit_metrics = len(sorted_batches) > MAX_EXPOSURES_WITH_METRICS
     answers = []
-    for target in processed:
-        summary, finished = target.summary, target.n_finished
-        reasons = {**target.without_raw, **target.not_finished}
-        excluded = target.excluded
-        n_wanted = len(target.wanted) - len(excluded)
+    for batch in sorted_batches:
+        summary, n_finished = batch.summary, batch.n_finished
+        reasons = {**batch.detectors_without_raw, **batch.unfinished_reasons}
+        excluded = batch.excluded
+        n_requested = len(batch.requested_detectors) - len(excluded)
         answers.append(
             ExposureAnswer(
-                exposure_id=target.key.exposure_id,
-                pipeline=target.key.pipeline,
-                run=target.key.run,
-                n_finished=finished,
-                n_expected=n_wanted + len(target.without_raw),
-                is_complete=target.has_ended and finished == n_wanted and not target.without_raw,
+                exposure_id=batch.key.exposure_id,
+                pipeline=batch.key.pipeline,
+                run=batch.key.run,
+                n_finished=n_finished,
+                n_expected=n_requested + len(batch.detectors_without_raw),
+                is_complete=batch.has_ended and n_finished == n_requested and not batch.detectors_without_raw,
                 metrics=dict(summary.metrics) if summary and not omit_metrics else {},
                 verdict=_apply_requirements(summary, requirements or {}),
                 products=dict(summary.products) if summary else {},

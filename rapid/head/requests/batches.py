@@ -4,73 +4,73 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 
 from rapid.board.dispatch.models import BatchSpec
-from rapid.head.batch_tracker import FollowedBatch
+from rapid.head.batch_tracker import TrackedBatch
 from rapid.stores.results.models import SETTLED, DetectorState, ExposureSummary
 
 
 class BatchStage(StrEnum):
-    """The purpose of a batch."""
+    """The purpose of a batch: to process an exposure, or to build a calib from processed exposures."""
 
     PROCESS = "process"
     BUILD = "build"
 
 
 @dataclass
-class RequestBatch(FollowedBatch):
+class RequestBatch(TrackedBatch):
     """One batch for which a request waits.
 
     Attributes
     ----------
     is_dedicated
-        Whether the batch was posted for this request. Otherwise it belongs to the night's regular processing, and the
+        Whether the batch was enqueued for this request. Otherwise it belongs to the night's regular processing, and the
         request only tracks it.
-    without_raw
-        Requested detectors without a raw.
+    detectors_without_raw
+        Requested detectors that have no raw, with the reason.
     spec
-        Its specification; None if it was not posted here.
-    raws
-        Detectors whose raw was posted.
-    give_up_ms
+        The batch's specification; None if this request did not enqueue it.
+    enqueued_detectors
+        Detectors whose raw was enqueued.
+    raws_deadline_ms
         Redis time at which the wait for missing raws ends; 0 for never.
     """
 
     stage: BatchStage
     is_dedicated: bool
-    without_raw: dict[int, str] = field(default_factory=dict)
+    detectors_without_raw: dict[int, str] = field(default_factory=dict)
     spec: BatchSpec | None = None
-    raws: frozenset[int] = frozenset()
-    give_up_ms: int = 0
+    enqueued_detectors: frozenset[int] = frozenset()
+    raws_deadline_ms: int = 0
     summary: ExposureSummary | None = None
 
-    def is_settled_in(self, summary: ExposureSummary) -> bool:
+    def is_final_in(self, summary: ExposureSummary) -> bool:
         """Return whether every requested detector has a final state in a summary."""
-        return self.wanted <= _find_settled(summary)
+        return self.requested_detectors <= _find_detectors_in_final_state(summary)
 
     def update(self, summary: ExposureSummary) -> None:
         """Update the batch's state from a newer summary."""
         self.summary = summary
-        self.done |= self.wanted & _find_settled(summary)
-        self.has_ended = self.is_settled_in(summary)
+        self.done_detectors |= self.requested_detectors & _find_detectors_in_final_state(summary)
+        self.has_ended = self.is_final_in(summary)
 
     @property
     def waits_for_raws_only(self) -> bool:
-        """Whether all unfinished detectors lack only their raw."""
+        """Whether every unfinished detector is still waiting for its raw, so that no job is queued or running."""
         return self.summary is not None and all(
             detector in self.summary.detectors
             and self.summary.detectors[detector].state in SETTLED | {DetectorState.WAITING}
-            for detector in self.wanted
+            for detector in self.requested_detectors
         )
 
     @property
     def n_finished(self) -> int:
-        """Wanted detectors with a result, as of the newest summary."""
-        return len(self.wanted) - len(self.excluded) - len(self.not_finished)
+        """Requested detectors with a result, as of the newest summary."""
+        return len(self.requested_detectors) - len(self.excluded) - len(self.unfinished_reasons)
 
     @property
     def excluded(self) -> dict[int, str]:
-        """Wanted detectors that are excluded, with the reason. They do not count as missing."""
+        """Requested detectors that are excluded, with the reason. They do not count as missing."""
         reasons: dict[int, str] = {}
-        for detector in self.wanted:
+        for detector in self.requested_detectors:
             status = self.summary.detectors.get(detector) if self.summary else None
             # Unprocessed detectors of a cancelled request have the same state but were not excluded.
             was_excluded = self.spec is None or detector in self.spec.excluded
@@ -79,10 +79,10 @@ class RequestBatch(FollowedBatch):
         return reasons
 
     @property
-    def not_finished(self) -> dict[int, str]:
-        """Wanted detectors without a result, with state and reason, except excluded ones."""
+    def unfinished_reasons(self) -> dict[int, str]:
+        """Requested detectors without a result, with state and reason, except excluded ones."""
         reasons: dict[int, str] = {}
-        for detector in self.wanted - self.excluded.keys():
+        for detector in self.requested_detectors - self.excluded.keys():
             status = self.summary.detectors.get(detector) if self.summary else None
             if status is None:
                 reasons[detector] = "not processed"
@@ -91,5 +91,5 @@ class RequestBatch(FollowedBatch):
         return reasons
 
 
-def _find_settled(summary: ExposureSummary) -> set[int]:
+def _find_detectors_in_final_state(summary: ExposureSummary) -> set[int]:
     return {detector for detector, status in summary.detectors.items() if status.state in SETTLED}

@@ -12,7 +12,7 @@ from rapid.board.requests.models import PROMPT, RequestRecord
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.head.calibs.build_inputs import BuildInputs, find_build_inputs, used_current_calibs
-from rapid.head.calibs.builds import apply_rules
+from rapid.head.calibs.builds import apply_exclusion_rules
 from rapid.head.requests.batches import BatchStage, RequestBatch
 from rapid.head.requests.request_context import RequestContext
 from rapid.stores.results.models import ExposureSummary
@@ -25,68 +25,70 @@ async def begin_build(
     context: RequestContext,
     record: RequestRecord,
     kind: str,
-    members: tuple[int, ...],
+    exposure_ids: tuple[int, ...],
     *,
     detectors: frozenset[int] | None,
 ) -> RequestBatch:
-    """Post the build of a calib, or track the automatic build if that uses the same exposures and calibs.
+    """Enqueue the build of a calib, or track the automatic build if that uses the same exposures and calibs.
 
     Parameters
     ----------
-    members
+    exposure_ids
         Exposures to combine, in order; all have been processed.
     detectors
         Detectors to build for; None for all that were read out.
     """
-    last = members[-1]
+    last_exposure_id = exposure_ids[-1]
     camera, results = context.camera, context.results
     pipeline = load_pipeline(f"build_{kind}", context.registry)
 
     spec = record.spec
 
-    def look_up() -> tuple[BuildInputs, list[ExposureSummary], bool]:
+    def read_build_inputs() -> tuple[BuildInputs, list[ExposureSummary], bool]:
         # A request's settings may allow fewer inputs than the default. Leave the check to the job, which fails with
         # the reason if there are too few.
         min_inputs = 1 if spec is not None and spec.config else None
-        build_inputs = find_build_inputs(results, camera, kind, members, detectors=detectors, min_inputs=min_inputs)
-        built = results.results(last, camera=camera.name, run=PROMPT, pipeline=pipeline.name)
-        matches_automatic_build = all(
-            build_inputs.has_same_inputs(result) and used_current_calibs(results, result) for result in built
+        build_inputs = find_build_inputs(
+            results, camera, kind, exposure_ids, detectors=detectors, min_inputs=min_inputs
         )
-        return build_inputs, results.summary_versions(camera.name, last), matches_automatic_build
+        build_results = results.results(last_exposure_id, camera=camera.name, run=PROMPT, pipeline=pipeline.name)
+        matches_automatic_build = all(
+            build_inputs.has_same_inputs(result) and used_current_calibs(results, result) for result in build_results
+        )
+        return build_inputs, results.summary_versions(camera.name, last_exposure_id), matches_automatic_build
 
-    await apply_rules(results, camera.name, members)
-    inputs, summaries, matches_automatic_build = await asyncio.to_thread(look_up)
+    await apply_exclusion_rules(results, camera.name, exposure_ids)
+    inputs, summaries, matches_automatic_build = await asyncio.to_thread(read_build_inputs)
     info = next((summary.info for summary in summaries if summary.info), {})
     has_default_settings = (
         spec is not None and spec.reuse and not spec.config and spec.run is None and detectors is None
     )
     metadata = StoredMetadata(info)
-    is_complete_group = metadata.group_id is not None and metadata.group_size == len(members)
+    is_complete_group = metadata.group_id is not None and metadata.group_size == len(exposure_ids)
     # A separate batch is needed if an exposure or detector was excluded since, or if other calibs apply now.
     run = PROMPT if has_default_settings and is_complete_group and matches_automatic_build else record.run
-    target = RequestBatch(
-        key=BatchKey(run=run, exposure_id=last, pipeline=pipeline.name),
+    batch = RequestBatch(
+        key=BatchKey(run=run, exposure_id=last_exposure_id, pipeline=pipeline.name),
         stage=BatchStage.BUILD,
         is_dedicated=run != PROMPT,
-        wanted=frozenset(inputs.raws.keys() | inputs.unusable.keys()),
+        requested_detectors=frozenset(inputs.raws.keys() | inputs.unusable_reasons.keys()),
     )
-    stored = await context.batches.stored(target.key)
-    if stored.summary is not None and target.is_settled_in(stored.summary):
-        target.update(stored.summary)
-        return target
-    target.spec = inputs.batch(
-        target.key,
+    stored_batch = await context.batches.load_stored(batch.key)
+    if stored_batch.summary is not None and batch.is_final_in(stored_batch.summary):
+        batch.update(stored_batch.summary)
+        return batch
+    batch.spec = inputs.make_batch_spec(
+        batch.key,
         pipeline,
         camera=camera.name,
         image_type=next((summary.image_type for summary in summaries), kind),
         info=info,
-        inputs=members,
+        inputs=exposure_ids,
         config=spec.config if spec else {},
         control={} if run == PROMPT else {"request": record.request_id},
-        finished=stored.select_metrics(inputs.raws),
-        version=stored.version,
+        finished=stored_batch.select_metrics(inputs.raws),
+        version=stored_batch.version,
         regather_timeout_ms=int(2 * pipeline.time_limit_s * 1000),
     )
-    await context.batches.post(target.spec)
-    return target
+    await context.batches.enqueue(batch.spec)
+    return batch

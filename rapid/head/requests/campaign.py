@@ -1,7 +1,8 @@
-"""Reprocess nights as backlog under a separate run, to catch up after an outage or to apply a new pipeline.
+"""Run a campaign: reprocess whole nights at low priority, to catch up after an outage or to apply a new pipeline.
 
-Only a few exposures are in the job queue at a time, newest first. Results that the run has already stored are not
-recomputed. Another head, or a user who resumes the campaign, can therefore recreate it from its request at any time.
+The results are stored under a separate run name. Only a few exposures are in the job queue at a time, newest first.
+Results that the run has already stored are not recomputed. Another head, or a user who resumes the campaign, can
+therefore recreate it from its request at any time.
 """
 
 import asyncio
@@ -27,11 +28,11 @@ from rapid.stores.results.models import DetectorState
 
 log = structlog.get_logger()
 
-MAX_IN_FLIGHT = 20
-"""Maximum number of batches in the job queue. 3800 LSSTCam jobs keep all workers busy and are quick to cancel."""
+MAX_BATCHES_IN_FLIGHT = 20
+"""Maximum number of batches in the job queue. Their 3800 LSSTCam jobs keep all workers busy and are quick to cancel."""
 
-MAX_PER_STEP = 20
-"""Number of exposures checked per step, so that a campaign's search for missing results does not delay requests."""
+MAX_EXPOSURES_PER_STEP = 20
+"""Number of exposures checked per call of `advance`, so that a campaign does not delay other requests."""
 
 GUIDER_PIPELINE = "guider"
 """The pipeline that uses guider files."""
@@ -43,37 +44,37 @@ class _InFlightBatch:
 
     Attributes
     ----------
-    after_version
-        Version of the previous summary; a later one has the outcome.
+    previous_summary_version
+        Version of the batch's summary before it was requeued. Only a later version has the new outcome.
     is_retried
         Whether jobs without a result were queued a second time.
     """
 
-    target: RequestBatch
-    processing: ExposureProcessor
+    request_batch: RequestBatch
+    processor: ExposureProcessor
     exposure: LocatedExposure
     pipeline: Pipeline
-    wanted: frozenset[int]
-    after_version: int = 0
+    requested_detectors: frozenset[int]
+    previous_summary_version: int = 0
     is_retried: bool = False
 
 
 @dataclass
 class _Tally:
-    """Counts and failures of the exposures that have ended."""
+    """Counts and failures of the exposures that have ended. ``n_already_done`` counts batches that needed no work."""
 
-    n_before: int = 0
+    n_already_done: int = 0
     n_results: int = 0
     n_failed: int = 0
-    not_done: dict[str, str] = field(default_factory=dict)
-    bad_exposures: set[int] = field(default_factory=set)
+    failure_reasons: dict[str, str] = field(default_factory=dict)
+    failed_exposures: set[int] = field(default_factory=set)
 
     def add_failure(self, exposure_id: int, pipeline: str, reason: str, n_detectors: int) -> None:
         """Count detectors of an exposure without a result."""
         self.n_failed += n_detectors
-        self.bad_exposures.add(exposure_id)
-        if len(self.not_done) < MAX_REPORTED:
-            self.not_done[f"{exposure_id} {pipeline}".strip()] = reason[:500]
+        self.failed_exposures.add(exposure_id)
+        if len(self.failure_reasons) < MAX_REPORTED:
+            self.failure_reasons[f"{exposure_id} {pipeline}".strip()] = reason[:500]
 
 
 class CampaignFulfilment(Fulfilment):
@@ -91,21 +92,21 @@ class CampaignFulfilment(Fulfilment):
         super().__init__(record, context)
         if self.spec.select.campaign is None:
             raise BadRequestError("select.campaign", "names no nights")
-        self._select = self.spec.select.campaign
+        self._selection = self.spec.select.campaign
         self._detectors = detectors
         # A campaign always runs as backlog, because it must never delay the current night.
         backlog_spec = self.spec.model_copy(update={"priority": RequestPriority.BACKLOG})
-        self._as_backlog = record.model_copy(update={"spec": backlog_spec})
-        self._pending: list[CampaignExposure] | None = None
+        self._backlog_record = record.model_copy(update={"spec": backlog_spec})
+        self._pending_exposures: list[CampaignExposure] | None = None
         self._n_exposures = 0
         self._nights: tuple[int, ...] = ()
         self._in_flight: dict[str, _InFlightBatch] = {}
-        self.followed: dict[str, RequestBatch] = {}
+        self.tracked_batches: dict[str, RequestBatch] = {}
         self._n_open_batches: dict[int, int] = {}
         self._n_total_jobs = 0
         self._tally = _Tally()
 
-    async def find_members(self, now_ms: int) -> None:  # noqa: ARG002 - only exposures that existed when it was accepted
+    async def find_exposures(self, now_ms: int) -> None:  # noqa: ARG002 - only exposures that existed when it was accepted
         """Choose the exposures.
 
         Raises
@@ -113,63 +114,64 @@ class CampaignFulfilment(Fulfilment):
         BadRequestError
             Raised, naming the field, for a night without data or an empty selection.
         """
-        if self._pending is not None:
+        if self._pending_exposures is not None:
             return
-        context, select = self._context, self._select
+        context, select = self._context, self._selection
         chosen = await asyncio.to_thread(
             choose_exposures, select, results=context.results, camera=context.camera.name, listing=context.listing
         )
         self._n_exposures = len(chosen)
         self._nights = tuple(sorted({candidate.day_obs for candidate in chosen}))
-        self._pending = chosen[::-1]  # taken from the end
+        self._pending_exposures = chosen[::-1]  # reversed, because exposures are popped from the end
 
     async def advance(self, now_ms: int) -> None:
         """Process finished batches and start the next exposures."""
-        self.has_more = False
-        await self.find_members(now_ms)
+        self.has_more_work = False
+        await self.find_exposures(now_ms)
         for batch in list(self._in_flight.values()):
-            if batch.target.is_stale:
+            if batch.request_batch.is_summary_stale:
                 await self._read_outcome(batch, now_ms)
-        await self._begin_next(now_ms)
-        if not self._pending and not self._in_flight:
+        await self._start_next_exposures(now_ms)
+        if not self._pending_exposures and not self._in_flight:
             if not self._tally.n_results:
-                first_failure = next(iter(self._tally.not_done.items()), ("", "nothing is left to do"))
+                first_failure = next(iter(self._tally.failure_reasons.items()), ("", "nothing is left to do"))
                 raise NothingFinishedError(f"no detector has a result; {first_failure[0]}: {first_failure[1]}")
             await self.end(RequestState.DONE, None)
 
-    async def _begin_next(self, now_ms: int) -> None:
+    async def _start_next_exposures(self, now_ms: int) -> None:
         n_started = 0
-        while self._pending and len(self._in_flight) < MAX_IN_FLIGHT:
-            if n_started >= MAX_PER_STEP:
-                self.has_more = True
+        while self._pending_exposures and len(self._in_flight) < MAX_BATCHES_IN_FLIGHT:
+            if n_started >= MAX_EXPOSURES_PER_STEP:
+                self.has_more_work = True
                 return
-            await self._begin(self._pending[-1], now_ms)
-            self._pending.pop()
+            await self._start_exposure(self._pending_exposures[-1], now_ms)
+            self._pending_exposures.pop()
             n_started += 1
 
-    async def _begin(self, candidate: CampaignExposure, now_ms: int) -> None:
-        """Post the missing detectors of one exposure."""
+    async def _start_exposure(self, candidate: CampaignExposure, now_ms: int) -> None:
+        """Enqueue the missing detectors of one exposure."""
         exposure = await self._find_exposure(candidate)
         detectors_without_raws = candidate.gone if self._detectors is None else candidate.gone & self._detectors
-        if detectors_without_raws and not self._select.holes:
+        # With ``holes``, the campaign only fills in missing results.
+        if detectors_without_raws and not self._selection.holes:
             names = ", ".join(self._detector_name(detector) for detector in sorted(detectors_without_raws)[:6])
-            more = f" and {len(detectors_without_raws) - 6} more" if len(detectors_without_raws) > 6 else ""
+            overflow_text = f" and {len(detectors_without_raws) - 6} more" if len(detectors_without_raws) > 6 else ""
             self._tally.add_failure(
-                candidate.exposure_id, "", f"raws are gone: {names}{more}", len(detectors_without_raws)
+                candidate.exposure_id, "", f"raws are gone: {names}{overflow_text}", len(detectors_without_raws)
             )
         if exposure is None:
             if not candidate.gone:
                 self._tally.add_failure(candidate.exposure_id, "", "it has no readable raw", 1)
             return
-        wanted = self._select_detectors(candidate, exposure)
-        if not wanted:
-            if not self._select.holes and not candidate.gone:
+        requested_detectors = self._select_detectors(candidate, exposure)
+        if not requested_detectors:
+            if not self._selection.holes and not candidate.gone:
                 self._tally.add_failure(candidate.exposure_id, "", "the wanted detectors have no raw", 1)
             return
-        processing = ExposureProcessor(self._as_backlog, wanted, self._context)
-        plans = await asyncio.to_thread(processing.plan, exposure)
+        processor = ExposureProcessor(self._backlog_record, requested_detectors, self._context)
+        plans = await asyncio.to_thread(processor.plan, exposure)
         for pipeline, detectors in plans:
-            await self._post(processing, exposure, pipeline, detectors, now_ms)
+            await self._enqueue(processor, exposure, pipeline, detectors, now_ms)
 
     def _select_detectors(self, candidate: CampaignExposure, exposure: LocatedExposure) -> frozenset[int]:
         available = frozenset({*exposure.raws, *exposure.guiders})
@@ -179,15 +181,15 @@ class CampaignFulfilment(Fulfilment):
             available &= self._context.camera.science_ids
         if self._detectors is not None:
             available &= self._detectors
-        return available - candidate.finished if self._select.holes else available
+        return available - candidate.finished if self._selection.holes else available
 
     async def _find_exposure(self, candidate: CampaignExposure) -> LocatedExposure | None:
-        """Return the raws of an exposure: those that arrived at this head, otherwise the listed ones."""
-        live = self._context.finder.live(candidate.exposure_id)
-        if live is not None and self._context.listing is None:
-            return live
+        """Locate an exposure's raws: among this head's arrivals, or else in the listing of the raw directory or bucket."""
+        arrived_exposure = self._context.finder.find_arrived(candidate.exposure_id)
+        if arrived_exposure is not None and self._context.listing is None:
+            return arrived_exposure
         # The head drops the headers of old raws, so one may have to be read again.
-        header = dict(live.header) if live is not None and live.header else None
+        header = dict(arrived_exposure.header) if arrived_exposure is not None and arrived_exposure.header else None
         listing = self._context.listing
         if listing is not None and header is None:
             metadata = await asyncio.to_thread(read_metadata, candidate, listing)
@@ -203,94 +205,98 @@ class CampaignFulfilment(Fulfilment):
             guiders=candidate.raws.guiders,
         )
 
-    async def _post(
+    async def _enqueue(
         self,
-        processing: ExposureProcessor,
+        processor: ExposureProcessor,
         exposure: LocatedExposure,
         pipeline: Pipeline,
-        wanted: frozenset[int],
+        requested_detectors: frozenset[int],
         now_ms: int,
     ) -> None:
-        target = await processing.post_dedicated(exposure, pipeline, wanted, now_ms)
-        batch = _InFlightBatch(target, processing, exposure, pipeline, wanted)
-        self._n_total_jobs += len(target.wanted)
-        if target.has_ended and not (target.summary is not None and await self._retry_missing(batch, now_ms)):
-            self._tally.n_before += target.summary is not None
-            self._count(batch)
+        request_batch = await processor.enqueue_dedicated(exposure, pipeline, requested_detectors, now_ms)
+        batch = _InFlightBatch(request_batch, processor, exposure, pipeline, requested_detectors)
+        self._n_total_jobs += len(request_batch.requested_detectors)
+        if request_batch.has_ended and not (
+            request_batch.summary is not None and await self._retry_missing(batch, now_ms)
+        ):
+            self._tally.n_already_done += request_batch.summary is not None
+            self._add_to_tally(batch)
             return
-        self._in_flight[target.key.id], self.followed[target.key.id] = batch, batch.target
-        # An event of the batch may have passed before it was followed, so its state is read once more.
-        batch.target.is_stale = self.has_more = True
+        self._in_flight[request_batch.key.id], self.tracked_batches[request_batch.key.id] = batch, batch.request_batch
+        # An event of the batch may have been sent before it was tracked, so its summary is read once more.
+        batch.request_batch.is_summary_stale = self.has_more_work = True
         self._n_open_batches[exposure.exposure_id] = self._n_open_batches.get(exposure.exposure_id, 0) + 1
 
-    async def _select_retries(self, target: RequestBatch, exposure: LocatedExposure) -> dict[int, str]:
-        """Return the raws of detectors without a result, because they failed or were cancelled with a campaign."""
-        if target.summary is None:
+    async def _select_retries(self, request_batch: RequestBatch, exposure: LocatedExposure) -> dict[int, str]:
+        """Return the raws of detectors without a result, because they failed or an earlier campaign was cancelled."""
+        if request_batch.summary is None:
             return {}
-        excluded = (await self._context.batches.excluded_at(StoredMetadata(exposure.info).begin)).among(target.wanted)
-        statuses = target.summary.detectors
+        excluded = (await self._context.batches.excluded_at(StoredMetadata(exposure.info).begin)).among(
+            request_batch.requested_detectors
+        )
+        statuses = request_batch.summary.detectors
         raws = {**exposure.guiders, **exposure.raws}
         return {
-            d: raws[d]
-            for d in target.wanted & raws.keys() - excluded.keys()
-            if d not in statuses or statuses[d].state is not DetectorState.FINISHED
+            detector: raws[detector]
+            for detector in request_batch.requested_detectors & raws.keys() - excluded.keys()
+            if detector not in statuses or statuses[detector].state is not DetectorState.FINISHED
         }
 
     async def _retry_missing(self, batch: _InFlightBatch, now_ms: int) -> bool:
         """In a resumed campaign, queue detectors without a result again; return whether to wait for any."""
-        if not self._select.resume or batch.is_retried:
+        if not self._selection.resume or batch.is_retried:
             return False
-        raws = await self._select_retries(batch.target, batch.exposure)
+        raws = await self._select_retries(batch.request_batch, batch.exposure)
         if not raws:
             return False
-        key, summary = batch.target.key, batch.target.summary
+        key, summary = batch.request_batch.key, batch.request_batch.summary
         queued = await self._context.batches.redo(key, raws)
         if queued is RedoSkipped.GATHERING:
-            # The end of that gather repeats this check. Its summary may be the one that was just read.
-            batch.target.has_ended = False
+            # A summary is being made, and its event repeats this check. It may be the summary that was just read.
+            batch.request_batch.has_ended = False
             return True
-        batch.after_version = summary.version if summary is not None else 0
+        batch.previous_summary_version = summary.version if summary is not None else 0
         batch.is_retried = True
         if not queued:
             return False
         await self._context.batches.forget_failures(key, raws)
         if queued is RedoSkipped.UNKNOWN:
-            batch.target = await batch.processing.post_dedicated(
-                batch.exposure, batch.pipeline, batch.wanted, now_ms, again=True
+            batch.request_batch = await batch.processor.enqueue_dedicated(
+                batch.exposure, batch.pipeline, batch.requested_detectors, now_ms, even_if_ended=True
             )
-            self.followed[key.id] = batch.target
-        batch.target.has_ended, batch.target.is_stale = False, True
-        batch.target.done -= raws.keys()
+            self.tracked_batches[key.id] = batch.request_batch
+        batch.request_batch.has_ended, batch.request_batch.is_summary_stale = False, True
+        batch.request_batch.done_detectors -= raws.keys()
         return True
 
     async def _read_outcome(self, batch: _InFlightBatch, now_ms: int) -> None:
         """Read the outcome of a batch."""
-        target = batch.target
-        target.is_stale = False  # before reading, because a new event sets it again
-        summary = await self._context.batches.summary(target.key)
-        if summary is None or summary.version <= batch.after_version:
+        request_batch = batch.request_batch
+        request_batch.is_summary_stale = False  # before reading, because a new event sets it again
+        summary = await self._context.batches.summary(request_batch.key)
+        if summary is None or summary.version <= batch.previous_summary_version:
             return
-        target.update(summary)
-        if target.has_ended and not await self._retry_missing(batch, now_ms):
-            del self._in_flight[target.key.id], self.followed[target.key.id]
-            n_left = self._n_open_batches.get(target.key.exposure_id, 1) - 1
-            self._n_open_batches[target.key.exposure_id] = n_left
+        request_batch.update(summary)
+        if request_batch.has_ended and not await self._retry_missing(batch, now_ms):
+            del self._in_flight[request_batch.key.id], self.tracked_batches[request_batch.key.id]
+            n_left = self._n_open_batches.get(request_batch.key.exposure_id, 1) - 1
+            self._n_open_batches[request_batch.key.exposure_id] = n_left
             if n_left <= 0:
-                self._n_open_batches.pop(target.key.exposure_id)
-            self._count(batch)
+                self._n_open_batches.pop(request_batch.key.exposure_id)
+            self._add_to_tally(batch)
 
-    def _count(self, batch: _InFlightBatch) -> None:
+    def _add_to_tally(self, batch: _InFlightBatch) -> None:
         """Add the outcome of a batch to the tally."""
-        target = batch.target
-        self._tally.n_results += target.n_finished
-        missing = {**target.without_raw, **target.not_finished}
+        request_batch = batch.request_batch
+        self._tally.n_results += request_batch.n_finished
+        missing = {**request_batch.detectors_without_raw, **request_batch.unfinished_reasons}
         if missing:
-            first = min(missing)
-            names = ", ".join(self._detector_name(d) for d in sorted(missing)[:4]) + (
+            first_detector = min(missing)
+            names = ", ".join(self._detector_name(detector) for detector in sorted(missing)[:4]) + (
                 " ..." if len(missing) > 4 else ""
             )
-            reason = f"{len(missing)} of {len(target.wanted)} detectors ({names}): {missing[first]}"
-            self._tally.add_failure(target.key.exposure_id, target.key.pipeline, reason, len(missing))
+            reason = f"{len(missing)} of {len(request_batch.requested_detectors)} detectors ({names}): {missing[first_detector]}"
+            self._tally.add_failure(request_batch.key.exposure_id, request_batch.key.pipeline, reason, len(missing))
 
     def _detector_name(self, detector: int) -> str:
         definition = self._context.camera.by_id.get(detector)
@@ -299,23 +305,32 @@ class CampaignFulfilment(Fulfilment):
     async def end(self, state: RequestState, fault: RequestFault | None, *, reason: str = "") -> None:
         """End the campaign. Jobs that have not started are removed from the queue, and running jobs finish."""
         for batch in self._in_flight.values():
-            reasons = dict.fromkeys(batch.target.wanted, (reason or f"campaign {state.value}")[:300])
-            await self._context.board.settle(batch.target.key, DetectorState.EXCLUDED, reasons)
-        self.ending = (state, fault)
+            reasons = dict.fromkeys(
+                batch.request_batch.requested_detectors, (reason or f"campaign {state.value}")[:300]
+            )
+            await self._context.board.settle(batch.request_batch.key, DetectorState.EXCLUDED, reasons)
+        self.final_outcome = (state, fault)
 
     def as_record(self, now_ms: int) -> RequestRecord:
         """Return the current record; the caller sets the version."""
-        n_left = len(self._pending) if self._pending is not None else 0
+        n_left = len(self._pending_exposures) if self._pending_exposures is not None else 0
         n_ended = self._n_exposures - n_left - len(self._n_open_batches)
-        n_in_flight = sum(len(batch.target.done & batch.target.wanted) for batch in self._in_flight.values())
-        n_open = sum(len(batch.target.wanted) for batch in self._in_flight.values())
-        has_started = self._pending is not None and n_left < self._n_exposures
-        state = self.ending[0] if self.ending else (RequestState.RUNNING if has_started else RequestState.ACCEPTED)
+        n_done_in_flight_jobs = sum(
+            len(batch.request_batch.done_detectors & batch.request_batch.requested_detectors)
+            for batch in self._in_flight.values()
+        )
+        n_in_flight_jobs = sum(len(batch.request_batch.requested_detectors) for batch in self._in_flight.values())
+        has_started = self._pending_exposures is not None and n_left < self._n_exposures
+        state = (
+            self.final_outcome[0]
+            if self.final_outcome
+            else (RequestState.RUNNING if has_started else RequestState.ACCEPTED)
+        )
         changes: dict[str, Any] = {
             "state": state,
-            "error": self.ending[1] if self.ending else None,
+            "error": self.final_outcome[1] if self.final_outcome else None,
             "progress": Progress(
-                done=self._n_total_jobs - n_open + n_in_flight,
+                done=self._n_total_jobs - n_in_flight_jobs + n_done_in_flight_jobs,
                 of=self._n_total_jobs,
                 exposures_done=n_ended,
                 exposures_of=self._n_exposures or None,
@@ -324,17 +339,17 @@ class CampaignFulfilment(Fulfilment):
         }
         if state.is_final:
             tally = self._tally
-            n_done = n_ended - len(tally.bad_exposures - self._n_open_batches.keys())
+            n_done = n_ended - len(tally.failed_exposures - self._n_open_batches.keys())
             answer = CampaignAnswer(
                 run=self.record.run,
                 nights=self._nights,
                 n_exposures=self._n_exposures,
                 n_done=max(n_done, 0),
-                n_before=tally.n_before,
+                n_before=tally.n_already_done,
                 n_results=tally.n_results,
                 n_failed=tally.n_failed,
-                not_done=dict(tally.not_done),
+                not_done=dict(tally.failure_reasons),
             )
-            complete = state is RequestState.DONE and not tally.bad_exposures
-            changes |= {"finished_ms": now_ms, "answer": RequestAnswer(is_complete=complete, campaign=answer)}
+            is_complete = state is RequestState.DONE and not tally.failed_exposures
+            changes |= {"finished_ms": now_ms, "answer": RequestAnswer(is_complete=is_complete, campaign=answer)}
         return self.record.model_copy(update=changes)

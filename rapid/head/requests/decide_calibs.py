@@ -1,4 +1,4 @@
-"""Fulfil requests to verify, certify or reject existing calibs. These change the registry directly, without jobs."""
+"""Fulfil requests to verify, certify or reject existing calibs. These change the calib registry without any job."""
 
 import asyncio
 
@@ -58,7 +58,7 @@ class CalibFulfilment(Fulfilment):
 
     def as_record(self, now_ms: int) -> RequestRecord:
         """Return the current record; the caller sets the version."""
-        n_calibs, is_done = len(self._selection.ids), self.ending == (RequestState.DONE, None)
+        n_calibs, is_done = len(self._selection.ids), self.final_outcome == (RequestState.DONE, None)
         self.answer = RequestAnswer(is_complete=is_done, calibs=self._statuses)
         return (
             super()

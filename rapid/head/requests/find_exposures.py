@@ -21,45 +21,45 @@ NEW_LEADER_GRACE_MS = 15_000
 
 
 class MemberTracker:
-    """Tracks which exposures belong to one request.
+    """Tracks which exposures belong to one request (its *members*).
 
     Parameters
     ----------
-    began_ms
+    leader_since_ms
         Redis time at which this head became the leader.
 
     Attributes
     ----------
     membership
-        The known exposures, and the number to come.
+        The members that exist, and how many are expected in total.
     exposures
         The metadata of each exposure, by id.
-    wake_ms
+    recheck_times_ms
         Redis times at which to check again even if nothing arrives.
     """
 
-    def __init__(self, record: RequestRecord, finder: ExposureFinder, *, began_ms: int) -> None:
+    def __init__(self, record: RequestRecord, finder: ExposureFinder, *, leader_since_ms: int) -> None:
         if record.spec is None:
             raise BadRequestError("request", "cannot be read")
         self.membership = Membership(())
         self.exposures: dict[int, LocatedExposure] = {}
-        self.wake_ms: list[int] = []
-        self._select = record.spec.select
+        self.recheck_times_ms: list[int] = []
+        self._selection = record.spec.select
         self._record = record
         self._finder = finder
-        self._began_ms = began_ms
+        self._leader_since_ms = leader_since_ms
         self._metadata: dict[int, ExposureMetadata] = {}
         self._has_searched = False
-        self._last_growth_ms = 0
+        self._last_new_member_ms = 0
 
     def may_concern(self, exposure_ids: Collection[int]) -> bool:
-        """Whether new exposures, or further raws of them, concern this request."""
+        """Return whether these newly arrived exposures, or further raws of them, may belong to this request."""
         # An earlier head may have found a member that this head sees only now.
         if any(exposure_id in self.exposures or exposure_id in self.membership.members for exposure_id in exposure_ids):
             return True
         if self.membership.is_complete:
             return False
-        return self._select.exposures is None or any(
+        return self._selection.exposures is None or any(
             exposure_id in self.membership.missing for exposure_id in exposure_ids
         )
 
@@ -74,88 +74,102 @@ class MemberTracker:
         Raises
         ------
         UnknownExposureError
-            Raised for an exposure that does not exist and will not come.
+            Raised for an exposure that does not exist and will never arrive.
         """
-        select, finder, n_before = self._select, self._finder, len(self.exposures)
-        self.wake_ms = []
+        select, finder, n_known_before = self._selection, self._finder, len(self.exposures)
+        self.recheck_times_ms = []
         if select.exposures is not None:
-            await self._find(exposure_id for exposure_id in select.listed() if exposure_id not in self.exposures)
+            await self._look_up_exposures(
+                exposure_id for exposure_id in select.listed() if exposure_id not in self.exposures
+            )
             select = select.without_gaps(self.exposures) if finder.has_id_gaps else select
         elif select.sequence is not None:
-            await self._find([select.sequence.of])
+            await self._look_up_exposures([select.sequence.of])
             sequence = find_members(select, self._metadata)
-            await self._find(exposure_id for exposure_id in sequence.missing if exposure_id not in self.exposures)
+            await self._look_up_exposures(
+                exposure_id for exposure_id in sequence.missing if exposure_id not in self.exposures
+            )
         else:
-            self._metadata = {**self._metadata, **finder.live_metadata()}
+            self._metadata = {**self._metadata, **finder.list_arrived_metadata()}
             if select.group is not None and not self._has_searched:
                 self._metadata = {**await finder.find_group_metadata(select.group.group_id), **self._metadata}
-        is_first, self._has_searched = not self._has_searched, True
+        is_first_search, self._has_searched = not self._has_searched, True
         membership = find_members(select, self._metadata, after=self._record.after, chosen=chosen)
         if self._record.closed_ms is not None:
             membership = self._freeze_membership(membership, chosen)
-        # Members of a group may so far be known only by their metadata, so load them from the results store.
+        # Members of a GROUPID group may so far be known only by their metadata, so load them from the results store.
         stored = await finder.find(
             exposure_id for exposure_id in membership.members if exposure_id not in self.exposures
         )
         self.exposures |= stored
-        if len(self.exposures) != n_before or not self._last_growth_ms:
-            self._last_growth_ms = now_ms
+        if len(self.exposures) != n_known_before or not self._last_new_member_ms:
+            self._last_new_member_ms = now_ms
         if membership.n_wanted is None and membership.members and select.group is not None:
-            quiet_ms = round(select.group.quiet_s * 1000)
-            if now_ms - self._last_growth_ms >= quiet_ms:
+            idle_timeout_ms = round(select.group.quiet_s * 1000)
+            if now_ms - self._last_new_member_ms >= idle_timeout_ms:
                 membership = Membership(membership.members, membership.missing, len(membership.members))
             else:
-                self.wake_ms.append(self._last_growth_ms + quiet_ms)
+                self.recheck_times_ms.append(self._last_new_member_ms + idle_timeout_ms)
         self.membership = membership
         if self._record.spec is None or self._record.spec.arrival_s is None:
-            self._refuse_unreachable(now_ms)
-        elif is_first and self._record.state is RequestState.ACCEPTED:
+            self._raise_if_exposure_cannot_arrive(now_ms)
+        elif is_first_search and self._record.state is RequestState.ACCEPTED:
             # The request has its own timeout for late exposures (``arrival_s``), after which it reports the missing
             # ones. So refuse only ids that can never arrive.
-            self._refuse_unreachable(now_ms, may_be_late=True)
+            self._raise_if_exposure_cannot_arrive(now_ms, may_be_late=True)
 
     @staticmethod
     def _freeze_membership(membership: Membership, chosen: tuple[int, ...]) -> Membership:
         """Return the members that existed at the end of the wait; later ones are not added."""
-        late = tuple(exposure_id for exposure_id in membership.members if exposure_id not in chosen)
-        return Membership(chosen, (*membership.missing, *late), len(chosen), membership.indices)
+        late_ids = tuple(exposure_id for exposure_id in membership.members if exposure_id not in chosen)
+        return Membership(chosen, (*membership.missing, *late_ids), len(chosen), membership.indices)
 
-    def close(self, record: RequestRecord) -> None:
-        """Continue without the missing exposures."""
+    def stop_waiting(self, record: RequestRecord) -> None:
+        """Stop waiting for missing exposures, by taking over the record in which ``closed_ms`` is set."""
         self._record = record
 
-    async def _find(self, exposure_ids: Iterable[int]) -> None:
+    async def _look_up_exposures(self, exposure_ids: Iterable[int]) -> None:
         requested = list(exposure_ids)
         if self._has_searched:
             # An exposure that was not stored when the request was accepted can only arrive as new raws.
             existing = {
                 exposure_id: exposure
                 for exposure_id in requested
-                if (exposure := self._finder.live(exposure_id)) is not None
+                if (exposure := self._finder.find_arrived(exposure_id)) is not None
             }
         else:
             existing = await self._finder.find(requested)
         self.exposures |= existing
         self._metadata |= {exposure_id: exposure.metadata for exposure_id, exposure in existing.items()}
 
-    def _refuse_unreachable(self, now_ms: int, *, may_be_late: bool = False) -> None:
-        missing, newest, listed = self.membership.missing, self._finder.newest, self._select.listed()
+    def _raise_if_exposure_cannot_arrive(self, now_ms: int, *, may_be_late: bool = False) -> None:
+        missing, newest, requested_ids = (
+            self.membership.missing,
+            self._finder.newest_exposure_key,
+            self._selection.listed(),
+        )
         if not missing:
             return
-        if now_ms < self._began_ms + NEW_LEADER_GRACE_MS:
-            self.wake_ms.append(self._began_ms + NEW_LEADER_GRACE_MS)
+        if now_ms < self._leader_since_ms + NEW_LEADER_GRACE_MS:
+            self.recheck_times_ms.append(self._leader_since_ms + NEW_LEADER_GRACE_MS)
             return
         for exposure_id in missing:
             reason = explain_permanently_missing(exposure_id, newest=newest, today=self._finder.day_obs_at(now_ms))
             if reason is None and not may_be_late and is_overtaken(exposure_id, newest=newest):
                 # Newer exposures have arrived, but this one's raws may only be delayed by retried transfers.
-                give_up_ms = max(self._record.accepted_ms or now_ms, self._began_ms) + LATE_EXPOSURE_WAIT_MS
-                self.wake_ms.append(give_up_ms)
+                arrival_deadline_ms = (
+                    max(self._record.accepted_ms or now_ms, self._leader_since_ms) + LATE_EXPOSURE_WAIT_MS
+                )
+                self.recheck_times_ms.append(arrival_deadline_ms)
                 reason = (
                     "newer exposures have arrived but this one has not, or its raws are quarantined"
-                    if now_ms >= give_up_ms
+                    if now_ms >= arrival_deadline_ms
                     else None
                 )
             if reason is not None:
-                field = "select.sequence.of" if self._select.sequence else locate_first_missing([exposure_id], listed)
+                field = (
+                    "select.sequence.of"
+                    if self._selection.sequence
+                    else locate_first_missing([exposure_id], requested_ids)
+                )
                 raise UnknownExposureError(field, f"there is no exposure {exposure_id}: {reason}", exposure=exposure_id)

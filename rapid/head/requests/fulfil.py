@@ -27,15 +27,15 @@ from rapid.head.requests.fulfilment import (
     is_transient,
 )
 from rapid.head.requests.known_exposures import LocatedExposure
-from rapid.head.requests.process_exposures import DEADLINE_MS, ExposureProcessor
+from rapid.head.requests.process_exposures import RAWS_TIMEOUT_MS, ExposureProcessor
 from rapid.head.requests.request_context import RequestContext
 from rapid.head.requests.wait_for_exposures import ExposureWait
 from rapid.stores.results.models import DetectorResult, DetectorState, Scalar
 
 log = structlog.get_logger()
 
-MAX_PER_STEP = 20
-"""Number of exposures started per step, so that a request for a whole night does not delay the next request."""
+MAX_EXPOSURES_PER_STEP = 20
+"""Number of exposures started per call of `advance`, so that a request for a whole night does not delay others."""
 
 
 class ExposureFulfilment(Fulfilment):
@@ -51,95 +51,99 @@ class ExposureFulfilment(Fulfilment):
 
     def __init__(self, record: RequestRecord, detectors: frozenset[int] | None, context: RequestContext) -> None:
         super().__init__(record, context)
-        self.followed: dict[str, RequestBatch] = {}
+        self.tracked_batches: dict[str, RequestBatch] = {}
         self._detectors = detectors
-        self._processing = ExposureProcessor(record, detectors, context)
-        self._members = MemberTracker(record, context.finder, began_ms=context.began_ms)
+        self._processor = ExposureProcessor(record, detectors, context)
+        self._member_tracker = MemberTracker(record, context.finder, leader_since_ms=context.leader_since_ms)
         self._exposure_wait = ExposureWait(record, detectors, context)
-        self._started: set[int] = set()
-        self._focus: dict[str, Scalar] | None = None
-        self._pair: dict[str, Scalar] | None = None
-        self._calib: CalibAnswer | None = None
+        self._started_exposure_ids: set[int] = set()
+        self._focus_result: dict[str, Scalar] | None = None
+        self._donut_pair_result: dict[str, Scalar] | None = None
+        self._calib_answer: CalibAnswer | None = None
         self._gains: dict[str, dict[str, float]] | None = None
-        self._wake_ms: list[int] = []
+        self._recheck_times_ms: list[int] = []
 
     # The interface for the request server
 
     @property
-    def next_wake_ms(self) -> int | None:
+    def next_recheck_ms(self) -> int | None:
         """Redis time at which the request must be advanced even without an event."""
-        times = [*self._wake_ms, *self._members.wake_ms, *self._exposure_wait.wake_ms]
+        times = [*self._recheck_times_ms, *self._member_tracker.recheck_times_ms, *self._exposure_wait.recheck_times_ms]
         if self.record.deadline_ms is not None:
             times.append(self.record.deadline_ms)
         return min(times, default=None)
 
-    async def find_members(self, now_ms: int) -> None:
+    async def find_exposures(self, now_ms: int) -> None:
         """Find the existing exposures of the request; see `MemberTracker.find`."""
-        await self._members.find(now_ms, chosen=self.record.members)
+        await self._member_tracker.find(now_ms, chosen=self.record.members)
 
     def may_concern(self, exposure_ids: Collection[int]) -> bool:
-        """Whether new exposures, or further raws of them, concern this request."""
-        return self._members.may_concern(exposure_ids)
+        """Return whether these newly arrived exposures, or further raws of them, may belong to this request."""
+        return self._member_tracker.may_concern(exposure_ids)
 
     async def advance(self, now_ms: int) -> None:
-        """Find the exposures, post their batches, and combine the results once all have ended."""
-        self._wake_ms = []
-        self.has_more = False
-        await self.find_members(now_ms)
-        self._exposure_wait.check(self._members, now_ms)
-        if self._exposure_wait.is_late:
+        """Find the exposures, enqueue their batches, and combine the results once all have ended."""
+        self._recheck_times_ms = []
+        self.has_more_work = False
+        await self.find_exposures(now_ms)
+        self._exposure_wait.check(self._member_tracker, now_ms)
+        if self._exposure_wait.has_timed_out:
             await self._handle_arrival_timeout(now_ms)
-        if self.ending is not None or not self._exposure_wait.may_start:
+        if self.final_outcome is not None or not self._exposure_wait.may_start:
             return
-        await self._begin_members(now_ms)
-        for target in list(self.followed.values()):
-            if target.is_dedicated and target.stage is BatchStage.PROCESS and not target.has_ended:
-                await self._processing.add_raws(target)
-            await self._read_outcome(target, now_ms)
-        if not self.has_more and self._members.membership.is_complete and self._has_ended(BatchStage.PROCESS):
-            await self._conclude(now_ms)
+        await self._start_exposures(now_ms)
+        for batch in list(self.tracked_batches.values()):
+            if batch.is_dedicated and batch.stage is BatchStage.PROCESS and not batch.has_ended:
+                await self._processor.add_raws(batch)
+            await self._read_outcome(batch, now_ms)
+        if (
+            not self.has_more_work
+            and self._member_tracker.membership.is_complete
+            and self._has_ended(BatchStage.PROCESS)
+        ):
+            await self._combine_and_end(now_ms)
 
     async def _handle_arrival_timeout(self, now_ms: int) -> None:
         """Continue without the missing exposures, or end with an error, as the request specifies."""
-        arrived = self._members.membership.members
-        missing = self._exposure_wait.lacking.describe()
-        if self.spec.on_missing is OnMissing.PROCESS and arrived:
+        arrived_ids = self._member_tracker.membership.members
+        missing = self._exposure_wait.missing_inputs.describe()
+        if self.spec.on_missing is OnMissing.PROCESS and arrived_ids:
             log.info("request continues without missing exposures", request_id=self.record.request_id, missing=missing)
-            self.record = self.record.model_copy(update={"closed_ms": now_ms, "members": arrived})
-            self._members.close(self.record)
-            await self.find_members(now_ms)
-            self._exposure_wait.close(self.record)
+            self.record = self.record.model_copy(update={"closed_ms": now_ms, "members": arrived_ids})
+            self._member_tracker.stop_waiting(self.record)
+            await self.find_exposures(now_ms)
+            self._exposure_wait.stop_waiting(self.record)
             return
         message = f"not arrived within {self.spec.arrival_s:g} s: {missing}"
         await self.end(RequestState.EXPIRED, RequestFault(code="incomplete", message=message), reason=message)
 
     def _has_ended(self, stage: BatchStage) -> bool:
-        return len(self._started) >= len(self._members.membership.members) and all(
-            target.has_ended for target in self.followed.values() if target.stage is stage
+        return len(self._started_exposure_ids) >= len(self._member_tracker.membership.members) and all(
+            batch.has_ended for batch in self.tracked_batches.values() if batch.stage is stage
         )
 
     # Processing
 
-    async def _begin_members(self, now_ms: int) -> None:
+    async def _start_exposures(self, now_ms: int) -> None:
         n_started = 0
-        for exposure_id in self._members.membership.members:
-            if exposure_id in self._started:
+        for exposure_id in self._member_tracker.membership.members:
+            if exposure_id in self._started_exposure_ids:
                 continue
-            if n_started >= MAX_PER_STEP:
-                self.has_more = True
+            if n_started >= MAX_EXPOSURES_PER_STEP:
+                self.has_more_work = True
                 return
             # Read the current state, because more raws may have arrived.
-            exposure = self._context.finder.live(exposure_id) or self._members.exposures.get(exposure_id)
+            exposure = self._context.finder.find_arrived(exposure_id) or self._member_tracker.exposures.get(exposure_id)
             if exposure is None:
                 continue
-            self._check_member(exposure)
-            if await self._begin(exposure, now_ms):
-                self._started.add(exposure_id)
+            self._check_calib_input(exposure)
+            if await self._start_exposure(exposure, now_ms):
+                self._started_exposure_ids.add(exposure_id)
                 n_started += 1
             else:
-                self._wake_ms.append(now_ms + 500)
+                self._recheck_times_ms.append(now_ms + 500)
 
-    def _check_member(self, exposure: LocatedExposure) -> None:
+    def _check_calib_input(self, exposure: LocatedExposure) -> None:
         combine = self.spec.combine
         if combine is None or combine.builds is None:
             return
@@ -150,59 +154,61 @@ class ExposureFulfilment(Fulfilment):
                 field="select", exposure=exposure.exposure_id,
             )  # fmt: skip
         if calib_kind(combine.builds).needs_one_filter:
-            filters = {str(StoredMetadata(e.info).physical_filter) for e in self._members.exposures.values()}
+            filters = {
+                str(StoredMetadata(member.info).physical_filter) for member in self._member_tracker.exposures.values()
+            }
             if len(filters) > 1:
                 raise RequestFailedError(
                     f"the {exposure.image_type}s are of several filters: {', '.join(sorted(filters))}", field="select"
                 )
 
-    async def _begin(self, exposure: LocatedExposure, now_ms: int) -> bool:
+    async def _start_exposure(self, exposure: LocatedExposure, now_ms: int) -> bool:
         """Process one exposure in the night's regular batch or a separate one. Return False to retry shortly."""
-        for pipeline, wanted in self._processing.plan(exposure):
-            target = await self._processing.reuse(exposure, pipeline, wanted)
-            if target is not None:
+        for pipeline, requested_detectors in self._processor.plan(exposure):
+            batch = await self._processor.find_reusable_batch(exposure, pipeline, requested_detectors)
+            if batch is not None:
                 # If the camera has not announced which detectors it read out, the prompt batch may wait indefinitely
                 # for raws that do not exist. The request therefore has its own timeout.
-                target.give_up_ms = now_ms + DEADLINE_MS
-            if target is None and await self._processing.expects_regular_batch(exposure, pipeline):
+                batch.raws_deadline_ms = now_ms + RAWS_TIMEOUT_MS
+            if batch is None and await self._processor.expects_regular_batch(exposure, pipeline):
                 return False
-            if target is None:
-                target = await self._processing.post_dedicated(exposure, pipeline, wanted, now_ms)
-            self.followed[target.key.id] = target
+            if batch is None:
+                batch = await self._processor.enqueue_dedicated(exposure, pipeline, requested_detectors, now_ms)
+            self.tracked_batches[batch.key.id] = batch
         return True
 
-    async def _read_outcome(self, target: RequestBatch, now_ms: int) -> None:
+    async def _read_outcome(self, batch: RequestBatch, now_ms: int) -> None:
         """Read the outcome of a batch if it may have changed."""
-        if target.has_ended:
+        if batch.has_ended:
             return
-        if target.is_stale:
-            target.is_stale = False  # before reading, because a new summary sets it again
-            summary = await self._context.batches.summary(target.key)
+        if batch.is_summary_stale:
+            batch.is_summary_stale = False  # before reading, because a new summary sets it again
+            summary = await self._context.batches.summary(batch.key)
             if summary is not None:
-                target.update(summary)
-            if target.has_ended:
+                batch.update(summary)
+            if batch.has_ended:
                 return
-        if now_ms < target.give_up_ms:
-            self._wake_ms.append(target.give_up_ms)
-        elif target.give_up_ms and target.waits_for_raws_only:
-            target.has_ended = True
+        if now_ms < batch.raws_deadline_ms:
+            self._recheck_times_ms.append(batch.raws_deadline_ms)
+        elif batch.raws_deadline_ms and batch.waits_for_raws_only:
+            batch.has_ended = True
 
     # Combining and ending
 
-    async def _conclude(self, now_ms: int) -> None:
+    async def _combine_and_end(self, now_ms: int) -> None:
         """Combine the results if requested; end the request unless this needs further jobs."""
-        processed = self._list_targets(BatchStage.PROCESS)
+        processing_batches = self._list_batches(BatchStage.PROCESS)
         combine = self.spec.combine
-        if not any(target.n_finished for target in processed):
-            raise NothingFinishedError(self._explain_no_results(processed))
+        if not any(batch.n_finished for batch in processing_batches):
+            raise NothingFinishedError(self._explain_no_results(processing_batches))
         if combine is not None:
-            summaries = [target.summary for target in processed if target.summary is not None]
+            summaries = [batch.summary for batch in processing_batches if batch.summary is not None]
             try:
                 if combine is Combine.FOCUS_SWEEP:
                     focus = await asyncio.to_thread(fit_sweep, summaries)
-                    self._focus = convert_to_focuser_unit(focus, self._context.camera.headers.focus)
+                    self._focus_result = convert_to_focuser_unit(focus, self._context.camera.headers.focus)
                 elif combine is Combine.DONUT_PAIR:
-                    self._pair = compare_pair(summaries, self._context.camera)
+                    self._donut_pair_result = compare_pair(summaries, self._context.camera)
                 elif not await self._build(now_ms):
                     return
             except RapidError as error:
@@ -212,91 +218,99 @@ class ExposureFulfilment(Fulfilment):
         await self.end(RequestState.DONE, None)
 
     @staticmethod
-    def _explain_no_results(targets: list[RequestBatch]) -> str:
-        for target in targets:
-            for detector, reason in {**target.without_raw, **target.excluded, **target.not_finished}.items():
-                return f"no detector finished; exposure {target.key.exposure_id}, detector {detector}: {reason}"
+    def _explain_no_results(batches: list[RequestBatch]) -> str:
+        for batch in batches:
+            for detector, reason in {
+                **batch.detectors_without_raw,
+                **batch.excluded,
+                **batch.unfinished_reasons,
+            }.items():
+                return f"no detector finished; exposure {batch.key.exposure_id}, detector {detector}: {reason}"
         return "no detector finished"
 
-    def _list_targets(self, stage: BatchStage) -> list[RequestBatch]:
-        return [target for target in self.followed.values() if target.stage is stage]
+    def _list_batches(self, stage: BatchStage) -> list[RequestBatch]:
+        return [batch for batch in self.tracked_batches.values() if batch.stage is stage]
 
     async def _build(self, now_ms: int) -> bool:
-        """Build the calib and read its verdict; return whether this is finished."""
+        """Build the calib and read the outcome of its verification; return whether the build has finished."""
         combine = self.spec.combine
         if combine is None or combine.builds is None:
             return True
-        members = tuple(sorted(self._members.membership.members))
-        if not self._list_targets(BatchStage.BUILD):
-            build = await begin_build(self._context, self.record, combine.builds, members, detectors=self._detectors)
-            self.followed[build.key.id] = build
+        exposure_ids = tuple(sorted(self._member_tracker.membership.members))
+        if not self._list_batches(BatchStage.BUILD):
+            build = await begin_build(
+                self._context, self.record, combine.builds, exposure_ids, detectors=self._detectors
+            )
+            self.tracked_batches[build.key.id] = build
             await self._read_outcome(build, now_ms)
-        build = self._list_targets(BatchStage.BUILD)[0]
+        build = self._list_batches(BatchStage.BUILD)[0]
         if not build.has_ended:
             return False
         if not build.n_finished:
             raise CombineFailedError(f"no {combine.builds} was built: {self._explain_no_results([build])}")
-        built = await asyncio.to_thread(self._read_build_results, build)
+        build_results = await asyncio.to_thread(self._read_build_results, build)
         if combine is Combine.BUILD_GAINS:
-            self._gains = extract_gains(built)
+            self._gains = extract_gains(build_results)
         else:
-            self._calib = self._make_calib_answer(combine.builds, members, build, built)
+            self._calib_answer = self._make_calib_answer(combine.builds, exposure_ids, build, build_results)
         return True
 
     def _read_build_results(self, build: RequestBatch) -> list[DetectorResult]:
         key, camera = build.key, self._context.camera.name
-        built = self._context.results.results(key.exposure_id, camera=camera, run=key.run, pipeline=key.pipeline)
-        for result in built:
+        build_results = self._context.results.results(
+            key.exposure_id, camera=camera, run=key.run, pipeline=key.pipeline
+        )
+        for result in build_results:
             if calib_id := result.metrics.get("calib_id"):  # it may have been rejected or withdrawn since
                 result.metrics["calib_state"] = self._context.results.calib(camera, str(calib_id)).state.value
-        return [result for result in built if result.detector in build.wanted]
+        return [result for result in build_results if result.detector in build.requested_detectors]
 
     def _make_calib_answer(
-        self, kind: str, members: tuple[int, ...], build: RequestBatch, built: list[DetectorResult]
+        self, kind: str, exposure_ids: tuple[int, ...], build: RequestBatch, build_results: list[DetectorResult]
     ) -> CalibAnswer:
         camera = self._context.camera
         return make_calib_answer(
             kind,
-            inputs=members,
-            built=built,
-            not_built={camera.by_id[d].name: reason for d, reason in build.not_finished.items()},
-            unusable={camera.by_id[d].name: reason for d, reason in sorted(build.excluded.items())},
+            inputs=exposure_ids,
+            built=build_results,
+            not_built={camera.by_id[detector].name: reason for detector, reason in build.unfinished_reasons.items()},
+            unusable={camera.by_id[detector].name: reason for detector, reason in sorted(build.excluded.items())},
         )
 
     async def end(self, state: RequestState, fault: RequestFault | None, *, reason: str = "") -> None:
         """End the request. Its own jobs that have not started are removed from the queue, and running jobs finish."""
-        for target in self.followed.values():
-            if target.is_dedicated and not target.has_ended:
-                reasons = dict.fromkeys(target.wanted, (reason or f"request {state.value}")[:300])
-                await self._context.board.settle(target.key, DetectorState.EXCLUDED, reasons)
+        for batch in self.tracked_batches.values():
+            if batch.is_dedicated and not batch.has_ended:
+                reasons = dict.fromkeys(batch.requested_detectors, (reason or f"request {state.value}")[:300])
+                await self._context.board.settle(batch.key, DetectorState.EXCLUDED, reasons)
         if fault is not None and state is not RequestState.DONE:
-            for target in self.followed.values():
-                if not target.has_ended:
-                    target.is_stale = True
-                    summary = await self._context.batches.summary(target.key)
+            for batch in self.tracked_batches.values():
+                if not batch.has_ended:
+                    batch.is_summary_stale = True
+                    summary = await self._context.batches.summary(batch.key)
                     if summary is not None:
-                        target.update(summary)
-        self.ending = (state, fault)
+                        batch.update(summary)
+        self.final_outcome = (state, fault)
 
     def as_record(self, now_ms: int) -> RequestRecord:
         """Return the current record; the caller sets the version."""
-        targets = list(self.followed.values())
-        processed = self._list_targets(BatchStage.PROCESS)
-        exposures_done = {target.key.exposure_id for target in processed} - {
-            target.key.exposure_id for target in processed if not target.has_ended
+        batches = list(self.tracked_batches.values())
+        processing_batches = self._list_batches(BatchStage.PROCESS)
+        exposures_done = {batch.key.exposure_id for batch in processing_batches} - {
+            batch.key.exposure_id for batch in processing_batches if not batch.has_ended
         }
         progress = Progress(
-            done=sum(len(target.done & target.wanted) for target in targets),
-            of=sum(len(target.wanted) for target in targets),
+            done=sum(len(batch.done_detectors & batch.requested_detectors) for batch in batches),
+            of=sum(len(batch.requested_detectors) for batch in batches),
             exposures_done=len(exposures_done),
-            exposures_of=self._members.membership.n_wanted,
-            lacks="" if self.ending else self._exposure_wait.lacking.describe(),
+            exposures_of=self._member_tracker.membership.n_wanted,
+            lacks="" if self.final_outcome else self._exposure_wait.missing_inputs.describe(),
         )
-        state, fault = self.ending or (
+        state, fault = self.final_outcome or (
             decide_state(
-                is_complete=self._members.membership.is_complete,
-                n_targets=len(targets),
-                n_ended=sum(target.has_ended for target in targets),
+                is_complete=self._member_tracker.membership.is_complete,
+                n_targets=len(batches),
+                n_ended=sum(batch.has_ended for batch in batches),
             ),
             None,
         )
@@ -304,30 +318,30 @@ class ExposureFulfilment(Fulfilment):
             "state": state,
             "error": fault,
             "progress": progress,
-            "members": self._members.membership.members,
+            "members": self._member_tracker.membership.members,
             "closed_ms": self.record.closed_ms,
-            "started_ms": self.record.started_ms or (now_ms if targets else None),
+            "started_ms": self.record.started_ms or (now_ms if batches else None),
         }
         if state.is_final:
             changes |= {"finished_ms": now_ms, "answer": self._make_answer()}
         return self.record.model_copy(update=changes)
 
     def _make_answer(self) -> RequestAnswer:
-        membership = self._members.membership
+        membership = self._member_tracker.membership
         answers, notes = make_exposure_answers(
-            self._list_targets(BatchStage.PROCESS), self._context.camera, requirements=self.spec.requirements
+            self._list_batches(BatchStage.PROCESS), self._context.camera, requirements=self.spec.requirements
         )
         return RequestAnswer(
             is_complete=bool(answers)
             and membership.is_complete
-            and self._exposure_wait.lacking.is_empty
+            and self._exposure_wait.missing_inputs.is_empty
             and all(answer.is_complete for answer in answers),
             exposures=answers,
             missing=membership.missing[:1000],
-            lacking=None if self._exposure_wait.lacking.is_empty else self._exposure_wait.lacking,
-            focus=self._focus,
-            donut_pair=self._pair,
-            calib=self._calib,
+            lacking=None if self._exposure_wait.missing_inputs.is_empty else self._exposure_wait.missing_inputs,
+            focus=self._focus_result,
+            donut_pair=self._donut_pair_result,
+            calib=self._calib_answer,
             gains=self._gains,
             notes=notes,
         )

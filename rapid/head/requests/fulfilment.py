@@ -1,6 +1,6 @@
 """The base class through which the request server (`rapid.head.requests.request_server`) runs each kind of request.
 
-A fulfilment can be recreated from its record at any time, because posting is idempotent and finished results are
+A fulfilment can be recreated from its record at any time, because enqueueing is idempotent and finished results are
 stored. It acts only in `advance`, which the request server calls after events.
 """
 
@@ -12,7 +12,7 @@ from rapid.base.runtime.tasks import cancel
 from rapid.board.requests.answers import RequestAnswer
 from rapid.board.requests.models import RequestFault, RequestRecord, RequestSpec, RequestState
 from rapid.errors import BadRequestError, RapidError, RefusedError, StoreError
-from rapid.head.batch_tracker import FollowedBatch
+from rapid.head.batch_tracker import TrackedBatch
 from rapid.head.requests.request_context import RequestContext
 
 
@@ -49,17 +49,17 @@ class Fulfilment(ABC):
 
     Attributes
     ----------
-    ending
+    final_outcome
         The final state and the error, if any; None while the request is open.
-    followed
+    tracked_batches
         The batches whose events it receives, by id.
-    has_more
-        Whether it paused to let other requests proceed and must be advanced again soon.
+    has_more_work
+        Whether `advance` returned early to let other requests proceed, and must be called again soon.
     state, answer
         The state while the request is open, and its answer. They are unused if a subclass overrides `as_record`.
     task
         The background task, if any. It is cancelled when the request ends or the head loses its leadership.
-    wake
+    schedule_advance
         Callback that schedules a call of `advance`.
     """
 
@@ -70,12 +70,12 @@ class Fulfilment(ABC):
             raise BadRequestError("request", "cannot be read")
         self.record = record
         self.spec: RequestSpec = record.spec
-        self.ending: tuple[RequestState, RequestFault | None] | None = None
-        self.followed: Mapping[str, FollowedBatch] = {}
-        self.has_more = False
+        self.final_outcome: tuple[RequestState, RequestFault | None] | None = None
+        self.tracked_batches: Mapping[str, TrackedBatch] = {}
+        self.has_more_work = False
         self.answer: RequestAnswer | None = None
         self.task: asyncio.Task[RequestFault | None] | None = None
-        self.wake: Callable[[], None] = lambda: None
+        self.schedule_advance: Callable[[], None] = lambda: None
         self._context = context
 
     @property
@@ -84,11 +84,11 @@ class Fulfilment(ABC):
         return self.record.asked_by or f"request {self.record.request_id}"
 
     @property
-    def next_wake_ms(self) -> int | None:
+    def next_recheck_ms(self) -> int | None:
         """Redis time at which the request must be advanced even without an event."""
         return self.record.deadline_ms
 
-    async def find_members(self, now_ms: int) -> None:  # noqa: B027 - most find nothing
+    async def find_exposures(self, now_ms: int) -> None:  # noqa: B027 - optional for subclasses
         """Find the existing exposures of the request. Does nothing for requests that do not wait for exposures.
 
         Raises
@@ -97,8 +97,8 @@ class Fulfilment(ABC):
             Raised, naming the field, for an impossible request.
         """
 
-    def may_concern(self, exposure_ids: Collection[int]) -> bool:  # noqa: ARG002 - for those that wait for exposures
-        """Whether new exposures, or further raws of them, concern it."""
+    def may_concern(self, exposure_ids: Collection[int]) -> bool:  # noqa: ARG002 - used by subclasses
+        """Return whether these newly arrived exposures, or further raws of them, may belong to this request."""
         return False
 
     @abstractmethod
@@ -115,14 +115,14 @@ class Fulfilment(ABC):
             Any other error ends the request as failed, with the error's code and message.
         """
 
-    async def end(self, state: RequestState, fault: RequestFault | None, *, reason: str = "") -> None:  # noqa: ARG002 - for those with jobs
+    async def end(self, state: RequestState, fault: RequestFault | None, *, reason: str = "") -> None:  # noqa: ARG002 - used by subclasses
         """End the request with a reason, and remove its jobs that have not started from the queue."""
-        self.ending = (state, fault)
+        self.final_outcome = (state, fault)
         await cancel(self.task)
 
     def as_record(self, now_ms: int) -> RequestRecord:
         """Return the current record; the caller sets the version."""
-        state, fault = self.ending or (self.state, None)
+        state, fault = self.final_outcome or (self.state, None)
         started_ms = self.record.started_ms or (now_ms if self.state is RequestState.RUNNING else None)
-        end = {"finished_ms": now_ms, "answer": self.answer} if state.is_final else {}
-        return self.record.model_copy(update={"state": state, "error": fault, "started_ms": started_ms, **end})
+        final_fields = {"finished_ms": now_ms, "answer": self.answer} if state.is_final else {}
+        return self.record.model_copy(update={"state": state, "error": fault, "started_ms": started_ms, **final_fields})

@@ -12,18 +12,18 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import chronological_key
 from rapid.head.decide import info_to_json
-from rapid.head.exposures import Exposures, OpenExposure
+from rapid.head.exposures import ArrivingExposure, RecentExposures
 from rapid.outside.arrival.models import RawHeader
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
 N_NIGHTS_SEARCHED = 3
-"""Number of nights in the results store that are searched for a group; the head knows newer exposures itself."""
+"""Number of nights in the results store that are searched for a GROUPID. Newer exposures are in the head's memory."""
 
 
 @dataclass(frozen=True)
 class LocatedExposure:
-    """An existing exposure.
+    """An exposure that was found among the arrivals or in the results store, with the locations of its raws.
 
     Attributes
     ----------
@@ -33,14 +33,14 @@ class LocatedExposure:
         Primary header of one of its raws; None if it is known only from results.
     raws, guiders
         URIs of images and of guider files, by detector.
-    read_out
+    read_out_names
         Names of the detectors that were read out; None if unknown.
-    quarantined
+    quarantine_reasons
         Detectors whose raw cannot be read, with the reason.
-    is_live
-        Whether more of its raws may arrive.
-    is_posted
-        Whether the night's regular batches for it have been posted.
+    is_arriving
+        Whether it was found among this head's arrivals, so that more of its raws may arrive.
+    is_enqueued
+        Whether the night's regular batches for it have been enqueued.
     """
 
     exposure_id: int
@@ -49,10 +49,10 @@ class LocatedExposure:
     header: Mapping[str, Any] | None = None
     raws: Mapping[int, str] = field(default_factory=dict)
     guiders: Mapping[int, str] = field(default_factory=dict)
-    read_out: frozenset[str] | None = None
-    quarantined: Mapping[int, str] = field(default_factory=dict)
-    is_live: bool = False
-    is_posted: bool = True
+    read_out_names: frozenset[str] | None = None
+    quarantine_reasons: Mapping[int, str] = field(default_factory=dict)
+    is_arriving: bool = False
+    is_enqueued: bool = True
 
     @property
     def metadata(self) -> ExposureMetadata:
@@ -72,11 +72,11 @@ class ExposureFinder:
         The exposures that have arrived since this head became the leader.
     """
 
-    def __init__(self, camera: Camera, results: ResultsStore, exposures: Exposures) -> None:
+    def __init__(self, camera: Camera, results: ResultsStore, exposures: RecentExposures) -> None:
         self._camera = camera
         self._results = results
         self._exposures = exposures
-        self._newest_stored: int | None = None
+        self._newest_stored_key: int | None = None
 
     @property
     def has_id_gaps(self) -> bool:
@@ -90,27 +90,35 @@ class ExposureFinder:
     async def read_newest(self) -> None:
         """Read the newest exposure from the results store, once."""
         stored = await asyncio.to_thread(self._results.summaries, self._camera.name, limit=1, run=None)
-        self._newest_stored = chronological_key(stored[0].exposure) if stored else None
+        self._newest_stored_key = chronological_key(stored[0].exposure) if stored else None
 
     @property
-    def newest(self) -> int | None:
+    def newest_exposure_key(self) -> int | None:
         """Sort key (`chronological_key`) of the newest known exposure; None if there is none."""
-        seen = [
-            chronological_key(exposure.exposure_id) for exposure in self._exposures.all() if exposure.first is not None
+        arrived_keys = [
+            chronological_key(exposure.exposure_id)
+            for exposure in self._exposures.all()
+            if exposure.first_raw is not None
         ]
-        return max([*seen, *([self._newest_stored] if self._newest_stored is not None else [])], default=None)
+        return max(
+            [*arrived_keys, *([self._newest_stored_key] if self._newest_stored_key is not None else [])], default=None
+        )
 
-    def live(self, exposure_id: int) -> LocatedExposure | None:
+    def find_arrived(self, exposure_id: int) -> LocatedExposure | None:
         """Return an exposure whose raws have arrived at this leader, or None."""
         exposure = self._exposures.find(exposure_id)
-        return _from_arrivals(exposure, exposure.first) if exposure is not None and exposure.first is not None else None
+        return (
+            _from_arrivals(exposure, exposure.first_raw)
+            if exposure is not None and exposure.first_raw is not None
+            else None
+        )
 
     def age_s(self, exposure_id: int) -> float:
         """Return the time since the first arrival of an exposure [s]; infinite if it did not arrive."""
         exposure = self._exposures.find(exposure_id)
-        return float("inf") if exposure is None else time.monotonic() - exposure.first_s
+        return float("inf") if exposure is None else time.monotonic() - exposure.first_arrival_s
 
-    def live_metadata(self) -> dict[int, ExposureMetadata]:
+    def list_arrived_metadata(self) -> dict[int, ExposureMetadata]:
         """Return the metadata of all exposures that have arrived at this leader."""
         by_exposure = {}
         for exposure in self._exposures.all():
@@ -126,7 +134,7 @@ class ExposureFinder:
         exposures: dict[int, LocatedExposure] = {}
         missing: list[int] = []
         for exposure_id in exposure_ids:
-            exposure = self.live(exposure_id)
+            exposure = self.find_arrived(exposure_id)
             if exposure is not None:
                 exposures[exposure_id] = exposure
             else:
@@ -167,18 +175,18 @@ class ExposureFinder:
         return by_exposure
 
 
-def _from_arrivals(exposure: OpenExposure, first: RawHeader) -> LocatedExposure:
+def _from_arrivals(exposure: ArrivingExposure, first_raw: RawHeader) -> LocatedExposure:
     return LocatedExposure(
         exposure.exposure_id,
-        first.info.image_type.value,
-        info=info_to_json(first.info),
-        header=first.header,
+        first_raw.info.image_type.value,
+        info=info_to_json(first_raw.info),
+        header=first_raw.header,
         raws={detector: uri for (detector, is_guider), uri in exposure.uris.items() if not is_guider},
         guiders={detector: uri for (detector, is_guider), uri in exposure.uris.items() if is_guider},
-        read_out=exposure.read_out,
-        quarantined=dict(exposure.quarantined),
-        is_live=True,
-        is_posted=exposure.is_posted,
+        read_out_names=exposure.read_out_names,
+        quarantine_reasons=dict(exposure.quarantine_reasons),
+        is_arriving=True,
+        is_enqueued=exposure.is_enqueued,
     )
 
 

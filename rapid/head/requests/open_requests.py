@@ -15,8 +15,8 @@ from rapid.head.requests.fulfilment import Fulfilment
 
 log = structlog.get_logger()
 
-ANSWER_KEY = "answer_key"
-"""Key in the stored record of a pushed request that names the Redis key for its answer."""
+ANSWER_KEY_FIELD = "answer_key"
+"""Field of a request's record that holds the Redis key where the observing script expects the answer."""
 
 
 class OpenRequests:
@@ -25,7 +25,7 @@ class OpenRequests:
     Attributes
     ----------
     new_exposures : set of int
-        Exposures that were posted since the requests were last advanced.
+        Exposures that were enqueued since the requests were last advanced.
     lock : asyncio.Lock
         Held by each task that changes a request. One task accepts requests, and another processes events.
     wake : asyncio.Event
@@ -36,11 +36,11 @@ class OpenRequests:
         self, board: AsyncBoard, requests: AsyncRequestBoard, archive: RequestArchive, *, fencing_token: int
     ) -> None:
         self._board = board
-        self._requests = requests
+        self._request_queue = requests
         self._archive = archive
         self._fencing_token = fencing_token
         self._by_id: dict[str, Fulfilment] = {}
-        self._dirty: set[str] = set()
+        self._ids_to_advance: set[str] = set()
         self.new_exposures: set[int] = set()
         self.lock = asyncio.Lock()
         self.wake = asyncio.Event()
@@ -61,16 +61,16 @@ class OpenRequests:
     def add(self, fulfilment: Fulfilment) -> None:
         """Add an open request."""
         self._by_id[fulfilment.record.request_id] = fulfilment
-        fulfilment.wake = lambda: self.set_dirty(fulfilment.record.request_id)
+        fulfilment.schedule_advance = lambda: self.schedule_advance(fulfilment.record.request_id)
 
-    def exposure_posted(self, exposure_id: int) -> None:
-        """Note that an exposure, or further raws of it, arrived and was posted. Never waits."""
+    def notify_exposure_enqueued(self, exposure_id: int) -> None:
+        """Note that an exposure, or further raws of it, arrived and was enqueued. Never waits."""
         if self._by_id:
             self.new_exposures.add(exposure_id)
             self.wake.set()
 
-    def guarantees(self, info: ExposureInfo) -> bool:
-        """Whether a request needs all detectors of an exposure."""
+    def requires_all_detectors(self, info: ExposureInfo) -> bool:
+        """Return whether an open request needs all detectors of an exposure, so that none may be skipped under load."""
         metadata = ExposureMetadata(
             info.exposure_id, info.image_type.value, info.group_id, info.group_index, info.group_size
         )
@@ -82,15 +82,15 @@ class OpenRequests:
             for fulfilment in self._by_id.values()
         )
 
-    def set_dirty(self, *request_ids: str) -> None:
-        """Mark requests to be advanced."""
-        self._dirty.update(request_ids)
+    def schedule_advance(self, *request_ids: str) -> None:
+        """Mark requests so that the request server calls their `Fulfilment.advance`."""
+        self._ids_to_advance.update(request_ids)
         self.wake.set()
 
-    def pop_dirty(self) -> set[str]:
+    def pop_scheduled(self) -> set[str]:
         """Return the marked requests and clear their marks."""
-        dirty, self._dirty = self._dirty, set()
-        return dirty
+        request_ids, self._ids_to_advance = self._ids_to_advance, set()
+        return request_ids
 
     async def publish_progress(self, fulfilment: Fulfilment, now_ms: int) -> None:
         """Publish a request's record if it changed; remove the request if it has ended."""
@@ -105,16 +105,16 @@ class OpenRequests:
             log.info("request ended", request_id=old_record.request_id, state=fulfilment.record.state.value)
 
     async def publish(self, record: RequestRecord) -> None:
-        """Publish a record unchanged."""
-        counter = ""
+        """Write a request's record to Redis as it is, and also to the results store if the request has ended."""
+        counter_name = ""
         if record.state.is_final:
             # Write to the results store first: a published end must survive a flush of Redis.
             await asyncio.to_thread(self._archive.put, record)
-            counter = f"requests_{record.state.value}"
-            await self.answer_script(record)
-        await self._requests.put(record, lead_token=self._fencing_token, counter=counter)
+            counter_name = f"requests_{record.state.value}"
+            await self.answer_pushed_request(record)
+        await self._request_queue.put(record, lead_token=self._fencing_token, counter=counter_name)
 
-    async def answer_script(self, record: RequestRecord) -> None:
-        """Write the answer for a script that pushed its request to a list, next to that list."""
-        if record.source == "ocs" and (key := record.outside.get(ANSWER_KEY)):
-            await self._requests.answer_pushed(key, record)
+    async def answer_pushed_request(self, record: RequestRecord) -> None:
+        """If the observatory control system (OCS) pushed the request onto a Redis list, write the answer for its script."""
+        if record.source == "ocs" and (key := record.outside.get(ANSWER_KEY_FIELD)):
+            await self._request_queue.answer_pushed(key, record)

@@ -1,4 +1,4 @@
-"""Process the exposures of a request, reusing the night's regular batches if they fit and posting others if not."""
+"""Process the exposures of a request: reuse the night's regular batches if they match it, or else enqueue new ones."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -23,21 +23,21 @@ from rapid.stores.results.models import DetectorState, DetectorStatus
 
 log = structlog.get_logger()
 
-POSTED_BATCH_TIMEOUT_S = 3.0
-"""Maximum wait for the regular batch of a posted exposure to appear in the job queue [s]."""
+ENQUEUED_BATCH_TIMEOUT_S = 3.0
+"""Maximum wait for the regular batch of a enqueued exposure to appear in the job queue [s]."""
 
-UNPOSTED_BATCH_TIMEOUT_S = 60.0
-"""Maximum wait for the regular batch of an exposure that the head has yet to post, perhaps after many others [s]."""
+PENDING_BATCH_TIMEOUT_S = 60.0
+"""Maximum wait for the regular batch of an exposure that the head has yet to enqueue, perhaps after many others [s]."""
 
-GATHER_MS = 60_000
-"""Time from the first result until an incomplete summary is made [ms]. It is long: a request needs all results."""
+GATHER_TIMEOUT_MS = 60_000
+"""Time from the first result until an incomplete summary is made [ms]. It is long because a request needs all results."""
 
-DEADLINE_MS = 120_000
-"""Maximum wait for announced raws [ms]. The night's regular batches have the same deadline."""
+RAWS_TIMEOUT_MS = 120_000
+"""Maximum wait for raws that the camera has announced [ms]. The night's regular batches have the same timeout."""
 
 
 class ExposureProcessor:
-    """Finds and posts the batches of one request.
+    """Finds and enqueues the batches of one request.
 
     Parameters
     ----------
@@ -55,8 +55,8 @@ class ExposureProcessor:
 
     async def expects_regular_batch(self, exposure: LocatedExposure, pipeline: Pipeline) -> bool:
         """Return whether the regular batch of an exposure is not in the job queue yet but may appear shortly."""
-        timeout_s = POSTED_BATCH_TIMEOUT_S if exposure.is_posted else UNPOSTED_BATCH_TIMEOUT_S
-        is_recent = exposure.is_live and self._context.finder.age_s(exposure.exposure_id) < timeout_s
+        timeout_s = ENQUEUED_BATCH_TIMEOUT_S if exposure.is_enqueued else PENDING_BATCH_TIMEOUT_S
+        is_recent = exposure.is_arriving and self._context.finder.age_s(exposure.exposure_id) < timeout_s
         if not is_recent or not self.spec.reuse or self._is_custom:
             return False
         key = BatchKey(run=PROMPT, exposure_id=exposure.exposure_id, pipeline=pipeline.name)
@@ -65,12 +65,14 @@ class ExposureProcessor:
     def plan(self, exposure: LocatedExposure) -> list[tuple[Pipeline, frozenset[int]]]:
         """Return the pipelines of an exposure and the detectors of each."""
         camera = self._context.camera
-        wanted = self._detectors if self._detectors is not None else camera.science_ids
+        requested_detectors = self._detectors if self._detectors is not None else camera.science_ids
         if self.spec.pipeline is not None:
-            return [(load_pipeline(self.spec.pipeline, self._context.registry), wanted)]
+            return [(load_pipeline(self.spec.pipeline, self._context.registry), requested_detectors)]
         plans: dict[str, tuple[Pipeline, frozenset[int]]] = {}
         for purpose in Purpose:
-            detectors = frozenset(number for number in wanted if camera.by_id[number].purpose is purpose)
+            detectors = frozenset(
+                detector_id for detector_id in requested_detectors if camera.by_id[detector_id].purpose is purpose
+            )
             if detectors:
                 pipeline = choose_pipeline(
                     self._make_info(exposure, min(detectors)),
@@ -106,8 +108,10 @@ class ExposureProcessor:
         """Whether the request differs from the night's regular processing."""
         return bool(self.spec.config) or self.spec.run is not None or not self.spec.reuse
 
-    async def reuse(self, exposure: LocatedExposure, pipeline: Pipeline, wanted: frozenset[int]) -> RequestBatch | None:
-        """Return the regular batch of an exposure if it fits the request, and None otherwise."""
+    async def find_reusable_batch(
+        self, exposure: LocatedExposure, pipeline: Pipeline, requested_detectors: frozenset[int]
+    ) -> RequestBatch | None:
+        """Return the regular batch of an exposure if it has the request's settings and detectors, and None otherwise."""
         if self._is_custom and not (self.spec.combine and self.spec.combine.builds and self.spec.reuse):
             return None
         key = BatchKey(run=PROMPT, exposure_id=exposure.exposure_id, pipeline=pipeline.name)
@@ -120,50 +124,69 @@ class ExposureProcessor:
             if summary is None:
                 return None
             statuses = summary.detectors
-            finished = frozenset(d for d, s in statuses.items() if s.state is DetectorState.FINISHED)
+            finished = frozenset(
+                detector for detector, status in statuses.items() if status.state is DetectorState.FINISHED
+            )
         skipped_states = {DetectorState.SUPERSEDED, DetectorState.EXCLUDED}
         if self._detectors is not None:
-            # The summary's metrics are medians over its detectors, so it fits only if they are the requested ones.
-            if {d for d, s in statuses.items() if s.state not in skipped_states} != set(wanted):
+            # The summary's metrics are medians over its detectors, so it is reusable only for exactly these detectors.
+            if {detector for detector, status in statuses.items() if status.state not in skipped_states} != set(
+                requested_detectors
+            ):
                 return None
         elif self.spec.combine not in {Combine.FOCUS_SWEEP, Combine.DONUT_PAIR} and any(
-            s.state is DetectorState.SUPERSEDED and d not in finished for d, s in statuses.items()
+            status.state is DetectorState.SUPERSEDED and detector not in finished
+            for detector, status in statuses.items()
         ):
             return None
-        wanted = frozenset(statuses) if self._detectors is None else wanted
+        requested_detectors = frozenset(statuses) if self._detectors is None else requested_detectors
         return RequestBatch(
-            key=key, stage=BatchStage.PROCESS, is_dedicated=False, wanted=wanted, done=set(finished & wanted)
+            key=key,
+            stage=BatchStage.PROCESS,
+            is_dedicated=False,
+            requested_detectors=requested_detectors,
+            done_detectors=set(finished & requested_detectors),
         )
 
-    async def post_dedicated(
-        self, exposure: LocatedExposure, pipeline: Pipeline, wanted: frozenset[int], now_ms: int, *, again: bool = False
+    async def enqueue_dedicated(
+        self,
+        exposure: LocatedExposure,
+        pipeline: Pipeline,
+        requested_detectors: frozenset[int],
+        now_ms: int,
+        *,
+        even_if_ended: bool = False,
     ) -> RequestBatch:
-        """Post a batch under the request's own run; with ``again``, also if all its detectors have ended."""
+        """Enqueue a batch under the request's own run name. ``even_if_ended`` also enqueues one that has already ended."""
         camera = self._context.camera
         raws = exposure.guiders if pipeline.name == "guider" else exposure.raws
-        expected = wanted
-        if exposure.read_out is not None:
-            expected &= {camera.by_name[name].id for name in exposure.read_out if name in camera.by_name} | set(raws)
-        elif not exposure.is_live:
+        expected = requested_detectors
+        if exposure.read_out_names is not None:
+            expected &= {camera.by_name[name].id for name in exposure.read_out_names if name in camera.by_name} | set(
+                raws
+            )
+        elif not exposure.is_arriving:
             expected &= set(raws)
-        target = RequestBatch(
+        batch = RequestBatch(
             key=BatchKey(run=self._record.run, exposure_id=exposure.exposure_id, pipeline=pipeline.name),
             stage=BatchStage.PROCESS,
             is_dedicated=True,
-            wanted=expected,
-            without_raw=dict.fromkeys(wanted - expected, "it has no raw") if self._detectors is not None else {},
-            give_up_ms=now_ms + DEADLINE_MS,
+            requested_detectors=expected,
+            detectors_without_raw=dict.fromkeys(requested_detectors - expected, "it has no raw")
+            if self._detectors is not None
+            else {},
+            raws_deadline_ms=now_ms + RAWS_TIMEOUT_MS,
         )
         if not expected:
-            target.has_ended = True
-            return target
-        stored = await self._context.batches.summary(target.key)
-        if stored is not None and target.is_settled_in(stored) and not again:
-            target.update(stored)
-            return target
+            batch.has_ended = True
+            return batch
+        stored_summary = await self._context.batches.summary(batch.key)
+        if stored_summary is not None and batch.is_final_in(stored_summary) and not even_if_ended:
+            batch.update(stored_summary)
+            return batch
         exclusions = await self._context.batches.excluded_at(StoredMetadata(exposure.info).begin)
-        target.spec = BatchSpec(
-            key=target.key,
+        batch.spec = BatchSpec(
+            key=batch.key,
             camera=camera.name,
             image_type=exposure.image_type,
             expected=expected,
@@ -178,56 +201,62 @@ class ExposureProcessor:
                 **({"requirements": dict(self.spec.requirements)} if self.spec.requirements else {}),
             },
             time_limit_ms=int(pipeline.time_limit_s * 1000),
-            gather_timeout_ms=GATHER_MS,
-            regather_timeout_ms=2 * GATHER_MS,
-            deadline_ms=max(DEADLINE_MS, int(2 * pipeline.time_limit_s * 1000)),
+            gather_timeout_ms=GATHER_TIMEOUT_MS,
+            regather_timeout_ms=2 * GATHER_TIMEOUT_MS,
+            deadline_ms=max(RAWS_TIMEOUT_MS, int(2 * pipeline.time_limit_s * 1000)),
             **self._priority_fields(exposure.exposure_id),
         )
-        await self._post(target)
-        if exposure.quarantined:
-            reasons = {detector: reason for detector, reason in exposure.quarantined.items() if detector in expected}
+        await self._enqueue(batch)
+        if exposure.quarantine_reasons:
+            reasons = {
+                detector: reason for detector, reason in exposure.quarantine_reasons.items() if detector in expected
+            }
             if reasons:
-                await self._context.board.settle(target.key, DetectorState.QUARANTINED, reasons)
-        return target
+                await self._context.board.settle(batch.key, DetectorState.QUARANTINED, reasons)
+        return batch
 
     def _priority_fields(self, exposure_id: int) -> dict[str, Any]:
         if self.spec.priority is RequestPriority.BACKLOG:
             return {"priority": Priority.BACKLOG}
         if self.spec.priority is RequestPriority.URGENT:
-            return {"order": max(chronological_key(exposure_id), self._context.finder.newest or 0)}
+            return {"order": max(chronological_key(exposure_id), self._context.finder.newest_exposure_key or 0)}
         return {}
 
-    async def _post(self, target: RequestBatch) -> None:
-        """Post a batch with its stored results (I2)."""
-        if target.spec is None:
+    async def _enqueue(self, batch: RequestBatch) -> None:
+        """Enqueue a batch together with its stored results, so that these are not computed again."""
+        if batch.spec is None:
             return
-        stored = await self._context.batches.stored(target.key)
-        finished = stored.select_metrics(target.wanted)
-        spec = target.spec.model_copy(update={"finished": finished, "version": stored.version})
-        receipt = await self._context.batches.post(spec)
-        target.done |= set(finished)
-        target.raws = frozenset(spec.raws)
+        stored_batch = await self._context.batches.load_stored(batch.key)
+        finished = stored_batch.select_metrics(batch.requested_detectors)
+        spec = batch.spec.model_copy(update={"finished": finished, "version": stored_batch.version})
+        receipt = await self._context.batches.enqueue(spec)
+        batch.done_detectors |= set(finished)
+        batch.enqueued_detectors = frozenset(spec.raws)
         if receipt.created:
             log.info(
-                "request posted",
+                "request enqueued",
                 request_id=self._record.request_id,
-                batch=target.key.id,
-                n_expected=len(target.wanted),
+                batch=batch.key.id,
+                n_expected=len(batch.requested_detectors),
                 n_queued=receipt.queued,
             )
 
-    async def add_raws(self, target: RequestBatch) -> None:
+    async def add_raws(self, batch: RequestBatch) -> None:
         """Enqueue the jobs of raws that arrived after the batch was submitted."""
-        exposure = self._context.finder.live(target.key.exposure_id)
-        if exposure is None or target.spec is None:
+        exposure = self._context.finder.find_arrived(batch.key.exposure_id)
+        if exposure is None or batch.spec is None:
             return
-        raws = exposure.guiders if target.key.pipeline == "guider" else exposure.raws
-        new = {detector: raws[detector] for detector in target.wanted & set(raws) - target.raws}
-        if new:
-            await self._context.board.arrive(target.key, new)
-            target.raws |= set(new)
+        raws = exposure.guiders if batch.key.pipeline == "guider" else exposure.raws
+        new_raws = {
+            detector: raws[detector] for detector in batch.requested_detectors & set(raws) - batch.enqueued_detectors
+        }
+        if new_raws:
+            await self._context.board.arrive(batch.key, new_raws)
+            batch.enqueued_detectors |= set(new_raws)
         quarantined = {
-            detector: reason for detector, reason in exposure.quarantined.items() if detector in target.wanted
+            detector: reason
+            for detector, reason in exposure.quarantine_reasons.items()
+            if detector in batch.requested_detectors
         }
         if quarantined:
-            await self._context.board.settle(target.key, DetectorState.QUARANTINED, quarantined)
+            await self._context.board.settle(batch.key, DetectorState.QUARANTINED, quarantined)

@@ -1,4 +1,4 @@
-"""Recompute, as backlog, exactly those results that used a bad calib or exposure.
+"""Recompute, at low priority, exactly those results that used a bad calib or exposure.
 
 Calibs come first, in the order of their dependencies, then all other results, newest first. Each batch keeps its run,
 exposure and pipeline, so that new results replace the bad ones, and one new summary follows.
@@ -18,8 +18,8 @@ from rapid.definitions.pipeline.store import load_pipeline
 from rapid.errors import BadRequestError
 from rapid.head.requests.fulfilment import Fulfilment
 from rapid.head.requests.redo_plan import (
+    RedoBatch,
     RedoPlan,
-    RedoTarget,
     find_replacement_calibs,
     find_unreplaceable,
     prepare_redo,
@@ -29,13 +29,14 @@ from rapid.stores.results.models import UNSETTLED
 
 log = structlog.get_logger()
 
-MAX_IN_FLIGHT = 40
-"""Maximum number of batches in the job queue. 7600 LSSTCam jobs keep all workers busy and are quick to cancel."""
+MAX_BATCHES_IN_FLIGHT = 40
+"""Maximum number of batches in the job queue. Their 7600 LSSTCam jobs keep all workers busy and are quick to cancel."""
 
 MAX_ATTEMPTS = 3
 """Maximum number of attempts to enqueue the jobs of a batch."""
 
-MAX_REPORTED = 300
+MAX_REPORTED_ENTRIES = 300
+"""Maximum number of entries in each list of the answer."""
 
 
 class RedoFulfilment(Fulfilment):
@@ -51,133 +52,141 @@ class RedoFulfilment(Fulfilment):
         super().__init__(record, context)
         if self.spec.select.affected is None:
             raise BadRequestError("select.affected", "names no bad calib or exposure")
-        self.followed: dict[str, RedoTarget] = {}
+        self.tracked_batches: dict[str, RedoBatch] = {}
         self._selection = self.spec.select.affected
         self._plan: RedoPlan | None = None
-        self._n_before = record.progress.done
+        self._n_done_earlier = record.progress.done
         self._answer: RedoAnswer | None = None
 
     async def advance(self, now_ms: int) -> None:  # noqa: ARG002 - independent of the time
-        """Process finished batches and post the next ones."""
-        self.has_more = False
+        """Process finished batches and enqueue the next ones."""
+        self.has_more_work = False
         results, camera = self._context.results, self._context.camera
         if self._plan is None:
             self._plan = await asyncio.to_thread(prepare_redo, results, camera, self._selection, author=self.author)
-            self.followed = {target.key.id: target for target in self._plan.targets}
-        for target in self.followed.values():
-            if target.is_in_flight and target.is_stale:
-                await self._read_outcome(target)
-        await self._begin_next()
-        if all(target.has_ended for target in self.followed.values()):
-            await self._conclude()
+            self.tracked_batches = {batch.key.id: batch for batch in self._plan.batches}
+        for batch in self.tracked_batches.values():
+            if batch.is_in_flight and batch.is_summary_stale:
+                await self._read_outcome(batch)
+        await self._requeue_next_batches()
+        if all(batch.has_ended for batch in self.tracked_batches.values()):
+            await self._answer_and_end()
 
-    async def _begin_next(self) -> None:
-        """Post the next batches, from the first unfinished stage."""
-        waiting = [target for target in self.followed.values() if not target.has_ended]
-        stage = min((target.batch.stage for target in waiting), default=0)
-        n_in_flight = sum(target.is_in_flight for target in waiting)
-        for target in waiting:
-            if n_in_flight >= MAX_IN_FLIGHT:
+    async def _requeue_next_batches(self) -> None:
+        """Enqueue the next batches of the first unfinished stage; the stages order the calibs by their dependencies."""
+        waiting = [batch for batch in self.tracked_batches.values() if not batch.has_ended]
+        stage = min((batch.affected_batch.stage for batch in waiting), default=0)
+        n_in_flight = sum(batch.is_in_flight for batch in waiting)
+        for batch in waiting:
+            if n_in_flight >= MAX_BATCHES_IN_FLIGHT:
                 return
-            if target.batch.stage == stage and target.n_attempts == 0:
-                await self._begin(target)
+            if batch.affected_batch.stage == stage and batch.n_attempts == 0:
+                await self._requeue_batch(batch)
                 n_in_flight += 1
         if n_in_flight == 0 and waiting:
-            self.has_more = True  # this stage ended at once: continue with the next
+            self.has_more_work = True  # this stage ended at once: continue with the next
 
-    async def _begin(self, target: RedoTarget) -> None:
+    async def _requeue_batch(self, batch: RedoBatch) -> None:
         results, camera, plan = self._context.results, self._context.camera, self._plan
         if plan is None:
             return
-        stored = await self._context.batches.stored(target.key)
-        bad = frozenset((*plan.affected.calibs, *(built.calib_id for built in plan.affected.built)))
-        missing = await asyncio.to_thread(find_unreplaceable, results, camera, target, stored, bad)
-        missing |= dict.fromkeys(target.wanted - stored.results.keys(), "its result was deleted since")
-        for detector, reason in missing.items():
-            plan.not_redone[target.key.job_id(detector)] = reason
-        target.wanted = target.wanted.difference(missing)
-        if not target.wanted:
-            target.has_ended = True
+        stored_batch = await self._context.batches.load_stored(batch.key)
+        bad_calib_ids = frozenset((*plan.affected.calibs, *(built.calib_id for built in plan.affected.built)))
+        skip_reasons = await asyncio.to_thread(find_unreplaceable, results, camera, batch, stored_batch, bad_calib_ids)
+        skip_reasons |= dict.fromkeys(
+            batch.requested_detectors - stored_batch.results.keys(), "its result was deleted since"
+        )
+        for detector, reason in skip_reasons.items():
+            plan.not_redone[batch.key.job_id(detector)] = reason
+        batch.requested_detectors = batch.requested_detectors.difference(skip_reasons)
+        if not batch.requested_detectors:
+            batch.has_ended = True
             return
-        raws = {detector: stored.results[detector].provenance.raw for detector in target.wanted}
-        state = await self._context.board.state(target.key)
-        target.version = state.version if state else stored.summary.version if stored.summary else 0
-        queued = await self._context.batches.redo(target.key, raws)
+        raws = {detector: stored_batch.results[detector].provenance.raw for detector in batch.requested_detectors}
+        state = await self._context.board.state(batch.key)
+        batch.previous_summary_version = (
+            state.version if state else stored_batch.summary.version if stored_batch.summary else 0
+        )
+        queued = await self._context.batches.redo(batch.key, raws)
         if queued is RedoSkipped.GATHERING:
-            target.n_attempts, target.is_stale = 1, False  # the end of that gather will be an event of this batch
-            target.done.clear()
+            batch.n_attempts, batch.is_summary_stale = 1, False  # the pending summary's event triggers a retry
+            batch.done_detectors.clear()
             return
         if queued is RedoSkipped.UNKNOWN:
-            await self._context.batches.post_again(
-                target.key,
-                load_pipeline(target.key.pipeline, self._context.registry),
-                stored,
+            await self._context.batches.enqueue_again(
+                batch.key,
+                load_pipeline(batch.key.pipeline, self._context.registry),
+                stored_batch,
                 raws=raws,
-                config=await self._read_run_config(target.key),
+                config=await self._read_run_config(batch.key),
                 control={"redo": self.record.request_id},
             )
-        await self._context.batches.forget_failures(target.key, raws)
-        target.n_attempts += 1
-        target.is_stale = True  # its event may have come already
-        log.info("redo queued", batch=target.key.id, n_detectors=len(raws), request_id=self.record.request_id)
+        await self._context.batches.forget_failures(batch.key, raws)
+        batch.n_attempts += 1
+        batch.is_summary_stale = True  # its event may have come already
+        log.info("redo queued", batch=batch.key.id, n_detectors=len(raws), request_id=self.record.request_id)
 
     async def _read_run_config(self, key: BatchKey) -> dict[str, dict[str, Any]]:
-        """Return the settings changed by the request of a run."""
+        """Return the payload settings that were overridden by the request that created the batch's run."""
         if key.run == PROMPT:
             return {}
         archive = RequestArchive(self._context.results.engine)
         record = await asyncio.to_thread(archive.by_run, self._context.camera.name, key.run)
         return dict(record.spec.config) if record is not None and record.spec is not None else {}
 
-    async def _read_outcome(self, target: RedoTarget) -> None:
+    async def _read_outcome(self, batch: RedoBatch) -> None:
         """Read the outcome of a batch."""
-        target.is_stale = False  # before reading, because a new event sets it again
-        state = await self._context.board.state(target.key)
+        batch.is_summary_stale = False  # before reading, because a new event sets it again
+        state = await self._context.board.state(batch.key)
         if state is None:
-            if target.n_attempts < MAX_ATTEMPTS:
-                await self._begin(target)
+            if batch.n_attempts < MAX_ATTEMPTS:
+                await self._requeue_batch(batch)
             else:
-                self._end_target(target, dict.fromkeys(target.wanted, "the job queue has lost it"))
+                self._mark_ended(batch, dict.fromkeys(batch.requested_detectors, "the job queue has lost it"))
             return
-        if any(d in state.detectors and state.detectors[d].state in UNSETTLED for d in target.wanted):
+        if any(
+            detector in state.detectors and state.detectors[detector].state in UNSETTLED
+            for detector in batch.requested_detectors
+        ):
             return
-        finished = target.wanted & state.finished
-        if finished and state.version <= target.version:
+        finished = batch.requested_detectors & state.finished
+        if finished and state.version <= batch.previous_summary_version:
             return  # the new summary will come as an event
-        still_bad = finished & await self._find_still_bad(target.key)
-        if still_bad and target.n_attempts < MAX_ATTEMPTS:
-            # Either a running gather kept the jobs from being requeued, or the worker still had the old exclusions.
-            await self._begin(target)
+        still_bad_detectors = finished & await self._find_still_bad(batch.key)
+        if still_bad_detectors and batch.n_attempts < MAX_ATTEMPTS:
+            # Either a summary in progress kept the jobs from being requeued, or the worker still had the old exclusions.
+            await self._requeue_batch(batch)
             return
-        failed = dict.fromkeys(still_bad, "its new result used bad inputs again")
-        for detector in target.wanted - finished:
+        failure_reasons = dict.fromkeys(still_bad_detectors, "its new result used bad inputs again")
+        for detector in batch.requested_detectors - finished:
             status = state.detectors.get(detector)
-            failed[detector] = f"{status.state.value}: {status.reason}" if status else "not processed"
-        self._end_target(target, failed)
+            failure_reasons[detector] = f"{status.state.value}: {status.reason}" if status else "not processed"
+        self._mark_ended(batch, failure_reasons)
 
     async def _find_still_bad(self, key: BatchKey) -> set[int]:
         """Return the detectors of a batch whose stored result used bad inputs."""
         plan = self._plan
         if plan is None:
             return set()
-        bad = {*plan.affected.calibs, *(built.calib_id for built in plan.affected.built)}
-        exposures = set(plan.affected.exposures)
-        stored = await self._context.batches.stored(key)
+        bad_calib_ids = {*plan.affected.calibs, *(built.calib_id for built in plan.affected.built)}
+        bad_exposure_ids = set(plan.affected.exposures)
+        stored_batch = await self._context.batches.load_stored(key)
         return {
-            d
-            for d, result in stored.results.items()
-            if bad & set(result.provenance.calibs.values()) or exposures & set(result.provenance.inputs)
+            detector
+            for detector, result in stored_batch.results.items()
+            if bad_calib_ids & set(result.provenance.calibs.values())
+            or bad_exposure_ids & set(result.provenance.inputs)
         }
 
-    def _end_target(self, target: RedoTarget, failed: dict[int, str]) -> None:
-        target.has_ended = True
-        target.failed = failed
-        target.done = set(target.wanted) - failed.keys()
+    def _mark_ended(self, batch: RedoBatch, failure_reasons: dict[int, str]) -> None:
+        batch.has_ended = True
+        batch.failure_reasons = failure_reasons
+        batch.done_detectors = set(batch.requested_detectors) - failure_reasons.keys()
         if self._plan is not None:
-            for detector, reason in failed.items():
-                self._plan.not_redone[target.key.job_id(detector)] = reason
+            for detector, reason in failure_reasons.items():
+                self._plan.not_redone[batch.key.job_id(detector)] = reason
 
-    async def _conclude(self) -> None:
+    async def _answer_and_end(self) -> None:
         plan = self._plan
         if plan is None:
             return
@@ -185,8 +194,8 @@ class RedoFulfilment(Fulfilment):
             find_replacement_calibs, self._context.results, self._context.camera, plan.affected
         )
         self._make_answer(rebuilt)
-        n_done = self._n_before + sum(len(target.done) for target in plan.targets)
-        if plan.targets and plan.not_redone and not n_done:
+        n_done = self._n_done_earlier + sum(len(batch.done_detectors) for batch in plan.batches)
+        if plan.batches and plan.not_redone and not n_done:
             # The state "done" would suggest that something was repaired.
             reason = next(iter(plan.not_redone.values()))
             fault = RequestFault(code="nothing_redone", message=f"no result could be recomputed: {reason}"[:1000])
@@ -198,14 +207,14 @@ class RedoFulfilment(Fulfilment):
         plan = self._plan
         if plan is None:
             return
-        ended = [target for target in plan.targets if target.has_ended]
+        ended = [batch for batch in plan.batches if batch.has_ended]
         self._answer = RedoAnswer(
-            bad=tuple(map(str, (*plan.affected.calibs, *plan.affected.exposures)))[:MAX_REPORTED],
+            bad=tuple(map(str, (*plan.affected.calibs, *plan.affected.exposures)))[:MAX_REPORTED_ENTRIES],
             n_results=plan.affected.n_results,
-            n_redone=sum(len(target.done) for target in ended),
-            exposures=tuple(sorted({target.batch.exposure for target in ended if target.done})),
-            rebuilt=dict(list(rebuilt.items())[:MAX_REPORTED]),
-            not_redone=dict(list(plan.not_redone.items())[:MAX_REPORTED]),
+            n_redone=sum(len(batch.done_detectors) for batch in ended),
+            exposures=tuple(sorted({batch.affected_batch.exposure for batch in ended if batch.done_detectors})),
+            rebuilt=dict(list(rebuilt.items())[:MAX_REPORTED_ENTRIES]),
+            not_redone=dict(list(plan.not_redone.items())[:MAX_REPORTED_ENTRIES]),
         )
 
     async def end(self, state: RequestState, fault: RequestFault | None, *, reason: str = "") -> None:
@@ -214,29 +223,34 @@ class RedoFulfilment(Fulfilment):
             self._make_answer({})
         if reason:
             log.info("redo ended", request_id=self.record.request_id, state=state.value, reason=reason)
-        self.ending = (state, fault)
+        self.final_outcome = (state, fault)
 
     def as_record(self, now_ms: int) -> RequestRecord:
         """Return the current record; the caller sets the version."""
-        targets = list(self.followed.values())
-        state = self.ending[0] if self.ending else (RequestState.RUNNING if targets else RequestState.WAITING)
-        exposures = {target.batch.exposure for target in targets}
-        unfinished = {target.batch.exposure for target in targets if not target.has_ended}
+        batches = list(self.tracked_batches.values())
+        state = (
+            self.final_outcome[0] if self.final_outcome else (RequestState.RUNNING if batches else RequestState.WAITING)
+        )
+        exposures = {batch.affected_batch.exposure for batch in batches}
+        unfinished = {batch.affected_batch.exposure for batch in batches if not batch.has_ended}
         progress = Progress(
-            done=self._n_before + sum(len(target.done & target.wanted) + len(target.failed) for target in targets),
-            of=self._n_before + sum(len(target.wanted) for target in targets),
+            done=self._n_done_earlier
+            + sum(
+                len(batch.done_detectors & batch.requested_detectors) + len(batch.failure_reasons) for batch in batches
+            ),
+            of=self._n_done_earlier + sum(len(batch.requested_detectors) for batch in batches),
             exposures_done=len(exposures - unfinished),
             exposures_of=len(exposures),
         )
         changes: dict[str, Any] = {
             "state": state,
-            "error": self.ending[1] if self.ending else None,
+            "error": self.final_outcome[1] if self.final_outcome else None,
             "progress": progress,
             "members": tuple(sorted(exposures)) or self.record.members,
-            "started_ms": self.record.started_ms or (now_ms if targets else None),
+            "started_ms": self.record.started_ms or (now_ms if batches else None),
         }
         if state.is_final:
-            complete = self._plan is not None and not self._plan.not_redone and state is RequestState.DONE
-            answer = RequestAnswer(is_complete=complete, redo=self._answer)
+            is_complete = self._plan is not None and not self._plan.not_redone and state is RequestState.DONE
+            answer = RequestAnswer(is_complete=is_complete, redo=self._answer)
             changes |= {"finished_ms": now_ms, "answer": answer}
         return self.record.model_copy(update=changes)

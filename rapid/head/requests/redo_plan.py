@@ -10,7 +10,7 @@ from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.board.requests.selection import AffectedExposures
 from rapid.definitions.camera.models import Camera
 from rapid.errors import RapidError
-from rapid.head.batch_tracker import FollowedBatch, StoredBatch
+from rapid.head.batch_tracker import StoredBatch, TrackedBatch
 from rapid.head.requests.build_calib import VERIFY_SUFFIX
 from rapid.stores.calibs.affected.models import Affected, AffectedBatch, AffectedError
 from rapid.stores.calibs.affected.store import ProvenanceStore
@@ -27,22 +27,22 @@ class NotBadError(RapidError):
 
 
 @dataclass
-class RedoTarget(FollowedBatch):
+class RedoBatch(TrackedBatch):
     """One batch in which some detectors are processed again.
 
     Attributes
     ----------
-    failed
+    failure_reasons
         Detectors without a new result, with the reason.
-    version
-        Version of the previous summary.
+    previous_summary_version
+        Version of the batch's summary before it was requeued.
     n_attempts
-        Number of times its jobs were posted.
+        Number of times its jobs were enqueued.
     """
 
-    batch: AffectedBatch
-    failed: dict[int, str] = field(default_factory=dict)
-    version: int = 0
+    affected_batch: AffectedBatch
+    failure_reasons: dict[int, str] = field(default_factory=dict)
+    previous_summary_version: int = 0
     n_attempts: int = 0
 
     @property
@@ -54,15 +54,17 @@ class RedoTarget(FollowedBatch):
         """Handle an event. The outcome is read from Redis, so the end of a job can also complete the batch."""
         if self.is_in_flight:
             super().handle_event(event)
-            self.is_stale |= event.kind is EventKind.JOB_FAILED or self.wanted <= self.done
+            self.is_summary_stale |= (
+                event.kind is EventKind.JOB_FAILED or self.requested_detectors <= self.done_detectors
+            )
 
 
 @dataclass
 class RedoPlan:
-    """All batches to process again."""
+    """The batches to process again, and the reason, by job id, for each result that cannot be recomputed."""
 
     affected: Affected
-    targets: list[RedoTarget]
+    batches: list[RedoBatch]
     not_redone: dict[str, str] = field(default_factory=dict)
 
 
@@ -76,7 +78,7 @@ def prepare_redo(results: ResultsStore, camera: Camera, selection: AffectedExpos
     NotBadError
         Raised if the calib is still certified and no replacement is named, or if the exposure is not excluded.
     ConfigurationError
-        Raised for a replacement that does not fit.
+        Raised for a replacement that does not match the bad calib.
     StoreError
         Raised if the database does not answer.
     """
@@ -98,19 +100,21 @@ def prepare_redo(results: ResultsStore, camera: Camera, selection: AffectedExpos
             else {exclusion.detector for exclusion in excluded if exclusion.detector is not None}
         )
         affected = store.affected(camera.name, exposure=exposure, detectors=detectors)
-    for built in affected.built:
-        if built.state == CalibState.CERTIFIED.value:
-            reason = make_withdrawal_reason(built.because_of[0])
-            results.set_calib_state(camera.name, built.calib_id, CalibState.WITHDRAWN, author=author, reason=reason)
+    for built_calib in affected.built:
+        if built_calib.state == CalibState.CERTIFIED.value:
+            reason = make_withdrawal_reason(built_calib.because_of[0])
+            results.set_calib_state(
+                camera.name, built_calib.calib_id, CalibState.WITHDRAWN, author=author, reason=reason
+            )
     plan = RedoPlan(affected, [])
     for batch in affected.batches:
         key = BatchKey(run=batch.run, exposure_id=batch.exposure, pipeline=batch.pipeline)
         if batch.run.endswith(VERIFY_SUFFIX):
-            # This was the check of the bad calib itself; its replacement gets its own check.
+            # This batch verified the bad calib itself. The replacement is verified separately.
             for detector in batch.detectors:
                 plan.not_redone[key.job_id(detector)] = "it was the check of a calib that is withdrawn"
             continue
-        plan.targets.append(RedoTarget(batch, key=key, wanted=frozenset(batch.detectors)))
+        plan.batches.append(RedoBatch(batch, key=key, requested_detectors=frozenset(batch.detectors)))
     return plan
 
 
@@ -123,15 +127,15 @@ def _replace_calibs(
     *,
     author: str,
 ) -> None:
-    bad = {}
+    bad_calibs = {}
     for calib_id in affected.calibs:
         try:
-            bad[calib_id] = results.calib(camera.name, calib_id)
+            bad_calibs[calib_id] = results.calib(camera.name, calib_id)
         except RapidError as error:
             if error.code != "not_found":
                 raise
     if replacement is None:
-        certified = [calib_id for calib_id, record in bad.items() if record.state is CalibState.CERTIFIED]
+        certified = [calib_id for calib_id, record in bad_calibs.items() if record.state is CalibState.CERTIFIED]
         if certified:
             raise NotBadError(
                 f"{certified[0]} is still certified: withdraw it first, or name a replacement",
@@ -144,22 +148,23 @@ def _replace_calibs(
         ]
     except AffectedError as error:
         raise AffectedError("select.affected.replacement", error.reason) from error
-    chosen: list[tuple[CalibRecord, CalibRecord]] = []
-    for record in bad.values():
-        fitting = [
+    replacement_pairs: list[tuple[CalibRecord, CalibRecord]] = []
+    for record in bad_calibs.values():
+        matches = [
             candidate
             for candidate in candidates
             if (candidate.detector, candidate.kind, candidate.physical_filter)
             == (record.detector, record.kind, record.physical_filter)
-            and candidate.calib_id not in bad
+            and candidate.calib_id not in bad_calibs
         ]
-        if len(fitting) != 1:
-            count = "no calib" if not fitting else f"{len(fitting)} calibs"
+        if len(matches) != 1:
+            count_text = "no calib" if not matches else f"{len(matches)} calibs"
             raise AffectedError(
-                "select.affected.replacement", f"{replacement[:200]!r} matches {count} to replace {record.calib_id}"
+                "select.affected.replacement",
+                f"{replacement[:200]!r} matches {count_text} to replace {record.calib_id}",
             )
-        chosen.append((record, fitting[0]))
-    for record, replacement_record in chosen:  # replace only after all of them were found to fit
+        replacement_pairs.append((record, matches[0]))
+    for record, replacement_record in replacement_pairs:  # replace only after all of them have a match
         replace_calib(results, record, replacement_record, author=author, reason=f"in place of {record.calib_id}")
         reason = f"replaced by {replacement_record.calib_id}"
         if record.state is CalibState.CERTIFIED:
@@ -167,21 +172,21 @@ def _replace_calibs(
 
 
 def find_unreplaceable(
-    results: ResultsStore, camera: Camera, target: RedoTarget, stored: StoredBatch, bad: frozenset[str]
+    results: ResultsStore, camera: Camera, batch: RedoBatch, stored_batch: StoredBatch, bad_calib_ids: frozenset[str]
 ) -> dict[int, str]:
     """Return the detectors of a batch without a replacement for a bad calib, with the reason."""
     reasons: dict[int, str] = {}
-    if stored.begin is None:
+    if stored_batch.begin is None:
         return reasons
-    for detector in target.wanted & stored.results.keys():
-        for kind, calib_id in stored.results[detector].provenance.calibs.items():
-            if calib_id not in bad:
+    for detector in batch.requested_detectors & stored_batch.results.keys():
+        for kind, calib_id in stored_batch.results[detector].provenance.calibs.items():
+            if calib_id not in bad_calib_ids:
                 continue
-            calib_key = stored.calib_key(kind)
-            others = results.calibs(
-                camera.name, kind=kind, detector=detector, physical_filter=calib_key, at=stored.begin, limit=1
+            calib_key = stored_batch.calib_key(kind)
+            replacements = results.calibs(
+                camera.name, kind=kind, detector=detector, physical_filter=calib_key, at=stored_batch.begin, limit=1
             )
-            if not others:
+            if not replacements:
                 reasons[detector] = f"there is no certified {kind} to replace {calib_id}"
                 break
     return reasons
@@ -190,9 +195,9 @@ def find_unreplaceable(
 def find_replacement_calibs(results: ResultsStore, camera: Camera, affected: Affected) -> dict[str, str]:
     """Return the current replacement for each calib that was built with bad inputs."""
     replacements: dict[str, str] = {}
-    for built in affected.built:
+    for built_calib in affected.built:
         try:
-            record = results.calib(camera.name, built.calib_id)
+            record = results.calib(camera.name, built_calib.calib_id)
         except RapidError as error:
             if error.code != "not_found":
                 raise
@@ -205,5 +210,5 @@ def find_replacement_calibs(results: ResultsStore, camera: Camera, affected: Aff
             at=record.valid_from,
             limit=1,
         )
-        replacements[built.calib_id] = current[0].calib_id if current else "nothing"
+        replacements[built_calib.calib_id] = current[0].calib_id if current else "nothing"
     return replacements

@@ -14,7 +14,7 @@ from rapid.head.requests.known_exposures import ExposureFinder
 from rapid.stores.results.store import ResultsStore
 
 MAX_CONCURRENT_ANALYSES = 2
-"""Maximum number of concurrent analyses. Two keep a hung analysis from blocking all others; more cost memory."""
+"""Maximum number of concurrent analyses. With two, one that hangs does not block all others; more would cost memory."""
 
 
 @dataclass(frozen=True)
@@ -24,8 +24,8 @@ class RequestContext:
     Attributes
     ----------
     fencing_token
-        The leader's fencing token, with which records are written.
-    began_ms
+        The number of this head's term as leader, with which Redis rejects writes of a former leader.
+    leader_since_ms
         Redis time at which this head became the leader.
     thresholds
         File with the site's own thresholds for verifying calibs.
@@ -40,7 +40,7 @@ class RequestContext:
     finder: ExposureFinder
     batches: BatchTracker
     fencing_token: int
-    began_ms: int = 0
+    leader_since_ms: int = 0
     thresholds: Path | None = None
     listing: Listing | None = None
     analyses: AnalysisSettings | None = None

@@ -1,8 +1,8 @@
 """The head's request server, which accepts requests, fulfils them and answers their senders.
 
 It keeps no essential state in memory: accepted requests are in the results store and in Redis, and the next leader
-continues them (I1). It uses blocking reads to wait for posts in the inbox, for pushes from observing scripts and for
-events. It also advances each request at its next due time.
+continues them. It uses blocking reads to wait for entries of the request inbox (a Redis stream), for requests that
+observing scripts push onto Redis lists, and for events. It also advances each request at its next due time.
 """
 
 import asyncio
@@ -48,8 +48,8 @@ class RequestServer(LeaderService):
 
     Attributes
     ----------
-    open : OpenRequests
-        The open requests, which the fan-out notifies of posted exposures.
+    open_requests : OpenRequests
+        The open requests, which `rapid.head.fan_out.FanOut` notifies of enqueued exposures.
     """
 
     name = "requests"
@@ -72,17 +72,17 @@ class RequestServer(LeaderService):
             listing=context.settings.listing,
             analyses=context.settings.analyses,
         )
-        self.open = context.open_requests
+        self.open_requests = context.open_requests
         self._max_open = max_open
         self._intake = self._make_intake()
 
     def _make_intake(self) -> RequestIntake:
-        return RequestIntake(self._context, self._requests, self._archive, self.open, max_open=self._max_open)
+        return RequestIntake(self._context, self._requests, self._archive, self.open_requests, max_open=self._max_open)
 
     async def prepare(self) -> None:
-        """Continue requests accepted earlier. Must be called before the first exposure is posted."""
+        """Continue requests accepted earlier. Must be called before the first exposure is enqueued."""
         now_ms = await self._board.now_ms()
-        self._context = dataclasses.replace(self._context, began_ms=now_ms)
+        self._context = dataclasses.replace(self._context, leader_since_ms=now_ms)
         self._intake = self._make_intake()
         await self._requests.open_inbox()
         await self._context.finder.read_newest()
@@ -98,26 +98,26 @@ class RequestServer(LeaderService):
             Raised if another head is the leader.
         """
         async with self._board.feed.follow(
-            lambda event: event.kind in FOLLOWED_EVENTS, on_gap=self._handle_gap
+            lambda event: event.kind in FOLLOWED_EVENTS, on_gap=self._handle_missed_events
         ) as follower:
-            self.open.set_dirty(*(fulfilment.record.request_id for fulfilment in self.open))
+            self.open_requests.schedule_advance(*(fulfilment.record.request_id for fulfilment in self.open_requests))
             try:
                 await run_until_first_ends(
                     self._repeat(self._intake.watch_inbox),
                     self._watch_events(follower),
                     self._repeat(self._advance_due),
-                    *(self._repeat(partial(self._intake.watch_pushed, pushed)) for pushed in PUSHED_LISTS),
+                    *(self._repeat(partial(self._intake.watch_pushed, pushed_list)) for pushed_list in PUSHED_LISTS),
                 )
             finally:
-                await cancel(*(fulfilment.task for fulfilment in self.open))
+                await cancel(*(fulfilment.task for fulfilment in self.open_requests))
 
     @staticmethod
-    async def _repeat(watch: Callable[[], Awaitable[None]]) -> None:
+    async def _repeat(step: Callable[[], Awaitable[None]]) -> None:
         """Repeat a step forever, with backoff during outages."""
         outage = Outage("requests cannot be served")
         while True:
             async with outage:
-                await watch()
+                await step()
 
     # Fulfilling
 
@@ -126,51 +126,54 @@ class RequestServer(LeaderService):
             for event in await follower.read():
                 self._handle_event(event)
 
-    def _handle_gap(self) -> None:
-        """Recheck all requests after events were missed. The outcomes that they reported are in the results store."""
-        for fulfilment in self.open:
-            for batch in fulfilment.followed.values():
-                batch.is_stale = True
-            self.open.set_dirty(fulfilment.record.request_id)
+    def _handle_missed_events(self) -> None:
+        """Recheck all requests after events were missed. The outcomes that those reported are in the results store."""
+        for fulfilment in self.open_requests:
+            for batch in fulfilment.tracked_batches.values():
+                batch.is_summary_stale = True
+            self.open_requests.schedule_advance(fulfilment.record.request_id)
 
     def _handle_event(self, event: Event) -> None:
-        for fulfilment in self.open:
-            if batch := fulfilment.followed.get(event.batch_id or ""):
+        for fulfilment in self.open_requests:
+            if batch := fulfilment.tracked_batches.get(event.batch_id or ""):
                 batch.handle_event(event)
-                self.open.set_dirty(fulfilment.record.request_id)
+                self.open_requests.schedule_advance(fulfilment.record.request_id)
 
     async def _advance_due(self) -> None:
         """Advance the requests with new events and those that are due."""
-        wake_ms = min((t for fulfilment in self.open if (t := fulfilment.next_wake_ms) is not None), default=None)
-        if not self.open.wake.is_set():
+        earliest_recheck_ms = min(
+            (recheck_ms for fulfilment in self.open_requests if (recheck_ms := fulfilment.next_recheck_ms) is not None),
+            default=None,
+        )
+        if not self.open_requests.wake.is_set():
             timeout_s = None
-            if wake_ms is not None:
+            if earliest_recheck_ms is not None:
                 clock = await self._board.time()
                 # During a replay, the clock may stand still and then jump, so check again soon.
-                timeout_s = max((wake_ms - clock.now_ms) / 1000, 0.0) / (clock.rate or 1.0) + 0.005
+                timeout_s = max((earliest_recheck_ms - clock.now_ms) / 1000, 0.0) / (clock.rate or 1.0) + 0.005
                 timeout_s = timeout_s if clock.rate else max(timeout_s, 1.0)
-            await wait_for_event(self.open.wake, timeout_s)
-        self.open.wake.clear()
+            await wait_for_event(self.open_requests.wake, timeout_s)
+        self.open_requests.wake.clear()
         now_ms = await self._board.now_ms()
-        due = self.open.pop_dirty() | {
+        due_ids = self.open_requests.pop_scheduled() | {
             fulfilment.record.request_id
-            for fulfilment in self.open
-            if (fulfilment.next_wake_ms or now_ms + 1) <= now_ms or self._concerns(fulfilment)
+            for fulfilment in self.open_requests
+            if (fulfilment.next_recheck_ms or now_ms + 1) <= now_ms or self._has_new_exposures(fulfilment)
         }
-        self.open.new_exposures = set()
+        self.open_requests.new_exposures = set()
         try:
-            while due:
-                await self._advance(next(iter(sorted(due))), due)
+            while due_ids:
+                await self._advance(next(iter(sorted(due_ids))), due_ids)
         except StoreError:
-            self.open.set_dirty(*due)  # so that they are checked again
+            self.open_requests.schedule_advance(*due_ids)  # so that they are checked again
             raise
 
-    def _concerns(self, fulfilment: Fulfilment) -> bool:
-        return bool(self.open.new_exposures) and fulfilment.may_concern(self.open.new_exposures)
+    def _has_new_exposures(self, fulfilment: Fulfilment) -> bool:
+        return bool(self.open_requests.new_exposures) and fulfilment.may_concern(self.open_requests.new_exposures)
 
-    async def _advance(self, request_id: str, due: set[str]) -> None:
-        async with self.open.lock:
-            fulfilment = self.open.get(request_id)
+    async def _advance(self, request_id: str, due_ids: set[str]) -> None:
+        async with self.open_requests.lock:
+            fulfilment = self.open_requests.get(request_id)
             if fulfilment is not None:
                 now_ms = await self._board.now_ms()
                 try:
@@ -191,7 +194,7 @@ class RequestServer(LeaderService):
                     log.exception("request failed", request_id=request_id)
                     message = f"{type(error).__name__}: {error}"[:1000]
                     await fulfilment.end(RequestState.FAILED, RequestFault(code="internal_error", message=message))
-                await self.open.publish_progress(fulfilment, now_ms)
-                if fulfilment.has_more:
-                    self.open.set_dirty(request_id)
-            due.discard(request_id)
+                await self.open_requests.publish_progress(fulfilment, now_ms)
+                if fulfilment.has_more_work:
+                    self.open_requests.schedule_advance(request_id)
+            due_ids.discard(request_id)

@@ -9,7 +9,7 @@ from rapid.head.requests.request_context import RequestContext
 UNANNOUNCED_WAIT_S = 5.0
 """Time after the first raw during which more raws may arrive [s], if the camera has not announced its detectors."""
 
-UNANNOUNCED = "detectors not announced"
+DETECTORS_NOT_ANNOUNCED = "detectors not announced"
 
 
 class ExposureWait:
@@ -22,67 +22,73 @@ class ExposureWait:
 
     Attributes
     ----------
-    lacking
+    missing_inputs
         The exposures and raws that were missing at the last check.
     may_start
         Whether the existing exposures may be processed.
-    is_late
+    has_timed_out
         Whether the requested waiting time is over and something is still missing.
-    wake_ms
+    recheck_times_ms
         Redis times at which to check again even if nothing arrives.
     """
 
     def __init__(self, record: RequestRecord, detectors: frozenset[int] | None, context: RequestContext) -> None:
         if record.spec is None:
             raise BadRequestError("request", "cannot be read")
-        self.lacking = MissingInputs()
+        self.missing_inputs = MissingInputs()
         self.may_start = not record.spec.when_whole
-        self.is_late = False
-        self.wake_ms: list[int] = []
+        self.has_timed_out = False
+        self.recheck_times_ms: list[int] = []
         self._spec: RequestSpec = record.spec
         self._record = record
         self._detectors = detectors
         self._context = context
-        self._complete: set[int] = set()
+        self._complete_exposure_ids: set[int] = set()
 
-    def close(self, record: RequestRecord) -> None:
+    def stop_waiting(self, record: RequestRecord) -> None:
         """End the wait, so that the request continues without the missing exposures and raws."""
         self._record = record
-        self.is_late, self.may_start = False, True
+        self.has_timed_out, self.may_start = False, True
 
-    def check(self, members: MemberTracker, now_ms: int) -> None:
-        """Check the existing exposures."""
-        membership = members.membership
-        self.wake_ms = []
-        raws = {}
+    def check(self, member_tracker: MemberTracker, now_ms: int) -> None:
+        """Update the attributes from the exposures and raws that have arrived by now."""
+        membership = member_tracker.membership
+        self.recheck_times_ms = []
+        missing_raws_by_exposure = {}
         if self._spec.when_whole or self._spec.arrival_s is not None:
             for exposure_id in membership.members:
-                if exposure_id not in self._complete and not (names := self._missing_raws(exposure_id)):
-                    self._complete.add(exposure_id)
-                elif exposure_id not in self._complete:
-                    raws[exposure_id] = names
-                    if names == (UNANNOUNCED,):
-                        self.wake_ms.append(now_ms + round(UNANNOUNCED_WAIT_S * 1000))
+                if exposure_id not in self._complete_exposure_ids and not (
+                    missing_names := self._missing_raws(exposure_id)
+                ):
+                    self._complete_exposure_ids.add(exposure_id)
+                elif exposure_id not in self._complete_exposure_ids:
+                    missing_raws_by_exposure[exposure_id] = missing_names
+                    if missing_names == (DETECTORS_NOT_ANNOUNCED,):
+                        self.recheck_times_ms.append(now_ms + round(UNANNOUNCED_WAIT_S * 1000))
         n_arrived, n_wanted = len(membership.members), membership.n_wanted
         if self._record.closed_ms is not None:
             # The wait is over, but missing exposures are still reported.
-            n_named = max(len(membership.missing), len(membership.indices))
-            n_wanted = max(n_arrived + n_named, self._n_requested)
-        self.lacking = find_missing(
-            n_arrived=n_arrived, n_wanted=n_wanted, missing=membership.missing, indices=membership.indices, raws=raws
+            n_identified_missing = max(len(membership.missing), len(membership.indices))
+            n_wanted = max(n_arrived + n_identified_missing, self._n_requested)
+        self.missing_inputs = find_missing(
+            n_arrived=n_arrived,
+            n_wanted=n_wanted,
+            missing=membership.missing,
+            indices=membership.indices,
+            raws=missing_raws_by_exposure,
         )
-        self.is_late = False
-        if self._record.closed_ms is not None or self.lacking.is_empty:
+        self.has_timed_out = False
+        if self._record.closed_ms is not None or self.missing_inputs.is_empty:
             self.may_start = True
             return
         if self._spec.arrival_s is None or self._record.accepted_ms is None:
             return
-        until_ms = self._record.accepted_ms + round(self._spec.arrival_s * 1000)
+        deadline_ms = self._record.accepted_ms + round(self._spec.arrival_s * 1000)
         # A new leader may not know all existing exposures yet.
-        until_ms = max(until_ms, self._context.began_ms + NEW_LEADER_GRACE_MS)
-        self.is_late = now_ms >= until_ms
-        if not self.is_late:
-            self.wake_ms.append(until_ms)
+        deadline_ms = max(deadline_ms, self._context.leader_since_ms + NEW_LEADER_GRACE_MS)
+        self.has_timed_out = now_ms >= deadline_ms
+        if not self.has_timed_out:
+            self.recheck_times_ms.append(deadline_ms)
 
     @property
     def _n_requested(self) -> int:
@@ -94,17 +100,17 @@ class ExposureWait:
 
     def _missing_raws(self, exposure_id: int) -> tuple[str, ...]:
         """Return the names of the detectors whose raw may still come; none for a finished exposure."""
-        exposure = self._context.finder.live(exposure_id)
+        exposure = self._context.finder.find_arrived(exposure_id)
         if exposure is None:
             return ()
-        if exposure.read_out is None and self._detectors is None:
-            return (UNANNOUNCED,) if self._context.finder.age_s(exposure_id) < UNANNOUNCED_WAIT_S else ()
+        if exposure.read_out_names is None and self._detectors is None:
+            return (DETECTORS_NOT_ANNOUNCED,) if self._context.finder.age_s(exposure_id) < UNANNOUNCED_WAIT_S else ()
         camera = self._context.camera
-        wanted = self._detectors if self._detectors is not None else camera.science_ids
-        arrived = {*exposure.raws, *exposure.guiders, *exposure.quarantined}
+        requested_detectors = self._detectors if self._detectors is not None else camera.science_ids
+        arrived = {*exposure.raws, *exposure.guiders, *exposure.quarantine_reasons}
         return missing_raws(
-            [camera.by_id[detector].name for detector in wanted],
-            read_out=exposure.read_out,
+            [camera.by_id[detector].name for detector in requested_detectors],
+            read_out=exposure.read_out_names,
             arrived=[camera.by_id[detector].name for detector in arrived if detector in camera.by_id],
             are_named=self._detectors is not None,
         )

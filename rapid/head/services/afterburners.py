@@ -1,8 +1,8 @@
-"""Post afterburners: expensive payloads that extend an exposure's results after its gather.
+"""Enqueue afterburners: slow, optional pipelines that add to an exposure's results after its summary was made.
 
-Afterburners always run as backlog, so they never delay current jobs. An afterburner is missing if the result of a
-finished detector lacks its metrics. A new leader checks the newest nights and the runs of campaigns and requests, so no
-afterburner is lost if Redis loses its data (I2). If a result is recomputed with other calibs, its afterburner is posted
+Afterburners always run at low priority, so they never delay current jobs. An afterburner is missing if the result of a
+finished detector lacks its metrics. A new leader checks the newest nights, reprocessing campaigns and requests, so no
+afterburner is lost if Redis loses its data. If a result is recomputed with other calibs, its afterburner is enqueued
 again.
 
 Only a few batches of campaigns and requests are in the job queue at a time, because a campaign can be larger than a
@@ -22,40 +22,40 @@ from rapid.board.requests.models import PROMPT
 from rapid.definitions.pipeline.models import Pipeline, base_pipeline_name
 from rapid.errors import RapidError, RefusedError, StoreError
 from rapid.head.services.protocol import LeaderContext, LeaderService
-from rapid.head.services.run_plans import RunPlan, RunPlans
+from rapid.head.services.run_plans import RunInfo, RunLookup
 from rapid.stores.exclusions.decide import merge_config
 from rapid.stores.results.missing_afterburner import MissingAfterburnerQuery
 from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary
 
 log = structlog.get_logger()
 
-N_NIGHTS = 2
-"""Number of recent nights that a new leader checks. The backlog does not reach further back."""
+N_NIGHTS_CHECKED = 2
+"""Number of recent nights that a new leader checks. Low-priority jobs are not kept for longer than that."""
 
-MAX_IN_FLIGHT = 20
+MAX_BATCHES_IN_FLIGHT = 20
 """Maximum number of batches of campaigns and requests in the job queue. A campaign itself has the same limit."""
 
 PENDING_STATES = frozenset({DetectorState.WAITING, DetectorState.QUEUED, DetectorState.RUNNING})
 """States of detectors that may soon have a result, after which the summary is updated."""
 
-SETTLING_S = 120.0
+PARTIAL_SUMMARY_TIMEOUT_S = 120.0
 """Maximum wait for an incomplete summary to become complete. The night's batches wait equally long for raws."""
 
 GATHER_DEADLINE_MS = 2 * 24 * 3600 * 1000
-"""Deadline for gathering an unfinished afterburner [ms].
+"""Timeout after which an unfinished afterburner is summarised anyway [ms].
 
-It is long because backlog may wait all night, and an early gather would draw the plots from incomplete results.
+It is long because low-priority jobs may wait all night, and an early summary would plot incomplete results.
 """
 
 FOLLOWED_EVENTS = frozenset({EventKind.SUMMARY_READY, EventKind.REQUEST_CHANGED})
 
 
-class Afterburners(LeaderService):
-    """Leader service that posts missing afterburners.
+class AfterburnerScheduler(LeaderService):
+    """Leader service that enqueues missing afterburners.
 
     Parameters
     ----------
-    settling_s
+    partial_summary_timeout_s
         Maximum wait for a partial summary to become complete. The afterburner then starts with the existing results.
     max_in_flight
         Maximum number of batches of campaigns and requests in the job queue at a time.
@@ -64,24 +64,30 @@ class Afterburners(LeaderService):
     name = "afterburners"
 
     def __init__(
-        self, context: LeaderContext, *, settling_s: float = SETTLING_S, max_in_flight: int = MAX_IN_FLIGHT
+        self,
+        context: LeaderContext,
+        *,
+        partial_summary_timeout_s: float = PARTIAL_SUMMARY_TIMEOUT_S,
+        max_in_flight: int = MAX_BATCHES_IN_FLIGHT,
     ) -> None:
         self._camera = context.camera
         self._board = context.board
         self._results = context.results
         self._batches = context.batches
-        self._settling_s = settling_s
+        self._partial_summary_timeout_s = partial_summary_timeout_s
         self._max_in_flight = max_in_flight
         self._pipelines = {pipeline.name: pipeline for pipeline in context.registry.pipelines if pipeline.afterburner}
-        self._for_all_runs = {name for name, pipeline in self._pipelines.items() if pipeline.after_runs == "every"}
-        self._plans = RunPlans(context.camera, context.results)
+        self._pipelines_for_all_runs = {
+            name for name, pipeline in self._pipelines.items() if pipeline.after_runs == "every"
+        }
+        self._run_lookup = RunLookup(context.camera, context.results)
         self._find_missing = MissingAfterburnerQuery(context.results.engine).lacking
-        self._partial: dict[BatchKey, float] = {}
-        self._waiting: set[BatchKey] = set()
+        self._partial_since_s: dict[BatchKey, float] = {}
+        self._waiting_batches: set[BatchKey] = set()
         self._in_flight: set[BatchKey] = set()
 
     async def run(self) -> None:
-        """Post missing afterburners at startup and after every summary, until cancelled."""
+        """Enqueue missing afterburners at startup and after every summary, until cancelled."""
         if not self._pipelines:
             await asyncio.Event().wait()
         async with self._board.feed.follow(lambda event: event.kind in FOLLOWED_EVENTS) as follower:
@@ -91,33 +97,42 @@ class Afterburners(LeaderService):
 
     async def _handle_events(self, events: list[Event]) -> None:
         now_s = time.monotonic()
-        overdue = {key for key, since_s in self._partial.items() if now_s - since_s >= self._settling_s}
-        for key in sorted(self._find_gathered(events) | overdue, key=lambda batch: batch.exposure_id, reverse=True):
-            await self._post_afterburner_of(key, is_final=key in overdue)
+        overdue = {
+            key for key, since_s in self._partial_since_s.items() if now_s - since_s >= self._partial_summary_timeout_s
+        }
+        for key in sorted(
+            self._find_newly_summarised(events) | overdue, key=lambda batch: batch.exposure_id, reverse=True
+        ):
+            await self._try_enqueue_afterburner(key, accept_partial=key in overdue)
         for request_id in self._find_ended_requests(events):
             await self._check_request(request_id)
         if not events:
             await self._untrack_ended_batches()
-        await self._post_next()
+        await self._enqueue_waiting()
 
     @property
     def _read_timeout_s(self) -> float:
-        if not self._partial:
+        if not self._partial_since_s:
             return WAIT_S
-        return min(max(min(self._partial.values()) + self._settling_s - time.monotonic(), 0.05), WAIT_S)
+        return min(
+            max(min(self._partial_since_s.values()) + self._partial_summary_timeout_s - time.monotonic(), 0.05), WAIT_S
+        )
 
-    def _find_gathered(self, events: Iterable[Event]) -> set[BatchKey]:
-        """Return the batches that have an afterburner and a new summary. An afterburner maps to its base batch."""
+    def _find_newly_summarised(self, events: Iterable[Event]) -> set[BatchKey]:
+        """Return the batches that have an afterburner and a new summary.
+
+        For the summary of an afterburner, the result is the batch of the pipeline that the afterburner extends.
+        """
         keys = set()
         for event in events:
             if event.kind is not EventKind.SUMMARY_READY or event.batch_id is None:
                 continue
             key = BatchKey.parse(event.batch_id)
-            base = base_pipeline_name(key.pipeline)
-            key = key.model_copy(update={"pipeline": base or key.pipeline})
-            if base is not None:
+            base_pipeline = base_pipeline_name(key.pipeline)
+            key = key.model_copy(update={"pipeline": base_pipeline or key.pipeline})
+            if base_pipeline is not None:
                 self._in_flight.discard(key)
-            if key.pipeline in (self._pipelines if key.run == PROMPT else self._for_all_runs):
+            if key.pipeline in (self._pipelines if key.run == PROMPT else self._pipelines_for_all_runs):
                 keys.add(key)
         return keys
 
@@ -132,58 +147,60 @@ class Afterburners(LeaderService):
         """Check every exposure of the newest nights and of recent campaigns and requests."""
 
         def search() -> list[BatchKey]:
-            nights = [day_obs for day_obs, _ in self._results.nights(self._camera.name)[:N_NIGHTS]]
+            nights = [day_obs for day_obs, _ in self._results.nights(self._camera.name)[:N_NIGHTS_CHECKED]]
             return self._list_missing(PROMPT, nights)
 
         for key in await asyncio.to_thread(search):
-            await self._post_afterburner_of(key)
-        if not self._for_all_runs:
+            await self._try_enqueue_afterburner(key)
+        if not self._pipelines_for_all_runs:
             return
         now_ms = await self._board.now_ms()
-        for plan in await asyncio.to_thread(self._plans.recent, now_ms):
-            await self._queue_run(plan)
-        await self._post_next()
+        for run_info in await asyncio.to_thread(self._run_lookup.recent, now_ms):
+            await self._queue_run(run_info)
+        await self._enqueue_waiting()
 
     def _list_missing(self, run: str, nights: Iterable[int]) -> list[BatchKey]:
-        names = self._pipelines if run == PROMPT else self._for_all_runs
-        lacking = self._find_missing(self._camera.name, run=run, nights=list(nights), pipelines=list(names))
-        return [BatchKey(run=run, exposure_id=exposure_id, pipeline=name) for exposure_id, name in lacking]
+        names = self._pipelines if run == PROMPT else self._pipelines_for_all_runs
+        without_afterburner = self._find_missing(self._camera.name, run=run, nights=list(nights), pipelines=list(names))
+        return [BatchKey(run=run, exposure_id=exposure_id, pipeline=name) for exposure_id, name in without_afterburner]
 
     # Runs of campaigns and requests
 
     async def _check_request(self, request_id: str) -> None:
         """Check a whole run after its request has ended: a resumed campaign sends no events for older results."""
-        if not self._for_all_runs:
+        if not self._pipelines_for_all_runs:
             return
-        plan = await asyncio.to_thread(self._plans.find_by_request, request_id)
-        if plan is not None:
-            await self._queue_run(plan)
+        run_info = await asyncio.to_thread(self._run_lookup.find_by_request, request_id)
+        if run_info is not None:
+            await self._queue_run(run_info)
 
-    async def _queue_run(self, plan: RunPlan) -> None:
+    async def _queue_run(self, run_info: RunInfo) -> None:
         """Queue the missing afterburners of a run, or remove its waiting jobs if the run was cancelled."""
-        keys = await asyncio.to_thread(lambda: self._list_missing(plan.run, self._plans.nights(plan)))
-        if not plan.is_cancelled:
-            self._waiting.update(key for key in keys if key not in self._in_flight)
+        keys = await asyncio.to_thread(lambda: self._list_missing(run_info.run, self._run_lookup.nights(run_info)))
+        if not run_info.is_cancelled:
+            self._waiting_batches.update(key for key in keys if key not in self._in_flight)
             return
-        self._waiting = {key for key in self._waiting if key.run != plan.run}
-        self._partial = {key: since_s for key, since_s in self._partial.items() if key.run != plan.run}
-        for key in {*keys, *(key for key in self._in_flight if key.run == plan.run)}:
+        self._waiting_batches = {key for key in self._waiting_batches if key.run != run_info.run}
+        self._partial_since_s = {
+            key: since_s for key, since_s in self._partial_since_s.items() if key.run != run_info.run
+        }
+        for key in {*keys, *(key for key in self._in_flight if key.run == run_info.run)}:
             afterburner_key = key.model_copy(update={"pipeline": self._get_afterburner(key).name})
             state = await self._board.state(afterburner_key)
             if state is not None:
-                reasons = dict.fromkeys(state.expected - state.finished, _cancellation_reason(plan.run))
+                reasons = dict.fromkeys(state.expected - state.finished, _cancellation_reason(run_info.run))
                 await self._board.settle(afterburner_key, DetectorState.EXCLUDED, reasons)
 
-    async def _post_next(self) -> None:
-        """Post the queued afterburners, newest exposure first."""
-        while self._waiting and len(self._in_flight) < self._max_in_flight:
-            key = max(self._waiting, key=lambda batch: (batch.exposure_id, batch.id))
-            self._waiting.discard(key)
-            await self._post_afterburner_of(key)
+    async def _enqueue_waiting(self) -> None:
+        """Enqueue the queued afterburners, newest exposure first."""
+        while self._waiting_batches and len(self._in_flight) < self._max_in_flight:
+            key = max(self._waiting_batches, key=lambda batch: (batch.exposure_id, batch.id))
+            self._waiting_batches.discard(key)
+            await self._try_enqueue_afterburner(key)
 
     async def _untrack_ended_batches(self) -> None:
         """Stop tracking batches that are no longer in Redis, or that ended during an outage."""
-        for key in list(self._in_flight) if self._waiting else []:
+        for key in list(self._in_flight) if self._waiting_batches else []:
             state = await self._board.state(key.model_copy(update={"pipeline": self._get_afterburner(key).name}))
             if state is None or not any(status.state in PENDING_STATES for status in state.detectors.values()):
                 self._in_flight.discard(key)
@@ -197,77 +214,79 @@ class Afterburners(LeaderService):
 
     # One exposure
 
-    async def _post_afterburner_of(self, key: BatchKey, *, is_final: bool = False) -> None:
-        """Post the missing afterburners of an exposure. An error does not stop the others."""
+    async def _try_enqueue_afterburner(self, key: BatchKey, *, accept_partial: bool = False) -> None:
+        """Enqueue the missing afterburners of an exposure. An error does not stop the others."""
         try:
-            await self._post_missing(key, is_final=is_final)
+            await self._enqueue_if_missing(key, accept_partial=accept_partial)
         except (StoreError, RefusedError):
             raise
         except RapidError as error:
-            log.error("afterburner cannot be posted", exposure_id=key.exposure_id, error=error.message)
+            log.error("afterburner cannot be enqueued", exposure_id=key.exposure_id, error=error.message)
 
-    async def _post_missing(self, key: BatchKey, *, is_final: bool) -> None:
+    async def _enqueue_if_missing(self, key: BatchKey, *, accept_partial: bool) -> None:
         summary = await self._batches.summary(key)
         if summary is None:
-            self._partial.pop(key, None)
+            self._partial_since_s.pop(key, None)
             return
-        if not is_final and any(status.state in PENDING_STATES for status in summary.detectors.values()):
+        if not accept_partial and any(status.state in PENDING_STATES for status in summary.detectors.values()):
             # The summary will be updated. Wait for that, so that the afterburner runs once on all results.
-            self._partial.setdefault(key, time.monotonic())
+            self._partial_since_s.setdefault(key, time.monotonic())
             return
-        self._partial.pop(key, None)
-        stored = await self._batches.stored(key)
-        missing = {
-            detector: result for detector, result in stored.results.items() if result.provenance.afterburner is None
+        self._partial_since_s.pop(key, None)
+        stored_batch = await self._batches.load_stored(key)
+        results_without_afterburner = {
+            detector: result
+            for detector, result in stored_batch.results.items()
+            if result.provenance.afterburner is None
         }
-        if not missing:
+        if not results_without_afterburner:
             return
-        plan = None
+        run_info = None
         if key.run != PROMPT:
-            plan = await asyncio.to_thread(self._plans.find_by_run, key.run)
-            if plan is None or plan.is_cancelled:
+            run_info = await asyncio.to_thread(self._run_lookup.find_by_run, key.run)
+            if run_info is None or run_info.is_cancelled:
                 return
             if key not in self._in_flight and len(self._in_flight) >= self._max_in_flight:
-                self._waiting.add(key)
+                self._waiting_batches.add(key)
                 return
-        await self._post(key, self._get_afterburner(key), summary, missing, plan)
+        await self._enqueue(key, self._get_afterburner(key), summary, results_without_afterburner, run_info)
 
-    async def _post(
+    async def _enqueue(
         self,
-        base: BatchKey,
+        base_key: BatchKey,
         afterburner: Pipeline,
         summary: ExposureSummary,
-        missing: dict[int, DetectorResult],
-        plan: RunPlan | None,
+        results_without_afterburner: dict[int, DetectorResult],
+        run_info: RunInfo | None,
     ) -> None:
-        key = base.model_copy(update={"pipeline": afterburner.name})
-        excluded = await self._batches.excluded_at(next(iter(missing.values())).begin)
-        raws = {detector: result.provenance.raw for detector, result in missing.items()}
+        key = base_key.model_copy(update={"pipeline": afterburner.name})
+        excluded = await self._batches.excluded_at(next(iter(results_without_afterburner.values())).begin)
+        raws = {detector: result.provenance.raw for detector, result in results_without_afterburner.items()}
         state = await self._board.state(key)
         if state is not None:
-            to_repeat = {
+            to_rerun = {
                 detector: raws[detector]
                 for detector in self._select_to_redo(state, raws.keys() - excluded.detectors.keys(), key.run)
             }
-            if to_repeat:
-                # These results were recomputed in the meantime. If a gather is running, its summary triggers this
+            if to_rerun:
+                # These results were recomputed in the meantime. If a summary is being made, its event triggers this
                 # check again.
-                n_queued = await self._batches.redo(key, to_repeat)
+                n_queued = await self._batches.redo(key, to_rerun)
                 if not isinstance(n_queued, RedoSkipped) and n_queued:
-                    log.info("afterburner posted again", exposure_id=key.exposure_id, n_queued=n_queued)
-            if plan is not None and (
-                to_repeat or any(status.state in PENDING_STATES for status in state.detectors.values())
+                    log.info("afterburner enqueued again", exposure_id=key.exposure_id, n_queued=n_queued)
+            if run_info is not None and (
+                to_rerun or any(status.state in PENDING_STATES for status in state.detectors.values())
             ):
-                self._in_flight.add(base)
+                self._in_flight.add(base_key)
             raws = {detector: uri for detector, uri in raws.items() if detector not in state.expected}
             if not raws:
                 return
         config = excluded.config_for(afterburner)
-        if plan is not None:
+        if run_info is not None:
             names = {step.payload for step in afterburner.steps}
-            config = merge_config(config, {name: plan.config[name] for name in plan.config.keys() & names})
-            self._in_flight.add(base)
-        receipt = await self._batches.post(
+            config = merge_config(config, {name: run_info.config[name] for name in run_info.config.keys() & names})
+            self._in_flight.add(base_key)
+        receipt = await self._batches.enqueue(
             BatchSpec(
                 key=key,
                 camera=self._camera.name,
@@ -278,14 +297,16 @@ class Afterburners(LeaderService):
                 priority=Priority.BACKLOG,
                 info=summary.info,
                 config=config,
-                control={"request": plan.request_id} if plan is not None else {},
+                control={"request": run_info.request_id} if run_info is not None else {},
                 time_limit_ms=int(afterburner.time_limit_s * 1000),
                 gather_timeout_ms=GATHER_DEADLINE_MS,
                 regather_timeout_ms=GATHER_DEADLINE_MS,
                 deadline_ms=GATHER_DEADLINE_MS,
             )
         )
-        log.info("afterburner posted", exposure_id=key.exposure_id, pipeline=afterburner.name, n_queued=receipt.queued)
+        log.info(
+            "afterburner enqueued", exposure_id=key.exposure_id, pipeline=afterburner.name, n_queued=receipt.queued
+        )
 
     @staticmethod
     def _select_to_redo(state: BatchState, detectors: Iterable[int], run: str) -> set[int]:
@@ -293,12 +314,12 @@ class Afterburners(LeaderService):
 
         Either the result was recomputed afterwards, or a campaign was cancelled and then resumed.
         """
-        to_repeat = set()
+        to_rerun = set()
         for detector in detectors:
             status = state.detectors.get(detector)
             if detector in state.finished or (status is not None and status.reason == _cancellation_reason(run)):
-                to_repeat.add(detector)
-        return to_repeat
+                to_rerun.add(detector)
+        return to_rerun
 
 
 def _cancellation_reason(run: str) -> str:

@@ -16,9 +16,9 @@ if TYPE_CHECKING:
 
 log = structlog.get_logger()
 
-IDLE_TIME = timedelta(hours=1)
+MIN_IDLE_TIME = timedelta(hours=1)
 """Time without an exposure after which the cleanup may use the disk and the head's processor."""
-INTERVAL_S = 900.0
+CLEANUP_INTERVAL_S = 900.0
 """Interval at which the head checks whether there is anything to clean up."""
 
 
@@ -32,8 +32,8 @@ class IdleCleanup(LeaderService):
             raise ValueError("no cleanup is configured")
         self._camera, self._results = context.camera, context.results
         self._make_cleanup = context.settings.make_cleanup
-        self._cleaned: dict[int, object] = {}
-        """The state in which each night was found clean. A night is listed again only after that has changed."""
+        self._state_at_last_cleanup: dict[int, object] = {}
+        """Each night's `Cleanup.read_night_state` at its last full cleanup. Its files are listed again only if that changes."""
         self._calibs_cleaned_on: date | None = None
 
     @classmethod
@@ -44,7 +44,7 @@ class IdleCleanup(LeaderService):
     async def run(self) -> None:
         """Clean up at intervals, until cancelled."""
         while True:
-            await asyncio.sleep(INTERVAL_S)
+            await asyncio.sleep(CLEANUP_INTERVAL_S)
             try:
                 await self.run_once(datetime.now(UTC))
             except RapidError as error:
@@ -62,24 +62,28 @@ class IdleCleanup(LeaderService):
             self._calibs_cleaned_on = now.date()
 
     def _is_idle(self, now: datetime) -> bool:
-        newest = self._results.last_gathered(self._camera.name, limit=1)
-        return not any(summary.gathered_at and now - as_utc(summary.gathered_at) < IDLE_TIME for summary in newest)
+        newest_summaries = self._results.last_gathered(self._camera.name, limit=1)
+        return not any(
+            summary.gathered_at and now - as_utc(summary.gathered_at) < MIN_IDLE_TIME for summary in newest_summaries
+        )
 
     def _clean_night(self, cleanup: "Cleanup", day_obs: int, now: datetime) -> None:
         state = cleanup.read_night_state(day_obs, now)
-        if self._cleaned.get(day_obs) != state and _delete(cleanup, cleanup.find_in_night(day_obs, now), now):
-            self._cleaned[day_obs] = state
+        if self._state_at_last_cleanup.get(day_obs) != state and _delete(
+            cleanup, cleanup.find_in_night(day_obs, now), now
+        ):
+            self._state_at_last_cleanup[day_obs] = state
 
 
-def _delete(cleanup: "Cleanup", batches: "list[Batch]", now: datetime) -> bool:
-    """Delete the files of some batches; return whether nothing is left for a later time."""
+def _delete(cleanup: "Cleanup", file_groups: "list[Batch]", now: datetime) -> bool:
+    """Delete groups of expired files; return True unless a deletion failed or some files are still too recent."""
     is_done = True
-    for batch in batches:
-        deletion = cleanup.delete(batch, now)
-        details = {"category": batch.category.value, "day_obs": batch.day_obs}
+    for file_group in file_groups:
+        deletion = cleanup.delete(file_group, now)
+        details = {"category": file_group.category.value, "day_obs": file_group.day_obs}
         if files := deletion.deleted.files:
             log.info("Files were deleted", n_files=len(files), size_bytes=deletion.deleted.size_bytes, **details)
         if deletion.errors:
             log.warning("Files could not be deleted", error=deletion.errors[0], **details)
-        is_done &= not deletion.errors and not batch.n_recent
+        is_done &= not deletion.errors and not file_group.n_recent
     return is_done

@@ -56,8 +56,8 @@ class ClusterOrderRunner(LeaderService):
     async def execute_waiting(self) -> int:
         """Execute the waiting orders and return their number."""
         await asyncio.to_thread(self._store.expire, self._camera, now=datetime.now(UTC))
-        waiting = await asyncio.to_thread(self._store.waiting, self._camera, SUPPORTED_ORDERS)
-        for order in waiting:
+        waiting_orders = await asyncio.to_thread(self._store.waiting, self._camera, SUPPORTED_ORDERS)
+        for order in waiting_orders:
             try:
                 outcome = await self._execute(order)
                 state = OrderState.DONE
@@ -66,8 +66,8 @@ class ClusterOrderRunner(LeaderService):
             except RapidError as error:
                 outcome, state = error.message, OrderState.FAILED
             log.info("order", kind=order.kind.value, target=order.target, by=order.author, outcome=outcome)
-            await self._end(order, state, outcome)
-        return len(waiting)
+            await self._record_outcome(order, state, outcome)
+        return len(waiting_orders)
 
     async def _execute(self, order: ClusterOrder) -> str:
         board, target = self._board, order.target
@@ -88,7 +88,7 @@ class ClusterOrderRunner(LeaderService):
         await asyncio.to_thread(self._results.forget_failure, target)
         return "dropped"
 
-    async def _end(self, order: ClusterOrder, state: OrderState, outcome: str) -> None:
+    async def _record_outcome(self, order: ClusterOrder, state: OrderState, outcome: str) -> None:
         await asyncio.to_thread(self._store.end, order.id, state, outcome, now=datetime.now(UTC))
         data = {"order": order.id, "kind": order.kind.value, "state": state.value}
         await self._board.publish(EventKind.CLUSTER_CHANGED, data=data)

@@ -1,4 +1,4 @@
-"""Run the parts of `rapid.board.control` that need a single process as leader services."""
+"""Leader services for the operator's control settings (`rapid.board.control`), which must run in one process only."""
 
 from rapid.head.services.protocol import LeaderContext, LeaderService, ServiceSettings
 
@@ -20,7 +20,7 @@ class ControlBackupService(LeaderService):
         return settings.control_backup is not None
 
     async def prepare(self) -> None:
-        """Restore the control state, so that no exposure is posted under the wrong one."""
+        """Restore the control state, so that no exposure is enqueued under the wrong one."""
         await self._backup.restore()
 
     async def run(self) -> None:
@@ -45,5 +45,5 @@ class RubinTVService(LeaderService):
         return settings.rubintv is not None
 
     async def run(self) -> None:
-        """Serve the page until cancelled. Return when it orders a reset of the head, which ends the leadership."""
+        """Execute the page's commands until cancelled. Return on a command to reset the head, which ends the leadership."""
         await self._commands.run()

@@ -1,4 +1,4 @@
-"""Fetch the Gaia stars of each observed field after its first verdict, so that no exposure waits for the network."""
+"""Download the Gaia stars of each observed field after its first summary, so that no exposure waits for the network."""
 
 import asyncio
 import math
@@ -16,7 +16,7 @@ from rapid.stores.results.models import ExposureSummary
 
 log = structlog.get_logger()
 
-MARGIN_DEG = 0.1
+FIELD_MARGIN_DEG = 0.1
 """Added to the radius of the field, for dithers and pointing errors."""
 MAX_RADIUS_DEG = 3.0
 """Maximum radius to fetch. For a wider field, only the centre is fetched."""
@@ -24,7 +24,7 @@ RETRY_DELAY_S = 300.0
 """Time after a failed download during which no Gaia stars are requested [s]."""
 
 
-class GaiaFields(LeaderService):
+class GaiaPrefetcher(LeaderService):
     """Leader service that fills the cache of Gaia stars."""
 
     name = "Gaia stars"
@@ -41,7 +41,9 @@ class GaiaFields(LeaderService):
             math.hypot(detector.x_mm, detector.y_mm) + math.hypot(*detector.focal_plane_size_mm) / 2
             for detector in context.camera.detectors
         )
-        self._radius_deg = min(radius_mm * context.camera.plate_scale_arcsec_per_mm / 3600 + MARGIN_DEG, MAX_RADIUS_DEG)
+        self._radius_deg = min(
+            radius_mm * context.camera.plate_scale_arcsec_per_mm / 3600 + FIELD_MARGIN_DEG, MAX_RADIUS_DEG
+        )
 
     @classmethod
     def is_enabled(cls, settings: ServiceSettings) -> bool:
@@ -49,7 +51,7 @@ class GaiaFields(LeaderService):
         return settings.gaia is not None
 
     async def run(self) -> None:
-        """Fetch the missing tiles after each summary of an on-sky exposure, until cancelled."""
+        """Fetch the sky tiles that the cache lacks after each summary of an on-sky exposure, until cancelled."""
         async with self._board.feed.follow(lambda event: event.kind is EventKind.SUMMARY_READY) as follower:
             while True:
                 for event in reversed(await follower.read()):
@@ -63,17 +65,17 @@ class GaiaFields(LeaderService):
                         await self.fetch_field(summary)
 
     async def fetch_field(self, summary: ExposureSummary) -> None:
-        """Fetch the missing tiles of an exposure's field: at its solved position, or else at that of its header."""
+        """Fetch the missing sky tiles of an exposure's field, around its plate-solved position or else its header's."""
         ra_deg, dec_deg = (number_of(summary.metrics.get(f"solved_{axis}_deg_median")) for axis in ("ra", "dec"))
         if ra_deg is None or dec_deg is None:
             ra_deg, dec_deg = summary.metadata.ra_deg, summary.metadata.dec_deg
         if ra_deg is None or dec_deg is None or time.monotonic() < self._paused_until_s:
             return
-        for zone, tile in await asyncio.to_thread(self._cache.missing_tiles, ra_deg, dec_deg, self._radius_deg):
+        for dec_zone, tile in await asyncio.to_thread(self._cache.missing_tiles, ra_deg, dec_deg, self._radius_deg):
             try:
-                n_stars = await asyncio.to_thread(self._cache.fetch, zone, tile, today=datetime.now(UTC).date())
+                n_stars = await asyncio.to_thread(self._cache.fetch, dec_zone, tile, today=datetime.now(UTC).date())
             except StoreError as error:
                 log.warning("Gaia stars cannot be fetched", error=error.message, pause_s=RETRY_DELAY_S)
                 self._paused_until_s = time.monotonic() + RETRY_DELAY_S
                 return
-            log.info("Gaia stars fetched", zone=zone, tile=tile, n_stars=n_stars)
+            log.info("Gaia stars fetched", zone=dec_zone, tile=tile, n_stars=n_stars)

@@ -1,4 +1,4 @@
-"""Restore results that Redis has lost from the results store, when a head becomes the leader.
+"""When a head becomes the leader, copy results that Redis has lost back into it from the results store.
 
 Raws that have a result are skipped after a restart, so nothing else would notice that Redis has lost that result.
 """
@@ -17,16 +17,16 @@ from rapid.head.services.protocol import LeaderContext, LeaderService
 log = structlog.get_logger()
 
 N_COMPARED_BATCHES = 200
-"""Number of batches to compare, which covers more than an hour. A server loses only a few seconds of writes."""
+"""Number of batches to compare, which covers more than an hour. A Redis restart loses only a few seconds of writes."""
 
 N_ALWAYS_COMPARED = 20
 """Number of most recent batches whose summaries are always compared."""
 
 RETRY_DELAY_S = 1.0
-"""Delay before retrying a batch whose gather is running [s]."""
+"""Delay before retrying a batch whose summary is being made [s]."""
 
 
-class LostResults(LeaderService):
+class LostResultRestorer(LeaderService):
     """Leader service that restores results that Redis has lost."""
 
     name = "lost results"
@@ -38,35 +38,39 @@ class LostResults(LeaderService):
 
     async def run(self) -> None:
         """Compare once, then wait until cancelled. Redis loses writes only in a restart, which forces a new election."""
-        without_raws = frozenset(
+        batches_missing_raws = frozenset(
             await find_batches_without_raws(self._board.connection, self._camera.name, limit=N_COMPARED_BATCHES)
         )
-        waiting = [
-            *without_raws,
-            *(key for key in await self._board.recent(N_ALWAYS_COMPARED) if key not in without_raws),
+        batches_to_restore = [
+            *batches_missing_raws,
+            *(key for key in await self._board.recent(N_ALWAYS_COMPARED) if key not in batches_missing_raws),
         ]
-        while waiting:
-            waiting = [key for key in waiting if await self._restore(key, without_raws) is RedoSkipped.GATHERING]
+        while batches_to_restore:
+            batches_to_restore = [
+                key
+                for key in batches_to_restore
+                if await self._restore(key, batches_missing_raws) is RedoSkipped.GATHERING
+            ]
             await asyncio.sleep(RETRY_DELAY_S)
         await asyncio.Event().wait()
 
-    async def _restore(self, key: BatchKey, without_raws: frozenset[BatchKey]) -> int | RedoSkipped:
+    async def _restore(self, key: BatchKey, batches_missing_raws: frozenset[BatchKey]) -> int | RedoSkipped:
         if is_calib_build_pipeline(key.pipeline) or base_pipeline_name(key.pipeline) is not None:
-            return 0  # their results belong to other batches
-        if key in without_raws:
-            stored = await self._batches.stored(key)
+            return 0  # calib builds and afterburners: their results belong to other batches
+        if key in batches_missing_raws:
+            stored_batch = await self._batches.load_stored(key)
         else:
-            stored = StoredBatch({}, await self._batches.summary(key))
-        if not stored.results and stored.summary is None:
+            stored_batch = StoredBatch({}, await self._batches.summary(key))
+        if not stored_batch.results and stored_batch.summary is None:
             return 0
-        restored = await restore_results(
+        n_restored = await restore_results(
             self._board.connection,
             self._camera.name,
             key,
-            stored.select_metrics(stored.results),
-            version=stored.version,
-            n_finished=stored.summary.n_finished if stored.summary else 0,
+            stored_batch.select_metrics(stored_batch.results),
+            version=stored_batch.version,
+            n_finished=stored_batch.summary.n_finished if stored_batch.summary else 0,
         )
-        if isinstance(restored, int) and restored:
-            log.info("restored results that Redis had lost", exposure_id=key.exposure_id, n_restored=restored)
-        return restored
+        if isinstance(n_restored, int) and n_restored:
+            log.info("restored results that Redis had lost", exposure_id=key.exposure_id, n_restored=n_restored)
+        return n_restored

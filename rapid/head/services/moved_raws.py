@@ -1,7 +1,7 @@
 """Find raws that were moved while their jobs waited, for example into an archive.
 
-A worker that cannot find a raw reports this and retries later. The head then searches for the raw by its exposure,
-below the same root, and writes the new URI into the queued job.
+A worker that cannot find a raw reports this and retries later. The head then searches for the exposure's raws below the
+configured raw directory or bucket, and writes the new URI into the queued job.
 """
 
 import asyncio
@@ -34,7 +34,7 @@ class RawsByExposure(Protocol):
         ...
 
 
-class MovedRaws(LeaderService):
+class MovedRawLocator(LeaderService):
     """Leader service that updates the URIs of moved raws in queued jobs."""
 
     name = "moved raws"
@@ -45,7 +45,7 @@ class MovedRaws(LeaderService):
         self._camera = context.camera
         self._board = context.board
         self._listing = context.settings.listing
-        self._searched_at_s: dict[int, float] = {}
+        self._last_search_s_by_exposure: dict[int, float] = {}
 
     @classmethod
     def is_enabled(cls, settings: ServiceSettings) -> bool:
@@ -65,20 +65,20 @@ class MovedRaws(LeaderService):
                 missing_by_batch.setdefault(BatchKey.parse(event.batch_id), set()).add(event.detector)
         for batch, detectors in missing_by_batch.items():
             now_s = time.monotonic()
-            self._searched_at_s = {
+            self._last_search_s_by_exposure = {
                 exposure_id: at_s
-                for exposure_id, at_s in self._searched_at_s.items()
+                for exposure_id, at_s in self._last_search_s_by_exposure.items()
                 if now_s - at_s < MIN_SEARCH_INTERVAL_S
             }
-            if batch.exposure_id in self._searched_at_s:
+            if batch.exposure_id in self._last_search_s_by_exposure:
                 continue
-            self._searched_at_s[batch.exposure_id] = now_s
+            self._last_search_s_by_exposure[batch.exposure_id] = now_s
             try:
-                moved = await asyncio.to_thread(self._listing.exposure, batch.exposure_id)
+                located_raws = await asyncio.to_thread(self._listing.exposure, batch.exposure_id)
             except (StoreError, NotFoundError) as error:
                 log.warning("missing raws cannot be searched", exposure_id=batch.exposure_id, error=error.message)
                 continue
-            raws = moved.guiders if batch.pipeline == "guider" else moved.raws
+            raws = located_raws.guiders if batch.pipeline == "guider" else located_raws.raws
             if raws:
                 n_moved = await move_raws(self._board.connection, self._camera.name, batch, raws)
                 log.info(

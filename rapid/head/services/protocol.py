@@ -21,7 +21,7 @@ from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.head.alerts.settings import AlertSettings
 from rapid.head.batch_tracker import BatchTracker
-from rapid.head.exposures import Exposures
+from rapid.head.exposures import RecentExposures
 from rapid.head.requests.analysis_messages import AnalysisSettings
 from rapid.head.requests.open_requests import OpenRequests
 from rapid.stores.results.store import ResultsStore
@@ -38,13 +38,13 @@ class ServiceSettings:
     Attributes
     ----------
     alerts
-        The alert rules and their sources; None for the packaged rules.
+        The alert rules and where their values are read; None for the default rules.
     analyses
         The stores and limits of analyses; None refuses requests for them.
     build_calibs
         Whether to build calibs automatically from calibration sequences.
     control_backup
-        The backup of the control state; None for no backup.
+        The backup of the operator's control settings; None for no backup.
     gaia
         The cache into which the Gaia stars of observed fields are fetched; None fetches nothing.
     listing
@@ -70,12 +70,12 @@ class ServiceSettings:
 
 @dataclass(frozen=True)
 class LeaderContext:
-    """Everything that the fan-out and the services share during one term of leadership.
+    """Everything that `rapid.head.fan_out.FanOut` and the services share during one term of leadership.
 
     Attributes
     ----------
     fencing_token
-        The token of this term. Redis refuses writes that carry an older one (I8).
+        The number of this term. Redis refuses writes that carry an older one, so a former leader can do no harm.
     exposures
         The exposures whose raws have arrived during this term.
     """
@@ -86,11 +86,11 @@ class LeaderContext:
     registry: PipelineRegistry = field(default_factory=default_pipeline_registry)
     fencing_token: int = 0
     settings: ServiceSettings = field(default_factory=ServiceSettings)
-    exposures: Exposures = field(default_factory=Exposures)
+    exposures: RecentExposures = field(default_factory=RecentExposures)
 
     @cached_property
     def batches(self) -> BatchTracker:
-        """Posts batches with this term's fencing token."""
+        """The object that enqueues and tracks batches with this term's fencing token."""
         return BatchTracker(self.camera, self.board, self.results, self.fencing_token)
 
     @cached_property
@@ -117,7 +117,7 @@ class LeaderService(Protocol):
         return True
 
     async def prepare(self) -> None:
-        """Do the work that must be finished before the first exposure is posted. Most services have none."""
+        """Do the work that must be finished before the first exposure is enqueued. Most services have none."""
         return
 
     async def run(self) -> None:

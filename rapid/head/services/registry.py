@@ -1,16 +1,16 @@
 """The list of all leader services."""
 
-from rapid.head.alerts.watch import AlertWatch
+from rapid.head.alerts.watch import AlertService
 from rapid.head.calibs.builds import CalibBuilder
 from rapid.head.requests.request_server import RequestServer
-from rapid.head.services.afterburners import Afterburners
+from rapid.head.services.afterburners import AfterburnerScheduler
 from rapid.head.services.cleanup import IdleCleanup
 from rapid.head.services.cluster_orders import ClusterOrderRunner
 from rapid.head.services.control import ControlBackupService, RubinTVService
 from rapid.head.services.failures import FailureRecorder
-from rapid.head.services.gaia_fields import GaiaFields
-from rapid.head.services.lost_results import LostResults
-from rapid.head.services.moved_raws import MovedRaws
+from rapid.head.services.gaia_fields import GaiaPrefetcher
+from rapid.head.services.lost_results import LostResultRestorer
+from rapid.head.services.moved_raws import MovedRawLocator
 from rapid.head.services.protocol import LeaderService
 from rapid.head.services.timers import QueueTimers
 
@@ -18,13 +18,13 @@ SERVICES: tuple[type[LeaderService], ...] = (
     ControlBackupService,  # first, so that the other services prepare under the restored control state
     RequestServer,
     QueueTimers,
-    AlertWatch,
+    AlertService,
     FailureRecorder,
     ClusterOrderRunner,
-    LostResults,
-    Afterburners,
-    MovedRaws,
-    GaiaFields,
+    LostResultRestorer,
+    AfterburnerScheduler,
+    MovedRawLocator,
+    GaiaPrefetcher,
     CalibBuilder,
     IdleCleanup,
     RubinTVService,

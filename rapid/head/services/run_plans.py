@@ -1,4 +1,7 @@
-"""Look up what afterburners need to know about the run of a request: its settings, its nights and its state."""
+"""Look up the settings, nights and state of a *run*, the name under which a request's results are stored.
+
+`rapid.head.services.afterburners` needs these to enqueue the slow follow-up pipelines of such runs.
+"""
 
 from dataclasses import dataclass
 from typing import Any
@@ -9,18 +12,18 @@ from rapid.board.requests.models import RequestRecord, RequestState
 from rapid.definitions.camera.models import Camera
 from rapid.stores.results.store import ResultsStore
 
-N_RECENT = 1000
+N_RECENT_REQUESTS = 1000
 """Number of newest requests that a new leader checks."""
 
-RECENT_MS = 2 * 24 * 3600 * 1000
+MAX_REQUEST_AGE_MS = 2 * 24 * 3600 * 1000
 """Maximum age of the ended requests that are checked. An afterburner may wait this long in the job queue."""
 
 CANCELLED_STATES = frozenset({RequestState.CANCELLED, RequestState.EXPIRED})
 
 
 @dataclass(frozen=True)
-class RunPlan:
-    """A run, according to its newest request.
+class RunInfo:
+    """The settings and state of a run, according to its newest request.
 
     Attributes
     ----------
@@ -37,44 +40,44 @@ class RunPlan:
     record: RequestRecord
 
 
-class RunPlans:
-    """Looks up the requests of runs. All methods block."""
+class RunLookup:
+    """Looks up runs in the archive of requests. All methods block on the database."""
 
     def __init__(self, camera: Camera, results: ResultsStore) -> None:
         self._camera = camera
         self._results = results
         self._archive = RequestArchive(results.engine)
 
-    def find_by_run(self, run: str) -> RunPlan | None:
-        """Return a run's plan; None if its request is not known."""
-        return self._make_plan(self._archive.by_run(self._camera.name, run))
+    def find_by_run(self, run: str) -> RunInfo | None:
+        """Return the description of a run; None if its request is not known."""
+        return self._make_run_info(self._archive.by_run(self._camera.name, run))
 
-    def find_by_request(self, request_id: str) -> RunPlan | None:
-        """Return the plan of the run under which a request's results are stored."""
+    def find_by_request(self, request_id: str) -> RunInfo | None:
+        """Return the description of the run under which a request's results are stored."""
         record = self._archive.get(self._camera.name, request_id)
         return None if record is None else self.find_by_run(record.run)
 
-    def nights(self, plan: RunPlan) -> tuple[int, ...]:
+    def nights(self, run_info: RunInfo) -> tuple[int, ...]:
         """Return the nights with exposures of a run."""
-        select = plan.record.spec.select.campaign if plan.record.spec is not None else None
-        if select is None:
-            return tuple(sorted({exposure_id // 100_000 for exposure_id in plan.record.members}))
-        return select_nights(select, frozenset(day for day, _ in self._results.nights(self._camera.name)))
+        campaign_selection = run_info.record.spec.select.campaign if run_info.record.spec is not None else None
+        if campaign_selection is None:
+            return tuple(sorted({exposure_id // 100_000 for exposure_id in run_info.record.members}))
+        return select_nights(campaign_selection, frozenset(day for day, _ in self._results.nights(self._camera.name)))
 
-    def recent(self, now_ms: int) -> list[RunPlan]:
+    def recent(self, now_ms: int) -> list[RunInfo]:
         """Return the runs in progress or ended recently, newest request first."""
-        plans: dict[str, RunPlan] = {}
-        for record in self._archive.recent(self._camera.name, N_RECENT):
-            if record.state.is_final and (record.finished_ms or record.created_ms) < now_ms - RECENT_MS:
+        info_by_run: dict[str, RunInfo] = {}
+        for record in self._archive.recent(self._camera.name, N_RECENT_REQUESTS):
+            if record.state.is_final and (record.finished_ms or record.created_ms) < now_ms - MAX_REQUEST_AGE_MS:
                 continue
-            plan = None if record.run in plans else self._make_plan(record)
-            if plan is not None:
-                plans[plan.run] = plan
-        return list(plans.values())
+            run_info = None if record.run in info_by_run else self._make_run_info(record)
+            if run_info is not None:
+                info_by_run[run_info.run] = run_info
+        return list(info_by_run.values())
 
     @staticmethod
-    def _make_plan(record: RequestRecord | None) -> RunPlan | None:
+    def _make_run_info(record: RequestRecord | None) -> RunInfo | None:
         if record is None or record.spec is None or not record.run or record.state is RequestState.REFUSED:
             return None
         config = {name: dict(values) for name, values in record.spec.config.items()}
-        return RunPlan(record.run, record.request_id, config, record.state in CANCELLED_STATES, record)
+        return RunInfo(record.run, record.request_id, config, record.state in CANCELLED_STATES, record)

@@ -4,7 +4,7 @@ from rapid.head.services.protocol import LeaderContext, LeaderService
 
 
 class QueueTimers(LeaderService):
-    """Leader service that expires leases, requeues jobs whose backoff has ended, and triggers overdue gathers."""
+    """Leader service that expires job leases, requeues jobs whose backoff has ended, and triggers overdue summaries."""
 
     name = "timers"
 

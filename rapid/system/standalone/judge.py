@@ -151,7 +151,7 @@ class _Session:
     def _plan(self, exposure: FileExposure) -> list[BatchSpec]:
         """Return the batches of an exposure. Its main batch is last, because its verdict uses the others' summaries."""
         camera, info = self._camera, exposure.info
-        expected = expected_detectors(camera, read_out=exposure.read_out)
+        expected = expected_detectors(camera, read_out_names=exposure.read_out)
         plans = plan_batches(exposure.raws.values(), camera=camera, registry=self._pipeline_registry, expected=expected)
         main = next((plan for plan in plans if plan.expected >= expected), plans[0])
         # Science and wavefront sensors can have the same pipeline, and then share a batch.
@@ -223,7 +223,9 @@ class _Session:
         summaries += [summarise(make_gather_job(self._plan(exposure)[-1], {}, {}), run=PROMPT) for exposure in pending]
         planner = BuildPlanner(results, camera, self._pipeline_registry)
         later = datetime.now(UTC) + timedelta(days=1)  # no further file will arrive, so every sequence is over
-        while due := choose_builds(planner.find_groups(summaries, now=later, given_up=self._processed), self._built):
+        while due := choose_builds(
+            planner.find_sequences(summaries, now=later, timed_out_exposures=self._processed), self._built
+        ):
             self._built |= {group.key: True for group in due}
             for group in due:
                 if reason := find_blocking_reason(results, camera, group):

@@ -21,7 +21,7 @@ from rapid.cli.camera_new import infer_camera
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.definitions.sky_folder import GAIA_FOLDER, SKY_FOLDER_VARIABLE
 from rapid.errors import StoreError
-from rapid.head.services.gaia_fields import GaiaFields
+from rapid.head.services.gaia_fields import GaiaPrefetcher
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
 from rapid.outside.gaia.cache import GaiaCache
 from rapid.stores.results.models import ExposureSummary
@@ -213,7 +213,7 @@ async def test_gaia_stars_are_fetched_once_and_serve_the_next_exposure(tmp_path,
     telescope = Telescope(tmp_path)
     assert telescope.take(make_wcs(angle_deg=12.0))["n_astrometry_stars"] is None
     settings = ServiceSettings(gaia=GaiaCache(tmp_path / "sky" / GAIA_FOLDER, tap.url))
-    fields = GaiaFields(LeaderContext(telescope.camera, None, None, settings=settings))
+    fields = GaiaPrefetcher(LeaderContext(telescope.camera, None, None, settings=settings))
     summary = ExposureSummary.model_construct(metrics={}, info=telescope.frame.info.to_stored())
     await fields.fetch_field(summary)
     n_calls = tap.n_calls

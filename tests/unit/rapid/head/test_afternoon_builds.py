@@ -3,8 +3,8 @@
 import pytest
 
 from rapid.board.dispatch.models import BatchKey, BatchState, BoardStatus, Priority, QueueDepth, WorkerMode
-from rapid.head.calibs.builds import MISSING_RAWS_TIMEOUT_MS, expects_more_results, find_ungathered
-from rapid.head.calibs.decide import choose_builds, find_calib_groups
+from rapid.head.calibs.builds import MISSING_RAWS_TIMEOUT_MS, expects_more_results, find_exposures_without_summary
+from rapid.head.calibs.decide import choose_builds, find_grouped_sequences
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from tests.support.records import make_summary
 
@@ -32,14 +32,16 @@ def bias(seq_num: int, *, day_obs: int = TODAY):
     ],
 )  # fmt: skip
 def test_only_calibration_exposures_of_the_night_that_are_not_gathered_hold_up_its_builds(recent, held):
-    assert find_ungathered(TODAY, recent, [bias(1), bias(2)]) == held
+    assert find_exposures_without_summary(TODAY, recent, [bias(1), bias(2)]) == held
 
 
 def test_the_second_afternoon_is_built_while_the_board_remembers_the_first():
     recent = [key(n, day_obs=day) for day in (YESTERDAY, TODAY) for n in (1, 2)]
     today = [bias(1), bias(2)]
-    (group,) = find_calib_groups(today)
-    assert choose_builds([group], {}, ungathered=find_ungathered(TODAY, recent, today)) == [group]
+    (group,) = find_grouped_sequences(today)
+    assert choose_builds(
+        [group], {}, exposures_without_summary=find_exposures_without_summary(TODAY, recent, today)
+    ) == [group]
 
 
 @pytest.mark.parametrize(

@@ -28,7 +28,7 @@ async def test_reading_begins_at_once_and_ends_while_the_queue_is_full():
     queue = ArrivalQueue(source)
     async with asyncio.timeout(5.0):
         await source.waits.wait()
-    arrivals = [queue.inbox.get_nowait() for _ in range(MAX_QUEUED_ARRIVALS)]
+    arrivals = [queue.pending.get_nowait() for _ in range(MAX_QUEUED_ARRIVALS)]
     # The newest exposure first, and the raws of one in their order.
     numbers = range(1, MAX_QUEUED_ARRIVALS + 1)
     assert [arrival.number for arrival in arrivals] == sorted(numbers, key=lambda number: (-(number // 2), number))

@@ -47,7 +47,7 @@ def exclude(store, exposures, *names):
 def test_every_detector_of_good_exposures_is_built(results):
     found = find_build_inputs(results, CAMERA, "bias", MEMBERS)
     assert found.raws == {detector: f"/raws/4_{detector}.fits" for detector in (93, 94, 95)}
-    assert found.unusable == {}
+    assert found.unusable_reasons == {}
 
 
 def test_what_was_built_before_an_exposure_was_excluded_is_not_what_is_asked_for(results):
@@ -72,14 +72,16 @@ def test_a_detector_that_was_off_in_all_exposures_is_told_with_the_reason(result
     ExclusionStore(results.engine).exclude("LSSTCam", off, reason="noisy", author="ann", valid_from=begin, now=begin)
     found = find_build_inputs(results, CAMERA, "bias", MEMBERS)
     assert sorted(found.raws) == [93, 95]
-    assert list(found.unusable) == [94]
-    assert found.unusable[94].startswith("no usable input: noisy (ann")
+    assert list(found.unusable_reasons) == [94]
+    assert found.unusable_reasons[94].startswith("no usable input: noisy (ann")
 
 
 def test_too_few_exposures_left_is_told_with_what_is_left(results):
     exclude(results, MEMBERS[:3], "R22_S11")
     found = find_build_inputs(results, CAMERA, "bias", MEMBERS)
-    assert found.unusable[94].startswith("no usable input: 1 of 4 exposures is left, 2 are needed; 2026112000001, ")
+    assert found.unusable_reasons[94].startswith(
+        "no usable input: 1 of 4 exposures is left, 2 are needed; 2026112000001, "
+    )
     assert sorted(find_build_inputs(results, CAMERA, "bias", MEMBERS, min_inputs=1).raws) == [93, 94, 95]
 
 
@@ -87,7 +89,7 @@ def test_exposures_that_are_bad_as_a_whole_leave_out_those_that_were_read_out_al
     exclude(results, MEMBERS)
     found = find_build_inputs(results, CAMERA, "bias", MEMBERS)
     assert found.raws == {}
-    assert sorted(found.unusable) == [93, 94, 95]
+    assert sorted(found.unusable_reasons) == [93, 94, 95]
 
 
 @pytest.mark.parametrize("state", ["quarantined", "waiting"])
@@ -98,7 +100,7 @@ def test_a_raw_that_could_not_be_read_is_no_reason_to_build_nothing(results, sta
     assert sorted(early.raws) == [93, 94, 95], "the others are enough"
     late = find_build_inputs(results, CAMERA, "bias", (*MEMBERS, 2026112000005))
     assert sorted(late.raws) == [93, 94]
-    assert late.unusable[95] == (
+    assert late.unusable_reasons[95] == (
         f"no usable input in the newest exposure; 2026112000005: {state}: truncated; build it from the others"
     )
 
@@ -106,4 +108,4 @@ def test_a_raw_that_could_not_be_read_is_no_reason_to_build_nothing(results, sta
 def test_only_detectors_that_were_asked_for_are_told_of(results):
     exclude(results, MEMBERS, "R22_S11")
     found = find_build_inputs(results, CAMERA, "bias", MEMBERS, detectors={93})
-    assert (sorted(found.raws), found.unusable) == ([93], {})
+    assert (sorted(found.raws), found.unusable_reasons) == ([93], {})

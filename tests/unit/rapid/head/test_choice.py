@@ -8,7 +8,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.patterns import VisitMode
 from rapid.definitions.pipeline.store import default_pipeline_registry, load_pipeline
-from rapid.head.chooser import Chooser
+from rapid.head.chooser import ProcessingChooser
 from rapid.head.decide import GatherTimeouts, list_shedding_steps
 
 LSSTCAM = load_camera("LSSTCam")
@@ -73,11 +73,11 @@ IDLE = Load(workers=189, running_current=0, running_backlog=0, queued_current=0,
 SWAMPED = Load(workers=4, running_current=4, running_backlog=0, queued_current=900, job_s=1.0)
 
 
-def chooser(control: Control, load: Load = IDLE, camera=LSSTCAM, before=None) -> Chooser:
-    return Chooser(camera, FakeBoard(load, before), default_pipeline_registry(), control, GatherTimeouts())
+def chooser(control: Control, load: Load = IDLE, camera=LSSTCAM, before=None) -> ProcessingChooser:
+    return ProcessingChooser(camera, FakeBoard(load, before), default_pipeline_registry(), control, GatherTimeouts())
 
 
-async def choose(selector: Chooser, exposure: ExposureInfo, header=None, at_s: float = 0.0, excluded=None):
+async def choose(selector: ProcessingChooser, exposure: ExposureInfo, header=None, at_s: float = 0.0, excluded=None):
     selector._board.now_s = at_s
     return await selector.choose(exposure, header or {}, excluded=excluded or {})
 
@@ -85,7 +85,7 @@ async def choose(selector: Chooser, exposure: ExposureInfo, header=None, at_s: f
 async def test_by_default_every_science_detector_is_processed_now():
     choice = await choose(chooser(Control()), info())
     assert choice.selected == LSSTCAM.science_ids
-    assert choice.later == {}
+    assert choice.backlog_reasons == {}
     assert choice.control["pattern"] == "all"
     assert choice.control["version"] == 3
 
@@ -93,8 +93,8 @@ async def test_by_default_every_science_detector_is_processed_now():
 async def test_detectors_outside_the_pattern_are_left_for_later_with_the_reason():
     choice = await choose(chooser(Control(pattern="R22")), info())
     assert len(choice.selected) == 9
-    assert len(choice.later) == 180
-    assert set(choice.later.values()) == {"not in pattern R22"}
+    assert len(choice.backlog_reasons) == 180
+    assert set(choice.backlog_reasons.values()) == {"not in pattern R22"}
 
 
 async def test_alternating_visits_take_turns_and_together_cover_the_focal_plane():
@@ -127,7 +127,7 @@ async def test_a_guaranteed_exposure_is_processed_on_every_detector_whatever_the
         await choose(selector, info(n), at_s=34.0 * n)
     choice = await choose(selector, info(12), header, at_s=136.0)
     assert choice.selected == LSSTCAM.science_ids
-    assert choice.later == {}
+    assert choice.backlog_reasons == {}
     assert choice.control["guaranteed"] is True
 
 
@@ -139,8 +139,8 @@ async def test_an_overloaded_system_sheds_load_and_records_it():
     assert len(choices[-1].selected) < 189
     assert choices[-1].control["cadence_s"] == 34.0
     assert choices[-1].control["predicted_s"] > 34.0
-    assert all("shed to" in reason for reason in choices[-1].later.values())
-    assert choices[-1].selected | choices[-1].later.keys() == LSSTCAM.science_ids, "nothing is lost"
+    assert all("shed to" in reason for reason in choices[-1].backlog_reasons.values())
+    assert choices[-1].selected | choices[-1].backlog_reasons.keys() == LSSTCAM.science_ids, "nothing is lost"
 
 
 def two_workers(job_s: float) -> Load:
@@ -188,7 +188,7 @@ async def test_a_late_older_exposure_is_not_shed_and_does_not_affect_the_cadence
 async def test_an_excluded_detector_is_neither_processed_nor_left_for_later():
     choice = await choose(chooser(Control(pattern="R22")), info(), excluded={94: "dead", 5: "hot"})
     assert 94 not in choice.selected
-    assert 5 not in choice.later
+    assert 5 not in choice.backlog_reasons
     assert choice.excluded == {94: "dead", 5: "hot"}
 
 

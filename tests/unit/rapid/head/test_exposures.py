@@ -4,7 +4,7 @@ from datetime import UTC, datetime
 
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
-from rapid.head.exposures import MAX_EXPOSURES, MAX_EXPOSURES_WITH_HEADERS, Exposures
+from rapid.head.exposures import MAX_EXPOSURES, MAX_EXPOSURES_WITH_HEADERS, RecentExposures
 from rapid.head.requests.known_exposures import ExposureFinder
 from rapid.outside.arrival.models import RawHeader
 from rapid.stores.results.store import open_results
@@ -29,7 +29,7 @@ def make_raw(exposure_id: int, detector: int) -> RawHeader:
 
 
 def test_headers_of_old_exposures_are_released_and_all_else_stays():
-    exposures = Exposures()
+    exposures = RecentExposures()
     for n in range(MAX_EXPOSURES_WITH_HEADERS + 1):
         for detector in range(2):
             exposures.add(make_raw(FIRST + n, detector))
@@ -46,11 +46,11 @@ def test_headers_of_old_exposures_are_released_and_all_else_stays():
 
 
 def test_unposted_exposures_are_never_evicted():
-    exposures = Exposures()
+    exposures = RecentExposures()
     ids = [FIRST + n for n in range(MAX_EXPOSURES + MAX_EXPOSURES_WITH_HEADERS + 10)]
     for exposure_id in reversed(ids):
         exposures.add(make_raw(exposure_id, 0))
-    exposures.free_memory(unposted=ids)
+    exposures.free_memory(not_yet_enqueued=ids)
     assert all(len(exposures.find(exposure_id).raws) == 1 for exposure_id in ids)
     exposures.free_memory()
     assert len(exposures.all()) == MAX_EXPOSURES
@@ -60,12 +60,12 @@ def test_unposted_exposures_are_never_evicted():
 
 def test_a_request_still_finds_the_raws_of_an_old_exposure(tmp_path):
     results = open_results(str(tmp_path / "results.sqlite"))
-    exposures = Exposures()
+    exposures = RecentExposures()
     for n in range(MAX_EXPOSURES_WITH_HEADERS + 1):
         exposures.add(make_raw(FIRST + n, 0))
     exposures.free_memory()
     known = ExposureFinder(load_camera("LSSTComCam"), results, exposures)
-    assert known.live(FIRST).raws == {0: f"/raws/{FIRST}/0.fits"}
-    assert known.live(FIRST).header == {"OBSID": "CC_O_20261120_000001"}
-    assert known.live(FIRST - 1) is None
+    assert known.find_arrived(FIRST).raws == {0: f"/raws/{FIRST}/0.fits"}
+    assert known.find_arrived(FIRST).header == {"OBSID": "CC_O_20261120_000001"}
+    assert known.find_arrived(FIRST - 1) is None
     results.close()

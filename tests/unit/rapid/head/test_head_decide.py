@@ -7,8 +7,8 @@ import pytest
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.pipeline.store import default_pipeline_registry
-from rapid.head.calibs.decide import CalibGroup, choose_builds, find_calib_groups
-from rapid.head.decide import WAVEFRONT_KEY, expected_detectors, plan_batches
+from rapid.head.calibs.decide import CalibSequence, choose_builds, find_grouped_sequences
+from rapid.head.decide import WAVEFRONT_PIPELINE_KEY, expected_detectors, plan_batches
 from rapid.outside.arrival.models import RawHeader
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary, GatherReason
 
@@ -101,7 +101,7 @@ def test_an_unannounced_detector_is_settled_and_put_on_the_backlog():
     ],
 )
 def test_expected_detectors(read_out, selected, expected):
-    assert expected_detectors(LSSTCAM, read_out=read_out, selected=selected) == expected
+    assert expected_detectors(LSSTCAM, read_out_names=read_out, selected=selected) == expected
 
 
 def make_summary(seq_num: int, image_type: str, group: str | None, size: int, **changes: Any) -> ExposureSummary:
@@ -125,27 +125,27 @@ def make_summary(seq_num: int, image_type: str, group: str | None, size: int, **
 
 def test_a_sequence_is_whole_when_all_it_announced_is_complete():
     three = [make_summary(n, "bias", "g", 3) for n in (1, 2, 3)]
-    (whole,) = find_calib_groups(three)
-    assert whole.is_whole
-    assert whole.members == (2026112000001, 2026112000002, 2026112000003)
-    (short,) = find_calib_groups(three[:2])
-    assert not short.is_whole
-    (partial,) = find_calib_groups([*three[:2], make_summary(3, "bias", "g", 3, is_complete=False)])
-    assert not partial.is_whole
+    (whole,) = find_grouped_sequences(three)
+    assert whole.is_complete
+    assert whole.exposure_ids == (2026112000001, 2026112000002, 2026112000003)
+    (short,) = find_grouped_sequences(three[:2])
+    assert not short.is_complete
+    (partial,) = find_grouped_sequences([*three[:2], make_summary(3, "bias", "g", 3, is_complete=False)])
+    assert not partial.is_complete
 
 
 @pytest.mark.parametrize(
-    ("end", "is_whole"),
+    ("end", "is_complete"),
     [("quarantined", True), ("failed", True), ("excluded", True), ("waiting", False), ("queued", False), ("superseded", False)],
 )  # fmt: skip
-def test_one_detector_that_ended_without_a_result_does_not_hold_up_the_others(end, is_whole):
+def test_one_detector_that_ended_without_a_result_does_not_hold_up_the_others(end, is_complete):
     detectors = {93: DetectorStatus(state=DetectorState.FINISHED), 94: DetectorStatus(state=DetectorState(end))}
     two = [make_summary(n, "bias", "g", 3) for n in (1, 2)]
     three = [*two, make_summary(3, "bias", "g", 3, is_complete=False, detectors=detectors)]
-    (group,) = find_calib_groups(three)
-    assert group.is_whole is is_whole
-    (group,) = find_calib_groups(three, given_up={three[-1].exposure})
-    assert group.is_whole, "nothing more is awaited"
+    (group,) = find_grouped_sequences(three)
+    assert group.is_complete is is_complete
+    (group,) = find_grouped_sequences(three, timed_out_exposures={three[-1].exposure})
+    assert group.is_complete, "nothing more is awaited"
 
 
 def test_flats_of_two_filters_are_two_sequences_and_builds_are_none():
@@ -154,17 +154,17 @@ def test_flats_of_two_filters_are_two_sequences_and_builds_are_none():
         make_summary(2, "flat", "g", 2, info={"group_id": "g", "group_size": 2, "physical_filter": "i_39"}),
         make_summary(2, "flat", "g", 2, pipeline="build_flat"),
     ]
-    assert sorted(group.physical_filter or "" for group in find_calib_groups(flats)) == ["i_39", "r_57"]
+    assert sorted(group.physical_filter or "" for group in find_grouped_sequences(flats)) == ["i_39", "r_57"]
 
 
 @pytest.mark.parametrize("group", [None, ""])
 def test_exposures_without_a_group_make_no_sequence(group):
-    assert find_calib_groups([make_summary(1, "bias", group, 3)]) == []
+    assert find_grouped_sequences([make_summary(1, "bias", group, 3)]) == []
 
 
-BIAS = CalibGroup("bias", "b", None, (1, 2), is_whole=True)
-DARK = CalibGroup("dark", "d", None, (3, 4), is_whole=True)
-FLAT = CalibGroup("flat", "f", "r_57", (5, 6), is_whole=True)
+BIAS = CalibSequence("bias", "b", None, (1, 2), is_complete=True)
+DARK = CalibSequence("dark", "d", None, (3, 4), is_complete=True)
+FLAT = CalibSequence("flat", "f", "r_57", (5, 6), is_complete=True)
 
 
 @pytest.mark.parametrize(
@@ -182,8 +182,8 @@ def test_builds_wait_for_those_they_need(built, due):
 
 
 def test_a_flat_waits_for_earlier_exposures_that_are_not_gathered_and_not_for_later_ones():
-    assert choose_builds([FLAT], {}, ungathered={1}) == []
-    assert choose_builds([FLAT], {}, ungathered={7}) == [FLAT]
+    assert choose_builds([FLAT], {}, exposures_without_summary={1}) == []
+    assert choose_builds([FLAT], {}, exposures_without_summary={7}) == [FLAT]
 
 
 def ramp(*times: float) -> list[ExposureSummary]:
@@ -196,13 +196,13 @@ def ramp(*times: float) -> list[ExposureSummary]:
 
 
 def test_a_ramp_of_pairs_gives_linearity_and_gains_and_no_flat():
-    assert [group.kind for group in find_calib_groups(ramp(1, 1, 2, 2, 4, 4, 8, 8))] == ["linearity", "ptc"]
-    assert [group.kind for group in find_calib_groups(ramp(5, 5, 5, 5, 5, 5, 5, 5))] == ["flat"]
-    assert [group.kind for group in find_calib_groups(ramp(1, 2, 3, 4, 5, 6, 7, 8))] == ["flat"], "no pairs"
+    assert [group.kind for group in find_grouped_sequences(ramp(1, 1, 2, 2, 4, 4, 8, 8))] == ["linearity", "ptc"]
+    assert [group.kind for group in find_grouped_sequences(ramp(5, 5, 5, 5, 5, 5, 5, 5))] == ["flat"]
+    assert [group.kind for group in find_grouped_sequences(ramp(1, 2, 3, 4, 5, 6, 7, 8))] == ["flat"], "no pairs"
 
 
 def test_gains_wait_for_the_linearity_of_the_same_ramp():
-    linearity, ptc = find_calib_groups(ramp(1, 1, 2, 2, 4, 4, 8, 8))
+    linearity, ptc = find_grouped_sequences(ramp(1, 1, 2, 2, 4, 4, 8, 8))
     assert choose_builds([ptc, linearity], {}) == [linearity]
     assert choose_builds([ptc, linearity], {linearity.key: False}) == []
     assert choose_builds([ptc, linearity], {linearity.key: True}) == [ptc]
@@ -210,28 +210,28 @@ def test_gains_wait_for_the_linearity_of_the_same_ramp():
 
 def test_spots_give_crosstalk():
     spots = [make_summary(index, "spot", "s", 2, pipeline="quicklook") for index in (1, 2)]
-    assert [group.kind for group in find_calib_groups(spots)] == ["crosstalk"]
+    assert [group.kind for group in find_grouped_sequences(spots)] == ["crosstalk"]
 
 
 def test_defects_come_from_the_darks_and_the_first_flats_after_them():
     darks = [make_summary(index, "dark", "d", 2) for index in (1, 2)]
     flats = [make_summary(index, "flat", "f", 2) for index in (3, 4)]
     later = [make_summary(index, "flat", "g", 2) for index in (5, 6)]
-    groups = {group.kind: group for group in find_calib_groups([*darks, *flats, *later])}
-    assert groups["defects"].members == (1, 2, 3, 4) or groups["defects"].members == tuple(
+    groups = {group.kind: group for group in find_grouped_sequences([*darks, *flats, *later])}
+    assert groups["defects"].exposure_ids == (1, 2, 3, 4) or groups["defects"].exposure_ids == tuple(
         summary.exposure for summary in [*darks, *flats]
     )
     assert groups["defects"] not in choose_builds(groups.values(), {})
-    assert "defects" not in {group.kind for group in find_calib_groups(darks)}
+    assert "defects" not in {group.kind for group in find_grouped_sequences(darks)}
 
 
 def test_a_guider_file_of_a_bias_is_no_member_of_its_sequence():
     both = [make_summary(1, "bias", "g", 1), make_summary(1, "bias", "g", 1, pipeline="guider")]
-    assert [len(group.members) for group in find_calib_groups(both)] == [1]
+    assert [len(group.exposure_ids) for group in find_grouped_sequences(both)] == [1]
 
 
 def test_a_later_bias_does_not_hold_an_earlier_flat():
-    later = CalibGroup("bias", "b2", None, (7, 8), is_whole=True)
+    later = CalibSequence("bias", "b2", None, (7, 8), is_complete=True)
     assert FLAT in choose_builds([later, FLAT], {})
 
 
@@ -244,7 +244,7 @@ def test_the_operator_chooses_the_pipeline_of_wavefront_sensors():
         camera=LSSTCAM,
         registry=default_pipeline_registry(),
         expected=frozenset(),
-        pipelines={WAVEFRONT_KEY: "assemble"},
+        pipelines={WAVEFRONT_PIPELINE_KEY: "assemble"},
     )
     names = {batch.pipeline for batch in chosen}
     assert "assemble" in names
@@ -254,6 +254,6 @@ def test_the_operator_chooses_the_pipeline_of_wavefront_sensors():
         camera=LSSTCAM,
         registry=default_pipeline_registry(),
         expected=frozenset({94}),
-        pipelines={WAVEFRONT_KEY: "assemble"},
+        pipelines={WAVEFRONT_PIPELINE_KEY: "assemble"},
     )
     assert [batch.pipeline for batch in science] == ["quicklook"]

@@ -5,7 +5,7 @@ import pytest
 from rapid.definitions.camera.headers import HeaderKeys
 from rapid.definitions.camera.store import load_camera
 from rapid.head.calibs.build_inputs import has_longer_dark
-from rapid.head.calibs.missing_calibs import explain_missing
+from rapid.head.calibs.missing_calibs import explain_missing_calibs
 from rapid.head.calibs.ungrouped_sequences import find_ungrouped_sequences
 from rapid.stores.results.models import CalibRecord
 from rapid.stores.results.store import open_results
@@ -43,6 +43,6 @@ def test_darks_for_flats_do_not_replace_the_dark_in_force(results, camera, time_
 def test_only_flats_of_the_filter_are_counted(results, camera):
     for one in night("iil"):
         results.put_summary(one)
-    lines = explain_missing(results, camera, now=LATER)
+    lines = explain_missing_calibs(results, camera, now=LATER)
     assert "no flat in r: take 3 or more one after the other" in lines
     assert "no flat in i: take 3 or more one after the other; there are 2" in lines

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 import pytest
 
 from rapid.definitions.camera.store import load_camera
-from rapid.head.exposures import PostedRawsStore
+from rapid.head.exposures import EnqueuedRawsStore
 from rapid.outside.arrival.models import RawVersion
 from rapid.stores.results.store import ResultsStore, open_results
 from tests.support.raws import raw_name
@@ -26,11 +26,11 @@ def results(tmp_path) -> Iterator[ResultsStore]:
 
 def post(
     results: ResultsStore, content: RawVersion = RAW, *, pipelines: tuple[str, ...] = ("quicklook",)
-) -> PostedRawsStore:
+) -> EnqueuedRawsStore:
     """Have one head post a raw; return what the next one knows."""
 
     async def run() -> None:
-        memory = PostedRawsStore(load_camera("LSSTCam"), results)
+        memory = EnqueuedRawsStore(load_camera("LSSTCam"), results)
         writing = asyncio.create_task(memory.run())
         before = await asyncio.create_task(memory.read(EXPOSURE))  # the other task has begun before this one
         before.add(pipelines, {PLACE: content})
@@ -39,12 +39,12 @@ def post(
         await asyncio.gather(writing, return_exceptions=True)
 
     asyncio.run(run())
-    return PostedRawsStore(load_camera("LSSTCam"), results)
+    return EnqueuedRawsStore(load_camera("LSSTCam"), results)
 
 
 def test_a_raw_of_an_exposure_with_all_its_results_is_not_read_again(results):
     results.put_summary(make_summary())
-    assert post(results).is_done(RawVersion(RAW.uri, RAW.size_bytes, RAW.mark))
+    assert post(results).is_processed(RawVersion(RAW.uri, RAW.size_bytes, RAW.mark))
 
 
 @pytest.mark.parametrize(
@@ -60,13 +60,13 @@ def test_a_raw_of_an_exposure_with_all_its_results_is_not_read_again(results):
 )
 def test_all_other_raws_are_read_again(results, now, pipelines):
     results.put_summary(make_summary())
-    assert not post(results, pipelines=pipelines).is_done(now)
+    assert not post(results, pipelines=pipelines).is_processed(now)
 
 
 def test_nothing_is_done_without_a_complete_summary(results):
-    assert not post(results).is_done(RAW)
+    assert not post(results).is_processed(RAW)
     results.put_summary(make_summary(is_complete=False))
-    assert not post(results).is_done(RAW)
+    assert not post(results).is_processed(RAW)
 
 
 @pytest.mark.parametrize(

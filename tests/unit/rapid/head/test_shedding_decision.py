@@ -6,7 +6,7 @@ from hypothesis import strategies as st
 
 from rapid.board.control.models import SheddingPolicy
 from rapid.board.dispatch.models import Load
-from rapid.head.decide import Cadence, Shedder, predict_finish_s
+from rapid.head.decide import CadenceEstimator, LoadShedder, predict_finish_s
 
 SIZES = (189, 95, 45, 9)
 POLICY = SheddingPolicy(ladder=("ccd_checkerboard", "raft_checkerboard", "minimal"), calm_exposures=2)
@@ -33,7 +33,7 @@ def test_the_finish_is_predicted(state: Load, n_detectors: int, expected: float 
 
 
 def levels(policy: SheddingPolicy, job_times: list[float], cadence_s: float = 20.0, start: int = 0) -> list[int]:
-    shedder = Shedder(start)
+    shedder = LoadShedder(start)
     return [shedder.decide(policy, SIZES, load(job_s=job_s), cadence_s).level for job_s in job_times]
 
 
@@ -62,7 +62,7 @@ def test_a_load_between_the_two_thresholds_does_not_flap():
 
 
 def test_without_measurements_the_level_stays():
-    shedder = Shedder(2)
+    shedder = LoadShedder(2)
     assert shedder.decide(POLICY, SIZES, load(job_s=None), 20.0).level == 2
     assert shedder.decide(POLICY, SIZES, load(job_s=100.0), None).level == 2
 
@@ -78,13 +78,13 @@ def test_a_configured_cadence_overrides_the_measured_one():
 
 
 def test_the_level_is_limited_to_the_steps_that_the_camera_has():
-    shedder = Shedder(3)
+    shedder = LoadShedder(3)
     assert shedder.decide(POLICY, (1,), load(), 20.0).level == 0
 
 
 @given(st.lists(st.floats(0.001, 100.0), min_size=1, max_size=40), st.floats(1.0, 100.0))
 def test_the_chosen_level_fits_or_is_the_deepest(job_times: list[float], cadence_s: float):
-    shedder = Shedder()
+    shedder = LoadShedder()
     for job_s in job_times:
         state = load(job_s=job_s)
         level = shedder.decide(POLICY, SIZES, state, cadence_s).level
@@ -94,10 +94,10 @@ def test_the_chosen_level_fits_or_is_the_deepest(job_times: list[float], cadence
 
 
 def test_the_cadence_is_the_median_of_intervals_and_pauses_do_not_count():
-    cadence = Cadence()
-    assert cadence.seconds is None
+    cadence = CadenceEstimator()
+    assert cadence.median_interval_s is None
     for at_s in (0.0, 34.0, 68.0, 70.0, 104.0, 5000.0, 5034.0):
         cadence.add_arrival(at_s)
-    assert cadence.seconds == 34.0
+    assert cadence.median_interval_s == 34.0
     cadence.add_arrival(100.0)  # an older exposure comes late
-    assert cadence.seconds == 34.0
+    assert cadence.median_interval_s == 34.0

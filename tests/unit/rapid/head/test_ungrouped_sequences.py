@@ -33,7 +33,12 @@ def night(kinds: str, *, exposure_s: float = 1.0, pause_s: float = 60.0, **chang
 
 def found(summaries, *, now=LATER):
     return {
-        (group.kind, group.physical_filter, "".join(str(one % 100_000) for one in group.members), group.is_whole)
+        (
+            group.kind,
+            group.physical_filter,
+            "".join(str(one % 100_000) for one in group.exposure_ids),
+            group.is_complete,
+        )
         for group in find_ungrouped_sequences(summaries, now=now)
     }
 
@@ -57,7 +62,7 @@ def test_exposures_of_a_session_belong_together(kinds, groups):
 
 
 @pytest.mark.parametrize(
-    ("kinds", "exposure_s", "after", "is_whole"),
+    ("kinds", "exposure_s", "after", "is_complete"),
     [
         ("bbb", 0.0, SETTLING_TIME / 2, False),
         ("bbb", 0.0, SETTLING_TIME, True),
@@ -73,15 +78,15 @@ def test_exposures_of_a_session_belong_together(kinds, groups):
         "another type has begun",
     ],
 )
-def test_a_sequence_is_complete_when_nothing_more_is_expected(kinds, exposure_s, after, is_whole):
+def test_a_sequence_is_complete_when_nothing_more_is_expected(kinds, exposure_s, after, is_complete):
     summaries = night(kinds, exposure_s=exposure_s)
     (group,) = find_ungrouped_sequences(summaries, now=summaries[-1].gathered_at + after)
-    assert group.is_whole is is_whole
+    assert group.is_complete is is_complete
 
 
 def test_a_dark_waits_for_the_bias_of_its_session_though_that_was_taken_last():
     groups = find_ungrouped_sequences(night("rrrdddbbb"), now=LATER)
-    assert {group.since for group in groups} == {START + timedelta(seconds=60)}
+    assert {group.valid_from for group in groups} == {START + timedelta(seconds=60)}
     assert [group.kind for group in choose_builds(groups, {})] == ["bias"]
 
 
@@ -91,7 +96,7 @@ def test_numbers_that_wrap_do_not_tear_a_sequence_apart():
         for one, n in zip(night("bbb"), (9998, 9999, 1), strict=True)
     ]
     (group,) = find_ungrouped_sequences(summaries, now=LATER)
-    assert group.members == (2026112009998, 2026112009999, 2026112000001)
+    assert group.exposure_ids == (2026112009998, 2026112009999, 2026112000001)
 
 
 def test_sequences_that_the_camera_announces_are_left_to_their_group():
@@ -114,8 +119,8 @@ def test_of_twilight_flats_those_of_similar_levels_count():
 
 
 def test_the_first_calib_of_each_kind_is_valid_for_the_whole_night():
-    groups = find_ungrouped_sequences(night("rrrlbbblbbb"), now=LATER, night_turn=timedelta(hours=11, seconds=20))
-    assert [(group.kind, f"{group.since:%d %H:%M:%S}") for group in groups] == [
+    groups = find_ungrouped_sequences(night("rrrlbbblbbb"), now=LATER, day_start_offset=timedelta(hours=11, seconds=20))
+    assert [(group.kind, f"{group.valid_from:%d %H:%M:%S}") for group in groups] == [
         ("flat", "20 11:00:00"),
         ("bias", "20 11:00:00"),
         ("bias", "20 17:09:00"),
@@ -127,8 +132,8 @@ def test_long_darks_of_the_dawn_replace_the_short_ones_of_the_dusk_for_the_whole
     summaries = night("dddldddlddd")
     for dark in summaries[4:]:
         dark.info["exposure_time_s"] = 50.0
-    groups = find_ungrouped_sequences(summaries, now=LATER, night_turn=timedelta(hours=12))
-    assert [f"{group.since:%H:%M:%S}" for group in groups] == ["12:00:00", "12:00:01", "17:09:00"]
+    groups = find_ungrouped_sequences(summaries, now=LATER, day_start_offset=timedelta(hours=12))
+    assert [f"{group.valid_from:%H:%M:%S}" for group in groups] == ["12:00:00", "12:00:01", "17:09:00"]
 
 
 def test_darks_for_flats_do_not_replace_the_long_ones_before_them():

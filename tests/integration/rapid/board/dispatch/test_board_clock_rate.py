@@ -9,7 +9,7 @@ from rapid.board.dispatch.board import AsyncBoard, Board
 from rapid.board.dispatch.models import EventKind
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError
-from rapid.head.chooser import Chooser
+from rapid.head.chooser import ProcessingChooser
 from rapid.head.decide import GatherTimeouts
 from rapid.stores.results.models import GatherReason
 from tests.integration.rapid.board.dispatch.conftest import make_key, make_spec, worker
@@ -140,7 +140,7 @@ async def shed_levels(
     board.set_clock_rate(rate)
     control = Control(shedding={"ladder": ["ccd_checkerboard"]})
     async with AsyncBoard(valkey.url, "LSSTCam") as other:
-        chooser = Chooser(LSSTCAM, other, default_pipeline_registry(), control, GatherTimeouts())
+        chooser = ProcessingChooser(LSSTCAM, other, default_pipeline_registry(), control, GatherTimeouts())
         levels = []
         for seq_num in range(1, 5):
             choice = await chooser.choose(info(seq_num), {}, excluded={}, expected=expected)

@@ -9,7 +9,7 @@ from rapid.board.dispatch.models import EventKind
 from rapid.board.dispatch.redo import RedoSkipped, move_raws, process_replaced
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import LeaseLostError
-from rapid.head.services.lost_results import LostResults
+from rapid.head.services.lost_results import LostResultRestorer
 from rapid.head.services.protocol import LeaderContext
 from rapid.stores.results.models import DetectorState
 from rapid.stores.results.store import open_results
@@ -94,7 +94,7 @@ async def test_a_result_that_redis_lost_in_a_power_cut_is_restored(board: Board,
     if version:
         results.put_summary(make_summary(exposure=exposure, version=version, n_finished=4))
     head = AsyncBoard(valkey.url, board.instrument)
-    comparing = asyncio.create_task(LostResults(LeaderContext(load_camera("LSSTCam"), head, results)).run())
+    comparing = asyncio.create_task(LostResultRestorer(LeaderContext(load_camera("LSSTCam"), head, results)).run())
     for _ in range(100):
         if len(board.state(make_key(1)).finished) == 3:
             break

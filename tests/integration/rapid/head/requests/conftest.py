@@ -20,7 +20,7 @@ from rapid.gather.decide import summarise
 from rapid.gather.role import make_event_data
 from rapid.head.batch_tracker import BatchTracker
 from rapid.head.decide import info_to_json
-from rapid.head.exposures import Exposures
+from rapid.head.exposures import RecentExposures
 from rapid.head.requests.request_server import MAX_OPEN, RequestServer
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
 from rapid.outside.arrival.models import RawHeader
@@ -55,7 +55,7 @@ class RequestHarness:
         self.results = results
         self.board = AsyncBoard(url, camera.name)
         self.client = AsyncRapidClient(url, camera.name, by="tester")
-        self.exposures = Exposures()
+        self.exposures = RecentExposures()
         self.server: RequestServer | None = None
         self._running: asyncio.Task | None = None
         self.token = 0
@@ -65,7 +65,7 @@ class RequestHarness:
         await self.board.load()
         self.token, _ = await self.board.acquire_leadership(head_id, ttl_ms=600_000)
         assert self.token
-        self.exposures = Exposures()
+        self.exposures = RecentExposures()
         self.context = LeaderContext(
             self.camera,
             self.board,
@@ -86,7 +86,7 @@ class RequestHarness:
     async def skip_grace_period(self) -> None:
         """Advance the clock past the grace period of a new leader."""
         await self.board.advance_clock(20_000)
-        self.server.open.wake.set()
+        self.server.open_requests.wake.set()
 
     async def kill(self) -> None:
         """Stop the request server as a kill would, without writing anything."""
@@ -125,7 +125,7 @@ class RequestHarness:
         for detector in self.camera.detectors:
             of_detector = info.model_copy(update={"detector": detector.id, "detector_name": detector.name})
             raw = RawHeader(uri=f"/raws/{seq_num}/{detector.name}.fits", info=of_detector)
-            self.exposures.add(raw).read_out = frozenset(d.name for d in self.camera.detectors)
+            self.exposures.add(raw).read_out_names = frozenset(d.name for d in self.camera.detectors)
         if dispatch:
             raws = {d.id: f"/raws/{seq_num}/{d.name}.fits" for d in self.camera.detectors}
             await self.board.post(
@@ -142,7 +142,7 @@ class RequestHarness:
                 ),
                 fencing_token=self.token,
             )
-        self.server.open.exposure_posted(info.exposure_id)
+        self.server.open_requests.notify_exposure_enqueued(info.exposure_id)
 
     async def work_until(self, pipeline: str, **work) -> list[str]:
         """Run jobs until some of a pipeline have run; return the ids of these."""

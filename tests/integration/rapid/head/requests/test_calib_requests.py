@@ -94,7 +94,7 @@ async def test_a_dark_waits_for_biases_of_which_there_are_only_partial_summaries
     builder = CalibBuilder(stage.context)
 
     async def built() -> set[str]:
-        await builder._build(DAY_OBS)
+        await builder._enqueue_due_builds(DAY_OBS)
         return {key.pipeline for key in await stage.board.recent() if key.pipeline.startswith("build_")}
 
     for seq_num in (1, 2, 3, 4):

@@ -13,7 +13,7 @@ from rapid.definitions.pipeline.models import base_pipeline_name
 from rapid.gather.afterburner import add_afterburner, find_base_summary
 from rapid.gather.decide import summarise
 from rapid.gather.role import make_event_data
-from rapid.head.services.afterburners import Afterburners
+from rapid.head.services.afterburners import AfterburnerScheduler
 from rapid.stores.products.directory import DirectoryStore
 from tests.integration.rapid.head.requests.conftest import DAY_OBS, WAIT_S, exposure
 
@@ -47,7 +47,7 @@ class AfterburnerHarness:
 
     async def start(self, **settings) -> None:
         last = await self.stage.board.last_event_id()
-        posts = Afterburners(self.stage.context, **settings)
+        posts = AfterburnerScheduler(self.stage.context, **settings)
         self._task = asyncio.create_task(posts.run())
         self._last = last
 

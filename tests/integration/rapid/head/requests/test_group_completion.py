@@ -23,13 +23,13 @@ async def take_some(stage, seq_num: int, names: list[str], *, is_announced: bool
         detector_fields = {"detector": stage.camera.by_name[name].id, "detector_name": name}
         raw = RawHeader(uri=f"/raws/{seq_num}/{name}.fits", info=info.model_copy(update=detector_fields))
         known = stage.exposures.add(raw)
-        known.read_out = frozenset(d.name for d in stage.camera.detectors) if is_announced else None
-    stage.server.open.exposure_posted(info.exposure_id)
+        known.read_out_names = frozenset(d.name for d in stage.camera.detectors) if is_announced else None
+    stage.server.open_requests.notify_exposure_enqueued(info.exposure_id)
 
 
 async def pass_time(stage, seconds: float) -> None:
     await stage.board.advance_clock(round(seconds * 1000))
-    stage.server.open.wake.set()
+    stage.server.open_requests.wake.set()
 
 
 async def lacks(stage, request, words: str):

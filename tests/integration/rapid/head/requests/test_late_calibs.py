@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from rapid.definitions.pipeline.store import default_pipeline_registry
-from rapid.head.calibs.late_calibs import LateCalibs
+from rapid.head.calibs.late_calibs import LateCalibReprocessor
 from rapid.stores.results.models import CalibState
 from tests.integration.rapid.head.requests.conftest import DAY_OBS, exposure
 from tests.integration.rapid.head.requests.test_calib_requests import add
@@ -15,7 +15,7 @@ BEGIN = datetime.fromisoformat("2026-11-21T03:00:00")
 
 @pytest.fixture
 def late(stage):
-    return LateCalibs(stage.batches, default_pipeline_registry())
+    return LateCalibReprocessor(stage.batches, default_pipeline_registry())
 
 
 async def process(stage, seq_num: int, image_type: str = "science", *, calibs=None, **changes) -> None:
@@ -40,7 +40,7 @@ async def test_only_what_lacks_a_calib_is_processed_again(stage, late, client, i
     await late.advance()
     assert await stage.work() == [f"prompt.{exposure(1)}.quicklook.{calib.detector:03d}"]
     summary = stage.results.latest_summary(stage.camera.name, exposure(1), pipeline="quicklook")
-    assert (summary.version, summary.is_complete, late.has_more) == (2, True, False)
+    assert (summary.version, summary.is_complete, late.has_more_work) == (2, True, False)
 
 
 async def test_a_pipeline_that_does_not_apply_the_calib_is_repeated_only_once(stage, late):

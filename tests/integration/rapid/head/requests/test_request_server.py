@@ -128,7 +128,7 @@ async def test_a_group_of_unknown_size_ends_after_its_quiet_time(stage):
     await stage.work()
     await stage.wait_for_state(request, "waiting")
     await stage.board.advance_clock(61_000)
-    stage.server.open.wake.set()
+    stage.server.open_requests.wake.set()
     answer = await request.wait(WAIT_S)
     assert len(answer.exposures) == 2
 
@@ -197,12 +197,12 @@ async def test_a_request_fails_if_nothing_of_it_could_be_processed(stage):
 
 async def test_a_guaranteed_exposure_is_posted_on_every_detector_as_it_arrives(stage):
     request = await stage.client.request(next={"n": 1, "image_type": "science"}, guaranteed=True)
-    assert stage.server.open.guarantees(stage.info(1))
-    assert not stage.server.open.guarantees(stage.info(1, "bias"))
+    assert stage.server.open_requests.requires_all_detectors(stage.info(1))
+    assert not stage.server.open_requests.requires_all_detectors(stage.info(1, "bias"))
     await stage.take(1)
     await stage.work()
     assert (await request.wait(WAIT_S)).exposures[0].n_finished == 9
-    assert not stage.server.open.guarantees(stage.info(2))
+    assert not stage.server.open_requests.requires_all_detectors(stage.info(2))
 
 
 async def test_a_guaranteed_exposure_that_was_shed_before_is_processed_completely(stage):
@@ -245,7 +245,7 @@ async def test_a_request_expires_at_its_deadline_with_its_partial_results(stage)
     request = await stage.client.request(exposures=[exposure(1), exposure(2)], deadline_s=30)
     await stage.wait_for_state(request, "waiting")
     await stage.board.advance_clock(31_000)
-    stage.server.open.wake.set()
+    stage.server.open_requests.wake.set()
     with pytest.raises(RequestNotDoneError) as caught:
         await request.wait(WAIT_S)
     record = caught.value.record
@@ -261,7 +261,7 @@ async def test_the_wait_for_an_overtaken_exposure_times_out(stage):
     request = await stage.client.request(exposures=[exposure(4)])
     await stage.wait_for_state(request, "waiting")
     await stage.board.advance_clock(61_000)
-    stage.server.open.wake.set()
+    stage.server.open_requests.wake.set()
     with pytest.raises(RequestNotDoneError, match="but this one has not") as caught:
         await request.wait(WAIT_S)
     assert caught.value.record.error.field == "select.exposures.0"
@@ -382,7 +382,7 @@ async def test_a_summary_announced_while_the_last_one_is_being_read_is_not_misse
         await stage.work()
         last = "0"
         async with asyncio.timeout(WAIT_S):
-            while not any(t.is_stale for f in stage.server.open for t in f.followed.values()):
+            while not any(t.is_summary_stale for f in stage.server.open_requests for t in f.tracked_batches.values()):
                 events = await stage.board.events(last, timeout_s=1.0)
                 last = events[-1].event_id if events else last
         announced.set()

@@ -11,7 +11,7 @@ from rapid.cli.camera_new import infer_camera
 from rapid.definitions.exposure.reader import read_info
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.errors import TruncatedRawError
-from rapid.head.exposures import PostedExposure
+from rapid.head.exposures import EnqueuedRawsRecord
 from rapid.outside.arrival.arrival_filter import ArrivalFilter, Novelty, compare_raws
 from rapid.outside.arrival.decide import FileKind, SettleTimes
 from rapid.outside.arrival.directory import DirectorySource
@@ -121,9 +121,9 @@ def test_ten_frames_a_second_get_ids_that_survive_a_restart(tmp_path, camera, ti
     assert [raw.info.exposure_id for raw in raws] == list(range(first, first + 30))
     for raw, path in zip(raws, paths, strict=True):
         assert read_info(read_raw(raw.uri), uri=raw.uri, camera=camera)[0] == raw.info
-        look, exposure = inspect_raw_file(path, camera), PostedExposure(PostedRaws())
+        look, exposure = inspect_raw_file(path, camera), EnqueuedRawsRecord(PostedRaws())
         exposure.add([], {(0, False): make_raw_version(raw.uri, look.stamp, look.ends)})
-        posted[raw.info.exposure_id] = exposure.posted
+        posted[raw.info.exposure_id] = exposure.enqueued_raws
     restarted = ExposureNumbers(camera, lambda _day_obs: posted)
     assert [restarted.resolve_uri(str(path)) for path in reversed(paths)] == [raw.uri for raw in reversed(raws)]
 
@@ -154,10 +154,10 @@ def test_a_listing_has_the_raws_of_a_fast_series_under_their_posted_numbers_and_
         write(
             root / f"zz_{number}.fits", make_pixels(number) / 65535.0, **{"DATE-OBS": f"2026-11-21T03:00:00.{number}5"}
         )
-        look, exposure = inspect_raw_file(path, camera), PostedExposure(PostedRaws())
+        look, exposure = inspect_raw_file(path, camera), EnqueuedRawsRecord(PostedRaws())
         raw = numbers.assign(look.header)
         exposure.add([], {(0, False): make_raw_version(raw.uri, look.stamp, look.ends)})
-        posted[raw.info.exposure_id] = exposure.posted, raw.uri
+        posted[raw.info.exposure_id] = exposure.enqueued_raws, raw.uri
     listing = RawListing(str(root), camera, lambda _day_obs: {key: raws for key, (raws, _) in posted.items()})
     listed = {exposure_id: raws.raws[0] for exposure_id, raws in listing.night(20261120).items()}
     assert listed == {exposure_id: uri for exposure_id, (_, uri) in posted.items()}

@@ -22,7 +22,7 @@ FRAMES = {
 
 
 class Site:
-    """Takes exposures and lets time pass, and does what `AlertWatch` does with them."""
+    """Takes exposures and lets time pass, and does what `AlertService` does with them."""
 
     def __init__(self, results, rules, *, cadence_s: float = 60) -> None:
         self.results, self.rules, self.cadence = results, rules, timedelta(seconds=cadence_s)

@@ -14,10 +14,10 @@ from rapid.board.next_visit.models import NextVisit
 from rapid.board.requests.reading import read_request
 from rapid.board.requests.store import AsyncRequestBoard
 from rapid.definitions.exposure.models import ExposureInfo
-from rapid.head.alerts.arrivals import MissingExposures
+from rapid.head.alerts.arrivals import MissingExposureFinder
 from rapid.head.alerts.settings import AlertSettings
-from rapid.head.alerts.watch import AlertWatch
-from rapid.head.exposures import Exposures
+from rapid.head.alerts.watch import AlertService
+from rapid.head.exposures import RecentExposures
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
 from rapid.outside.arrival.models import RawHeader
 from rapid.stores.alerts.night_state import NightStateChange, NightStateStore
@@ -46,15 +46,15 @@ class Night:
         self._last, self._heard = "0-0", []
 
     def head(self, text: str = "", arriving=None, **sources):
-        settings = AlertSettings(self._read(text).alerts, every_s=0.1, settle_s=0.0, **sources)
+        settings = AlertSettings(self._read(text).alerts, measure_interval_s=0.1, startup_grace_s=0.0, **sources)
         context = LeaderContext(
             CAMERA,
             self.board,
             self.results,
             settings=ServiceSettings(alerts=settings),
-            exposures=arriving or Exposures(),
+            exposures=arriving or RecentExposures(),
         )
-        return background_tasks(AlertWatch(context).run())
+        return background_tasks(AlertService(context).run())
 
     async def expose(self, seq_num: int, letter: str, **changes) -> None:
         summary = judged(seq_num, letter, **{"at": datetime.now(UTC)} | changes)
@@ -106,7 +106,7 @@ async def test_a_new_head_finds_the_newest_exposure_after_the_numbers_have_start
     for seq_num in range(9890, 10_000):
         night.results.put_summary(judged(seq_num, "g"))
     await night.expose(1, "b")
-    async with night.head("alerts: [{name: no_worker, for_s: 0}]", first_worker_s=600):
+    async with night.head("alerts: [{name: no_worker, for_s: 0}]", worker_start_timeout_s=600):
         alert = await night.hear("bad_exposure")
     assert [shown.id for shown in night.store.shown(CAMERA.name, now=alert.begun_at)] == [alert.id]
 
@@ -114,7 +114,9 @@ async def test_a_new_head_finds_the_newest_exposure_after_the_numbers_have_start
 async def test_old_exposures_and_foreign_files_notify_nobody(night):
     now = datetime.now(UTC)
     AlarmStore(night.results.engine).reconcile(0, [make_alarm(now)], window_first_day=0, outliers_from=0, watched=None)
-    async with night.head("alerts: [{name: unreadable_raws, for_s: 0}]", max_exposure_age_s=3600, first_worker_s=600):
+    async with night.head(
+        "alerts: [{name: unreadable_raws, for_s: 0}]", max_exposure_age_s=3600, worker_start_timeout_s=600
+    ):
         for _ in range(5):
             await night.board.publish(EventKind.RAW_QUARANTINED, data={"code": "raw_wrong_camera", "reason": "other"})
         await night.expose(1, "b", at=now - timedelta(hours=2), gathered_at=now)
@@ -126,18 +128,18 @@ async def test_old_exposures_and_foreign_files_notify_nobody(night):
 
 
 async def test_an_announced_exposure_without_raws_raises_one_alert_until_a_raw_arrives(night):
-    arriving, exposure_id = Exposures(), CAMERA.day_obs_at(datetime.now(UTC)) * 100_000 + 7
+    arriving, exposure_id = RecentExposures(), CAMERA.day_obs_at(datetime.now(UTC)) * 100_000 + 7
     for announced in (exposure_id, 2025112000007):  # the second is of an old night
-        arriving.get(announced).read_out = frozenset({"R22_S11"})
+        arriving.get(announced).read_out_names = frozenset({"R22_S11"})
     async with night.head(arriving=arriving, missing_after_s=0.0):
         assert "arrived: 000007." in (await night.hear("missing_exposure")).trouble.text
-        arriving.get(exposure_id).quarantined[94] = "truncated"
+        arriving.get(exposure_id).quarantine_reasons[94] = "truncated"
         await night.hear("missing_exposure", "resolve")
 
 
 async def test_an_announced_visit_is_missing_once_a_later_one_has_arrived(results):
-    arriving, now = Exposures(), datetime.now(UTC)
-    missing = MissingExposures(CAMERA, results, arriving, after_s=0.0)
+    arriving, now = RecentExposures(), datetime.now(UTC)
+    missing = MissingExposureFinder(CAMERA, results, arriving, missing_after_s=0.0)
     groups = enumerate(("lost", "taken", "next"), 1)
     visits = [(NextVisit(groupId=group, instrument="LSSTCam", nimages=1), at_ms) for at_ms, group in groups]
     details = [(await missing.measure(now, visits)).detail]
