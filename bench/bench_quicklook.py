@@ -34,8 +34,8 @@ from rapid.definitions.pipeline.store import load_pipeline
 from rapid.worker.registry import make_payloads
 
 FAULT_STEPS = {
-    "charge left in the overscan": [(fused, "measure_fading"), (fused, "level_trailed_rows")],
-    "saturated and dead amps": [(amp_metrics, "_mask_railed"), (amp_metrics, "_mask_dead")],
+    "charge left in the overscan": [(fused, "measure_trail_excess"), (fused, "fix_trailed_levels")],
+    "saturated and dead amps": [(amp_metrics, "_mask_saturated_amps"), (amp_metrics, "_mask_dead_amps")],
     "steep sky and noisy amps": [(sky_payload, "_median_cell_change"), (sky_payload, "_local_noise")],
 }
 """The steps that only faulty images need, by fault."""

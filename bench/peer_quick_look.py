@@ -11,7 +11,7 @@ from astropy import units
 from astropy.io import fits
 from astropy.nddata import CCDData
 
-from payloads.isr.inputs import OVERSCAN_SKIP
+from payloads.isr.inputs import OVERSCAN_SKIP_PX
 from rapid.definitions.camera.models import Detector
 
 N_MOMENTS = 200
@@ -30,9 +30,9 @@ def calibrate_with_ccdproc(
     with fits.open(raw, memmap=False) as hdus:
         for amp in detector.amps:
             ccd = CCDData(np.asarray(hdus[f"Segment{amp.name[1:]}"].data, dtype=np.float32), unit="adu")
-            serial = ccd[:, amp.serial_overscan.x0 + OVERSCAN_SKIP : amp.serial_overscan.x1 - OVERSCAN_SKIP]
+            serial = ccd[:, amp.serial_overscan.x0 + OVERSCAN_SKIP_PX : amp.serial_overscan.x1 - OVERSCAN_SKIP_PX]
             ccd = ccdproc.subtract_overscan(ccd, overscan=serial, median=True, overscan_axis=1)
-            parallel = ccd[amp.parallel_overscan.y0 + OVERSCAN_SKIP : amp.parallel_overscan.y1 - OVERSCAN_SKIP, :]
+            parallel = ccd[amp.parallel_overscan.y0 + OVERSCAN_SKIP_PX : amp.parallel_overscan.y1 - OVERSCAN_SKIP_PX, :]
             ccd = ccdproc.subtract_overscan(ccd, overscan=parallel, median=True, overscan_axis=0)
             ccd = ccdproc.trim_image(ccd[amp.data.slices])
             flips = slice(None, None, -1 if amp.flip_y else 1), slice(None, None, -1 if amp.flip_x else 1)

@@ -14,7 +14,7 @@ from payloads.calib_stats.kernels import MIN_PIXELS, NO_MASK, measure_region, mo
 from payloads.combine.kernels import N_SIGMA
 from payloads.isr.calib_rows import CalibRows, make_calib_rows, read_calib_row
 from payloads.isr.colours import has_colour_filters
-from payloads.isr.corrections import BIAS_SCATTER
+from payloads.isr.corrections import BIAS_SCATTER_KEY
 from payloads.kernel import kernel
 from payloads.mask import CR, NOT_FOR_STATISTICS
 from payloads.plugin import CalibPlane, Frame, Metric
@@ -202,7 +202,11 @@ def add_residuals(frame: Frame, rows: dict[str, dict[str, Metric]], *, clip_sigm
         ptc_noise = ptc.table.get(amp.name, {}).get("read_noise") if ptc else None
         if ptc_noise is not None and math.isfinite(ptc_noise) and ptc_noise > 0:
             row |= {"read_noise_expected_e": float(ptc_noise), "read_noise_source": "ptc"}
-        elif not amp.has_overscan and bias is not None and (scatter := bias.table.get(amp.name, {}).get(BIAS_SCATTER)):
+        elif (
+            not amp.has_overscan
+            and bias is not None
+            and (scatter := bias.table.get(amp.name, {}).get(BIAS_SCATTER_KEY))
+        ):
             row |= {"read_noise_expected_e": float(scatter), "read_noise_source": "bias"}
         else:
             row |= {"read_noise_expected_e": amp.read_noise, "read_noise_source": "camera"}

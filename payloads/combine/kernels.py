@@ -4,7 +4,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.isr.sorting import sort_columns, sorting_network
-from payloads.isr.steps import SIGMA_PER_IQR, WITHOUT_VALUE
+from payloads.isr.steps import INVALID_PIXEL_PLANES, SIGMA_PER_IQR
 from payloads.kernel import kernel
 from payloads.mask import BAD
 
@@ -148,7 +148,7 @@ def prepare_input(
         row, flags, bad = image[y], mask[y], always_bad[y]
         for x in range(row.shape[0]):
             value = row[x] / scale
-            row[x] = value if np.int32(flags[x] & np.int32(WITHOUT_VALUE)) == 0 else np.float32(np.nan)
+            row[x] = value if np.int32(flags[x] & np.int32(INVALID_PIXEL_PLANES)) == 0 else np.float32(np.nan)
             bad[x] = np.uint8(bad[x] & np.uint8(np.int32(flags[x] & np.int32(BAD)) != 0))
 
 

@@ -27,7 +27,7 @@ from payloads.isr.colours import grey_sample, has_colour_filters
 from payloads.isr.inputs import AmpLayout, make_amp_layout
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.isr.statistics import clipped_statistics, measure_region
-from payloads.isr.steps import WITHOUT_VALUE
+from payloads.isr.steps import INVALID_PIXEL_PLANES
 from payloads.mask import BAD, NO_DATA
 from payloads.measured import number_of
 from payloads.plugin import EXCLUDED, CalibPlane, Calibs, Frame, PayloadConfig
@@ -176,9 +176,9 @@ class _Build:
         inputs.record_excluded_amps(exposure)
         is_colour = has_colour_filters(exposure.header)
         if is_colour:
-            sample = grey_sample(np.where((mask & WITHOUT_VALUE) == 0, image, np.float32(np.nan)))
+            sample = grey_sample(np.where((mask & INVALID_PIXEL_PLANES) == 0, image, np.float32(np.nan)))
         else:
-            sample = image[::16][(mask[::16] & WITHOUT_VALUE) == 0]
+            sample = image[::16][(mask[::16] & INVALID_PIXEL_PLANES) == 0]
         statistics = clipped_statistics(sample)
         if statistics is None:
             raise PayloadError(

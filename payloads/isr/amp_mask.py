@@ -5,28 +5,32 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.isr.assemble import bin_image
-from payloads.isr.inputs import AmpLayout, IsrPlanes
+from payloads.isr.inputs import BAD_COLUMN, SAT_COLUMN, AmpLayout, IsrPlanes
 from payloads.isr.steps import NO_DATA_VARIANCE
 from payloads.mask import BAD, INTRP, SAT
 
 ADC_MAXIMA = tuple(2**bits - 1 for bits in (12, 14, 15, 16, 18, 20))
 """Maximum counts of common analogue-to-digital converters [ADU]."""
 
-MIN_DARK_FRACTION = 0.02
+MIN_UNLIT_FRACTION = 0.02
 """Minimum unlit fraction of an amplifier that indicates a readout fault rather than a few bad columns."""
 
 
 def find_saturated_amps(planes: IsrPlanes, layout: AmpLayout) -> NDArray[np.bool_]:
-    """Return which amps are fully saturated.
+    """Return, for each amplifier, whether it is fully saturated.
 
-    Their overscan is also at the converter's maximum, so the image is zero after the overscan is subtracted. Such an
-    overscan is recognised by having that maximum count and no noise.
+    Either all its pixels are flagged as saturated, or its overscan is at the converter's maximum too. In that case the
+    image is zero after the overscan is subtracted. Such an overscan is recognised by that count and its lack of noise.
     """
-    box = layout.data
-    levels = planes.levels[:, box.y0 : box.y1]
-    level = levels[:, 0]
-    is_at_maximum = np.isin(level, ADC_MAXIMA) & (levels == level[:, None]).all(axis=1) & (planes.overscan_noise == 0.0)
-    return np.asarray(is_at_maximum | (planes.counts[:, 0] == box.width * box.height))
+    imaging_box = layout.data
+    levels = planes.serial_levels[:, imaging_box.y0 : imaging_box.y1]
+    first_row_level = levels[:, 0]
+    is_at_maximum = (
+        np.isin(first_row_level, ADC_MAXIMA)
+        & (levels == first_row_level[:, None]).all(axis=1)
+        & (planes.overscan_noise == 0.0)
+    )
+    return np.asarray(is_at_maximum | (planes.flag_counts[:, SAT_COLUMN] == imaging_box.width * imaging_box.height))
 
 
 def mask_amp(planes: IsrPlanes, layout: AmpLayout, amp: int, *, value: float | None, plane: int = BAD) -> None:
@@ -35,15 +39,15 @@ def mask_amp(planes: IsrPlanes, layout: AmpLayout, amp: int, *, value: float | N
     Parameters
     ----------
     amp
-        Its index in the layout.
+        Index of the amplifier in the layout.
     value
         New value of its pixels; None leaves them unchanged.
     plane
-        BAD or SAT.
+        The mask plane to set: BAD or SAT.
     """
     x0, y0 = (int(start) for start in layout.placements[amp, :2])
     x1, y1 = x0 + layout.data.width, y0 + layout.data.height
-    planes.counts[amp, 0 if plane == SAT else 2] = layout.data.width * layout.data.height
+    planes.flag_counts[amp, SAT_COLUMN if plane == SAT else BAD_COLUMN] = layout.data.width * layout.data.height
     planes.mask[y0:y1, x0:x1] |= plane
     if planes.blocks is not None:
         planes.blocks.flag_box(x0, y0, x1, y1)
@@ -52,44 +56,45 @@ def mask_amp(planes: IsrPlanes, layout: AmpLayout, amp: int, *, value: float | N
     planes.mask[y0:y1, x0:x1] |= INTRP
     planes.image[y0:y1, x0:x1] = value
     planes.variance[y0:y1, x0:x1] = NO_DATA_VARIANCE
+    # Update the 8x8-binned image where it overlaps the amplifier.
     rows, columns = slice(y0 // 8, -(-y1 // 8)), slice(x0 // 8, -(-x1 // 8))
-    changed = bin_image(planes.image[8 * rows.start : 8 * rows.stop, 8 * columns.start : 8 * columns.stop], 8)
-    planes.binned[rows, columns] = changed
+    rebinned = bin_image(planes.image[8 * rows.start : 8 * rows.stop, 8 * columns.start : 8 * columns.stop], 8)
+    planes.binned[rows, columns] = rebinned
 
 
-def mask_dark_region(planes: IsrPlanes, layout: AmpLayout, amp: int, *, min_level: float, is_filled: bool) -> int:
+def mask_unlit_region(planes: IsrPlanes, layout: AmpLayout, amp: int, *, min_level: float, fill_pixels: bool) -> int:
     """Mask the unlit region of an amplifier in place, and return its number of pixels; 0 if the region is small.
 
     Parameters
     ----------
     min_level
-        Blocks of the binned image below this level are unlit, in the unit of the image.
-    is_filled
+        Pixels of the 8x8-binned image below this level count as unlit, in the unit of the image.
+    fill_pixels
         Whether to replace the masked pixels by the median of the lit part.
     """
     x0, y0 = (int(start) for start in layout.placements[amp, :2])
     x1, y1 = x0 + layout.data.width, y0 + layout.data.height
     rows, columns = slice(-(-y0 // 8), y1 // 8), slice(-(-x0 // 8), x1 // 8)
-    blocks = planes.binned[rows, columns]
-    dark = blocks < min_level
-    if np.count_nonzero(dark) < MIN_DARK_FRACTION * dark.size:
+    binned_amp = planes.binned[rows, columns]
+    is_unlit = binned_amp < min_level
+    if np.count_nonzero(is_unlit) < MIN_UNLIT_FRACTION * is_unlit.size:
         return 0
-    value = float(np.median(blocks[~dark])) if not dark.all() else 0.0
-    # Grow the region by one block on each side, because its edge lies within that block.
-    grown = cv2.dilate(dark.astype(np.uint8), np.ones((3, 3), np.uint8))
-    inside = np.pad(
-        np.repeat(np.repeat(grown.astype(bool), 8, axis=0), 8, axis=1),
+    fill_value = float(np.median(binned_amp[~is_unlit])) if not is_unlit.all() else 0.0
+    # Grow the region by one binned pixel on each side, because its true edge lies within that binned pixel.
+    grown_unlit = cv2.dilate(is_unlit.astype(np.uint8), np.ones((3, 3), np.uint8))
+    is_in_region = np.pad(
+        np.repeat(np.repeat(grown_unlit.astype(bool), 8, axis=0), 8, axis=1),
         ((8 * rows.start - y0, y1 - 8 * rows.stop), (8 * columns.start - x0, x1 - 8 * columns.stop)),
         mode="edge",
     )
-    planes.mask[y0:y1, x0:x1][inside] |= BAD
+    planes.mask[y0:y1, x0:x1][is_in_region] |= BAD
     if planes.blocks is not None:
         planes.blocks.flag_box(x0, y0, x1, y1)
-    n_dark = int(np.count_nonzero(inside))
-    planes.counts[amp, 2] += n_dark
-    if is_filled:
-        planes.mask[y0:y1, x0:x1][inside] |= INTRP
-        planes.image[y0:y1, x0:x1][inside] = value
-        planes.variance[y0:y1, x0:x1][inside] = NO_DATA_VARIANCE
-        blocks[grown.astype(bool)] = value
-    return n_dark
+    n_unlit = int(np.count_nonzero(is_in_region))
+    planes.flag_counts[amp, BAD_COLUMN] += n_unlit
+    if fill_pixels:
+        planes.mask[y0:y1, x0:x1][is_in_region] |= INTRP
+        planes.image[y0:y1, x0:x1][is_in_region] = fill_value
+        planes.variance[y0:y1, x0:x1][is_in_region] = NO_DATA_VARIANCE
+        binned_amp[grown_unlit.astype(bool)] = fill_value
+    return n_unlit

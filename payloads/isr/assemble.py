@@ -19,7 +19,7 @@ def assemble(segments: Segments, detector: Detector, *, out: NDArray[np.float32]
     Parameters
     ----------
     segments
-        Counts of every amp.
+        The raw's segments: the untrimmed pixel values of every amplifier.
     detector
         Gives the size of the image.
     out : ndarray of shape (height, width), float32
@@ -42,35 +42,35 @@ def assemble(segments: Segments, detector: Detector, *, out: NDArray[np.float32]
     return out
 
 
-def bin_image(image: NDArray[Any], n: int) -> NDArray[np.float32]:
-    """Return the mean of blocks of ``n`` by ``n`` pixels, without incomplete blocks at the edges.
+def bin_image(image: NDArray[Any], factor: int) -> NDArray[np.float32]:
+    """Return the image binned by ``factor``: the means of square blocks, without incomplete blocks at the edges.
 
     Parameters
     ----------
     image : ndarray of shape (height, width)
-    n
-        Pixels on a side of a block.
+    factor
+        The binning factor: the number of pixels along each side of a block.
 
     Returns
     -------
-    binned : ndarray of shape (height // n, width // n), float32
+    binned : ndarray of shape (height // factor, width // factor), float32
     """
-    height, width = image.shape[0] // n, image.shape[1] // n
-    # Sum rows first: contiguous reads, and an eighth of the data left for the second sum.
-    rows = image[: height * n].reshape(height, n, image.shape[1]).sum(axis=1, dtype=np.float32)
-    columns = rows[:, : width * n].reshape(height, width, n).sum(axis=2, dtype=np.float32)
-    return np.asarray(columns / np.float32(n * n), dtype=np.float32)
+    height, width = image.shape[0] // factor, image.shape[1] // factor
+    # Sum rows first: this reads contiguous memory, and leaves only 1 / factor of the data for the second sum.
+    row_sums = image[: height * factor].reshape(height, factor, image.shape[1]).sum(axis=1, dtype=np.float32)
+    block_sums = row_sums[:, : width * factor].reshape(height, width, factor).sum(axis=2, dtype=np.float32)
+    return np.asarray(block_sums / np.float32(factor * factor), dtype=np.float32)
 
 
-def raw_detector(structure: FitsStructure, frame: Frame) -> Detector:
+def detector_variant_for_raw(structure: FitsStructure, frame: Frame) -> Detector:
     """Return the variant of the frame's detector that matches the CCD type of this raw.
 
-    A test stand's camera had CCDs of both vendors at the same position. The sizes of the imaging sections distinguish
-    them.
+    One test-stand camera has had CCDs of either vendor (ITL or e2v) at the same position. The sizes of the raw's
+    imaging sections distinguish them.
     """
     for detector in (
         frame.detector,
-        *(d for kind in frame.camera.variants.values() for d in kind if d.id == frame.detector.id),
+        *(other for variant in frame.camera.variants.values() for other in variant if other.id == frame.detector.id),
     ):
         if matches_detector(structure, detector):
             return detector
@@ -78,7 +78,7 @@ def raw_detector(structure: FitsStructure, frame: Frame) -> Detector:
 
 
 class AssembleRaw:
-    """Payload ``assemble``: only assemble and trim; for guider files, measure the stamps."""
+    """Payload ``assemble``: only assemble and trim. For guider files, measure their cutouts (stamps) instead."""
 
     name: ClassVar[str] = "assemble"
     version: ClassVar[str] = "1"
@@ -107,16 +107,16 @@ class AssembleRaw:
             measure_stamps(structure, frame)
             frame.applied.append("measure_stamps")
             return
-        frame.detector = raw_detector(structure, frame)
+        frame.detector = detector_variant_for_raw(structure, frame)
         segments = self._reader.read(structure, frame.detector)
         frame.image = assemble(segments, frame.detector)
         frame.unit = "ADU"
         frame.binned = bin_image(frame.image, 8)
         frame.applied.append("assemble")
         for amp in segments.amps:
-            level = frame.image[amp.trimmed.slices]
+            amp_pixels = frame.image[amp.trimmed.slices]
             frame.amps.setdefault(amp.name, {}).update(
-                image_mean_adu=float(level.mean(dtype=np.float64)), image_max_adu=float(level.max())
+                image_mean_adu=float(amp_pixels.mean(dtype=np.float64)), image_max_adu=float(amp_pixels.max())
             )
         frame.metrics["image_mean_adu"] = float(frame.image.mean(dtype=np.float64))
         frame.metrics["image_max_adu"] = float(frame.image.max())

@@ -39,7 +39,7 @@ class BrighterFatterWorkspace:
     measured: NDArray[np.float32] = field(default_factory=lambda: np.empty((0, 0), np.float32))
     potential: NDArray[np.float32] = field(default_factory=lambda: np.empty((0, 0), np.float32))
 
-    def fit(self, shape: tuple[int, ...]) -> None:
+    def allocate(self, shape: tuple[int, ...]) -> None:
         """Allocate the planes for an image shape, unless they already have it."""
         if self.measured.shape != shape:
             self.measured = np.empty(shape, np.float32)
@@ -47,10 +47,10 @@ class BrighterFatterWorkspace:
 
 
 @dataclass(frozen=True)
-class BrighterFatter:
-    """The number of iterations, and the mean change per pixel in the last one [electron].
+class BrighterFatterResult:
+    """The outcome of the correction: the number of iterations, and the mean change per pixel in the last [electron].
 
-    If it diverged, the image is unchanged.
+    If the iteration diverged, the image is unchanged.
     """
 
     n_iterations: int
@@ -60,33 +60,33 @@ class BrighterFatter:
 
 
 @kernel
-def _step(measured, potential, image):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _iterate(measured, potential, image):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     """Overwrite the image with the next iterate, and return the sum of the absolute changes."""
     height, width = image.shape
     quarter = np.float32(0.25)
     # Charge that crossed the lower edge of each pixel of a row, stored before that row was overwritten.
     from_below = np.zeros(width, dtype=np.float32)
-    total = 0.0
+    total_change = 0.0
     for y in range(height):
-        here = image[y]
-        at = potential[y]
-        changed = np.float32(0)
+        image_row = image[y]
+        potential_row = potential[y]
+        row_change = np.float32(0)
         from_left = np.float32(0)
         for x in range(width):
-            value = here[x]
+            value = image_row[x]
             to_right = np.float32(0)
             if x + 1 < width:
-                to_right = quarter * (value + here[x + 1]) * (at[x + 1] - at[x])
+                to_right = quarter * (value + image_row[x + 1]) * (potential_row[x + 1] - potential_row[x])
             to_above = np.float32(0)
             if y + 1 < height:
-                to_above = quarter * (value + image[y + 1, x]) * (potential[y + 1, x] - at[x])
-            new = measured[y, x] + (to_right - from_left) + (to_above - from_below[x])
-            changed += abs(new - value)
+                to_above = quarter * (value + image[y + 1, x]) * (potential[y + 1, x] - potential_row[x])
+            new_value = measured[y, x] + (to_right - from_left) + (to_above - from_below[x])
+            row_change += abs(new_value - value)
             from_left = to_right
             from_below[x] = to_above
-            here[x] = new
-        total += float(changed)
-    return total
+            image_row[x] = new_value
+        total_change += float(row_change)
+    return total_change
 
 
 def correct_brighter_fatter(
@@ -95,7 +95,7 @@ def correct_brighter_fatter(
     *,
     config: BrighterFatterConfig | None = None,
     workspace: BrighterFatterWorkspace | None = None,
-) -> BrighterFatter:
+) -> BrighterFatterResult:
     """Undo the brighter-fatter effect, in place.
 
     Parameters
@@ -105,11 +105,11 @@ def correct_brighter_fatter(
     kernel : ndarray of shape (n, n), float32, 1/electron
         n odd. Negative at its centre, where charge repels; symmetric or not, it is convolved, not correlated.
     config, workspace
-        Limits of the iteration; planes to reuse.
+        The limits of the iteration, and the buffers to reuse.
 
     Returns
     -------
-    BrighterFatter
+    BrighterFatterResult
 
     Raises
     ------
@@ -126,19 +126,19 @@ def correct_brighter_fatter(
     if size > min(image.shape):
         raise PayloadError(f"the brighter-fatter kernel, {size} px, is larger than the image")
     settings = config or BrighterFatterConfig()
-    work = workspace or BrighterFatterWorkspace()
-    work.fit(image.shape)
-    work.measured[...] = image
+    buffers = workspace or BrighterFatterWorkspace()
+    buffers.allocate(image.shape)
+    buffers.measured[...] = image
     flipped = np.ascontiguousarray(kernel[::-1, ::-1], dtype=np.float32)
     first_change = change = float(np.inf)
     for iteration in range(1, settings.max_iterations + 1):
-        cv2.filter2D(image, cv2.CV_32F, flipped, dst=work.potential, borderType=cv2.BORDER_REPLICATE)
-        change = float(_step(work.measured, work.potential, image)) / image.size
+        cv2.filter2D(image, cv2.CV_32F, flipped, dst=buffers.potential, borderType=cv2.BORDER_REPLICATE)
+        change = float(_iterate(buffers.measured, buffers.potential, image)) / image.size
         if change < settings.tolerance_electron:
-            return BrighterFatter(iteration, change, has_converged=True)
+            return BrighterFatterResult(iteration, change, has_converged=True)
         first_change = change if iteration == 1 else first_change
         if not change < 2.0 * first_change:
             # Growing changes mean divergence, which ends in NaN. The kernel or its unit is wrong.
-            image[...] = work.measured
-            return BrighterFatter(iteration, change, has_converged=False, has_diverged=True)
-    return BrighterFatter(settings.max_iterations, change, has_converged=False)
+            image[...] = buffers.measured
+            return BrighterFatterResult(iteration, change, has_converged=False, has_diverged=True)
+    return BrighterFatterResult(settings.max_iterations, change, has_converged=False)

@@ -19,18 +19,21 @@ class CalibRows(NamedTuple):
 
     Attributes
     ----------
-    shorts, words
-        The bits of big-endian 16-bit integers, or of float32 numbers. At most one of them has rows.
+    int16_bits, float32_bits
+        The stored pixels as unsigned integers: the bits of big-endian 16-bit integers, or of float32 numbers. At most
+        one of the two arrays is not empty.
     is_swapped
-        Whether the byte order of ``words`` differs from the processor's.
+        Whether the byte order of ``float32_bits`` differs from the processor's.
+    scale, offset
+        A pixel's value is its stored number times ``scale`` plus ``offset``, like BSCALE and BZERO in FITS.
     row, row_bits
         The buffer for one amplifier's row, as numbers and as bits. Without a calib it has the neutral value.
     """
 
-    shorts: NDArray[np.uint16]
-    words: NDArray[np.uint32]
-    is_swapped: bool
-    step: np.float32
+    int16_bits: NDArray[np.uint16]
+    float32_bits: NDArray[np.uint32]
+    is_byte_swapped: bool
+    scale: np.float32
     offset: np.float32
     row: NDArray[np.float32]
     row_bits: NDArray[np.uint32]
@@ -43,19 +46,19 @@ def _view_bits(stored: NDArray[Any] | None, dtype: type) -> NDArray[Any]:
 
 
 def make_calib_rows(plane: NDArray[Any] | CalibPixels | None, *, neutral: float, row_width: int) -> CalibRows:
-    """Return a calib for `read_calib_row`. For None, every pixel has the ``neutral`` value."""
+    """Wrap a calib for `read_calib_row`. For None, every pixel has the ``neutral`` value: 0 for a bias, 1 for a flat."""
     pixels = as_pixels(np.empty((0, 0), np.float32) if plane is None else plane)
     stored = pixels.stored
-    is_short = stored.dtype == np.dtype(np.int16).newbyteorder()
-    if not is_short and stored.dtype.type is not np.float32:
+    is_int16 = stored.dtype == np.dtype(np.int16).newbyteorder()
+    if not is_int16 and stored.dtype.type is not np.float32:
         stored = stored.astype(np.float32)
     row = aligned((row_width,), np.float32)
     row[...] = neutral
     return CalibRows(
-        shorts=_view_bits(stored if is_short else None, np.uint16),
-        words=_view_bits(None if is_short else stored, np.uint32),
-        is_swapped=not stored.dtype.isnative,
-        step=np.float32(pixels.step),
+        int16_bits=_view_bits(stored if is_int16 else None, np.uint16),
+        float32_bits=_view_bits(None if is_int16 else stored, np.uint32),
+        is_byte_swapped=not stored.dtype.isnative,
+        scale=np.float32(pixels.step),
         offset=np.float32(pixels.offset),
         row=row,
         row_bits=row.view(np.uint32),
@@ -63,43 +66,43 @@ def make_calib_rows(plane: NDArray[Any] | CalibPixels | None, *, neutral: float,
 
 
 @kernel(allocates=False)
-def _convert_shorts(shorts, step, offset, row):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _convert_int16(int16_bits, scale, offset, row):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     for x in range(row.shape[0]):
-        swapped = np.uint16(np.uint16(shorts[x] << np.uint16(8)) | np.uint16(shorts[x] >> np.uint16(8)))
-        row[x] = np.float32(np.int16(swapped)) * step + offset
+        swapped = np.uint16(np.uint16(int16_bits[x] << np.uint16(8)) | np.uint16(int16_bits[x] >> np.uint16(8)))
+        row[x] = np.float32(np.int16(swapped)) * scale + offset
 
 
 @kernel(allocates=False)
-def _swap_words(words, row_bits):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _swap_bytes(float32_bits, row_bits):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     for x in range(row_bits.shape[0]):
-        word = words[x]
-        outer = np.uint32(np.uint32(word << np.uint32(24)) | np.uint32(word >> np.uint32(24)))
-        second = np.uint32(np.uint32(word << np.uint32(8)) & np.uint32(0xFF0000))
-        third = np.uint32(np.uint32(word >> np.uint32(8)) & np.uint32(0xFF00))
-        row_bits[x] = np.uint32(outer | np.uint32(second | third))
+        word = float32_bits[x]
+        outer_bytes = np.uint32(np.uint32(word << np.uint32(24)) | np.uint32(word >> np.uint32(24)))
+        second_byte = np.uint32(np.uint32(word << np.uint32(8)) & np.uint32(0xFF0000))
+        third_byte = np.uint32(np.uint32(word >> np.uint32(8)) & np.uint32(0xFF00))
+        row_bits[x] = np.uint32(outer_bytes | np.uint32(second_byte | third_byte))
 
 
 @kernel(allocates=False)
-def _copy_words(words, row_bits):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _copy_bits(float32_bits, row_bits):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     for x in range(row_bits.shape[0]):
-        row_bits[x] = words[x]
+        row_bits[x] = float32_bits[x]
 
 
 @kernel(allocates=False)
-def _scale_row(row, step, offset):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _scale_row(row, scale, offset):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     for x in range(row.shape[0]):
-        row[x] = row[x] * step + offset
+        row[x] = row[x] * scale + offset
 
 
 @kernel(allocates=False)
 def read_calib_row(calib, y, x0, x1):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
     """Fill ``calib.row`` with the columns ``x0`` to ``x1`` of row ``y``; ``calib`` is a `CalibRows`."""
-    if calib.shorts.shape[0] > 0:
-        _convert_shorts(calib.shorts[y, x0:x1], calib.step, calib.offset, calib.row)
-    elif calib.words.shape[0] > 0:
-        if calib.is_swapped:
-            _swap_words(calib.words[y, x0:x1], calib.row_bits)
+    if calib.int16_bits.shape[0] > 0:
+        _convert_int16(calib.int16_bits[y, x0:x1], calib.scale, calib.offset, calib.row)
+    elif calib.float32_bits.shape[0] > 0:
+        if calib.is_byte_swapped:
+            _swap_bytes(calib.float32_bits[y, x0:x1], calib.row_bits)
         else:
-            _copy_words(calib.words[y, x0:x1], calib.row_bits)
-        if calib.step != np.float32(1) or calib.offset != np.float32(0):
-            _scale_row(calib.row, calib.step, calib.offset)
+            _copy_bits(calib.float32_bits[y, x0:x1], calib.row_bits)
+        if calib.scale != np.float32(1) or calib.offset != np.float32(0):
+            _scale_row(calib.row, calib.scale, calib.offset)

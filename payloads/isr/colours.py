@@ -11,7 +11,7 @@ BAYER_KEYS = ("BAYERPAT", "COLORTYP", "CFAPATTN", "CFA_PAT", "CFA", "BAYER", "FI
 """Header keys with the order of the filters: RGGB, GBRG, ..."""
 
 CELL_PX = 32
-"""Side of the cells whose colour is measured, in pixels of one colour."""
+"""Side of the square cells in which the sky level of each colour is measured, in pixels of that colour."""
 
 
 def has_colour_filters(header: Mapping[str, Any]) -> bool:
@@ -27,7 +27,7 @@ def has_colour_filters(header: Mapping[str, Any]) -> bool:
 
 
 def grey_sample(image: NDArray[np.float32]) -> NDArray[np.float32]:
-    """Return the means over the four Bayer pixels in every 16th row, for statistics.
+    """Return a sample for statistics: the means of the 2x2 Bayer blocks that start in every 16th row.
 
     Sigma clipping of the original pixels would reject whole colours.
 
@@ -37,17 +37,19 @@ def grey_sample(image: NDArray[np.float32]) -> NDArray[np.float32]:
     [3.0, 3.0]
     """
     height, width = (side // 2 * 2 for side in image.shape)
-    planes = [image[row:height:16, column:width:2] for row in (0, 1) for column in (0, 1)]
-    return np.asarray(np.mean(planes, axis=0, dtype=np.float32).ravel())
+    colour_planes = [image[row:height:16, column:width:2] for row in (0, 1) for column in (0, 1)]
+    return np.asarray(np.mean(colour_planes, axis=0, dtype=np.float32).ravel())
 
 
 def equalise_colour_levels(image: NDArray[np.float32]) -> None:
-    """Subtract the colour of the sky, in place: the difference of each of the four pixels of a block from their mean."""
+    """Subtract the colour of the sky in place, so that the four pixels of a 2x2 Bayer block have the same sky level."""
     height, width = (side // 2 * 2 for side in image.shape)
-    planes = [image[row:height:2, column:width:2] for row in (0, 1) for column in (0, 1)]
-    size = max(1, width // 2 // CELL_PX), max(1, height // 2 // CELL_PX)
+    colour_planes = [image[row:height:2, column:width:2] for row in (0, 1) for column in (0, 1)]
+    cell_grid_size = max(1, width // 2 // CELL_PX), max(1, height // 2 // CELL_PX)
     # The median filter rejects cells with bright stars.
-    levels = [cv2.medianBlur(cv2.resize(plane, size, interpolation=cv2.INTER_AREA), 5) for plane in planes]
-    grey = np.mean(levels, axis=0, dtype=np.float32)
-    for plane, level in zip(planes, levels, strict=True):
-        plane -= cv2.resize(level - grey, plane.shape[::-1], interpolation=cv2.INTER_LINEAR)
+    sky_levels = [
+        cv2.medianBlur(cv2.resize(plane, cell_grid_size, interpolation=cv2.INTER_AREA), 5) for plane in colour_planes
+    ]
+    mean_level = np.mean(sky_levels, axis=0, dtype=np.float32)
+    for plane, sky_level in zip(colour_planes, sky_levels, strict=True):
+        plane -= cv2.resize(sky_level - mean_level, plane.shape[::-1], interpolation=cv2.INTER_LINEAR)

@@ -30,7 +30,7 @@ class IsrConfig(OptionalSteps):
         default=0.9,
         gt=0,
         le=1,
-        description="Fraction of the saturation level above which a pixel is SUSPECT if there is no PTC.",
+        description="Fraction of the saturation level above which a pixel is flagged SUSPECT, if there is no photon transfer curve.",
     )
     adc_max: int = Field(
         default=262143, gt=0, description="Maximum count of the converter [ADU]; default: that of the camera."

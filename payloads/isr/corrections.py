@@ -37,7 +37,7 @@ MAX_DARK_NOISE_RATIO = 5.0
 of the image's exposure time reaches this ratio.
 """
 
-BIAS_SCATTER = "input_scatter_electron"
+BIAS_SCATTER_KEY = "input_scatter_electron"
 """Key of the per-amplifier value in a bias's table that holds the scatter between its exposures, which is the read
 noise.
 """
@@ -48,14 +48,14 @@ MAX_SHIFTED_COUNT = 65_520
 """Maximum 12-bit count after the shift to 16 bits that many camera drivers apply. For 14 bits it is 65,532."""
 
 
-class Corrections:
-    """Prepares the inputs of the kernels, and caches the values that it derives from calibs."""
+class IsrInputsBuilder:
+    """Builds the `IsrInputs` for each raw, and caches the values that it derives from calibs."""
 
     def __init__(self, config: IsrConfig) -> None:
         self.config = config
-        self._derived: dict[str, OrderedDict[Any, Any]] = {}
+        self._caches: dict[str, OrderedDict[Any, Any]] = {}
 
-    def choose(self, frame: Frame, opened: UndecodedSegments, excluded: Collection[str]) -> IsrInputs:
+    def make_inputs(self, frame: Frame, segments: UndecodedSegments, excluded: Collection[str]) -> IsrInputs:
         """Return the corrections for a raw, and record them and their calibs in the frame.
 
         Raises
@@ -63,17 +63,19 @@ class Corrections:
         PayloadError
             Raised if a calib has another size than the detector.
         """
-        inputs = replace(self._from_calibs(frame, opened.amps, excluded), adc_max=self._adc_max(frame, opened))
+        inputs = replace(
+            self._inputs_from_calibs(frame, segments.amps, excluded), adc_max=self._adc_max(frame, segments)
+        )
         return _with_gain_setting(inputs, frame) if self.config.gain else inputs
 
     def _adc_max(self, frame: Frame, segments: UndecodedSegments) -> int:
         """Return the maximum count: the configured or the camera's value, limited by the file's format."""
-        is_set = "adc_max" in self.config.model_fields_set
-        camera_max = None if is_set else frame.camera.adc_max
+        is_configured = "adc_max" in self.config.model_fields_set
+        camera_max = None if is_configured else frame.camera.adc_max
         # The configured default is the maximum of Rubin's converters, and does not apply to other cameras.
-        default_max = self.config.adc_max if is_set or frame.camera.headers.preset == "rubin" else INT32_MAX
+        default_max = self.config.adc_max if is_configured or frame.camera.headers.preset == "rubin" else INT32_MAX
         maximum = int(min(camera_max or default_max, segments.max_representable_adu))
-        return maximum if is_set or camera_max or maximum != UINT16_MAX else MAX_SHIFTED_COUNT
+        return maximum if is_configured or camera_max or maximum != UINT16_MAX else MAX_SHIFTED_COUNT
 
     def find_excluded_amps(self, frame: Frame) -> dict[str, str]:
         """Return the amplifiers that are masked and not measured, with the reason: excluded ones, and those without
@@ -83,7 +85,7 @@ class Corrections:
         image would look calibrated although nothing was subtracted.
         """
         config = self.config
-        excluded: dict[str, str] = {}
+        excluded_amps: dict[str, str] = {}
         enabled = {
             "bias": config.bias and config.gain,
             "dark": config.dark and config.gain,
@@ -93,17 +95,17 @@ class Corrections:
             calib = frame.calibs.get(kind) if is_enabled else None
             if calib is not None:
                 reason = f"it was switched off when {calib.calib_id} was built"
-                excluded |= {amp: reason for amp, row in calib.table.items() if row.get(EXCLUDED)}
-        return excluded | config.excluded_amps.get(frame.detector.name, {}) | dict(frame.excluded_amps)
+                excluded_amps |= {amp: reason for amp, row in calib.table.items() if row.get(EXCLUDED)}
+        return excluded_amps | config.excluded_amps.get(frame.detector.name, {}) | dict(frame.excluded_amps)
 
-    def _calib(self, frame: Frame, kind: str, *, enabled: bool) -> CalibPlane | None:
+    def _use_calib(self, frame: Frame, kind: str, *, enabled: bool) -> CalibPlane | None:
         calib = frame.calibs.get(kind) if enabled else None
         if calib is not None:
             frame.calib_ids[kind] = calib.calib_id
         return calib
 
-    def _plane(self, frame: Frame, kind: str, *, enabled: bool) -> CalibPlane | None:
-        calib = self._calib(frame, kind, enabled=enabled)
+    def _use_image_calib(self, frame: Frame, kind: str, *, enabled: bool) -> CalibPlane | None:
+        calib = self._use_calib(frame, kind, enabled=enabled)
         size = (frame.detector.height, frame.detector.width)
         if calib is not None and calib.pixels.shape != size:
             message = (
@@ -112,103 +114,113 @@ class Corrections:
             raise PayloadError(message, calib_id=calib.calib_id)
         return calib
 
-    def _derive(self, kind: str, key: Any, make: Any) -> Any:
-        """Return the result of `make`, cached by key because filters and detectors alternate."""
-        cache = self._derived.setdefault(kind, OrderedDict())
+    def _cached(self, kind: str, key: Any, compute: Any) -> Any:
+        """Return the result of calling ``compute``, from an LRU cache per kind, because filters and detectors alternate."""
+        cache = self._caches.setdefault(kind, OrderedDict())
         if key not in cache:
-            cache[key] = make()
+            cache[key] = compute()
             if len(cache) > (MAX_CACHED_PLANES if kind == "defects" else MAX_CACHED_VALUES):
                 cache.popitem(last=False)
         cache.move_to_end(key)
         return cache[key]
 
-    def _from_calibs(self, frame: Frame, amps: tuple[Amp, ...], excluded: Collection[str]) -> IsrInputs:
+    def _inputs_from_calibs(self, frame: Frame, amps: tuple[Amp, ...], excluded_amps: Collection[str]) -> IsrInputs:
         config = self.config
         layout = make_amp_layout(amps, height=frame.detector.height, width=frame.detector.width)
         names = layout.names
-        ptc = self._calib(frame, "ptc", enabled=True)
-        table = ptc.table if ptc else {}
-        gain = np.array([_positive_or_default(table, amp.name, "gain", amp.gain) for amp in amps])
-        bias = self._plane(frame, "bias", enabled=config.bias and config.gain)
-        scatter = bias.table if bias is not None else {}
+        ptc = self._use_calib(frame, "ptc", enabled=True)
+        ptc_table = ptc.table if ptc else {}
+        gain = np.array([_positive_or_default(ptc_table, amp.name, "gain", amp.gain) for amp in amps])
+        bias = self._use_image_calib(frame, "bias", enabled=config.bias and config.gain)
+        bias_table = bias.table if bias is not None else {}
         read_noise = np.array(
             [
                 _positive_or_default(
-                    table, amp.name, "read_noise", _positive_or_default(scatter, amp.name, BIAS_SCATTER, amp.read_noise)
+                    ptc_table,
+                    amp.name,
+                    "read_noise",
+                    _positive_or_default(bias_table, amp.name, BIAS_SCATTER_KEY, amp.read_noise),
                 )
                 if amp.is_guess or not amp.has_overscan
-                else _positive_or_default(table, amp.name, "read_noise", amp.read_noise)
+                else _positive_or_default(ptc_table, amp.name, "read_noise", amp.read_noise)
                 for amp in amps
             ]
         )
         saturation = np.array([amp.saturation for amp in amps])
-        turnoff = np.array([_positive_or_default(table, name, "turnoff_electron", np.inf) for name in names]) / gain
-        suspect = np.where(np.isfinite(turnoff), np.minimum(turnoff, saturation), config.suspect_fraction * saturation)
+        ptc_turnoff_adu = (
+            np.array([_positive_or_default(ptc_table, name, "turnoff_electron", np.inf) for name in names]) / gain
+        )
+        suspect_level = np.where(
+            np.isfinite(ptc_turnoff_adu), np.minimum(ptc_turnoff_adu, saturation), config.suspect_fraction * saturation
+        )
         applied = frame.applied
-        serial = config.serial_overscan and layout.serial is not None
-        parallel = config.parallel_overscan and layout.parallel is not None
-        crosstalk = self._calib(frame, "crosstalk", enabled=config.crosstalk and config.gain)
-        quadratic = self._calib(
+        use_serial_overscan = config.serial_overscan and layout.serial_columns is not None
+        use_parallel_overscan = config.parallel_overscan and layout.parallel_rows is not None
+        crosstalk = self._use_calib(frame, "crosstalk", enabled=config.crosstalk and config.gain)
+        quadratic = self._use_calib(
             frame, "crosstalk_quadratic", enabled=config.crosstalk and config.quadratic_crosstalk and config.gain
         )
-        linearity = self._calib(frame, "linearity", enabled=config.linearity and config.gain)
+        linearity = self._use_calib(frame, "linearity", enabled=config.linearity and config.gain)
         dark_time_s = frame.info.dark_time_s
         if dark_time_s is None:
             dark_time_s = frame.info.exposure_time_s
-        dark = self._plane(frame, "dark", enabled=config.dark and config.gain and dark_time_s is not None)
-        if dark is not None and self._is_too_short(frame, dark, layout, read_noise):
+        dark = self._use_image_calib(frame, "dark", enabled=config.dark and config.gain and dark_time_s is not None)
+        if dark is not None and self._is_dark_too_short(frame, dark, layout, read_noise):
             del frame.calib_ids["dark"]
             dark = None
-        defects = self._plane(frame, "defects", enabled=config.defects)
-        flat = self._plane(frame, "flat", enabled=config.flat)
+        defects = self._use_image_calib(frame, "defects", enabled=config.defects)
+        flat = self._use_image_calib(frame, "flat", enabled=config.flat)
         steps = {
-            "serial_overscan": serial,
+            "serial_overscan": use_serial_overscan,
             "saturation": True,
             "gain": config.gain,
             "crosstalk": crosstalk is not None,
             "crosstalk_quadratic": quadratic is not None,
-            "parallel_overscan": parallel,
+            "parallel_overscan": use_parallel_overscan,
             "linearity": linearity is not None,
             "assemble": True,
             "bias": bias is not None,
             "dark": dark is not None,
             "defects": defects is not None,
-            "excluded_amps": bool(excluded),
+            "excluded_amps": bool(excluded_amps),
             "variance": True,
             "flat": flat is not None,
             "interpolate": config.interpolate,
         }
         applied.extend(step for step, is_applied in steps.items() if is_applied)
-        unit = gain if config.gain else np.ones_like(gain)
-        noise_variance = (read_noise / (gain / unit)) ** 2
-        noise_variance += self._amp_variance("bias", bias, layout)
-        noise_variance += self._amp_variance("dark", dark, layout) * (dark_time_s or 0.0) ** 2
-        curves = (
-            self._derive("linearity", linearity.calib_id, lambda: make_linearity_splines(linearity.table, names))
+        # The gain that is applied: 1 if the image stays in ADU.
+        applied_gain = gain if config.gain else np.ones_like(gain)
+        noise_variance = (read_noise / (gain / applied_gain)) ** 2
+        noise_variance += self._calib_variance_per_amp("bias", bias, layout)
+        noise_variance += self._calib_variance_per_amp("dark", dark, layout) * (dark_time_s or 0.0) ** 2
+        linearity_splines = (
+            self._cached("linearity", linearity.calib_id, lambda: make_linearity_splines(linearity.table, names))
             if linearity
             else None
         )
         return IsrInputs(
             layout=layout,
-            gain=unit.astype(np.float32),
-            photon_gain=(gain / unit).astype(np.float32),
+            gain=applied_gain.astype(np.float32),
+            electrons_per_unit=(gain / applied_gain).astype(np.float32),
             noise_variance=noise_variance.astype(np.float32),
             saturation=saturation.astype(np.float32),
-            suspect=suspect.astype(np.float32),
-            serial_overscan=serial,
-            parallel_overscan=parallel,
+            suspect=suspect_level.astype(np.float32),
+            serial_overscan=use_serial_overscan,
+            parallel_overscan=use_parallel_overscan,
             crosstalk=crosstalk_matrix(crosstalk.table, names) if crosstalk else None,
             quadratic_crosstalk=crosstalk_matrix(quadratic.table, names) if quadratic else None,
-            linearity=curves,
+            linearity=linearity_splines,
             bias=bias.pixels if bias else None,
             dark=dark.pixels if dark else None,
             dark_scale=dark_time_s or 0.0,
             flat=flat.pixels if flat else None,
-            defects=self._bad_pixels(frame.detector.name, defects, excluded, layout),
+            defects=self._bad_pixels(frame.detector.name, defects, excluded_amps, layout),
             interpolate=config.interpolate,
         )
 
-    def _is_too_short(self, frame: Frame, dark: CalibPlane, layout: AmpLayout, read_noise: NDArray[np.float64]) -> bool:
+    def _is_dark_too_short(
+        self, frame: Frame, dark: CalibPlane, layout: AmpLayout, read_noise: NDArray[np.float64]
+    ) -> bool:
         """Return whether a dark is so much shorter than a sky image that its scaled noise would dominate the image.
 
         This happens if the only darks are the short ones taken to calibrate flats.
@@ -216,62 +228,69 @@ class Corrections:
         if frame.camera.headers.preset == "rubin" or not frame.info.image_type.is_sky:
             return False
         time_s = frame.info.dark_time_s or frame.info.exposure_time_s or 0.0
-        rate = self._derive("dark current", dark.calib_id, lambda: max(float(np.nanmedian(dark.pixels[::16])), 0.0))
-        added = np.median(self._amp_variance("dark", dark, layout)) * time_s**2
-        return bool(added > MAX_DARK_NOISE_RATIO**2 * (np.median(read_noise) ** 2 + rate * time_s))
+        dark_current = self._cached(
+            "dark current", dark.calib_id, lambda: max(float(np.nanmedian(dark.pixels[::16])), 0.0)
+        )
+        added_variance = np.median(self._calib_variance_per_amp("dark", dark, layout)) * time_s**2
+        return bool(added_variance > MAX_DARK_NOISE_RATIO**2 * (np.median(read_noise) ** 2 + dark_current * time_s))
 
     def _bad_pixels(
-        self, detector_name: str, defects: CalibPlane | None, excluded: Collection[str], layout: AmpLayout
+        self, detector_name: str, defects: CalibPlane | None, excluded_amps: Collection[str], layout: AmpLayout
     ) -> NDArray[np.uint8] | None:
         """Return the pixels that are always masked: known defects and excluded amps."""
-        if defects is None and not excluded:
+        if defects is None and not excluded_amps:
             return None
-        if defects is not None and not excluded and defects.pixels.stored.dtype == np.uint8:
-            has_unknown_amps = any(row.get(EXCLUDED) for row in defects.table.values())
-            if not has_unknown_amps:
+        if defects is not None and not excluded_amps and defects.pixels.stored.dtype == np.uint8:
+            has_excluded_amps = any(row.get(EXCLUDED) for row in defects.table.values())
+            if not has_excluded_amps:
                 return defects.pixels.stored
 
-        def make() -> NDArray[np.uint8]:
+        def build_mask() -> NDArray[np.uint8]:
             bad = np.zeros((layout.height, layout.width), np.uint8)
             table = defects.table if defects is not None else {}
             if defects is not None:
                 bad[...] = defects.pixels.stored != 0
             for name, (x0, y0, _, _) in zip(layout.names, layout.placements, strict=True):
-                # The defects of an amplifier that was excluded are unknown. Once it is included again, it must not
-                # count as completely bad.
-                if name in excluded or table.get(name, {}).get(EXCLUDED):
-                    bad[y0 : y0 + layout.data.height, x0 : x0 + layout.data.width] = name in excluded
+                # A defect calib marks all pixels of an amplifier that was excluded when it was built. Once that
+                # amplifier is included again, these pixels must not be masked.
+                if name in excluded_amps or table.get(name, {}).get(EXCLUDED):
+                    bad[y0 : y0 + layout.data.height, x0 : x0 + layout.data.width] = name in excluded_amps
             return bad
 
-        key = (detector_name, defects and defects.calib_id, tuple(sorted(excluded)))
-        bad_pixels: NDArray[np.uint8] = self._derive("defects", key, make)
+        key = (detector_name, defects and defects.calib_id, tuple(sorted(excluded_amps)))
+        bad_pixels: NDArray[np.uint8] = self._cached("defects", key, build_mask)
         return bad_pixels
 
-    def _amp_variance(self, kind: str, calib: CalibPlane | None, layout: AmpLayout) -> NDArray[np.float64]:
+    def _calib_variance_per_amp(self, kind: str, calib: CalibPlane | None, layout: AmpLayout) -> NDArray[np.float64]:
         """Return each amp's median variance of a calib, which is noise that the calib adds to the image."""
         variance = None if calib is None else calib.variance_pixels
         if calib is None or variance is None:
             return np.zeros(len(layout.names))
 
-        def medians() -> NDArray[np.float64]:
-            box = layout.data
-            regions = ((slice(y0, y0 + box.height), slice(x0, x0 + box.width)) for x0, y0, _, _ in layout.placements)
+        def measure_medians() -> NDArray[np.float64]:
+            imaging_box = layout.data
+            regions = (
+                (slice(y0, y0 + imaging_box.height), slice(x0, x0 + imaging_box.width))
+                for x0, y0, _, _ in layout.placements
+            )
             return np.nan_to_num([variance.measure_median(*region) for region in regions])
 
-        variances: NDArray[np.float64] = self._derive(f"{kind} variance", calib.calib_id, medians)
+        variances: NDArray[np.float64] = self._cached(f"{kind} variance", calib.calib_id, measure_medians)
         return variances
 
 
 def _with_gain_setting(inputs: IsrInputs, frame: Frame) -> IsrInputs:
     """Rescale the corrections for the gain setting in a sky image's header.
 
-    The bias and the dark were converted to electrons with the nominal gain, so they are rescaled by the same ratio.
+    The header's gain is compared with the camera's nominal one. The bias and the dark were converted to electrons with
+    the nominal gain, so they are rescaled by the same ratio.
     """
-    key = frame.camera.headers.gain
-    if key is None or not frame.info.image_type.is_sky:
+    gain_keyword = frame.camera.headers.gain
+    if gain_keyword is None or not frame.info.image_type.is_sky:
         return inputs
     ratio = np.float32(
-        (HeaderValues(frame.header).number(*key.keys, low=0.001, high=1000.0) or key.nominal) / key.nominal
+        (HeaderValues(frame.header).number(*gain_keyword.keys, low=0.001, high=1000.0) or gain_keyword.nominal)
+        / gain_keyword.nominal
     )
     if np.isclose(ratio, 1.0):
         return inputs

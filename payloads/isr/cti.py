@@ -1,4 +1,4 @@
-"""Correct deferred charge: return charge that a pixel left behind in the serial register or in the output.
+"""Correct serial charge transfer inefficiency (CTI): charge left behind in the serial register or the output.
 
 There are two effects, with parameters for each amp, after Snyder & Roodman (2021), simplified so that one pass along a
 row inverts them exactly:
@@ -46,12 +46,12 @@ def cti_parameters(table: Mapping[str, Mapping[str, float]], names: Sequence[str
         for column, key in enumerate(PARAMETERS):
             if key in table.get(name, {}):
                 parameters[index, column] = float(table[name][key])
-        cti, scale, decay_px, limit = parameters[index]
+        cti, offset_scale, decay_px, offset_max_electron = parameters[index]
         for key, value, is_valid in (
             ("cti", cti, 0.0 <= cti < 1e-3),
-            ("offset_scale", scale, 0.0 <= scale < 0.1),
+            ("offset_scale", offset_scale, 0.0 <= offset_scale < 0.1),
             ("offset_decay_px", decay_px, 0.0 < decay_px < np.inf),
-            ("offset_max_electron", limit, 0.0 <= limit < np.inf),
+            ("offset_max_electron", offset_max_electron, 0.0 <= offset_max_electron < np.inf),
         ):
             if not is_valid:
                 raise PayloadError(f"serial CTI of amp {name}: {key} is {value}", amp=name, parameter=key)
@@ -59,33 +59,33 @@ def cti_parameters(table: Mapping[str, Mapping[str, float]], names: Sequence[str
 
 
 @kernel
-def _restore_row(row, n_before, cti, scale, keep, limit):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Undo both effects along one row, in the order of the read-out."""
+def _correct_row(row, n_first_shifts, cti, offset_scale, decay_factor, offset_max_electron):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+    """Undo both effects along one row, in readout order. The first pixel is shifted ``n_first_shifts`` times."""
     offset = 0.0
-    previous = 0.0
+    previous_charge = 0.0
     for x in range(row.shape[0]):
         charge = row[x] - offset
-        if scale > 0.0:
-            offset = max(scale * min(max(charge, 0.0), limit), offset * keep)
-        n_shifts = n_before + x
-        previous = (charge - (n_shifts - 1) * cti * previous) / (1.0 - n_shifts * cti)
-        row[x] = np.float32(previous)
+        if offset_scale > 0.0:
+            offset = max(offset_scale * min(max(charge, 0.0), offset_max_electron), offset * decay_factor)
+        n_shifts = n_first_shifts + x
+        previous_charge = (charge - (n_shifts - 1) * cti * previous_charge) / (1.0 - n_shifts * cti)
+        row[x] = np.float32(previous_charge)
 
 
 @kernel
-def _restore(image, placements, width, height, n_before, parameters):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _correct_amps(image, placements, width, height, n_first_shifts, parameters):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     for amp in range(placements.shape[0]):
-        cti, scale, decay_px, limit = parameters[amp]
-        if cti == 0.0 and scale == 0.0:
+        cti, offset_scale, decay_px, offset_max_electron = parameters[amp]
+        if cti == 0.0 and offset_scale == 0.0:
             continue
-        keep = np.exp(-1.0 / decay_px)
+        decay_factor = np.exp(-1.0 / decay_px)
         x0, y0, flip_x = placements[amp, 0], placements[amp, 1], placements[amp, 2]
         for y in range(y0, y0 + height):
             row = image[y, x0 : x0 + width]
             if flip_x:
-                _restore_row(row[::-1], n_before, cti, scale, keep, limit)
+                _correct_row(row[::-1], n_first_shifts, cti, offset_scale, decay_factor, offset_max_electron)
             else:
-                _restore_row(row, n_before, cti, scale, keep, limit)
+                _correct_row(row, n_first_shifts, cti, offset_scale, decay_factor, offset_max_electron)
 
 
 def correct_serial_cti(
@@ -112,4 +112,4 @@ def correct_serial_cti(
     parameters : ndarray of shape (n_amps, 4)
         As from `cti_parameters`.
     """
-    _restore(image, placements, width, height, float(n_prescan + 1), parameters)
+    _correct_amps(image, placements, width, height, float(n_prescan + 1), parameters)

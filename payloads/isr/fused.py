@@ -1,7 +1,8 @@
 """Fast instrument signature removal: measure the overscans, then correct all pixels in one pass.
 
-`payloads.isr.readout` first copies the counts into position, and `payloads.isr.kernels` implements the pass. Planes and
-buffers are reused for the next image. `payloads.isr.steps` does the same in numpy.
+The corrections are *fused*: one loop applies them all. `payloads.isr.readout` first copies the counts into position,
+and `payloads.isr.kernels` implements the loop. Planes and buffers are reused for the next image. `payloads.isr.steps`
+does the same in numpy.
 """
 
 import numpy as np
@@ -10,9 +11,14 @@ from numpy.typing import NDArray
 from payloads.array_pool import ArrayPool
 from payloads.isr.calib_rows import make_calib_rows
 from payloads.isr.inputs import AmpLayout, IsrInputs, IsrPlanes
-from payloads.isr.kernels import BLOCK, calibrate
-from payloads.isr.overscan import column_medians, level_parallel_rows, measure_serial, unmixing
-from payloads.isr.readout import ReadOut, parallel_shape, read_stack, serial_shape
+from payloads.isr.kernels import BIN_FACTOR, calibrate
+from payloads.isr.overscan import (
+    column_medians,
+    correct_parallel_rows,
+    make_decrosstalk_matrix,
+    measure_serial_overscan,
+)
+from payloads.isr.readout import Readout, parallel_shape, read_stack, serial_shape
 from payloads.isr.sorting import sorting_network
 from payloads.isr.steps import (
     GROW_SATURATED_PX,
@@ -22,7 +28,7 @@ from payloads.isr.steps import (
     image_median,
     parallel_levels,
 )
-from payloads.isr.trails import level_trailed_rows, measure_fading
+from payloads.isr.trails import fix_trailed_levels, measure_trail_excess
 from payloads.mask import NO_DATA
 from payloads.raw.bit_words import N_STREAMS
 from payloads.small_blocks import SIDE, SmallBlocks
@@ -40,26 +46,28 @@ def _readonly(values: NDArray | None, dtype: type, ndim: int) -> NDArray:  # typ
 class PlanePool(ArrayPool):
     """Planes and readout buffers that are reused once the previous image has released them."""
 
-    def take(self, layout: AmpLayout, raw_height: int, raw_width: int) -> tuple[IsrPlanes, ReadOut]:
+    def acquire(self, layout: AmpLayout, raw_height: int, raw_width: int) -> tuple[IsrPlanes, Readout]:
         """Return planes for one image, and the read-out buffers for them."""
         shape = (layout.height, layout.width)
         n_amps = len(layout.names)
         image = self.array("image", shape, np.float32)
-        small = shape[0] // SIDE, shape[1] // SIDE
+        block_grid_shape = shape[0] // SIDE, shape[1] // SIDE
         planes = IsrPlanes(
             image=image,
             mask=self.array("mask", shape, np.int32),
             variance=self.array("variance", shape, np.float32),
-            binned=np.empty((shape[0] // BLOCK, shape[1] // BLOCK), dtype=np.float32),
-            levels=np.empty((n_amps, raw_height), dtype=np.float32),
+            binned=np.empty((shape[0] // BIN_FACTOR, shape[1] // BIN_FACTOR), dtype=np.float32),
+            serial_levels=np.empty((n_amps, raw_height), dtype=np.float32),
             overscan_noise=np.empty(n_amps, dtype=np.float64),
             parallel_levels=np.empty((n_amps, layout.data.width), dtype=np.float32),
-            counts=np.empty((n_amps, 3), dtype=np.int64),
+            flag_counts=np.empty((n_amps, 3), dtype=np.int64),
             blocks=SmallBlocks(
-                image, self.array("means", small, np.float32), self.array("flagged blocks", small, np.uint8)
+                image,
+                self.array("means", block_grid_shape, np.float32),
+                self.array("flagged blocks", block_grid_shape, np.uint8),
             ),
         )
-        readout = ReadOut(
+        readout = Readout(
             counts=planes.image.view(np.int32),
             serial=self.array("serial", serial_shape(layout, raw_height), np.int32),
             parallel=self.array("parallel", parallel_shape(layout), np.int32),
@@ -75,119 +83,134 @@ def calibrate_stack(stack: NDArray[np.int32], inputs: IsrInputs) -> IsrPlanes:
     Parameters
     ----------
     stack : ndarray of shape (n_amps, raw_height, raw_width), int32, ADU
+        The untrimmed segments of the raw, one for each amplifier.
     """
-    planes, readout = PlanePool().take(inputs.layout, *stack.shape[1:])
+    planes, readout = PlanePool().acquire(inputs.layout, *stack.shape[1:])
     read_stack(stack, inputs.layout, readout)
     run_kernels(readout, inputs, planes)
     return planes
 
 
-def _measure_parallel(readout: ReadOut, inputs: IsrInputs, levels: NDArray[np.float32]) -> NDArray[np.float32]:
+def _measure_parallel(readout: Readout, inputs: IsrInputs, levels: NDArray[np.float32]) -> NDArray[np.float32]:
     """Return the parallel overscan level of every column."""
     layout, counts = inputs.layout, readout.counts
-    box = layout.data
-    y0, y1 = layout.parallel or (0, 0)
+    imaging_box = layout.data
+    y0, y1 = layout.parallel_rows or (0, 0)
     gain = _readonly(inputs.gain, np.float32, 1)
     rows = np.empty(readout.parallel.shape, dtype=np.float32)
-    unmix = unmixing(inputs.crosstalk, inputs.quadratic_crosstalk)
-    level_parallel_rows(readout.parallel, np.ascontiguousarray(levels[:, y0:y1]), gain, unmix, rows)
+    decrosstalk = make_decrosstalk_matrix(inputs.crosstalk, inputs.quadratic_crosstalk)
+    correct_parallel_rows(readout.parallel, np.ascontiguousarray(levels[:, y0:y1]), gain, decrosstalk, rows)
 
-    def imaging(amp: int) -> NDArray[np.int32]:
-        x0, top, _, flip_y = layout.placements[amp]
-        pixels = counts[top : top + box.height, x0 : x0 + box.width]
+    def imaging_pixels(amp: int) -> NDArray[np.int32]:
+        x0, amp_y0, _, flip_y = layout.placements[amp]
+        pixels = counts[amp_y0 : amp_y0 + imaging_box.height, x0 : x0 + imaging_box.width]
         return pixels[::-1] if flip_y else pixels
 
-    last = slice(box.height - min(GROW_SATURATED_PX, box.height), None)
-    data_levels = levels[:, box.y0 : box.y1]
+    last_row_slice = slice(imaging_box.height - min(GROW_SATURATED_PX, imaging_box.height), None)
+    data_levels = levels[:, imaging_box.y0 : imaging_box.y1]
     last_rows = np.stack(
-        [(imaging(amp)[last] - data_levels[amp, last, None]) * inputs.gain[amp] for amp in range(len(layout.names))]
+        [
+            (imaging_pixels(amp)[last_row_slice] - data_levels[amp, last_row_slice, None]) * inputs.gain[amp]
+            for amp in range(len(layout.names))
+        ]
     )
     return parallel_levels(
         rows,
         last_rows,
         gain=inputs.gain,
         saturation=inputs.saturation * inputs.gain,
-        image_median=lambda amp: image_median(imaging(amp), data_levels[amp], inputs.gain[amp]),
+        image_median=lambda amp: image_median(imaging_pixels(amp), data_levels[amp], inputs.gain[amp]),
         medians=column_medians,
     )
 
 
-def run_kernels(readout: ReadOut, inputs: IsrInputs, planes: IsrPlanes) -> None:
+def run_kernels(readout: Readout, inputs: IsrInputs, planes: IsrPlanes) -> None:
     """Remove the signature of one detector.
 
     Parameters
     ----------
     readout
-        Its counts, stored in the image plane of ``planes``.
+        The raw counts, which share their memory with the image plane of ``planes``.
     inputs
         Corrections to apply.
     planes
         Overwritten; C-contiguous.
     """
     layout = inputs.layout
-    box = layout.data
-    if inputs.serial_overscan and layout.serial is not None:
+    imaging_box = layout.data
+    if inputs.serial_overscan and layout.serial_columns is not None:
         network = sorting_network(readout.serial.shape[2])
-        # The fading needs the overscan in readout order, so it is measured before `measure_serial` sorts each row.
-        fading = measure_fading(readout.serial, axis=2).reshape(len(planes.levels), -1)[:, : readout.raw_height]
-        measure_serial(readout.serial, network, box.y0, box.y1, planes.levels, planes.overscan_noise)
-        level_trailed_rows(planes.levels, fading)
+        # Trailed charge is measured in readout order, so this must precede `measure_serial_overscan`, which sorts each row.
+        trail_excess = measure_trail_excess(readout.serial, axis=2).reshape(len(planes.serial_levels), -1)[
+            :, : readout.raw_height
+        ]
+        measure_serial_overscan(
+            readout.serial, network, imaging_box.y0, imaging_box.y1, planes.serial_levels, planes.overscan_noise
+        )
+        fix_trailed_levels(planes.serial_levels, trail_excess)
     else:
-        planes.levels[...] = 0.0
+        planes.serial_levels[...] = 0.0
         planes.overscan_noise[...] = np.nan
-    with_parallel = inputs.parallel_overscan and layout.parallel is not None
-    planes.parallel_levels[...] = _measure_parallel(readout, inputs, planes.levels) if with_parallel else 0.0
-    planes.counts[...] = 0
+    with_parallel = inputs.parallel_overscan and layout.parallel_rows is not None
+    planes.parallel_levels[...] = _measure_parallel(readout, inputs, planes.serial_levels) if with_parallel else 0.0
+    planes.flag_counts[...] = 0
     if not layout.covers_image:
         planes.mask[...] = NO_DATA
         planes.variance[...] = NO_DATA_VARIANCE
         blank_gaps(planes.image, layout)
-    electronics = np.stack(
-        [inputs.gain, np.float32(1) / inputs.photon_gain, inputs.noise_variance, inputs.saturation, inputs.suspect],
+    amp_parameters = np.stack(
+        [
+            inputs.gain,
+            np.float32(1) / inputs.electrons_per_unit,
+            inputs.noise_variance,
+            inputs.saturation,
+            inputs.suspect,
+        ],
         axis=1,
     ).astype(np.float32)
-    # A row of n pixels has at most this many long runs.
-    runs = np.empty((layout.height * (1 + layout.width // MAX_INTERPOLATED_PX), 3), dtype=np.int64)
-    curves = inputs.linearity
+    # Runs of masked pixels that are too long to interpolate. A row has at most 1 + width // MAX_INTERPOLATED_PX of them.
+    long_runs = np.empty((layout.height * (1 + layout.width // MAX_INTERPOLATED_PX), 3), dtype=np.int64)
+    splines = inputs.linearity
+    # A band is a group of amplifiers that fill the same detector rows.
     bands = layout.bands if layout.bands_are_disjoint and layout.covers_image else np.empty((0, 2), dtype=np.int64)
-    unmix = unmixing(inputs.crosstalk, inputs.quadratic_crosstalk)
+    decrosstalk = make_decrosstalk_matrix(inputs.crosstalk, inputs.quadratic_crosstalk)
     blocks = planes.blocks
     if blocks is not None:
         blocks.means[...] = 0.0
         blocks.flagged[...] = 0
-    n_runs = calibrate(  # type: ignore[no-untyped-call]  # its arguments are those of a kernel
+    n_long_runs = calibrate(  # type: ignore[no-untyped-call]  # its arguments are those of a kernel
         readout.counts,
-        np.ascontiguousarray(planes.levels[:, box.y0 : box.y1]),
+        np.ascontiguousarray(planes.serial_levels[:, imaging_box.y0 : imaging_box.y1]),
         _readonly(planes.parallel_levels if with_parallel else None, np.float32, 2),
         _readonly(layout.placements, np.int64, 2),
         np.lexsort((layout.placements[:, 0], layout.placements[:, 1])),
         bands,
-        np.array([box.width, box.height], dtype=np.int64),
-        electronics,
+        np.array([imaging_box.width, imaging_box.height], dtype=np.int64),
+        amp_parameters,
         np.int32(inputs.adc_max),
-        unmix,
-        _readonly(curves.knots if curves else None, np.float32, 2),
-        _readonly(curves.pieces if curves else None, np.float32, 3),
-        _readonly(curves.nearby if curves else None, np.int32, 2),
-        _readonly(curves.bins_per_unit if curves else None, np.float32, 1),
-        make_calib_rows(inputs.bias, neutral=0.0, row_width=box.width),
-        make_calib_rows(inputs.dark, neutral=0.0, row_width=box.width),
+        decrosstalk,
+        _readonly(splines.knots if splines else None, np.float32, 2),
+        _readonly(splines.pieces if splines else None, np.float32, 3),
+        _readonly(splines.piece_lookup if splines else None, np.int32, 2),
+        _readonly(splines.bins_per_unit if splines else None, np.float32, 1),
+        make_calib_rows(inputs.bias, neutral=0.0, row_width=imaging_box.width),
+        make_calib_rows(inputs.dark, neutral=0.0, row_width=imaging_box.width),
         np.float32(inputs.dark_scale),
         _readonly(inputs.defects, np.uint8, 2),
-        make_calib_rows(inputs.flat, neutral=1.0, row_width=box.width),
+        make_calib_rows(inputs.flat, neutral=1.0, row_width=imaging_box.width),
         _readonly(np.arange(layout.height) if inputs.calib_rows is None else inputs.calib_rows, np.int64, 1),
         inputs.interpolate,
         planes.image,
         planes.mask,
         planes.variance,
         planes.binned,
-        planes.counts,
-        runs,
+        planes.flag_counts,
+        long_runs,
         blocks.means if blocks else None,
         blocks.flagged if blocks else None,
     )
-    if n_runs:
-        fill_long_runs(planes, runs[:n_runs])
+    if n_long_runs:
+        fill_long_runs(planes, long_runs[:n_long_runs])
 
 
 def blank_gaps(image: NDArray[np.float32], layout: AmpLayout) -> None:

@@ -20,12 +20,14 @@ if TYPE_CHECKING:
     from payloads.isr.linearity import Linearity
     from payloads.small_blocks import SmallBlocks
 
-OVERSCAN_SKIP = 3
+OVERSCAN_SKIP_PX = 3
 """Number of columns (or rows) skipped at both ends of an overscan: deferred charge affects its start, and the edge of
 the next line its end.
 """
-MIN_OVERSCAN = 4
+MIN_OVERSCAN_PX = 4
 """Minimum number of pixels for the level of an overscan row. Narrow overscans skip fewer pixels at their ends."""
+SAT_COLUMN, SUSPECT_COLUMN, BAD_COLUMN = 0, 1, 2
+"""Columns of `IsrPlanes.flag_counts`."""
 
 
 def overscan_range(start: int, size: int) -> tuple[int, int]:
@@ -36,22 +38,22 @@ def overscan_range(start: int, size: int) -> tuple[int, int]:
     >>> overscan_range(512, 64), overscan_range(32, 6)
     ((515, 573), (33, 37))
     """
-    skip = max(0, min(OVERSCAN_SKIP, (size - MIN_OVERSCAN) // 2))
+    skip = max(0, min(OVERSCAN_SKIP_PX, (size - MIN_OVERSCAN_PX) // 2))
     return start + skip, start + size - skip
 
 
 @dataclass(frozen=True)
 class AmpLayout:
-    """Positions of the pixels of all amps, the same in every segment of a raw.
+    """Positions of the pixels of all amps, the same in every segment (one amplifier's untrimmed image) of a raw.
 
     Attributes
     ----------
     data
-        Imaging pixels in each segment.
-    serial
-        Overscan columns used, first and one past the last; None without overscan.
-    parallel
-        Overscan rows used.
+        Box of the imaging pixels in each segment.
+    serial_columns
+        The serial overscan columns that are used, first and one past the last; None without overscan.
+    parallel_rows
+        The parallel overscan rows that are used, in the same form.
     placements : ndarray of shape (n_amps, 4), int64
         Placement of each amp: x0, y0 in the trimmed image, flip_x, flip_y.
     bands : ndarray of shape (n_bands, 2), int64
@@ -62,8 +64,8 @@ class AmpLayout:
 
     names: tuple[str, ...]
     data: Box
-    serial: tuple[int, int] | None
-    parallel: tuple[int, int] | None
+    serial_columns: tuple[int, int] | None
+    parallel_rows: tuple[int, int] | None
     placements: NDArray[np.int64]
     bands: NDArray[np.int64]
     height: int
@@ -112,8 +114,8 @@ def make_amp_layout(amps: tuple[Amp, ...], *, height: int, width: int) -> AmpLay
     return AmpLayout(
         names=tuple(amp.name for amp in amps),
         data=first.data,
-        serial=overscan_range(serial.x0, serial.width) if serial else None,
-        parallel=overscan_range(parallel.y0, parallel.height) if parallel else None,
+        serial_columns=overscan_range(serial.x0, serial.width) if serial else None,
+        parallel_rows=overscan_range(parallel.y0, parallel.height) if parallel else None,
         placements=placements,
         bands=np.array(sorted({(amp.trimmed.y0, amp.flip_y) for amp in amps}), dtype=np.int64),
         height=height,
@@ -129,11 +131,12 @@ class IsrInputs:
     ----------
     gain : ndarray of shape (n_amps,), float32, electron/ADU
         Ones leave the image in ADU.
-    photon_gain : ndarray of shape (n_amps,), float32
-        Electron per unit of the image: 1 where `gain` was applied.
+    electrons_per_unit : ndarray of shape (n_amps,), float32
+        Electrons per unit of the resulting image: 1 if it is in electron, the amplifier's gain if it stays in ADU.
     noise_variance : ndarray of shape (n_amps,), float32, unit squared
         Read noise squared, with the calibs' own variance.
     saturation, suspect : ndarray of shape (n_amps,), float32, ADU above bias
+        The levels above which a pixel is flagged SAT and SUSPECT.
     adc_max
         Maximum count of the converter [ADU]. Such pixels are saturated regardless of the overscan.
     crosstalk : ndarray of shape (n_amps, n_amps), float32
@@ -148,14 +151,15 @@ class IsrInputs:
     defects : ndarray of shape (height, width), uint8
         Nonzero is bad.
     calib_rows : ndarray of shape (n_rows,)
-        For each row of the image, its row in bias, dark, flat and defects. None unless the image consists of strips.
+        For each row of the image, its row in bias, dark, flat and defects. None unless the image consists of only some
+        strips of the detector's rows (`payloads.row_strips`).
     interpolate
         Whether pixels without a value are interpolated from their neighbours in the row.
     """
 
     layout: AmpLayout
     gain: NDArray[np.float32]
-    photon_gain: NDArray[np.float32]
+    electrons_per_unit: NDArray[np.float32]
     noise_variance: NDArray[np.float32]
     saturation: NDArray[np.float32]
     suspect: NDArray[np.float32]
@@ -178,8 +182,10 @@ class IsrInputs:
         if self.calib_rows is None:
             return self
         planes = {"bias": self.bias, "dark": self.dark, "flat": self.flat, "defects": self.defects}
-        cut: dict[str, Any] = {name: plane[self.calib_rows] for name, plane in planes.items() if plane is not None}
-        return replace(self, calib_rows=None, **cut)
+        cut_calibs: dict[str, Any] = {
+            name: plane[self.calib_rows] for name, plane in planes.items() if plane is not None
+        }
+        return replace(self, calib_rows=None, **cut_calibs)
 
 
 @dataclass
@@ -191,26 +197,26 @@ class IsrPlanes:
     image, variance : ndarray of shape (height, width), float32
     mask : ndarray of shape (height, width), int32
     binned : ndarray of shape (height // 8, width // 8), float32
-    levels : ndarray of shape (n_amps, raw_height), float32, ADU
+    serial_levels : ndarray of shape (n_amps, raw_height), float32, ADU
         Serial overscan level of every row; zeros if it was not subtracted.
     overscan_noise : ndarray of shape (n_amps,), float64, ADU
         Clipped scatter of the overscan about its row levels; NaN without overscan.
     parallel_levels : ndarray of shape (n_amps, data_width), float32
         Level subtracted from every column.
-    counts : ndarray of shape (n_amps, 3), int64
-        Number of pixels SAT, SUSPECT and BAD of every amp, before saturation is grown.
+    flag_counts : ndarray of shape (n_amps, 3), int64
+        Number of SAT, SUSPECT and BAD pixels of every amp, before the saturation mask is dilated.
     blocks
-        Means of small blocks; None if they were not made, or if the image has changed.
+        Means of blocks of 4x4 pixels; None if they were not computed, or if the image has changed since.
     """
 
     image: NDArray[np.float32]
     mask: NDArray[np.int32]
     variance: NDArray[np.float32]
     binned: NDArray[np.float32]
-    levels: NDArray[np.float32]
+    serial_levels: NDArray[np.float32]
     overscan_noise: NDArray[np.float64]
     parallel_levels: NDArray[np.float32]
-    counts: NDArray[np.int64]
+    flag_counts: NDArray[np.int64]
     blocks: "SmallBlocks | None" = None
 
 
@@ -223,11 +229,11 @@ def crosstalk_matrix(table: Mapping[str, Mapping[str, float]], names: tuple[str,
         Raised, naming the amps, for a coefficient that is not a number.
     """
     matrix = np.zeros((len(names), len(names)), dtype=np.float32)
-    for target, name in enumerate(names):
-        for source, other in enumerate(names):
+    for target, target_name in enumerate(names):
+        for source, source_name in enumerate(names):
             if source != target:
-                matrix[target, source] = table.get(name, {}).get(other, 0.0)
+                matrix[target, source] = table.get(target_name, {}).get(source_name, 0.0)
                 if not np.isfinite(matrix[target, source]):
-                    message = f"crosstalk of {other} into {name} is {table[name][other]}"
-                    raise PayloadError(message, amp=name)
+                    message = f"crosstalk of {source_name} into {target_name} is {table[target_name][source_name]}"
+                    raise PayloadError(message, amp=target_name)
     return matrix

@@ -1,7 +1,7 @@
 """Multiply a small matrix with rows of pixels in compiled kernels, for the crosstalk correction.
 
 BLAS is designed for large matrices and takes three times as long for one of 16 by 16. Here, a tile of the result stays
-in the processor's registers until all sources are added.
+in the processor's registers until the contributions of all source amplifiers are added.
 """
 
 from typing import Any
@@ -16,7 +16,7 @@ from payloads.kernel import kernel
 TILE_ROWS, TILE_COLUMNS = 4, 24
 """Size of a tile: its sums use twelve of the sixteen registers. With more, some would have to be stored in memory."""
 
-_EIGHT = ir.VectorType(ir.FloatType(), 8)
+_VECTOR_TYPE = ir.VectorType(ir.FloatType(), 8)
 
 
 @intrinsic
@@ -34,11 +34,11 @@ def _multiply_tile(typingctx, matrix, row, values, column, out):  # type: ignore
             cgutils.unpack_tuple(builder, matrix.shape)[1],
             cgutils.unpack_tuple(builder, values.shape)[1],
         )
-        parts = range(0, TILE_COLUMNS, 8)
+        vector_starts = range(0, TILE_COLUMNS, 8)
         sums = {
-            (y, x): cgutils.alloca_once_value(builder, ir.Constant(_EIGHT, [0.0] * 8))
+            (y, x): cgutils.alloca_once_value(builder, ir.Constant(_VECTOR_TYPE, [0.0] * 8))
             for y in range(TILE_ROWS)
-            for x in parts
+            for x in vector_starts
         }
 
         def address(array: Any, y: Any, x: int) -> Any:
@@ -46,21 +46,23 @@ def _multiply_tile(typingctx, matrix, row, values, column, out):  # type: ignore
 
         with cgutils.for_range(builder, n_sources, intp=int64_type) as loop:
             pixels = {}
-            for x in parts:
-                pixels[x] = builder.load(builder.bitcast(address(values, loop.index, x), _EIGHT.as_pointer()))
+            for x in vector_starts:
+                pixels[x] = builder.load(builder.bitcast(address(values, loop.index, x), _VECTOR_TYPE.as_pointer()))
                 pixels[x].align = 4
             for y in range(TILE_ROWS):
                 index = builder.add(builder.mul(builder.add(row, int64_type(y)), n_sources), loop.index)
                 first = builder.insert_element(
-                    ir.Constant(_EIGHT, ir.Undefined), builder.load(builder.gep(matrix.data, [index])), int32_type(0)
+                    ir.Constant(_VECTOR_TYPE, ir.Undefined),
+                    builder.load(builder.gep(matrix.data, [index])),
+                    int32_type(0),
                 )
                 factor = builder.shuffle_vector(first, first, ir.Constant(ir.VectorType(int32_type, 8), [0] * 8))
-                for x in parts:
+                for x in vector_starts:
                     product = builder.fmul(factor, pixels[x], flags=("contract",))
                     total = builder.fadd(builder.load(sums[y, x]), product, flags=("contract",))
                     builder.store(total, sums[y, x])
         for (y, x), total in sums.items():
-            target = builder.bitcast(address(out, builder.add(row, int64_type(y)), x), _EIGHT.as_pointer())
+            target = builder.bitcast(address(out, builder.add(row, int64_type(y)), x), _VECTOR_TYPE.as_pointer())
             builder.store(builder.load(total), target).align = 4
         return context.get_dummy_value()
 

@@ -1,4 +1,4 @@
-"""Optional steps after the fused pass: deferred charge, brighter-fatter, cosmic rays, and stability of the levels.
+"""Optional steps after the main ISR pass: deferred charge, brighter-fatter, cosmic rays, and bias level stability.
 
 The first two need the charge as it was in the silicon. The flat and dark corrections are therefore undone before them
 and applied again afterwards, as in lsst.ip.isr. This costs extra passes over the image only if these steps are
@@ -17,14 +17,14 @@ from payloads.isr.brighter_fatter import BrighterFatterConfig, BrighterFatterWor
 from payloads.isr.cosmic_rays import CosmicRayConfig, find_cosmic_rays
 from payloads.isr.cti import correct_serial_cti, cti_parameters
 from payloads.isr.inputs import IsrInputs, IsrPlanes
-from payloads.isr.stability import correlate_levels, find_bias_shifts, without_drift
+from payloads.isr.stability import correlate_levels, drop_shifts_from_drift, find_bias_shifts
 from payloads.kernel import kernel
 from payloads.plugin import Frame, PayloadConfig
 from payloads.quantiles import median
 
 
 class OptionalSteps(PayloadConfig):
-    """Selection and settings of these steps; part of the configuration of payload ``isr``."""
+    """Selection and settings of the optional ISR steps; part of the configuration of payload ``isr``."""
 
     serial_cti: bool = Field(default=False, description="Correct deferred charge with the calib serial_cti.")
     brighter_fatter: bool = Field(
@@ -43,7 +43,7 @@ class OptionalWorkspace:
 
 
 @kernel
-def _put_back(image, flat, dark, dark_scale):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _undo_dark_and_flat(image, flat, dark, dark_scale):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     """Undo flat and dark: multiply, then add. Arguments of shape (0, 0) are left out."""
     for y in range(image.shape[0]):
         for x in range(image.shape[1]):
@@ -54,7 +54,7 @@ def _put_back(image, flat, dark, dark_scale):  # type: ignore[no-untyped-def] # 
 
 
 @kernel
-def _apply_calibs(image, flat, dark, dark_scale):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _apply_dark_and_flat(image, flat, dark, dark_scale):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     """Subtract dark, divide by flat."""
     for y in range(image.shape[0]):
         for x in range(image.shape[1]):
@@ -71,35 +71,35 @@ def _readonly_plane(values: NDArray[np.float32] | CalibPixels | None) -> NDArray
     return view
 
 
-def _measure_stability(frame: Frame, inputs: IsrInputs, planes: IsrPlanes, excluded: Container[str]) -> None:
+def _measure_stability(frame: Frame, inputs: IsrInputs, planes: IsrPlanes, excluded_amps: Container[str]) -> None:
     """Add each amp's bias shifts and its strongest correlation with another amp; None without overscan."""
     layout = inputs.layout
-    has_levels = inputs.serial_overscan and layout.serial is not None
-    levels = planes.levels[:, layout.data.y0 : layout.data.y1]
+    has_levels = inputs.serial_overscan and layout.serial_columns is not None
+    levels = planes.serial_levels[:, layout.data.y0 : layout.data.y1]
     correlation = np.full((len(layout.names), len(layout.names)), np.nan)
     if has_levels:
         correlation = np.abs(correlate_levels(levels))
         np.fill_diagonal(correlation, np.nan)
-        is_excluded = np.array([name in excluded for name in layout.names])
+        is_excluded = np.array([name in excluded_amps for name in layout.names])
         correlation[is_excluded] = correlation[:, is_excluded] = np.nan
     n_shifts = 0
     shifts_by_amp = find_bias_shifts(levels) if has_levels else []
     if frame.strips is not None:
-        shifts_by_amp = [without_drift(shifts, frame.strips.strip_height) for shifts in shifts_by_amp]
+        shifts_by_amp = [drop_shifts_from_drift(shifts, frame.strips.strip_height) for shifts in shifts_by_amp]
     for index, name in enumerate(layout.names):
-        is_measured = has_levels and name not in excluded
+        is_measured = has_levels and name not in excluded_amps
         shifts = shifts_by_amp[index] if is_measured else []
         n_shifts += len(shifts)
-        largest = max(shifts, key=lambda shift: abs(shift.size_adu), default=None)
-        finite = correlation[index][np.isfinite(correlation[index])]
+        largest_shift = max(shifts, key=lambda shift: abs(shift.size_adu), default=None)
+        finite_correlations = correlation[index][np.isfinite(correlation[index])]
         frame.amps.setdefault(name, {}).update(
             n_bias_shifts=len(shifts) if is_measured else None,
-            bias_shift_adu=largest.size_adu if largest else None,
-            level_correlation_max=float(finite.max()) if len(finite) else None,
+            bias_shift_adu=largest_shift.size_adu if largest_shift else None,
+            level_correlation_max=float(finite_correlations.max()) if len(finite_correlations) else None,
         )
-    finite = correlation[np.isfinite(correlation)]
+    finite_correlations = correlation[np.isfinite(correlation)]
     frame.metrics["n_bias_shifts"] = n_shifts if has_levels else None
-    frame.metrics["level_correlation_max"] = float(finite.max()) if len(finite) else None
+    frame.metrics["level_correlation_max"] = float(finite_correlations.max()) if len(finite_correlations) else None
 
 
 def apply_optional_steps(
@@ -118,9 +118,9 @@ def apply_optional_steps(
     frame
         Provides camera, unit and calibs; its planes are not used.
     inputs
-        Inputs of the fused pass.
+        Inputs of the main ISR pass (`payloads.isr.fused`).
     planes
-        Its result, changed in place. The binned image is updated too.
+        The result of that pass, changed in place. The binned image is updated too.
     excluded
         Excluded amps, which are not measured.
 
@@ -130,14 +130,18 @@ def apply_optional_steps(
         Raised for a calib with invalid values.
     """
     _measure_stability(frame, inputs, planes, excluded)
-    is_charge = frame.unit == "electron"
-    kernel = frame.calibs.get("brighter_fatter") if steps.brighter_fatter and is_charge else None
-    serial_cti_calib = frame.calibs.get("serial_cti") if steps.serial_cti and is_charge else None
+    is_in_electrons = frame.unit == "electron"
+    brighter_fatter_calib = frame.calibs.get("brighter_fatter") if steps.brighter_fatter and is_in_electrons else None
+    serial_cti_calib = frame.calibs.get("serial_cti") if steps.serial_cti and is_in_electrons else None
     layout = inputs.layout
-    if kernel is not None or serial_cti_calib is not None:
-        cut = inputs.with_calibs_cut_to_strips()
-        flat, dark, dark_scale = _readonly_plane(cut.flat), _readonly_plane(cut.dark), np.float32(inputs.dark_scale)
-        _put_back(planes.image, flat, dark, dark_scale)
+    if brighter_fatter_calib is not None or serial_cti_calib is not None:
+        strip_inputs = inputs.with_calibs_cut_to_strips()
+        flat, dark, dark_scale = (
+            _readonly_plane(strip_inputs.flat),
+            _readonly_plane(strip_inputs.dark),
+            np.float32(inputs.dark_scale),
+        )
+        _undo_dark_and_flat(planes.image, flat, dark, dark_scale)
         if serial_cti_calib is not None:
             correct_serial_cti(
                 planes.image,
@@ -149,19 +153,19 @@ def apply_optional_steps(
             )
             frame.calib_ids["serial_cti"] = serial_cti_calib.calib_id
             frame.applied.append("serial_cti")
-        if kernel is not None:
+        if brighter_fatter_calib is not None:
             correction = correct_brighter_fatter(
                 planes.image,
-                kernel.image,
+                brighter_fatter_calib.image,
                 config=steps.brighter_fatter_limits,
                 workspace=workspace.brighter_fatter,
             )
             if not correction.has_diverged:
-                frame.calib_ids["brighter_fatter"] = kernel.calib_id
+                frame.calib_ids["brighter_fatter"] = brighter_fatter_calib.calib_id
                 frame.applied.append("brighter_fatter")
             frame.metrics["brighter_fatter_iterations"] = correction.n_iterations
             frame.metrics["brighter_fatter_converged"] = correction.has_converged
-        _apply_calibs(planes.image, flat, dark, dark_scale)
+        _apply_dark_and_flat(planes.image, flat, dark, dark_scale)
         planes.blocks = None
     if steps.cosmic_rays:
         rays = find_cosmic_rays(
@@ -169,20 +173,22 @@ def apply_optional_steps(
             planes.variance,
             planes.mask,
             pixel_scale_arcsec=frame.camera.plate_scale_arcsec_per_mm * frame.detector.pixel_mm,
-            per_photon=median(1.0 / inputs.photon_gain),
+            variance_per_unit=median(1.0 / inputs.electrons_per_unit),
             config=steps.cosmic_ray_search,
         )
         if planes.blocks is not None:
-            planes.blocks.flag_pixels(rays.places)
-        if not rays.too_many:
+            planes.blocks.flag_pixels(rays.pixels_yx)
+        if not rays.has_too_many_hits:
             frame.applied.append("cosmic_rays")
-        frame.metrics["n_cosmic_rays"] = None if rays.too_many else rays.n_rays
-        frame.metrics["n_cosmic_ray_px"] = None if rays.too_many else rays.n_pixels
+        frame.metrics["n_cosmic_rays"] = None if rays.has_too_many_hits else rays.n_rays
+        frame.metrics["n_cosmic_ray_px"] = None if rays.has_too_many_hits else rays.n_pixels
     is_changed = (
-        kernel is not None or serial_cti_calib is not None or (steps.cosmic_rays and steps.cosmic_ray_search.repair)
+        brighter_fatter_calib is not None
+        or serial_cti_calib is not None
+        or (steps.cosmic_rays and steps.cosmic_ray_search.repair)
     )
     if is_changed:
         height, width = planes.binned.shape
-        rows = planes.image[: 8 * height].reshape(height, 8, -1).sum(axis=1, dtype=np.float32)
-        planes.binned[...] = rows[:, : 8 * width].reshape(height, width, 8).sum(axis=2, dtype=np.float32)
+        row_sums = planes.image[: 8 * height].reshape(height, 8, -1).sum(axis=1, dtype=np.float32)
+        planes.binned[...] = row_sums[:, : 8 * width].reshape(height, width, 8).sum(axis=2, dtype=np.float32)
         planes.binned /= np.float32(64)

@@ -26,16 +26,16 @@ because each addition must wait for the previous one."""
 N_COLUMNS_PER_SORT = 64
 """Number of columns sorted together, few enough to fit into the first-level cache."""
 
-BEYOND = 1 << 40
-"""Sentinel for twice the level of a row, which puts its residuals outside the histogram."""
+EXCLUDED_ROW_LEVEL = 1 << 40
+"""Used in place of a row's doubled level to exclude the row: it puts the residuals outside the histogram."""
 
 _clipped_moments = kernel(clipped_moments_of_histogram)
 
 
 @kernel(allocates=False)
-def _quantile(column, first, last, quarter):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _quartile(column, first, last, quartile):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     """Return a quartile (1, 2, 3) of ascending ``column[first:last]``, linearly interpolated as numpy does."""
-    position = (last - first - 1) * quarter
+    position = (last - first - 1) * quartile
     rank = position // 4
     below = column[first + rank]
     above = column[min(first + rank + 1, last - 1)]
@@ -43,28 +43,28 @@ def _quantile(column, first, last, quarter):  # type: ignore[no-untyped-def] # n
 
 
 @kernel(allocates=False)
-def _sigma(column, first, last):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    return SIGMA_PER_IQR * (_quantile(column, first, last, 3) - _quantile(column, first, last, 1))
+def _sigma_from_iqr(column, first, last):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+    return SIGMA_PER_IQR * (_quartile(column, first, last, 3) - _quartile(column, first, last, 1))
 
 
 @kernel(allocates=False)
-def _narrow(column, first, last, centre, reach):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Return the range of an ascending column within reach of a centre."""
-    while first < last and abs(column[first] - centre) > reach:
+def _clip_range(column, first, last, centre, max_distance):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+    """Narrow ``first:last`` to the values of an ascending column that are within ``max_distance`` of ``centre``."""
+    while first < last and abs(column[first] - centre) > max_distance:
         first += 1
-    while first < last and abs(column[last - 1] - centre) > reach:
+    while first < last and abs(column[last - 1] - centre) > max_distance:
         last -= 1
     return first, last
 
 
 @kernel
-def measure_serial(serial, network, y0, y1, levels, noise):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+def measure_serial_overscan(serial, network, y0, y1, levels, noise):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
     """Measure every row's level and every amp's overscan noise; see `payloads.isr.steps.serial_levels`.
 
     Parameters
     ----------
-    serial : ndarray of shape (n_amps, n_blocks, n_columns, LANES), int32, ADU
-        As in `payloads.isr.readout.ReadOut`. Each row is sorted in place.
+    serial : ndarray of shape (n_amps, n_blocks, n_columns, ROWS_PER_SORT), int32, ADU
+        As in `payloads.isr.readout.Readout`. Each row is sorted in place.
     network : ndarray of shape (n_pairs, 2), int64
         `payloads.isr.sorting.sorting_network` for ``n_columns``.
     y0, y1 : int
@@ -79,71 +79,73 @@ def measure_serial(serial, network, y0, y1, levels, noise):  # type: ignore[no-u
     medians = np.empty(height, dtype=np.float64)
     sigmas = np.empty(height, dtype=np.float64)
     scratch = np.empty(height, dtype=np.float64)
-    nearby = np.empty(2 * N_FILL_ROWS + 1, dtype=np.float64)
-    twice = np.empty(lanes, dtype=np.int64)
-    residuals = np.empty((N_HISTOGRAMS, 4 * MAX_RESIDUAL_ADU + 1), dtype=np.int64)
+    neighbour_levels = np.empty(2 * N_FILL_ROWS + 1, dtype=np.float64)
+    doubled_levels = np.empty(lanes, dtype=np.int64)
+    histograms = np.empty((N_HISTOGRAMS, 4 * MAX_RESIDUAL_ADU + 1), dtype=np.int64)
     for amp in range(n_amps):
         for block in range(n_blocks):
             sort_columns(serial[amp, block], network)
         for y in range(height):
             column = serial[amp, y // lanes, :, y % lanes]
-            medians[y] = _quantile(column, 0, n, 2)
+            medians[y] = _quartile(column, 0, n, 2)
             scratch[y] = medians[y]
-            sigmas[y] = _sigma(column, 0, n)
-        overall = median(scratch)
+            sigmas[y] = _sigma_from_iqr(column, 0, n)
+        amp_level = median(scratch)
         for y in range(height):
             column = serial[amp, y // lanes, :, y % lanes]
-            if column[0] < overall - MAX_DEVIATION_ADU or column[n - 1] > overall + MAX_DEVIATION_ADU:
-                first, last = _narrow(column, 0, n, overall, MAX_DEVIATION_ADU)
-                medians[y] = _quantile(column, first, last, 2) if first < last else np.nan
-                sigmas[y] = _sigma(column, first, last) if first < last else np.nan
+            if column[0] < amp_level - MAX_DEVIATION_ADU or column[n - 1] > amp_level + MAX_DEVIATION_ADU:
+                first, last = _clip_range(column, 0, n, amp_level, MAX_DEVIATION_ADU)
+                medians[y] = _quartile(column, first, last, 2) if first < last else np.nan
+                sigmas[y] = _sigma_from_iqr(column, first, last) if first < last else np.nan
         n_valid = 0
         for y in range(height):
             if not np.isnan(sigmas[y]):
                 scratch[n_valid] = sigmas[y]
                 n_valid += 1
-        usual = median(scratch[:n_valid]) if n_valid > 0 else np.nan
+        typical_sigma = median(scratch[:n_valid]) if n_valid > 0 else np.nan
         for y in range(height):
             column = serial[amp, y // lanes, :, y % lanes]
             level = medians[y]
             levels[amp, y] = level
             if np.isnan(level):
                 continue
-            reach = 3.0 * (usual if sigmas[y] > 2.0 * usual else sigmas[y])
-            if column[0] < level - reach or column[n - 1] > level + reach:
-                first, last = _narrow(column, 0, n, overall, MAX_DEVIATION_ADU)
-                first, last = _narrow(column, first, last, level, reach)
+            max_distance = 3.0 * (typical_sigma if sigmas[y] > 2.0 * typical_sigma else sigmas[y])
+            if column[0] < level - max_distance or column[n - 1] > level + max_distance:
+                first, last = _clip_range(column, 0, n, amp_level, MAX_DEVIATION_ADU)
+                first, last = _clip_range(column, first, last, level, max_distance)
                 if first < last:
-                    levels[amp, y] = _quantile(column, first, last, 2)
+                    levels[amp, y] = _quartile(column, first, last, 2)
         for y in range(height):
             if np.isnan(medians[y]):
-                total = 0
+                n_neighbours = 0
                 for other in range(max(0, y - N_FILL_ROWS), min(height, y + N_FILL_ROWS + 1)):
                     if not np.isnan(medians[other]):
-                        nearby[total] = levels[amp, other]
-                        total += 1
-                if total > 0:
-                    levels[amp, y] = median(nearby[:total])
-        residuals[:] = 0
+                        neighbour_levels[n_neighbours] = levels[amp, other]
+                        n_neighbours += 1
+                if n_neighbours > 0:
+                    levels[amp, y] = median(neighbour_levels[:n_neighbours])
+        histograms[:] = 0
         for block in range(n_blocks):
             for lane in range(lanes):
                 y = block * lanes + lane
                 is_counted = y0 <= y < y1 and not np.isnan(levels[amp, y])
-                twice[lane] = np.int64(np.rint(2.0 * levels[amp, y])) if is_counted else BEYOND
+                doubled_levels[lane] = np.int64(np.rint(2.0 * levels[amp, y])) if is_counted else EXCLUDED_ROW_LEVEL
             for x in range(n):
                 values = serial[amp, block, x]
                 for lane in range(lanes):
                     # Levels are multiples of a half, so twice a residual is an integer.
-                    position = 2 * np.int64(values[lane]) - twice[lane] + 2 * MAX_RESIDUAL_ADU
-                    if 0 <= position < residuals.shape[1]:
-                        residuals[lane % N_HISTOGRAMS, position] += 1
+                    position = 2 * np.int64(values[lane]) - doubled_levels[lane] + 2 * MAX_RESIDUAL_ADU
+                    if 0 <= position < histograms.shape[1]:
+                        histograms[lane % N_HISTOGRAMS, position] += 1
         for other in range(1, N_HISTOGRAMS):
-            for count in range(residuals.shape[1]):
-                residuals[0, count] += residuals[other, count]
-        noise[amp] = 0.5 * _clipped_moments(residuals[0])[1]
+            for bin_index in range(histograms.shape[1]):
+                histograms[0, bin_index] += histograms[other, bin_index]
+        noise[amp] = 0.5 * _clipped_moments(histograms[0])[1]
 
 
-def unmixing(crosstalk: NDArray[np.float32] | None, quadratic: NDArray[np.float32] | None) -> NDArray[np.float32]:
+def make_decrosstalk_matrix(
+    crosstalk: NDArray[np.float32] | None, quadratic: NDArray[np.float32] | None
+) -> NDArray[np.float32]:
     """Return the matrix that removes crosstalk: identity minus the coefficients; empty without crosstalk.
 
     With quadratic crosstalk it is twice as wide: the second half of its columns multiplies the squared signals.
@@ -152,20 +154,20 @@ def unmixing(crosstalk: NDArray[np.float32] | None, quadratic: NDArray[np.float3
         return np.empty((0, 0), dtype=np.float32)
     n_amps = len(quadratic if crosstalk is None else crosstalk)  # type: ignore[arg-type] # at least one is not None
     linear = np.eye(n_amps) - (0.0 if crosstalk is None else crosstalk)
-    both = linear if quadratic is None else np.hstack([linear, -quadratic])
-    return np.ascontiguousarray(both, dtype=np.float32)
+    matrix = linear if quadratic is None else np.hstack([linear, -quadratic])
+    return np.ascontiguousarray(matrix, dtype=np.float32)
 
 
 @kernel(allocates=False)
-def unmix_row(unmix, signal, levels, corrected):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+def remove_crosstalk_from_row(decrosstalk, signal, levels, corrected):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
     """Remove crosstalk from one row of all amps.
 
     Parameters
     ----------
-    unmix : ndarray of shape (n_amps, n_amps or 2 n_amps), float32
-        As from `unmixing`.
+    decrosstalk : ndarray of shape (n_amps, n_amps or 2 n_amps), float32
+        As from `make_decrosstalk_matrix`.
     signal : ndarray of shape (n_amps or 2 n_amps, width), float32
-        The amps' signals; changed.
+        The amps' signals. With quadratic crosstalk, the second half is overwritten with their squares.
     levels : ndarray of shape (n_amps,), float32
         Levels of this row; NaN if unknown. That amp's signal is then NaN too, but must not make the others NaN.
     corrected : ndarray of shape (n_amps, width), float32
@@ -175,46 +177,49 @@ def unmix_row(unmix, signal, levels, corrected):  # type: ignore[no-untyped-def]
     for amp in range(n_amps):
         if np.isnan(levels[amp]):
             signal[amp, :] = np.float32(0)
-        if unmix.shape[1] > n_amps:
-            line, square = signal[amp], signal[n_amps + amp]
-            for x in range(line.shape[0]):
-                square[x] = line[x] * line[x]
-    multiply(unmix, signal, corrected)
+        if decrosstalk.shape[1] > n_amps:
+            signal_row, square = signal[amp], signal[n_amps + amp]
+            for x in range(signal_row.shape[0]):
+                square[x] = signal_row[x] * signal_row[x]
+    multiply(decrosstalk, signal, corrected)
     for amp in range(n_amps):
         if np.isnan(levels[amp]):
             corrected[amp, :] = np.float32(np.nan)
 
 
 @kernel
-def level_parallel_rows(parallel, levels, gain, unmix, rows):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+def correct_parallel_rows(parallel, levels, gain, decrosstalk, rows):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
     """Fill ``rows[amp, y, x]`` with the parallel overscan: levels subtracted, in the image's unit, without crosstalk.
 
     Parameters
     ----------
     parallel : ndarray of shape (n_amps, n_rows, width), int32, ADU
     levels : ndarray of shape (n_amps, n_rows), float32, ADU
-    unmix : ndarray of shape (n_amps, n_amps or 2 n_amps), float32
-        As from `unmixing`; of shape (0, 0) for no crosstalk.
+    decrosstalk : ndarray of shape (n_amps, n_amps or 2 n_amps), float32
+        As from `make_decrosstalk_matrix`; of shape (0, 0) for no crosstalk.
     """
     n_amps, n_rows, width = rows.shape
-    signal = np.empty((max(n_amps, unmix.shape[1]), width), dtype=np.float32)
+    signal = np.empty((max(n_amps, decrosstalk.shape[1]), width), dtype=np.float32)
     corrected = np.empty((n_amps, width), dtype=np.float32)
     for y in range(n_rows):
         for amp in range(n_amps):
-            line, counts = signal[amp], parallel[amp, y]
+            signal_row, counts = signal[amp], parallel[amp, y]
             level, scale = levels[amp, y], gain[amp]
             for x in range(width):
-                line[x] = (np.float32(counts[x]) - level) * scale
-        if unmix.shape[0] > 0:
-            unmix_row(unmix, signal, levels[:, y], corrected)
+                signal_row[x] = (np.float32(counts[x]) - level) * scale
+        if decrosstalk.shape[0] > 0:
+            remove_crosstalk_from_row(decrosstalk, signal, levels[:, y], corrected)
         for amp in range(n_amps):
             for x in range(width):
-                rows[amp, y, x] = corrected[amp, x] if unmix.shape[0] > 0 else signal[amp, x]
+                rows[amp, y, x] = corrected[amp, x] if decrosstalk.shape[0] > 0 else signal[amp, x]
 
 
 @kernel(allocates=False)
 def _find_middle(bits, network, block, middle):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Fill the two middle values of each column, as integers in the order of the floats with these bits."""
+    """Fill ``middle`` with the two middle values of each column.
+
+    ``bits`` are floats viewed as integers. They are mapped to integers that sort in the same order as the floats.
+    """
     n_amps, n_rows, width = bits.shape
     for amp in range(n_amps):
         for first in range(0, width, block.shape[1]):
@@ -237,7 +242,7 @@ def column_medians(pixels: NDArray[np.float32]) -> NDArray[np.float32]:
     pixels : ndarray of shape (..., n_rows, width), float32
         The result for a column with a pixel that is not finite is undefined.
     """
-    *others, n_rows, width = pixels.shape
+    *leading_shape, n_rows, width = pixels.shape
     rows = np.ascontiguousarray(pixels).reshape(-1, n_rows, width)
     middle = np.empty((2, len(rows), width), dtype=np.int32)
     # Integers are sorted three times as fast as floats.
@@ -245,4 +250,4 @@ def column_medians(pixels: NDArray[np.float32]) -> NDArray[np.float32]:
         rows.view(np.int32), sorting_network(n_rows), np.zeros((n_rows, N_COLUMNS_PER_SORT), dtype=np.int32), middle
     )
     lower, upper = (middle ^ ((middle >> 31) & 0x7FFFFFFF)).view(np.float32)
-    return np.asarray((lower + upper) * np.float32(0.5)).reshape(*others, width)
+    return np.asarray((lower + upper) * np.float32(0.5)).reshape(*leading_shape, width)

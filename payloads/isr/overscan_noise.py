@@ -16,27 +16,28 @@ from payloads.isr.statistics import clipped_statistics
 from rapid.definitions.camera.models import Amp
 
 MIN_UNBIASED_PIXELS = 32
+"""Minimum number of overscan pixels per row for which the measured noise needs no correction."""
 
 _NOISE_BIAS = {
     4: 0.817, 5: 0.888, 6: 0.901, 7: 0.934, 8: 0.945, 9: 0.954, 10: 0.958,
     12: 0.964, 14: 0.974, 16: 0.977, 20: 0.982, 24: 0.986, 28: 0.987,
 }  # fmt: skip
-"""Ratio of the noise from `payloads.isr.overscan.measure_serial` to the true one, by pixels per row.
+"""Ratio of the noise from `payloads.isr.overscan.measure_serial_overscan` to the true one, by pixels per row.
 
 The values were measured on 6144 rows of Gaussian noise of 2.5, 3.7, 5 and 8 ADU, rounded to whole ADU, and agree within
 0.01.
 """
 
 
-def n_used(size: int) -> int:
-    """Return the number of pixels used in a line of overscan."""
+def _n_used_pixels(size: int) -> int:
+    """Return the number of pixels that are used of an overscan row (or column) of this size."""
     first, last = overscan_range(0, size)
     return max(last - first, 1)
 
 
 def noise_bias_factor(amp: Amp) -> float:
     """Return the ratio of the measured noise of an amp's serial overscan to the true one."""
-    n = n_used(amp.serial_overscan.width) if amp.serial_overscan is not None else MIN_UNBIASED_PIXELS
+    n = _n_used_pixels(amp.serial_overscan.width) if amp.serial_overscan is not None else MIN_UNBIASED_PIXELS
     if n >= MIN_UNBIASED_PIXELS:
         return 1.0
     return float(np.interp(n, list(_NOISE_BIAS), list(_NOISE_BIAS.values())))
@@ -54,7 +55,7 @@ def measure_parallel_noise(pixels: NDArray[Any]) -> float:
     return statistics[2] / math.sqrt(2.0) if statistics else math.nan
 
 
-def median_variance(n: int) -> float:
+def median_variance_ratio(n: int) -> float:
     """Return the ratio of the variance of a median of pixels to that of the pixels.
 
     For many pixels it is pi / 2n. For a small even number it is smaller, because the median is the mean of the two
@@ -62,7 +63,7 @@ def median_variance(n: int) -> float:
 
     Examples
     --------
-    >>> round(median_variance(58), 4), round(median_variance(4), 2)
+    >>> round(median_variance_ratio(58), 4), round(median_variance_ratio(4), 2)
     (0.0271, 0.34)
     """
     is_few_and_even = n < MIN_UNBIASED_PIXELS / 2 and n % 2 == 0
@@ -75,4 +76,4 @@ def overscan_variance_factor(amp: Amp) -> float:
         amp.serial_overscan.width if amp.serial_overscan is not None else 0,
         amp.parallel_overscan.height if amp.parallel_overscan is not None else 0,
     )
-    return 1.0 + sum(median_variance(n_used(size)) for size in sizes if size)
+    return 1.0 + sum(median_variance_ratio(_n_used_pixels(size)) for size in sizes if size)

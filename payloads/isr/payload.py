@@ -1,10 +1,13 @@
 """Payload ``isr``: calibrate one detector with the available calibs, and record the applied corrections.
 
-It never fails because of a missing calib. It uses the kinds ``bias dark flat defects crosstalk linearity ptc``, and
-``crosstalk_quadratic serial_cti brighter_fatter`` if the configuration selects them (`payloads.isr.optional`). Tables:
-``crosstalk`` ``{target amp: {source amp: fraction}}``, ``crosstalk_quadratic`` the same per electron; ``linearity``
-``{amp: {level [electron]: correction to subtract [electron]}}``; ``ptc`` ``{amp: {gain, read_noise [electron],
-turnoff_electron}}``.
+It never fails because of a missing calib. It uses calibs of the kinds bias, dark, flat, defects, crosstalk, linearity and
+ptc. If the configuration selects them, it also uses crosstalk_quadratic, serial_cti and brighter_fatter
+(`payloads.isr.optional`). Some calibs are tables:
+
+* crosstalk: ``{target amp: {source amp: fraction}}``
+* crosstalk_quadratic: ``{target amp: {source amp: fraction per electron}}``
+* linearity: ``{amp: {level [electron]: correction to subtract [electron]}}``
+* ptc (photon transfer curve): ``{amp: {gain, read_noise [electron], turnoff_electron}}``
 """
 
 import threading
@@ -13,10 +16,10 @@ from typing import ClassVar
 import numpy as np
 
 from payloads.isr.amp_metrics import measure_amps
-from payloads.isr.assemble import raw_detector
+from payloads.isr.assemble import detector_variant_for_raw
 from payloads.isr.colours import equalise_colour_levels, has_colour_filters
 from payloads.isr.config import IsrConfig
-from payloads.isr.corrections import Corrections
+from payloads.isr.corrections import IsrInputsBuilder
 from payloads.isr.cosmic_rays import find_cosmic_rays
 from payloads.isr.fused import PlanePool, calibrate_stack, run_kernels
 from payloads.isr.inputs import (
@@ -26,10 +29,10 @@ from payloads.isr.inputs import (
 )
 from payloads.isr.optional import OptionalWorkspace, apply_optional_steps
 from payloads.isr.overscan_noise import measure_parallel_noise
-from payloads.isr.readout import Scratch, read_segments
+from payloads.isr.readout import SegmentBuffer, read_segments
 from payloads.isr.statistics import measure_region
 from payloads.isr.steps import run_steps
-from payloads.isr.strips import cut_inputs, full_frame_reason, segment_rows
+from payloads.isr.strips import full_frame_reason, restrict_inputs_to_strips, segment_rows
 from payloads.plugin import Frame
 from payloads.raw.guider import measure_stamps
 from payloads.raw.segments import SegmentReader, UndecodedSegments
@@ -53,7 +56,7 @@ class _Buffers(threading.local):
 
     def __init__(self) -> None:
         self.pool, self.strip_pool = PlanePool(), PlanePool()
-        self.scratch = Scratch()
+        self.scratch = SegmentBuffer()
         self.optional = OptionalWorkspace()
 
 
@@ -70,7 +73,7 @@ class Isr:
 
     def __init__(self, config: IsrConfig) -> None:
         self.config = config
-        self._corrections = Corrections(config)
+        self._inputs_builder = IsrInputsBuilder(config)
 
     def warm_up(self) -> None:
         """Load or compile the kernels with a tiny detector, before the first image arrives."""
@@ -103,27 +106,27 @@ class Isr:
             measure_stamps(structure, frame)
             frame.applied.append("measure_stamps")
             return
-        frame.detector = raw_detector(structure, frame)
-        opened = UndecodedSegments(structure, frame.detector)
-        excluded = self._corrections.find_excluded_amps(frame)
-        inputs = self._corrections.choose(frame, opened, excluded)
+        frame.detector = detector_variant_for_raw(structure, frame)
+        segments = UndecodedSegments(structure, frame.detector)
+        excluded = self._inputs_builder.find_excluded_amps(frame)
+        inputs = self._inputs_builder.make_inputs(frame, segments, excluded)
         # Release an image that this frame may still have from an earlier run.
         frame.image = frame.mask = frame.variance = frame.blocks = None
         frame.strips = strips = self._choose_strips(frame)
-        pool, rows = _buffers.pool, np.arange(opened.shape[0])
+        pool, rows = _buffers.pool, np.arange(segments.shape[0])
         if strips is not None:
-            pool, rows = _buffers.strip_pool, segment_rows(inputs.layout, strips, opened.shape[0])
-            inputs = cut_inputs(inputs, strips)
-        planes, readout = pool.take(inputs.layout, len(rows), opened.shape[1])
-        if read_segments(opened, inputs.layout, readout, _buffers.scratch, rows=None if strips is None else rows):
+            pool, rows = _buffers.strip_pool, segment_rows(inputs.layout, strips, segments.shape[0])
+            inputs = restrict_inputs_to_strips(inputs, strips)
+        planes, readout = pool.acquire(inputs.layout, len(rows), segments.shape[1])
+        if read_segments(segments, inputs.layout, readout, _buffers.scratch, rows=None if strips is None else rows):
             run_kernels(readout, inputs, planes)
             overscan_rows = readout.parallel
         else:
-            stack = SegmentReader().read_all(opened).pixels.take(rows, axis=1)
+            stack = SegmentReader().read_all(segments).pixels.take(rows, axis=1)
             planes = run_steps(stack, inputs.with_calibs_cut_to_strips())
-            box = inputs.layout.data
-            overscan_rows = stack[:, slice(*inputs.layout.parallel or (0, 0)), box.x0 : box.x1]
-        if inputs.layout.serial is None and inputs.parallel_overscan:
+            imaging_box = inputs.layout.data
+            overscan_rows = stack[:, slice(*inputs.layout.parallel_rows or (0, 0)), imaging_box.x0 : imaging_box.x1]
+        if inputs.layout.serial_columns is None and inputs.parallel_overscan:
             planes.overscan_noise[:] = [measure_parallel_noise(amp_rows) for amp_rows in overscan_rows]
         frame.unit = "electron" if self.config.gain else "ADU"
         if has_colour_filters(frame.header) and not frame.info.image_type.is_calibration:
@@ -136,16 +139,19 @@ class Isr:
         measure_amps(frame, inputs, planes, excluded)
         frame.blocks = planes.blocks
         if strips is not None:
-            self._report_strips(frame, strips, planes)
+            self._extrapolate_from_strips(frame, strips, planes)
 
     def _choose_strips(self, frame: Frame) -> RowStrips | None:
-        """Return the rows to calibrate; None for all. Only sky images use strips: calibs need the whole image."""
+        """Return the strips of rows to calibrate in order to save time; None for all rows.
+
+        Only sky images use strips, because calibs need the whole image.
+        """
         if frame.needs_all_rows or not frame.info.image_type.is_sky:
             return None
         return RowStrips.of(frame.detector, self.config.row_fraction)
 
-    def _report_strips(self, frame: Frame, strips: RowStrips, planes: IsrPlanes) -> None:
-        """Convert the results of strips to those of the detector."""
+    def _extrapolate_from_strips(self, frame: Frame, strips: RowStrips, planes: IsrPlanes) -> None:
+        """Scale the results from the strips to the whole detector; calibrate all rows if the strips do not suffice."""
         frame.binned, frame.calibrate_again = strips.spread_binned(planes.binned), self.run
         frame.metrics["measured_fraction"] = round(strips.fraction, 3)
         for metrics in (frame.metrics, *frame.amps.values()):

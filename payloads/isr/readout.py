@@ -1,8 +1,8 @@
 """Decode a raw into the arrays that signature removal uses.
 
 Each decoded row is copied while it is in the first-level cache. Imaging pixels go directly to their position in the
-image plane, which holds counts until the fused pass converts them to electrons, so no second plane is needed. Overscans
-go to separate buffers, from which all levels are measured before the pass.
+image plane, which holds counts until `payloads.isr.fused` converts them to electrons, so no second plane is needed.
+Overscans go to separate buffers, from which all levels are measured first.
 """
 
 from dataclasses import dataclass
@@ -17,21 +17,22 @@ from payloads.kernel import kernel
 from payloads.raw import rice
 from payloads.raw.segments import UndecodedSegments
 
-LANES = 64
+ROWS_PER_SORT = 64
 """Number of overscan rows sorted together: they fill half of the first-level cache."""
 
 
 @dataclass
-class ReadOut:
-    """The counts of one raw.
+class Readout:
+    """The decoded pixel values of one raw, split into imaging pixels and overscans.
 
     Attributes
     ----------
     counts : ndarray of shape (height, width), int32, ADU
         Imaging pixels of every amp at their rows and columns in the trimmed image; within a row, in the order of the
         read-out. A view of the image plane.
-    serial : ndarray of shape (n_amps, n_blocks, n_columns, LANES), int32, ADU
-        Serial overscan columns used; row y of the read-out is lane ``y % LANES`` of block ``y // LANES``.
+    serial : ndarray of shape (n_amps, n_blocks, n_columns, ROWS_PER_SORT), int32, ADU
+        Serial overscan columns used. Readout row y is at index ``y % ROWS_PER_SORT`` of the last axis (its *lane*), in
+        block ``y // ROWS_PER_SORT``.
     parallel : ndarray of shape (n_amps, n_rows, data_width), int32, ADU
         Parallel overscan rows used.
     row : ndarray of shape (`payloads.raw.bit_words.N_STREAMS`, raw_width), int32
@@ -48,71 +49,89 @@ class ReadOut:
 
 
 def serial_shape(layout: AmpLayout, raw_height: int) -> tuple[int, int, int, int]:
-    """Return the shape of `ReadOut.serial`."""
-    n_columns = layout.serial[1] - layout.serial[0] if layout.serial else 0
-    return len(layout.names), -(-raw_height // LANES), n_columns, LANES
+    """Return the shape of `Readout.serial`."""
+    n_columns = layout.serial_columns[1] - layout.serial_columns[0] if layout.serial_columns else 0
+    return len(layout.names), -(-raw_height // ROWS_PER_SORT), n_columns, ROWS_PER_SORT
 
 
 def parallel_shape(layout: AmpLayout) -> tuple[int, int, int]:
-    """Return the shape of `ReadOut.parallel`."""
-    n_rows = layout.parallel[1] - layout.parallel[0] if layout.parallel else 0
+    """Return the shape of `Readout.parallel`."""
+    n_rows = layout.parallel_rows[1] - layout.parallel_rows[0] if layout.parallel_rows else 0
     return len(layout.names), n_rows, layout.data.width
 
 
 def _geometry(layout: AmpLayout, amp: int) -> NDArray[np.int64]:
-    """Return the positions of an amp for `_keep_row`."""
-    box = layout.data
-    left, top, _, flip_y = layout.placements[amp]
-    serial = layout.serial or (0, 0)
-    parallel = layout.parallel or (0, 0)
+    """Return an amp's geometry as one array, for `_store_row`.
+
+    The elements are: 0-3 x0, y0, width and height of the imaging pixels in the segment; 4-5 x0 and y0 in the image; 6
+    flip_y; 7 the first serial overscan column; 8-9 the range of parallel overscan rows.
+    """
+    imaging_box = layout.data
+    image_x0, image_y0, _, flip_y = layout.placements[amp]
+    serial = layout.serial_columns or (0, 0)
+    parallel = layout.parallel_rows or (0, 0)
     return np.array(
-        [box.x0, box.y0, box.width, box.height, left, top, flip_y, serial[0], parallel[0], parallel[1]], dtype=np.int64
+        [
+            imaging_box.x0,
+            imaging_box.y0,
+            imaging_box.width,
+            imaging_box.height,
+            image_x0,
+            image_y0,
+            flip_y,
+            serial[0],
+            parallel[0],
+            parallel[1],
+        ],
+        dtype=np.int64,
     )
 
 
 @kernel(allocates=False)
-def _keep_row(row, y, geometry, zero, counts, serial, parallel):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Copy row y of a segment into the image and overscan buffers, adding the FITS offset ``zero``."""
+def _store_row(row, y, geometry, bzero, counts, serial, parallel):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+    """Copy row y of a segment into the image and overscan buffers, adding the FITS offset ``bzero``."""
     x0, width = geometry[0], geometry[2]
     data = row[x0 : x0 + width]
-    k = y - geometry[1]
-    if 0 <= k < geometry[3]:
-        line = geometry[5] + (geometry[3] - 1 - k if geometry[6] != 0 else k)
-        stream_row(data, zero, counts[line, geometry[4] : geometry[4] + width])
+    imaging_row = y - geometry[1]
+    if 0 <= imaging_row < geometry[3]:
+        image_row = geometry[5] + (geometry[3] - 1 - imaging_row if geometry[6] != 0 else imaging_row)
+        stream_row(data, bzero, counts[image_row, geometry[4] : geometry[4] + width])
     if geometry[8] <= y < geometry[9]:
         target = parallel[y - geometry[8]]
         for x in range(width):
-            target[x] = data[x] + zero
-    lanes = serial[y // LANES]
+            target[x] = data[x] + bzero
+    lanes = serial[y // ROWS_PER_SORT]
     overscan = row[geometry[7] :]
-    lane = y % LANES
+    lane = y % ROWS_PER_SORT
     for x in range(lanes.shape[0]):
-        lanes[x, lane] = overscan[x] + zero
+        lanes[x, lane] = overscan[x] + bzero
 
 
 @kernel(allocates=False)
-def _keep_rows(pixels, geometry, counts, serial, parallel):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _store_rows(pixels, geometry, counts, serial, parallel):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     for y in range(pixels.shape[0]):
-        _keep_row(pixels[y], y, geometry, np.int32(0), counts, serial, parallel)
+        _store_row(pixels[y], y, geometry, np.int32(0), counts, serial, parallel)
 
 
 @kernel(allocates=False)
 def _decode_rows(  # type: ignore[no-untyped-def] # noqa: ANN202
-    buffer, descriptors, heap, limit, byte_pix, block_size, geometry, zero, rows, work, counts, serial, parallel,  # noqa: ANN001
+    buffer, descriptors, heap, limit, byte_pix, block_size, geometry, bzero, rows, workspace, counts, serial, parallel,  # noqa: ANN001
 ):  # fmt: skip
     """Decode a segment with one tile per row; return status and row as `payloads.raw.rice.decode_rows` does."""
     n_rows = descriptors.shape[0]
     for first in range(0, n_rows, rows.shape[0]):
         chunk = rows[: min(rows.shape[0], n_rows - first)]
-        status, where = rice.decode_tiles(buffer, descriptors, first, heap, limit, chunk, byte_pix, block_size, work)
+        status, failed_row = rice.decode_tiles(
+            buffer, descriptors, first, heap, limit, chunk, byte_pix, block_size, workspace
+        )
         if status != rice.OK:
-            return status, where
+            return status, failed_row
         for row in range(chunk.shape[0]):
-            _keep_row(chunk[row], first + row, geometry, zero, counts, serial, parallel)
+            _store_row(chunk[row], first + row, geometry, bzero, counts, serial, parallel)
     return rice.OK, n_rows
 
 
-def read_stack(stack: NDArray[np.int32], layout: AmpLayout, out: ReadOut) -> None:
+def read_stack(stack: NDArray[np.int32], layout: AmpLayout, out: Readout) -> None:
     """Copy a decoded raw.
 
     Parameters
@@ -122,14 +141,14 @@ def read_stack(stack: NDArray[np.int32], layout: AmpLayout, out: ReadOut) -> Non
         Overwritten, except where there is no amp.
     """
     for amp, pixels in enumerate(stack):
-        _keep_rows(pixels, _geometry(layout, amp), out.counts, out.serial[amp], out.parallel[amp])
+        _store_rows(pixels, _geometry(layout, amp), out.counts, out.serial[amp], out.parallel[amp])
 
 
 def read_segments(
     segments: UndecodedSegments,
     layout: AmpLayout,
-    out: ReadOut,
-    scratch: "Scratch",
+    out: Readout,
+    scratch: "SegmentBuffer",
     *,
     rows: NDArray[np.intp] | None = None,
 ) -> bool:
@@ -156,7 +175,7 @@ def read_segments(
     CorruptRawError
         Raised, naming the segment, if one is damaged.
     """
-    work = rice.make_workspace()
+    workspace = rice.make_workspace()
     selection = slice(None) if rows is None else rows
     for amp in range(len(segments)):
         geometry = _geometry(layout, amp)
@@ -164,24 +183,24 @@ def read_segments(
         if tiles is not None and tiles.rows_per_tile == 1:
             status, row = _decode_rows(
                 segments.buffer, tiles.descriptors[selection], tiles.heap, tiles.limit, tiles.byte_pix, tiles.block_size,
-                geometry, np.int32(tiles.zero), out.row, work, out.counts, out.serial[amp], out.parallel[amp],
+                geometry, np.int32(tiles.zero), out.row, workspace, out.counts, out.serial[amp], out.parallel[amp],
             )  # fmt: skip
             tiles.check(status, int(row if rows is None else rows.take(row, mode="clip")))
             continue
-        pixels = scratch.of(segments.shape)
+        pixels = scratch.get(segments.shape)
         if segments.decode(amp, pixels) is not None:
             return False
-        _keep_rows(pixels[selection], geometry, out.counts, out.serial[amp], out.parallel[amp])
+        _store_rows(pixels[selection], geometry, out.counts, out.serial[amp], out.parallel[amp])
     return True
 
 
-class Scratch:
+class SegmentBuffer:
     """Buffer for one segment, created at its first use and kept."""
 
     def __init__(self) -> None:
         self._pixels: NDArray[Any] | None = None
 
-    def of(self, shape: tuple[int, int]) -> NDArray[np.int32]:
+    def get(self, shape: tuple[int, int]) -> NDArray[np.int32]:
         """Return an array of a given shape with arbitrary content."""
         if self._pixels is None or self._pixels.shape != shape:
             self._pixels = np.empty(shape, dtype=np.int32)

@@ -2,40 +2,40 @@
 
 import numpy as np
 
-from payloads.isr.steps import MAX_INTERPOLATED_PX, NO_DATA_VARIANCE, WITHOUT_VALUE
+from payloads.isr.steps import INVALID_PIXEL_PLANES, MAX_INTERPOLATED_PX, NO_DATA_VARIANCE
 from payloads.kernel import kernel
 from payloads.mask import INTRP, SAT
 
-STRETCH = 64
-"""Pixels of a row that are searched for flags together, because most have none."""
+CHUNK_PX = 64
+"""Number of pixels in a chunk of a row. Chunks are checked for flags as a whole, because most have none."""
 
 
 @kernel(allocates=False)
-def planes_in(mask):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
-    """Return the mask planes that any of the pixels has."""
-    seen = np.int32(0)
+def or_reduce(mask):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+    """Return the bitwise OR of the mask values."""
+    bits = np.int32(0)
     for x in range(mask.shape[0]):
-        seen = np.int32(seen | mask[x])
-    return seen
+        bits = np.int32(bits | mask[x])
+    return bits
 
 
 @kernel(allocates=False)
 def clear_flags(mask):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
-    """Clear all flags. Stretches without flags are only read, which is faster than writing the whole plane."""
-    for begin in range(0, mask.shape[0], STRETCH):
-        stretch = mask[begin : begin + STRETCH]
-        if planes_in(stretch) != 0:
-            stretch[:] = np.int32(0)
+    """Clear all flags. Chunks without flags are only read, which is faster than writing the whole plane."""
+    for begin in range(0, mask.shape[0], CHUNK_PX):
+        chunk = mask[begin : begin + CHUNK_PX]
+        if or_reduce(chunk) != 0:
+            chunk[:] = np.int32(0)
 
 
 @kernel(allocates=False)
 def _grow_saturated(mask):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     """Flag the neighbours of a row's saturated pixels."""
     was_saturated = False
-    for begin in range(0, mask.shape[0], STRETCH):
-        if not was_saturated and (planes_in(mask[begin : begin + STRETCH]) & SAT) == 0:
+    for begin in range(0, mask.shape[0], CHUNK_PX):
+        if not was_saturated and (or_reduce(mask[begin : begin + CHUNK_PX]) & SAT) == 0:
             continue
-        for x in range(begin, min(begin + STRETCH, mask.shape[0])):
+        for x in range(begin, min(begin + CHUNK_PX, mask.shape[0])):
             saturated = (mask[x] & SAT) != 0
             if saturated and not was_saturated and x > 0:
                 mask[x - 1] |= SAT
@@ -45,8 +45,11 @@ def _grow_saturated(mask):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN20
 
 
 @kernel(allocates=False)
-def _fill_run(image, variance, mask, first, end, y, runs, n_runs):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Interpolate the pixels from ``first`` to ``end``, or add them to ``runs``; return the number of runs there."""
+def _fill_run(image, variance, mask, first, end, y, long_runs, n_long_runs):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+    """Interpolate the pixels from ``first`` to ``end``, or append them to ``long_runs`` if they are too many.
+
+    Return the new number of entries in ``long_runs``.
+    """
     width = image.shape[0]
     for x in range(first, end):
         mask[x] |= INTRP
@@ -54,26 +57,26 @@ def _fill_run(image, variance, mask, first, end, y, runs, n_runs):  # type: igno
     if n > MAX_INTERPOLATED_PX or n == width:
         image[first:end] = np.float32(0)
         variance[first:end] = np.float32(NO_DATA_VARIANCE)
-        if n_runs < runs.shape[0]:
-            runs[n_runs, 0] = y
-            runs[n_runs, 1] = first
-            runs[n_runs, 2] = end
-            n_runs += 1
-        return n_runs
+        if n_long_runs < long_runs.shape[0]:
+            long_runs[n_long_runs, 0] = y
+            long_runs[n_long_runs, 1] = first
+            long_runs[n_long_runs, 2] = end
+            n_long_runs += 1
+        return n_long_runs
     left = first - 1 if first > 0 else end
     right = end if end < width else first - 1
-    low, high = image[left], image[right]
-    low_variance, high_variance = variance[left], variance[right]
+    left_value, right_value = image[left], image[right]
+    left_variance, right_variance = variance[left], variance[right]
     for i in range(n):
         fraction = np.float32(i + 1) / np.float32(n + 1)
-        image[first + i] = low + (high - low) * fraction
-        variance[first + i] = low_variance + (high_variance - low_variance) * fraction
-    return n_runs
+        image[first + i] = left_value + (right_value - left_value) * fraction
+        variance[first + i] = left_variance + (right_variance - left_variance) * fraction
+    return n_long_runs
 
 
 @kernel(allocates=False)
-def fill_columns(image, variance, mask, columns, y, runs, n_runs):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
-    """Interpolate these pixels of one row; the others have a value. Otherwise as `fill_row`.
+def fill_columns(image, variance, mask, columns, y, long_runs, n_long_runs):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+    """Interpolate the given columns of one row, whose other pixels must be valid. See `fill_row` for the rest.
 
     Parameters
     ----------
@@ -83,35 +86,37 @@ def fill_columns(image, variance, mask, columns, y, runs, n_runs):  # type: igno
     first = 0
     for i in range(1, columns.shape[0] + 1):
         if i == columns.shape[0] or columns[i] != columns[i - 1] + 1:
-            n_runs = _fill_run(image, variance, mask, columns[first], columns[i - 1] + 1, y, runs, n_runs)
+            n_long_runs = _fill_run(
+                image, variance, mask, columns[first], columns[i - 1] + 1, y, long_runs, n_long_runs
+            )
             first = i
-    return n_runs
+    return n_long_runs
 
 
 @kernel(allocates=False)
-def fill_row(image, variance, mask, y, runs, n_runs):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+def fill_row(image, variance, mask, y, long_runs, n_long_runs):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
     """Interpolate one row's pixels without a value, and flag the neighbours of its saturated ones.
 
     Parameters
     ----------
-    y, runs, n_runs
-        Runs that are too long are added to ``runs``, after ``n_runs`` others: the row's number, the first pixel, and the
-        one after the last.
+    y, long_runs, n_long_runs
+        Runs of masked pixels that are too long to interpolate are appended to the ``n_long_runs`` entries of
+        ``long_runs``, each as the row number ``y``, the first column, and the one after the last.
 
     Returns
     -------
-    n_runs : int
+    n_long_runs : int
     """
     width = image.shape[0]
     _grow_saturated(mask)
     x = 0
     while x < width:
-        if (mask[x] & WITHOUT_VALUE) == 0:
-            is_clean = x % STRETCH == 0 and (planes_in(mask[x : x + STRETCH]) & WITHOUT_VALUE) == 0
-            x += STRETCH if is_clean else 1
+        if (mask[x] & INVALID_PIXEL_PLANES) == 0:
+            is_clean = x % CHUNK_PX == 0 and (or_reduce(mask[x : x + CHUNK_PX]) & INVALID_PIXEL_PLANES) == 0
+            x += CHUNK_PX if is_clean else 1
             continue
         first = x
-        while x < width and (mask[x] & WITHOUT_VALUE) != 0:
+        while x < width and (mask[x] & INVALID_PIXEL_PLANES) != 0:
             x += 1
-        n_runs = _fill_run(image, variance, mask, first, x, y, runs, n_runs)
-    return n_runs
+        n_long_runs = _fill_run(image, variance, mask, first, x, y, long_runs, n_long_runs)
+    return n_long_runs

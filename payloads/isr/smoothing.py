@@ -30,8 +30,8 @@ def running_median(values: NDArray[Any]) -> NDArray[Any]:
     return np.asarray(np.fmax(np.fmin(low, high), np.fmin(np.fmax(low, high), e)))
 
 
-def running_mean(values: NDArray[np.float64], reach: int) -> NDArray[np.float64]:
-    """Return, for each value, the mean of those at most ``reach`` away along the last axis.
+def running_mean(values: NDArray[np.float64], half_width: int) -> NDArray[np.float64]:
+    """Return, for each value, the mean of those at most ``half_width`` away along the last axis.
 
     The ends are padded by repeating the first and last value.
 
@@ -40,7 +40,7 @@ def running_mean(values: NDArray[np.float64], reach: int) -> NDArray[np.float64]
     >>> running_mean(np.array([0.0, 3.0, 9.0]), 1).tolist()
     [1.0, 4.0, 7.0]
     """
-    padded = np.pad(values, [(0, 0)] * (values.ndim - 1) + [(reach + 1, reach)], mode="edge")
+    padded = np.pad(values, [(0, 0)] * (values.ndim - 1) + [(half_width + 1, half_width)], mode="edge")
     total = np.cumsum(padded, axis=-1)
-    n = 2 * reach + 1
+    n = 2 * half_width + 1
     return np.asarray((total[..., n:] - total[..., :-n]) / n)

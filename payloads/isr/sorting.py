@@ -47,11 +47,11 @@ def sorting_network(n: int) -> NDArray[np.int64]:
 
 
 @kernel(allocates=False)
-def _order(upper, lower):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    for x in range(upper.shape[0]):
-        a, b = upper[x], lower[x]
-        upper[x] = min(a, b)
-        lower[x] = max(a, b)
+def _compare_and_swap(first_row, second_row):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+    for x in range(first_row.shape[0]):
+        a, b = first_row[x], second_row[x]
+        first_row[x] = min(a, b)
+        second_row[x] = max(a, b)
 
 
 @kernel(allocates=False)
@@ -66,4 +66,4 @@ def sort_columns(values, network):  # type: ignore[no-untyped-def] # noqa: ANN00
         `sorting_network` for n.
     """
     for pair in range(network.shape[0]):
-        _order(values[network[pair, 0]], values[network[pair, 1]])
+        _compare_and_swap(values[network[pair, 0]], values[network[pair, 1]])

@@ -1,7 +1,7 @@
 """Measure the stability of the amps' bias levels during the read-out: sudden shifts, and correlations between amps.
 
-Both come from the serial overscan level of every row. Shifts follow the step filter of ip_isr (isrStatistics
-BIASSHIFT), with a threshold on the step's own error; the correlations correspond to its AMPCORR.
+Both come from the serial overscan level of every row. Shifts are found with a step filter, as in the BIASSHIFT
+statistic of lsst.ip.isr, with a threshold on the step's standard error. The correlations correspond to its AMPCORR.
 """
 
 from dataclasses import dataclass
@@ -12,21 +12,22 @@ from numpy.typing import NDArray
 from payloads.isr.smoothing import running_mean, running_median
 from payloads.quantiles import medians
 
-WINDOW = 30
+WINDOW_ROWS = 30
 """Number of rows on both sides of a step whose means are compared."""
-MIN_WINDOW = 8
-N_SIGMA = 5.0
+MIN_WINDOW_ROWS = 8
+"""Minimum window for which shifts are searched [rows]."""
+MIN_STEP_SIGMA = 5.0
 """Minimum height of a shift in standard errors. Noise alone gives a false shift in about one amplifier in a thousand."""
 MIN_STEP_ADU = 0.25
 """Minimum height of a shift [ADU]. Smaller ones are harmless, because subtracting the row's level removes them."""
-LEVEL_STEP_ADU = 0.5
+LEVEL_RESOLUTION_ADU = 0.5
 """Rounding of levels, which are medians of whole counts [ADU]."""
 MIN_REMAINING_FRACTION = 0.6
 """Fraction of a step that must remain after the slope within the windows is subtracted, to exclude slopes and
 decays."""
 MIN_REMAINING_SIGMA = 5.0
 """Minimum height of the remaining step in standard errors."""
-GAP_DRIFT_ADU = 3.0
+MAX_GAP_DRIFT_ADU = 3.0
 """Maximum change of the level between two strips that counts as a slow drift [ADU]."""
 OUTLIER_SIGMA = 6.0
 """Maximum deviation of a single row from its neighbours. Beyond it, the row's overscan is contaminated by other
@@ -42,7 +43,7 @@ class BiasShift:
     size_adu: float
 
 
-def find_bias_shifts(levels: NDArray[np.float32], *, window: int = WINDOW) -> list[list[BiasShift]]:
+def find_bias_shifts(levels: NDArray[np.float32], *, window: int = WINDOW_ROWS) -> list[list[BiasShift]]:
     """Find the rows at which the amps' levels jumped.
 
     Parameters
@@ -67,18 +68,18 @@ def find_bias_shifts(levels: NDArray[np.float32], *, window: int = WINDOW) -> li
     return shifts
 
 
-def without_drift(shifts: list[BiasShift], strip_height: int) -> list[BiasShift]:
-    """Drop small shifts at the boundaries of joined strips, where the level merely drifted in the gap.
+def drop_shifts_from_drift(shifts: list[BiasShift], strip_height: int) -> list[BiasShift]:
+    """Drop small shifts at the boundaries of row strips, where the level merely drifted during the skipped rows.
 
     Examples
     --------
-    >>> [shift.row for shift in without_drift([BiasShift(60, 1.0), BiasShift(127, 1.0), BiasShift(256, 9.0)], 128)]
+    >>> [shift.row for shift in drop_shifts_from_drift([BiasShift(60, 1.0), BiasShift(127, 1.0), BiasShift(256, 9.0)], 128)]
     [60, 256]
     """
     return [
         shift
         for shift in shifts
-        if (shift.row + WINDOW // 2) % strip_height > WINDOW or abs(shift.size_adu) > GAP_DRIFT_ADU
+        if (shift.row + WINDOW_ROWS // 2) % strip_height > WINDOW_ROWS or abs(shift.size_adu) > MAX_GAP_DRIFT_ADU
     ]
 
 
@@ -87,27 +88,27 @@ def _find_shifts(levels: NDArray[np.float32], window: int) -> list[list[BiasShif
     values = levels.astype(np.float64)
     n_amps, n = values.shape
     width = min(window, n // 6)
-    if width < MIN_WINDOW:
+    if width < MIN_WINDOW_ROWS:
         return [[] for _ in range(n_amps)]
     # Differences between neighbouring rows give the noise, independent of slow changes. Their median is quantised to
     # half a count like the levels, so it only serves to exclude outliers. The noise is the rms of the other differences.
-    change = np.diff(values, axis=1)
-    robust_scatter = 1.4826 * medians(np.abs(change))[:, None]
-    is_noise = np.abs(change) <= 4.0 * np.maximum(robust_scatter, LEVEL_STEP_ADU)
+    row_differences = np.diff(values, axis=1)
+    robust_scatter = 1.4826 * medians(np.abs(row_differences))[:, None]
+    is_noise = np.abs(row_differences) <= 4.0 * np.maximum(robust_scatter, LEVEL_RESOLUTION_ADU)
     n_noise = np.maximum(is_noise.sum(axis=1, keepdims=True), 1)
-    noise = np.sqrt((change**2 * is_noise).sum(axis=1, keepdims=True) / n_noise / 2.0)
+    noise = np.sqrt((row_differences**2 * is_noise).sum(axis=1, keepdims=True) / n_noise / 2.0)
     noise = np.maximum(noise, 1e-3)
     smoothed = running_median(values)
     values = np.where(np.abs(values - smoothed) > OUTLIER_SIGMA * noise, smoothed, values)
     error = (noise * np.sqrt(2.0 / width))[:, 0]
-    total = np.concatenate((np.zeros((n_amps, 1)), np.cumsum(values, axis=1)), axis=1)
-    means = (total[:, width:] - total[:, :-width]) / width
+    cumulative_sum = np.concatenate((np.zeros((n_amps, 1)), np.cumsum(values, axis=1)), axis=1)
+    means = (cumulative_sum[:, width:] - cumulative_sum[:, :-width]) / width
     # means[y] is the mean of one window from row y on.
-    highest = np.abs(means[:, width:] - means[:, :-width]).max(axis=1)
-    threshold = np.maximum(N_SIGMA * error, MIN_STEP_ADU)
+    max_step = np.abs(means[:, width:] - means[:, :-width]).max(axis=1)
+    threshold = np.maximum(MIN_STEP_SIGMA * error, MIN_STEP_ADU)
     return [
         _pick_steps(means[amp], width, float(error[amp]), float(threshold[amp]))
-        if highest[amp] > threshold[amp]
+        if max_step[amp] > threshold[amp]
         else []
         for amp in range(n_amps)
     ]
@@ -121,10 +122,12 @@ def _pick_steps(means: NDArray[np.float64], width: int, error: float, min_height
     height = np.abs(step)
     # The slope per window comes from the next windows on both sides; at the ends from one of them.
     has_before, has_after = rows >= 2 * width, rows <= n - 2 * width
-    before = np.where(has_before, means[rows - width] - means[np.maximum(rows - 2 * width, 0)], 0.0)
-    after = np.where(has_after, means[np.minimum(rows + width, n - width)] - means[np.minimum(rows, n - width)], 0.0)
+    slope_before = np.where(has_before, means[rows - width] - means[np.maximum(rows - 2 * width, 0)], 0.0)
+    slope_after = np.where(
+        has_after, means[np.minimum(rows + width, n - width)] - means[np.minimum(rows, n - width)], 0.0
+    )
     n_sides = np.maximum(has_before.astype(int) + has_after, 1)
-    remaining = step - (before + after) / n_sides
+    remaining = step - (slope_before + slope_after) / n_sides
     remaining_error = error * np.sqrt(1.0 + 1.0 / n_sides)
     threshold = np.maximum(MIN_REMAINING_FRACTION * height, MIN_REMAINING_SIGMA * remaining_error)
     is_step = (height > min_height) & (remaining * np.sign(step) > threshold)
@@ -137,7 +140,7 @@ def _pick_steps(means: NDArray[np.float64], width: int, error: float, min_height
     return sorted(shifts, key=lambda shift: shift.row)
 
 
-def correlate_levels(levels: NDArray[np.float32], *, window: int = WINDOW) -> NDArray[np.float64]:
+def correlate_levels(levels: NDArray[np.float32], *, window: int = WINDOW_ROWS) -> NDArray[np.float64]:
     """Return the correlation of the amps' levels from row to row.
 
     Parameters
@@ -153,13 +156,13 @@ def correlate_levels(levels: NDArray[np.float32], *, window: int = WINDOW) -> ND
     n_amps, n_rows = levels.shape
     is_finite = np.asarray(np.isfinite(levels).all(axis=1))
     result = np.full((n_amps, n_amps), np.nan)
-    if n_rows < 2 * MIN_WINDOW:
+    if n_rows < 2 * MIN_WINDOW_ROWS:
         return result
     values = np.where(is_finite[:, None], levels, 0.0).astype(np.float64)
     values -= running_mean(values, min(window, (n_rows - 1) // 2))
     values -= values.mean(axis=1, keepdims=True)
     norm = np.sqrt(np.sum(values**2, axis=1))
     good = is_finite & (norm > 1e-6 * np.sqrt(n_rows))
-    unit = values[good] / norm[good, None]
-    result[np.ix_(good, good)] = unit @ unit.T
+    normalised = values[good] / norm[good, None]
+    result[np.ix_(good, good)] = normalised @ normalised.T
     return result

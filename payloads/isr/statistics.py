@@ -17,84 +17,85 @@ ROW_STEP = 32
 N_SAMPLE = 512
 """Number of values in the sample that gives the approximate median."""
 N_BINS = 1024
+"""Number of bins of the histogram in `_values_at_ranks`."""
 
 
 @kernel
-def _pick(values, ranks):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _values_at_ranks(values, ranks):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     """Return the values at given ranks near the median. A histogram selects the few values to sort."""
     n = values.shape[0]
-    every = max(1, n // N_SAMPLE)
-    sample = np.empty((n + every - 1) // every, dtype=values.dtype)
+    stride = max(1, n // N_SAMPLE)
+    sample = np.empty((n + stride - 1) // stride, dtype=values.dtype)
     for i in range(sample.shape[0]):
-        sample[i] = values[i * every]
+        sample[i] = values[i * stride]
     sort(sample)
-    tail = sample.shape[0] // 8
-    low, high = np.float64(sample[tail]), np.float64(sample[sample.shape[0] - 1 - tail])
-    picked = np.empty(ranks.shape[0], dtype=np.float64)
+    n_tail = sample.shape[0] // 8
+    low, high = np.float64(sample[n_tail]), np.float64(sample[sample.shape[0] - 1 - n_tail])
+    ranked_values = np.empty(ranks.shape[0], dtype=np.float64)
     histogram = np.empty(N_BINS + 2, dtype=np.int64)
     histogram[:] = 0
-    per_unit = np.float64(N_BINS) / (high - low) if high > low else 0.0
+    bins_per_unit = np.float64(N_BINS) / (high - low) if high > low else 0.0
     # The first bin has all values below the window, the last one all above.
     bin_indices = np.empty(n, dtype=np.int32)
     for i in range(n):
-        binned = (np.float64(values[i]) - low) * per_unit + 1.0
+        bin_position = (np.float64(values[i]) - low) * bins_per_unit + 1.0
         # Differences of numbers beyond 1e300 are not finite, and also need a bin.
-        bin_indices[i] = np.int32(min(binned, N_BINS + 1.0)) if binned > 0.0 else np.int32(0)
+        bin_indices[i] = np.int32(min(bin_position, N_BINS + 1.0)) if bin_position > 0.0 else np.int32(0)
     for i in range(n):
         histogram[bin_indices[i]] += 1
     max_count = 0
     for bin_index in range(N_BINS + 2):
         max_count = max(max_count, histogram[bin_index])
-    near = np.empty(max_count, dtype=values.dtype)
-    n_near, collected = 0, -1
+    bin_values = np.empty(max_count, dtype=values.dtype)
+    n_in_bin, collected_bin = 0, -1
     for r in range(ranks.shape[0]):
-        seen = 0
+        n_below = 0
         bin_index = 0
-        while seen + histogram[bin_index] <= ranks[r]:
-            seen += histogram[bin_index]
+        while n_below + histogram[bin_index] <= ranks[r]:
+            n_below += histogram[bin_index]
             bin_index += 1
-        if per_unit == 0.0 or bin_index == 0 or bin_index == N_BINS + 1:
+        if bins_per_unit == 0.0 or bin_index == 0 or bin_index == N_BINS + 1:
             # The sample was misleading: more values are on one side than expected.
             ordered = values.copy()
             sort(ordered)
             for other in range(ranks.shape[0]):
-                picked[other] = ordered[ranks[other]]
-            return picked
-        if bin_index != collected:  # both middle ranks are nearly always in one bin
-            n_near, collected = 0, bin_index
+                ranked_values[other] = ordered[ranks[other]]
+            return ranked_values
+        if bin_index != collected_bin:  # both middle ranks are nearly always in one bin
+            n_in_bin, collected_bin = 0, bin_index
             for i in range(n):
                 if bin_indices[i] == bin_index:
-                    near[n_near] = values[i]
-                    n_near += 1
-        picked[r] = mean_of_ranks(near[:n_near], ranks[r] - seen, ranks[r] - seen)
-    return picked
+                    bin_values[n_in_bin] = values[i]
+                    n_in_bin += 1
+        ranked_values[r] = mean_of_ranks(bin_values[:n_in_bin], ranks[r] - n_below, ranks[r] - n_below)
+    return ranked_values
 
 
 @kernel(fastmath={"reassoc"})
-def _clipped(values):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _clipped_statistics(values):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     """Return median, clipped mean and clipped standard deviation; see `clipped_statistics`."""
     n = values.shape[0]
     ranks = np.empty(4, dtype=np.int64)
     ranks[0], ranks[1], ranks[2], ranks[3] = (n - 1) // 4, (n - 1) // 2, n // 2, (3 * (n - 1)) // 4
-    picked = _pick(values, ranks)
-    lower, upper = picked[0], picked[3]
-    median = 0.5 * (picked[1] + picked[2])
+    ranked_values = _values_at_ranks(values, ranks)
+    lower, upper = ranked_values[0], ranked_values[3]
+    median = 0.5 * (ranked_values[1] + ranked_values[2])
     # Start with the central half, which stars and cosmic rays do not affect.
     sigma = SIGMA_PER_IQR * (upper - lower)
     mean = 0.0
     stdev = 0.0
     for _ in range(3):
-        reach = 3.0 * sigma if sigma > 0.0 else np.inf
+        clip_limit = 3.0 * sigma if sigma > 0.0 else np.inf
         n_kept = 0
         total = 0.0
         squares = 0.0
         for i in range(n):
-            off = np.float64(values[i]) - median
-            is_kept = abs(off - mean) <= reach
+            deviation = np.float64(values[i]) - median
+            is_kept = abs(deviation - mean) <= clip_limit
             n_kept += is_kept
-            off = off if is_kept else 0.0
-            total += off
-            squares += off * off
+            deviation = deviation if is_kept else 0.0
+            total += deviation
+            squares += deviation * deviation
         mean = total / n_kept
         stdev = np.sqrt(max(squares / n_kept - mean * mean, 0.0)) / (CLIPPED_SIGMA_BIAS if sigma > 0.0 else 1.0)
         if stdev == 0.0:
@@ -122,7 +123,7 @@ def clipped_statistics(values: NDArray[Any]) -> tuple[float, float, float] | Non
     if len(values) == 0:
         return None
     dtype = np.float32 if values.dtype == np.float32 else np.float64
-    median, mean, stdev = _clipped(np.ascontiguousarray(values, dtype=dtype))
+    median, mean, stdev = _clipped_statistics(np.ascontiguousarray(values, dtype=dtype))
     return float(median), float(mean), float(stdev)
 
 

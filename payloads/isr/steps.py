@@ -15,10 +15,10 @@ from payloads import quantiles
 from payloads.isr import linearity
 from payloads.isr.inputs import AmpLayout, IsrInputs, IsrPlanes
 from payloads.isr.smoothing import running_median
-from payloads.isr.trails import level_trailed_rows, measure_fading
+from payloads.isr.trails import fix_trailed_levels, measure_trail_excess
 from payloads.mask import BAD, INTRP, NO_DATA, SAT, SUSPECT, UNMASKEDNAN
 
-Array = NDArray[np.float32]
+FloatArray = NDArray[np.float32]
 
 SIGMA_PER_IQR = 0.74
 """Ratio of a Gaussian's standard deviation to its interquartile range, with two digits as in lsst.ip.isr."""
@@ -34,19 +34,26 @@ CLIPPED_SIGMA_BIAS = 0.98658
 SATURATED_OVERSCAN_FRACTION = 0.75
 """Fraction of saturation above which a column's parallel overscan contains a bleed trail and not the bias level."""
 GROW_SATURATED_PX = 7
+"""Number of columns on both sides of a bleed trail whose parallel overscan is not used. As many of the last imaging rows
+are searched for saturation.
+"""
 PARALLEL_DEVIATION_ADU = 100.0
+"""Maximum excess of a valid parallel overscan pixel over its amplifier's level [ADU]."""
 COLUMN_EXCESS_ADU = 5.0
+"""Excess of a column's parallel overscan over that of its neighbours at which the column counts as hot [ADU]."""
 GROW_COLUMNS_PX = 2
+"""Number of columns on both sides of a hot column whose parallel overscan is not used."""
 MAX_OVERSCAN_FRACTION = 0.5
 BRIGHT_IMAGE_ELECTRON = 10_000.0
-"""In an image brighter than this [electron], an overscan with more than half of the image's level is invalid."""
+"""In an image brighter than this [electron], an overscan above `MAX_OVERSCAN_FRACTION` of the image's level is invalid."""
 
 MAX_INTERPOLATED_PX = 256
-"""Maximum length of a run that is interpolated [px]. A longer one, such as a dead amplifier, gets the image's
-median.
+"""Maximum length of a run of masked pixels in a row that is interpolated [px]. A longer run, such as in a dead
+amplifier, gets the image's median.
 """
 NO_DATA_VARIANCE = 1e10
-WITHOUT_VALUE = BAD | SAT | UNMASKEDNAN | NO_DATA
+"""Variance of pixels without data: so large that they have no weight."""
+INVALID_PIXEL_PLANES = BAD | SAT | UNMASKEDNAN | NO_DATA
 """Mask planes of pixels that have no valid value, and are interpolated."""
 
 
@@ -65,38 +72,38 @@ def clipped_moments_of_histogram(counts):  # type: ignore[no-untyped-def] # noqa
     q1 = -1
     q2 = -1
     q3 = -1
-    for bins in range(n):
-        cumulative += counts[bins]
+    for bin_index in range(n):
+        cumulative += counts[bin_index]
         if q1 < 0 and 4 * cumulative >= total:
-            q1 = bins
+            q1 = bin_index
         if q2 < 0 and 2 * cumulative >= total:
-            q2 = bins
+            q2 = bin_index
         if q3 < 0 and 4 * cumulative >= 3 * total:
-            q3 = bins
+            q3 = bin_index
             break
     mean = float(q2)
     sigma = max(0.74 * (q3 - q1), 1.0)
-    clipped = sigma
+    clipped_sigma = sigma
     for _ in range(3):
         weight = 0.0
-        first = 0.0
-        second = 0.0
+        first_moment = 0.0
+        second_moment = 0.0
         low = max(0, int(np.ceil(mean - 3.0 * sigma)))
         high = min(n - 1, int(np.floor(mean + 3.0 * sigma)))
-        for bins in range(low, high + 1):
-            weight += counts[bins]
-            first += counts[bins] * (bins - mean)
-            second += counts[bins] * (bins - mean) ** 2
+        for bin_index in range(low, high + 1):
+            weight += counts[bin_index]
+            first_moment += counts[bin_index] * (bin_index - mean)
+            second_moment += counts[bin_index] * (bin_index - mean) ** 2
         if weight == 0.0:
             return mean, 0.0
-        shift = first / weight
-        clipped = np.sqrt(max(0.0, second / weight - shift * shift))
+        shift = first_moment / weight
+        clipped_sigma = np.sqrt(max(0.0, second_moment / weight - shift * shift))
         mean += shift
-        sigma = max(clipped / 0.98658, 0.5)
-    return mean, clipped / 0.98658
+        sigma = max(clipped_sigma / 0.98658, 0.5)
+    return mean, clipped_sigma / 0.98658
 
 
-def serial_levels(stack: NDArray[Any], columns: tuple[int, int]) -> Array:
+def serial_levels(stack: NDArray[Any], columns: tuple[int, int]) -> FloatArray:
     """Measure the serial overscan level of every row.
 
     Pixels further than `MAX_DEVIATION_ADU` from the amp's level are left out, then those beyond three sigma of their
@@ -123,8 +130,8 @@ def serial_levels(stack: NDArray[Any], columns: tuple[int, int]) -> Array:
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", RuntimeWarning)  # rows without a pixel give NaN, as intended
         for amp, rows in enumerate(overscan):
-            overall = np.nanmedian(np.nanmedian(rows, axis=1))
-            rows = np.where(np.abs(rows - overall) <= MAX_DEVIATION_ADU, rows, np.nan)
+            amp_level = np.nanmedian(np.nanmedian(rows, axis=1))
+            rows = np.where(np.abs(rows - amp_level) <= MAX_DEVIATION_ADU, rows, np.nan)
             # Without missing pixels both functions give the same result, but nanpercentile loops over rows in Python.
             percentile = np.nanpercentile if np.isnan(rows).any() else np.percentile
             q1, median, q3 = percentile(rows, [25, 50, 75], axis=1)
@@ -141,23 +148,25 @@ def serial_levels(stack: NDArray[Any], columns: tuple[int, int]) -> Array:
     return levels
 
 
-def overscan_noise(stack: NDArray[Any], levels: Array, layout: AmpLayout) -> NDArray[np.float64]:
+def overscan_noise(stack: NDArray[Any], levels: FloatArray, layout: AmpLayout) -> NDArray[np.float64]:
     """Return each amp's clipped scatter of the overscan about its row levels, over the imaging rows [ADU]."""
     noise = np.full(len(stack), np.nan)
-    if layout.serial is None:
+    if layout.serial_columns is None:
         return noise
     y0, y1 = layout.data.y0, layout.data.y1
     for amp, pixels in enumerate(stack):
-        residual = pixels[y0:y1, layout.serial[0] : layout.serial[1]] - levels[amp, y0:y1, None]
-        near = residual[np.abs(residual) <= MAX_RESIDUAL_ADU + 1]
-        bins = np.rint(2.0 * near).astype(np.int64) + 2 * MAX_RESIDUAL_ADU
+        residual = pixels[y0:y1, layout.serial_columns[0] : layout.serial_columns[1]] - levels[amp, y0:y1, None]
+        small_residuals = residual[np.abs(residual) <= MAX_RESIDUAL_ADU + 1]
+        bins = np.rint(2.0 * small_residuals).astype(np.int64) + 2 * MAX_RESIDUAL_ADU
         n = 4 * MAX_RESIDUAL_ADU + 1
         counts = np.bincount(bins[(bins >= 0) & (bins < n)], minlength=n)
         noise[amp] = 0.5 * clipped_moments_of_histogram(counts)[1]  # type: ignore[no-untyped-call] # shared with a compiled kernel
     return noise
 
 
-def correct_crosstalk(signal: Array, crosstalk: Array | None, quadratic: Array | None = None) -> Array:
+def correct_crosstalk(
+    signal: FloatArray, crosstalk: FloatArray | None, quadratic: FloatArray | None = None
+) -> FloatArray:
     """Subtract the crosstalk of each amplifier's signal from the others, at the same position in the readout.
 
     Parameters
@@ -185,20 +194,20 @@ def _dilate(columns: NDArray[np.bool_], n: int) -> NDArray[np.bool_]:
     return grown
 
 
-def column_medians(pixels: Array) -> Array:
+def column_medians(pixels: FloatArray) -> FloatArray:
     """Return the median of every column of an array of shape (..., n_rows, width)."""
     return np.asarray(np.median(pixels, axis=-2))
 
 
 def parallel_levels(
-    rows: Array,
-    last_rows: Array,
+    rows: FloatArray,
+    last_rows: FloatArray,
     *,
-    gain: Array,
-    saturation: Array,
+    gain: FloatArray,
+    saturation: FloatArray,
     image_median: Callable[[int], float],
-    medians: Callable[[Array], Array] = column_medians,
-) -> Array:
+    medians: Callable[[FloatArray], FloatArray] = column_medians,
+) -> FloatArray:
     """Measure the parallel overscan level of every column.
 
     Parameters
@@ -206,7 +215,7 @@ def parallel_levels(
     rows : ndarray of shape (n_amps, n_rows, width), float32
         Parallel overscan after serial overscan, gain and crosstalk.
     last_rows : ndarray of shape (n_amps, n, width), float32
-        Imaging rows next to it. Where they are saturated, the overscan has their trail.
+        The last imaging rows, next to the overscan. Where they are saturated, the overscan contains a bleed trail.
     gain, saturation : ndarray of shape (n_amps,), float32
         Saturation is in the unit of ``rows``.
     image_median
@@ -222,48 +231,48 @@ def parallel_levels(
     """
     n_amps, _, width = rows.shape
     levels = np.zeros((n_amps, width), dtype=np.float32)
-    limit = (SATURATED_OVERSCAN_FRACTION * saturation)[:, None, None]
+    bleed_threshold = (SATURATED_OVERSCAN_FRACTION * saturation)[:, None, None]
     with np.errstate(invalid="ignore"):
-        saturated = np.asarray((rows >= limit).any(axis=1) | (last_rows >= limit).any(axis=1))
-        bad = _dilate(saturated, GROW_SATURATED_PX)
-        unknown = ~np.isfinite(rows).all(axis=1)
-        bad |= unknown
-        columns = medians(rows)
-        columns[unknown] = np.nan
-        amps = np.flatnonzero(~bad.all(axis=1))
-        overall = np.zeros(n_amps)
-        if bad.any():
+        saturated = np.asarray((rows >= bleed_threshold).any(axis=1) | (last_rows >= bleed_threshold).any(axis=1))
+        is_bad_column = _dilate(saturated, GROW_SATURATED_PX)
+        is_not_finite = ~np.isfinite(rows).all(axis=1)
+        is_bad_column |= is_not_finite
+        column_levels = medians(rows)
+        column_levels[is_not_finite] = np.nan
+        amps = np.flatnonzero(~is_bad_column.all(axis=1))
+        amp_level = np.zeros(n_amps)
+        if is_bad_column.any():
             for amp in amps:
-                overall[amp] = np.median(columns[amp][~bad[amp]])
+                amp_level[amp] = np.median(column_levels[amp][~is_bad_column[amp]])
         else:
-            overall[...] = quantiles.medians(columns)
-        far = rows > (overall + PARALLEL_DEVIATION_ADU * gain).astype(rows.dtype)[:, None, None]
-        for amp, x in np.argwhere(far.any(axis=1) & ~bad):
-            kept = rows[amp, :, x][~far[amp, :, x]]
-            if len(kept):
-                columns[amp, x] = np.median(kept)
+            amp_level[...] = quantiles.medians(column_levels)
+        is_outlier = rows > (amp_level + PARALLEL_DEVIATION_ADU * gain).astype(rows.dtype)[:, None, None]
+        for amp, x in np.argwhere(is_outlier.any(axis=1) & ~is_bad_column):
+            valid_pixels = rows[amp, :, x][~is_outlier[amp, :, x]]
+            if len(valid_pixels):
+                column_levels[amp, x] = np.median(valid_pixels)
             else:
-                bad[amp, x] = True
+                is_bad_column[amp, x] = True
         if width >= 5:
-            excess = columns - running_median(columns)
-            bad |= _dilate(excess >= COLUMN_EXCESS_ADU * gain[:, None], GROW_COLUMNS_PX)
+            excess = column_levels - running_median(column_levels)
+            is_bad_column |= _dilate(excess >= COLUMN_EXCESS_ADU * gain[:, None], GROW_COLUMNS_PX)
         for amp in amps:
-            if overall[amp] > MAX_OVERSCAN_FRACTION * BRIGHT_IMAGE_ELECTRON:
+            if amp_level[amp] > MAX_OVERSCAN_FRACTION * BRIGHT_IMAGE_ELECTRON:
                 median = image_median(int(amp))
-                if median > BRIGHT_IMAGE_ELECTRON and overall[amp] > MAX_OVERSCAN_FRACTION * median:
+                if median > BRIGHT_IMAGE_ELECTRON and amp_level[amp] > MAX_OVERSCAN_FRACTION * median:
                     continue
-            if bad[amp].all():
+            if is_bad_column[amp].all():
                 continue
-            column = columns[amp]
-            for x in np.flatnonzero(bad[amp]):
-                near = slice(max(0, x - N_FILL_ROWS), x + N_FILL_ROWS + 1)
-                good = column[near][~bad[amp, near]]
-                column[x] = np.median(good) if len(good) else overall[amp]
+            column = column_levels[amp]
+            for x in np.flatnonzero(is_bad_column[amp]):
+                neighbours = slice(max(0, x - N_FILL_ROWS), x + N_FILL_ROWS + 1)
+                good = column[neighbours][~is_bad_column[amp, neighbours]]
+                column[x] = np.median(good) if len(good) else amp_level[amp]
             levels[amp] = column
     return levels
 
 
-def image_median(counts: NDArray[Any], levels: Array, gain: np.float32) -> float:
+def image_median(counts: NDArray[Any], levels: FloatArray, gain: np.float32) -> float:
     """Return an amp's approximate median from every 16th imaging row, in the unit of the image.
 
     Parameters
@@ -282,10 +291,10 @@ def place_amps(values: NDArray[Any], layout: AmpLayout, out: NDArray[Any]) -> No
         out[y0 : y0 + layout.data.height, x0 : x0 + layout.data.width] = flipped
 
 
-def interpolate_rows(image: Array, variance: Array, mask: NDArray[np.int32]) -> list[tuple[int, int, int]]:
+def interpolate_rows(image: FloatArray, variance: FloatArray, mask: NDArray[np.int32]) -> list[tuple[int, int, int]]:
     """Interpolate pixels without a value from the nearest good pixels of their row, in place.
 
-    Saturation is grown by one pixel along the row first. Runs longer than `MAX_INTERPOLATED_PX` are set to 0.
+    The saturation mask is first dilated by one pixel along the row. Runs longer than `MAX_INTERPOLATED_PX` are set to 0.
 
     Returns
     -------
@@ -294,10 +303,10 @@ def interpolate_rows(image: Array, variance: Array, mask: NDArray[np.int32]) -> 
     """
     long_runs = []
     width = image.shape[1]
-    for y in np.flatnonzero((mask & WITHOUT_VALUE).any(axis=1)):
+    for y in np.flatnonzero((mask & INVALID_PIXEL_PLANES).any(axis=1)):
         saturated = (mask[y] & SAT) != 0
         mask[y][_dilate(saturated, 1)] |= SAT
-        bad = (mask[y] & WITHOUT_VALUE) != 0
+        bad = (mask[y] & INVALID_PIXEL_PLANES) != 0
         edges = np.flatnonzero(np.diff(np.concatenate(([0], bad.astype(np.int8), [0]))))
         for first, last in zip(edges[::2], edges[1::2], strict=True):
             mask[y, first:last] |= INTRP
@@ -315,9 +324,9 @@ def interpolate_rows(image: Array, variance: Array, mask: NDArray[np.int32]) -> 
 
 
 def fill_long_runs(planes: IsrPlanes, long_runs: NDArray[np.int64]) -> None:
-    """Fill long runs with the median of the image's other pixels (every 8th row), and bin them again."""
+    """Fill runs too long to interpolate with the median of the valid pixels (in every 8th row); update the binned image."""
     sample = planes.image[::8]
-    good = sample[(planes.mask[::8] & WITHOUT_VALUE) == 0]
+    good = sample[(planes.mask[::8] & INVALID_PIXEL_PLANES) == 0]
     value = np.float32(np.median(good)) if good.size else np.float32(0.0)
     for y, first, last in long_runs:
         planes.image[y, first:last] = value
@@ -343,17 +352,17 @@ def run_steps(stack: NDArray[Any], inputs: IsrInputs) -> IsrPlanes:
         New arrays.
     """
     layout = inputs.layout
-    box = layout.data
+    imaging_box = layout.data
     n_amps, raw_height, _ = stack.shape
-    rows, columns = box.slices
+    rows, columns = imaging_box.slices
     shape = (layout.height, layout.width)
     # Serial overscan [ADU].
     levels = np.zeros((n_amps, raw_height), dtype=np.float32)
     noise = np.full(n_amps, np.nan)
-    if inputs.serial_overscan and layout.serial is not None:
-        levels = serial_levels(stack, layout.serial)
+    if inputs.serial_overscan and layout.serial_columns is not None:
+        levels = serial_levels(stack, layout.serial_columns)
         noise = overscan_noise(stack, levels, layout)
-        level_trailed_rows(levels, measure_fading(stack[:, :, slice(*layout.serial)], axis=2))
+        fix_trailed_levels(levels, measure_trail_excess(stack[:, :, slice(*layout.serial_columns)], axis=2))
     adu = stack[:, rows, columns].astype(np.float32) - levels[:, rows, None]
     # Saturation [ADU].
     with np.errstate(invalid="ignore"):
@@ -362,9 +371,9 @@ def run_steps(stack: NDArray[Any], inputs: IsrInputs) -> IsrPlanes:
     flags = np.where(saturated, SAT, 0) | np.where(suspect, SUSPECT, 0)
     # Apply the gain: from here on, values are in the unit of the image.
     signal = adu * inputs.gain[:, None, None]
-    parallel = np.zeros((n_amps, box.width), dtype=np.float32)
-    if inputs.parallel_overscan and layout.parallel is not None:
-        y0, y1 = layout.parallel
+    parallel = np.zeros((n_amps, imaging_box.width), dtype=np.float32)
+    if inputs.parallel_overscan and layout.parallel_rows is not None:
+        y0, y1 = layout.parallel_rows
         overscan = (stack[:, y0:y1, columns].astype(np.float32) - levels[:, y0:y1, None]) * inputs.gain[:, None, None]
         overscan = correct_crosstalk(overscan, inputs.crosstalk, inputs.quadratic_crosstalk)
         parallel = parallel_levels(
@@ -384,42 +393,42 @@ def run_steps(stack: NDArray[Any], inputs: IsrInputs) -> IsrPlanes:
         mask=np.full(shape, NO_DATA, dtype=np.int32),
         variance=np.full(shape, NO_DATA_VARIANCE, dtype=np.float32),
         binned=np.zeros((shape[0] // 8, shape[1] // 8), dtype=np.float32),
-        levels=levels,
+        serial_levels=levels,
         overscan_noise=noise,
         parallel_levels=parallel,
-        counts=np.zeros((n_amps, 3), dtype=np.int64),
+        flag_counts=np.zeros((n_amps, 3), dtype=np.int64),
     )
     place_amps(signal, layout, planes.image)
     place_amps(flags, layout, planes.mask)
     image, mask = planes.image, planes.mask
-    covered = (mask & NO_DATA) == 0
-    ones = np.ones((n_amps, box.height, box.width), dtype=np.float32)
-    per_photon = np.ones(shape, dtype=np.float32)
+    is_in_amp = (mask & NO_DATA) == 0
+    ones = np.ones((n_amps, imaging_box.height, imaging_box.width), dtype=np.float32)
+    variance_per_unit = np.ones(shape, dtype=np.float32)
     noise_variance = np.zeros(shape, dtype=np.float32)
-    place_amps(ones / inputs.photon_gain[:, None, None], layout, per_photon)
+    place_amps(ones / inputs.electrons_per_unit[:, None, None], layout, variance_per_unit)
     place_amps(ones * inputs.noise_variance[:, None, None], layout, noise_variance)
     if inputs.bias is not None:
         image -= inputs.bias[:, :]
     if inputs.dark is not None:
         image -= inputs.dark[:, :] * np.float32(inputs.dark_scale)
     if inputs.defects is not None:
-        mask[(inputs.defects != 0) & covered] |= BAD
+        mask[(inputs.defects != 0) & is_in_amp] |= BAD
     with np.errstate(invalid="ignore", divide="ignore", over="ignore"):
-        variance = noise_variance + image * per_photon
-        mask[covered & (variance <= 0)] |= BAD
+        variance = noise_variance + image * variance_per_unit
+        mask[is_in_amp & (variance <= 0)] |= BAD
         if inputs.flat is not None:
             flat = inputs.flat[:, :]
-            inverse = np.float32(1) / np.where(flat > 0, flat, np.float32(np.nan))
-            image *= inverse
-            variance *= inverse * inverse
+            inverse_flat = np.float32(1) / np.where(flat > 0, flat, np.float32(np.nan))
+            image *= inverse_flat
+            variance *= inverse_flat * inverse_flat
         invalid = ~(np.isfinite(image) & np.isfinite(variance))
-    mask[invalid & covered] |= UNMASKEDNAN
-    image[invalid | ~covered] = 0.0
-    variance[invalid | ~covered] = NO_DATA_VARIANCE
+    mask[invalid & is_in_amp] |= UNMASKEDNAN
+    image[invalid | ~is_in_amp] = 0.0
+    variance[invalid | ~is_in_amp] = NO_DATA_VARIANCE
     planes.variance[...] = variance
     for amp, (x0, y0, _, _) in enumerate(layout.placements):
-        amp_mask = mask[y0 : y0 + box.height, x0 : x0 + box.width]
-        planes.counts[amp] = [np.count_nonzero(amp_mask & plane) for plane in (SAT, SUSPECT, BAD)]
+        amp_mask = mask[y0 : y0 + imaging_box.height, x0 : x0 + imaging_box.width]
+        planes.flag_counts[amp] = [np.count_nonzero(amp_mask & plane) for plane in (SAT, SUSPECT, BAD)]
     long_runs = interpolate_rows(image, planes.variance, mask) if inputs.interpolate else []
     height, width = planes.binned.shape
     blocks = image[: 8 * height, : 8 * width].reshape(height, 8, width, 8)

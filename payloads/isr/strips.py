@@ -1,4 +1,7 @@
-"""Cut the amplifiers to strips of rows, so that the same pass can calibrate them, and decide whether strips suffice."""
+"""Calibrate only some strips of each amplifier's rows, to save time, and decide whether the strips suffice.
+
+The layout is changed to that of a shorter detector, so that the usual code can calibrate the strips.
+"""
 
 from dataclasses import replace
 
@@ -9,31 +12,38 @@ from payloads.isr.inputs import AmpLayout, IsrInputs, IsrPlanes
 from payloads.plugin import Frame
 from payloads.row_strips import RowStrips
 
-MIN_LOST_FRACTION = 0.1
-"""Minimum saturated or bad fraction of an amplifier that stars and defects cannot explain. A single lost strip already
-exceeds it.
+MIN_UNUSABLE_FRACTION = 0.1
+"""Minimum saturated or bad fraction of an amplifier that stars and defects cannot explain. A single strip that is
+completely saturated or bad already exceeds it.
 """
 
 
 def segment_rows(layout: AmpLayout, strips: RowStrips, raw_height: int) -> NDArray[np.intp]:
     """Return the rows of a segment to decode: the strips, and all rows before and after the imaging ones."""
-    box = layout.data
-    return np.concatenate((np.arange(box.y0), box.y0 + strips.amp_rows, np.arange(box.y1, raw_height)))
+    imaging_box = layout.data
+    return np.concatenate(
+        (np.arange(imaging_box.y0), imaging_box.y0 + strips.amp_rows, np.arange(imaging_box.y1, raw_height))
+    )
 
 
-def cut_inputs(inputs: IsrInputs, strips: RowStrips) -> IsrInputs:
+def restrict_inputs_to_strips(inputs: IsrInputs, strips: RowStrips) -> IsrInputs:
     """Return the corrections for segments that have only their `segment_rows`."""
     return replace(inputs, layout=_cut_layout(inputs.layout, strips), calib_rows=strips.rows)
 
 
 def full_frame_reason(frame: Frame, strips: RowStrips, planes: IsrPlanes) -> str | None:
-    """Return the reason to process all rows, if any. Skipped rows may hide more bias shifts, or a lost region's edge."""
+    """Return the reason why all rows must be processed, or None.
+
+    The skipped rows may hide further bias shifts, or the edge of a saturated or dead region.
+    """
     if frame.metrics.get("n_bias_shifts"):
         return "bias shifts"
-    n_saturated, _, n_bad = planes.counts.T
-    lost = np.maximum(n_saturated, n_bad) / (len(strips.amp_rows) * frame.detector.amps[0].data.width)
-    is_partly_lost = ((lost > MIN_LOST_FRACTION) & (lost < 1.0 - MIN_LOST_FRACTION)).any()
-    if is_partly_lost or any("partly_dead" in amp for amp in frame.amps.values()):
+    n_saturated, _, n_bad = planes.flag_counts.T
+    unusable_fraction = np.maximum(n_saturated, n_bad) / (len(strips.amp_rows) * frame.detector.amps[0].data.width)
+    is_partly_unusable = (
+        (unusable_fraction > MIN_UNUSABLE_FRACTION) & (unusable_fraction < 1.0 - MIN_UNUSABLE_FRACTION)
+    ).any()
+    if is_partly_unusable or any("partly_dead" in amp for amp in frame.amps.values()):
         return "a part of an amp is saturated or empty"
     return None
 
@@ -48,7 +58,8 @@ def _cut_layout(layout: AmpLayout, strips: RowStrips) -> AmpLayout:
     return replace(
         layout,
         data=layout.data.model_copy(update={"height": len(strips.amp_rows)}),
-        parallel=layout.parallel and (layout.parallel[0] - n_skipped, layout.parallel[1] - n_skipped),
+        parallel_rows=layout.parallel_rows
+        and (layout.parallel_rows[0] - n_skipped, layout.parallel_rows[1] - n_skipped),
         placements=placements,
         bands=bands,
         height=len(strips.rows),

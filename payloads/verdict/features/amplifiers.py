@@ -6,7 +6,7 @@ from typing import Any
 
 import numpy as np
 
-from payloads.isr.dead_amps import find_dead
+from payloads.isr.dead_amps import find_dead_amps
 
 NOISY_READ_NOISE_RATIO, NOISY_READ_NOISE_E = 3.0, 15.0
 """Thresholds of a noisy amplifier: its read noise relative to the nominal one, and in electrons. It must exceed both."""
@@ -51,7 +51,7 @@ def find_amp_faults(
     if not rows:
         return AmpFaults((), (), 0)
     noise_e, level_e, n_jumps, jump_adu = np.array(rows, dtype=np.float64).T
-    dead = find_dead(noise_e, level_e, usual_noise_e=usual_noise_e)
+    dead = find_dead_amps(noise_e, level_e, usual_noise_e=usual_noise_e)
     expected_noise_e = np.maximum([(nominal_noise_e or {}).get(name, 0.0) for name in names], usual_noise_e)
     with np.errstate(invalid="ignore"):
         noisy = ~dead & (noise_e > NOISY_READ_NOISE_RATIO * expected_noise_e) & (noise_e > NOISY_READ_NOISE_E)

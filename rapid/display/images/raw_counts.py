@@ -3,7 +3,7 @@
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.isr.assemble import assemble, raw_detector
+from payloads.isr.assemble import assemble, detector_variant_for_raw
 from payloads.plugin import Frame
 from payloads.raw.segments import SegmentReader, Segments, UndecodedSegments
 from rapid.definitions.camera.models import Amp, Box
@@ -38,7 +38,7 @@ def _open_segments(frame: Frame) -> UndecodedSegments:
     if frame.raw is None or frame.info.is_guider:
         raise PayloadError("this raw has no image of a detector")
     structure = scan(frame.raw)
-    frame.detector = raw_detector(structure, frame)
+    frame.detector = detector_variant_for_raw(structure, frame)
     return UndecodedSegments(structure, frame.detector)
 
 

@@ -5,14 +5,14 @@ import pytest
 from scipy import ndimage
 
 from payloads.isr.cosmic_rays import (
-    MIN_RING,
+    MIN_RING_PIXELS,
     PRESELECTION_FACTOR,
-    QUARTILE,
-    RING_PX,
-    UNUSABLE,
+    QUARTILE_SIGMA,
+    RING_RADIUS_PX,
+    UNUSABLE_PLANES,
     CosmicRayConfig,
     find_cosmic_rays,
-    star_contrast,
+    star_neighbour_fractions,
 )
 from payloads.mask import BAD, CR, INTRP, NO_DATA, SAT
 from replay.simulated import kernels
@@ -57,23 +57,26 @@ def make_image(fwhm_arcsec, *, seed, shape=(900, 900), n_stars=250, n_tracks=60,
 def ring_level(image, mask, y, x):
     part = [
         image[yy, xx]
-        for yy in range(max(0, y - RING_PX), min(image.shape[0], y + RING_PX + 1))
-        for xx in range(max(0, x - RING_PX), min(image.shape[1], x + RING_PX + 1))
-        if max(abs(yy - y), abs(xx - x)) == RING_PX and not mask[yy, xx] & (UNUSABLE | CR)
+        for yy in range(max(0, y - RING_RADIUS_PX), min(image.shape[0], y + RING_RADIUS_PX + 1))
+        for xx in range(max(0, x - RING_RADIUS_PX), min(image.shape[1], x + RING_RADIUS_PX + 1))
+        if max(abs(yy - y), abs(xx - x)) == RING_RADIUS_PX and not mask[yy, xx] & (UNUSABLE_PLANES | CR)
     ]
-    return float(np.sort(part)[len(part) // 4]) if len(part) >= MIN_RING else np.nan
+    return float(np.sort(part)[len(part) // 4]) if len(part) >= MIN_RING_PIXELS else np.nan
 
 
 def judge(image, variance, mask, y, x, contrast, height_sigma, contrast_sigma):
-    if mask[y, x] & (UNUSABLE | CR) or (mask[max(0, y - 2) : y + 3, max(0, x - 2) : x + 3] & (SAT | NO_DATA)).any():
+    if (
+        mask[y, x] & (UNUSABLE_PLANES | CR)
+        or (mask[max(0, y - 2) : y + 3, max(0, x - 2) : x + 3] & (SAT | NO_DATA)).any()
+    ):
         return False
     level = ring_level(image, mask, y, x)
     peak, own = float(image[y, x]) - level, float(variance[y, x])
     floor = max(own - peak, 0.05 * own)
-    if not peak > (height_sigma + QUARTILE) * np.sqrt(floor):
+    if not peak > (height_sigma + QUARTILE_SIGMA) * np.sqrt(floor):
         return False
     for (dy, dx), part in zip(PAIRS, (contrast[0], contrast[0], contrast[1], contrast[1]), strict=True):
-        if (mask[y + dy, x + dx] | mask[y - dy, x - dx]) & UNUSABLE:
+        if (mask[y + dy, x + dx] | mask[y - dy, x - dx]) & UNUSABLE_PLANES:
             continue
         mean = 0.5 * (float(image[y + dy, x + dx]) + float(image[y - dy, x - dx])) - level
         noise = np.sqrt(part**2 * own + 0.5 * (floor + max(mean, 0.0)))
@@ -84,7 +87,7 @@ def judge(image, variance, mask, y, x, contrast, height_sigma, contrast_sigma):
 
 def find_plainly(image, variance, mask, config, scale):
     image, mask = image.copy(), mask.copy()
-    contrast = star_contrast(config.sharpest_fwhm_arcsec / scale)
+    contrast = star_neighbour_fractions(config.sharpest_fwhm_arcsec / scale)
     lowest = np.full(image.shape, np.inf, np.float32)
     inner = (slice(1, -1), slice(1, -1))
     for dy, dx in PAIRS:
@@ -106,7 +109,7 @@ def find_plainly(image, variance, mask, config, scale):
             means = [
                 0.5 * (float(image[y + dy, x + dx]) + float(image[y - dy, x - dx]))
                 for dy, dx in PAIRS
-                if not (mask[y + dy, x + dx] | mask[y - dy, x - dx]) & (UNUSABLE | CR)
+                if not (mask[y + dy, x + dx] | mask[y - dy, x - dx]) & (UNUSABLE_PLANES | CR)
             ]
             image[y, x] = min(means) if means else ring_level(image, mask, y, x)
         old, new = new, []
@@ -193,7 +196,7 @@ def test_an_image_full_of_spikes_is_left_as_it_was():
     image[rng.random(image.shape) < 0.03] += 5000
     before, mask = image.copy(), np.zeros(image.shape, np.int32)
     found = find_cosmic_rays(image, np.full(image.shape, 900, np.float32), mask, pixel_scale_arcsec=SCALE)
-    assert found.too_many
+    assert found.has_too_many_hits
     np.testing.assert_array_equal(image, before)
     assert not mask.any()
 
@@ -208,7 +211,7 @@ def test_exceeding_the_limit_while_growing_is_also_undone():
     found = find_cosmic_rays(
         image, np.full(image.shape, 900, np.float32), mask, pixel_scale_arcsec=SCALE, config=config
     )
-    assert found.too_many
+    assert found.has_too_many_hits
     np.testing.assert_array_equal(image, before)
     assert not mask.any()
 

@@ -9,7 +9,7 @@ from payloads.aligned import CACHE_LINE
 from payloads.isr.fused import PlanePool, calibrate_stack, run_kernels
 from payloads.isr.inputs import make_amp_layout
 from payloads.isr.payload import Isr, IsrConfig
-from payloads.isr.readout import Scratch, read_segments
+from payloads.isr.readout import SegmentBuffer, read_segments
 from payloads.isr.steps import run_steps
 from payloads.plugin import CalibPlane
 from payloads.raw.segments import UndecodedSegments
@@ -19,7 +19,7 @@ from rapid.errors import CorruptRawError, PayloadError
 from tests.unit.payloads.isr.test_isr_steps_and_kernels import full_inputs, troubled_stack
 from tests.unit.payloads.raw.amp_raws import DictCalibs, detector, expose, frame_of, raw_bytes
 
-PLANES = ("image", "mask", "variance", "binned", "levels", "overscan_noise", "parallel_levels", "counts")
+PLANES = ("image", "mask", "variance", "binned", "serial_levels", "overscan_noise", "parallel_levels", "flag_counts")
 
 
 @pytest.mark.parametrize("compressed", [True, False], ids=["Rice", "plain"])
@@ -29,8 +29,8 @@ def test_reading_from_the_file_matches_decoded_counts(detector_id, compressed):
     det = detector(detector_id=detector_id)
     stack, inputs = troubled_stack(det, rng), full_inputs(det, rng)
     found = UndecodedSegments(scan(raw_bytes(det, stack, compressed=compressed)), det)
-    planes, readout = PlanePool().take(inputs.layout, *found.shape)
-    assert read_segments(found, inputs.layout, readout, Scratch())
+    planes, readout = PlanePool().acquire(inputs.layout, *found.shape)
+    assert read_segments(found, inputs.layout, readout, SegmentBuffer())
     run_kernels(readout, inputs, planes)
     decoded = calibrate_stack(stack, inputs)
     for name in PLANES:

@@ -330,7 +330,7 @@ def test_values_derived_from_recent_calibs_are_cached():
             made.append((kind, key))
             return object()
 
-        return payload._corrections._derive(kind, key, make)
+        return payload._inputs_builder._cached(kind, key, make)
 
     first = derive("defects", 0)
     for key in range(1, MAX_CACHED_PLANES):

@@ -9,7 +9,7 @@ from payloads.isr.fused import PlanePool, run_kernels
 from payloads.isr.inputs import IsrInputs, make_amp_layout, overscan_range
 from payloads.isr.linearity import Linearity, make_linearity_splines
 from payloads.isr.readout import read_stack
-from payloads.isr.steps import WITHOUT_VALUE, run_steps
+from payloads.isr.steps import INVALID_PIXEL_PLANES, run_steps
 from payloads.mask import BAD, INTRP, NO_DATA, SAT, UNMASKEDNAN
 from payloads.small_blocks import SIDE
 from tests.unit.payloads.raw.amp_raws import detector, expose
@@ -36,7 +36,7 @@ def full_inputs(det, rng):
     defects[: det.height // 3, border - 2 : border + 2] = 1  # in two amps
     per_amp = {
         "gain": [amp.gain for amp in det.amps],
-        "photon_gain": np.ones(n),
+        "electrons_per_unit": np.ones(n),
         "noise_variance": [amp.read_noise**2 for amp in det.amps],
         "saturation": [amp.saturation for amp in det.amps],
         "suspect": [0.9 * amp.saturation for amp in det.amps],
@@ -70,23 +70,23 @@ def troubled_stack(det, rng):
 
 
 def compare(stack, inputs):
-    fast, readout = PlanePool().take(inputs.layout, *stack.shape[1:])
-    for name in ("image", "variance", "levels", "parallel_levels", "overscan_noise"):
+    fast, readout = PlanePool().acquire(inputs.layout, *stack.shape[1:])
+    for name in ("image", "variance", "serial_levels", "parallel_levels", "overscan_noise"):
         getattr(fast, name)[...] = np.nan  # whatever a reused buffer holds must not matter
     fast.mask[...] = -1
     read_stack(stack, inputs.layout, readout)
     run_kernels(readout, inputs, fast)
     slow = run_steps(stack, inputs)
     np.testing.assert_array_equal(fast.mask, slow.mask)
-    np.testing.assert_array_equal(fast.counts, slow.counts)
-    np.testing.assert_array_equal(fast.levels, slow.levels)
+    np.testing.assert_array_equal(fast.flag_counts, slow.flag_counts)
+    np.testing.assert_array_equal(fast.serial_levels, slow.serial_levels)
     np.testing.assert_allclose(fast.overscan_noise, slow.overscan_noise, rtol=1e-9)
     np.testing.assert_allclose(fast.parallel_levels, slow.parallel_levels, rtol=2e-5, atol=1e-2)
     np.testing.assert_allclose(fast.image, slow.image, rtol=2e-5, atol=1e-2)
     np.testing.assert_allclose(fast.variance, slow.variance, rtol=2e-5, atol=1e-2)
     np.testing.assert_allclose(fast.binned, slow.binned, rtol=2e-5, atol=1e-2)
     height, width = fast.blocks.flagged.shape
-    without = (slow.mask[: SIDE * height, : SIDE * width] & WITHOUT_VALUE) != 0
+    without = (slow.mask[: SIDE * height, : SIDE * width] & INVALID_PIXEL_PLANES) != 0
     blocks = without.reshape(height, SIDE, width, SIDE).any(axis=(1, 3))
     np.testing.assert_array_equal(fast.blocks.flagged != 0, blocks)
     assert np.isfinite(fast.image).all()
@@ -148,7 +148,7 @@ def test_an_amp_whose_level_is_unknown_does_not_spoil_the_others():
         # Five rows at either end have levels from their neighbours'.
         assert np.count_nonzero(unknown & ~was_unknown) == (10 * amp.data.width if place == 6 else 0)
         assert np.abs(planes.parallel_levels[place] - expected.parallel_levels[place]).max() < 1.0 or place == 6
-    assert np.isnan(planes.levels[6, 45:55]).all()
+    assert np.isnan(planes.serial_levels[6, 45:55]).all()
 
 
 @pytest.mark.parametrize("value", [0, 262143, -5], ids=["blank", "railed", "negative"])
@@ -168,7 +168,8 @@ def test_amps_that_leave_a_gap():
     inputs = full_inputs(det, rng)
     layout = make_amp_layout(det.amps[:-2], height=det.height, width=det.width)
     parts = {
-        name: getattr(inputs, name)[:-2] for name in ("gain", "photon_gain", "noise_variance", "saturation", "suspect")
+        name: getattr(inputs, name)[:-2]
+        for name in ("gain", "electrons_per_unit", "noise_variance", "saturation", "suspect")
     }
     parts |= {name: getattr(inputs, name)[:-2, :-2].copy() for name in ("crosstalk", "quadratic_crosstalk")}
     parts["linearity"] = Linearity(

@@ -2,7 +2,7 @@ import numpy as np
 import pytest
 from scipy.interpolate import Akima1DInterpolator
 
-from payloads.isr.linearity import STRETCH, correct, correct_row, make_linearity_splines
+from payloads.isr.linearity import CHUNK_PX, correct, correct_row, make_linearity_splines
 from rapid.errors import PayloadError
 
 CURVE = {"1e3": 1.0, "5e3": -3.0, "2e4": 20.0, "2.1e4": 21.0, "5e4": 40.0, "1e5": 150.0}
@@ -14,9 +14,9 @@ def by_kernel(signal, curves, amp=0):
         row,
         curves.knots[amp],
         curves.pieces[amp],
-        curves.nearby[amp],
+        curves.piece_lookup[amp],
         curves.bins_per_unit[amp],
-        np.empty(STRETCH, dtype=np.float32),
+        np.empty(CHUNK_PX, dtype=np.float32),
     )
     return row
 
