@@ -57,14 +57,14 @@ def by_rapid(files: dict[int, bytes]) -> dict[str, float]:
 
     images = {number: read_binned(data) for number, data in files.items()}
     mark("read 189 binned images")
-    stretch = choose_stretch(images.values(), sky=True)
+    stretch = choose_stretch(images.values(), is_sky_image=True)
     mosaic = draw_mosaic(CAMERA, images, stretch)
     mark("post-ISR mosaic at 8x8")
     drawn = draw_pyramid(CAMERA, mosaic, stretch)
     mark("its JPEG and all tiles")
     images = {number: subtract_sky(image, factor=1.5) for number, image in images.items()}
     mark("sky subtracted, scaled")
-    stretch = choose_stretch(images.values(), sky=True)
+    stretch = choose_stretch(images.values(), is_sky_image=True)
     draw_pyramid(CAMERA, draw_mosaic(CAMERA, images, stretch), stretch)
     mark("calibrated mosaic, JPEG and tiles")
     times_s = {name: after - before for (_, before), (name, after) in pairwise(marks)}

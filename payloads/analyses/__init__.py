@@ -20,21 +20,21 @@ if TYPE_CHECKING:  # so that the head role can list the analyses without importi
     from payloads.measured import MeasuredExposure
     from payloads.mount.metrics import AxisSamples, HexapodSamples
 
-PACKAGED = {
+BUILT_IN_ANALYSES = {
     "mount_jitter": "payloads.analyses.mount_jitter:mount_jitter",
     "wind_forecast": "payloads.analyses.wind_forecast:wind_forecast",
 }
 
 
 class Span(Protocol):
-    """A time span and its data. Times in seconds count from its start.
+    """The time span to analyse, with access to its telemetry and exposures. Times in seconds count from its start.
 
     Attributes
     ----------
     begin, end
-        UTC.
+        Start and end of the span, in UTC.
     series
-        The telemetry of the rule that started the analysis, if there is one.
+        The telemetry series that is watched by the rule that started the analysis; None if no rule names one.
     """
 
     begin: datetime
@@ -47,7 +47,7 @@ class Span(Protocol):
 
     @property
     def bad_motion_arcsec(self) -> float:
-        """RMS image motion that counts as bad at this telescope."""
+        """The RMS image motion from which this telescope's tracking is graded as bad."""
 
     def telemetry(
         self, measurement: str, field: str, /, **where: Any
@@ -86,7 +86,7 @@ class Report:
 
 def analysis_names() -> list[str]:
     """Return the names of all installed analyses."""
-    return sorted({*PACKAGED, *list_entry_points(ANALYSES)})
+    return sorted({*BUILT_IN_ANALYSES, *list_entry_points(ANALYSES)})
 
 
 def load_analysis(name: str) -> Callable[..., Report]:
@@ -94,6 +94,8 @@ def load_analysis(name: str) -> Callable[..., Report]:
 
     Raises the same exceptions as `load_entry`.
     """
-    is_packaged = name in PACKAGED and name not in list_entry_points(ANALYSES)
-    analysis: Callable[..., Report] = resolve_name(PACKAGED[name]) if is_packaged else load_entry(ANALYSES, name)
+    is_built_in = name in BUILT_IN_ANALYSES and name not in list_entry_points(ANALYSES)
+    analysis: Callable[..., Report] = (
+        resolve_name(BUILT_IN_ANALYSES[name]) if is_built_in else load_entry(ANALYSES, name)
+    )
     return analysis

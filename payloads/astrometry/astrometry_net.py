@@ -17,20 +17,20 @@ import numpy as np
 from payloads.astrometry.matching import Points
 from rapid.definitions.camera.models import Detector
 
-PROGRAM = "solve-field"
+SOLVER_PROGRAM = "solve-field"
 MIN_STARS = 10
 MAX_STARS = 100
 CPU_LIMIT_S = 2
 TIMEOUT_S = 15.0
-SCALE_RANGE = 1.15
+PIXEL_SCALE_TOLERANCE_FACTOR = 1.15
 """The true pixel scale is searched within this factor of the camera's."""
-MAX_SKIPPED = 32
-"""Maximum number of frames that are skipped after failures. The number doubles with each failure in a row."""
+MAX_SKIPPED_IMAGES = 32
+"""Maximum number of images for which the solver is not run after failures. Each consecutive failure doubles the number."""
 
 
 @dataclass(frozen=True)
 class IdentifiedStars:
-    """Pixel positions of stars, and the sky positions of their index stars; arrays of shape (n,)."""
+    """Pixel positions of stars, and the sky positions of their matches in astrometry.net's index; arrays of shape (n,)."""
 
     x_px: Points
     y_px: Points
@@ -57,7 +57,7 @@ class AstrometryNet:
         pixel_arcsec
             The approximate pixel scale; None tries all scales that the installed index files cover.
         """
-        program = shutil.which(PROGRAM)
+        program = shutil.which(SOLVER_PROGRAM)
         if program is None or len(x_px) < MIN_STARS:
             return None
         if self._n_to_skip:
@@ -66,7 +66,7 @@ class AstrometryNet:
         with tempfile.TemporaryDirectory(prefix="rapid-solve-") as folder:
             stars = _solve(program, Path(folder), x_px[:MAX_STARS], y_px[:MAX_STARS], detector, pixel_arcsec)
         self._n_failures = self._n_failures + 1 if stars is None else 0
-        self._n_to_skip = min(2 ** min(self._n_failures, 8) // 2, MAX_SKIPPED + 1) - 1 if stars is None else 0
+        self._n_to_skip = min(2 ** min(self._n_failures, 8) // 2, MAX_SKIPPED_IMAGES + 1) - 1 if stars is None else 0
         return stars
 
 
@@ -87,7 +87,7 @@ def _solve(
         "--temp-dir": folder,
     }
     if pixel_arcsec is not None:
-        low, high = pixel_arcsec / SCALE_RANGE, pixel_arcsec * SCALE_RANGE
+        low, high = pixel_arcsec / PIXEL_SCALE_TOLERANCE_FACTOR, pixel_arcsec * PIXEL_SCALE_TOLERANCE_FACTOR
         options |= {"--scale-units": "arcsecperpix", "--scale-low": low, "--scale-high": high}
     flags = ["--no-plots", "--no-remove-lines", "--no-tweak"]
     command = [program, *flags, *(str(argument) for option in options.items() for argument in option), "stars.xyls"]

@@ -5,8 +5,8 @@ A directory holds ``catalogue.yaml`` (name, magnitude system, bands, date, sourc
 into equal tiles of right ascension, each about one degree wide. Columns: ``ra_deg``, ``dec_deg`` (ICRS) and
 ``mag_{band}``; NaN where a star has no magnitude. Any table tool can write it; `write_catalogue` does.
 
-The system is ``AB``, or ``instrument`` for a relative reference: magnitudes that this instrument measured itself on a
-good night, -2.5 log10 of electron per second, reduced to airmass 1.
+The magnitude system is either ``AB`` or ``instrument``. The latter gives only relative photometry: its magnitudes were
+measured by this instrument on a clear night, as -2.5 log10(electrons per second), and corrected to airmass 1.
 """
 
 import math
@@ -43,11 +43,11 @@ MAX_TILE_BYTES = 256 * 1024**2
 """Maximum size of a tile that a worker reads, which is enough for millions of stars."""
 
 MAX_CACHED_TILES = 64
-"""Tiles kept in memory: four fields with nine tiles each. A tile has between a few kB and a few MB."""
+"""Maximum number of tiles in memory, enough for several fields of nine tiles. A tile takes a few kB to a few MB."""
 METADATA_FILE = "catalogue.yaml"
 GAIA_BANDS = ("Gaia_G", "Gaia_BP", "Gaia_RP")
 LEARNED_SOURCE_PATTERN = re.compile(r"\d+ raws, first ")
-"""Matches the start of the ``source`` of a catalogue that `rapid catalogue learn` made."""
+"""Matches the provenance text (``source``) of a catalogue that `rapid catalogue learn` built from a camera's exposures."""
 
 
 class CatalogueMetadata(FrozenModel):
@@ -98,8 +98,8 @@ def count_zone_tiles(zone: int) -> int:
     >>> count_zone_tiles(0), count_zone_tiles(-30), count_zone_tiles(89)
     (360, 315, 7)
     """
-    nearest = min(abs(zone), abs(zone + 1))
-    return math.ceil(360.0 * math.cos(math.radians(nearest)))
+    dec_nearest_equator_deg = min(abs(zone), abs(zone + 1))
+    return math.ceil(360.0 * math.cos(math.radians(dec_nearest_equator_deg)))
 
 
 def tile_name(zone: int, tile: int) -> str:
@@ -124,18 +124,24 @@ def find_tile(ra_deg: ArrayLike, dec_deg: ArrayLike) -> tuple[NDArray[np.int64],
 
 def tiles_around(ra_deg: float, dec_deg: float, radius_deg: float) -> Iterator[tuple[int, int]]:
     """Yield zone and tile of all tiles that a circle touches, and perhaps a few neighbours."""
-    low, high = max(-90.0, dec_deg - radius_deg), min(89.999999, dec_deg + radius_deg)
-    for zone in range(math.floor(low), math.floor(high) + 1):
+    south_dec_deg, north_dec_deg = max(-90.0, dec_deg - radius_deg), min(89.999999, dec_deg + radius_deg)
+    for zone in range(math.floor(south_dec_deg), math.floor(north_dec_deg) + 1):
         n_tiles = count_zone_tiles(zone)
         # The circle is widest at the zone's edge nearest to the pole. If it includes the pole, use all tiles.
         max_dec_deg = min(90.0, abs(dec_deg) + radius_deg)
         if max_dec_deg > 89.0 or radius_deg >= 90.0:
             yield from ((zone, tile) for tile in range(n_tiles))
             continue
-        half = math.degrees(math.asin(min(1.0, math.sin(math.radians(radius_deg)) / math.cos(math.radians(dec_deg)))))
-        first, last = math.floor((ra_deg - half) / 360 * n_tiles), math.floor((ra_deg + half) / 360 * n_tiles)
+        ra_half_width_deg = math.degrees(
+            math.asin(min(1.0, math.sin(math.radians(radius_deg)) / math.cos(math.radians(dec_deg))))
+        )
+        first_tile, last_tile = (
+            math.floor((ra_deg - ra_half_width_deg) / 360 * n_tiles),
+            math.floor((ra_deg + ra_half_width_deg) / 360 * n_tiles),
+        )
         yield from (
-            (zone, tile) for tile in sorted({t % n_tiles for t in range(first, min(last, first + n_tiles) + 1)})
+            (zone, tile)
+            for tile in sorted({t % n_tiles for t in range(first_tile, min(last_tile, first_tile + n_tiles) + 1)})
         )
 
 
@@ -143,10 +149,13 @@ def separation_deg(
     ra_deg: float, dec_deg: float, other_ra_deg: ArrayLike, other_dec_deg: ArrayLike
 ) -> NDArray[np.float64]:
     """Return angular distances from the haversine formula, which is accurate for small ones."""
-    d1, d2 = math.radians(dec_deg), np.radians(np.asarray(other_dec_deg, dtype=np.float64))
-    half_ra = np.radians(np.asarray(other_ra_deg, dtype=np.float64) - ra_deg) / 2
-    h = np.sin((d2 - d1) / 2) ** 2 + math.cos(d1) * np.cos(d2) * np.sin(half_ra) ** 2
-    return np.asarray(np.degrees(2 * np.arcsin(np.sqrt(np.clip(h, 0.0, 1.0)))))
+    dec_rad, other_dec_rad = math.radians(dec_deg), np.radians(np.asarray(other_dec_deg, dtype=np.float64))
+    half_ra_difference_rad = np.radians(np.asarray(other_ra_deg, dtype=np.float64) - ra_deg) / 2
+    haversine = (
+        np.sin((other_dec_rad - dec_rad) / 2) ** 2
+        + math.cos(dec_rad) * np.cos(other_dec_rad) * np.sin(half_ra_difference_rad) ** 2
+    )
+    return np.asarray(np.degrees(2 * np.arcsin(np.sqrt(np.clip(haversine, 0.0, 1.0)))))
 
 
 class ReferenceCatalogue:
@@ -167,14 +176,16 @@ class ReferenceCatalogue:
         self.directory = Path(directory)
         path = self.directory / METADATA_FILE
         try:
-            self.facts = CatalogueMetadata.model_validate(read_yaml(path, field="reference_catalogue"))
+            self.metadata = CatalogueMetadata.model_validate(read_yaml(path, field="reference_catalogue"))
         except ValidationError as error:
             field, reason = describe_file_error(error, path, CatalogueMetadata)
             raise ConfigurationError(f"{path}: {field or METADATA_FILE}", reason) from error
         self._tiles: LruCache[tuple[int, int], tables.Table | None] = LruCache(MAX_CACHED_TILES)
 
     def stars_around(self, ra_deg: float, dec_deg: float, radius_deg: float, band: str) -> CatalogueStars:
-        """Return the stars with a magnitude within a circle; missing tiles have none, and are looked for again.
+        """Return the stars within a circle that have a magnitude in ``band``.
+
+        A tile that is not on disk contributes no stars. The next call looks for it again.
 
         Raises
         ------
@@ -184,16 +195,16 @@ class ReferenceCatalogue:
         ras, decs, mags = [np.zeros(0)], [np.zeros(0)], [np.zeros(0)]
         for zone, tile in tiles_around(ra_deg, dec_deg, radius_deg):
             table = self._tile(zone, tile)
-            names = () if table is None else table.colnames
-            column = next((name for name in (_column_name(band), f"mag_{band}") if name in names), None)
+            column_names = () if table is None else table.colnames
+            column = next((name for name in (_column_name(band), f"mag_{band}") if name in column_names), None)
             if table is None or column is None:
                 continue
             ras.append(np.asarray(table["ra_deg"], dtype=np.float64))
             decs.append(np.asarray(table["dec_deg"], dtype=np.float64))
             mags.append(np.ma.filled(np.ma.asarray(table[column], dtype=np.float64), np.nan))
         ra, dec, mag = np.concatenate(ras), np.concatenate(decs), np.concatenate(mags)
-        near = np.isfinite(mag) & (separation_deg(ra_deg, dec_deg, ra, dec) <= radius_deg)
-        order = np.flatnonzero(near)[np.argsort(mag[near], kind="stable")]
+        is_selected = np.isfinite(mag) & (separation_deg(ra_deg, dec_deg, ra, dec) <= radius_deg)
+        order = np.flatnonzero(is_selected)[np.argsort(mag[is_selected], kind="stable")]
         return CatalogueStars(ra[order], dec[order], mag[order])
 
     def _tile(self, zone: int, tile: int) -> "tables.Table | None":
@@ -268,15 +279,17 @@ def write_catalogue(
     (directory / "tiles").mkdir(parents=True, exist_ok=True)
     zones, tiles = find_tile(ra, dec)
     # Sort once and take slices, instead of searching all stars for each tile.
-    key = zones * 1000 + tiles
-    order = np.argsort(key, kind="stable")
-    edges = [0, *(np.flatnonzero(np.diff(key[order])) + 1).tolist(), len(key)] if len(key) else []
-    for first, last in pairwise(edges):
+    tile_keys = zones * 1000 + tiles
+    order = np.argsort(tile_keys, kind="stable")
+    tile_boundaries = (
+        [0, *(np.flatnonzero(np.diff(tile_keys[order])) + 1).tolist(), len(tile_keys)] if len(tile_keys) else []
+    )
+    for first, last in pairwise(tile_boundaries):
         rows = order[first:last]
         tile_magnitudes = {band: values[rows] for band, values in columns.items()}
         write_tile(directory, int(zones[rows[0]]), int(tiles[rows[0]]), ra[rows], dec[rows], tile_magnitudes)
     write_metadata(directory, metadata)  # last, because a directory without this file is not a catalogue
-    return max(len(edges) - 1, 0)
+    return max(len(tile_boundaries) - 1, 0)
 
 
 def _tile_path(directory: Path, zone: int, tile: int) -> Path:

@@ -28,17 +28,20 @@ else:  # every worker loads this module, and few have a catalogue
     spatial, special = lazy_module("scipy.spatial"), lazy_module("scipy.special")
 
 Points = NDArray[np.float64]
+"""An array of coordinates: shape (n,) for one coordinate of n points, or (n, 2) for both."""
 
 VOTE_RADIUS_ARCSEC = 3.0
-"""Size of the cells in which votes are counted [arcsec]: the effect across a CCD of a rotator error of half a
-degree."""
+"""Radius within which offsets count as votes for the same shift [arcsec].
+
+A rotator error of half a degree changes the offset by this much across a CCD.
+"""
 MATCH_RADIUS_ARCSEC = (3.0, 1.5, 1.0)
 """Maximum distance of a matching catalogue star in each round of the fit [arcsec]."""
 MAX_FALSE_MATCH_PROBABILITY = 1e-6
 """Maximum probability of a chance coincidence for an accepted match."""
 MIN_MATCHES = 5
-N_STARS = 200
-N_CATALOGUE = 500
+N_VOTING_STARS = 200
+N_VOTING_CATALOGUE_STARS = 500
 """Number of brightest stars that vote, from the CCD and from the catalogue."""
 
 
@@ -87,10 +90,10 @@ def project(ra_deg: ArrayLike, dec_deg: ArrayLike, *, centre_ra_deg: float, cent
     ra = np.radians(np.atleast_1d(np.asarray(ra_deg, np.float64)) - centre_ra_deg)
     dec = np.radians(np.atleast_1d(np.asarray(dec_deg, np.float64)))
     sin0, cos0 = math.sin(math.radians(centre_dec_deg)), math.cos(math.radians(centre_dec_deg))
-    depth = sin0 * np.sin(dec) + cos0 * np.cos(dec) * np.cos(ra)
-    depth = np.where(depth > 1e-6, depth, np.nan)
-    east = np.cos(dec) * np.sin(ra) / depth
-    north = (cos0 * np.sin(dec) - sin0 * np.cos(dec) * np.cos(ra)) / depth
+    cos_separation = sin0 * np.sin(dec) + cos0 * np.cos(dec) * np.cos(ra)
+    cos_separation = np.where(cos_separation > 1e-6, cos_separation, np.nan)
+    east = np.cos(dec) * np.sin(ra) / cos_separation
+    north = (cos0 * np.sin(dec) - sin0 * np.cos(dec) * np.cos(ra)) / cos_separation
     return np.asarray(np.degrees(np.column_stack((east, north))) * 3600.0)
 
 
@@ -98,9 +101,9 @@ def unproject(points: Points, *, centre_ra_deg: float, centre_dec_deg: float) ->
     """Return right ascension and declination [deg] of gnomonic coordinates; the inverse of `project`."""
     east, north = np.radians(points[:, 0] / 3600.0), np.radians(points[:, 1] / 3600.0)
     sin0, cos0 = math.sin(math.radians(centre_dec_deg)), math.cos(math.radians(centre_dec_deg))
-    depth = cos0 - north * sin0
-    ra = centre_ra_deg + np.degrees(np.arctan2(east, depth))
-    dec = np.degrees(np.arctan2(sin0 + north * cos0, np.hypot(east, depth)))
+    denominator = cos0 - north * sin0
+    ra = centre_ra_deg + np.degrees(np.arctan2(east, denominator))
+    dec = np.degrees(np.arctan2(sin0 + north * cos0, np.hypot(east, denominator)))
     return np.mod(ra, 360.0), dec
 
 
@@ -116,19 +119,19 @@ def field_angles(
     angles = np.column_stack(pixels_to_field_angle(camera, detector, np.ravel(x_px), np.ravel(y_px)))
     if distortion is None or distortion.detector.id != detector.id:
         return angles
-    return np.asarray(angles + distortion.at(x_px, y_px))
+    return np.asarray(angles + distortion.offsets_at(x_px, y_px))
 
 
 def fit_wcs_distortion(camera: Camera, detector: Detector, wcs: RawWcs) -> Distortion | None:
-    """Return the offsets of the field angles [deg] that make `fit_to_wcs` exact; None if it needs none."""
+    """Return the offsets of the field angles [deg] that make `fit_affine_to_wcs` exact; None if it needs none."""
     x, y, ra, dec = np.array(wcs.points).T
-    matrix, offset = fit_to_wcs(camera, detector, wcs)
+    matrix, offset = fit_affine_to_wcs(camera, detector, wcs)
     points = project(ra, dec, centre_ra_deg=wcs.boresight_deg[0], centre_dec_deg=wcs.boresight_deg[1])
     offsets = (points - offset) @ np.linalg.pinv(matrix).T - field_angles(camera, detector, x, y)
     return fit_distortion(detector, x, y, offsets, unit_arcsec=3600.0) if np.isfinite(offsets).all() else None
 
 
-def fit_to_wcs(camera: Camera, detector: Detector, wcs: RawWcs) -> tuple[Points, Points]:
+def fit_affine_to_wcs(camera: Camera, detector: Detector, wcs: RawWcs) -> tuple[Points, Points]:
     """Return the affine map from field angles [deg] to the tangent plane of the WCS's boresight that fits a WCS best.
 
     Returns
@@ -154,22 +157,24 @@ class Match:
     rotation_deg
         From north through west (counter-clockwise as x to the right, y up).
     scale
-        Size of the pattern of reference points divided by that of the points.
+        Scale factor from the points to the reference points.
     rms_arcsec
         Rms residual per coordinate after the fit.
-    first, second : ndarray of shape (n,), intp
-        Indices of the matched pairs: ``first`` into the points, and ``second`` into the reference points.
-    chance
+    point_indices, reference_indices : ndarray of shape (n,), intp
+        For each matched pair, its index in the points and its index in the reference points.
+    false_match_probability
         Probability that this many pairs agree by chance.
+    origin : ndarray of shape (2,)
+        The mean of the points, about which they are rotated and scaled.
     """
 
     shift_arcsec: NDArray[np.float64]
     rotation_deg: float
     scale: float
     rms_arcsec: float
-    first: NDArray[np.intp]
-    second: NDArray[np.intp]
-    chance: float
+    point_indices: NDArray[np.intp]
+    reference_indices: NDArray[np.intp]
+    false_match_probability: float
     origin: NDArray[np.float64]
 
     def apply(self, points: Points) -> Points:
@@ -181,41 +186,43 @@ class Match:
         return np.asarray(self.origin + self.shift_arcsec + rotated)
 
 
-def _vote(
-    points: Points, references: Points, radius_arcsec: float, cell_arcsec: float
+def _find_most_voted_offset(
+    points: Points, references: Points, radius_arcsec: float, vote_radius_arcsec: float
 ) -> tuple[NDArray[np.float64], float] | None:
     """Return the offset with the most pairs, and its probability by chance; None without pairs."""
-    near = spatial.cKDTree(references).query_ball_point(points, radius_arcsec)
+    neighbour_lists = spatial.cKDTree(references).query_ball_point(points, radius_arcsec)
     pairs = [
         references[np.asarray(neighbours, dtype=np.intp)] - point
-        for point, neighbours in zip(points, near, strict=True)
+        for point, neighbours in zip(points, neighbour_lists, strict=True)
         if neighbours
     ]
     if not pairs:
         return None
     offsets = np.concatenate(pairs)
     tree = spatial.cKDTree(offsets)
-    votes = tree.query_ball_point(offsets, cell_arcsec, return_length=True)
+    votes = tree.query_ball_point(offsets, vote_radius_arcsec, return_length=True)
     best = int(np.argmax(votes))
-    expected = len(offsets) * min(1.0, (cell_arcsec / radius_arcsec) ** 2)
-    chance = float(min(1.0, special.pdtrc(max(votes[best] - 1, 0), expected) * len(offsets)))
-    centre = np.median(offsets[tree.query_ball_point(offsets[best], cell_arcsec)], axis=0)
-    return np.asarray(centre), chance
+    expected_votes = len(offsets) * min(1.0, (vote_radius_arcsec / radius_arcsec) ** 2)
+    false_match_probability = float(min(1.0, special.pdtrc(max(votes[best] - 1, 0), expected_votes) * len(offsets)))
+    centre = np.median(offsets[tree.query_ball_point(offsets[best], vote_radius_arcsec)], axis=0)
+    return np.asarray(centre), false_match_probability
 
 
-def _pair(transformed: Points, references: Points, radius_arcsec: float) -> tuple[NDArray[np.intp], NDArray[np.intp]]:
+def _pair_nearest_neighbours(
+    transformed: Points, references: Points, radius_arcsec: float
+) -> tuple[NDArray[np.intp], NDArray[np.intp]]:
     """Return the pairs of mutual nearest neighbours within a radius."""
     distance, nearest = (
         np.asarray(v) for v in spatial.cKDTree(references).query(transformed, distance_upper_bound=radius_arcsec)
     )
     reverse_nearest = np.asarray(spatial.cKDTree(transformed).query(references)[1])
-    first = np.flatnonzero(np.isfinite(distance))
-    first = first[reverse_nearest[nearest[first]] == first]
-    return first, np.asarray(nearest[first], dtype=np.intp)
+    point_indices = np.flatnonzero(np.isfinite(distance))
+    point_indices = point_indices[reverse_nearest[nearest[point_indices]] == point_indices]
+    return point_indices, np.asarray(nearest[point_indices], dtype=np.intp)
 
 
 def match_points(
-    points: Points, references: Points, *, radius_arcsec: float, cell_arcsec: float = VOTE_RADIUS_ARCSEC
+    points: Points, references: Points, *, radius_arcsec: float, vote_radius_arcsec: float = VOTE_RADIUS_ARCSEC
 ) -> Match | None:
     """Find the shift, small rotation and scale that transform points to reference points.
 
@@ -225,8 +232,8 @@ def match_points(
         Brightest first. Only the 200 and 500 brightest are used to find the offset, but all are matched.
     radius_arcsec
         Maximum shift that is searched.
-    cell_arcsec
-        Size of the cells in which offsets are counted; smaller ones need fewer stars, but exact positions.
+    vote_radius_arcsec
+        Radius within which offsets count as the same shift. A smaller radius needs fewer stars, but exact positions.
 
     Returns
     -------
@@ -235,38 +242,61 @@ def match_points(
     """
     if len(points) < MIN_MATCHES or len(references) < MIN_MATCHES:
         return None
-    vote = _vote(points[:N_STARS], references[:N_CATALOGUE], radius_arcsec, cell_arcsec)
+    vote = _find_most_voted_offset(
+        points[:N_VOTING_STARS], references[:N_VOTING_CATALOGUE_STARS], radius_arcsec, vote_radius_arcsec
+    )
     if vote is None or vote[1] > MAX_FALSE_MATCH_PROBABILITY:
         return None
     no_indices = np.zeros(0, dtype=np.intp)
     match = Match(vote[0], 0.0, 1.0, math.nan, no_indices, no_indices, vote[1], points.mean(axis=0))
     for radius in MATCH_RADIUS_ARCSEC:
-        first, second = _pair(match.apply(points), references, radius)
-        if len(first) < MIN_MATCHES:
+        point_indices, reference_indices = _pair_nearest_neighbours(match.apply(points), references, radius)
+        if len(point_indices) < MIN_MATCHES:
             return None
-        match = _fit(points, references, replace(match, first=first, second=second))
+        match = _fit_similarity(
+            points, references, replace(match, point_indices=point_indices, reference_indices=reference_indices)
+        )
     return match
 
 
-def _fit(points: Points, references: Points, match: Match) -> Match:
+def _fit_similarity(points: Points, references: Points, match: Match) -> Match:
     """Fit the similarity to the pairs, outliers clipped once at three times their median distance."""
-    first, second = match.first, match.second
+    point_indices, reference_indices = match.point_indices, match.reference_indices
     for _ in range(2):
-        source, reference = points[first] - match.origin, references[second] - match.origin
-        centre, target = source.mean(axis=0), reference.mean(axis=0)
-        u, v = (source - centre).T, (reference - target).T
+        matched_points, reference = points[point_indices] - match.origin, references[reference_indices] - match.origin
+        points_centre, references_centre = matched_points.mean(axis=0), reference.mean(axis=0)
+        u, v = (matched_points - points_centre).T, (reference - references_centre).T
         norm = float(np.sum(u[0] ** 2 + u[1] ** 2))
-        a = float(np.sum(u[0] * v[0] + u[1] * v[1])) / norm if norm > 0 else 1.0
-        b = float(np.sum(u[0] * v[1] - u[1] * v[0])) / norm if norm > 0 else 0.0
-        shift = target - np.array([a * centre[0] - b * centre[1], b * centre[0] + a * centre[1]])
-        match = replace(match, shift_arcsec=shift, rotation_deg=math.degrees(math.atan2(b, a)), scale=math.hypot(a, b))
-        residuals = match.apply(points[first]) - references[second]
+        scaled_cos = float(np.sum(u[0] * v[0] + u[1] * v[1])) / norm if norm > 0 else 1.0
+        scaled_sin = float(np.sum(u[0] * v[1] - u[1] * v[0])) / norm if norm > 0 else 0.0
+        shift = references_centre - np.array(
+            [
+                scaled_cos * points_centre[0] - scaled_sin * points_centre[1],
+                scaled_sin * points_centre[0] + scaled_cos * points_centre[1],
+            ]
+        )
+        match = replace(
+            match,
+            shift_arcsec=shift,
+            rotation_deg=math.degrees(math.atan2(scaled_sin, scaled_cos)),
+            scale=math.hypot(scaled_cos, scaled_sin),
+        )
+        residuals = match.apply(points[point_indices]) - references[reference_indices]
         distance = np.hypot(*residuals.T)
-        near = distance <= max(3.0 * float(np.median(distance)), 1e-6)
-        if near.all() or np.count_nonzero(near) < MIN_MATCHES:
+        is_inlier = distance <= max(3.0 * float(np.median(distance)), 1e-6)
+        if is_inlier.all() or np.count_nonzero(is_inlier) < MIN_MATCHES:
             break
-        first, second, residuals = first[near], second[near], residuals[near]
-    return replace(match, first=first, second=second, rms_arcsec=float(np.sqrt(np.mean(residuals**2))))
+        point_indices, reference_indices, residuals = (
+            point_indices[is_inlier],
+            reference_indices[is_inlier],
+            residuals[is_inlier],
+        )
+    return replace(
+        match,
+        point_indices=point_indices,
+        reference_indices=reference_indices,
+        rms_arcsec=float(np.sqrt(np.mean(residuals**2))),
+    )
 
 
 @dataclass(frozen=True)
@@ -282,9 +312,9 @@ class Solution:
     match
         Match of stars to the catalogue, in the tangent plane of the boresight.
     pointing
-        The orientation of the match; `turned` describes any difference from the header.
-    turned
-        Change of the header's orientation; empty if none was necessary.
+        The pointing and orientation at which the match was found.
+    orientation_change
+        How that orientation differs from the header's, such as "mirrored"; empty if it is the same.
     """
 
     ra_deg: Points
@@ -292,24 +322,24 @@ class Solution:
     catalogue: CatalogueStars
     match: Match
     pointing: Pointing
-    turned: str
+    orientation_change: str
 
 
-def orientations(pointing: Pointing) -> list[tuple[Pointing, str]]:
-    """Return the header's orientation first, then other possible meanings of its angle."""
+def list_candidate_orientations(pointing: Pointing) -> list[tuple[Pointing, str]]:
+    """Return the orientations to try, each with a description: the header's first, then its mirrored and rotated forms."""
     orientations = [(pointing, "")]
     seen = {(pointing.angle_deg % 360.0, pointing.parity)}
     for parity in (pointing.parity, -pointing.parity):
         for sign in (1, -1):
-            for quarter in (0, 90, 180, 270):
-                angle = (sign * pointing.angle_deg + quarter) % 360.0
+            for rotation_deg in (0, 90, 180, 270):
+                angle = (sign * pointing.angle_deg + rotation_deg) % 360.0
                 if (angle, parity) in seen:
                     continue
                 seen.add((angle, parity))
                 changes = [
                     "mirrored" if parity != pointing.parity else "",
                     "angle negated" if sign < 0 else "",
-                    f"turned by {quarter} deg" if quarter else "",
+                    f"turned by {rotation_deg} deg" if rotation_deg else "",
                 ]
                 candidate = replace(pointing, angle_deg=angle, parity=parity)
                 orientations.append((candidate, ", ".join(change for change in changes if change)))
@@ -345,16 +375,22 @@ def solve(
         because such errors have occurred in headers.
     """
     angles = field_angles(camera, detector, x_px, y_px, distortion)
-    for oriented, turned in orientations(pointing):
-        solution = match_at(
-            camera, detector, oriented, angles, stars_around, radius_arcsec=radius_arcsec, is_likely=not turned
+    for oriented, orientation_change in list_candidate_orientations(pointing):
+        solution = match_at_pointing(
+            camera,
+            detector,
+            oriented,
+            angles,
+            stars_around,
+            radius_arcsec=radius_arcsec,
+            is_likely_orientation=not orientation_change,
         )
         if solution is not None:
-            return replace(solution, turned=turned)
+            return replace(solution, orientation_change=orientation_change)
     return None
 
 
-def match_at(
+def match_at_pointing(
     camera: Camera,
     detector: Detector,
     pointing: Pointing,
@@ -363,7 +399,7 @@ def match_at(
     *,
     radius_arcsec: float,
     scale: float = 1.0,
-    is_likely: bool = True,
+    is_likely_orientation: bool = True,
 ) -> Solution | None:
     """Match stars to a catalogue at one orientation; see `solve`.
 
@@ -373,32 +409,40 @@ def match_at(
         Field angles of the stars, brightest first.
     scale
         True pixel scale over that of the camera's definition.
-    is_likely
-        Whether the orientation is likely enough for a second attempt with smaller cells, which needs fewer stars.
+    is_likely_orientation
+        If True and the first attempt fails, try again with a smaller vote radius, which needs fewer stars.
     """
     centre = {"centre_ra_deg": pointing.ra_deg, "centre_dec_deg": pointing.dec_deg}
-    middle = pixels_to_field_angle(camera, detector, (detector.width - 1) / 2, (detector.height - 1) / 2)
+    detector_centre_deg = pixels_to_field_angle(camera, detector, (detector.width - 1) / 2, (detector.height - 1) / 2)
     pixel_arcsec = detector.pixel_mm * camera.plate_scale_arcsec_per_mm
-    unit = max(1.0, pixel_arcsec)  # the tolerances are for pixels of at most an arcsecond
+    tolerance_scale = max(1.0, pixel_arcsec)  # the match tolerances grow with pixels larger than an arcsecond
     search_radius_deg = (
         0.51 * scale * pixel_arcsec * math.hypot(detector.width, detector.height) + radius_arcsec
     ) / 3600.0
-    ra_deg, dec_deg = unproject(pointing.to_plane(*middle), **centre)
+    ra_deg, dec_deg = unproject(pointing.to_plane(*detector_centre_deg), **centre)
     catalogue = stars_around(float(ra_deg[0]), float(dec_deg[0]), search_radius_deg)
-    points, references = pointing.to_plane(*angles_deg.T), project(catalogue.ra_deg, catalogue.dec_deg, **centre) / unit
-    scaled, radius = points * scale / unit, max(radius_arcsec / unit, min(radius_arcsec, 20 * VOTE_RADIUS_ARCSEC))
+    points, references = (
+        pointing.to_plane(*angles_deg.T),
+        project(catalogue.ra_deg, catalogue.dec_deg, **centre) / tolerance_scale,
+    )
+    scaled, radius = (
+        points * scale / tolerance_scale,
+        max(radius_arcsec / tolerance_scale, min(radius_arcsec, 20 * VOTE_RADIUS_ARCSEC)),
+    )
     match = match_points(scaled, references, radius_arcsec=radius)
-    if match is None and is_likely:  # clouds or frost may leave few stars; smaller cells make these significant
-        match = match_points(scaled, references, radius_arcsec=radius, cell_arcsec=MATCH_RADIUS_ARCSEC[-1])
+    if (
+        match is None and is_likely_orientation
+    ):  # clouds or frost may leave few stars; a smaller radius makes their match significant
+        match = match_points(scaled, references, radius_arcsec=radius, vote_radius_arcsec=MATCH_RADIUS_ARCSEC[-1])
     if match is None:
         return None
-    origin = match.origin * unit / scale
+    origin = match.origin * tolerance_scale / scale
     match = replace(
         match,
         origin=origin,
-        shift_arcsec=match.shift_arcsec * unit + origin * (scale - 1.0),
+        shift_arcsec=match.shift_arcsec * tolerance_scale + origin * (scale - 1.0),
         scale=match.scale * scale,
-        rms_arcsec=match.rms_arcsec * unit,
+        rms_arcsec=match.rms_arcsec * tolerance_scale,
     )
     ra_deg, dec_deg = unproject(match.apply(points), **centre)
     return Solution(ra_deg, dec_deg, catalogue, match, pointing, "")

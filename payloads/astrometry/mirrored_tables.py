@@ -1,6 +1,6 @@
 """Correct the sky positions of stored tables that were measured with the wrong camera parity.
 
-Such tables are not marked, and need not be: the pixel and sky positions of three stars show which parity was assumed.
+Such tables carry no flag, and none is needed: the pixel and sky positions of three stars show which parity was assumed.
 """
 
 from collections.abc import Mapping
@@ -12,13 +12,13 @@ from numpy.typing import NDArray
 from payloads.astrometry.matching import pixels_to_field_angle
 from rapid.definitions.camera.models import Camera, Detector
 
-COLUMNS = ("x", "y", "ra_deg", "dec_deg")
+POSITION_COLUMNS = ("x", "y", "ra_deg", "dec_deg")
 PLACED_BY_WCS_COLUMN = "is_placed_by_wcs"
 """Column that marks tables whose positions come from the raw's WCS. These do not depend on the camera's parity."""
-MIN_SPREAD = 1e-11
-"""Minimum squared fraction of the stars' directions that lies off their common plane.
+MIN_SINGULAR_VALUE_RATIO = 1e-11
+"""Minimum ratio of the smallest to the largest singular value of the fit. Below it, the stars count as lying on a line.
 
-Rounding errors reach 1e-15, and stars on a CCD of a few arcminutes 1e-7.
+Rounding errors alone give 1e-15, and stars spread over a CCD of a few arcminutes give 1e-7.
 """
 
 
@@ -35,9 +35,11 @@ def correct_positions(table: Mapping[str, Any], camera: Camera, detector: Detect
     table
         The same object if its positions are right, if it has none, or if its stars are fewer than three or on a line.
     """
-    if PLACED_BY_WCS_COLUMN in table or any(not isinstance(table.get(name), list) for name in COLUMNS):
+    if PLACED_BY_WCS_COLUMN in table or any(not isinstance(table.get(name), list) for name in POSITION_COLUMNS):
         return table
-    rows = np.array([[np.nan if value is None else value for value in table[name]] for name in COLUMNS], np.float64)
+    rows = np.array(
+        [[np.nan if value is None else value for value in table[name]] for name in POSITION_COLUMNS], np.float64
+    )
     x_px, y_px, ra, dec = rows
     vectors = _pixel_directions(camera, detector, x_px, y_px)
     is_valid = np.asarray(np.isfinite(rows).all(axis=0))
@@ -46,14 +48,17 @@ def correct_positions(table: Mapping[str, Any], camera: Camera, detector: Detect
     left, singular_values, right = np.linalg.svd(_sky_directions(ra[is_valid], dec[is_valid]).T @ vectors[is_valid])
     rotation = left @ right
     # The map from the focal plane's (x, y, boresight) to the sky is a rotation for parity 1, and a reflection for -1.
-    if singular_values[2] < MIN_SPREAD * singular_values[0] or np.linalg.det(rotation) * camera.parity > 0:
+    if (
+        singular_values[2] < MIN_SINGULAR_VALUE_RATIO * singular_values[0]
+        or np.linalg.det(rotation) * camera.parity > 0
+    ):
         return table
     x, y, z = rotation @ (vectors * (-1.0, 1.0, 1.0)).T
     positions = {"ra_deg": np.degrees(np.arctan2(y, x)) % 360.0, "dec_deg": np.degrees(np.arctan2(z, np.hypot(x, y)))}
     return {
         **table,
         **{
-            name: [float(v) if k else None for v, k in zip(values, is_valid, strict=True)]
+            name: [float(value) if has_position else None for value, has_position in zip(values, is_valid, strict=True)]
             for name, values in positions.items()
         },
     }

@@ -33,7 +33,7 @@ MAX_CANDIDATES = 2000
 MAX_SCALE_ERROR = 0.08
 """Maximum relative error of the camera's pixel scale."""
 
-Pairs = tuple[NDArray[np.intp], NDArray[np.intp]]
+MatchedIndices = tuple[NDArray[np.intp], NDArray[np.intp]]
 
 
 def _as_complex(points: Points) -> NDArray[np.complex128]:
@@ -48,7 +48,7 @@ def _triangles(points: NDArray[np.complex128]) -> tuple[NDArray[np.intp], NDArra
     return np.take_along_axis(corners, order, axis=1), np.take_along_axis(sides, order, axis=1)
 
 
-def match_triangles(points: Points, references: Points, *, tolerance_arcsec: float) -> Pairs | None:
+def match_triangles(points: Points, references: Points, *, tolerance_arcsec: float) -> MatchedIndices | None:
     """Return the indices of the points and of their reference stars, at any shift, rotation and parity.
 
     Parameters
@@ -72,17 +72,26 @@ def match_triangles(points: Points, references: Points, *, tolerance_arcsec: flo
     corners, sides = corners[is_large], sides[is_large]
     with np.errstate(invalid="ignore"):  # a catalogue may list a star three times
         reference_shapes = np.nan_to_num(reference_sides[:, 1:] / reference_sides[:, :1])
-    near = spatial.cKDTree(reference_shapes).query_ball_point(
+    similar_triangles = spatial.cKDTree(reference_shapes).query_ball_point(
         sides[:, 1:] / sides[:, :1], tolerance_arcsec / sides[:, 0]
     )
-    first = np.repeat(np.arange(len(near)), [len(indices) for indices in near])
-    second = np.array([index for indices in near for index in indices], dtype=np.intp)
-    has_scale = np.abs(reference_sides[second, 0] / sides[first, 0] - 1) < MAX_SCALE_ERROR
-    star_triangles, reference_triangles = corners[first[has_scale]], reference_corners[second[has_scale]]
+    star_triangle_indices = np.repeat(
+        np.arange(len(similar_triangles)), [len(indices) for indices in similar_triangles]
+    )
+    reference_triangle_indices = np.array([index for indices in similar_triangles for index in indices], dtype=np.intp)
+    has_plausible_scale = (
+        np.abs(reference_sides[reference_triangle_indices, 0] / sides[star_triangle_indices, 0] - 1) < MAX_SCALE_ERROR
+    )
+    star_triangles, reference_triangles = (
+        corners[star_triangle_indices[has_plausible_scale]],
+        reference_corners[reference_triangle_indices[has_plausible_scale]],
+    )
     brightest = np.argsort(star_triangles.max(axis=1) * reference_triangles.max(axis=1), kind="stable")[:MAX_CANDIDATES]
     if not len(brightest):
         return None
-    transformed = _transformed(stars, stars[star_triangles[brightest]], reference_stars[reference_triangles[brightest]])
+    transformed = _transform_stars(
+        stars, stars[star_triangles[brightest]], reference_stars[reference_triangles[brightest]]
+    )
     tree = spatial.cKDTree(references[:N_CHECKED_REFERENCES])
     distance, nearest = (
         np.asarray(result)
@@ -96,17 +105,17 @@ def match_triangles(points: Points, references: Points, *, tolerance_arcsec: flo
     # reference stars, because the match may lie in a cluster.
     radius = float(np.abs(transformed[best] - transformed[best].mean()).max())
     n_nearby = np.count_nonzero(np.abs(reference_stars - transformed[best].mean()) <= radius)
-    expected = len(stars) * n_nearby * (tolerance_arcsec / radius) ** 2
+    expected_chance_matches = len(stars) * n_nearby * (tolerance_arcsec / radius) ** 2
     n_distinct = len(set(nearest[best, matched].tolist()))
     if (
         n_distinct <= MIN_MATCHES
-        or special.pdtrc(n_distinct - 4, expected) * len(brightest) > MAX_FALSE_MATCH_PROBABILITY
+        or special.pdtrc(n_distinct - 4, expected_chance_matches) * len(brightest) > MAX_FALSE_MATCH_PROBABILITY
     ):
         return None
     return matched, np.asarray(nearest[best, matched], dtype=np.intp)
 
 
-def _transformed(
+def _transform_stars(
     stars: NDArray[np.complex128], star_triangles: NDArray[np.complex128], reference_triangles: NDArray[np.complex128]
 ) -> NDArray[np.complex128]:
     """Return the stars, shape (n_candidates, n_stars), under each similarity that takes one triangle to the other."""
@@ -162,7 +171,7 @@ class Orientation:
     scale: float
 
 
-class OrientationMemory:
+class OrientationCache:
     """The last orientation of each camera. With a folder, it is shared with other workers and survives a restart."""
 
     def __init__(self, folder: Path | None) -> None:
@@ -172,7 +181,9 @@ class OrientationMemory:
     def get(self, camera: str) -> Orientation | None:
         """Return a camera's orientation; None if none was found yet."""
         if self._folder is not None:
-            with contextlib.suppress(OSError, ValueError, TypeError, KeyError):  # a lost orientation is solved again
+            with contextlib.suppress(
+                OSError, ValueError, TypeError, KeyError
+            ):  # without a readable file, it is solved again
                 stored = json.loads(self._path(self._folder, camera).read_text(encoding="utf-8"))
                 turn_deg, parity, scale = float(stored["turn_deg"]), stored["parity"], float(stored["scale"])
                 if math.isfinite(turn_deg) and parity in {1, -1} and 0.5 < scale < 2.0:

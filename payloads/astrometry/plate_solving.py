@@ -19,10 +19,10 @@ from payloads.astrometry.matching import (
     Points,
     Solution,
     field_angles,
-    match_at,
+    match_at_pointing,
     project,
 )
-from payloads.astrometry.orientation import Orientation, OrientationMemory, fit_pointing, match_triangles
+from payloads.astrometry.orientation import Orientation, OrientationCache, fit_pointing, match_triangles
 from payloads.plugin import Frame
 
 StarsAround = Callable[[float, float, float], CatalogueStars]
@@ -43,14 +43,14 @@ class PlateSolver:
     """
 
     def __init__(self, folder: Path | None, *, use_astrometry_net: bool, max_pointing_error_arcsec: float) -> None:
-        self._memory = OrientationMemory(folder)
+        self._orientation_cache = OrientationCache(folder)
         self._astrometry_net = AstrometryNet() if use_astrometry_net else None
         self._radius_arcsec = max_pointing_error_arcsec
 
     def solve(
         self,
         frame: Frame,
-        header: Pointing | None,
+        header_pointing: Pointing | None,
         x_px: Points,
         y_px: Points,
         stars_around: StarsAround | None,
@@ -60,7 +60,7 @@ class PlateSolver:
 
         Parameters
         ----------
-        header
+        header_pointing
             The pointing in the header; None if there is none.
         x_px, y_px : ndarray of shape (n,)
             Stars, brightest first.
@@ -71,41 +71,55 @@ class PlateSolver:
         angles = field_angles(camera, detector, x_px, y_px, distortion)
 
         def match(pointing: Pointing, scale: float, stars: StarsAround) -> Solution | None:
-            return match_at(camera, detector, pointing, angles, stars, radius_arcsec=self._radius_arcsec, scale=scale)
+            return match_at_pointing(
+                camera, detector, pointing, angles, stars, radius_arcsec=self._radius_arcsec, scale=scale
+            )
 
         solution = None
-        if header is not None and stars_around is not None:
-            candidates = self._from_catalogue(frame, header, angles, stars_around)
+        if header_pointing is not None and stars_around is not None:
+            candidates = self._iter_candidate_pointings(frame, header_pointing, angles, stars_around)
             solution = next(filter(None, (match(*candidate, stars_around) for candidate in candidates)), None)
-        is_solved_before = frame.info.wcs is not None and ("A_ORDER" in frame.header or "PLTSOLVD" in frame.header)
-        if solution is None and self._astrometry_net is not None and not is_solved_before:
+        has_plate_solution_in_header = frame.info.wcs is not None and (
+            "A_ORDER" in frame.header or "PLTSOLVD" in frame.header
+        )
+        if solution is None and self._astrometry_net is not None and not has_plate_solution_in_header:
             pixel_arcsec = camera.pixel_scale_arcsec if camera.has_pixel_scale else None
             identified = self._astrometry_net.identify(x_px, y_px, detector, pixel_arcsec=pixel_arcsec)
             if identified is not None:
                 identified_angles = field_angles(camera, detector, identified.x_px, identified.y_px, distortion)
                 pointing, scale = fit_pointing(identified_angles, identified.ra_deg, identified.dec_deg)
-                index = CatalogueStars(identified.ra_deg, identified.dec_deg, np.full(len(identified.ra_deg), np.nan))
+                index_stars = CatalogueStars(
+                    identified.ra_deg, identified.dec_deg, np.full(len(identified.ra_deg), np.nan)
+                )
                 solution = match(pointing, scale, stars_around) if stars_around else None
-                solution = solution or match(pointing, scale, lambda *_: index)
+                solution = solution or match(pointing, scale, lambda *_: index_stars)
         if solution is not None:
             turn_deg = solution.pointing.angle_deg - solution.match.rotation_deg - (frame.info.rotator_angle_deg or 0.0)
-            self._memory.put(camera.name, Orientation(turn_deg % 360.0, solution.pointing.parity, solution.match.scale))
+            self._orientation_cache.put(
+                camera.name, Orientation(turn_deg % 360.0, solution.pointing.parity, solution.match.scale)
+            )
         return solution
 
-    def _from_catalogue(
-        self, frame: Frame, header: Pointing, angles: Points, stars_around: StarsAround
+    def _iter_candidate_pointings(
+        self, frame: Frame, header_pointing: Pointing, angles: Points, stars_around: StarsAround
     ) -> Iterator[tuple[Pointing, float]]:
         """Yield possible pointings with their scales: the last orientation, its meridian flip, and a new search."""
         camera, detector = frame.camera, frame.detector
-        if (last := self._memory.get(camera.name)) is not None:
+        if (last_orientation := self._orientation_cache.get(camera.name)) is not None:
             for flip_deg in (0.0, 180.0):
-                angle_deg = (header.angle_deg + last.turn_deg + flip_deg) % 360.0
-                yield replace(header, angle_deg=angle_deg, parity=last.parity), last.scale
-        field_arcsec = math.hypot(detector.width, detector.height) / 2 * camera.pixel_scale_arcsec
-        radius_deg = (SEARCH_RADIUS_IN_FIELD_RADII * field_arcsec + self._radius_arcsec) / 3600.0
-        catalogue = stars_around(header.ra_deg, header.dec_deg, radius_deg)
+                angle_deg = (header_pointing.angle_deg + last_orientation.turn_deg + flip_deg) % 360.0
+                yield (
+                    replace(header_pointing, angle_deg=angle_deg, parity=last_orientation.parity),
+                    last_orientation.scale,
+                )
+        field_radius_arcsec = math.hypot(detector.width, detector.height) / 2 * camera.pixel_scale_arcsec
+        radius_deg = (SEARCH_RADIUS_IN_FIELD_RADII * field_radius_arcsec + self._radius_arcsec) / 3600.0
+        catalogue = stars_around(header_pointing.ra_deg, header_pointing.dec_deg, radius_deg)
         references = project(
-            catalogue.ra_deg, catalogue.dec_deg, centre_ra_deg=header.ra_deg, centre_dec_deg=header.dec_deg
+            catalogue.ra_deg,
+            catalogue.dec_deg,
+            centre_ra_deg=header_pointing.ra_deg,
+            centre_dec_deg=header_pointing.dec_deg,
         )
         tolerance_arcsec = max(TOLERANCE_PX * camera.pixel_scale_arcsec, 1.5)
         if (pairs := match_triangles(3600.0 * angles, references, tolerance_arcsec=tolerance_arcsec)) is not None:

@@ -16,7 +16,7 @@ from payloads.astrometry.table_size import check_table_size
 from rapid.base.text.site_files import TableRow, read_table
 from rapid.errors import ConfigurationError, NotFoundError
 
-MAX_TABLE_BYTES = 64 * 1024**2
+MAX_SPREADSHEET_BYTES = 64 * 1024**2
 """Maximum size of a text table that is parsed as a spreadsheet export. Larger ones are read by astropy, in less memory."""
 
 MAX_FILE_BYTES = 8 * 1024**3
@@ -25,7 +25,7 @@ MAX_FILE_BYTES = 8 * 1024**3
 BRIGHTEST_MAG, FAINTEST_MAG = -5.0, 40.0
 """Numbers outside of this range mean that a magnitude was not measured."""
 
-NOT_MEASURED = frozenset({"", "nan", "na", "n/a", "#n/a", "null", "none", "-", "--", "---"})
+MISSING_MAGNITUDE_TEXTS = frozenset({"", "nan", "na", "n/a", "#n/a", "null", "none", "-", "--", "---"})
 """Texts that stand for a missing magnitude."""
 
 _DEG_PER_UNIT = {
@@ -36,9 +36,9 @@ _DEG_PER_UNIT = {
     "mas": 1 / 3.6e6,
 }
 _MAG_PER_UNIT = {**dict.fromkeys(("mag", "mag(ab)", "abmag", "magnitude"), 1.0), "mmag": 1e-3}
-_UNIT = re.compile(r"-|[\[(]?[A-Za-z][A-Za-z:()/ ]*[\])]?")
+_UNIT_PATTERN = re.compile(r"-|[\[(]?[A-Za-z][A-Za-z:()/ ]*[\])]?")
 _TOTAL_ROW_PATTERN = re.compile(r"(grand )?total:?|sum:?|average:?|mean:?", re.IGNORECASE)
-_RULE = re.compile(r"-{2,}|={2,}")
+_SEPARATOR_LINE_PATTERN = re.compile(r"-{2,}|={2,}")
 
 
 @dataclass(frozen=True)
@@ -65,7 +65,7 @@ def read_stars(path: Path, *, ra: str, dec: str, magnitudes: Mapping[str, str]) 
     NotFoundError
         Raised if there is no such file.
     ConfigurationError
-        Raised if it cannot be read, lacks a column, or a column has texts.
+        Raised if it cannot be read, lacks a column, or has text in a numeric column.
     """
     if not path.is_file():
         raise NotFoundError("table", path)
@@ -94,18 +94,29 @@ def _read(path: Path, columns: Mapping[str, bool]) -> Table:
     try:
         suffix = Path(path.name.lower().removesuffix(".gz")).suffix
         is_text = suffix in {".csv", ".tsv", ".txt", ".dat"}
-        if is_text and _is_within_size_limit(path, MAX_TABLE_BYTES) and not _is_ecsv(path):
-            rows = read_table(path, columns=columns, field="table", max_bytes=MAX_TABLE_BYTES)
-            surplus = next((row for row in rows if row.has_extra_cells), None)
-            if surplus is not None:
-                raise ConfigurationError("table", f"{path} line {surplus.line}: has more cells than there are columns")
-            if total := next((row for row in rows if _TOTAL_ROW_PATTERN.fullmatch(next(iter(row.values())))), None):
-                raise ConfigurationError("table", f"{path} line {total.line}: is a total, not a star; delete it")
-            units = _units_row(rows, columns)
-            rows = [row for row in rows if row is not units and not all(_RULE.fullmatch(cell) for cell in row.values())]
+        if is_text and _is_within_size_limit(path, MAX_SPREADSHEET_BYTES) and not _is_ecsv(path):
+            rows = read_table(path, columns=columns, field="table", max_bytes=MAX_SPREADSHEET_BYTES)
+            overlong_row = next((row for row in rows if row.has_extra_cells), None)
+            if overlong_row is not None:
+                raise ConfigurationError(
+                    "table", f"{path} line {overlong_row.line}: has more cells than there are columns"
+                )
+            if total_row := next((row for row in rows if _TOTAL_ROW_PATTERN.fullmatch(next(iter(row.values())))), None):
+                raise ConfigurationError("table", f"{path} line {total_row.line}: is a total, not a star; delete it")
+            units = _find_units_row(rows, columns)
+            rows = [
+                row
+                for row in rows
+                if row is not units and not all(_SEPARATOR_LINE_PATTERN.fullmatch(cell) for cell in row.values())
+            ]
             if not rows:
                 raise ConfigurationError("table", f"{path} has no rows below the names of its columns")
-            table = Table({name: _parse_column(rows, name, path, may_lack=lack) for name, lack in columns.items()})
+            table = Table(
+                {
+                    name: _parse_column(rows, name, path, allow_missing=is_optional)
+                    for name, is_optional in columns.items()
+                }
+            )
             for name, unit in units.items() if units else ():
                 if name in columns and unit.strip("-"):
                     table[name].unit = Unit(unit.strip("[]()"), parse_strict="silent")
@@ -139,10 +150,10 @@ def _is_ecsv(path: Path) -> bool:
         return bytes(file.read(7)) == b"# %ECSV"
 
 
-def _units_row(rows: Sequence[TableRow], columns: Mapping[str, bool]) -> TableRow | None:
+def _find_units_row(rows: Sequence[TableRow], columns: Mapping[str, bool]) -> TableRow | None:
     """Return the row of units below the names, which VizieR writes; None if the first row is a star."""
     cells = [rows[0][name] for name in columns if name in rows[0]]
-    is_units = len(cells) > 1 and all(_UNIT.fullmatch(cell) for cell in cells)
+    is_units = len(cells) > 1 and all(_UNIT_PATTERN.fullmatch(cell) for cell in cells)
     return rows[0] if is_units else None
 
 
@@ -155,7 +166,7 @@ def _unit_factor(path: Path, column: str, unit: UnitBase | None, *, is_angle: bo
     return factors.get(name, 1.0)
 
 
-def _parse_column(rows: Sequence[TableRow], column: str, path: Path, *, may_lack: bool) -> list[float]:
+def _parse_column(rows: Sequence[TableRow], column: str, path: Path, *, allow_missing: bool) -> list[float]:
     """Return the numbers of a column, with NaN for missing ones."""
     if not any(column in row for row in rows):
         raise ConfigurationError("columns", f"{path} has no {column}; it has {', '.join(rows[0])}")
@@ -163,12 +174,12 @@ def _parse_column(rows: Sequence[TableRow], column: str, path: Path, *, may_lack
     for row in rows:
         text = row.get(column, "")
         try:
-            number = math.nan if may_lack and text.strip().lower() in NOT_MEASURED else float(text)
-            if not (may_lack or math.isfinite(number)):
+            number = math.nan if allow_missing and text.strip().lower() in MISSING_MAGNITUDE_TEXTS else float(text)
+            if not (allow_missing or math.isfinite(number)):
                 raise ValueError
         except ValueError:
             message = f"{text[:40]!r} is not a number" if text else "is missing"
-            message += "" if may_lack else "; write positions in decimal degrees"
+            message += "" if allow_missing else "; write positions in decimal degrees"
             raise ConfigurationError(column, f"{path} line {row.line}: {message}") from None
         numbers.append(number)
     return numbers

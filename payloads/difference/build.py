@@ -1,4 +1,4 @@
-"""Make templates: resample calibrated images of one band to the sky's grid and average them without transients."""
+"""Make templates: resample calibrated images of one band onto sky tiles, and average them with transients clipped."""
 
 import math
 import tempfile
@@ -12,11 +12,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 import rapid
-from payloads.difference.align import Aligned, Contribution
-from payloads.difference.kernels import BAD, NOTHING, SATURATED, combine
-from payloads.difference.planes import Planes, choose_bin_factor, prepare_planes, warp_to_tile
+from payloads.difference.align import AlignedImage, InputImage
+from payloads.difference.kernels import BAD, NO_DATA, SATURATED, combine
+from payloads.difference.planes import BinnedPlanes, choose_bin_factor, prepare_planes, warp_to_tile
 from payloads.difference.store import TemplateStore
-from payloads.difference.template_file import Template, block_mean, template_bytes
+from payloads.difference.template_file import Template, block_mean, encode_template
 from payloads.difference.tiles import Tile, TileGeometry, make_tile_geometry
 from payloads.mask import MASK_PLANES
 from payloads.quality.measure import SIGMA_TO_FWHM, measure_quality
@@ -42,7 +42,7 @@ class TileReport:
         None if no template was written.
     is_new
         Whether the template differs from its previous version.
-    fraction
+    covered_fraction
         Fraction of the tile's pixels that have data.
     reason
         Reason for a missing template, otherwise empty.
@@ -53,19 +53,19 @@ class TileReport:
     exposures: tuple[int, ...]
     version: int | None
     is_new: bool
-    fraction: float
+    covered_fraction: float
     fwhm_arcsec: float | None
     reason: str
 
 
 def build_templates(
-    aligned: Sequence[Aligned],
+    aligned: Sequence[AlignedImage],
     store: TemplateStore,
     *,
     band: str,
     min_exposures: int = 3,
     max_exposures: int = 20,
-    work: Path | None = None,
+    temporary_directory: Path | None = None,
 ) -> Iterator[TileReport]:
     """Make the templates of all tiles that the images of one band overlap, one after the other.
 
@@ -77,7 +77,7 @@ def build_templates(
         Tiles and pixels with fewer exposures get no template, because it would contain transient sources.
     max_exposures
         Maximum number of exposures for a tile. If there are more, those with the best seeing are used.
-    work
+    temporary_directory
         Folder for temporary images; None for the system's temporary folder. Each exposure needs 45 MB for a tile with
         pixels of 0.4 arcsec.
 
@@ -91,44 +91,59 @@ def build_templates(
     StoreError
         Raised if a template cannot be written.
     """
-    by_tile: dict[Tile, list[Aligned]] = {}
-    for member in aligned:
-        for tile in member.tiles:
-            by_tile.setdefault(tile, []).append(member)
+    by_tile: dict[Tile, list[AlignedImage]] = {}
+    for aligned_image in aligned:
+        for tile in aligned_image.tiles:
+            by_tile.setdefault(tile, []).append(aligned_image)
     cache = _ImageCache()
     for tile in sorted(by_tile):
-        by_exposure: OrderedDict[int, list[Aligned]] = OrderedDict()
-        for member in sorted(
-            by_tile[tile], key=lambda member: (member.contribution.exposure_id, member.contribution.detector.id)
+        by_exposure: OrderedDict[int, list[AlignedImage]] = OrderedDict()
+        for aligned_image in sorted(
+            by_tile[tile],
+            key=lambda aligned_image: (aligned_image.input_image.exposure_id, aligned_image.input_image.detector.id),
         ):
-            by_exposure.setdefault(member.contribution.exposure_id, []).append(member)
-        layers = sorted(
+            by_exposure.setdefault(aligned_image.input_image.exposure_id, []).append(aligned_image)
+        exposure_groups = sorted(
             by_exposure.values(),
-            key=lambda layer: (layer[0].contribution.fwhm_arcsec, layer[0].contribution.exposure_id),
+            key=lambda exposure_images: (
+                exposure_images[0].input_image.fwhm_arcsec,
+                exposure_images[0].input_image.exposure_id,
+            ),
         )
-        layers = sorted(layers[:max_exposures], key=lambda layer: layer[0].contribution.exposure_id)
-        exposures = tuple(layer[0].contribution.exposure_id for layer in layers)
+        exposure_groups = sorted(
+            exposure_groups[:max_exposures], key=lambda exposure_images: exposure_images[0].input_image.exposure_id
+        )
+        exposures = tuple(exposure_images[0].input_image.exposure_id for exposure_images in exposure_groups)
         empty_report = TileReport(tile, band, exposures, None, False, 0.0, None, "")
-        if len(layers) < min_exposures:
-            yield replace(empty_report, reason=f"only {len(layers)} of {min_exposures} exposures")
+        if len(exposure_groups) < min_exposures:
+            yield replace(empty_report, reason=f"only {len(exposure_groups)} of {min_exposures} exposures")
             continue
-        yield _build(tile, band, layers, store, cache, empty_report, min_exposures=min_exposures, work=work)
+        yield _build_tile(
+            tile,
+            band,
+            exposure_groups,
+            store,
+            cache,
+            empty_report,
+            min_exposures=min_exposures,
+            temporary_directory=temporary_directory,
+        )
 
 
 class _ImageCache:
     """A cache of the most recently used binned images."""
 
     def __init__(self) -> None:
-        self._planes: LruCache[tuple[int, int], tuple[Planes | None, str]] = LruCache(N_CACHED_IMAGES)
+        self._planes: LruCache[tuple[int, int], tuple[BinnedPlanes | None, str]] = LruCache(N_CACHED_IMAGES)
 
-    def get(self, contribution: Contribution, scale_arcsec: float) -> tuple[Planes | None, str]:
+    def get(self, input_image: InputImage, scale_arcsec: float) -> tuple[BinnedPlanes | None, str]:
         """Return the binned image, or None and the reason if it cannot be used."""
-        key = (contribution.exposure_id, contribution.detector.id)
+        key = (input_image.exposure_id, input_image.detector.id)
         if key not in self._planes:
             try:
-                image, variance, mask = contribution.load()
-                factor = choose_bin_factor(contribution.pixel_arcsec, scale_arcsec)
-                entry: tuple[Planes | None, str] = prepare_planes(image, variance, mask, factor=factor), ""
+                image, variance, mask = input_image.load()
+                factor = choose_bin_factor(input_image.pixel_arcsec, scale_arcsec)
+                entry: tuple[BinnedPlanes | None, str] = prepare_planes(image, variance, mask, factor=factor), ""
             except PayloadError as error:
                 entry = None, error.message
             self._planes[key] = entry
@@ -136,39 +151,39 @@ class _ImageCache:
         return self._planes[key]
 
 
-def _build(
+def _build_tile(
     tile: Tile,
     band: str,
-    layers: list[list[Aligned]],
+    exposure_groups: list[list[AlignedImage]],
     store: TemplateStore,
     cache: _ImageCache,
     empty_report: TileReport,
     *,
     min_exposures: int,
-    work: Path | None,
+    temporary_directory: Path | None,
 ) -> TileReport:
-    geometry = make_tile_geometry(tile, store.facts.scale_arcsec)
+    geometry = make_tile_geometry(tile, store.metadata.scale_arcsec)
     shape = (geometry.height, geometry.width)
     inputs: list[dict[str, Any]] = []
-    with tempfile.TemporaryDirectory(prefix="rapid-templates-", dir=work) as folder:
+    with tempfile.TemporaryDirectory(prefix="rapid-templates-", dir=temporary_directory) as folder:
         values, variances, quality = (
-            np.memmap(Path(folder) / name, dtype=dtype, mode="w+", shape=(len(layers), *shape))
+            np.memmap(Path(folder) / name, dtype=dtype, mode="w+", shape=(len(exposure_groups), *shape))
             for name, dtype in (("values", np.float32), ("variances", np.float32), ("quality", np.uint8))
         )
-        weights = np.zeros(len(layers))
-        for i, layer in enumerate(layers):
-            quality[i] = NOTHING
-            for member in layer:
-                planes, reason = cache.get(member.contribution, geometry.scale_arcsec)
+        weights = np.zeros(len(exposure_groups))
+        for i, exposure_images in enumerate(exposure_groups):
+            quality[i] = NO_DATA
+            for aligned_image in exposure_images:
+                planes, reason = cache.get(aligned_image.input_image, geometry.scale_arcsec)
                 if planes is None:
-                    inputs.append({**member.facts(), "left_out": reason})
+                    inputs.append({**aligned_image.provenance_entry(), "left_out": reason})
                     continue
-                scaled = _scale_planes(planes, member.scale)
-                warp_to_tile(scaled, member.sky_map, geometry, (values[i], variances[i], quality[i]))
+                scaled = _scale_planes(planes, aligned_image.scale)
+                warp_to_tile(scaled, aligned_image.detector_wcs, geometry, (values[i], variances[i], quality[i]))
                 weights[i] = weights[i] or 1.0 / scaled.sky_variance
-                inputs.append(member.facts())
-        out, variance = np.zeros(shape, np.float32), np.zeros(shape, np.float32)
-        out_quality, counts = np.full(shape, NOTHING, np.uint8), np.zeros(shape, np.uint8)
+                inputs.append(aligned_image.provenance_entry())
+        coadd, variance = np.zeros(shape, np.float32), np.zeros(shape, np.float32)
+        coadd_quality, counts = np.full(shape, NO_DATA, np.uint8), np.zeros(shape, np.uint8)
         for row in range(0, shape[0], STRIP_ROWS):
             rows = slice(row, min(row + STRIP_ROWS, shape[0]))
             combine(
@@ -179,21 +194,29 @@ def _build(
                 CLIP_SIGMA,
                 CLIP_FRACTION,
                 min_exposures,
-                out[rows],
+                coadd[rows],
                 variance[rows],
-                out_quality[rows],
+                coadd_quality[rows],
                 counts[rows],
             )
         del values, variances, quality
-    fraction = float(np.mean(out_quality < NOTHING))
-    if not (out_quality < BAD).any():
+    covered_fraction = float(np.mean(coadd_quality < NO_DATA))
+    if not (coadd_quality < BAD).any():
         return replace(empty_report, reason=f"no pixel has {min_exposures} exposures")
     return _store_template(
-        tile, band, geometry, (out, variance, out_quality, counts), layers, inputs, store, empty_report, fraction
+        tile,
+        band,
+        geometry,
+        (coadd, variance, coadd_quality, counts),
+        exposure_groups,
+        inputs,
+        store,
+        empty_report,
+        covered_fraction,
     )
 
 
-def _scale_planes(planes: Planes, scale: float) -> Planes:
+def _scale_planes(planes: BinnedPlanes, scale: float) -> BinnedPlanes:
     """Return an image in the templates' unit."""
     factor = np.float32(scale)
     return replace(
@@ -209,18 +232,18 @@ def _store_template(
     band: str,
     geometry: TileGeometry,
     planes: tuple[NDArray[np.float32], NDArray[np.float32], NDArray[np.uint8], NDArray[np.uint8]],
-    layers: list[list[Aligned]],
+    exposure_groups: list[list[AlignedImage]],
     inputs: list[dict[str, Any]],
     store: TemplateStore,
     empty_report: TileReport,
-    fraction: float,
+    covered_fraction: float,
 ) -> TileReport:
     image, variance, quality, counts = planes
     stars, fwhm = measure_stars(image, quality, geometry)
     if fwhm is None:
         # A tile's corner may contain no star. The template is still useful, so take the FWHM from its inputs.
-        stars, fwhm = collect_input_stars(layers, geometry)
-    first = layers[0][0]
+        stars, fwhm = collect_input_stars(exposure_groups, geometry)
+    first = exposure_groups[0][0]
     template = Template(
         tile=tile,
         band=band,
@@ -234,7 +257,7 @@ def _store_template(
         zero_point_system=first.zero_point_system,
         fwhm_arcsec=fwhm,
         exposures=empty_report.exposures,
-        parity=first.contribution.camera.parity,
+        parity=first.input_image.camera.parity,
     )
     provenance = {
         "inputs": inputs,
@@ -243,26 +266,32 @@ def _store_template(
         "software_version": rapid.__version__,
     }
     version, is_new = store.put(
-        tile, band, template_bytes(template, variance=variance, counts=counts, facts=provenance)
+        tile, band, encode_template(template, variance=variance, counts=counts, provenance=provenance)
     )
-    return replace(empty_report, version=version, is_new=is_new, fraction=fraction, fwhm_arcsec=fwhm)
+    return replace(empty_report, version=version, is_new=is_new, covered_fraction=covered_fraction, fwhm_arcsec=fwhm)
 
 
-def collect_input_stars(layers: list[list[Aligned]], geometry: TileGeometry) -> tuple[NDArray[np.float64], float]:
+def collect_input_stars(
+    exposure_groups: list[list[AlignedImage]], geometry: TileGeometry
+) -> tuple[NDArray[np.float64], float]:
     """Return the stars of the input exposure with the most stars on the tile, and the median FWHM of all inputs."""
     longest_table = np.zeros((0, 3))
-    for layer in layers:
+    for exposure_images in exposure_groups:
         rows = [np.zeros((0, 3))]
-        for member in layer:
-            x, y, flux = member.contribution.stars.T
-            ra, dec = member.sky_map.to_sky(x, y)
+        for aligned_image in exposure_images:
+            x, y, flux = aligned_image.input_image.stars.T
+            ra, dec = aligned_image.detector_wcs.to_sky(x, y)
             x_px, y_px = geometry.to_px(ra, dec)
             inside = (x_px >= 0) & (y_px >= 0) & (x_px <= geometry.width - 1) & (y_px <= geometry.height - 1)
-            rows.append(np.column_stack((ra, dec, flux * member.scale))[inside])
+            rows.append(np.column_stack((ra, dec, flux * aligned_image.scale))[inside])
         table = np.concatenate(rows)
         longest_table = table if len(table) > len(longest_table) else longest_table
-    widths = [member.contribution.fwhm_arcsec for layer in layers for member in layer]
-    return longest_table[np.argsort(-longest_table[:, 2], kind="stable")], float(np.median(widths))
+    fwhms_arcsec = [
+        aligned_image.input_image.fwhm_arcsec
+        for exposure_images in exposure_groups
+        for aligned_image in exposure_images
+    ]
+    return longest_table[np.argsort(-longest_table[:, 2], kind="stable")], float(np.median(fwhms_arcsec))
 
 
 def measure_stars(
@@ -277,9 +306,11 @@ def measure_stars(
     fwhm_arcsec
         2.355 times the median width of adaptive moments; None with fewer than three similar stars.
     """
-    bits = np.zeros(4, np.int32)
-    bits[BAD], bits[SATURATED], bits[NOTHING] = (1 << MASK_PLANES[name] for name in ("BAD", "SAT", "NO_DATA"))
-    measured = measure_quality(image, bits[quality], pixel_scale_arcsec=geometry.scale_arcsec)
+    mask_bit_by_quality = np.zeros(4, np.int32)
+    mask_bit_by_quality[BAD], mask_bit_by_quality[SATURATED], mask_bit_by_quality[NO_DATA] = (
+        1 << MASK_PLANES[name] for name in ("BAD", "SAT", "NO_DATA")
+    )
+    measured = measure_quality(image, mask_bit_by_quality[quality], pixel_scale_arcsec=geometry.scale_arcsec)
     stars = measured.stars
     if not measured.has_psf:
         return np.zeros((0, 3)), None

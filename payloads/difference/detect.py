@@ -7,13 +7,13 @@ import numpy as np
 import sep
 from numpy.typing import NDArray
 
-PIXEL_STACK = 2_000_000
+SEP_PIXEL_STACK_SIZE = 2_000_000
 """Size of sep's buffer for pixels above threshold, used only if the default of 300000 overflows. Every call allocates
 the buffer, which takes 40 ms at this size.
 """
-DIPOLE_FWHM = 1.5
+MAX_DIPOLE_SEPARATION_FWHM = 1.5
 """Two sources of opposite sign closer than this many FWHM are the lobes of one badly subtracted source."""
-DIPOLE_FLUX = 0.25
+MIN_DIPOLE_FLUX_RATIO = 0.25
 """Minimum flux of a dipole's weaker lobe, as a fraction of the stronger one's."""
 
 
@@ -34,7 +34,7 @@ class DifferenceSources:
     size_ratio
         Width relative to that of a star; NaN if it cannot be measured.
     e1, e2
-        Distortion of the weighted moments, without correction for the weight.
+        Ellipticity components from the Gaussian-weighted moments, without correction for the weight.
     is_dipole
         Whether a source of the other sign is next to it.
     """
@@ -143,10 +143,10 @@ def detect(
         is_complete &= len(order) <= n_max
         for source in objects[order[:n_max]]:
             px, py = int(source["xpeak"]), int(source["ypeak"])
-            flipped = difference[max(py - 1, 0) : py + 2, max(px - 1, 0) : px + 2] * np.float32(sign)
-            at_x, at_y, peak = interpolate_peak(flipped, px - max(px - 1, 0), py - max(py - 1, 0))
-            scatter = float(noise[py, px])
-            rows.append((at_x + max(px - 1, 0), at_y + max(py - 1, 0), sign * peak, scatter, peak / scatter))
+            positive_cutout = difference[max(py - 1, 0) : py + 2, max(px - 1, 0) : px + 2] * np.float32(sign)
+            peak_x, peak_y, peak = interpolate_peak(positive_cutout, px - max(px - 1, 0), py - max(py - 1, 0))
+            peak_noise = float(noise[py, px])
+            rows.append((peak_x + max(px - 1, 0), peak_y + max(py - 1, 0), sign * peak, peak_noise, peak / peak_noise))
     table = np.array(rows, np.float64).reshape(-1, 5)
     table = table[np.argsort(-table[:, 4], kind="stable")][:n_max]
     shapes = np.array(
@@ -179,7 +179,7 @@ def _extract(plane: NDArray[np.float32], threshold: float) -> tuple[NDArray[np.v
         if "full" not in str(error) and "overflow" not in str(error):
             raise
         default_size = sep.get_extract_pixstack()
-        sep.set_extract_pixstack(PIXEL_STACK)
+        sep.set_extract_pixstack(SEP_PIXEL_STACK_SIZE)
         try:
             return sep.extract(plane, 10 * threshold, **{**options, "deblend_cont": 1.0}), False
         finally:
@@ -190,8 +190,10 @@ def _flag_dipoles(
     x: NDArray[np.float64], y: NDArray[np.float64], height: NDArray[np.float64], fwhm_px: float
 ) -> NDArray[np.bool_]:
     """Flag the sources that have a neighbour of opposite sign and similar flux."""
-    near = np.hypot(x[:, None] - x, y[:, None] - y) <= DIPOLE_FWHM * fwhm_px
+    near = np.hypot(x[:, None] - x, y[:, None] - y) <= MAX_DIPOLE_SEPARATION_FWHM * fwhm_px
     is_opposite = np.sign(height)[:, None] * np.sign(height) < 0
-    size = np.abs(height)
-    is_similar = np.minimum(size[:, None], size) >= DIPOLE_FLUX * np.maximum(size[:, None], size)
+    amplitude = np.abs(height)
+    is_similar = np.minimum(amplitude[:, None], amplitude) >= MIN_DIPOLE_FLUX_RATIO * np.maximum(
+        amplitude[:, None], amplitude
+    )
     return np.asarray((near & is_opposite & is_similar).any(axis=1))

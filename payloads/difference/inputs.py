@@ -10,8 +10,8 @@ from typing import Any, Protocol
 from astropy.io import fits
 
 from payloads.astrometry.mirrored_tables import correct_positions
-from payloads.difference.align import Contribution, LeftOut, Pixels, star_rows
-from payloads.difference.sky_map import fit_sky_map
+from payloads.difference.align import InputImage, Pixels, RejectedImage, extract_psf_stars
+from payloads.difference.detector_wcs import fit_detector_wcs
 from payloads.keep.calibrated import read_calibrated
 from payloads.mask import MASK_PLANES
 from payloads.measured import MeasuredDetector, Products
@@ -19,11 +19,11 @@ from payloads.quality.standard import find_band
 from rapid.definitions.camera.models import Camera
 from rapid.errors import PayloadError, RapidError
 
-NOT_KEPT = "its calibrated image was not kept: add keep_calibrated to the pipeline's afterburner"
-NO_DETECTOR = "-"
+IMAGE_NOT_KEPT_REASON = "its calibrated image was not kept: add keep_calibrated to the pipeline's afterburner"
+NO_DETECTOR_NAME = "-"
 
 
-class Result(MeasuredDetector, Protocol):
+class DetectorResult(MeasuredDetector, Protocol):
     """The result of one detector, with its exposure's metadata."""
 
     exposure: int
@@ -32,10 +32,10 @@ class Result(MeasuredDetector, Protocol):
     exposure_time_s: float | None
 
 
-class Results(Protocol):
+class ResultsStore(Protocol):
     """A store of results."""
 
-    def results(self, exposure: int, *, camera: str, run: str) -> Iterable[Result]:
+    def results(self, exposure: int, *, camera: str, run: str) -> Iterable[DetectorResult]:
         """Return the results of an exposure's detectors in a run."""
 
 
@@ -51,12 +51,12 @@ class Inputs:
         The rejected images and exposures, with the reasons.
     """
 
-    by_band: dict[str, list[Contribution]] = field(default_factory=dict)
-    left_out: list[LeftOut] = field(default_factory=list)
+    by_band: dict[str, list[InputImage]] = field(default_factory=dict)
+    left_out: list[RejectedImage] = field(default_factory=list)
 
 
 def find_inputs(
-    results: Results,
+    results: ResultsStore,
     products: Products,
     camera: Camera,
     exposures: Iterable[int],
@@ -79,43 +79,44 @@ def find_inputs(
     """
     inputs = Inputs()
     for exposure in sorted(set(exposures)):
-        rows: dict[int, list[Result]] = {}
+        results_by_detector: dict[int, list[DetectorResult]] = {}
         for result in results.results(exposure, camera=camera.name, run=run):
             if detectors is None or result.detector in detectors:
-                rows.setdefault(result.detector, []).append(result)
-        if not rows:
-            inputs.left_out.append(LeftOut(exposure, NO_DETECTOR, f"no result of it in run {run}"))
-        for number in sorted(rows):
-            result = _choose_result(rows[number])
-            name = find_band(None, result.physical_filter)
-            if band is not None and name != band:
+                results_by_detector.setdefault(result.detector, []).append(result)
+        if not results_by_detector:
+            inputs.left_out.append(RejectedImage(exposure, NO_DETECTOR_NAME, f"no result of it in run {run}"))
+        for detector_id in sorted(results_by_detector):
+            result = _choose_result(results_by_detector[detector_id])
+            result_band = find_band(None, result.physical_filter)
+            if band is not None and result_band != band:
                 continue
             try:
-                if name is None:
+                if result_band is None:
                     raise PayloadError(f"the band of filter {result.physical_filter} is not known")
-                contribution = _make_contribution(result, products, camera, max_fwhm_arcsec=max_fwhm_arcsec)
+                input_image = _make_input_image(result, products, camera, max_fwhm_arcsec=max_fwhm_arcsec)
             except RapidError as error:
-                inputs.left_out.append(LeftOut(exposure, result.detector_name, error.message))
+                inputs.left_out.append(RejectedImage(exposure, result.detector_name, error.message))
                 continue
-            inputs.by_band.setdefault(name, []).append(contribution)
+            inputs.by_band.setdefault(result_band, []).append(input_image)
     return inputs
 
 
-def _choose_result(rows: list[Result]) -> Result:
+def _choose_result(detector_results: list[DetectorResult]) -> DetectorResult:
     """Return a detector's result that has a stored image, else one that has stars, preferring the quick look."""
     return max(
-        rows, key=lambda row: ("calibrated" in row.products, "stars" in row.products, row.pipeline == "quicklook")
+        detector_results,
+        key=lambda row: ("calibrated" in row.products, "stars" in row.products, row.pipeline == "quicklook"),
     )
 
 
-def _make_contribution(
-    result: Result, products: Products, camera: Camera, *, max_fwhm_arcsec: float | None
-) -> Contribution:
+def _make_input_image(
+    result: DetectorResult, products: Products, camera: Camera, *, max_fwhm_arcsec: float | None
+) -> InputImage:
     metrics = result.metrics
     if metrics.get("quality_mode", "photo") != "photo" or "stars" not in result.products:
         raise PayloadError(f"{result.pipeline} measured no stars in focus")
     if "calibrated" not in result.products:
-        raise PayloadError(NOT_KEPT)
+        raise PayloadError(IMAGE_NOT_KEPT_REASON)
     fwhm = metrics.get("psf_fwhm_arcsec")
     if not isinstance(fwhm, float):
         raise PayloadError("its PSF was not measured")
@@ -131,20 +132,22 @@ def _make_contribution(
     if "RA" not in header:
         raise PayloadError("its calibrated image has no position on the sky: an older version kept it")
     zero_point, system = metrics.get("zero_point_mag"), metrics.get("zero_point_system")
-    loss = metrics.get("aperture_loss_mag")
-    return Contribution(
+    aperture_loss_mag = metrics.get("aperture_loss_mag")
+    return InputImage(
         exposure_id=result.exposure,
         camera=camera,
         detector=detector,
         exposure_time_s=result.exposure_time_s,
-        sky_map=fit_sky_map(camera, detector, ra_deg=header["RA"], dec_deg=header["DEC"], stars=table),
-        stars=star_rows(table, aperture_loss_mag=loss if isinstance(loss, float) else None),
+        detector_wcs=fit_detector_wcs(camera, detector, ra_deg=header["RA"], dec_deg=header["DEC"], stars=table),
+        stars=extract_psf_stars(
+            table, aperture_loss_mag=aperture_loss_mag if isinstance(aperture_loss_mag, float) else None
+        ),
         fwhm_arcsec=fwhm,
         load=_make_loader(products, result.products["calibrated"]),
         zero_point_mag=zero_point if isinstance(zero_point, float) else None,
         zero_point_system=str(system) if isinstance(zero_point, float) else None,
         is_solved=isinstance(metrics.get("n_astrometry_stars"), int),
-        source=result.products["calibrated"],
+        product_key=result.products["calibrated"],
     )
 
 
@@ -167,10 +170,10 @@ def _read_header(products: Products, key: str) -> Mapping[str, Any]:
 
 
 def _make_loader(products: Products, key: str) -> Callable[[], Pixels]:
-    return partial(_load, products, key)
+    return partial(_load_pixels, products, key)
 
 
-def _load(products: Products, key: str) -> Pixels:
+def _load_pixels(products: Products, key: str) -> Pixels:
     try:
         calibrated = read_calibrated(products.get(key))
     except (KeyError, OSError, TypeError, ValueError) as error:

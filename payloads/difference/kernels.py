@@ -1,7 +1,7 @@
 """Compiled kernels for templates and difference images: binning, warping, convolution and coaddition.
 
 The tests compare each kernel with a slow reference version. Quality planes are uint8, with the values `GOOD`, `BAD`,
-`SATURATED` and `NOTHING`; larger is worse.
+`SATURATED` and `NO_DATA`; larger is worse.
 """
 
 import math
@@ -12,10 +12,10 @@ from numpy.typing import NDArray
 from payloads.kernel import kernel
 from payloads.ranks import sort
 
-GOOD, BAD, SATURATED, NOTHING = 0, 1, 2, 3
+GOOD, BAD, SATURATED, NO_DATA = 0, 1, 2, 3
 """Quality of a pixel: good; bad, with a value interpolated from its neighbours; saturated; no data."""
-N_TABLE = 4096
-"""Sub-pixel shifts in the table of Lanczos weights; their error is below 1/16 per cent of a star's steepest slope."""
+N_LANCZOS_STEPS = 4096
+"""Number of sub-pixel steps in the Lanczos table. Rounding to a step moves a position by at most 1/8192 pixel."""
 N_TAPS = 6
 FASTMATH_FLAGS = {"contract", "reassoc", "arcp", "nsz"}
 """Compiler options that allow sums in any order, for vectorisation. NaN stays valid; it marks missing positions."""
@@ -26,10 +26,10 @@ def lanczos_table() -> NDArray[np.float32]:
 
     Returns
     -------
-    table : ndarray of shape (N_TABLE + 1, 6), float32
-        Row ``i`` has the weights of six pixels for a position ``i / N_TABLE`` pixels beyond the third one.
+    table : ndarray of shape (N_LANCZOS_STEPS + 1, 6), float32
+        Row ``i`` has the weights of six pixels for a position ``i / N_LANCZOS_STEPS`` pixels beyond the third one.
     """
-    shift = np.arange(N_TABLE + 1) / N_TABLE
+    shift = np.arange(N_LANCZOS_STEPS + 1) / N_LANCZOS_STEPS
     distance = np.arange(-2, 4)[None, :] - shift[:, None]
     weights = np.sinc(distance) * np.sinc(distance / 3.0)
     return np.asarray(weights / weights.sum(axis=1, keepdims=True), np.float32)
@@ -43,8 +43,8 @@ def bin_planes(
     image: NDArray[np.float32],
     variance: NDArray[np.float32],
     mask: NDArray[np.int32],
-    reject: int,
-    saturated: int,
+    reject_bits: int,
+    saturated_bits: int,
     factor: int,
     sums: NDArray[np.float32],
     variances: NDArray[np.float32],
@@ -56,49 +56,49 @@ def bin_planes(
     ----------
     image, variance : ndarray of shape (height, width), float32
     mask : ndarray of the same shape, int32
-    reject, saturated
+    reject_bits, saturated_bits
         Mask bits of bad and of saturated pixels.
     sums, variances : ndarray of shape (height // factor, width // factor), float32
         Output; 0 if no pixel of a block is good.
     quality : ndarray of the same shape, uint8
-        Output: the worst quality in the block; `NOTHING` if no pixel is good or saturated.
+        Output: the worst quality in the block; `NO_DATA` if no pixel is good or saturated.
     """
     area = factor * factor
     for row in range(sums.shape[0]):
         for column in range(sums.shape[1]):
             total = np.float32(0)
-            noise = np.float32(0)
+            variance_sum = np.float32(0)
             n_good = 0
-            worst = GOOD
+            worst_quality = GOOD
             for y in range(row * factor, (row + 1) * factor):
                 for x in range(column * factor, (column + 1) * factor):
                     bits = mask[y, x]
                     value = image[y, x]
-                    if bits & saturated:
-                        worst = max(worst, SATURATED)
-                    if (bits & reject) != 0 or not math.isfinite(value) or not math.isfinite(variance[y, x]):
-                        worst = max(worst, BAD)
+                    if bits & saturated_bits:
+                        worst_quality = max(worst_quality, SATURATED)
+                    if (bits & reject_bits) != 0 or not math.isfinite(value) or not math.isfinite(variance[y, x]):
+                        worst_quality = max(worst_quality, BAD)
                     else:
                         n_good += 1
                         total += value
-                        noise += variance[y, x]
+                        variance_sum += variance[y, x]
             if n_good:
                 scale = np.float32(area) / np.float32(n_good)
                 sums[row, column] = total * scale
-                variances[row, column] = noise * scale * scale
+                variances[row, column] = variance_sum * scale * scale
             else:
                 sums[row, column] = 0
                 variances[row, column] = 0
-                worst = max(worst, NOTHING if worst != SATURATED else SATURATED)
-            quality[row, column] = worst
+                worst_quality = max(worst_quality, NO_DATA if worst_quality != SATURATED else SATURATED)
+            quality[row, column] = worst_quality
 
 
 @kernel
-def fill_holes(image: NDArray[np.float32], quality: NDArray[np.uint8], reach: int) -> None:
+def fill_bad_pixels(image: NDArray[np.float32], quality: NDArray[np.uint8], max_radius_px: int) -> None:
     """Fill bad pixels with the mean of nearby good ones, weighted by inverse squared distance.
 
-    The search box grows until it contains a good pixel. Bad pixels farther than ``reach`` from any good one become 0.
-    Only ``image`` is modified.
+    The search box grows until it contains a good pixel. Bad pixels farther than ``max_radius_px`` from any good one
+    become 0. Only ``image`` is modified.
     """
     height, width = image.shape
     for y in range(height):
@@ -106,7 +106,7 @@ def fill_holes(image: NDArray[np.float32], quality: NDArray[np.uint8], reach: in
             if quality[y, x] == GOOD:
                 continue
             value = 0.0
-            for r in range(1, reach + 1):
+            for r in range(1, max_radius_px + 1):
                 total = 0.0
                 weights = 0.0
                 for yy in range(max(y - r, 0), min(y + r + 1, height)):
@@ -148,7 +148,7 @@ def warp(
     table
         `LANCZOS`.
     out, out_variance, out_quality : ndarray of shape (rows, columns)
-        Output, written only where ``out_quality`` is `NOTHING` and the image has data; other pixels stay. The variance
+        Output, written only where ``out_quality`` is `NO_DATA` and the image has data; other pixels stay. The variance
         is valid after smoothing over several pixels; single pixels scatter less, and are correlated with their
         neighbours.
     """
@@ -173,21 +173,21 @@ def warp(
                 left_x, right_x = x00 + fy * (x10 - x00), x01 + fy * (x11 - x01)
                 left_y, right_y = y00 + fy * (y10 - y00), y01 + fy * (y11 - y01)
                 for x in range(i, min(i + step, columns)):
-                    if out_quality[y, x] != NOTHING:
+                    if out_quality[y, x] != NO_DATA:
                         continue
                     fx = (x - i) / step
-                    there_x, there_y = left_x + fx * (right_x - left_x), left_y + fx * (right_y - left_y)
-                    if not (there_x >= 2 and there_x < width - 3 and there_y >= 2 and there_y < height - 3):
+                    input_x, input_y = left_x + fx * (right_x - left_x), left_y + fx * (right_y - left_y)
+                    if not (input_x >= 2 and input_x < width - 3 and input_y >= 2 and input_y < height - 3):
                         continue
-                    first_x, first_y = int(there_x), int(there_y)
-                    worst = max(
+                    first_x, first_y = int(input_x), int(input_y)
+                    worst_quality = max(
                         max(quality[first_y, first_x], quality[first_y, first_x + 1]),
                         max(quality[first_y + 1, first_x], quality[first_y + 1, first_x + 1]),
                     )
-                    if worst == NOTHING:
+                    if worst_quality == NO_DATA:
                         continue
-                    kx = int((there_x - first_x) * n_table + 0.5)
-                    ky = int((there_y - first_y) * n_table + 0.5)
+                    kx = int((input_x - first_x) * n_table + 0.5)
+                    ky = int((input_y - first_y) * n_table + 0.5)
                     total = np.float32(0)
                     for b in range(N_TAPS):
                         line = np.float32(0)
@@ -196,7 +196,7 @@ def warp(
                         total += table[ky, b] * line
                     out[y, x] = total * scale
                     out_variance[y, x] = variance[first_y // block, first_x // block] * scale
-                    out_quality[y, x] = worst
+                    out_quality[y, x] = worst_quality
 
 
 @kernel(fastmath=FASTMATH_FLAGS)
@@ -204,7 +204,7 @@ def convolve_separable(
     image: NDArray[np.float32],
     along_y: NDArray[np.float32],
     along_x: NDArray[np.float32],
-    line: NDArray[np.float32],
+    row_buffer: NDArray[np.float32],
     out: NDArray[np.float32],
 ) -> None:
     """Convolve an image with ``along_y[:, None] * along_x[None, :]`` and add it to another; zero outside the edges.
@@ -212,7 +212,7 @@ def convolve_separable(
     Parameters
     ----------
     along_y, along_x : ndarray of odd length, float32
-    line : ndarray of shape (width + len(along_x) - 1,), float32
+    row_buffer : ndarray of shape (width + len(along_x) - 1,), float32
         Work space.
     out : ndarray of the shape of ``image``
         Output, to which the result is added.
@@ -220,19 +220,19 @@ def convolve_separable(
     height, width = image.shape
     ry, rx = along_y.shape[0] // 2, along_x.shape[0] // 2
     for y in range(height):
-        line[:] = 0
-        middle = line[rx : rx + width]
+        row_buffer[:] = 0
+        buffer_interior = row_buffer[rx : rx + width]
         for k in range(max(-ry, y - height + 1), min(ry, y) + 1):
             weight = along_y[k + ry]
-            source = image[y - k]
+            input_row = image[y - k]
             for x in range(width):
-                middle[x] += weight * source[x]
-        target = out[y]
+                buffer_interior[x] += weight * input_row[x]
+        output_row = out[y]
         for k in range(-rx, rx + 1):
             weight = along_x[k + rx]
-            source = line[rx - k : rx - k + width]
+            input_row = row_buffer[rx - k : rx - k + width]
             for x in range(width):
-                target[x] += weight * source[x]
+                output_row[x] += weight * input_row[x]
 
 
 @kernel
@@ -261,53 +261,58 @@ def combine(
         this fraction, because a star's core is higher in a sharper image. For two images the lower value serves as the
         median, because transients add light.
     min_images
-        A pixel with fewer images becomes `NOTHING`.
+        A pixel with fewer images becomes `NO_DATA`.
     out, out_variance, out_quality, out_counts : ndarray of shape (rows, columns)
-        Output. Quality is `SATURATED` where all images are saturated or worse, `NOTHING` without any image, and `BAD`
-        in other places without a good one.
+        Output. Quality is `SATURATED` where all images are saturated or have no data, `NO_DATA` where too few images
+        have data, and `BAD` for other pixels without a good value.
     """
     n, rows, columns = values.shape
-    kept = np.empty(n)
+    good_values = np.empty(n)
     for y in range(rows):
         for x in range(columns):
-            m = 0
+            n_good = 0
             n_images = 0
-            best = NOTHING
+            best_quality = NO_DATA
             for i in range(n):
-                best = min(best, quality[i, y, x])
-                n_images += quality[i, y, x] != NOTHING
+                best_quality = min(best_quality, quality[i, y, x])
+                n_images += quality[i, y, x] != NO_DATA
                 if quality[i, y, x] == GOOD:
-                    kept[m] = values[i, y, x]
-                    m += 1
+                    good_values[n_good] = values[i, y, x]
+                    n_good += 1
             out[y, x] = 0
             out_variance[y, x] = 0
             out_counts[y, x] = 0
-            out_quality[y, x] = best
+            out_quality[y, x] = best_quality
             if n_images < min_images:
-                out_quality[y, x] = NOTHING
+                out_quality[y, x] = NO_DATA
                 continue
-            if m == 0:
+            if n_good == 0:
                 continue
-            ordered = kept[:m]
+            ordered = good_values[:n_good]
             sort(ordered)
-            middle = ordered[(m - 1) // 2] if m == 2 else 0.5 * (ordered[(m - 1) // 2] + ordered[m // 2])
+            median = (
+                ordered[(n_good - 1) // 2] if n_good == 2 else 0.5 * (ordered[(n_good - 1) // 2] + ordered[n_good // 2])
+            )
             total = 0.0
-            noise = 0.0
+            variance_sum = 0.0
             weight = 0.0
             count = 0
             for i in range(n):
                 if quality[i, y, x] != GOOD:
                     continue
-                away = abs(values[i, y, x] - middle) - clip_fraction * abs(middle)
-                if away > 0 and away * away > clip_sigma * clip_sigma * variances[i, y, x]:
+                excess_deviation = abs(values[i, y, x] - median) - clip_fraction * abs(median)
+                if (
+                    excess_deviation > 0
+                    and excess_deviation * excess_deviation > clip_sigma * clip_sigma * variances[i, y, x]
+                ):
                     continue
                 total += weights[i] * values[i, y, x]
-                noise += weights[i] * weights[i] * variances[i, y, x]
+                variance_sum += weights[i] * weights[i] * variances[i, y, x]
                 weight += weights[i]
                 count += 1
             if count:
                 out[y, x] = total / weight
-                out_variance[y, x] = noise / (weight * weight)
+                out_variance[y, x] = variance_sum / (weight * weight)
                 out_counts[y, x] = min(count, 255)
             else:
                 out_quality[y, x] = BAD

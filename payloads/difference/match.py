@@ -1,4 +1,4 @@
-"""Match a template to an exposure: one convolution for seeing, shape, small shifts and scale.
+"""PSF-match a template to an exposure. One convolution corrects for seeing, PSF shape, small shifts and flux scale.
 
 The method of Alard & Lupton (1998, ApJ 503, 325): the kernel is a sum of Gaussians times polynomials, fitted by least squares
 to stamps around stars. One kernel is used for the whole detector. First, the exposure is smoothed by a Gaussian as wide
@@ -17,13 +17,13 @@ from payloads.difference.kernels import convolve_separable
 Kernel = list[tuple[NDArray[np.float32], NDArray[np.float32]]]
 """A kernel as a sum of separable terms. Each term is a pair of 1-D profiles, along y and along x."""
 
-WIDTHS = (0.6, 1.0, 1.8)
+BASIS_WIDTHS = (0.6, 1.0, 1.8)
 """Widths of the basis Gaussians, in units of the kernel width that would match two Gaussian PSFs."""
-DEGREES = (4, 3, 2)
+BASIS_DEGREES = (4, 3, 2)
 """Degree of the polynomial that multiplies each basis Gaussian."""
-REDUCED_DEGREES = (2, 2, 0)
+REDUCED_BASIS_DEGREES = (2, 2, 0)
 MIN_STARS_FOR_FULL_DEGREES = 15
-"""Minimum number of stars for the full polynomial degrees. With fewer, `REDUCED_DEGREES` are used."""
+"""Minimum number of stars for the full polynomial degrees. With fewer, `REDUCED_BASIS_DEGREES` are used."""
 MIN_SIGMA_PX = 0.8
 """Minimum Gaussian sigma of the kernel. A narrower Gaussian would be undersampled."""
 MAX_RADIUS_PX = 14
@@ -65,11 +65,11 @@ def smooth(image: NDArray[np.float32], sigma_px: float) -> NDArray[np.float32]:
 
 def make_basis(sigma_px: float, degrees: tuple[int, ...]) -> Kernel:
     """Return the basis functions of the kernel, all of the same size."""
-    widest = max(width for width, degree in zip(WIDTHS, degrees, strict=True) if degree >= 0) * sigma_px
+    widest = max(width for width, degree in zip(BASIS_WIDTHS, degrees, strict=True) if degree >= 0) * sigma_px
     radius = min(max(math.ceil(3.0 * widest), 3), MAX_RADIUS_PX)
     return [
         (gaussian(width * sigma_px, radius, q), gaussian(width * sigma_px, radius, p))
-        for width, degree in zip(WIDTHS, degrees, strict=True)
+        for width, degree in zip(BASIS_WIDTHS, degrees, strict=True)
         for p in range(degree + 1)
         for q in range(degree + 1 - p)
     ]
@@ -164,18 +164,18 @@ def fit_kernel(
     if len(x) < min_stars:
         return None
     basis = make_basis(
-        max(sigma_px, MIN_SIGMA_PX), DEGREES if len(x) >= MIN_STARS_FOR_FULL_DEGREES else REDUCED_DEGREES
+        max(sigma_px, MIN_SIGMA_PX), BASIS_DEGREES if len(x) >= MIN_STARS_FOR_FULL_DEGREES else REDUCED_BASIS_DEGREES
     )
     radius = len(basis[0][0]) // 2
     size = 2 * half_px + 1
     target = cut_stamps(smoothed, x, y, half_px).astype(np.float64)
     stamps = cut_stamps(template, x, y, half_px + radius)
     # All stamps are combined to one image, which is convolved in one step; pixels near the borders are cut off.
-    padded = stamps.shape[1]
-    row = np.ascontiguousarray(stamps.transpose(1, 0, 2).reshape(padded, -1))
+    padded_size = stamps.shape[1]
+    stamp_strip = np.ascontiguousarray(stamps.transpose(1, 0, 2).reshape(padded_size, -1))
     design = np.empty((len(x), size * size, len(basis)))
     for k, component in enumerate(basis):
-        convolved = convolve(row, [component]).reshape(padded, len(x), padded).transpose(1, 0, 2)
+        convolved = convolve(stamp_strip, [component]).reshape(padded_size, len(x), padded_size).transpose(1, 0, 2)
         design[:, :, k] = convolved[:, radius : radius + size, radius : radius + size].reshape(len(x), -1)
     data = target.reshape(len(x), -1)
     core = _core_mask(size, half_px / STAMP_RADIUS_FWHM)
@@ -194,10 +194,10 @@ def fit_kernel(
         residuals = data - design @ coefficients
         chi2 = np.mean(weight * residuals**2, axis=1)
         residual = np.abs(residuals[:, core]).max(axis=1) / peak
-        good = chi2 <= CLIP_FACTOR * max(float(np.median(chi2[is_used])), 1.0)
-        if iteration == N_ITERATIONS - 1 or (good == is_used).all() or np.count_nonzero(good) < min_stars:
+        is_inlier = chi2 <= CLIP_FACTOR * max(float(np.median(chi2[is_used])), 1.0)
+        if iteration == N_ITERATIONS - 1 or (is_inlier == is_used).all() or np.count_nonzero(is_inlier) < min_stars:
             break
-        is_used = good
+        is_used = is_inlier
     kernel = sum(
         (
             c * np.outer(along_y.astype(np.float64), along_x)

@@ -14,18 +14,23 @@ from scipy.spatial import cKDTree
 
 from payloads.astrometry.matching import Pointing, match_points, project
 from payloads.difference.detect import DifferenceSources, detect
-from payloads.difference.kernels import LANCZOS, NOTHING, warp
+from payloads.difference.kernels import LANCZOS, NO_DATA, warp
 from payloads.difference.match import smooth
 from payloads.difference.picture import draw_template
 from payloads.difference.planes import (
     NODE_STEP_PX,
     choose_bin_factor,
     empty_planes,
-    node_grid,
+    make_interpolation_grid,
     prepare_planes,
     warp_to_detector,
 )
-from payloads.difference.sky_map import SkyMap, find_overlapping_tiles, fit_sky_map, make_sky_map_from_pointing
+from payloads.difference.detector_wcs import (
+    DetectorWcs,
+    find_overlapping_tiles,
+    fit_detector_wcs,
+    make_detector_wcs_from_pointing,
+)
 from payloads.difference.store import TemplateStore
 from payloads.difference.subtract import Difference, StarList, subtract
 from payloads.difference.template_file import Template
@@ -39,7 +44,7 @@ from payloads.quality.standard import find_band
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.errors import ConfigurationError, PayloadError, StoreError
 
-TEMPLATES_VARIABLE = "RAPID_TEMPLATES"
+TEMPLATES_ENV_VAR = "RAPID_TEMPLATES"
 """Environment variable with the folder of templates, for pipelines without that setting."""
 DIFFERENCE_METRICS = (
     "template_fraction",
@@ -60,7 +65,7 @@ DIFFERENCE_METRICS = (
     "difference_note",
 )
 """Every result has all these keys, with None for values that could not be measured."""
-BINNED_PX = 8
+STORED_BINNING = 8
 """Binning of the stored difference image, in detector pixels; the same as for mosaics."""
 
 
@@ -69,7 +74,7 @@ class DifferenceConfig(PayloadConfig):
 
     templates: Path | None = Field(
         default=None,
-        description=f"Folder of templates; default: {TEMPLATES_VARIABLE}. Without either, nothing is subtracted.",
+        description=f"Folder of templates; default: {TEMPLATES_ENV_VAR}. Without either, nothing is subtracted.",
     )
     threshold_sigma: float = Field(default=5.0, ge=3, le=100, description="Minimum significance of a source.")
     min_stars: int = Field(default=8, ge=5, description="Minimum number of stars needed to subtract a template.")
@@ -98,10 +103,10 @@ class SubtractTemplate:
 
     def __init__(self, config: DifferenceConfig) -> None:
         self.config = config
-        from_environment = os.environ.get(TEMPLATES_VARIABLE, "")
+        from_environment = os.environ.get(TEMPLATES_ENV_VAR, "")
         self._directory = config.templates or (Path(from_environment) if from_environment else None)
         self._store: TemplateStore | None = None
-        self._loaded: dict[tuple[tuple[float, float], frozenset[str]], set[tuple[str, Tile]]] = {}
+        self._preloaded_by_field: dict[tuple[tuple[float, float], frozenset[str]], set[tuple[str, Tile]]] = {}
 
     def open_store(self) -> TemplateStore | None:
         """Open the templates at the first use and return them; None if no folder is configured.
@@ -119,7 +124,7 @@ class SubtractTemplate:
         """Compile the kernels, or load them from the cache, before the first exposure."""
         image, mask = np.random.default_rng(1).normal(size=(64, 64)).astype(np.float32), np.zeros((64, 64), np.int32)
         planes = prepare_planes(image, np.ones_like(image), mask, factor=2)
-        nodes = node_grid(planes.image.shape, lambda x, y: (x, y))
+        nodes = make_interpolation_grid(planes.image.shape, lambda x, y: (x, y))
         out, variance, quality = empty_planes(planes.image.shape)
         warp(planes.image, planes.variance, 1, planes.quality, *nodes, NODE_STEP_PX, LANCZOS, out, variance, quality)
         smooth(out, 1.0)
@@ -133,12 +138,12 @@ class SubtractTemplate:
         detector: Detector | None = None,
         angle_deg: float | None = None,
     ) -> None:
-        """Read the templates of an announced field before its first exposure, while there is room in memory.
+        """Read the templates of a field that the scheduler has announced, before it is exposed, until the cache is full.
 
         Parameters
         ----------
         sky
-            Right ascension and declination of its centre, ICRS [deg].
+            Right ascension and declination of the field's centre, ICRS [deg].
         bands
             Possible bands of the exposures.
         camera, detector
@@ -149,19 +154,21 @@ class SubtractTemplate:
         store = self.open_store()
         if store is None:
             return
-        tiles = announced_tiles(sky, camera, detector, angle_deg=angle_deg, margin_arcsec=self.config.max_offset_arcsec)
-        field_keys = self._loaded.setdefault((sky, bands), set())
+        tiles = find_tiles_to_preload(
+            sky, camera, detector, angle_deg=angle_deg, margin_arcsec=self.config.max_offset_arcsec
+        )
+        field_keys = self._preloaded_by_field.setdefault((sky, bands), set())
         for band in sorted(bands & set(store.bands())):
             for tile in tiles:
-                if (band, tile) not in store.held and not store.has_room():
+                if (band, tile) not in store.cached_keys and not store.has_room():
                     return
                 if store.get(tile, band) is not None:
                     field_keys.add((band, tile))
 
     def release(self, sky: tuple[float, float], bands: frozenset[str]) -> None:
         """Drop from memory the templates that only this field needs."""
-        field_keys = self._loaded.pop((sky, bands), set())
-        keys_of_other_fields = {key for keys in self._loaded.values() for key in keys}
+        field_keys = self._preloaded_by_field.pop((sky, bands), set())
+        keys_of_other_fields = {key for keys in self._preloaded_by_field.values() for key in keys}
         if self._store is not None:
             self._store.release(field_keys - keys_of_other_fields)
 
@@ -198,24 +205,24 @@ class SubtractTemplate:
         if "quality_mode" not in frame.metrics:
             raise PayloadError("a template is aligned by stars, and this pipeline measures none")
         try:
-            sky_map, templates, scale_arcsec = self._find_templates(frame)
+            detector_wcs, templates, scale_arcsec = self._find_templates(frame)
         except _NoDifferenceError as error:
             raise PayloadError(str(error)) from error
-        aligned_map, _ = _align_to_templates(sky_map, frame, templates, self.config.max_offset_arcsec)
-        if aligned_map is None:
+        aligned_wcs, _ = _align_to_templates(detector_wcs, frame, templates, self.config.max_offset_arcsec)
+        if aligned_wcs is None:
             raise PayloadError("the stars do not match those of the templates")
         pixel_arcsec = frame.camera.plate_scale_arcsec_per_mm * frame.detector.pixel_mm
-        factor = choose_bin_factor(pixel_arcsec, scale_arcsec)
-        warped = empty_planes((out.shape[0] // factor, out.shape[1] // factor))
+        bin_factor = choose_bin_factor(pixel_arcsec, scale_arcsec)
+        warped = empty_planes((out.shape[0] // bin_factor, out.shape[1] // bin_factor))
         for template in templates:
-            warp_to_detector(template, aligned_map, factor, warped)
-        stars = _star_list(frame, factor)
-        radius_px = 3 * templates[0].fwhm_arcsec / (pixel_arcsec * factor)
+            warp_to_detector(template, aligned_wcs, bin_factor, warped)
+        stars = _list_psf_stars(frame, bin_factor)
+        radius_px = 3 * templates[0].fwhm_arcsec / (pixel_arcsec * bin_factor)
         draw_template(
-            warped, factor=factor, stars=np.array([stars.x, stars.y, stars.flux]), radius_px=radius_px, out=out
+            warped, factor=bin_factor, stars=np.array([stars.x, stars.y, stars.flux]), radius_px=radius_px, out=out
         )
 
-    def _find_templates(self, frame: Frame) -> tuple[SkyMap, list[Template], float]:
+    def _find_templates(self, frame: Frame) -> tuple[DetectorWcs, list[Template], float]:
         """Return the frame's pixel-to-sky transform, the overlapping templates, and their pixel scale [arcsec]."""
         if frame.metrics["quality_mode"] != "photo":
             raise _NoDifferenceError(f"not an image of stars in focus, but of mode {frame.metrics['quality_mode']}")
@@ -224,44 +231,44 @@ class SubtractTemplate:
         except ConfigurationError as error:
             raise _NoDifferenceError(error.message) from error
         if store is None:
-            raise _NoDifferenceError(f"no folder of templates is configured, by templates or {TEMPLATES_VARIABLE}")
+            raise _NoDifferenceError(f"no folder of templates is configured, by templates or {TEMPLATES_ENV_VAR}")
         band = find_band(frame.info.band, frame.info.physical_filter)
         if band is None:
             raise _NoDifferenceError("the band of the filter is not known")
         try:
-            sky_map = _sky_map(frame)
+            detector_wcs = _fit_frame_wcs(frame)
         except PayloadError as error:
             raise _NoDifferenceError(error.message) from error
-        templates = _load_overlapping_templates(store, sky_map, band)
+        templates = _load_overlapping_templates(store, detector_wcs, band)
         if not templates:
             raise _NoDifferenceError(f"no template of band {band} here")
-        return sky_map, templates, store.facts.scale_arcsec
+        return detector_wcs, templates, store.metadata.scale_arcsec
 
     def _subtract(
-        self, frame: Frame, sky_map: SkyMap, templates: list[Template], scale_arcsec: float
+        self, frame: Frame, detector_wcs: DetectorWcs, templates: list[Template], scale_arcsec: float
     ) -> dict[str, Metric]:
         image, mask, variance = frame.image, frame.mask, frame.variance
         assert image is not None and mask is not None and variance is not None  # noqa: S101, PT018 - checked by run
         pixel_arcsec = frame.camera.plate_scale_arcsec_per_mm * frame.detector.pixel_mm
-        factor = choose_bin_factor(pixel_arcsec, scale_arcsec)
+        bin_factor = choose_bin_factor(pixel_arcsec, scale_arcsec)
         metrics: dict[str, Metric] = {
             "template_n_tiles": len(templates),
             "template_n_exposures": len({exposure for template in templates for exposure in template.exposures}),
             "template_fwhm_arcsec": float(np.median([template.fwhm_arcsec for template in templates])),
         }
-        aligned_map, offset = _align_to_templates(sky_map, frame, templates, self.config.max_offset_arcsec)
-        if aligned_map is None:
+        aligned_wcs, offset = _align_to_templates(detector_wcs, frame, templates, self.config.max_offset_arcsec)
+        if aligned_wcs is None:
             raise _NoDifferenceError("the stars do not match those of the templates", metrics)
         metrics["difference_offset_arcsec"] = offset
-        shape = (image.shape[0] // factor, image.shape[1] // factor)
+        shape = (image.shape[0] // bin_factor, image.shape[1] // bin_factor)
         warped = empty_planes(shape)
         for template in templates:
-            warp_to_detector(template, aligned_map, factor, warped)
-        metrics["template_fraction"] = fraction = float(np.count_nonzero(warped[2] != NOTHING) / warped[2].size)
+            warp_to_detector(template, aligned_wcs, bin_factor, warped)
+        metrics["template_fraction"] = fraction = float(np.count_nonzero(warped[2] != NO_DATA) / warped[2].size)
         if fraction < max(self.config.min_fraction, 1e-9):
             raise _NoDifferenceError(f"templates are below {fraction:.1%} of the detector alone", metrics)
-        planes = prepare_planes(image, variance, mask, factor=factor)
-        stars = _star_list(frame, factor)
+        planes = prepare_planes(image, variance, mask, factor=bin_factor)
+        stars = _list_psf_stars(frame, bin_factor)
         fwhm = frame.metrics.get("psf_fwhm_arcsec")
         if not isinstance(fwhm, float) or len(stars.x) < self.config.min_stars:
             raise _NoDifferenceError(f"too few stars to match the template to ({len(stars.x)})", metrics)
@@ -269,7 +276,7 @@ class SubtractTemplate:
             planes,
             *warped,
             stars,
-            guess_sigma_px=fwhm / SIGMA_TO_FWHM / (pixel_arcsec * factor),
+            guess_sigma_px=fwhm / SIGMA_TO_FWHM / (pixel_arcsec * bin_factor),
             min_stars=self.config.min_stars,
         )
         if isinstance(result, str):
@@ -282,9 +289,11 @@ class SubtractTemplate:
             sigma_px=result.sigma_px,
             n_max=self.config.n_max_sources,
         )
-        zero_point = _zero_point(frame, templates, result)
-        frame.tables["difference_sources"] = _make_source_table(sources, result, aligned_map, factor, zero_point, frame)
-        frame.files["difference"] = _make_binned_file(frame, result, factor)
+        zero_point = _compute_zero_point(frame, templates, result)
+        frame.tables["difference_sources"] = _make_source_table(
+            sources, result, aligned_wcs, bin_factor, zero_point, frame
+        )
+        frame.files["difference"] = _make_binned_file(frame, result, bin_factor)
         n_used = int(np.count_nonzero(result.fit.used))
         metrics |= {
             "n_difference_sources": len(sources),
@@ -312,14 +321,14 @@ class _NoDifferenceError(Exception):
         self.metrics = metrics or {}
 
 
-def _sky_map(frame: Frame) -> SkyMap:
+def _fit_frame_wcs(frame: Frame) -> DetectorWcs:
     info = frame.info
-    return fit_sky_map(
+    return fit_detector_wcs(
         frame.camera, frame.detector, ra_deg=info.ra_deg, dec_deg=info.dec_deg, stars=frame.tables.get("stars")
     )
 
 
-def announced_tiles(
+def find_tiles_to_preload(
     sky: tuple[float, float],
     camera: Camera | None,
     detector: Detector | None,
@@ -336,7 +345,8 @@ def announced_tiles(
     if angle_deg is not None:
         margin_px = margin_arcsec / (camera.plate_scale_arcsec_per_mm * detector.pixel_mm)
         return find_overlapping_tiles(
-            make_sky_map_from_pointing(camera, detector, Pointing(*sky, angle_deg, camera.parity)), margin_px=margin_px
+            make_detector_wcs_from_pointing(camera, detector, Pointing(*sky, angle_deg, camera.parity)),
+            margin_px=margin_px,
         )
     scale_deg = camera.plate_scale_arcsec_per_mm / 3600.0
     centre_distance_deg = math.hypot(detector.x_mm, detector.y_mm) * scale_deg
@@ -346,9 +356,9 @@ def announced_tiles(
     )
 
 
-def _load_overlapping_templates(store: TemplateStore, sky_map: SkyMap, band: str) -> list[Template]:
+def _load_overlapping_templates(store: TemplateStore, detector_wcs: DetectorWcs, band: str) -> list[Template]:
     try:
-        stored = [store.get(tile, band) for tile in find_overlapping_tiles(sky_map)]
+        stored = [store.get(tile, band) for tile in find_overlapping_tiles(detector_wcs)]
     except StoreError as error:
         raise _NoDifferenceError(error.message) from error
     templates = [template for template in stored if template is not None]
@@ -358,25 +368,25 @@ def _load_overlapping_templates(store: TemplateStore, sky_map: SkyMap, band: str
 
 
 def _align_to_templates(
-    sky_map: SkyMap, frame: Frame, templates: list[Template], radius_arcsec: float
-) -> tuple[SkyMap | None, float | None]:
+    detector_wcs: DetectorWcs, frame: Frame, templates: list[Template], radius_arcsec: float
+) -> tuple[DetectorWcs | None, float | None]:
     """Return the transform aligned to the templates' stars, and the shift of the detector's centre [arcsec]."""
     table = frame.tables["stars"]
     positions = list(zip(table["x"], table["y"], strict=True))
-    points = sky_map.to_plane(*np.array(positions, np.float64).reshape(-1, 2).T)
+    points = detector_wcs.to_plane(*np.array(positions, np.float64).reshape(-1, 2).T)
     stars = np.concatenate([template.stars for template in templates])
     stars = stars[np.argsort(-stars[:, 2], kind="stable")]
     template_points = project(
-        stars[:, 0], stars[:, 1], centre_ra_deg=sky_map.centre_ra_deg, centre_dec_deg=sky_map.centre_dec_deg
+        stars[:, 0], stars[:, 1], centre_ra_deg=detector_wcs.centre_ra_deg, centre_dec_deg=detector_wcs.centre_dec_deg
     )
     low, high = points.min(axis=0, initial=np.inf) - radius_arcsec, points.max(axis=0, initial=-np.inf) + radius_arcsec
     template_points = template_points[((template_points >= low) & (template_points <= high)).all(axis=1)]
     match = match_points(points, _drop_duplicates(template_points), radius_arcsec=radius_arcsec)
     if match is None:
         return None, None
-    aligned_map = sky_map.moved(match)
+    aligned_wcs = detector_wcs.apply_correction(match)
     middle = ((frame.detector.width - 1) / 2, (frame.detector.height - 1) / 2)
-    return aligned_map, float(np.hypot(*(aligned_map.to_plane(*middle) - sky_map.to_plane(*middle))[0]))
+    return aligned_wcs, float(np.hypot(*(aligned_wcs.to_plane(*middle) - detector_wcs.to_plane(*middle))[0]))
 
 
 def _drop_duplicates(points: NDArray[np.float64]) -> NDArray[np.float64]:
@@ -389,7 +399,7 @@ def _drop_duplicates(points: NDArray[np.float64]) -> NDArray[np.float64]:
     return points[keep]
 
 
-def _star_list(frame: Frame, factor: int) -> StarList:
+def _list_psf_stars(frame: Frame, bin_factor: int) -> StarList:
     """Return the PSF stars with their total flux, in pixels of the binned image."""
     table = frame.tables["stars"]
     rows = [
@@ -400,12 +410,17 @@ def _star_list(frame: Frame, factor: int) -> StarList:
         if is_psf and flux is not None and flux > 0
     ]
     x, y, flux, snr = np.array(rows, np.float64).reshape(-1, 4).T
-    loss = frame.metrics.get("aperture_loss_mag")
-    aperture_correction = 10.0 ** (0.4 * loss) if isinstance(loss, float) else 1.0
-    return StarList((x - (factor - 1) / 2) / factor, (y - (factor - 1) / 2) / factor, flux * aperture_correction, snr)
+    aperture_loss_mag = frame.metrics.get("aperture_loss_mag")
+    aperture_correction = 10.0 ** (0.4 * aperture_loss_mag) if isinstance(aperture_loss_mag, float) else 1.0
+    return StarList(
+        (x - (bin_factor - 1) / 2) / bin_factor,
+        (y - (bin_factor - 1) / 2) / bin_factor,
+        flux * aperture_correction,
+        snr,
+    )
 
 
-def _zero_point(frame: Frame, templates: list[Template], result: Difference) -> float | None:
+def _compute_zero_point(frame: Frame, templates: list[Template], result: Difference) -> float | None:
     """Return the magnitude of one electron per second, from the templates' zero point; None if they have none."""
     time_s = frame.info.exposure_time_s
     zero_points = [template.zero_point_mag for template in templates if template.zero_point_mag is not None]
@@ -417,14 +432,14 @@ def _zero_point(frame: Frame, templates: list[Template], result: Difference) -> 
 def _make_source_table(
     sources: DifferenceSources,
     result: Difference,
-    sky_map: SkyMap,
-    factor: int,
+    detector_wcs: DetectorWcs,
+    bin_factor: int,
     zero_point: float | None,
     frame: Frame,
 ) -> dict[str, list[Any]]:
     """Return the table of sources, in detector pixels and electrons."""
-    x, y = (position * factor + (factor - 1) / 2 for position in (sources.x, sources.y))
-    ra, dec = sky_map.to_sky(x, y) if len(x) else (x, y)
+    x, y = (position * bin_factor + (bin_factor - 1) / 2 for position in (sources.x, sources.y))
+    ra, dec = detector_wcs.to_sky(x, y) if len(x) else (x, y)
     flux, error = (value / result.peak_fraction for value in (sources.height, sources.error))
     rate = np.abs(flux) / (frame.info.exposure_time_s or 1.0)
     magnitude = [None if zero_point is None else zero_point - MAG_PER_LN * math.log(value) for value in rate]
@@ -445,18 +460,20 @@ def _make_source_table(
     }
 
 
-def _make_binned_file(frame: Frame, result: Difference, factor: int) -> ProductFile:
+def _make_binned_file(frame: Frame, result: Difference, bin_factor: int) -> ProductFile:
     """Return the binned difference as a FITS file; 0 where no template was subtracted."""
-    block = max(1, BINNED_PX // factor)
-    height, width = (size // block for size in result.image.shape)
-    image = np.where(result.unusable, np.float32(0), result.image)[: height * block, : width * block]
-    used = ~result.unusable[: height * block, : width * block]
-    n = used.reshape(height, block, width, block).sum(axis=(1, 3))
-    blocks = image.reshape(height, block, width, block).sum(axis=(1, 3), dtype=np.float64) / np.maximum(n, 1)
-    hdu = fits.PrimaryHDU(np.asarray(blocks / factor**2, np.float32))
+    extra_binning = max(1, STORED_BINNING // bin_factor)
+    height, width = (size // extra_binning for size in result.image.shape)
+    image = np.where(result.unusable, np.float32(0), result.image)[: height * extra_binning, : width * extra_binning]
+    is_usable = ~result.unusable[: height * extra_binning, : width * extra_binning]
+    n_usable = is_usable.reshape(height, extra_binning, width, extra_binning).sum(axis=(1, 3))
+    binned = image.reshape(height, extra_binning, width, extra_binning).sum(axis=(1, 3), dtype=np.float64) / np.maximum(
+        n_usable, 1
+    )
+    hdu = fits.PrimaryHDU(np.asarray(binned / bin_factor**2, np.float32))
     for key, value in make_header_cards(frame).items():
         hdu.header[key] = value
-    hdu.header["BINNING"] = (block * factor, "[px] side of a block")
+    hdu.header["BINNING"] = (extra_binning * bin_factor, "[px] side of a block")
     hdu.header["COMMENT"] = "Exposure minus template, mean per detector pixel"
     buffer = io.BytesIO()
     hdu.writeto(buffer)

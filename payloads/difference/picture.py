@@ -1,11 +1,11 @@
-"""Render the templates that overlap a detector as its exposure would show them, for blinking the two."""
+"""Render the templates in a detector's pixels and flux scale, so that a viewer can blink them against the exposure."""
 
 import cv2
 import numpy as np
 import sep
 from numpy.typing import NDArray
 
-from payloads.difference.kernels import NOTHING
+from payloads.difference.kernels import NO_DATA
 
 
 def draw_template(
@@ -23,9 +23,9 @@ def draw_template(
     planes
         Image, variance and quality, in bins of ``factor`` detector pixels. The image is overwritten.
     stars : ndarray of shape (3, n)
-        x, y [bins] and total flux [electron] of the exposure's stars.
+        x, y [binned px] and total flux [electron] of the exposure's stars.
     radius_px
-        Radius of an aperture that contains nearly all of a star's flux in the template [bins].
+        Radius of an aperture that contains nearly all of a star's flux in the template [binned px].
     out : ndarray of the detector's shape, float32
         Output [electron]; NaN where there is no template.
     """
@@ -34,7 +34,7 @@ def draw_template(
     template_flux = sep.sum_circle(image, x, y, radius_px)[0]
     ratios = flux[template_flux > 0] / template_flux[template_flux > 0]
     image *= np.float32((np.median(ratios) if ratios.size else 1.0) / factor**2)
-    image[quality == NOTHING] = np.nan
+    image[quality == NO_DATA] = np.nan
     height, width = (size * factor for size in image.shape)
     out[...] = np.nan
     out[:height, :width] = cv2.resize(image, (width, height), interpolation=cv2.INTER_CUBIC)

@@ -1,4 +1,4 @@
-"""Prepare images for resampling and subtraction: bin them, subtract the sky, fill holes, compute pixel positions."""
+"""Prepare images for resampling and subtraction: bin them, subtract the sky, fill bad pixels, and map pixel positions."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -7,14 +7,14 @@ import numpy as np
 import sep
 from numpy.typing import NDArray
 
-from payloads.difference.kernels import GOOD, LANCZOS, NOTHING, bin_planes, fill_holes, warp
-from payloads.difference.sky_map import SkyMap
-from payloads.difference.template_file import BLOCK_PX, Template
+from payloads.difference.kernels import GOOD, LANCZOS, NO_DATA, bin_planes, fill_bad_pixels, warp
+from payloads.difference.detector_wcs import DetectorWcs
+from payloads.difference.template_file import VARIANCE_BIN_PX, Template
 from payloads.difference.tiles import TileGeometry
 from payloads.mask import CR, EDGE, NOT_FOR_STATISTICS, SAT, SUSPECT
 from rapid.errors import PayloadError
 
-REJECT = NOT_FOR_STATISTICS | CR | EDGE | SUSPECT
+UNRELIABLE_PIXEL_BITS = NOT_FOR_STATISTICS | CR | EDGE | SUSPECT
 """Mask planes of unreliable pixels. SUSPECT is included because a star's peak flattens before it saturates."""
 BACKGROUND_BOX_PX = 128
 """Size of the background mesh cells, in detector pixels. The payload `quality` uses the same."""
@@ -27,7 +27,7 @@ Coordinates = tuple[NDArray[np.float64], NDArray[np.float64]]
 
 
 @dataclass(frozen=True)
-class Planes:
+class BinnedPlanes:
     """A binned, background-subtracted image.
 
     Attributes
@@ -60,8 +60,8 @@ def choose_bin_factor(pixel_arcsec: float, template_arcsec: float) -> int:
 
 def prepare_planes(
     image: NDArray[np.float32], variance: NDArray[np.float32], mask: NDArray[np.int32], *, factor: int
-) -> Planes:
-    """Bin an image, fill its holes and subtract its sky.
+) -> BinnedPlanes:
+    """Bin an image, subtract its sky, and fill its bad pixels by interpolation.
 
     Parameters
     ----------
@@ -80,7 +80,7 @@ def prepare_planes(
         np.ascontiguousarray(image, np.float32),
         np.ascontiguousarray(variance, np.float32),
         np.ascontiguousarray(mask, np.int32),
-        REJECT,
+        UNRELIABLE_PIXEL_BITS,
         SAT,
         factor,
         sums,
@@ -91,19 +91,21 @@ def prepare_planes(
     n_good = not_good.size - int(np.count_nonzero(not_good))
     if n_good < max(MIN_GOOD_FRACTION * not_good.size, 1):
         raise PayloadError("the image has hardly any good pixels")
-    cell = max(8, BACKGROUND_BOX_PX // factor)
-    sky = sep.Background(sums, mask=not_good, bw=min(cell, shape[1]), bh=min(cell, shape[0]), fw=3, fh=3)
+    background_box_px = max(8, BACKGROUND_BOX_PX // factor)
+    sky = sep.Background(
+        sums, mask=not_good, bw=min(background_box_px, shape[1]), bh=min(background_box_px, shape[0]), fw=3, fh=3
+    )
     sums -= sky.back(dtype=np.float32)
-    fill_holes(sums, quality, FILL_RADIUS_PX)
+    fill_bad_pixels(sums, quality, FILL_RADIUS_PX)
     sky_variance = (
         float(np.median(variances[::4, ::4][~not_good[::4, ::4]])) if n_good > 64 else float(np.median(variances))
     )
     # A block without good pixels has no variance.
     variances[variances <= 0] = sky_variance
-    return Planes(sums, variances, quality, factor, sky_variance)
+    return BinnedPlanes(sums, variances, quality, factor, sky_variance)
 
 
-def node_grid(
+def make_interpolation_grid(
     shape: tuple[int, int], transform: Callable[[NDArray[np.float64], NDArray[np.float64]], Coordinates]
 ) -> Coordinates:
     """Transform a grid of every 32nd pixel of one image to the pixel coordinates of another image.
@@ -127,12 +129,12 @@ def node_grid(
 
 def empty_planes(shape: tuple[int, int]) -> tuple[NDArray[np.float32], NDArray[np.float32], NDArray[np.uint8]]:
     """Return empty planes: image, variance and quality."""
-    return np.zeros(shape, np.float32), np.zeros(shape, np.float32), np.full(shape, NOTHING, np.uint8)
+    return np.zeros(shape, np.float32), np.zeros(shape, np.float32), np.full(shape, NO_DATA, np.uint8)
 
 
 def warp_to_tile(
-    planes: Planes,
-    sky_map: SkyMap,
+    planes: BinnedPlanes,
+    detector_wcs: DetectorWcs,
     geometry: TileGeometry,
     out: tuple[NDArray[np.float32], NDArray[np.float32], NDArray[np.uint8]],
 ) -> None:
@@ -140,32 +142,32 @@ def warp_to_tile(
     factor = planes.factor
 
     def transform(x: NDArray[np.float64], y: NDArray[np.float64]) -> Coordinates:
-        x_px, y_px = sky_map.to_px(*geometry.to_sky(x, y))
+        x_px, y_px = detector_wcs.to_px(*geometry.to_sky(x, y))
         return (x_px - (factor - 1) / 2) / factor, (y_px - (factor - 1) / 2) / factor
 
-    nodes = node_grid((geometry.height, geometry.width), transform)
+    nodes = make_interpolation_grid((geometry.height, geometry.width), transform)
     image, variance, quality = out
     warp(planes.image, planes.variance, 1, planes.quality, *nodes, NODE_STEP_PX, LANCZOS, image, variance, quality)
 
 
 def warp_to_detector(
     template: Template,
-    sky_map: SkyMap,
+    detector_wcs: DetectorWcs,
     factor: int,
     out: tuple[NDArray[np.float32], NDArray[np.float32], NDArray[np.uint8]],
 ) -> None:
     """Resample a template onto a detector's binned image, where there are no data yet."""
 
     def transform(x: NDArray[np.float64], y: NDArray[np.float64]) -> Coordinates:
-        sky = sky_map.to_sky(x * factor + (factor - 1) / 2, y * factor + (factor - 1) / 2)
+        sky = detector_wcs.to_sky(x * factor + (factor - 1) / 2, y * factor + (factor - 1) / 2)
         return template.geometry.to_px(*sky)
 
-    nodes = node_grid(out[0].shape, transform)
+    nodes = make_interpolation_grid(out[0].shape, transform)
     image, variance, quality = out
     warp(
         template.image,
         template.variance,
-        BLOCK_PX,
+        VARIANCE_BIN_PX,
         template.quality,
         *nodes,
         NODE_STEP_PX,

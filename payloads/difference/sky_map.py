@@ -18,7 +18,7 @@ from payloads.astrometry.matching import (
     Match,
     Pointing,
     field_angles,
-    fit_to_wcs,
+    fit_affine_to_wcs,
     fit_wcs_distortion,
     pixels_to_field_angle,
     project,
@@ -32,19 +32,17 @@ from rapid.definitions.exposure.models import RawWcs
 from rapid.errors import PayloadError
 
 MAX_RMS_ARCSEC = 0.05
-"""Maximum RMS residual of the fit. The table's sky positions were computed by such a transform, so it fits exactly."""
+"""Maximum RMS residual of the fit. It is small because the table's sky positions come from this kind of transform."""
 MIN_STARS = 4
-N_NEWTON = 8
+N_NEWTON_ITERATIONS = 8
 """Iterations to invert the radial distortion, until only rounding errors remain."""
-N_GRID = 17
+N_GRID_POINTS = 17
 """Points along a detector's side, used to find the tiles that it overlaps."""
 
 
 @dataclass(frozen=True)
-class SkyMap:
-    """The transformation between the pixels of one detector in one exposure and the sky.
-
-    This is the equivalent of a WCS. It is unrelated to the sky map (tracts and patches) of the Science Pipelines.
+class DetectorWcs:
+    """The WCS of one detector in one exposure: the transformation between its pixels and the sky.
 
     Attributes
     ----------
@@ -81,12 +79,12 @@ class SkyMap:
         angles = (points - self.offset_arcsec) @ np.linalg.inv(self.matrix).T
         pixels = focal_plane_to_detector(self.detector, *_to_focal_plane(self.camera, *angles.T))
         if self.distortion is not None and self.distortion.detector.id == self.detector.id:
-            for _ in range(N_NEWTON):
-                undistorted = angles - self.distortion.at(*pixels)
+            for _ in range(N_NEWTON_ITERATIONS):
+                undistorted = angles - self.distortion.offsets_at(*pixels)
                 pixels = focal_plane_to_detector(self.detector, *_to_focal_plane(self.camera, *undistorted.T))
         return pixels
 
-    def moved(self, match: Match) -> "SkyMap":
+    def apply_correction(self, match: Match) -> "DetectorWcs":
         """Return a copy with the astrometric correction of ``match`` applied in the tangent plane."""
         zero, ex, ey = match.apply(np.array([[0.0, 0.0], [1.0, 0.0], [0.0, 1.0]]))
         linear = np.column_stack((ex - zero, ey - zero))
@@ -99,23 +97,25 @@ def _to_focal_plane(
     """Return focal-plane positions [mm] of field angles; the inverse of `focal_plane_to_field_angle`, by Newton."""
     distortion = np.polynomial.Polynomial(np.asarray(camera.radial_coefficients, np.float64))
     slope = distortion.deriv()
-    to_mm = 3600.0 / camera.plate_scale_arcsec_per_mm
-    target = np.hypot(x_deg, y_deg) * to_mm
-    r = target.copy()
-    for _ in range(N_NEWTON):
-        r = r - (distortion(r) - target) / slope(r)
-    stretch = to_mm * np.where(target > 0, r / np.where(target > 0, target, 1.0), 1.0)
-    return x_deg * stretch, y_deg * stretch
+    nominal_mm_per_deg = 3600.0 / camera.plate_scale_arcsec_per_mm
+    undistorted_radius_mm = np.hypot(x_deg, y_deg) * nominal_mm_per_deg
+    r = undistorted_radius_mm.copy()
+    for _ in range(N_NEWTON_ITERATIONS):
+        r = r - (distortion(r) - undistorted_radius_mm) / slope(r)
+    mm_per_deg = nominal_mm_per_deg * np.where(
+        undistorted_radius_mm > 0, r / np.where(undistorted_radius_mm > 0, undistorted_radius_mm, 1.0), 1.0
+    )
+    return x_deg * mm_per_deg, y_deg * mm_per_deg
 
 
-def fit_sky_map(
+def fit_detector_wcs(
     camera: Camera,
     detector: Detector,
     *,
     ra_deg: float | None,
     dec_deg: float | None,
     stars: Mapping[str, Sequence[Any]] | None,
-) -> SkyMap:
+) -> DetectorWcs:
     """Recover the pixel-to-sky transform from the pixel and sky positions in a star table.
 
     Parameters
@@ -152,27 +152,30 @@ def fit_sky_map(
     matrix, residuals, distortion = solution[:2].T / spread, points - scaled @ solution, None
     if PLACED_BY_WCS_COLUMN in table:
         distortion = fit_distortion(detector, x, y, residuals @ np.linalg.inv(matrix).T, unit_arcsec=3600.0)
-        residuals = residuals if distortion is None else residuals - distortion.at(x, y) @ matrix.T
+        residuals = residuals if distortion is None else residuals - distortion.offsets_at(x, y) @ matrix.T
     rms = float(np.sqrt(np.mean(residuals**2)))
     if not rms <= MAX_RMS_ARCSEC:
         raise PayloadError(f"the stars' positions differ by {rms:.2f} arcsec from the camera's geometry")
-    return SkyMap(camera, detector, ra_deg, dec_deg, matrix, solution[2] - matrix @ middle, distortion)
+    return DetectorWcs(camera, detector, ra_deg, dec_deg, matrix, solution[2] - matrix @ middle, distortion)
 
 
-def make_sky_map_from_pointing(camera: Camera, detector: Detector, pointing: Pointing) -> SkyMap:
+def make_detector_wcs_from_pointing(camera: Camera, detector: Detector, pointing: Pointing) -> DetectorWcs:
     """Return the pixel-to-sky transform of a detector for a pointing of the camera."""
     matrix = pointing.to_plane([1.0, 0.0], [0.0, 1.0]).T
-    return SkyMap(camera, detector, pointing.ra_deg, pointing.dec_deg, matrix, np.zeros(2))
+    return DetectorWcs(camera, detector, pointing.ra_deg, pointing.dec_deg, matrix, np.zeros(2))
 
 
-def make_sky_map_from_wcs(camera: Camera, detector: Detector, wcs: RawWcs) -> SkyMap:
+def make_detector_wcs_from_header(camera: Camera, detector: Detector, wcs: RawWcs) -> DetectorWcs:
     """Return the pixel-to-sky transform that corresponds to a raw's WCS."""
-    affine = fit_to_wcs(camera, detector, wcs)
-    return SkyMap(camera, detector, *wcs.boresight_deg, *affine, fit_wcs_distortion(camera, detector, wcs))
+    affine = fit_affine_to_wcs(camera, detector, wcs)
+    return DetectorWcs(camera, detector, *wcs.boresight_deg, *affine, fit_wcs_distortion(camera, detector, wcs))
 
 
-def find_overlapping_tiles(sky_map: SkyMap, *, margin_px: float = 0.0) -> list[Tile]:
+def find_overlapping_tiles(detector_wcs: DetectorWcs, *, margin_px: float = 0.0) -> list[Tile]:
     """Return the tiles that a detector overlaps, with a margin on every side."""
-    detector = sky_map.detector
-    x, y = (np.linspace(-0.5 - margin_px, size - 0.5 + margin_px, N_GRID) for size in (detector.width, detector.height))
-    return find_tiles(*sky_map.to_sky(*np.meshgrid(x, y)))
+    detector = detector_wcs.detector
+    x, y = (
+        np.linspace(-0.5 - margin_px, size - 0.5 + margin_px, N_GRID_POINTS)
+        for size in (detector.width, detector.height)
+    )
+    return find_tiles(*detector_wcs.to_sky(*np.meshgrid(x, y)))

@@ -16,8 +16,8 @@ import yaml
 from pydantic import Field, ValidationError
 
 from payloads.difference.template_file import (
-    TILE_FOLDER,
-    VERSION_FILE,
+    TILE_FOLDER_PATTERN,
+    VERSION_FILE_PATTERN,
     Template,
     TemplateRecord,
     read_record,
@@ -32,7 +32,7 @@ from rapid.errors import ConfigurationError, StoreError
 METADATA_FILE = "templates.yaml"
 N_VERSIONS_KEPT = 2
 """Number of versions kept: the newest, and the one before, which a worker may still be reading."""
-_BAND = re.compile(r"[A-Za-z0-9_]{1,32}")
+_BAND_NAME_PATTERN = re.compile(r"[A-Za-z0-9_]{1,32}")
 
 
 class StoreMetadata(FrozenModel):
@@ -59,10 +59,10 @@ class TemplateStore:
 
     def __init__(self, directory: Path, *, cache_mb: float = 1024.0) -> None:
         self.directory = Path(directory)
-        self._limit = int(cache_mb * 2**20)
+        self._max_cache_bytes = int(cache_mb * 2**20)
         path = self.directory / METADATA_FILE
         try:
-            self.facts = StoreMetadata.model_validate(read_yaml(path, field="templates"))
+            self.metadata = StoreMetadata.model_validate(read_yaml(path, field="templates"))
         except ValidationError as error:
             field, reason = describe_file_error(error, path, StoreMetadata)
             raise ConfigurationError(f"{path}: {field or METADATA_FILE}", reason) from error
@@ -81,25 +81,25 @@ class TemplateStore:
         key = (band, tile)
         folder = self._folder(tile, band)
         try:
-            changed_ns = folder.stat().st_mtime_ns
+            folder_mtime_ns = folder.stat().st_mtime_ns
         except FileNotFoundError:
             self._cache.pop(key, None)
             return None
         except OSError as error:
             raise StoreError(f"templates {folder} cannot be read: {error.strerror}") from error
         cached = self._cache.get(key)
-        if cached is not None and cached[0] == changed_ns:
+        if cached is not None and cached[0] == folder_mtime_ns:
             self._cache.move_to_end(key)
             return cached[1]
         self._cache.pop(key, None)
-        path = self.newest(tile, band)
+        path = self.find_newest_file(tile, band)
         if path is None:
             return None
         template = read_template(path)
-        if abs(template.geometry.scale_arcsec - self.facts.scale_arcsec) > 1e-6:
+        if abs(template.geometry.scale_arcsec - self.metadata.scale_arcsec) > 1e-6:
             raise StoreError(f"the pixels of template {path} do not have the size in {METADATA_FILE}")
-        self._cache[key] = (changed_ns, template)
-        while self.n_bytes > self._limit and len(self._cache) > 1:
+        self._cache[key] = (folder_mtime_ns, template)
+        while self.n_bytes > self._max_cache_bytes and len(self._cache) > 1:
             self._cache.popitem(last=False)
         return template
 
@@ -109,28 +109,30 @@ class TemplateStore:
         return sum(template.n_bytes for _, template in self._cache.values())
 
     @property
-    def held(self) -> frozenset[tuple[str, Tile]]:
+    def cached_keys(self) -> frozenset[tuple[str, Tile]]:
         """Bands and tiles of the templates in memory."""
         return frozenset(self._cache)
 
     def has_room(self) -> bool:
         """Return whether another template of typical size fits into the cache without evicting one."""
         largest = max((template.n_bytes for _, template in self._cache.values()), default=0)
-        return self.n_bytes + largest <= self._limit
+        return self.n_bytes + largest <= self._max_cache_bytes
 
     def release(self, keys: Iterable[tuple[str, Tile]]) -> None:
         """Remove templates from memory."""
         for key in keys:
             self._cache.pop(key, None)
 
-    def newest(self, tile: Tile, band: str) -> Path | None:
-        """Return the newest file; None if there is none."""
-        versions = self._versions(tile, band)
+    def find_newest_file(self, tile: Tile, band: str) -> Path | None:
+        """Return the path of the newest version of a tile's template; None if there is none."""
+        versions = self._list_versions(tile, band)
         return versions[-1][1] if versions else None
 
     def bands(self) -> list[str]:
         """Return the bands with templates."""
-        return sorted(path.name for path in self.directory.iterdir() if path.is_dir() and _BAND.fullmatch(path.name))
+        return sorted(
+            path.name for path in self.directory.iterdir() if path.is_dir() and _BAND_NAME_PATTERN.fullmatch(path.name)
+        )
 
     def records(self, *, band: str | None = None) -> list[TemplateRecord]:
         """Return the records of all templates, by band and tile.
@@ -145,10 +147,10 @@ class TemplateStore:
             if band is not None and name != band:
                 continue
             for folder in sorted((self.directory / name).iterdir()):
-                match = TILE_FOLDER.fullmatch(folder.name)
+                match = TILE_FOLDER_PATTERN.fullmatch(folder.name)
                 if match is None:
                     continue
-                path = self.newest(Tile(int(match[1]), int(match[2])), name)
+                path = self.find_newest_file(Tile(int(match[1]), int(match[2])), name)
                 if path is not None:
                     records.append(read_record(path))
         return records
@@ -166,12 +168,12 @@ class TemplateStore:
         StoreError
             Raised if it cannot be written.
         """
-        if not _BAND.fullmatch(band):
+        if not _BAND_NAME_PATTERN.fullmatch(band):
             raise StoreError(f"{band!r} cannot be the name of a band")
         folder = self._folder(tile, band)
         try:
             folder.mkdir(parents=True, exist_ok=True)
-            versions = self._versions(tile, band)
+            versions = self._list_versions(tile, band)
             if versions and versions[-1][1].read_bytes() == data:
                 return versions[-1][0], False
             number = versions[-1][0] + 1 if versions else 1
@@ -185,7 +187,7 @@ class TemplateStore:
     def _folder(self, tile: Tile, band: str) -> Path:
         return self.directory / band / tile.name
 
-    def _versions(self, tile: Tile, band: str) -> list[tuple[int, Path]]:
+    def _list_versions(self, tile: Tile, band: str) -> list[tuple[int, Path]]:
         try:
             names = [path.name for path in self._folder(tile, band).iterdir()]
         except FileNotFoundError:
@@ -195,7 +197,7 @@ class TemplateStore:
         versions = [
             (int(match[1]), self._folder(tile, band) / name)
             for name in names
-            if (match := VERSION_FILE.fullmatch(name))
+            if (match := VERSION_FILE_PATTERN.fullmatch(name))
         ]
         return sorted(versions)
 
@@ -236,8 +238,8 @@ def make_store(directory: Path, *, scale_arcsec: float) -> TemplateStore:
         except OSError as error:
             raise ConfigurationError("templates", f"{directory} cannot be written: {error.strerror}") from error
     store = TemplateStore(directory)
-    if abs(store.facts.scale_arcsec - scale_arcsec) > 1e-6:
+    if abs(store.metadata.scale_arcsec - scale_arcsec) > 1e-6:
         raise ConfigurationError(
-            "scale_arcsec", f"the templates of {directory} have pixels of {store.facts.scale_arcsec} arcsec"
+            "scale_arcsec", f"the templates of {directory} have pixels of {store.metadata.scale_arcsec} arcsec"
         )
     return store

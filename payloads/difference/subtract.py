@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 from scipy import ndimage
 
 from payloads.difference.detect import interpolate_peak
-from payloads.difference.kernels import BAD, GOOD, NOTHING, SATURATED, fill_holes
+from payloads.difference.kernels import BAD, GOOD, NO_DATA, SATURATED, fill_bad_pixels
 from payloads.difference.match import (
     MAX_RADIUS_PX,
     STAMP_RADIUS_FWHM,
@@ -20,7 +20,7 @@ from payloads.difference.match import (
     smooth,
     truncation_radius,
 )
-from payloads.difference.planes import FILL_RADIUS_PX, Planes
+from payloads.difference.planes import FILL_RADIUS_PX, BinnedPlanes
 from payloads.quality.measure import SIGMA_TO_FWHM, robust_scatter
 from payloads.quality.stars import measure_moments
 
@@ -85,7 +85,7 @@ class Difference:
     star_residual: float
 
 
-def star_sigma(image: NDArray[np.float32], stars: StarList, guess_px: float) -> float | None:
+def measure_star_sigma(image: NDArray[np.float32], stars: StarList, guess_px: float) -> float | None:
     """Return the median Gaussian sigma of stars in a background-subtracted image [px], or None if none is
     measurable.
     """
@@ -100,7 +100,7 @@ def star_sigma(image: NDArray[np.float32], stars: StarList, guess_px: float) -> 
 
 
 def subtract(
-    planes: Planes,
+    planes: BinnedPlanes,
     template: NDArray[np.float32],
     template_variance: NDArray[np.float32],
     template_quality: NDArray[np.uint8],
@@ -116,7 +116,7 @@ def subtract(
     planes
         The image.
     template, template_variance, template_quality : ndarray of the shape of the image
-        Resampled to the image's pixels. Holes of the template are filled in place.
+        Resampled to the image's pixels. Bad pixels of the template are filled in place.
     guess_sigma_px
         Approximate Gaussian sigma of a star.
 
@@ -131,8 +131,11 @@ def subtract(
     template with the fitted kernel ``K``. Variance: ``g^2 * variance + sum(K^2) * template variance``, times the
     square of ``noise_ratio`` if that is above 1. The fraction ``star_residual`` of the template's light is added.
     """
-    fill_holes(template, template_quality, FILL_RADIUS_PX)
-    sigma, template_sigma = star_sigma(planes.image, stars, guess_sigma_px), star_sigma(template, stars, guess_sigma_px)
+    fill_bad_pixels(template, template_quality, FILL_RADIUS_PX)
+    sigma, template_sigma = (
+        measure_star_sigma(planes.image, stars, guess_sigma_px),
+        measure_star_sigma(template, stars, guess_sigma_px),
+    )
     if sigma is None or template_sigma is None:
         return "no star could be measured in image and template"
     # Smooth enough that the image's stars become wider than the template's, even if the template's seeing was worse.
@@ -142,42 +145,44 @@ def subtract(
     profile = gaussian(smoothing_sigma, truncation_radius(smoothing_sigma))
     squared = profile * profile
     variance = convolve(planes.variance, [(squared, squared)])
-    half = max(4, math.ceil(STAMP_RADIUS_FWHM * SIGMA_TO_FWHM * total_sigma))
-    chosen = _choose_stars(stars, planes.quality, template_quality, half, half + MAX_RADIUS_PX)
-    x, y = np.rint(stars.x[chosen]).astype(np.int64), np.rint(stars.y[chosen]).astype(np.int64)
+    stamp_half_px = max(4, math.ceil(STAMP_RADIUS_FWHM * SIGMA_TO_FWHM * total_sigma))
+    fit_star_indices = _choose_stars(
+        stars, planes.quality, template_quality, stamp_half_px, stamp_half_px + MAX_RADIUS_PX
+    )
+    x, y = np.rint(stars.x[fit_star_indices]).astype(np.int64), np.rint(stars.y[fit_star_indices]).astype(np.int64)
     fit = fit_kernel(
         smoothed,
         template,
         x,
         y,
         sigma_px=math.sqrt(max(total_sigma**2 - template_sigma**2, 0.0)),
-        half_px=half,
+        half_px=stamp_half_px,
         noise_variance=float(np.median(variance)),
         min_stars=min_stars,
     )
     if fit is None:
-        return f"too few stars to match the template to ({len(chosen)})"
-    matched = convolve(template, decompose(fit.kernel))
-    difference = smoothed - matched
+        return f"too few stars to match the template to ({len(fit_star_indices)})"
+    matched_template = convolve(template, decompose(fit.kernel))
+    difference = smoothed - matched_template
     del smoothed
     variance += np.float32(fit.power) * template_variance
     unusable = _flag_unusable(planes.quality, template_quality, fit, smoothing_sigma, SIGMA_TO_FWHM * total_sigma)
     noise = np.sqrt(np.maximum(variance, np.float32(1e-20)))
-    residual = _estimate_residual(fit, stars.snr[chosen])
-    template_peak = ndimage.maximum_filter(matched, size=2 * round(total_sigma) + 1)
+    residual = _estimate_residual(fit, stars.snr[fit_star_indices])
+    template_peak = ndimage.maximum_filter(matched_template, size=2 * round(total_sigma) + 1)
     np.maximum(template_peak, 0, out=template_peak)
-    sky = (~unusable & (template_peak < 2.0 * noise))[::NOISE_SAMPLE_STEP_PX, ::NOISE_SAMPLE_STEP_PX]
-    pulls = (
+    is_sky = (~unusable & (template_peak < 2.0 * noise))[::NOISE_SAMPLE_STEP_PX, ::NOISE_SAMPLE_STEP_PX]
+    normalised_sky_residuals = (
         difference[::NOISE_SAMPLE_STEP_PX, ::NOISE_SAMPLE_STEP_PX]
         / noise[::NOISE_SAMPLE_STEP_PX, ::NOISE_SAMPLE_STEP_PX]
-    )[sky]
-    ratio = robust_scatter(pulls) if len(pulls) > 100 else 1.0
+    )[is_sky]
+    noise_ratio = robust_scatter(normalised_sky_residuals) if len(normalised_sky_residuals) > 100 else 1.0
     sky_noise = (
-        float(np.median(noise[::NOISE_SAMPLE_STEP_PX, ::NOISE_SAMPLE_STEP_PX][sky]))
-        if sky.any()
+        float(np.median(noise[::NOISE_SAMPLE_STEP_PX, ::NOISE_SAMPLE_STEP_PX][is_sky]))
+        if is_sky.any()
         else float(np.median(noise))
     )
-    noise *= np.float32(max(ratio, 1.0))
+    noise *= np.float32(max(noise_ratio, 1.0))
     noise = np.hypot(noise, np.float32(residual) * template_peak)
     return Difference(
         difference,
@@ -185,9 +190,9 @@ def subtract(
         unusable,
         fit,
         total_sigma,
-        _peak_fraction(matched, stars, chosen, x, y),
-        ratio,
-        sky_noise * max(ratio, 1.0),
+        _peak_fraction(matched_template, stars, fit_star_indices, x, y),
+        noise_ratio,
+        sky_noise * max(noise_ratio, 1.0),
         residual,
     )
 
@@ -224,11 +229,11 @@ def _flag_unusable(
 ) -> NDArray[np.bool_]:
     """Return the pixels that are not searched."""
     bad = smooth((quality != GOOD).astype(np.float32), smoothing_px) > MAX_BAD_WEIGHT
-    spread = max(math.sqrt(1.0 / (4.0 * math.pi * max(fit.power / fit.scale**2, 1e-6))), MIN_SMOOTHING_PX)
-    bad |= smooth((template_quality != GOOD).astype(np.float32), spread) > MAX_BAD_WEIGHT
-    bad |= template_quality == NOTHING
-    worst = np.maximum(quality, np.where(template_quality == NOTHING, np.uint8(BAD), template_quality))
-    saturated = worst >= SATURATED
+    kernel_sigma_px = max(math.sqrt(1.0 / (4.0 * math.pi * max(fit.power / fit.scale**2, 1e-6))), MIN_SMOOTHING_PX)
+    bad |= smooth((template_quality != GOOD).astype(np.float32), kernel_sigma_px) > MAX_BAD_WEIGHT
+    bad |= template_quality == NO_DATA
+    worst_quality = np.maximum(quality, np.where(template_quality == NO_DATA, np.uint8(BAD), template_quality))
+    saturated = worst_quality >= SATURATED
     if saturated.any():
         bad |= ndimage.maximum_filter(saturated, size=2 * math.ceil(SATURATED_RADIUS_FWHM * fwhm_px) + 1)
     edge = len(fit.kernel) // 2 + 1

@@ -15,16 +15,16 @@ import numpy as np
 from astropy.io import fits
 from numpy.typing import NDArray
 
-from payloads.difference.kernels import NOTHING
+from payloads.difference.kernels import NO_DATA
 from payloads.difference.tiles import Tile, TileGeometry, make_tile_geometry
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError, NotFoundError, StoreError
 
-BLOCK_PX = 8
+VARIANCE_BIN_PX = 8
 """Binning of the variance in memory. It is smooth except in stars, where other errors dominate."""
 STAR_COLUMNS = ("ra_deg", "dec_deg", "flux")
-VERSION_FILE = re.compile(r"v(\d{4,})\.fits")
-TILE_FOLDER = re.compile(r"z(\d{3})_t(\d{4})")
+VERSION_FILE_PATTERN = re.compile(r"v(\d{4,})\.fits")
+TILE_FOLDER_PATTERN = re.compile(r"z(\d{3})_t(\d{4})")
 
 
 @dataclass(frozen=True)
@@ -82,16 +82,16 @@ class TemplateRecord:
     fwhm_arcsec: float
     zero_point_mag: float | None
     exposures: tuple[int, ...]
-    fraction: float
+    covered_fraction: float
     is_mirrored: bool
 
 
-def template_bytes(
+def encode_template(
     template: Template,
     *,
     variance: NDArray[np.float32],
     counts: NDArray[np.uint8],
-    facts: dict[str, Any],
+    provenance: dict[str, Any],
 ) -> bytes:
     """Return a template as the bytes of its file. The same template always gives the same bytes.
 
@@ -100,8 +100,8 @@ def template_bytes(
     variance : ndarray of the shape of the image, float32
         At full resolution, unlike the template's.
     counts : ndarray of the same shape, uint8
-    facts
-        Provenance, stored as JSON.
+    provenance
+        How the template was made. It is stored as JSON.
     """
     primary = fits.PrimaryHDU()
     cards: dict[str, Any] = {
@@ -110,7 +110,7 @@ def template_bytes(
         "FWHM": (template.fwhm_arcsec, "[arcsec] median FWHM of its stars"),
         "BUNIT": ("electron/s", "per pixel, sky subtracted"),
         "NEXP": len(template.exposures),
-        "FRACTION": (float(np.mean(template.quality < NOTHING)), "fraction of its pixels with an image"),
+        "FRACTION": (float(np.mean(template.quality < NO_DATA)), "fraction of its pixels with an image"),
     }
     if template.zero_point_mag is not None:
         cards["ZEROPT"] = (template.zero_point_mag, "magnitude of one electron per second")
@@ -119,8 +119,8 @@ def template_bytes(
         cards["PARITY"] = (template.parity, "of the camera: +x to the east (1) or west")
     for key, value in cards.items():
         primary.header[key] = value
-    facts = {**facts, "exposures": list(template.exposures)}
-    text = np.frombuffer(json.dumps(facts, sort_keys=True).encode("ascii"), np.uint8)
+    provenance = {**provenance, "exposures": list(template.exposures)}
+    text = np.frombuffer(json.dumps(provenance, sort_keys=True).encode("ascii"), np.uint8)
     image = fits.ImageHDU(template.image, name="IMAGE")
     for key, value in template.geometry.cards().items():
         image.header[key] = value
@@ -206,23 +206,23 @@ def read_record(path: Path) -> TemplateRecord:
 
 def _parse_record(path: Path, hdus: fits.HDUList) -> TemplateRecord:
     header = hdus[0].header
-    tile, version = TILE_FOLDER.fullmatch(str(header["TILE"])), VERSION_FILE.fullmatch(path.name)
+    tile, version = TILE_FOLDER_PATTERN.fullmatch(str(header["TILE"])), VERSION_FILE_PATTERN.fullmatch(path.name)
     if tile is None or version is None or tile[0] != path.parent.name:
         raise StoreError(f"template {path} is of tile {header['TILE']}")
     zero_point = header.get("ZEROPT")
-    world = hdus["IMAGE"].header
+    wcs_header = hdus["IMAGE"].header
     provenance = json.loads(bytes(hdus["PROVENANCE"].data.tobytes()))
     return TemplateRecord(
         tile=Tile(int(tile[1]), int(tile[2])),
         band=str(header["BAND"]),
         version=int(version[1]),
         path=path,
-        ra_deg=float(world["CRVAL1"]),
-        dec_deg=float(world["CRVAL2"]),
+        ra_deg=float(wcs_header["CRVAL1"]),
+        dec_deg=float(wcs_header["CRVAL2"]),
         fwhm_arcsec=float(header["FWHM"]),
         zero_point_mag=None if zero_point is None else float(zero_point),
         exposures=tuple(int(exposure) for exposure in provenance["exposures"]),
-        fraction=float(header["FRACTION"]),
+        covered_fraction=float(header["FRACTION"]),
         is_mirrored=header.get("ZPSYS") != "AB" and _is_mirrored(provenance["inputs"], header.get("PARITY", 1)),
     )
 
@@ -232,7 +232,7 @@ def _is_mirrored(inputs: list[dict[str, Any]], parity: int) -> bool:
 
     Images that were matched to a reference catalogue are correct whichever parity was assumed.
     """
-    # The key of a product starts with the camera's name.
+    # Each input's "source" is its product key, which starts with the camera's name.
     name = next((name for entry in inputs if (name := str(entry.get("source", "")).partition("/")[0])), "")
     try:
         return bool(name) and load_camera(name).parity != parity
@@ -245,7 +245,7 @@ def _to_native_order(plane: NDArray[Any], dtype: type[np.generic]) -> NDArray[An
     return np.array(plane, dtype=dtype, order="C")
 
 
-def block_mean(plane: NDArray[np.float32], block: int = BLOCK_PX) -> NDArray[np.float32]:
+def block_mean(plane: NDArray[np.float32], block: int = VARIANCE_BIN_PX) -> NDArray[np.float32]:
     """Return the means of the finite, positive values in a plane's blocks; blocks at the edges may be smaller.
 
     Returns

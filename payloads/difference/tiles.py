@@ -20,8 +20,8 @@ TILE_DEG = 0.25
 """Size of a tile. A detector of LSSTCam is 0.22 degrees wide and overlaps four tiles, rarely five or six."""
 N_ZONES = 720
 MARGIN_PX = 8
-"""Margin around a tile for the interpolation, and a little more."""
-N_EDGE = 9
+"""Margin around a tile [px], a little wider than the interpolation kernel needs."""
+N_EDGE_POINTS = 9
 """Points along a tile's edge, used to compute the size of its image."""
 
 
@@ -55,12 +55,12 @@ def count_zone_tiles(zone: int) -> int:
     return math.ceil(360.0 * math.cos(math.radians(nearest_deg)) / TILE_DEG)
 
 
-def tile_of(ra_deg: float, dec_deg: float) -> Tile:
+def find_tile(ra_deg: float, dec_deg: float) -> Tile:
     """Return the tile of a position.
 
     Examples
     --------
-    >>> tile_of(60.0, -30.0), tile_of(-0.0001, 90.0)
+    >>> find_tile(60.0, -30.0), find_tile(-0.0001, 90.0)
     (Tile(zone=240, number=208), Tile(zone=719, number=6))
     """
     zone = min(max(math.floor((dec_deg + 90.0) / TILE_DEG), 0), N_ZONES - 1)
@@ -71,20 +71,22 @@ def tile_of(ra_deg: float, dec_deg: float) -> Tile:
 def find_tiles(ra_deg: ArrayLike, dec_deg: ArrayLike) -> list[Tile]:
     """Return the tiles of many positions, each once, in order."""
     positions = zip(np.ravel(np.asarray(ra_deg)), np.ravel(np.asarray(dec_deg)), strict=True)
-    return sorted({tile_of(float(ra), float(dec)) for ra, dec in positions if math.isfinite(ra) and math.isfinite(dec)})
+    return sorted(
+        {find_tile(float(ra), float(dec)) for ra, dec in positions if math.isfinite(ra) and math.isfinite(dec)}
+    )
 
 
-def tiles_around(ra_deg: float, dec_deg: float, low_deg: float, high_deg: float) -> list[Tile]:
+def tiles_around(ra_deg: float, dec_deg: float, inner_radius_deg: float, outer_radius_deg: float) -> list[Tile]:
     """Return the tiles that overlap an annulus around a position, nearest first; a few neighbours may be included."""
-    first = math.floor((dec_deg - high_deg + 90.0) / TILE_DEG)
-    last = math.floor((dec_deg + high_deg + 90.0) / TILE_DEG)
+    first_zone = math.floor((dec_deg - outer_radius_deg + 90.0) / TILE_DEG)
+    last_zone = math.floor((dec_deg + outer_radius_deg + 90.0) / TILE_DEG)
     candidates: list[tuple[float, Tile]] = []
-    for zone in range(max(first, 0), min(last, N_ZONES - 1) + 1):
+    for zone in range(max(first_zone, 0), min(last_zone, N_ZONES - 1) + 1):
         n_tiles = count_zone_tiles(zone)
         numbers = np.arange(n_tiles)
         centre_dec = (zone + 0.5) * TILE_DEG - 90.0
         distance_deg = separation_deg(ra_deg, dec_deg, (numbers + 0.5) * 360.0 / n_tiles, np.full(n_tiles, centre_dec))
-        near = (distance_deg >= low_deg - TILE_DEG) & (distance_deg <= high_deg + TILE_DEG)
+        near = (distance_deg >= inner_radius_deg - TILE_DEG) & (distance_deg <= outer_radius_deg + TILE_DEG)
         candidates += [(float(distance_deg[number]), Tile(zone, int(number))) for number in numbers[near]]
     return [tile for _, tile in sorted(candidates)]
 
@@ -139,9 +141,9 @@ def make_tile_geometry(tile: Tile, scale_arcsec: float) -> TileGeometry:
     west, east = tile.number / n_tiles * 360.0, (tile.number + 1) / n_tiles * 360.0
     south, north = tile.zone * TILE_DEG - 90.0, (tile.zone + 1) * TILE_DEG - 90.0
     ra0, dec0 = (west + east) / 2, (south + north) / 2
-    along, up = np.linspace(west, east, N_EDGE), np.linspace(south, north, N_EDGE)
-    ra = np.concatenate((along, along, np.full(N_EDGE, west), np.full(N_EDGE, east)))
-    dec = np.concatenate((np.full(N_EDGE, south), np.full(N_EDGE, north), up, up))
-    reach = np.abs(project(ra, dec, centre_ra_deg=ra0, centre_dec_deg=dec0)).max(axis=0) / scale_arcsec
-    width, height = (2 * (math.ceil(half) + MARGIN_PX) + 1 for half in reach)
+    edge_ra, edge_dec = np.linspace(west, east, N_EDGE_POINTS), np.linspace(south, north, N_EDGE_POINTS)
+    ra = np.concatenate((edge_ra, edge_ra, np.full(N_EDGE_POINTS, west), np.full(N_EDGE_POINTS, east)))
+    dec = np.concatenate((np.full(N_EDGE_POINTS, south), np.full(N_EDGE_POINTS, north), edge_dec, edge_dec))
+    half_sizes_px = np.abs(project(ra, dec, centre_ra_deg=ra0, centre_dec_deg=dec0)).max(axis=0) / scale_arcsec
+    width, height = (2 * (math.ceil(half) + MARGIN_PX) + 1 for half in half_sizes_px)
     return TileGeometry(ra0, dec0, scale_arcsec, width, height)

@@ -1,1 +1,1 @@
-"""The focal plane as a whole: mosaics and their tiles, fitted surfaces, whiskers of the PSF, directions on the sky."""
+"""Products of the whole focal plane: mosaics, surface fits of metrics, PSF whisker maps, and zenith and moon angles."""

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 else:
     cv2, kernels = lazy_module("cv2"), lazy_module("payloads.focal_plane.kernels")
 
-CARD_BYTES, BLOCK_BYTES = 80, 2880
+FITS_CARD_BYTES, FITS_BLOCK_BYTES = 80, 2880
 """A FITS header has cards of 80 bytes, in blocks of 2880."""
 CELL_PX = 64
 """Side of the cells for the sky measurement [binned px]: 512 detector pixels, much larger than a star's halo."""
@@ -36,11 +36,11 @@ def _allocate(shape: tuple[int, int]) -> NDArray[np.float32]:
     return np.empty(shape, np.float32)
 
 
-def read_binned(data: bytes, empty: Allocator = _allocate) -> NDArray[np.float32]:
+def read_binned(data: bytes, allocate: Allocator = _allocate) -> NDArray[np.float32]:
     """Return the image of a binned FITS product.
 
     Reads only the format that workers write: a primary image of 32-bit floats without scaling. A general reader takes
-    a millisecond per detector, this one a tenth of that. ``empty`` allocates the output array.
+    a millisecond per detector, this one a tenth of that. ``allocate`` allocates the output array.
 
     Returns
     -------
@@ -52,8 +52,8 @@ def read_binned(data: bytes, empty: Allocator = _allocate) -> NDArray[np.float32
         Raised for any other format, and for an incomplete file.
     """
     header: dict[str, str] = {}
-    for offset in range(0, len(data) - CARD_BYTES + 1, CARD_BYTES):
-        card = data[offset : offset + CARD_BYTES]
+    for offset in range(0, len(data) - FITS_CARD_BYTES + 1, FITS_CARD_BYTES):
+        card = data[offset : offset + FITS_CARD_BYTES]
         if card[:8] == b"END     ":
             break
         if card[8:10] == b"= ":
@@ -67,11 +67,11 @@ def read_binned(data: bytes, empty: Allocator = _allocate) -> NDArray[np.float32
     if "BSCALE" in header or "BZERO" in header:
         raise ValueError("a scaled image")
     width, height = int(header["NAXIS1"]), int(header["NAXIS2"])
-    begin = (offset // BLOCK_BYTES + 1) * BLOCK_BYTES
+    begin = (offset // FITS_BLOCK_BYTES + 1) * FITS_BLOCK_BYTES
     if width <= 0 or height <= 0 or len(data) < begin + 4 * width * height:
         raise ValueError(f"{len(data)} bytes are too few for an image of {width} x {height}")
     pixels = np.frombuffer(data, ">f4", width * height, begin).reshape(height, width)
-    image = empty((height, width))
+    image = allocate((height, width))
     np.copyto(image, pixels)
     return image
 
@@ -87,18 +87,18 @@ def sky_mesh(image: NDArray[np.float32], *, cell_px: int = CELL_PX) -> NDArray[n
     ny, nx = image.shape
     mesh = np.empty((max(round(ny / cell_px), 1), max(round(nx / cell_px), 1)), dtype=np.float32)
     kernels.cell_medians(np.ascontiguousarray(image), max(-(-ny // mesh.shape[0]), -(-nx // mesh.shape[1])), mesh)
-    empty = ~np.isfinite(mesh)
-    if empty.any():
-        mesh[empty] = np.median(mesh[~empty]) if not empty.all() else 0.0
+    is_empty_cell = ~np.isfinite(mesh)
+    if is_empty_cell.any():
+        mesh[is_empty_cell] = np.median(mesh[~is_empty_cell]) if not is_empty_cell.all() else 0.0
     return mesh
 
 
-def bin_further(image: NDArray[np.float32], n: int, empty: Allocator = _allocate) -> NDArray[np.float32]:
-    """Return the means of whole blocks of ``n`` by ``n`` pixels; ``empty`` allocates the output array."""
+def bin_further(image: NDArray[np.float32], n: int, allocate: Allocator = _allocate) -> NDArray[np.float32]:
+    """Return the means of whole blocks of ``n`` by ``n`` pixels; ``allocate`` allocates the output array."""
     height, width = (max(side // n, 1) for side in image.shape)
     blocks = image[: n * height, : n * width]
     return np.asarray(
-        cv2.resize(blocks, (width, height), empty((height, width)), interpolation=cv2.INTER_AREA), np.float32
+        cv2.resize(blocks, (width, height), allocate((height, width)), interpolation=cv2.INTER_AREA), np.float32
     )
 
 
@@ -167,18 +167,21 @@ def flux_scale(metrics: Mapping[int, Mapping[str, Metric]], *, exposure_time_s: 
     """
     zero_points: dict[int, float] = {}
     systems = set()
-    for number, detector_metrics in metrics.items():
+    for detector_id, detector_metrics in metrics.items():
         value, error = detector_metrics.get("zero_point_mag"), detector_metrics.get("zero_point_error_mag")
         if _is_number(value) and (not _is_number(error) or float(error or 0) <= MAX_ZERO_POINT_ERROR_MAG):
-            zero_points[number] = float(value)  # type: ignore[arg-type]  # _is_number has checked it
+            zero_points[detector_id] = float(value)  # type: ignore[arg-type]  # _is_number has checked it
             systems.add(detector_metrics.get("zero_point_system"))
     if not zero_points:
         return FluxScale("e⁻", dict.fromkeys(metrics, 1.0))
     median_zero_point = float(np.median(list(zero_points.values())))
     is_absolute = systems == {"AB"} and exposure_time_s is not None and exposure_time_s > 0
-    zero, seconds = (NJY_ZERO_MAG, exposure_time_s) if is_absolute and exposure_time_s else (median_zero_point, 1.0)
+    target_zero_point, seconds = (
+        (NJY_ZERO_MAG, exposure_time_s) if is_absolute and exposure_time_s else (median_zero_point, 1.0)
+    )
     factors = {
-        number: 10 ** (0.4 * (zero - zero_points.get(number, median_zero_point))) / seconds for number in metrics
+        detector_id: 10 ** (0.4 * (target_zero_point - zero_points.get(detector_id, median_zero_point))) / seconds
+        for detector_id in metrics
     }
     return FluxScale("nJy" if is_absolute else "e⁻", factors)
 

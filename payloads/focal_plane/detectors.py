@@ -1,4 +1,4 @@
-"""Draw a camera's detectors: all with their names, those that a pattern selects, or a sheet of all patterns."""
+"""Draw a camera's detectors: all with their names, those of one CCD selection (a *pattern*), or all patterns on a sheet."""
 
 from collections import Counter
 from collections.abc import Callable, Collection, Mapping
@@ -17,17 +17,17 @@ if TYPE_CHECKING:
     from matplotlib.axes import Axes
     from matplotlib.figure import Figure
 
-_BACKGROUND = "#0e1117"
-_TEXT = "#e6e8ee"
-_FAINT = "#626a78"
-_OFF = "#1a1f29"
-_EDGE = "#3a4150"
-_ON = {Purpose.SCIENCE: "#f0a63c", Purpose.GUIDER: "#41b883", Purpose.WAVEFRONT: "#b47ae0"}
+_BACKGROUND_COLOUR = "#0e1117"
+_TEXT_COLOUR = "#e6e8ee"
+_FAINT_TEXT_COLOUR = "#626a78"
+_UNSELECTED_COLOUR = "#1a1f29"
+_EDGE_COLOUR = "#3a4150"
+_SELECTED_COLOURS = {Purpose.SCIENCE: "#f0a63c", Purpose.GUIDER: "#41b883", Purpose.WAVEFRONT: "#b47ae0"}
 """Amber, green and violet differ in lightness too, and an unselected detector is dark, so colour vision is not needed."""
 
-_VENDOR_FACES = {"E2V": "#2f5f8f", "ITL": "#8a5a2b"}
-_PURPOSE_FACES = {Purpose.GUIDER: "#2e7d5b", Purpose.WAVEFRONT: "#7a4594"}
-_OTHER_FACE = "#555b66"
+_VENDOR_COLOURS = {"E2V": "#2f5f8f", "ITL": "#8a5a2b"}
+_PURPOSE_COLOURS = {Purpose.GUIDER: "#2e7d5b", Purpose.WAVEFRONT: "#7a4594"}
+_OTHER_VENDOR_COLOUR = "#555b66"
 
 FORMATS = ("png", "svg", "pdf")
 MAX_TITLE_LENGTH = 240
@@ -44,40 +44,50 @@ def plot_camera(camera: Camera, *, dpi: int = 150) -> bytes:
     """
     from matplotlib.patches import Patch
 
-    figure = _figure(14, 13.4, dpi)
-    axes = figure.add_subplot(facecolor=_BACKGROUND)
-    kinds = {detector.id: _kind(detector) for detector in camera.detectors}
-    _draw(axes, camera, lambda detector: kinds[detector.id][1], edge=_TEXT)
+    figure = _make_figure(14, 13.4, dpi)
+    axes = figure.add_subplot(facecolor=_BACKGROUND_COLOUR)
+    legend_entries = {detector.id: _legend_entry(detector) for detector in camera.detectors}
+    _draw_detectors(axes, camera, lambda detector: legend_entries[detector.id][1], edge=_TEXT_COLOUR)
     points_per_mm = 12.6 * 72 / _width_mm(camera)
     for detector in camera.detectors:
         width_mm, height_mm = detector.focal_plane_size_mm
         # Seven letters of 0.62 em each and a margin must fit the longer side, three lines the shorter.
-        size = points_per_mm * min(max(width_mm, height_mm) / 5.5, min(width_mm, height_mm) / 3.0)
+        font_size = points_per_mm * min(max(width_mm, height_mm) / 5.5, min(width_mm, height_mm) / 3.0)
         rotation = 90 if height_mm > 1.5 * width_mm else 0
-        _write(axes, detector, f"{detector.name}\n{detector.id}", min(size, 26.0), color=_TEXT, rotation=rotation)
-    axes.set_xlabel("focal plane x [mm]", color=_TEXT, fontsize=12)
-    axes.set_ylabel("focal plane y [mm]", color=_TEXT, fontsize=12)
-    axes.tick_params(colors=_TEXT, labelsize=11)
-    axes.spines[:].set_color(_EDGE)
-    axes.set_title(f"{camera.name}: {len(camera.detectors)} detectors", color=_TEXT, fontsize=16)
+        _label_detector(
+            axes,
+            detector,
+            f"{detector.name}\n{detector.id}",
+            min(font_size, 26.0),
+            color=_TEXT_COLOUR,
+            rotation=rotation,
+        )
+    axes.set_xlabel("focal plane x [mm]", color=_TEXT_COLOUR, fontsize=12)
+    axes.set_ylabel("focal plane y [mm]", color=_TEXT_COLOUR, fontsize=12)
+    axes.tick_params(colors=_TEXT_COLOUR, labelsize=11)
+    axes.spines[:].set_color(_EDGE_COLOUR)
+    axes.set_title(f"{camera.name}: {len(camera.detectors)} detectors", color=_TEXT_COLOUR, fontsize=16)
     figure.legend(
-        handles=[Patch(facecolor=face, label=f"{label}: {n}") for (label, face), n in Counter(kinds.values()).items()],
+        handles=[
+            Patch(facecolor=face, label=f"{label}: {n}")
+            for (label, face), n in Counter(legend_entries.values()).items()
+        ],
         loc="outside lower center",
         ncols=4,
-        facecolor=_BACKGROUND,
-        edgecolor=_EDGE,
-        labelcolor=_TEXT,
+        facecolor=_BACKGROUND_COLOUR,
+        edgecolor=_EDGE_COLOUR,
+        labelcolor=_TEXT_COLOUR,
         fontsize=12,
     )
     return _encode_figure(figure, "png")
 
 
-def _kind(detector: Detector) -> tuple[str, str]:
+def _legend_entry(detector: Detector) -> tuple[str, str]:
     """Return legend text and colour of a detector."""
     vendor = detector.vendor or detector.physical_type
-    if detector.purpose in _PURPOSE_FACES:
-        return f"{detector.purpose.value.lower()} {vendor}", _PURPOSE_FACES[detector.purpose]
-    return f"science {vendor}", _VENDOR_FACES.get(vendor, _OTHER_FACE)
+    if detector.purpose in _PURPOSE_COLOURS:
+        return f"{detector.purpose.value.lower()} {vendor}", _PURPOSE_COLOURS[detector.purpose]
+    return f"science {vendor}", _VENDOR_COLOURS.get(vendor, _OTHER_VENDOR_COLOUR)
 
 
 def plot_pattern(camera: Camera, ids: Collection[int], title: str, *, format: str = "png", dpi: int = 120) -> bytes:  # noqa: A002 - matplotlib's name
@@ -90,24 +100,36 @@ def plot_pattern(camera: Camera, ids: Collection[int], title: str, *, format: st
     dpi
         Dots per inch of a picture 11 inches wide.
     """
-    figure = _figure(11, 11.4, dpi)
-    axes = figure.add_subplot(facecolor=_BACKGROUND)
+    figure = _make_figure(11, 11.4, dpi)
+    axes = figure.add_subplot(facecolor=_BACKGROUND_COLOUR)
     _draw_selected(axes, camera, ids)
     points_per_mm = 9.6 * 72 / _width_mm(camera)
     for detector in camera.detectors:
         # Three digits of 0.6 em each, and a margin.
-        size = points_per_mm * min(min(detector.focal_plane_size_mm) / 2.2, max(detector.focal_plane_size_mm) / 2.6)
-        style = {"color": "#14161b", "fontweight": "bold"} if detector.id in ids else {"color": _FAINT}
-        _write(axes, detector, str(detector.id), min(size, 22.0), **style)
-    short = title if len(title) <= MAX_TITLE_LENGTH else f"{title[:MAX_TITLE_LENGTH]}..."
-    axes.set_title(fill(short, 80), color=_TEXT, fontsize=15, pad=14, parse_math=False)
-    axes.set_xlabel(_counts(camera, ids), color=_TEXT, fontsize=12, labelpad=10)
+        font_size = points_per_mm * min(
+            min(detector.focal_plane_size_mm) / 2.2, max(detector.focal_plane_size_mm) / 2.6
+        )
+        style = {"color": "#14161b", "fontweight": "bold"} if detector.id in ids else {"color": _FAINT_TEXT_COLOUR}
+        _label_detector(axes, detector, str(detector.id), min(font_size, 22.0), **style)
+    shortened_title = title if len(title) <= MAX_TITLE_LENGTH else f"{title[:MAX_TITLE_LENGTH]}..."
+    axes.set_title(fill(shortened_title, 80), color=_TEXT_COLOUR, fontsize=15, pad=14, parse_math=False)
+    axes.set_xlabel(_format_selection_counts(camera, ids), color=_TEXT_COLOUR, fontsize=12, labelpad=10)
     return _encode_figure(figure, format)
 
 
-def plot_sheet(camera: Camera, named: Mapping[str, str] | None = None, *, format: str = "png", dpi: int = 110) -> bytes:  # noqa: A002 - matplotlib's name
-    """Draw every pattern of a camera, built-in and saved, with all its phases, small on one sheet."""
-    saved = {} if named is None else named
+def plot_sheet(
+    camera: Camera,
+    saved_patterns: Mapping[str, str] | None = None,
+    *,
+    format: str = "png",  # noqa: A002 - matplotlib's name
+    dpi: int = 110,
+) -> bytes:
+    """Draw all built-in and saved CCD selection patterns on one sheet.
+
+    ``saved_patterns`` maps names to pattern texts. A pattern that cycles through several selections on successive
+    exposures gets one panel for each selection (phase).
+    """
+    saved = {} if saved_patterns is None else saved_patterns
     names = [pattern.name for pattern in list_patterns(camera) if not pattern.needs_arguments] + sorted(saved)
     panels = []
     for name in names:
@@ -116,23 +138,23 @@ def plot_sheet(camera: Camera, named: Mapping[str, str] | None = None, *, format
             panels.append((f"{name}[{phase}]" if len(cycle) > 1 else name, ids))
     n_columns = min(6, len(panels))
     n_rows = ceil(len(panels) / n_columns)
-    figure = _figure(2.7 * n_columns, 3.1 * n_rows, dpi)
+    figure = _make_figure(2.7 * n_columns, 3.1 * n_rows, dpi)
     grid = figure.subplots(n_rows, n_columns, squeeze=False)
     for axes in grid.flat:
         axes.set_axis_off()
     for axes, (name, ids) in zip(grid.flat, panels, strict=False):
         _draw_selected(axes, camera, ids)
-        axes.set_title(f"{name}\n{len(ids)}", color=_TEXT, fontsize=10, parse_math=False)
+        axes.set_title(f"{name}\n{len(ids)}", color=_TEXT_COLOUR, fontsize=10, parse_math=False)
     return _encode_figure(figure, format)
 
 
-def sketch(camera: Camera, ids: Collection[int]) -> str:
+def draw_text_map(camera: Camera, ids: Collection[int]) -> str:
     """Return a text map of the science detectors, top row first: ``#`` is selected and ``.`` is not.
 
     Examples
     --------
     >>> from rapid.definitions.camera.store import load_camera
-    >>> print(sketch(load_camera("LSSTComCam"), {0, 4, 8}))
+    >>> print(draw_text_map(load_camera("LSSTComCam"), {0, 4, 8}))
     . . #
     . # .
     # . .
@@ -160,21 +182,21 @@ def sketch(camera: Camera, ids: Collection[int]) -> str:
     return "\n".join(lines)
 
 
-def _figure(width: float, height: float, dpi: int) -> "Figure":
+def _make_figure(width: float, height: float, dpi: int) -> "Figure":
     # Figure without pyplot: no global state, no display, safe in any thread.
     from matplotlib.backends.backend_agg import FigureCanvasAgg
     from matplotlib.figure import Figure
     from matplotlib.layout_engine import ConstrainedLayoutEngine
 
     engine = ConstrainedLayoutEngine(w_pad=0.08, h_pad=0.1)  # margin around each panel [inches]
-    figure = Figure(figsize=(width, height), dpi=dpi, facecolor=_BACKGROUND, layout=engine)
+    figure = Figure(figsize=(width, height), dpi=dpi, facecolor=_BACKGROUND_COLOUR, layout=engine)
     FigureCanvasAgg(figure)
     return figure
 
 
 def _encode_figure(figure: "Figure", format: str) -> bytes:  # noqa: A002 - matplotlib's name
     buffer = BytesIO()
-    figure.savefig(buffer, format=format, facecolor=_BACKGROUND)
+    figure.savefig(buffer, format=format, facecolor=_BACKGROUND_COLOUR)
     return buffer.getvalue()
 
 
@@ -183,13 +205,13 @@ def _width_mm(camera: Camera) -> float:
     return 1.04 * max(x_max - x_min, y_max - y_min)
 
 
-def _draw(axes: "Axes", camera: Camera, face: Callable[[Detector], str], *, edge: str) -> None:
+def _draw_detectors(axes: "Axes", camera: Camera, get_colour: Callable[[Detector], str], *, edge: str) -> None:
     """Draw all detectors at their focal-plane positions."""
     from matplotlib.patches import Polygon
 
     for detector in camera.detectors:
         corners = corners_mm(detector).tolist()
-        axes.add_patch(Polygon(corners, facecolor=face(detector), edgecolor=edge, linewidth=0.6))
+        axes.add_patch(Polygon(corners, facecolor=get_colour(detector), edgecolor=edge, linewidth=0.6))
     x_min, x_max, y_min, y_max = extent_mm(camera)
     half = _width_mm(camera) / 2
     axes.set_xlim((x_min + x_max) / 2 - half, (x_min + x_max) / 2 + half)
@@ -199,19 +221,24 @@ def _draw(axes: "Axes", camera: Camera, face: Callable[[Detector], str], *, edge
 
 def _draw_selected(axes: "Axes", camera: Camera, ids: Collection[int]) -> None:
     """Draw the selected detectors in colour and the others dark, without axes."""
-    _draw(axes, camera, lambda detector: _ON[detector.purpose] if detector.id in ids else _OFF, edge=_EDGE)
+    _draw_detectors(
+        axes,
+        camera,
+        lambda detector: _SELECTED_COLOURS[detector.purpose] if detector.id in ids else _UNSELECTED_COLOUR,
+        edge=_EDGE_COLOUR,
+    )
     axes.set_xticks([])
     axes.set_yticks([])
     for spine in axes.spines.values():
         spine.set_visible(False)
 
 
-def _write(axes: "Axes", detector: Detector, text: str, size: float, **style: Any) -> None:
+def _label_detector(axes: "Axes", detector: Detector, text: str, size: float, **style: Any) -> None:
     """Write a text into the middle of a detector."""
     axes.text(detector.x_mm, detector.y_mm, text, fontsize=size, ha="center", va="center", **style)
 
 
-def _counts(camera: Camera, ids: Collection[int]) -> str:
+def _format_selection_counts(camera: Camera, ids: Collection[int]) -> str:
     """Return the number of selected detectors by purpose."""
     parts = []
     for purpose in Purpose:

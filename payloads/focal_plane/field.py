@@ -1,7 +1,7 @@
 """Fit a tilted, curved surface to a metric over the focal plane.
 
 These are pure functions of the detectors' metrics. A tilt in FWHM indicates a tilted camera, and a curvature in FWHM
-indicates a wrong spacing of the correctors. A gradient of the zero point indicates clouds or a wrong flat.
+indicates a wrong spacing of the corrector lenses. A gradient of the zero point indicates clouds or a wrong flat.
 """
 
 import math
@@ -65,8 +65,8 @@ def fit_surface(x_deg: ArrayLike, y_deg: ArrayLike, values: ArrayLike) -> Surfac
     x, y, v = (np.asarray(array, dtype=np.float64) for array in (x_deg, y_deg, values))
     good = np.isfinite(x) & np.isfinite(y) & np.isfinite(v)
     x, y, v = x[good], y[good], v[good]
-    curved = np.column_stack((np.ones_like(x), x, y, x * x + y * y))
-    for terms in (curved, curved[:, :3]):
+    terms_with_curvature = np.column_stack((np.ones_like(x), x, y, x * x + y * y))
+    for terms in (terms_with_curvature, terms_with_curvature[:, :3]):
         surface = _fit(terms, v)
         if surface is not None:
             coefficients, errors, scatter, n = surface
@@ -102,10 +102,10 @@ def _fit(
         solution = np.linalg.lstsq(scaled[keep], values[keep], rcond=None)[0]
         residual = values - scaled @ solution
         sigma = 1.4826 * float(np.median(np.abs(residual[keep] - np.median(residual[keep]))))
-        inside = np.abs(residual) <= max(CLIP_SIGMA * sigma, 1e-9 * float(np.abs(values).max()))
-        if (inside == keep).all() or np.count_nonzero(inside) < n_terms + MIN_DEGREES_OF_FREEDOM:
+        is_inlier = np.abs(residual) <= max(CLIP_SIGMA * sigma, 1e-9 * float(np.abs(values).max()))
+        if (is_inlier == keep).all() or np.count_nonzero(is_inlier) < n_terms + MIN_DEGREES_OF_FREEDOM:
             break
-        keep = inside
+        keep = is_inlier
     n = int(np.count_nonzero(keep))
     scatter = math.sqrt(float((residual[keep] ** 2).sum()) / (n - n_terms))
     errors = scatter * np.sqrt(np.diag(np.linalg.inv(scaled[keep].T @ scaled[keep])))
@@ -130,8 +130,8 @@ def field_metrics(camera: Camera, metrics: Mapping[int, Mapping[str, Metric]]) -
 
 def _fit_metric(camera: Camera, metrics: Mapping[int, Mapping[str, Metric]], key: str) -> Surface | None:
     positions, values = [], []
-    for number, detector_metrics in metrics.items():
-        detector = camera.by_id.get(number)
+    for detector_id, detector_metrics in metrics.items():
+        detector = camera.by_id.get(detector_id)
         value = detector_metrics.get(key)
         if detector is None or detector.purpose is not Purpose.SCIENCE or isinstance(value, bool):
             continue

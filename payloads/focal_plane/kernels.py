@@ -8,7 +8,7 @@ from payloads.ranks import median
 
 
 @kernel
-def look_up(
+def apply_lookup_table(
     image: NDArray[np.float32],
     table: NDArray[np.uint8],
     low: float,
@@ -54,5 +54,5 @@ def cell_medians(image: NDArray[np.float32], cell: int, mesh: NDArray[np.float32
 def prepare() -> None:
     """Load the kernels before the first picture is needed, and compile them if they are not cached."""
     image = np.zeros((2, 2), np.float32)
-    look_up(image, np.zeros(2, np.uint8), 0.0, 1.0, 0, np.empty((2, 2), np.uint8))
+    apply_lookup_table(image, np.zeros(2, np.uint8), 0.0, 1.0, 0, np.empty((2, 2), np.uint8))
     cell_medians(image, 2, np.empty((1, 1), np.float32))

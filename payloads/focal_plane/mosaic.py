@@ -47,7 +47,7 @@ def locate_detector(
     return left, top, max(round(w_mm * pixels_per_mm), 1), max(round(h_mm * pixels_per_mm), 1)
 
 
-def upright(image: NDArray[Any], detector: Detector) -> NDArray[Any]:
+def orient_for_display(image: NDArray[Any], detector: Detector) -> NDArray[Any]:
     """Rotate a detector's image to the focal-plane frame, with row 0 at the top."""
     return rotate_to_focal_plane(image, detector)[::-1]
 
@@ -57,7 +57,7 @@ def make_mosaic(
     images: Mapping[int, NDArray[_Pixel]],
     *,
     pixels_per_mm: float,
-    ground: float = float("nan"),
+    fill_value: float = float("nan"),
 ) -> NDArray[_Pixel]:
     """Put binned images at their positions in the focal plane.
 
@@ -69,7 +69,7 @@ def make_mosaic(
         Binned images in the detector frame, all in one unit.
     pixels_per_mm
         Scale of the mosaic.
-    ground
+    fill_value
         Value of pixels without an image.
 
     Returns
@@ -78,20 +78,20 @@ def make_mosaic(
         Row 0 is the top of the focal plane (largest y).
     """
     dtype = next((image.dtype for image in images.values()), np.dtype(np.float32))
-    mosaic: NDArray[Any] = np.full(_shape_at_scale(camera, pixels_per_mm), ground, dtype=dtype)
+    mosaic: NDArray[Any] = np.full(_shape_at_scale(camera, pixels_per_mm), fill_value, dtype=dtype)
     _paste(mosaic, camera, images.items(), pixels_per_mm=pixels_per_mm)
     return mosaic
 
 
-def picture_binning(camera: Camera, *, is_sketch: bool = False) -> int:
+def choose_overview_binning(camera: Camera, *, is_preview: bool = False) -> int:
     """Return the smallest binning at which the whole focal plane fits into `MAX_SIDE` pixels.
 
-    With ``is_sketch`` (a quick preview), the binning is doubled for cameras that need more than `BINNING`.
+    With ``is_preview``, the binning is doubled for cameras that need more than `BINNING`, which makes drawing faster.
     """
     binning = BINNING
     while max(mosaic_shape(camera, binning=binning)) > MAX_SIDE:
         binning *= 2
-    return 2 * binning if is_sketch and binning > BINNING else binning
+    return 2 * binning if is_preview and binning > BINNING else binning
 
 
 def _shape_at_scale(camera: Camera, pixels_per_mm: float) -> tuple[int, int]:
@@ -110,9 +110,9 @@ def _paste(
     """Paste (detector number, binned image) pairs into a mosaic, or into the region that starts at ``corner``."""
     x0, _, _, y1 = extent_mm(camera)
     height, width = mosaic.shape
-    for number, image in images:
-        detector = camera.by_id[number]
-        rotated: NDArray[Any] = upright(image, detector)
+    for detector_id, image in images:
+        detector = camera.by_id[detector_id]
+        rotated: NDArray[Any] = orient_for_display(image, detector)
         left, top, w, h = locate_detector(detector, x_min_mm=x0, y_max_mm=y1, pixels_per_mm=pixels_per_mm)
         left, top = left - corner[0], top - corner[1]
         if abs(rotated.shape[1] - w) > 1 or abs(rotated.shape[0] - h) > 1:
@@ -154,7 +154,7 @@ def draw_mosaic(
     _paste(
         mosaic,
         camera,
-        ((number, stretch.levels(fill_gaps_with_sky(image))) for number, image in images.items()),
+        ((detector_id, stretch.levels(fill_gaps_with_sky(image))) for detector_id, image in images.items()),
         pixels_per_mm=scale,
     )
     return mosaic
@@ -167,7 +167,7 @@ def mosaic_shape(camera: Camera, *, binning: int = BINNING) -> tuple[int, int]:
 
 def draw_square(
     camera: Camera,
-    image_of: Callable[[Detector], NDArray[np.float32] | None],
+    get_image: Callable[[Detector], NDArray[np.float32] | None],
     stretch: Stretch,
     *,
     corner: tuple[int, int],
@@ -178,7 +178,7 @@ def draw_square(
 
     Parameters
     ----------
-    image_of
+    get_image
         Returns a detector's binned image, or None. Called only for the detectors in the square.
     corner
         Left and top [px].
@@ -189,13 +189,13 @@ def draw_square(
     for detector in camera.detectors:
         left, top, w, h = locate_detector(detector, x_min_mm=x0, y_max_mm=y1, pixels_per_mm=scale)
         is_inside = -w <= left - corner[0] < side_px and -h <= top - corner[1] < side_px
-        if is_inside and (image := image_of(detector)) is not None:
+        if is_inside and (image := get_image(detector)) is not None:
             levels = stretch.levels(fill_gaps_with_sky(image))
             _paste(square, camera, [(detector.id, levels)], pixels_per_mm=scale, corner=corner)
     return square
 
 
-def halve(levels: NDArray[np.uint8]) -> NDArray[np.uint8]:
+def downsample_by_two(levels: NDArray[np.uint8]) -> NDArray[np.uint8]:
     """Downsample a picture by 2 x 2. An odd last row or column is averaged only along its length."""
     height, width = levels.shape
     rows, columns = height // 2, width // 2

@@ -38,7 +38,7 @@ class MovieInfo(FrozenModel):
     height: int
 
 
-def make_frame(mosaic_jpeg: bytes, *, words: str) -> NDArray[np.uint8]:
+def make_frame(mosaic_jpeg: bytes, *, caption: str) -> NDArray[np.uint8]:
     """Return one frame: a small mosaic with a line of text below it.
 
     Returns
@@ -61,7 +61,7 @@ def make_frame(mosaic_jpeg: bytes, *, words: str) -> NDArray[np.uint8]:
     top, left = (SIDE_PX - height) // 2, (SIDE_PX - width) // 2
     frame[top : top + height, left : left + width] = small
     position = (12, SIDE_PX + CAPTION_HEIGHT_PX - 13)
-    ascii_caption = words.encode("ascii", "replace").decode()  # OpenCV's font has only ASCII
+    ascii_caption = caption.encode("ascii", "replace").decode()  # OpenCV's font has only ASCII
     cv2.putText(frame, ascii_caption, position, cv2.FONT_HERSHEY_SIMPLEX, 0.55, 225, 1, cv2.LINE_AA)
     return frame
 
@@ -93,16 +93,16 @@ class FrameStore:
     """
 
     def __init__(self) -> None:
-        self._file = tempfile.TemporaryFile(prefix="rapid-frames-")  # noqa: SIM115 - as long as the store
-        self._extents: dict[str, tuple[int, int]] = {}
+        self._file = tempfile.TemporaryFile(prefix="rapid-frames-")  # noqa: SIM115 - stays open for the lifetime of this object
+        self._offsets_and_lengths: dict[str, tuple[int, int]] = {}
         weakref.finalize(self, self._file.close)
 
     def __contains__(self, key: str) -> bool:
-        return key in self._extents
+        return key in self._offsets_and_lengths
 
     def put(self, key: str, frame: bytes) -> None:
         """Store a frame under a name."""
-        self._extents[key] = (self._file.seek(0, os.SEEK_END), len(frame))
+        self._offsets_and_lengths[key] = (self._file.seek(0, os.SEEK_END), len(frame))
         self._file.write(frame)
 
     def read(self, keys: Iterable[str]) -> Iterator[bytes]:
@@ -114,15 +114,17 @@ class FrameStore:
             Raised if there is no frame with this name.
         """
         for key in keys:
-            begin, length = self._extents[key]
+            begin, length = self._offsets_and_lengths[key]
             self._file.seek(begin)
             yield self._file.read(length)
 
     def keep_only(self, keys: Iterable[str]) -> None:
         """Drop all other frames. The file shrinks only when no frame is left, as after a night."""
         kept = set(keys)
-        self._extents = {key: position for key, position in self._extents.items() if key in kept}
-        if not self._extents:
+        self._offsets_and_lengths = {
+            key: position for key, position in self._offsets_and_lengths.items() if key in kept
+        }
+        if not self._offsets_and_lengths:
             self._file.truncate(0)
 
 

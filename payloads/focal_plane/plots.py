@@ -1,7 +1,7 @@
 """Draw maps of the FWHM and the zero point, and whiskers of the PSF.
 
 Matplotlib is slow, so `rapid.gather.plot_process` calls this module in a separate process after the summary is
-published. Colours are perceptually uniform, as on the pages, and every plot has a colour scale.
+published. Colour maps are perceptually uniform, as on the web display, and every plot has a colour bar.
 """
 
 import io
@@ -36,32 +36,32 @@ def plot_map(camera: Camera, values: Mapping[int, float], *, title: str, label: 
     label
         Quantity and unit, for the scale.
     """
-    figure, axes = _canvas(camera, title)
-    boxes, colours, empty = [], [], []
+    figure, axes = _make_figure(camera, title)
+    boxes, box_values, boxes_without_value = [], [], []
     for detector in camera.detectors:
         w, h = detector.focal_plane_size_mm
         box = Rectangle((detector.x_mm - w / 2, detector.y_mm - h / 2), w, h)
         if detector.id in values:
             boxes.append(box)
-            colours.append(values[detector.id])
+            box_values.append(values[detector.id])
         else:
-            empty.append(box)
-    axes.add_collection(PatchCollection(empty, facecolor="none", edgecolor="#39424e", linewidth=0.4))
+            boxes_without_value.append(box)
+    axes.add_collection(PatchCollection(boxes_without_value, facecolor="none", edgecolor="#39424e", linewidth=0.4))
     if boxes:
         collection = PatchCollection(boxes, cmap="viridis", edgecolor=BACKGROUND_COLOUR, linewidth=0.4)
-        collection.set_array(np.array(colours))
-        low, high = np.percentile(colours, (1, 99)) if len(colours) >= 30 else (min(colours), max(colours))
+        collection.set_array(np.array(box_values))
+        low, high = np.percentile(box_values, (1, 99)) if len(box_values) >= 30 else (min(box_values), max(box_values))
         collection.set_clim(float(low), float(high) if high > low else float(low) + max(abs(float(low)) * 0.01, 1e-6))
         axes.add_collection(collection)
         _add_colour_bar(figure, axes, collection, label)
         _label_extremes(camera, axes, values)
-    return _png(figure)
+    return _encode_png(figure)
 
 
 def _label_extremes(camera: Camera, axes: Axes, values: Mapping[int, float]) -> None:
     """Label the detectors with the lowest and the highest value."""
-    for number in {min(values, key=lambda n: values[n]), max(values, key=lambda n: values[n])}:
-        detector = camera.by_id[number]
+    for detector_id in {min(values, key=lambda n: values[n]), max(values, key=lambda n: values[n])}:
+        detector = camera.by_id[detector_id]
         axes.annotate(
             detector.name, (detector.x_mm, detector.y_mm), color="#ffffff", fontsize=7, ha="center", va="center",
             bbox={"facecolor": BACKGROUND_COLOUR, "alpha": 0.65, "pad": 1.2, "edgecolor": "none"},
@@ -69,7 +69,7 @@ def _label_extremes(camera: Camera, axes: Axes, values: Mapping[int, float]) -> 
 
 
 def plot_whiskers(camera: Camera, psf_map: PsfMap, *, title: str, is_altaz: bool) -> bytes:
-    """Return the whiskers of a PSF map as a PNG: direction and size of the ellipticity, coloured by the FWHM.
+    """Return a PNG of a PSF map. Each whisker is a line with the direction and size of the ellipticity, coloured by FWHM.
 
     Parameters
     ----------
@@ -84,33 +84,39 @@ def plot_whiskers(camera: Camera, psf_map: PsfMap, *, title: str, is_altaz: bool
     if is_altaz and psf_map.zenith_deg is None:
         raise ValueError("the direction of the zenith is not known")
     transform = altaz_axes(psf_map.zenith_deg or 0.0, camera.parity) if is_altaz else np.eye(2)
-    figure, axes = _canvas(camera, title, turned=transform, names=("azimuth", "altitude") if is_altaz else ("x", "y"))
+    figure, axes = _make_figure(
+        camera, title, transform_matrix=transform, names=("azimuth", "altitude") if is_altaz else ("x", "y")
+    )
     for detector in camera.detectors:
         w, h = detector.focal_plane_size_mm
         corners = np.array([[-w, -h], [w, -h], [w, h], [-w, h], [-w, -h]]) / 2 + (detector.x_mm, detector.y_mm)
         axes.plot(*(corners @ transform.T).T, color="#39424e", linewidth=0.4)
     if psf_map.whiskers:
         positions = np.array([(w.x_mm, w.y_mm) for w in psf_map.whiskers]) @ transform.T
-        shapes = np.array(
+        e1_e2 = np.array(
             [(w.e1_altaz or 0.0, w.e2_altaz or 0.0) if is_altaz else (w.e1, w.e2) for w in psf_map.whiskers]
         )
-        size, angle = np.hypot(*shapes.T), 0.5 * np.arctan2(shapes[:, 1], shapes[:, 0])
-        percentile_90 = float(np.percentile(size, 90))
+        ellipticity, angle = np.hypot(*e1_e2.T), 0.5 * np.arctan2(e1_e2[:, 1], e1_e2[:, 0])
+        percentile_90 = float(np.percentile(ellipticity, 90))
         reference = next(
             (candidate for candidate in REFERENCE_ELLIPTICITIES if candidate >= percentile_90),
             REFERENCE_ELLIPTICITIES[-1],
         )
         mm_per_ellipticity = REFERENCE_WHISKER_LENGTH * _width_mm(camera) / reference
-        half = 0.5 * mm_per_ellipticity * size[:, None] * np.column_stack((np.cos(angle), np.sin(angle)))
+        half_whiskers = (
+            0.5 * mm_per_ellipticity * ellipticity[:, None] * np.column_stack((np.cos(angle), np.sin(angle)))
+        )
         fwhm = np.array([w.fwhm_arcsec for w in psf_map.whiskers])
         lines = LineCollection(
-            list(np.stack((positions - half, positions + half), axis=1)), cmap="viridis", linewidth=1.1
+            list(np.stack((positions - half_whiskers, positions + half_whiskers), axis=1)),
+            cmap="viridis",
+            linewidth=1.1,
         )
         lines.set_array(fwhm)
         axes.add_collection(lines)
         _add_colour_bar(figure, axes, lines, "FWHM [arcsec]")
         _draw_reference_whisker(axes, mm_per_ellipticity, reference)
-    return _png(figure)
+    return _encode_png(figure)
 
 
 def _draw_reference_whisker(axes: Axes, mm_per_ellipticity: float, reference: float) -> None:
@@ -126,12 +132,16 @@ def _width_mm(camera: Camera) -> float:
     return 2 * max(offsets) + max(w, h)
 
 
-def _canvas(
-    camera: Camera, title: str, *, turned: NDArray[np.float64] | None = None, names: tuple[str, str] = ("x", "y")
+def _make_figure(
+    camera: Camera,
+    title: str,
+    *,
+    transform_matrix: NDArray[np.float64] | None = None,
+    names: tuple[str, str] = ("x", "y"),
 ) -> tuple[Figure, Axes]:
     figure = Figure(figsize=(8, 7.6), dpi=125, facecolor=BACKGROUND_COLOUR)
     axes = figure.add_axes((0.085, 0.08, 0.77, 0.84), facecolor=PANEL_COLOUR)
-    half = _width_mm(camera) / 2 * (1.03 if turned is None else 1.03 * _rotated_extent(turned))
+    half = _width_mm(camera) / 2 * (1.03 if transform_matrix is None else 1.03 * _rotated_extent(transform_matrix))
     axes.set_xlim(-half, half)
     axes.set_ylim(-half, half)
     axes.set_aspect("equal")
@@ -144,10 +154,10 @@ def _canvas(
     return figure, axes
 
 
-def _rotated_extent(turned: NDArray[np.float64]) -> float:
-    # A rotated square needs up to the square root of two; a round focal plane would need less, but its corners are
-    # filled.
-    return float(np.abs(turned).sum(axis=1).max())
+def _rotated_extent(transform_matrix: NDArray[np.float64]) -> float:
+    # The plot must be up to sqrt(2) wider to hold a rotated square. The focal plane is treated as a square, because it
+    # may have detectors in its corners.
+    return float(np.abs(transform_matrix).sum(axis=1).max())
 
 
 def _add_colour_bar(figure: Figure, axes: Axes, collection: Any, label: str) -> None:
@@ -158,7 +168,7 @@ def _add_colour_bar(figure: Figure, axes: Axes, collection: Any, label: str) -> 
     bar.outline.set_edgecolor("#2c343f")
 
 
-def _png(figure: Figure) -> bytes:
+def _encode_png(figure: Figure) -> bytes:
     buffer = io.BytesIO()
     figure.savefig(buffer, format="png", facecolor=figure.get_facecolor(), metadata={"Software": None})
     return buffer.getvalue()

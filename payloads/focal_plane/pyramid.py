@@ -15,7 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
-from payloads.focal_plane.mosaic import BINNING, MAX_SIDE, halve, to_jpeg
+from payloads.focal_plane.mosaic import BINNING, MAX_SIDE, downsample_by_two, to_jpeg
 from payloads.focal_plane.stretch import BACKGROUND, Stretch
 from rapid.definitions.camera.geometry import extent_mm
 from rapid.definitions.camera.models import Camera
@@ -23,8 +23,8 @@ from rapid.errors import NotFoundError, StoreError
 
 TILE_PX = 512
 """Side of a tile. A screen needs a dozen tiles, each with one request of 50 kB."""
-QUALITY = 82
-INFO = "info.json"
+TILE_JPEG_QUALITY = 82
+INFO_FILE = "info.json"
 
 
 class Level(BaseModel):
@@ -39,7 +39,7 @@ class Level(BaseModel):
     rows: int
 
     @classmethod
-    def of(cls, scale: int, shape: tuple[int, ...]) -> "Level":
+    def from_shape(cls, scale: int, shape: tuple[int, ...]) -> "Level":
         """Return the level of a picture with this height and width."""
         height, width = shape
         return cls(scale=scale, width=width, height=height, columns=-(-width // TILE_PX), rows=-(-height // TILE_PX))
@@ -92,17 +92,17 @@ def draw_pyramid(
     image = mosaic
     with zipfile.ZipFile(buffer, "w", zipfile.ZIP_STORED) as archive:
         while True:
-            levels.append(level := Level.of(scale, image.shape))
+            levels.append(level := Level.from_shape(scale, image.shape))
             for row in range(level.rows):
                 for column in range(level.columns):
                     tile = image[row * TILE_PX : (row + 1) * TILE_PX, column * TILE_PX : (column + 1) * TILE_PX]
                     if (tile != BACKGROUND).any():
-                        _write(archive, tile_name(scale, column, row), to_jpeg(tile, quality=QUALITY))
+                        _write(archive, tile_name(scale, column, row), to_jpeg(tile, quality=TILE_JPEG_QUALITY))
             if picture is None and max(image.shape) <= MAX_SIDE:
                 picture = to_jpeg(image)
             if max(image.shape) <= TILE_PX:
                 break
-            image, scale = halve(image), scale * 2
+            image, scale = downsample_by_two(image), scale * 2
         info = PyramidInfo(
             tile_px=TILE_PX,
             pixel_mm=camera.detectors[0].pixel_mm,
@@ -112,12 +112,12 @@ def draw_pyramid(
             unit=unit,
             factors=factors or {},
         )
-        _write(archive, INFO, info.model_dump_json().encode())
+        _write(archive, INFO_FILE, info.model_dump_json().encode())
     return RenderedMosaic(picture=picture if picture is not None else to_jpeg(image), tiles=buffer.getvalue())
 
 
 def _write(archive: zipfile.ZipFile, name: str, data: bytes) -> None:
-    # Use a fixed date, so that processing the same pixels again gives identical bytes (invariant I3).
+    # Use a fixed date, so that processing the same pixels again gives identical bytes.
     archive.writestr(zipfile.ZipInfo(name, datetime(1980, 1, 1).timetuple()[:6]), data)  # noqa: DTZ001 - zip has no zone
 
 
@@ -143,7 +143,7 @@ class Pyramid:
     def __init__(self, data: bytes) -> None:
         try:
             self._archive = zipfile.ZipFile(io.BytesIO(data))
-            self.info = PyramidInfo.model_validate_json(self._archive.read(INFO))
+            self.info = PyramidInfo.model_validate_json(self._archive.read(INFO_FILE))
         except (zipfile.BadZipFile, KeyError, ValidationError, EOFError) as error:
             raise StoreError(f"not a tile pyramid: {error}") from error
         self._names = frozenset(self._archive.namelist())

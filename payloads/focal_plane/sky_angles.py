@@ -1,6 +1,6 @@
 """Compute the directions of zenith and moon for an exposure, and the sky brightness.
 
-Pure functions of angles. They need no table of the Earth's rotation, and so no network.
+These are pure functions of angles. They do not use IERS tables of the Earth's rotation, so they need no network.
 """
 
 import math
@@ -128,9 +128,9 @@ def altitude_deg(ra_deg: float, dec_deg: float, *, mjd: float, camera: Camera) -
     -23
     """
     sidereal_deg = 280.4606 + 360.9856474 * (mjd - 51544.5) + camera.longitude_deg
-    hour, dec, latitude = (math.radians(angle) for angle in (sidereal_deg - ra_deg, dec_deg, camera.latitude_deg))
-    sine = math.sin(latitude) * math.sin(dec) + math.cos(latitude) * math.cos(dec) * math.cos(hour)
-    return math.degrees(math.asin(max(-1.0, min(1.0, sine))))
+    hour_angle, dec, latitude = (math.radians(angle) for angle in (sidereal_deg - ra_deg, dec_deg, camera.latitude_deg))
+    sin_altitude = math.sin(latitude) * math.sin(dec) + math.cos(latitude) * math.cos(dec) * math.cos(hour_angle)
+    return math.degrees(math.asin(max(-1.0, min(1.0, sin_altitude))))
 
 
 def moon_metrics(info: Mapping[str, Any], camera: Camera | None = None) -> dict[str, Metric]:
@@ -192,8 +192,8 @@ def _geocentric_directions(mjd: float, *, ra_deg: float, dec_deg: float) -> tupl
     mjd
         In atomic time (TAI).
     """
-    day = 2400000.5, mjd + erfa.TTMTAI / erfa.DAYSEC
-    heliocentric, barycentric = erfa.epv00(*day)
+    julian_date_tt = 2400000.5, mjd + erfa.TTMTAI / erfa.DAYSEC
+    heliocentric, barycentric = erfa.epv00(*julian_date_tt)
     sun_au, sun = erfa.pn(-heliocentric["p"])
     velocity = barycentric["v"] * erfa.AULT / erfa.DAYSEC  # in units of the speed of light
     inverse_lorentz_factor = math.sqrt(1.0 - float(velocity @ velocity))
@@ -201,6 +201,6 @@ def _geocentric_directions(mjd: float, *, ra_deg: float, dec_deg: float) -> tupl
     # The moon has no aberration, because it moves with the Earth.
     return (
         erfa.ab(star, velocity, sun_au, inverse_lorentz_factor),
-        erfa.pn(erfa.moon98(*day)["p"])[1],
+        erfa.pn(erfa.moon98(*julian_date_tt)["p"])[1],
         erfa.ab(sun, velocity, sun_au, inverse_lorentz_factor),
     )

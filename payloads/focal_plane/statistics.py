@@ -12,7 +12,7 @@ def _median(ordered: list[float]) -> float:
 
 
 def focal_plane_metrics(results: Mapping[int, Mapping[str, Metric]]) -> dict[str, Metric]:
-    """Return median, scatter and number of every numeric metric over the detectors.
+    """Return the median and scatter of every numeric metric over the detectors, and the number of detectors that have it.
 
     Parameters
     ----------

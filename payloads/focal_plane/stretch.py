@@ -1,4 +1,4 @@
-"""Turn pixel values into grey levels: an asinh curve from just below the sky, or a straight line for calibrations.
+"""Turn pixel values into grey levels: an asinh stretch for images of the sky, or a linear one for calibration images.
 
 All detectors of an exposure share one stretch. It is stored with the pictures, so that later ones (a detector at full
 resolution) have the same greys.
@@ -27,8 +27,8 @@ BACKGROUND = 14
 MIN_LEVEL, MAX_LEVEL = 30, 255
 """Range of grey levels for pixels. The background is darker, so a missing detector does not look like faint sky."""
 N_STEPS = 1 << 15
-"""Entries in the table of the curve: steps far below the noise, and small enough for the processor's cache."""
-N_SAMPLE = 1 << 18
+"""Size of the lookup table. Its steps are far below the noise, and it is still small enough for the CPU cache."""
+N_SAMPLED_PIXELS = 1 << 18
 """Approximate number of pixels sampled to choose the stretch. A larger sample would take longer than the drawing."""
 
 
@@ -74,29 +74,29 @@ class Stretch(FrozenModel):
         """
         levels = np.empty(image.shape, dtype=np.uint8)
         scale = (N_STEPS - 1) / (self.high - self.low)
-        kernels.look_up(np.ascontiguousarray(image), self.table, self.low, scale, BACKGROUND, levels)
+        kernels.apply_lookup_table(np.ascontiguousarray(image), self.table, self.low, scale, BACKGROUND, levels)
         return levels
 
 
-def choose_stretch(images: Iterable[NDArray[np.float32]], *, sky: bool) -> Stretch:
+def choose_stretch(images: Iterable[NDArray[np.float32]], *, is_sky_image: bool) -> Stretch:
     """Choose a common stretch for several images.
 
     Parameters
     ----------
     images : iterable of ndarray, float32
         NaN is ignored.
-    sky
+    is_sky_image
         True for an asinh curve, which shows faint and bright sources together; False for a linear curve between
         percentiles, which shows the pattern of a flat or bias.
     """
     all_images = list(images)
-    step = max(int(np.sqrt(sum(image.size for image in all_images) / N_SAMPLE)), 1)
+    step = max(int(np.sqrt(sum(image.size for image in all_images) / N_SAMPLED_PIXELS)), 1)
     sample = np.concatenate([np.empty(0, np.float32), *(image[::step, ::step].ravel() for image in all_images)])
     good = sample[np.isfinite(sample)]
     if good.size == 0:
         return Stretch(curve=Curve.LINEAR, low=0.0, high=1.0)
     low, median, high = quantiles.percentiles(good, 2.0, 50.0, 99.5)
-    if not sky:
+    if not is_sky_image:
         return Stretch(curve=Curve.LINEAR, low=low, high=max(high, low + max(abs(low) * 1e-6, 1e-6)))
     noise = max(1.4826 * quantiles.median(np.abs(good - median)), abs(median) * 1e-6, 1e-6)
     return Stretch(

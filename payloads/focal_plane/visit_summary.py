@@ -49,24 +49,26 @@ def make_visit_summary(camera: Camera, summary: MeasuredExposure, results: Itera
     """
     by_detector = {r.detector: r.metrics for r in results if r.detector in summary.detectors}
     rows = sorted(summary.detectors.items())
-    metrics = [by_detector.get(number, {}) if status.state == "finished" else {} for number, status in rows]
-    detectors = [camera.by_id.get(number) for number, _ in rows]
-    table = Table(meta=_meta(camera, summary))
-    table["detector"] = np.array([number for number, _ in rows], dtype=np.int64)
+    metrics = [by_detector.get(detector_id, {}) if status.state == "finished" else {} for detector_id, status in rows]
+    detectors = [camera.by_id.get(detector_id) for detector_id, _ in rows]
+    table = Table(meta=_make_table_metadata(camera, summary))
+    table["detector"] = np.array([detector_id for detector_id, _ in rows], dtype=np.int64)
     table["detector_name"] = [detector.name if detector else "" for detector in detectors]
     table["detector_type"] = [detector.purpose.value if detector else "" for detector in detectors]
     for axis in ("x_mm", "y_mm"):
-        table[axis] = _column(axis, [getattr(detector, axis) if detector else None for detector in detectors])
+        table[axis] = _make_masked_column(
+            axis, [getattr(detector, axis) if detector else None for detector in detectors]
+        )
     table["state"] = [status.state.value for _, status in rows]
     table["reason"] = [_single_line(status.reason or "") for _, status in rows]
     for key in sorted({key for row_metrics in metrics for key in row_metrics} - set(table.colnames)):
-        table[key] = _column(key, [row_metrics.get(key) for row_metrics in metrics])
+        table[key] = _make_masked_column(key, [row_metrics.get(key) for row_metrics in metrics])
     out = io.StringIO()
     table.write(out, format="ascii.ecsv")
     return out.getvalue().encode()
 
 
-def _meta(camera: Camera, summary: MeasuredExposure) -> dict[str, Any]:
+def _make_table_metadata(camera: Camera, summary: MeasuredExposure) -> dict[str, Any]:
     metadata = {key: value for key in METADATA_KEYS if (value := summary.info.get(key)) is not None}
     zenith = find_zenith_direction(summary.info, camera)
     return {
@@ -88,23 +90,23 @@ def _meta(camera: Camera, summary: MeasuredExposure) -> dict[str, Any]:
     }
 
 
-def _column(name: str, values: list[Metric]) -> MaskedColumn:
+def _make_masked_column(name: str, values: list[Metric]) -> MaskedColumn:
     """Return values as a column of the narrowest type that holds them. Missing and non-finite values are masked."""
     mask = [value is None or (isinstance(value, float) and not math.isfinite(value)) for value in values]
     types = {type(value) for value, is_missing in zip(values, mask, strict=True) if not is_missing}
-    blank: Metric
+    fill_value: Metric
     dtype: np.dtype[Any]
     if types == {bool}:
-        blank, dtype, unit = False, np.dtype(bool), None
+        fill_value, dtype, unit = False, np.dtype(bool), None
     elif types == {int}:
-        blank, dtype, unit = 0, np.dtype(np.int64), find_unit(name) or None
+        fill_value, dtype, unit = 0, np.dtype(np.int64), find_unit(name) or None
     elif types <= {int, float}:
-        blank, dtype, unit = 0.0, np.dtype(np.float64), find_unit(name) or None
+        fill_value, dtype, unit = 0.0, np.dtype(np.float64), find_unit(name) or None
     else:
-        blank, unit = "", None
+        fill_value, unit = "", None
         values = [value if value is None else _single_line(str(value)) for value in values]
         dtype = np.dtype(f"U{max(len(str(value or '')) for value in values) or 1}")
-    filled = [blank if is_missing else value for value, is_missing in zip(values, mask, strict=True)]
+    filled = [fill_value if is_missing else value for value, is_missing in zip(values, mask, strict=True)]
     return MaskedColumn(np.array(filled, dtype=dtype), name=name, mask=mask, unit=unit)
 
 

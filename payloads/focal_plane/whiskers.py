@@ -1,7 +1,10 @@
-"""Size and shape of the PSF over the focal plane: the rows of a PSF map.
+"""Make the PSF map, which has the size and shape of the PSF over the focal plane.
 
-Made from the star tables after the summary is published. Cameras with many detectors get one whisker for each detector,
-cameras with few get a grid of whiskers on each.
+A *whisker* is one entry of the map. It is drawn as a line along the PSF's major axis, with a length proportional to the
+ellipticity.
+
+The map is made from the star tables after the summary is published. Large cameras get one whisker for each detector,
+and cameras with few detectors get a grid of whiskers on each.
 """
 
 import json
@@ -22,13 +25,13 @@ from rapid.errors import RapidError
 
 log = structlog.get_logger()
 
-Axes = NDArray[np.float64]
-"""A matrix from focal-plane to alt-az axes, as `altaz_axes` returns it."""
+AltAzMatrix = NDArray[np.float64]
+"""A matrix from focal-plane to alt-az altaz_matrix, as `altaz_axes` returns it."""
 
 MIN_STARS = 3
 """Minimum number of stars in a cell. The median of fewer is too noisy."""
-GRIDS = ((1, 8), (9, 4), (21, 3), (80, 2))
-"""Pairs of (maximum number of detectors, cells per detector side). Larger cameras have one cell per detector."""
+GRID_SIZES = ((1, 8), (9, 4), (21, 3), (80, 2))
+"""Pairs of (maximum number of detectors, cells per detector cells_per_side). Larger cameras have one cell per detector."""
 
 
 class Whisker(FrozenModel):
@@ -57,7 +60,7 @@ class PsfMap(FrozenModel):
 
 def choose_grid_size(n_detectors: int) -> int:
     """Return the number of grid cells along each side of a detector, for a map with this number of detectors."""
-    return next((side for max_detectors, side in GRIDS if n_detectors <= max_detectors), 1)
+    return next((cells_per_side for max_detectors, cells_per_side in GRID_SIZES if n_detectors <= max_detectors), 1)
 
 
 def make_psf_map(
@@ -76,54 +79,68 @@ def make_psf_map(
     """
     with_psf = [result for result in results if isinstance(result.metrics.get("psf_fwhm_arcsec"), float)]
     zenith = find_zenith_direction(info, camera)
-    axes = None if zenith is None else altaz_axes(zenith, camera.parity)
-    side = choose_grid_size(len(with_psf))
+    altaz_matrix = None if zenith is None else altaz_axes(zenith, camera.parity)
+    cells_per_side = choose_grid_size(len(with_psf))
     whiskers = []
     for result in with_psf:
         detector = camera.by_id.get(result.detector)
         if detector is not None:
-            whiskers += _make_detector_whiskers(detector, result, products, side=side, axes=axes)
+            whiskers += _make_detector_whiskers(
+                detector, result, products, cells_per_side=cells_per_side, altaz_matrix=altaz_matrix
+            )
     return PsfMap(zenith_deg=zenith, parity=camera.parity, whiskers=whiskers)
 
 
 def _make_detector_whiskers(
-    detector: Detector, result: MeasuredDetector, products: Products, *, side: int, axes: Axes | None
+    detector: Detector,
+    result: MeasuredDetector,
+    products: Products,
+    *,
+    cells_per_side: int,
+    altaz_matrix: AltAzMatrix | None,
 ) -> list[Whisker]:
-    stars = _read_psf_stars(result, products) if side > 1 else None
-    cells = [] if stars is None else _cells_with_stars(detector, stars, side=side, axes=axes)
-    if cells:
-        return cells
+    stars = _read_psf_stars(result, products) if cells_per_side > 1 else None
+    cell_whiskers = (
+        []
+        if stars is None
+        else _make_grid_whiskers(detector, stars, cells_per_side=cells_per_side, altaz_matrix=altaz_matrix)
+    )
+    if cell_whiskers:
+        return cell_whiskers
     # Use one whisker for the whole detector. This also applies if no cell has enough stars.
     middle = ((detector.width - 1) / 2, (detector.height - 1) / 2)
     metrics = result.metrics
     medians = [metrics.get(key) for key in ("psf_fwhm_arcsec", "psf_e1", "psf_e2")]
     n_stars = metrics.get("n_psf_stars")
-    return [_whisker(detector, *middle, medians, int(n_stars) if isinstance(n_stars, int) else 0, axes)]
+    return [_make_whisker(detector, *middle, medians, int(n_stars) if isinstance(n_stars, int) else 0, altaz_matrix)]
 
 
-def _cells_with_stars(detector: Detector, stars: dict[str, Any], *, side: int, axes: Axes | None) -> list[Whisker]:
-    columns = np.clip((stars["x"] / detector.width * side).astype(int), 0, side - 1)
-    rows = np.clip((stars["y"] / detector.height * side).astype(int), 0, side - 1)
-    cells = []
-    for row in range(side):
-        for column in range(side):
+def _make_grid_whiskers(
+    detector: Detector, stars: dict[str, Any], *, cells_per_side: int, altaz_matrix: AltAzMatrix | None
+) -> list[Whisker]:
+    columns = np.clip((stars["x"] / detector.width * cells_per_side).astype(int), 0, cells_per_side - 1)
+    rows = np.clip((stars["y"] / detector.height * cells_per_side).astype(int), 0, cells_per_side - 1)
+    cell_whiskers = []
+    for row in range(cells_per_side):
+        for column in range(cells_per_side):
             in_cell = (rows == row) & (columns == column)
             n = int(np.count_nonzero(in_cell))
             if n >= MIN_STARS:
                 medians = [float(np.median(stars[key][in_cell])) for key in ("fwhm_arcsec", "e1", "e2")]
                 x, y = (
-                    (index + 0.5) / side * size for index, size in ((column, detector.width), (row, detector.height))
+                    (index + 0.5) / cells_per_side * size
+                    for index, size in ((column, detector.width), (row, detector.height))
                 )
-                cells.append(_whisker(detector, x, y, medians, n, axes))
-    return cells
+                cell_whiskers.append(_make_whisker(detector, x, y, medians, n, altaz_matrix))
+    return cell_whiskers
 
 
-def _whisker(
-    detector: Detector, x_px: float, y_px: float, medians: list[Any], n_stars: int, axes: Axes | None
+def _make_whisker(
+    detector: Detector, x_px: float, y_px: float, medians: list[Any], n_stars: int, altaz_matrix: AltAzMatrix | None
 ) -> Whisker:
     fwhm, *shape = (float(value) if isinstance(value, int | float) else 0.0 for value in medians)
     e1, e2 = rotate_ellipticity(shape[0], shape[1], detector_axes(detector.n_quarter))
-    altaz = rotate_ellipticity(e1, e2, axes) if axes is not None else (None, None)
+    altaz = rotate_ellipticity(e1, e2, altaz_matrix) if altaz_matrix is not None else (None, None)
     x_mm, y_mm = detector_to_focal_plane(detector, x_px, y_px)
     return Whisker(
         detector=detector.id,

@@ -25,7 +25,7 @@ def witness_picture(binned: bytes, *, title: str) -> bytes:
     ValueError
         Raised if it has no image.
     """
-    from astropy.io import fits  # here, because every publisher loads this module, and few cameras have one detector
+    from astropy.io import fits  # imported late: every publisher loads this module, but few call this function
 
     with fits.open(io.BytesIO(binned), memmap=False) as hdus:
         image = hdus[0].data
@@ -36,7 +36,7 @@ def witness_picture(binned: bytes, *, title: str) -> bytes:
     if scale != 1.0:
         method = cv2.INTER_NEAREST if scale > 1 else cv2.INTER_AREA
         grey = np.asarray(cv2.resize(grey, None, fx=scale, fy=scale, interpolation=method), np.uint8)
-    # The first row is the lowest on the sky; a JPEG starts at the top.
+    # FITS images have their first row at the bottom, and JPEG images at the top.
     canvas = cv2.copyMakeBorder(np.flipud(grey), 28, 0, 0, 0, cv2.BORDER_CONSTANT, value=0)
     cv2.putText(canvas, title, (8, 20), cv2.FONT_HERSHEY_SIMPLEX, 0.55, 230, 1, cv2.LINE_AA)
     _, data = cv2.imencode(".jpg", canvas, [cv2.IMWRITE_JPEG_QUALITY, JPEG_QUALITY])
@@ -48,8 +48,8 @@ def _stretch(image: NDArray[np.float32]) -> NDArray[np.uint8]:
     good = image[np.isfinite(image)]
     if not good.size:
         return np.zeros(image.shape, np.uint8)
-    low, middle, high = np.percentile(good, (1.0, 50.0, 99.7))
-    low = max(low, 2 * middle - high) if high > middle else low
+    low, median, high = np.percentile(good, (1.0, 50.0, 99.7))
+    low = max(low, 2 * median - high) if high > median else low
     span = max(float(high - low), 1e-6)
     scaled = np.clip((np.nan_to_num(image, nan=low) - low) / span, 0.0, 1.0)
     return np.asarray(np.sqrt(scaled) * 255, np.uint8)

@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 from payloads.kernel import kernel
 
 N_SECTORS = 36
-"""Sectors of 10 degrees are fine enough for the 2-theta term and wide enough for good signal."""
+"""Number of angular sectors. Sectors of 10 degrees resolve the ring's ellipticity and still have enough signal."""
 N_ITERATIONS = 4
 """Number of recentrings; the first moves the centre by pixels, the last by hundredths."""
 MIN_SECTORS = 18
@@ -56,8 +56,8 @@ def _sum_sectors(
             dx, dy = column - x, row - y
             ring = int(math.sqrt(dx * dx + dy * dy))
             if ring < n_radii and math.isfinite(value):
-                turn = (math.atan2(dy, dx) + math.pi) / (2.0 * math.pi)
-                sector = int(turn * n_sectors) % n_sectors
+                angle_fraction = (math.atan2(dy, dx) + math.pi) / (2.0 * math.pi)
+                sector = int(angle_fraction * n_sectors) % n_sectors
                 total[sector, ring] += value
                 count[sector, ring] += 1.0
 
@@ -101,7 +101,7 @@ def _smooth(profiles: NDArray[np.float64]) -> NDArray[np.float64]:
 def _fit_edge(
     angle: NDArray[np.float64], radius: NDArray[np.float64]
 ) -> tuple[NDArray[np.float64], float, NDArray[np.bool_]] | None:
-    """Fit R + dx cos + dy sin + c cos 2 + s sin 2 to an edge, leaving out sectors beyond 4 robust sigmas."""
+    """Fit r(t) = R + dx cos(t) + dy sin(t) + c cos(2t) + s sin(2t) to an edge, clipping sectors beyond 4 robust sigmas."""
     terms = np.column_stack(
         (
             np.ones_like(angle),
@@ -169,25 +169,27 @@ def measure_annulus(
     n_radii = math.ceil(1.5 * radius_px) + 2
     middle_angles = (np.arange(N_SECTORS) + 0.5) / N_SECTORS * 2.0 * math.pi - math.pi
     fit = None
-    outer = np.full(N_SECTORS, np.nan)
-    inner = np.full(N_SECTORS, np.nan)
+    outer_edge_radii = np.full(N_SECTORS, np.nan)
+    inner_edge_radii = np.full(N_SECTORS, np.nan)
     for _ in range(N_ITERATIONS):
         mean, count = _sector_profiles(stamp, x, y, n_radii)
         _fill_gaps(mean)
         low, high = int(0.68 * radius_px), max(int(0.92 * radius_px), int(0.68 * radius_px) + 1)
         ring_level = np.median(mean[:, low:high], axis=1)
-        pixels = count[:, low:high].sum(axis=1)
-        is_detected = (ring_level > 0.0) & ((pixels == 0) | (ring_level * np.sqrt(pixels) >= min_edge_snr * noise))
-        starts = low + np.argmax(mean[:, low:high], axis=1)
-        outer[:] = np.nan
-        inner[:] = np.nan
+        n_ring_pixels = count[:, low:high].sum(axis=1)
+        is_detected = (ring_level > 0.0) & (
+            (n_ring_pixels == 0) | (ring_level * np.sqrt(n_ring_pixels) >= min_edge_snr * noise)
+        )
+        peak_radii = low + np.argmax(mean[:, low:high], axis=1)
+        outer_edge_radii[:] = np.nan
+        inner_edge_radii[:] = np.nan
         for k, profile in enumerate(_smooth(mean).tolist()):
             if is_detected[k]:
-                edge_out = _find_crossing(profile, 0.5 * ring_level[k], int(starts[k]), +1)
-                edge_in = _find_crossing(profile, 0.5 * ring_level[k], int(starts[k]), -1)
-                outer[k] = np.nan if edge_out is None else edge_out
-                inner[k] = np.nan if edge_in is None else edge_in
-        fit = _fit_edge(middle_angles, outer)
+                edge_out = _find_crossing(profile, 0.5 * ring_level[k], int(peak_radii[k]), +1)
+                edge_in = _find_crossing(profile, 0.5 * ring_level[k], int(peak_radii[k]), -1)
+                outer_edge_radii[k] = np.nan if edge_out is None else edge_out
+                inner_edge_radii[k] = np.nan if edge_in is None else edge_in
+        fit = _fit_edge(middle_angles, outer_edge_radii)
         if fit is None:
             return None
         coefficients, _, _ = fit
@@ -197,13 +199,13 @@ def measure_annulus(
     assert fit is not None  # noqa: S101 - the loop runs at least once
     coefficients, rms, keep = fit
     n_good = int(np.count_nonzero(keep))
-    holes = inner[np.isfinite(inner) & (inner > 1.5)]
+    inner_radii = inner_edge_radii[np.isfinite(inner_edge_radii) & (inner_edge_radii > 1.5)]
     return Annulus(
         x=float(x),
         y=float(y),
         outer_radius_px=radius_px,
         outer_radius_error_px=rms / math.sqrt(n_good),
-        inner_radius_px=float(np.median(holes)) if len(holes) >= MIN_SECTORS else None,
+        inner_radius_px=float(np.median(inner_radii)) if len(inner_radii) >= MIN_SECTORS else None,
         e1=2.0 * float(coefficients[3]) / radius_px,
         e2=2.0 * float(coefficients[4]) / radius_px,
         n_sectors=n_good,

@@ -51,16 +51,16 @@ def fit_astigmatism(z_mm: ArrayLike, fwhm_arcsec: ArrayLike, e1: ArrayLike, e2: 
         )
     origin = float(z[good].mean())
     terms = np.column_stack((z[good] - origin, np.ones(n)))
-    inverse = np.linalg.inv(terms.T @ terms)
+    inverse_normal_matrix = np.linalg.inv(terms.T @ terms)
     slopes, errors, zeros = [], [], []
     for e in ellipticities:
         # sigma^2 = det(I)^(1/2) = (trace / 2) sqrt(1 - e^2)
-        e_total2 = np.minimum(ellipticities[0][good] ** 2 + ellipticities[1][good] ** 2, 0.99)
-        trace = 2.0 * fwhm[good] ** 2 / (8.0 * math.log(2.0)) / np.sqrt(1.0 - e_total2)
+        ellipticity_squared = np.minimum(ellipticities[0][good] ** 2 + ellipticities[1][good] ** 2, 0.99)
+        trace = 2.0 * fwhm[good] ** 2 / (8.0 * math.log(2.0)) / np.sqrt(1.0 - ellipticity_squared)
         moment = e[good] * trace
-        slope, at_origin = inverse @ terms.T @ moment
-        rms2 = float(((moment - terms @ (slope, at_origin)) ** 2).sum()) / (n - 2)
-        error = math.sqrt(rms2 * inverse[0, 0])
+        slope, at_origin = inverse_normal_matrix @ terms.T @ moment
+        residual_variance = float(((moment - terms @ (slope, at_origin)) ** 2).sum()) / (n - 2)
+        error = math.sqrt(residual_variance * inverse_normal_matrix[0, 0])
         slopes.append(float(slope))
         errors.append(error)
         zeros.append(float(origin - at_origin / slope) if abs(slope) > 2.0 * error and slope != 0.0 else None)

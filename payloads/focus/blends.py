@@ -61,11 +61,11 @@ def is_blended(stamp: NDArray[np.float64], annulus: Annulus, *, noise: float) ->
     # The median removes cosmic rays and hot columns.
     image = cv2.medianBlur(np.where(is_good, stamp, 0.0).astype(np.float32), 5)
     grid_y, grid_x = np.ogrid[: stamp.shape[0], : stamp.shape[1]]
-    along, across = grid_x - annulus.x, grid_y - annulus.y
-    radii = np.hypot(along, across) / radius_px
+    dx, dy = grid_x - annulus.x, grid_y - annulus.y
+    radii = np.hypot(dx, dy) / radius_px
     ring_level = float(np.median(image[(radii > 0.68) & (radii < 0.92)]))
     # An astigmatic donut is elliptical. Use elliptical radii, so that its long axis is not mistaken for a neighbour.
-    angle = 2.0 * np.arctan2(across, along)
+    angle = 2.0 * np.arctan2(dy, dx)
     elliptical_radii = radii / (1.0 + 0.5 * (annulus.e1 * np.cos(angle) + annulus.e2 * np.sin(angle)))
     is_in_donut = (elliptical_radii < 0.9) | (
         (image > EDGE_FRACTION * ring_level) & (elliptical_radii < MAX_OUTLINE_RADII)
@@ -78,8 +78,8 @@ def is_blended(stamp: NDArray[np.float64], annulus: Annulus, *, noise: float) ->
     # The wings depend mainly on the distance from the outline. Coma makes them up to twice as bright on one side.
     distance_bins, values = (distance_px[is_searched] // 2).astype(np.intp), image[is_searched]
     wings = np.zeros(distance_bins.max() + 1)
-    for step in np.unique(distance_bins):
-        wings[step] = np.median(values[distance_bins == step])
+    for distance_bin in np.unique(distance_bins):
+        wings[distance_bin] = np.median(values[distance_bins == distance_bin])
     wings = np.minimum.accumulate(np.where(np.bincount(distance_bins) > 0, np.maximum(wings, 0.0), np.inf))
     excess = np.zeros_like(image)
     excess[is_searched] = values - 2.0 * wings[distance_bins]

@@ -1,7 +1,7 @@
 """Find and measure donuts (out-of-focus stars), and compute the defocus from their size.
 
-A donut is an image of the pupil. Its diameter is the defocus times the opening of the beam. So two donuts, one inside
-and one outside of focus, give the position of focus in any seeing.
+A donut is an image of the pupil. Its diameter is proportional to the defocus, by a factor that follows from the f-ratio.
+So two donuts, one inside and one outside of focus, give the position of focus in any seeing.
 """
 
 import math
@@ -16,7 +16,9 @@ from pydantic import Field
 from payloads.focus.annulus import Annulus, measure_annulus
 from payloads.focus.blends import is_blended
 from payloads.focus.defocus import beam_slope, defocus_from_diameter_um
-from payloads.focus.defocus import focus_offset_um as focus_offset_um  # others import it from here
+from payloads.focus.defocus import (
+    focus_offset_um as focus_offset_um,  # re-exported for code that imports it from this module
+)
 from payloads.mask import NOT_FOR_STATISTICS
 from payloads.plugin import Metric, PayloadConfig
 from payloads.quality.mode import commanded_defocus_um
@@ -80,11 +82,11 @@ class Donuts:
         return len(self.donuts)
 
 
-def _detect_candidates(sky: Sky, settings: DonutSettings, *, block_px: int) -> list[tuple[float, float, float]]:
+def _detect_candidates(sky: Sky, settings: DonutSettings, *, bin_factor: int) -> list[tuple[float, float, float]]:
     """Return centre and a first estimate of the radius of donut-like sources, brightest first [px]."""
     if sky.level is None or sky.block_noise <= 0.0:
         return []
-    min_area = max(5, round(0.3 * math.pi / 4.0 * (settings.min_diameter_px / block_px) ** 2))
+    min_area = max(5, round(0.3 * math.pi / 4.0 * (settings.min_diameter_px / bin_factor) ** 2))
     sources = sep.extract(
         sky.subtracted,
         settings.detection_sigma,
@@ -98,11 +100,11 @@ def _detect_candidates(sky: Sky, settings: DonutSettings, *, block_px: int) -> l
     sources = sources[(sources["flag"] & sep.OBJ_TRUNC) == 0]
     sources = sources[np.argsort(-sources["flux"], kind="stable")]
     # Second moment of a uniform annulus about its centre: R^2 (1 + eps^2) / 4.
-    radius = 2.0 * np.sqrt(sources["a"] * sources["b"] / (1.0 + OBSCURATION**2)) * block_px
-    offset = (block_px - 1) / 2.0
+    radius = 2.0 * np.sqrt(sources["a"] * sources["b"] / (1.0 + OBSCURATION**2)) * bin_factor
+    offset = (bin_factor - 1) / 2.0
     round_enough = (sources["b"] > 0.5 * sources["a"]) & (2.0 * radius >= settings.min_diameter_px)
     return [
-        (float(source["x"]) * block_px + offset, float(source["y"]) * block_px + offset, float(radius_px))
+        (float(source["x"]) * bin_factor + offset, float(source["y"]) * bin_factor + offset, float(radius_px))
         for source, radius_px in zip(sources[round_enough], radius[round_enough], strict=True)
     ]
 
@@ -136,16 +138,16 @@ def measure_donuts(
     """
     config = settings or DonutSettings()
     commanded_um = commanded_defocus_um(info, detector)
-    guess_px = 0.0
+    expected_diameter_px = 0.0
     if commanded_um is not None:
-        guess_px = 2.0 * abs(commanded_um) / 1000.0 * beam_slope(camera.f_ratio) / detector.pixel_mm
+        expected_diameter_px = 2.0 * abs(commanded_um) / 1000.0 * beam_slope(camera.f_ratio) / detector.pixel_mm
     # Detection is quick and reliable if a donut is about ten binned pixels wide. Without a guess of the size, the
     # binning suits the smallest donut.
-    block_px = int(np.clip(max(guess_px, 2.0 * config.min_diameter_px) / 12.0, 1, 16))
-    box_px = int(np.clip(4.0 * max(guess_px, 128.0), 512, 2048))
-    sky = measure_sky(image, mask, factor=block_px, box_px=box_px, workspace=workspace)
+    bin_factor = int(np.clip(max(expected_diameter_px, 2.0 * config.min_diameter_px) / 12.0, 1, 16))
+    box_px = int(np.clip(4.0 * max(expected_diameter_px, 128.0), 512, 2048))
+    sky = measure_sky(image, mask, factor=bin_factor, box_px=box_px, workspace=workspace)
     donuts: list[Donut] = []
-    candidates = _detect_candidates(sky, config, block_px=block_px)
+    candidates = _detect_candidates(sky, config, bin_factor=bin_factor)
     for x, y, radius in candidates[: 3 * config.n_max]:
         # The edges of two donuts that touch cannot be measured.
         if any(

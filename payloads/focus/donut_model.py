@@ -1,8 +1,9 @@
 """The model image of a donut, and its derivatives with respect to the parameters of the wavefront fit.
 
-danish divides the illuminated pupil into small triangles. Each is a ray, which the gradient of the wavefront sends to a
-point in the image. The rays are spread with a quadratic spline, which models the sizes of the triangles and pixels,
-and blurred with a Kolmogorov profile. The derivatives follow from the slope of the spline, without finite differences.
+The package ``danish`` divides the illuminated pupil into small triangles. Each becomes a ray, which the gradient of the
+wavefront sends to a point in the image. The rays are spread with a quadratic spline, which models the sizes of the
+triangles and pixels, and blurred with a Kolmogorov profile. The derivatives follow from the slope of the spline,
+without finite differences.
 """
 
 from functools import lru_cache
@@ -11,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.focus.joint_documents import NOLL
+from payloads.focus.joint_documents import NOLL_INDICES
 from payloads.focus.optics import FOCAL_LENGTH_M, R_INNER_M, R_OUTER_M
 from rapid.base.runtime.lazy_modules import lazy_module
 
@@ -27,7 +28,7 @@ MAX_GRADIENT_DEGREE = 5
 """Maximum polynomial degree of the gradients of Z2 to Z28."""
 PADDING_FRACTION = 0.2
 """Margin added to a stamp for the FFT, so that the wings of the blur hardly wrap around."""
-TILTS = [2, 3]
+TILT_NOLL_INDICES = [2, 3]
 """Noll indices of the terms that move the image along x and y."""
 
 _POWERS = np.array([(x, y) for x in range(MAX_GRADIENT_DEGREE + 1) for y in range(MAX_GRADIENT_DEGREE + 1 - x)]).T
@@ -53,21 +54,25 @@ class DonutModel:
         self, factory: Any, intrinsic_m: tuple[float, ...], *, thx_rad: float, thy_rad: float, size_px: int
     ) -> None:
         self._intrinsic_m, self._size_px = np.array(intrinsic_m), size_px
-        self._side = side = scipy.fft.next_fast_len(round((1.0 + PADDING_FRACTION) * size_px) + 6, real=True)
-        self._margin_px = (side - size_px) // 2
+        self._padded_size_px = padded_size_px = scipy.fft.next_fast_len(
+            round((1.0 + PADDING_FRACTION) * size_px) + 6, real=True
+        )
+        self._margin_px = (padded_size_px - size_px) // 2
 
         corners_m = factory.pupil_triangles(thx_rad, thy_rad)
-        first, second = corners_m[:, 1] - corners_m[:, 0], corners_m[:, 2] - corners_m[:, 0]
-        areas = np.abs(first[:, 0] * second[:, 1] - first[:, 1] * second[:, 0])
+        first_edges, second_edges = corners_m[:, 1] - corners_m[:, 0], corners_m[:, 2] - corners_m[:, 0]
+        areas = np.abs(first_edges[:, 0] * second_edges[:, 1] - first_edges[:, 1] * second_edges[:, 0])
         self._flux_fractions = (areas / areas.sum()).astype(np.float32)
-        self._monomials = _monomials(*(corners_m[:, 0] + (first + second) / 3.0).T)
+        self._monomials = _monomials(*(corners_m[:, 0] + (first_edges + second_edges) / 3.0).T)
         # Displacement in x and y per metre of each term, as a polynomial: shape (2, n_monomials, n_terms).
         self._shifts_px = _gradient_coefficients(len(intrinsic_m) - 1) * (-FOCAL_LENGTH_M / factory.pixel_scale)
-        self._tilt_m_per_px = 1.0 / self._shifts_px[0, 0, TILTS[0]]
-        fitted = np.concatenate([self._shifts_px[..., TILTS] * self._tilt_m_per_px, self._shifts_px[..., NOLL]], axis=2)
+        self._tilt_m_per_px = 1.0 / self._shifts_px[0, 0, TILT_NOLL_INDICES[0]]
+        fitted = np.concatenate(
+            [self._shifts_px[..., TILT_NOLL_INDICES] * self._tilt_m_per_px, self._shifts_px[..., NOLL_INDICES]], axis=2
+        )
         self._fitted_shifts_px = (self._monomials @ fitted).astype(np.float32)
 
-        frequency_y, frequency_x = np.fft.fftfreq(side)[:, None], np.fft.rfftfreq(side)
+        frequency_y, frequency_x = np.fft.fftfreq(padded_size_px)[:, None], np.fft.rfftfreq(padded_size_px)
         self._blur_exponent = -3.44194 * (np.hypot(frequency_x, frequency_y) / KOLMOGOROV_FWHM) ** (5 / 3)
 
     def draw(self, parameters: NDArray[np.float64]) -> NDArray[np.float64]:
@@ -75,7 +80,9 @@ class DonutModel:
         flux, _, _, fwhm_px = parameters[:4]
         pixels, (offset_x, offset_y) = self._trace(parameters)
         weights = _spline(offset_y)[:, None] * (_spline(offset_x) * self._flux_fractions)
-        unblurred = np.bincount(pixels.ravel(), weights.ravel(), self._side**2).reshape(self._side, self._side)
+        unblurred = np.bincount(pixels.ravel(), weights.ravel(), self._padded_size_px**2).reshape(
+            self._padded_size_px, self._padded_size_px
+        )
         return np.asarray(flux * self._convolve(unblurred.astype(np.float64, copy=False), self._blur_transfer(fwhm_px)))
 
     def differentiate(self, parameters: NDArray[np.float64]) -> NDArray[np.float32]:
@@ -86,21 +93,24 @@ class DonutModel:
         weight_x, weight_y = _spline(offset_x), _spline(offset_y)
         rows, starts = pixels.T.ravel(), np.arange(0, pixels.size + 1, len(pixels), dtype=np.int32)
 
-        def deposit(along_y: NDArray[np.floating], along_x: NDArray[np.floating]) -> Any:
+        def make_ray_to_pixel_matrix(along_y: NDArray[np.floating], along_x: NDArray[np.floating]) -> Any:
             """Return the sparse matrix from rays to pixels."""
             values = (along_y[:, None] * (along_x * self._flux_fractions)).reshape(len(pixels), -1)
-            return scipy.sparse.csc_array((values.T.ravel(), rows, starts), (self._side**2, pixels.shape[1]))
+            return scipy.sparse.csc_array((values.T.ravel(), rows, starts), (self._padded_size_px**2, pixels.shape[1]))
 
-        unblurred = (deposit(weight_y, weight_x) @ np.ones(pixels.shape[1], np.float32)).reshape(self._side, self._side)
-        flow = deposit(weight_y, _spline_slope(offset_x)) @ self._fitted_shifts_px[0]
-        flow += deposit(_spline_slope(offset_y), weight_x) @ self._fitted_shifts_px[1]
+        unblurred = (make_ray_to_pixel_matrix(weight_y, weight_x) @ np.ones(pixels.shape[1], np.float32)).reshape(
+            self._padded_size_px, self._padded_size_px
+        )
+        unblurred_derivatives = make_ray_to_pixel_matrix(weight_y, _spline_slope(offset_x)) @ self._fitted_shifts_px[0]
+        unblurred_derivatives += make_ray_to_pixel_matrix(_spline_slope(offset_y), weight_x) @ self._fitted_shifts_px[1]
         transfer = self._blur_transfer(fwhm_px)
         flux_derivative = self._convolve(unblurred, transfer)
         fwhm_derivative = self._convolve(
             unblurred, flux * transfer * self._blur_exponent * (5 / 3) * fwhm_px ** (2 / 3)
         )
         term_derivatives = self._convolve(
-            flow.T.reshape(-1, self._side, self._side), (flux * transfer).astype(np.float32)
+            unblurred_derivatives.T.reshape(-1, self._padded_size_px, self._padded_size_px),
+            (flux * transfer).astype(np.float32),
         )
         return np.concatenate(
             [flux_derivative[None], term_derivatives[:2], fwhm_derivative[None], term_derivatives[2:]], dtype=np.float32
@@ -117,14 +127,18 @@ class DonutModel:
             Position of each ray in x and y, relative to the centre of its pixel.
         """
         zernikes_m = self._intrinsic_m.copy()
-        zernikes_m[TILTS] += parameters[1:3] * self._tilt_m_per_px
-        zernikes_m[list(NOLL)] += parameters[4:]
+        zernikes_m[TILT_NOLL_INDICES] += parameters[1:3] * self._tilt_m_per_px
+        zernikes_m[list(NOLL_INDICES)] += parameters[4:]
         centre_px = self._margin_px + (self._size_px - 1) / 2
         # Rays that miss even the margin are put on its edge, far from the stamp.
-        positions_px = np.clip((self._shifts_px @ zernikes_m) @ self._monomials.T + centre_px, 1.0, self._side - 2.0)
+        positions_px = np.clip(
+            (self._shifts_px @ zernikes_m) @ self._monomials.T + centre_px, 1.0, self._padded_size_px - 2.0
+        )
         nearest = np.rint(positions_px).astype(np.int32)
-        steps = np.array([row * self._side + column for row in (-1, 0, 1) for column in (-1, 0, 1)], dtype=np.int32)
-        return steps[:, None] + (nearest[1] * self._side + nearest[0]), positions_px - nearest
+        steps = np.array(
+            [row * self._padded_size_px + column for row in (-1, 0, 1) for column in (-1, 0, 1)], dtype=np.int32
+        )
+        return steps[:, None] + (nearest[1] * self._padded_size_px + nearest[0]), positions_px - nearest
 
     def _blur_transfer(self, fwhm_px: float) -> NDArray[np.float64]:
         """Return the Fourier transform of the Kolmogorov profile."""

@@ -15,7 +15,7 @@ DIAMETER_METRIC = "donut_diameter_px_median"
 
 
 def focus_position_mm(summary: MeasuredExposure) -> float | None:
-    """Return FOCUSZ of an exposure; None if its header does not have it."""
+    """Return the focus position of an exposure (header keyword FOCUSZ); None if its header does not have it."""
     return summary.metadata.focus_z_mm
 
 
@@ -32,7 +32,7 @@ class SweepPoints(NoExtraFieldsModel):
     fwhm_arcsec: list[float]
 
     @classmethod
-    def of(cls, summaries: Iterable[MeasuredExposure]) -> "SweepPoints":
+    def from_summaries(cls, summaries: Iterable[MeasuredExposure]) -> "SweepPoints":
         """Return the points of all exposures that have both a focus position and a FWHM."""
         points = cls(exposures=[], z_mm=[], fwhm_arcsec=[])
         for summary in summaries:
@@ -105,7 +105,7 @@ def fit_sweep(summaries: Sequence[MeasuredExposure]) -> dict[str, Metric]:
     PayloadError
         Raised if the headers have no focus position, there are too few exposures, or there is no minimum.
     """
-    points = SweepPoints.of(summaries)
+    points = SweepPoints.from_summaries(summaries)
     if not points.exposures:
         raise PayloadError("no exposure of the sweep has both a focus position (FOCUSZ) and a FWHM")
     try:
@@ -138,7 +138,7 @@ def compare_pair(summaries: Iterable[MeasuredExposure], camera: Camera) -> dict[
     PayloadError
         Raised if the exposures are not one intra- and one extra-focal exposure with donuts.
     """
-    sides: dict[FocusSide, tuple[int, float]] = {}
+    exposure_and_diameter_by_side: dict[FocusSide, tuple[int, float]] = {}
     for summary in summaries:
         side = find_focus_side(summary)
         diameter = number_of(summary.metrics.get(DIAMETER_METRIC))
@@ -148,10 +148,10 @@ def compare_pair(summaries: Iterable[MeasuredExposure], camera: Camera) -> dict[
             )
         if diameter is None:
             raise PayloadError(f"no donuts were measured in exposure {summary.exposure}", exposure=summary.exposure)
-        sides[side] = (summary.exposure, diameter)
-    if len(sides) != 2:
+        exposure_and_diameter_by_side[side] = (summary.exposure, diameter)
+    if len(exposure_and_diameter_by_side) != 2:
         raise PayloadError("both exposures are on the same side of focus")
-    intra, extra = sides[FocusSide.INTRA], sides[FocusSide.EXTRA]
+    intra, extra = exposure_and_diameter_by_side[FocusSide.INTRA], exposure_and_diameter_by_side[FocusSide.EXTRA]
     offset = focus_offset_um(intra[1], extra[1], f_ratio=camera.f_ratio, pixel_mm=camera.detectors[0].pixel_mm)
     return {
         "focus_offset_um": offset,

@@ -1,7 +1,7 @@
 """Fit the change of a wavefront over the field: each pupil term is a sum of field terms (double Zernikes).
 
-Four corners are enough for mean and tilt. An intra- and an extra-focal exposure of the whole focal plane also give the
-second order.
+A *site* is a field position at which the wavefront was measured. The four corner wavefront sensors are enough for the mean
+and the tilt. An intra- and an extra-focal exposure of the whole focal plane also give the second order.
 """
 
 import math
@@ -15,7 +15,7 @@ from payloads.focus import zernike
 FIELD_RADIUS_DEG = 1.75
 """Radius at which the field terms are normalised: the edge of the LSST field."""
 MIN_SITES = {6: 10, 3: 4, 1: 1}
-"""Minimum number of sites (measured field positions) by number of field terms. The surplus measures the scatter."""
+"""Maps a number of field terms to the minimum number of sites. The extra sites allow the scatter to be measured."""
 MIN_SINGULAR_VALUE = 1e-3
 """Minimum singular value of the field basis. Sites on a line, for example, cannot constrain the tilt across it."""
 

@@ -1,7 +1,8 @@
 """Fit intra- and extra-focal donuts together at each site, then the wavefront over the field.
 
-A site is a corner of the focal plane (the two halves of a wavefront sensor, in one exposure) or a detector (in two
-exposures, with the camera on either side of focus). The fits are CPU-bound, so a gather runs them in a child process.
+A *site* is a field position with donuts from both sides of focus: a corner of the focal plane (the two halves of a wavefront
+sensor, in one exposure) or a detector (in two exposures, with the camera on either side of focus). The fits are
+CPU-bound, so the gather role runs them in a child process.
 """
 
 import itertools
@@ -13,8 +14,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.focus.field import fit_field
-from payloads.focus.joint_documents import NOLL, FieldWavefront, JointInput, JointReport, SiteWavefront
-from payloads.focus.joint_documents import SiteInput as SiteInput  # others import it from here
+from payloads.focus.joint_documents import NOLL_INDICES, FieldWavefront, JointInput, JointReport, SiteWavefront
+from payloads.focus.joint_documents import (
+    SiteInput as SiteInput,  # re-exported for code that imports it from this module
+)
 from payloads.focus.model_errors import add_model_errors
 from payloads.focus.optics import z4_um_per_mm, zernikes_to_fwhm
 from payloads.focus.stamps import DonutFile, FittedDonut, FittedPair, from_fits
@@ -35,8 +38,8 @@ def pair_donuts(
     """Return which donuts to fit together, brightest first.
 
     Pairs are two images of the same star if possible, as in two exposures of one detector. Otherwise the next brightest
-    donuts are paired: stars of one site share the aberrations, and the model contains the differences of the perfect
-    telescope between them.
+    donuts are paired. That works because the stars of one site share the aberrations, and the model accounts for the
+    difference in intrinsic aberrations between their field angles.
     """
     unpaired = list(intra)
     pairs = []
@@ -100,7 +103,7 @@ def average_site(name: str, pairs: list[FittedPair]) -> SiteWavefront:
         errors_um=add_model_errors(zernikes, errors, is_pair=True).tolist(),
         chi2_per_dof=float(np.median([pair.fit.chi2_per_dof for pair in pairs])),
         blur_arcsec=float(np.median([fwhm for pair in pairs for fwhm in pair.fit.fwhm_arcsec])),
-        aberration_fwhm_arcsec=zernikes_to_fwhm(NOLL, zernikes),
+        aberration_fwhm_arcsec=zernikes_to_fwhm(NOLL_INDICES, zernikes),
     )
 
 
@@ -114,14 +117,14 @@ def fit_field_wavefront(sites: list[SiteWavefront], *, optics: str, band: str) -
     )
     mean: NDArray[np.float64] = fit.coefficients_um[0]
     fit.errors_um[0] = np.maximum(fit.errors_um[0], add_model_errors(mean, np.zeros_like(mean), is_pair=True))
-    slope = z4_um_per_mm(optics, band) / 1000.0
+    z4_per_defocus_um = z4_um_per_mm(optics, band) / 1000.0
     return FieldWavefront(
         coefficients_um=fit.coefficients_um.tolist(),
         errors_um=fit.errors_um.tolist(),
         rms_um=[float(value) if math.isfinite(value) else None for value in fit.rms_um],
-        focus_offset_um=float(mean[0] / slope),
-        focus_offset_error_um=float(fit.errors_um[0, 0] / slope),
-        aberration_fwhm_arcsec=zernikes_to_fwhm(NOLL, mean),
+        focus_offset_um=float(mean[0] / z4_per_defocus_um),
+        focus_offset_error_um=float(fit.errors_um[0, 0] / z4_per_defocus_um),
+        aberration_fwhm_arcsec=zernikes_to_fwhm(NOLL_INDICES, mean),
     )
 
 

@@ -1,4 +1,7 @@
-"""Input and output of a joint fit of wavefronts, without the fit's dependencies."""
+"""Input and output of the joint fit of intra- and extra-focal donuts. This module does not import the fit's dependencies.
+
+A *site* is a field position at which the wavefront is measured: a corner wavefront sensor or a science detector.
+"""
 
 import math
 import statistics
@@ -10,18 +13,18 @@ from pydantic import Field
 from payloads.measured import Metric
 from rapid.documents import NoExtraFieldsModel
 
-NOLL = tuple(range(4, 23))
+NOLL_INDICES = tuple(range(4, 23))
 """Noll indices of the fitted Zernike terms, from defocus to secondary spherical aberration."""
-STAMPS = "wavefront_stamps"
+STAMPS_PRODUCT = "wavefront_stamps"
 """Name of the file with the fitted donuts, for the joint fit of an intra- and an extra-focal one."""
-REPORT = "wavefront"
+REPORT_PRODUCT = "wavefront"
 """Name of the summary's product that holds the `JointReport`."""
-PARTNER = "wavefront_partner"
+PARTNER_METRIC = "wavefront_partner"
 """Metric with the id of the other exposure of an intra/extra pair."""
 
 
 def aos_fwhm_arcsec(site_fwhms_arcsec: Iterable[float]) -> float:
-    """Return the optics' contribution to the FWHM as the observatory defines it, from that of each site's aberrations.
+    """Return the optics' contribution to the FWHM as Rubin's active optics system (AOS) defines it, from the sites' FWHMs.
 
     The logarithm corrects the quadrature sum of the terms, which is too large for strong aberrations. Source:
     ``postProcessAggregateZernikeTables`` of rubintv_production.
@@ -77,7 +80,7 @@ class JointReport(NoExtraFieldsModel):
 
     optics: str
     band: str
-    noll: list[int] = Field(default_factory=lambda: list(NOLL))
+    noll: list[int] = Field(default_factory=lambda: list(NOLL_INDICES))
     sites: list[SiteWavefront]
     field: FieldWavefront | None
     n_pairs: int
@@ -86,25 +89,25 @@ class JointReport(NoExtraFieldsModel):
 
     def metrics(self) -> dict[str, Metric]:
         """Return the metrics of the exposure."""
-        numbers: dict[str, Metric] = {
+        metrics: dict[str, Metric] = {
             "wavefront_n_pairs": self.n_pairs,
             "wavefront_n_pairs_possible": self.n_pairs_possible,
             "wavefront_n_sites": len(self.sites),
         }
         if self.notes:
-            numbers["wavefront_note"] = "; ".join(self.notes[:5])
+            metrics["wavefront_note"] = "; ".join(self.notes[:5])
         field = self.field
         if field is None:
-            return numbers
-        numbers["wavefront_focus_offset_um"] = field.focus_offset_um
-        numbers["wavefront_focus_offset_error_um"] = field.focus_offset_error_um
-        numbers["wavefront_field_fwhm_arcsec"] = field.aberration_fwhm_arcsec
+            return metrics
+        metrics["wavefront_focus_offset_um"] = field.focus_offset_um
+        metrics["wavefront_focus_offset_error_um"] = field.focus_offset_error_um
+        metrics["wavefront_field_fwhm_arcsec"] = field.aberration_fwhm_arcsec
         if self.sites:
-            numbers["wavefront_aos_fwhm_arcsec"] = aos_fwhm_arcsec(site.aberration_fwhm_arcsec for site in self.sites)
-            numbers["wavefront_donut_blur_arcsec"] = statistics.median(site.blur_arcsec for site in self.sites)
-        for k, j in enumerate(NOLL):
-            numbers[f"wavefront_z{j}_um"] = field.coefficients_um[0][k]
-            numbers[f"wavefront_z{j}_error_um"] = field.errors_um[0][k]
+            metrics["wavefront_aos_fwhm_arcsec"] = aos_fwhm_arcsec(site.aberration_fwhm_arcsec for site in self.sites)
+            metrics["wavefront_donut_blur_arcsec"] = statistics.median(site.blur_arcsec for site in self.sites)
+        for k, j in enumerate(NOLL_INDICES):
+            metrics[f"wavefront_z{j}_um"] = field.coefficients_um[0][k]
+            metrics[f"wavefront_z{j}_error_um"] = field.errors_um[0][k]
         for site in self.sites if len(self.sites) <= 9 else []:
-            numbers[f"wavefront_{site.name.lower()}_fwhm_arcsec"] = site.aberration_fwhm_arcsec
-        return numbers
+            metrics[f"wavefront_{site.name.lower()}_fwhm_arcsec"] = site.aberration_fwhm_arcsec
+        return metrics

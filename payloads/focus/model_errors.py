@@ -1,13 +1,13 @@
 """Add the systematic errors of the donut model to those of photon noise. They do not average out over donuts or sites.
 
-The sizes are the differences between fitted and true terms of donuts that batoid traced through a misaligned telescope with
-bent mirrors, up to 1.6 degrees from the axis.
+The errors were measured on simulated donuts, as the differences between fitted and true Zernike terms. The donuts were
+ray-traced with batoid through a misaligned telescope with bent mirrors, up to 1.6 degrees from the axis.
 """
 
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.focus.joint_documents import NOLL
+from payloads.focus.joint_documents import NOLL_INDICES
 
 SINGLE_SIDE_ERRORS_UM = {4: 0.017, 5: 0.05, 6: 0.05, 9: 0.05, 10: 0.05, 11: 0.045}
 DEFAULT_ERROR_UM = 0.012
@@ -15,7 +15,10 @@ DEFAULT_ERROR_UM = 0.012
 PAIR_ERROR_FRACTION = 0.3
 """Fraction of the single-side errors that remains in a pair, in which most of them have opposite signs."""
 ASTIGMATISM_ERRORS = {5: (5, 0.08), 6: (6, 0.08), 13: (5, 0.035), 12: (6, 0.035)}
-"""Errors that grow with astigmatism and remain in a pair. By Noll index: the astigmatism term, and the fraction of it."""
+"""Errors that grow with astigmatism and remain in a pair.
+
+Maps the Noll index of the affected term to the Noll index of the astigmatism term and the fraction of it that is added.
+"""
 
 
 def add_model_errors(
@@ -28,9 +31,11 @@ def add_model_errors(
     >>> add_model_errors(np.full(19, 0.9), np.full(19, 0.01), is_pair=True)[:3].round(3).tolist()
     [0.011, 0.074, 0.074]
     """
-    model = np.array([SINGLE_SIDE_ERRORS_UM.get(j, DEFAULT_ERROR_UM) for j in NOLL]) * (
+    model_errors_um = np.array([SINGLE_SIDE_ERRORS_UM.get(j, DEFAULT_ERROR_UM) for j in NOLL_INDICES]) * (
         PAIR_ERROR_FRACTION if is_pair else 1.0
     )
-    for j, (source, fraction) in ASTIGMATISM_ERRORS.items():
-        model[NOLL.index(j)] = np.hypot(model[NOLL.index(j)], fraction * zernikes_um[NOLL.index(source)])
-    return np.asarray(np.hypot(errors_um, model))
+    for j, (astigmatism_index, fraction) in ASTIGMATISM_ERRORS.items():
+        model_errors_um[NOLL_INDICES.index(j)] = np.hypot(
+            model_errors_um[NOLL_INDICES.index(j)], fraction * zernikes_um[NOLL_INDICES.index(astigmatism_index)]
+        )
+    return np.asarray(np.hypot(errors_um, model_errors_um))

@@ -1,7 +1,8 @@
 """Convert a fitted wavefront to the conventions of the observatory's active optics.
 
-Our fit gives deviations from the perfect telescope in the camera's axes (CCS), as the ``_deviation`` columns of ``ts_wep``
-do. ConsDB stores the total wavefront in the axes of the telescope's optics (OCS), which do not turn with the rotator.
+Our fit gives deviations from the perfect telescope in the camera coordinate system (CCS), as the ``_deviation`` columns of
+the observatory's wavefront pipeline ``ts_wep`` do. The observatory's database ConsDB stores the total wavefront in the
+optical coordinate system (OCS), which does not turn with the rotator.
 """
 
 import math
@@ -19,7 +20,7 @@ from rapid.definitions.camera.models import Camera, Detector, Purpose
 
 
 def find_site_detector(camera: Camera, site: SiteWavefront) -> Detector:
-    """Return the detector under which a site's wavefront is stored. For a corner sensor it is the extra-focal half."""
+    """Return the detector under which a field position's wavefront is stored; for a corner, the extra-focal half."""
     for detector in camera.detectors:
         if detector.raft == site.name and detector.purpose is Purpose.WAVEFRONT and detector.z_mm < 0:
             return detector

@@ -1,6 +1,6 @@
 """The telescope model for the wavefront fit: pupil mask, intrinsic aberrations, and the effect of Zernikes on the FWHM.
 
-Needs the optional packages batoid and danish.
+Needs the optional packages batoid (ray tracing) and danish (donut models).
 """
 
 import math
@@ -18,9 +18,9 @@ from rapid.errors import PayloadError
 
 R_OUTER_M = 4.18
 R_INNER_M = 2.5498
-"""Inner and outer radius of the Rubin pupil, for annular Zernikes."""
+"""Outer and inner radius of the Rubin pupil, for annular Zernikes."""
 FOCAL_LENGTH_M = 10.31
-J_MAX = 28
+MAX_NOLL_INDEX = 28
 """Highest Noll index of the intrinsic aberrations. Higher terms blur by less than a pixel."""
 N_RINGS = 20
 """Default number of rings of triangles in the pupil model."""
@@ -101,7 +101,7 @@ def intrinsic_zernikes_m(
         thx_rad,
         thy_rad,
         WAVELENGTH_M[band],
-        jmax=J_MAX,
+        jmax=MAX_NOLL_INDEX,
         eps=R_INNER_M / R_OUTER_M,
         focal_length=FOCAL_LENGTH_M,
     )
@@ -176,8 +176,8 @@ def fwhm_per_um(j: int) -> float:
     """
     coefficients = np.zeros(j + 1)
     coefficients[j] = 1e-6
-    line = np.linspace(-R_OUTER_M, R_OUTER_M, 201)
-    u, v = np.meshgrid(line, line)
+    axis_m = np.linspace(-R_OUTER_M, R_OUTER_M, 201)
+    u, v = np.meshgrid(axis_m, axis_m)
     inside = (np.hypot(u, v) <= R_OUTER_M) & (np.hypot(u, v) >= R_INNER_M)
     slope_x, slope_y = zernike.gradient(coefficients, u[inside], v[inside], r_outer=R_OUTER_M, r_inner=R_INNER_M)
     rms = math.sqrt((float(slope_x.var()) + float(slope_y.var())) / 2.0)

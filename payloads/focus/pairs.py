@@ -1,7 +1,9 @@
 """Intra-/extra-focal pairs: the side of focus of an exposure, and whether its partner follows.
 
-The summit writes the side into OBSERVATION REASON (``intra_...``, ``extra_...``). Where it does not, the camera's
-focus position decides: negative is intra-focal, except for the cameras in `FOCUSZ_REVERSED`.
+The observatory's scripts write the side into the header's observation reason (``intra_...``, ``extra_...``). Otherwise the
+camera's focus position (FOCUSZ) decides: negative is intra-focal, except for the cameras in `FOCUSZ_REVERSED`.
+
+Defocused images have the image type ``cwfs`` (curvature wavefront sensing).
 """
 
 from collections.abc import Mapping

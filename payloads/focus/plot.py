@@ -39,7 +39,7 @@ def plot_focus_sweep(
         Image file, 1200 x 750 pixels.
     """
     z, fwhm = np.asarray(z_mm, dtype=np.float64), np.asarray(fwhm_arcsec, dtype=np.float64)
-    # Figure without pyplot: no global state, safe in any thread of a role.
+    # Figure without pyplot has no global state, so it is safe in any thread.
     figure = Figure(figsize=(8.0, 5.0), dpi=150, facecolor=BACKGROUND, layout="constrained")
     FigureCanvasAgg(figure)
     axes = figure.add_subplot()
@@ -47,21 +47,29 @@ def plot_focus_sweep(
     is_finite = np.isfinite(z) & np.isfinite(fwhm)
     low, high = float(z[is_finite].min()), float(z[is_finite].max())
     margin = 0.06 * (high - low)
-    inside = low - 3 * margin <= fit.best_focus_mm <= high + 3 * margin
-    left = min(low, fit.best_focus_mm) if inside else low
-    right = max(high, fit.best_focus_mm) if inside else high
+    is_best_focus_shown = low - 3 * margin <= fit.best_focus_mm <= high + 3 * margin
+    left = min(low, fit.best_focus_mm) if is_best_focus_shown else low
+    right = max(high, fit.best_focus_mm) if is_best_focus_shown else high
     grid = np.linspace(left - margin, right + margin, 300)
     axes.plot(grid * 1000.0, fit.fwhm_at(grid), color=CURVE_COLOUR, lw=2, zorder=2)
     used = fit.used & is_finite
-    bars = None if error_arcsec is None else np.asarray(error_arcsec, dtype=np.float64)[used]
+    error_bars = None if error_arcsec is None else np.asarray(error_arcsec, dtype=np.float64)[used]
     axes.errorbar(
-        z[used] * 1000.0, fwhm[used], yerr=bars, fmt="o", color=POINT_COLOUR, ms=7, capsize=3, lw=0, elinewidth=1.5
+        z[used] * 1000.0,
+        fwhm[used],
+        yerr=error_bars,
+        fmt="o",
+        color=POINT_COLOUR,
+        ms=7,
+        capsize=3,
+        lw=0,
+        elinewidth=1.5,
     )
     is_outlier = is_finite & ~fit.used
     if is_outlier.any():
         axes.plot(z[is_outlier] * 1000.0, fwhm[is_outlier], "x", color=MUTED, ms=9, mew=2, label="outlier")
         axes.legend(frameon=False, labelcolor=FOREGROUND, loc="lower left")
-    if inside:
+    if is_best_focus_shown:
         best_um, error_um = fit.best_focus_mm * 1000.0, fit.best_focus_error_mm * 1000.0
         axes.axvline(best_um, color=RESULT_COLOUR, lw=1.5, zorder=1)
         axes.axvspan(best_um - error_um, best_um + error_um, color=RESULT_COLOUR, alpha=0.25, lw=0, zorder=0)

@@ -1,6 +1,7 @@
-"""Join the triangles of a telescope's pupil to one mesh, as danish does, in a hundredth of the time.
+"""Join the triangles of a telescope's pupil into one mesh.
 
-danish compares corner by corner in Python, which takes as long as the whole fit of a donut.
+This replaces the same step of the donut-modelling package ``danish``, and is a hundred times faster. The original
+compares corner by corner in Python, which takes as long as the whole fit of a donut.
 """
 
 from typing import Any
@@ -21,14 +22,14 @@ def join_triangles(triangles: NDArray[np.float64], tol: float = 1e-12) -> dict[s
     """
     corners = np.asarray(triangles, dtype=np.float64).reshape(-1, 2)
     rounded = np.round(corners * (1.0 / tol)).astype(np.int64)
-    _, first, inverse = np.unique(rounded, axis=0, return_index=True, return_inverse=True)
-    by_first_use = np.argsort(first)
-    vertex_index = np.empty(len(first), dtype=np.int32)
-    vertex_index[by_first_use] = np.arange(len(first), dtype=np.int32)
-    vertices = corners[first[by_first_use]]
-    connected = vertex_index[inverse].reshape(-1, 3)
-    a, b, c = connected.T
-    connected = np.ascontiguousarray(connected[(a != b) & (b != c) & (a != c)])
-    p, q, r = (vertices[connected[:, k]] for k in range(3))
+    _, first_occurrences, inverse = np.unique(rounded, axis=0, return_index=True, return_inverse=True)
+    by_first_use = np.argsort(first_occurrences)
+    vertex_index = np.empty(len(first_occurrences), dtype=np.int32)
+    vertex_index[by_first_use] = np.arange(len(first_occurrences), dtype=np.int32)
+    vertices = corners[first_occurrences[by_first_use]]
+    triangle_vertex_indices = vertex_index[inverse].reshape(-1, 3)
+    a, b, c = triangle_vertex_indices.T
+    triangle_vertex_indices = np.ascontiguousarray(triangle_vertex_indices[(a != b) & (b != c) & (a != c)])
+    p, q, r = (vertices[triangle_vertex_indices[:, k]] for k in range(3))
     areas = 0.5 * np.abs((q[:, 0] - p[:, 0]) * (r[:, 1] - p[:, 1]) - (r[:, 0] - p[:, 0]) * (q[:, 1] - p[:, 1]))
-    return {"vertices": vertices, "triangles": connected, "triangle_area_sum": float(areas.sum())}
+    return {"vertices": vertices, "triangles": triangle_vertex_indices, "triangle_area_sum": float(areas.sum())}

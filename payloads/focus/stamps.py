@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.focus.wavefront import NOLL, DonutStamp, WavefrontFit
+from payloads.focus.wavefront import NOLL_INDICES, DonutStamp, WavefrontFit
 from rapid.base.runtime.lazy_modules import lazy_module
 
 if TYPE_CHECKING:
@@ -40,7 +40,7 @@ class FittedDonut:
 
 @dataclass(frozen=True)
 class FittedPair:
-    """An extra- and an intra-focal donut and their joint fit."""
+    """An extra- and an intra-focal donut and their joint fit. ``site`` names their corner sensor or detector."""
 
     site: str
     extra: FittedDonut
@@ -64,15 +64,15 @@ class DonutFile:
     donuts: tuple[FittedDonut, ...]
 
 
-def to_fits(content: DonutFile) -> bytes:
+def to_fits(donut_file: DonutFile) -> bytes:
     """Return a FITS file with one image per donut, in the camera's axes, and its metadata in the header."""
     primary = fits.PrimaryHDU()
     primary.header["FORMAT"] = (FORMAT_VERSION, "of a file of fitted donuts")
-    primary.header["OPTICS"] = content.optics
-    primary.header["BAND"] = content.band
-    primary.header["DETNAME"] = content.detector_name
+    primary.header["OPTICS"] = donut_file.optics
+    primary.header["BAND"] = donut_file.band
+    primary.header["DETNAME"] = donut_file.detector_name
     hdus = fits.HDUList([primary])
-    for donut in content.donuts:
+    for donut in donut_file.donuts:
         stamp = donut.stamp
         hdu = fits.ImageHDU(stamp.image.astype(np.float32))
         hdu.header["BUNIT"] = "electron"
@@ -86,7 +86,7 @@ def to_fits(content: DonutFile) -> bytes:
         hdu.header["X"] = (donut.x, "[px] in the detector")
         hdu.header["Y"] = (donut.y, "[px] in the detector")
         hdu.header["FWHM"] = (donut.fwhm_arcsec, "[arcsec] blur of the donut's own fit")
-        for j, value in zip(NOLL, donut.zernikes_um, strict=True):
+        for j, value in zip(NOLL_INDICES, donut.zernikes_um, strict=True):
             hdu.header[f"Z{j}"] = (float(value), "[um] of the donut's own fit")
         hdus.append(hdu)
     out = io.BytesIO()
@@ -133,5 +133,5 @@ def _read_donut(header: "fits.Header", image: NDArray[np.float32]) -> FittedDonu
         x=header["X"],
         y=header["Y"],
         fwhm_arcsec=header["FWHM"],
-        zernikes_um=np.array([header[f"Z{j}"] for j in NOLL], dtype=np.float64),
+        zernikes_um=np.array([header[f"Z{j}"] for j in NOLL_INDICES], dtype=np.float64),
     )

@@ -117,24 +117,26 @@ def _find_worst_outlier(
     z: NDArray[np.float64], fwhm: NDArray[np.float64], error: NDArray[np.float64] | None, used: NDArray[np.bool_]
 ) -> int | None:
     """Return the index of the worst outlier from a leave-one-out fit; None if no point deviates by `REJECT_SIGMA`."""
-    worst, worst_pull = None, REJECT_SIGMA
+    worst, worst_deviation_sigma = None, REJECT_SIGMA
     for k in np.flatnonzero(used):
         others = used.copy()
         others[k] = False
         fit = _solve(z[others], fwhm[others], None if error is None else error[others])
         n_dof = int(np.count_nonzero(others)) - 3
-        scale = fit.chi2 / n_dof
+        reduced_chi2 = fit.chi2 / n_dof
         terms = np.array([z[k] ** 2, z[k], 1.0])
-        expected = float(terms @ fit.coefficients)
-        size = math.sqrt(max(expected, (0.5 * float(fwhm[others].min())) ** 2))
-        point_error = 2.0 * size * (size if error is None else float(error[k]))
+        expected_fwhm_squared = float(terms @ fit.coefficients)
+        expected_fwhm = math.sqrt(max(expected_fwhm_squared, (0.5 * float(fwhm[others].min())) ** 2))
+        point_error = 2.0 * expected_fwhm * (expected_fwhm if error is None else float(error[k]))
         variance = (point_error**2 + float(terms @ fit.covariance @ terms)) * (
-            scale if error is None else max(scale, 1.0)
+            reduced_chi2 if error is None else max(reduced_chi2, 1.0)
         )
         # Assume at least 1 % noise of the FWHM, so that tiny deviations from a perfect curve are not outliers.
-        pull = abs(fwhm[k] ** 2 - expected) / math.sqrt(variance + (0.02 * size**2) ** 2)
-        if pull > worst_pull:
-            worst, worst_pull = int(k), pull
+        deviation_sigma = abs(fwhm[k] ** 2 - expected_fwhm_squared) / math.sqrt(
+            variance + (0.02 * expected_fwhm**2) ** 2
+        )
+        if deviation_sigma > worst_deviation_sigma:
+            worst, worst_deviation_sigma = int(k), deviation_sigma
     return worst
 
 
@@ -178,8 +180,8 @@ def fit_focus_sweep(z_mm: ArrayLike, fwhm_arcsec: ArrayLike, error_arcsec: Array
     if len(np.unique(z_all[used])) < 3:
         raise PayloadError("a focus sweep needs three different positions", n_points=n)
     origin = float(z_all[used].mean())
-    unit = float(np.ptp(z_all[used])) / 2.0
-    z = np.where(used, (z_all - origin) / unit, 0.0)
+    half_range_mm = float(np.ptp(z_all[used])) / 2.0
+    z = np.where(used, (z_all - origin) / half_range_mm, 0.0)
     fwhm = np.where(used, fwhm_all, 1.0)
     n_rejectable = int(MAX_REJECTED_FRACTION * n) if n >= MIN_POINTS_FOR_REJECTION else 0
     for _ in range(n_rejectable):
@@ -206,20 +208,20 @@ def fit_focus_sweep(z_mm: ArrayLike, fwhm_arcsec: ArrayLike, error_arcsec: Array
     curve = np.sqrt(np.maximum(terms @ solution.coefficients, (0.5 * float(fwhm[used].min())) ** 2))
     scatter = math.sqrt(float(((fwhm[used] / curve - 1.0) ** 2).sum()) / n_dof) if n_dof else None
     positions = z_all[used]
-    best = origin + z0 * unit
+    best = origin + z0 * half_range_mm
     return FocusFit(
         best_focus_mm=best,
-        best_focus_error_mm=math.sqrt(float(z0_gradient @ covariance @ z0_gradient)) * unit,
+        best_focus_error_mm=math.sqrt(float(z0_gradient @ covariance @ z0_gradient)) * half_range_mm,
         best_fwhm_arcsec=best_fwhm,
         best_fwhm_error_arcsec=None
         if best_fwhm is None
         else math.sqrt(float(f0_gradient @ covariance @ f0_gradient)) / (2.0 * best_fwhm),
-        slope_arcsec_per_mm=math.sqrt(a) / unit,
+        slope_arcsec_per_mm=math.sqrt(a) / half_range_mm,
         chi2=chi2,
         n_dof=n_dof,
         fractional_scatter=scatter,
         origin_mm=origin,
-        coefficients=(a / unit**2, b / unit, c),
+        coefficients=(a / half_range_mm**2, b / half_range_mm, c),
         used=used,
         is_outside_sweep=not float(positions.min()) <= best <= float(positions.max()),
         is_error_assumed=error_all is None and n_dof == 0,

@@ -17,13 +17,15 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.focus.donut_model import DonutModel
-from payloads.focus.joint_documents import NOLL as NOLL  # others import it from here
+from payloads.focus.joint_documents import (
+    NOLL_INDICES as NOLL_INDICES,  # re-exported for code that imports it from this module
+)
 from payloads.focus.optics import donut_factory, intrinsic_zernikes_m, zernikes_to_fwhm
 from rapid.errors import PayloadError
 
-TOLERANCE = 1e-3
+CHI2_TOLERANCE = 1e-3
 """Relative change of chi-squared at which the fit stops. The next step would change the terms by far less than their errors."""
-SCALE_M = 1e-7
+ZERNIKE_UNIT_M = 1e-7
 """Unit of Zernikes in the fit, a tenth of a micrometre, so that they are of the same order as the other parameters."""
 STAMP_M_PER_RING, MIN_RINGS = 140e-6, 14
 """Stamp width [m] per ring of the pupil model, and the minimum number of rings.
@@ -103,8 +105,8 @@ def bin_stamp(image: NDArray[np.float64], factor: int) -> NDArray[np.float64]:
     """
     n = image.shape[0] // factor
     n -= 1 - n % 2
-    cut = (image.shape[0] - n * factor) // 2
-    trimmed = image[cut : cut + n * factor, cut : cut + n * factor]
+    n_trimmed = (image.shape[0] - n * factor) // 2
+    trimmed = image[n_trimmed : n_trimmed + n * factor, n_trimmed : n_trimmed + n * factor]
     summed: NDArray[np.float64] = trimmed.reshape(n, factor, n, factor).sum(axis=(1, 3))
     return summed
 
@@ -138,23 +140,26 @@ class _Residuals:
     """The normalised residuals of one donut, as a function of the parameters of the whole fit.
 
     The fit's fluxes are relative to the sum of the stamp, its positions and FWHMs are in arcseconds, and its Zernikes
-    are in units of `SCALE_M`, so that all parameters are of order 1.
+    are in units of `ZERNIKE_UNIT_M`, so that all parameters are of order 1.
     """
 
     def __init__(self, stamp: DonutStamp, model: DonutModel, *, index: int, n_stamps: int) -> None:
         self._stamp, self._model = stamp, model
-        self._columns = np.r_[
+        self._parameter_indices = np.r_[
             N_DONUT_PARAMETERS * index + np.arange(N_DONUT_PARAMETERS),
-            N_DONUT_PARAMETERS * n_stamps + np.arange(len(NOLL)),
+            N_DONUT_PARAMETERS * n_stamps + np.arange(len(NOLL_INDICES)),
         ]
         flux = max(float(stamp.image.sum()), 1.0)
-        self._units = np.array([flux, *[1.0 / stamp.pixel_arcsec] * 3, *[SCALE_M] * len(NOLL)])
+        self._parameter_units = np.array([flux, *[1.0 / stamp.pixel_arcsec] * 3, *[ZERNIKE_UNIT_M] * len(NOLL_INDICES)])
         self._last_model: tuple[NDArray[np.float64], NDArray[np.float64]] | None = None
 
     def draw_model(self, parameters: NDArray[np.float64]) -> NDArray[np.float64]:
         """Return the model image. The last one is cached, because a fit evaluates and differentiates the same point."""
         if self._last_model is None or not np.array_equal(self._last_model[0], parameters):
-            self._last_model = parameters.copy(), self._model.draw(parameters[self._columns] * self._units)
+            self._last_model = (
+                parameters.copy(),
+                self._model.draw(parameters[self._parameter_indices] * self._parameter_units),
+            )
         return self._last_model[1]
 
     def evaluate(self, parameters: NDArray[np.float64]) -> NDArray[np.float64]:
@@ -169,9 +174,13 @@ class _Residuals:
         residual_derivative = -(variance + 0.5 * (self._stamp.image - model) * (model > 0.0)) / (
             variance * np.sqrt(variance)
         )
-        derivatives = self._model.differentiate(parameters[self._columns] * self._units) * residual_derivative
+        derivatives = (
+            self._model.differentiate(parameters[self._parameter_indices] * self._parameter_units) * residual_derivative
+        )
         jacobian = np.zeros((len(parameters), model.size))
-        jacobian[self._columns] = derivatives.reshape(len(self._units), -1) * self._units[:, None]
+        jacobian[self._parameter_indices] = (
+            derivatives.reshape(len(self._parameter_units), -1) * self._parameter_units[:, None]
+        )
         return jacobian
 
 
@@ -209,37 +218,46 @@ def fit_wavefront(
     ]
     n_unshared = N_DONUT_PARAMETERS * len(stamps)
     start: list[float] = []
-    low: list[float] = []
-    high: list[float] = []
+    lower_bounds: list[float] = []
+    upper_bounds: list[float] = []
     for stamp in stamps:
         x, y = _measure_centroid(stamp)
         max_offset = 0.25 * len(stamp.image) * stamp.pixel_arcsec
         start += [1.0, x, y, seeing_arcsec]
-        low += [0.1, x - max_offset, y - max_offset, FWHM_RANGE_ARCSEC[0]]
-        high += [10.0, x + max_offset, y + max_offset, FWHM_RANGE_ARCSEC[1]]
-    start += [0.0] * len(NOLL) if start_um is None else [float(z) * 1e-6 / SCALE_M for z in start_um]
-    low += [-np.inf] * len(NOLL)
-    high += [np.inf] * len(NOLL)
+        lower_bounds += [0.1, x - max_offset, y - max_offset, FWHM_RANGE_ARCSEC[0]]
+        upper_bounds += [10.0, x + max_offset, y + max_offset, FWHM_RANGE_ARCSEC[1]]
+    start += [0.0] * len(NOLL_INDICES) if start_um is None else [float(z) * 1e-6 / ZERNIKE_UNIT_M for z in start_um]
+    lower_bounds += [-np.inf] * len(NOLL_INDICES)
+    upper_bounds += [np.inf] * len(NOLL_INDICES)
 
-    def chi(parameters: NDArray[np.float64]) -> NDArray[np.float64]:
+    def compute_residuals(parameters: NDArray[np.float64]) -> NDArray[np.float64]:
         return np.concatenate([donut.evaluate(parameters) for donut in donuts])
 
     def jacobian(parameters: NDArray[np.float64]) -> NDArray[np.float64]:
         return np.concatenate([donut.differentiate(parameters) for donut in donuts], axis=1).T
 
-    from scipy.optimize import least_squares  # here, because every worker loads this module
+    from scipy.optimize import least_squares  # imported late: every worker loads this module, but few fit wavefronts
 
-    fit = least_squares(chi, start, jac=jacobian, bounds=(low, high), ftol=TOLERANCE, xtol=1e-4, gtol=1e-4, max_nfev=30)
+    fit = least_squares(
+        compute_residuals,
+        start,
+        jac=jacobian,
+        bounds=(lower_bounds, upper_bounds),
+        ftol=CHI2_TOLERANCE,
+        xtol=1e-4,
+        gtol=1e-4,
+        max_nfev=30,
+    )
     derivatives = np.asarray(fit.jac, dtype=np.float64)
     covariance = np.linalg.pinv(derivatives.T @ derivatives)
     n_dof = len(fit.fun) - len(fit.x)
-    zernikes_um = fit.x[n_unshared:] * SCALE_M * 1e6
+    zernikes_um = fit.x[n_unshared:] * ZERNIKE_UNIT_M * 1e6
     return WavefrontFit(
         zernikes_um=zernikes_um,
-        errors_um=np.sqrt(np.diag(covariance)[n_unshared:]) * SCALE_M * 1e6,
+        errors_um=np.sqrt(np.diag(covariance)[n_unshared:]) * ZERNIKE_UNIT_M * 1e6,
         fwhm_arcsec=tuple(float(fit.x[N_DONUT_PARAMETERS * k + 3]) for k in range(len(stamps))),
         chi2_per_dof=float(2.0 * fit.cost / n_dof),
-        aberration_fwhm_arcsec=zernikes_to_fwhm(NOLL, zernikes_um),
+        aberration_fwhm_arcsec=zernikes_to_fwhm(NOLL_INDICES, zernikes_um),
         converged=bool(fit.status > 0),
         models=tuple(donut.draw_model(fit.x) for donut in donuts),
     )

@@ -1,4 +1,4 @@
-"""The payload ``wavefront``, which fits Zernikes to a detector's donuts. It runs in a pool of its own."""
+"""The payload ``wavefront``, which fits Zernikes to a detector's donuts. It runs on a dedicated pool of workers."""
 
 import math
 from typing import ClassVar
@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 from pydantic import Field
 
 from payloads.focus.donut import Donut, DonutSettings, donut_columns, donut_metrics, measure_donuts
-from payloads.focus.joint_documents import NOLL, STAMPS
+from payloads.focus.joint_documents import NOLL_INDICES, STAMPS_PRODUCT
 from payloads.focus.model_errors import add_model_errors
 from payloads.focus.stamps import DonutFile, FittedDonut, to_fits
 from payloads.focus.wavefront import DonutStamp, WavefrontFit, bin_stamp, fit_wavefront
@@ -49,7 +49,7 @@ def cut_donut(
 
     Notes
     -----
-    The camera's axes (CCS) are those of the focal plane (DVCS) with x and y exchanged, hence the transposition.
+    The camera coordinate system (CCS) is the focal plane's (DVCS) with x and y exchanged, hence the transposition.
     """
     half = math.ceil(0.7 * donut.diameter_px) + 2 * bin_factor
     x0, y0 = round(donut.x) - half, round(donut.y) - half
@@ -154,13 +154,13 @@ class Wavefront:
         frame.tables["wavefronts"] = {
             "x": [donut.x for donut, _ in fits],
             "y": [donut.y for donut, _ in fits],
-            **{f"z{j}_um": [float(fit.zernikes_um[k]) for _, fit in fits] for k, j in enumerate(NOLL)},
+            **{f"z{j}_um": [float(fit.zernikes_um[k]) for _, fit in fits] for k, j in enumerate(NOLL_INDICES)},
             "fwhm_arcsec": [fit.fwhm_arcsec[0] for _, fit in fits],
             "chi2_per_dof": [fit.chi2_per_dof for _, fit in fits],
         }
         if fitted_donuts:
             donut_file = DonutFile(optics, band, frame.detector.name, tuple(fitted_donuts))
-            frame.files[STAMPS] = ProductFile(to_fits(donut_file), "fits", "application/fits")
+            frame.files[STAMPS_PRODUCT] = ProductFile(to_fits(donut_file), "fits", "application/fits")
         if not self.config.keep_binned:
             frame.binned = None
 
@@ -186,7 +186,7 @@ def wavefront_metrics(fits: list[WavefrontFit]) -> dict[str, Metric]:
     zernikes, errors = mean_wavefront(fits) if fits else (None, None)
     if zernikes is not None and errors is not None:
         errors = add_model_errors(zernikes, errors, is_pair=False)
-    for k, j in enumerate(NOLL):
+    for k, j in enumerate(NOLL_INDICES):
         metrics[f"z{j}_um"] = None if zernikes is None else float(zernikes[k])
         metrics[f"z{j}_error_um"] = None if errors is None else float(errors[k])
     keys = ("wavefront_fwhm_arcsec", "wavefront_blur_arcsec", "wavefront_chi2_per_dof")

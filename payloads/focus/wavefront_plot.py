@@ -1,4 +1,7 @@
-"""Plots of a wavefront: its terms, their change over the field, and donuts with models and residuals."""
+"""Plots of a wavefront: its terms, their change over the field, and donuts with models and residuals.
+
+A *site* is a field position at which the wavefront was measured: a corner wavefront sensor or a science detector.
+"""
 
 from io import BytesIO
 from typing import Any
@@ -10,7 +13,7 @@ from matplotlib.figure import Figure
 from payloads.focus.joint_documents import JointReport
 from payloads.focus.plot import BACKGROUND, CURVE_COLOUR, FOREGROUND, MUTED, POINT_COLOUR, RESULT_COLOUR
 from payloads.focus.stamps import FittedPair
-from payloads.focus.wavefront import NOLL
+from payloads.focus.wavefront import NOLL_INDICES
 
 SITE_COLOURS = (CURVE_COLOUR, POINT_COLOUR, "#e87bb1", "#b39ddb")
 """Colours of up to four sites. More sites share one colour, so that the field's mean stands out."""
@@ -62,19 +65,19 @@ def plot_wavefront(report: "JointReport", *, title: str = "Wavefront") -> bytes:
     if report.field is None:
         raise ValueError("a wavefront without a site cannot be drawn")
     figure = _make_figure(12.0, 5.5)
-    left, right = figure.subplots(
+    zernike_axes, map_axes = figure.subplots(
         1,
         2,
         width_ratios=(1.7, 1.0),
         gridspec_kw={"left": 0.06, "right": 0.98, "bottom": 0.07, "top": 0.9, "wspace": 0.17},
     )
-    _style_axes(left)
-    _style_axes(right)
+    _style_axes(zernike_axes)
+    _style_axes(map_axes)
     has_few_sites = len(report.sites) <= len(SITE_COLOURS)
     for index, site in enumerate(report.sites):
         shift = (index - (len(report.sites) - 1) / 2) * (0.6 / max(len(report.sites), 1))
-        left.errorbar(
-            np.array(NOLL) + shift,
+        zernike_axes.errorbar(
+            np.array(NOLL_INDICES) + shift,
             site.zernikes_um,
             yerr=site.errors_um if has_few_sites else None,
             fmt="o",
@@ -84,8 +87,8 @@ def plot_wavefront(report: "JointReport", *, title: str = "Wavefront") -> bytes:
             label=f"{site.name} ({site.n_pairs})" if has_few_sites else None,
         )
     mean, error = np.array(report.field.coefficients_um[0]), np.array(report.field.errors_um[0])
-    left.bar(
-        NOLL,
+    zernike_axes.bar(
+        NOLL_INDICES,
         mean,
         width=0.85,
         yerr=error,
@@ -94,24 +97,24 @@ def plot_wavefront(report: "JointReport", *, title: str = "Wavefront") -> bytes:
         alpha=0.35,
         label="mean of the field",
     )
-    left.axhline(0.0, color=MUTED, lw=1)
-    left.set_xticks(NOLL, [f"Z{j}" for j in NOLL], fontsize=8)
-    left.set_ylabel("deviation from the perfect telescope [µm]", color=FOREGROUND)
-    left.legend(frameon=False, labelcolor=FOREGROUND, fontsize=9, ncols=5, loc="upper right")
-    left.set_title(title, color=FOREGROUND, loc="left", fontsize=11, pad=24)
+    zernike_axes.axhline(0.0, color=MUTED, lw=1)
+    zernike_axes.set_xticks(NOLL_INDICES, [f"Z{j}" for j in NOLL_INDICES], fontsize=8)
+    zernike_axes.set_ylabel("deviation from the perfect telescope [µm]", color=FOREGROUND)
+    zernike_axes.legend(frameon=False, labelcolor=FOREGROUND, fontsize=9, ncols=5, loc="upper right")
+    zernike_axes.set_title(title, color=FOREGROUND, loc="left", fontsize=11, pad=24)
     field = report.field
-    left.text(
+    zernike_axes.text(
         0.0,
         1.015,
         f"aberrations {field.aberration_fwhm_arcsec:.2f}″     focus {field.focus_offset_um:+.1f} ± "
         f"{field.focus_offset_error_um:.1f} µm     {report.n_pairs} pairs at {len(report.sites)} sites",
-        transform=left.transAxes,
+        transform=zernike_axes.transAxes,
         color=RESULT_COLOUR,
         fontsize=11,
         weight="bold",
         va="bottom",
     )
-    _draw_map(right, report)
+    _draw_map(map_axes, report)
     return _to_png(figure)
 
 

@@ -277,8 +277,8 @@ def _compare_with_catalogue(measured: MeasuredImage, solution: Solution, zero_po
     # Fit the map from sky to pixels to the matched stars. Within a CCD it is linear to a fraction of the PSF width.
     centre = {"centre_ra_deg": float(solution.ra_deg[0]), "centre_dec_deg": float(solution.dec_deg[0])}
     terms = np.column_stack((np.ones(len(catalogue)), project(catalogue.ra_deg, catalogue.dec_deg, **centre)))
-    matched = measured.on_detector(measured.stars[match.first])
-    to_pixels, _, rank, _ = np.linalg.lstsq(terms[match.second], matched, rcond=None)
+    matched = measured.on_detector(measured.stars[match.point_indices])
+    to_pixels, _, rank, _ = np.linalg.lstsq(terms[match.reference_indices], matched, rcond=None)
     positions, expected_mag = terms @ to_pixels, catalogue.mag - zero_point_mag
     if measured.strips:
         positions[:, 1] = measured.strips.to_image(positions[:, 1], edge_px=EDGE_PX)

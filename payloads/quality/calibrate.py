@@ -23,7 +23,7 @@ from payloads.astrometry.matching import (
     Points,
     Solution,
     field_angles,
-    fit_to_wcs,
+    fit_affine_to_wcs,
     fit_wcs_distortion,
     pixels_to_field_angle,
     solve,
@@ -160,7 +160,7 @@ def _describe_discrepancy(solution: Solution, frame: Frame) -> str | None:
         return f"stars are mirrored: parity of camera {frame.camera.name} is {solution.pointing.parity}"
     if abs(solution.match.scale - 1.0) > 0.02:
         return f"the pixel scale is {solution.match.scale * frame.camera.pixel_scale_arcsec:.4g} arcsec"
-    return f"header orientation was {solution.turned}" if solution.turned else None
+    return f"header orientation was {solution.orientation_change}" if solution.orientation_change else None
 
 
 def _offset_arcsec(header: Pointing, ra_deg: Points, dec_deg: Points) -> Points:
@@ -229,7 +229,7 @@ class StarCalibrator:
         if self._directory is None:
             return
         catalogue = self._catalogue = self._catalogue or ReferenceCatalogue(self._directory)
-        for band in bands & set(catalogue.facts.bands):
+        for band in bands & set(catalogue.metadata.bands):
             catalogue.stars_around(*sky, FIELD_RADIUS_DEG, band)
 
     def run(self, frame: Frame, quality: Quality, stars: dict[str, list[Any]], *, gain: float) -> dict[str, Metric]:
@@ -264,7 +264,7 @@ class StarCalibrator:
             if band is not None:
                 metrics |= self._photometry(frame, quality, solution, stars, loss, band, gain)
         elif wcs is not None:
-            matrix, offset = fit_to_wcs(frame.camera, frame.detector, wcs)
+            matrix, offset = fit_affine_to_wcs(frame.camera, frame.detector, wcs)
             points = angles @ matrix.T + offset
             ra, dec = unproject(points, centre_ra_deg=wcs.boresight_deg[0], centre_dec_deg=wcs.boresight_deg[1])
         elif pointing is not None:
@@ -285,8 +285,8 @@ class StarCalibrator:
             catalogue = self._catalogue = self._catalogue or ReferenceCatalogue(directory)
         except ConfigurationError as error:
             return None, error.message
-        if catalogue.facts.is_mirrored_for(frame.camera):
-            return None, f"catalogue {catalogue.facts.name} has a mirrored sky: learn it again"
+        if catalogue.metadata.is_mirrored_for(frame.camera):
+            return None, f"catalogue {catalogue.metadata.name} has a mirrored sky: learn it again"
         return catalogue, None
 
     def _solve(
@@ -301,14 +301,14 @@ class StarCalibrator:
         """Return the match, and the catalogue's band for the zero point if it has one; add notes and counts to metrics."""
         camera, detector = frame.camera, frame.detector
         catalogue, metrics["calibration_note"] = self._open_catalogue(frame)
-        band = _choose_band(catalogue.facts, frame) if catalogue else None
+        band = _choose_band(catalogue.metadata, frame) if catalogue else None
         counts: list[int] = []
         stars_around: StarsAround | None = None
         if catalogue is not None:
 
             def stars_around(ra_deg: float, dec_deg: float, radius_deg: float) -> CatalogueStars:
                 # Any band will do for the positions.
-                stars = catalogue.stars_around(ra_deg, dec_deg, radius_deg, band or catalogue.facts.bands[0])
+                stars = catalogue.stars_around(ra_deg, dec_deg, radius_deg, band or catalogue.metadata.bands[0])
                 counts.append(len(stars))
                 return stars
 
@@ -326,7 +326,7 @@ class StarCalibrator:
             metrics["calibration_note"] = error.message  # names the bad tile; the PSF is useful without a zero point
             return None, None
         if catalogue is not None:
-            name = catalogue.facts.name
+            name = catalogue.metadata.name
             metrics["n_catalogue_stars"] = counts[-1] if counts and "solved_ra_deg" in metrics else n_in_field
             if solution is None and pointing is None:
                 metrics["calibration_note"] = "the header has no pointing"
@@ -367,7 +367,7 @@ class StarCalibrator:
             "pointing_offset_dec_arcsec": float(shift[1]),
             "pointing_rotation_deg": match.rotation_deg,
             "astrometry_rms_arcsec": match.rms_arcsec,
-            "n_astrometry_stars": len(match.first),
+            "n_astrometry_stars": len(match.point_indices),
         }
 
     def _photometry(
@@ -383,7 +383,7 @@ class StarCalibrator:
         info, catalogue = frame.info, self._catalogue
         if catalogue is None or not info.exposure_time_s:
             return {}
-        star_indices, catalogue_indices = solution.match.first, solution.match.second
+        star_indices, catalogue_indices = solution.match.point_indices, solution.match.reference_indices
         is_psf = quality.stars.is_psf[star_indices]
         star_indices, catalogue_indices = star_indices[is_psf], catalogue_indices[is_psf]
         magnitude = np.array([np.nan if m is None else m for m in stars["instrument_mag"]], dtype=np.float64)
@@ -400,7 +400,7 @@ class StarCalibrator:
             report = self._report(zero_point_fit, None, frame, quality, gain=gain, is_relative=False)
             return report | {"zero_point_system": str(band).replace("_", " ")}
         clear_sky_values = self._values.of(info.camera, band, info.day_obs)
-        is_relative = catalogue.facts.system == "instrument"
+        is_relative = catalogue.metadata.system == "instrument"
         return self._report(zero_point_fit, clear_sky_values, frame, quality, gain=gain, is_relative=is_relative)
 
     @staticmethod

@@ -121,10 +121,10 @@ def show(
     from payloads.astrometry.catalogue import ReferenceCatalogue
 
     catalogue = ReferenceCatalogue(directory)
-    metadata = catalogue.facts.model_dump(mode="json")
+    metadata = catalogue.metadata.model_dump(mode="json")
     rows: list[dict[str, float]] = []
     if ra is not None and dec is not None:
-        stars = catalogue.stars_around(ra, dec, radius, band or catalogue.facts.bands[0])
+        stars = catalogue.stars_around(ra, dec, radius, band or catalogue.metadata.bands[0])
         rows = [
             {"ra_deg": float(r), "dec_deg": float(d), "mag": round(float(m), 3)}
             for r, d, m in zip(stars.ra_deg, stars.dec_deg, stars.mag, strict=True)

@@ -48,7 +48,7 @@ def patterns(
 
 
 def _show_pattern(text: str, camera: "Camera", phase: int, *, as_json: bool, plot: Path | None) -> None:
-    from payloads.focal_plane.detectors import plot_pattern, sketch
+    from payloads.focal_plane.detectors import draw_text_map, plot_pattern
     from rapid.definitions.patterns import parse_pattern
 
     pattern = parse_pattern(text)
@@ -69,7 +69,7 @@ def _show_pattern(text: str, camera: "Camera", phase: int, *, as_json: bool, plo
         print(f"wrote {plot}")
         return
     print(f"{pattern}{phase_note}: {len(ids)} of {len(camera.detectors)} detectors of {camera.name}\n")
-    print(sketch(camera, ids))
+    print(draw_text_map(camera, ids))
     print(f"\nnumbers  {document['ranges']}")
     for raft, slots in document["rafts"].items():
         print(f"{raft:<8} {' '.join(slots)}")

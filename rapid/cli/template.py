@@ -12,7 +12,7 @@ from rapid.cli.stores import Stores
 from rapid.errors import ConfigurationError
 
 if TYPE_CHECKING:
-    from payloads.difference.align import LeftOut
+    from payloads.difference.align import RejectedImage
     from payloads.difference.build import TileReport
     from rapid.definitions.camera.models import Camera
     from rapid.system.settings import RoleSettings
@@ -121,7 +121,7 @@ def _choose_scale(folder: Path, scale: float | None, camera: "Camera") -> float:
     if scale is not None:
         return scale
     if (folder / METADATA_FILE).exists():
-        return TemplateStore(folder).facts.scale_arcsec
+        return TemplateStore(folder).metadata.scale_arcsec
     pixel = camera.plate_scale_arcsec_per_mm * camera.detectors[0].pixel_mm
     return round(pixel * max(1, round(SCALE_ARCSEC / pixel)), 4)
 
@@ -140,7 +140,7 @@ def _format_tile(report: "TileReport") -> str:
     state = "new" if report.is_new else "unchanged"
     return (
         f"{report.band} {report.tile.name}  v{report.version:04d} {state:9} {len(report.exposures):3} exposures  "
-        f"{report.fraction:6.1%} covered  {report.fwhm_arcsec:.2f} arcsec"
+        f"{report.covered_fraction:6.1%} covered  {report.fwhm_arcsec:.2f} arcsec"
     )
 
 
@@ -148,7 +148,7 @@ def _serialize_tile(report: "TileReport") -> dict[str, Any]:
     return {**vars(report), "tile": report.tile.name}
 
 
-def _print_left_out(left_out: "list[LeftOut]") -> None:
+def _print_left_out(left_out: "list[RejectedImage]") -> None:
     exposures: dict[str, set[int]] = {}
     for image in left_out:
         exposures.setdefault(image.reason, set()).add(image.exposure_id)
@@ -185,14 +185,14 @@ def list_templates(
             ]
         )
         return
-    print(f"{len(records)} templates, pixels of {store.facts.scale_arcsec} arcsec, in {store.directory}")
+    print(f"{len(records)} templates, pixels of {store.metadata.scale_arcsec} arcsec, in {store.directory}")
     if n_mirrored := sum(record.is_mirrored for record in records):
         print(f"{n_mirrored} of them have a mirrored sky and are not used: build them again")
     for record in records[:MAX_SHOWN]:
         zero_point = f"{record.zero_point_mag:.2f} mag" if record.zero_point_mag is not None else "no zero point"
         print(
             f"{record.band:3} {record.tile.name}  v{record.version:04d}  {record.ra_deg:9.4f} {record.dec_deg:+9.4f}  "
-            f"{len(record.exposures):3} exposures  {record.fraction:6.1%}  {record.fwhm_arcsec:.2f} arcsec  {zero_point}"
+            f"{len(record.exposures):3} exposures  {record.covered_fraction:6.1%}  {record.fwhm_arcsec:.2f} arcsec  {zero_point}"
             + ("  mirrored" if record.is_mirrored else "")
         )
     if len(records) > MAX_SHOWN:

@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 
 from payloads.array_pool import ArrayPool
 from payloads.focal_plane.binned_images import CELL_PX, FluxScale, bin_further, flux_scale, read_binned, subtract_sky
-from payloads.focal_plane.mosaic import BINNING, draw_mosaic, mosaic_shape, picture_binning
+from payloads.focal_plane.mosaic import BINNING, choose_overview_binning, draw_mosaic, mosaic_shape
 from payloads.focal_plane.pyramid import draw_pyramid
 from payloads.focal_plane.stretch import choose_stretch
 from payloads.measured import number_of
@@ -38,7 +38,7 @@ def add_mosaics(
     # Use coarser bins if a later version will replace the mosaic, or if load shedding skipped some rows. This leaves the
     # CPU to the workers. The display makes finer tiles on request.
     is_partial = (number_of(summary.metrics.get("measured_fraction")) or 1.0) < 1.0
-    binning = picture_binning(camera, is_sketch=summary.is_in_progress or is_partial)
+    binning = choose_overview_binning(camera, is_preview=summary.is_in_progress or is_partial)
     images = _load_binned(
         [result for result in detector_results if result.detector in camera.by_id], products, binning // BINNING, pool
     )
@@ -48,7 +48,7 @@ def add_mosaics(
 
     def draw(kind: str, flux: FluxScale) -> None:
         out = pool.array(f"mosaic by {binning}", mosaic_shape(camera, binning=binning), np.uint8)
-        stretch = choose_stretch(images.values(), sky=is_sky)
+        stretch = choose_stretch(images.values(), is_sky_image=is_sky)
         grey_levels = draw_mosaic(camera, images, stretch, out=out, binning=binning)
         pyramid = draw_pyramid(camera, grey_levels, stretch, unit=flux.unit, factors=flux.factors, binning=binning)
         for name, extension, data, content_type in (

@@ -35,7 +35,7 @@ from payloads.focal_plane.plots import plot_map, plot_whiskers
 from payloads.focal_plane.visit_summary import make_visit_summary
 from payloads.focal_plane.whiskers import PsfMap, make_psf_map
 from payloads.focus.exposures import SweepPoints
-from payloads.focus.joint_documents import REPORT, JointReport
+from payloads.focus.joint_documents import REPORT_PRODUCT, JointReport
 from payloads.focus.observatory_frame import find_site_detector
 from payloads.focus.plot import plot_focus_sweep
 from payloads.guider.pictures import draw_guiding
@@ -149,8 +149,8 @@ class PlotMaker:
             points = SweepPoints.model_validate_json(self._products.get(summary.products[SWEEP_POINTS]))
             heading = f"Focus sweep, {summary.day_obs} up to {summary.seq_num}"
             yield "focus_sweep", "png", plot_focus_sweep(points.z_mm, points.fwhm_arcsec, points.fit(), title=heading)
-        if REPORT in summary.products:
-            report = JointReport.model_validate_json(self._products.get(summary.products[REPORT]))
+        if REPORT_PRODUCT in summary.products:
+            report = JointReport.model_validate_json(self._products.get(summary.products[REPORT_PRODUCT]))
             fwhms = {find_site_detector(camera, site).id: site.aberration_fwhm_arcsec for site in report.sites}
             if fwhms:
                 yield (
@@ -216,7 +216,7 @@ class PlotMaker:
 
     def _make_frame(self, key: str, caption: str) -> bytes | None:
         try:
-            return encode_frame(make_frame(self._products.get(key), words=caption))
+            return encode_frame(make_frame(self._products.get(key), caption=caption))
         except (RapidError, ValueError) as error:
             log.warning("movie frame skipped", key=key, error=str(error))
             return None

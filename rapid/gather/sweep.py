@@ -56,7 +56,7 @@ def add_focus_sweep(summary: ExposureSummary, results: ResultsStore, products: P
     if summary.image_type != ImageType.FOCUS.value:
         return
     sweep = find_group(summary, results)
-    points = SweepPoints.of(sweep)
+    points = SweepPoints.from_summaries(sweep)
     metrics = points.metrics()
     is_fitted = "best_focus_mm" in metrics
     if is_fitted:

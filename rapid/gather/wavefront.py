@@ -13,8 +13,8 @@ from pathlib import Path
 import structlog
 
 from payloads.focus.exposures import find_focus_side
-from payloads.focus.joint_documents import PARTNER, REPORT, JointInput, JointReport, SiteInput
-from payloads.focus.joint_sites import Stamps, choose_partner, corner_sites, list_stamps, pair_sites
+from payloads.focus.joint_documents import PARTNER_METRIC, REPORT_PRODUCT, JointInput, JointReport, SiteInput
+from payloads.focus.joint_sites import Stamps, choose_partner, corner_sites, find_stamp_keys, pair_sites
 from payloads.focus.pairs import FocusSide
 from rapid.base.runtime.line_process import ChildProcessFailedError, request_once
 from rapid.base.runtime.tasks import background_tasks
@@ -45,7 +45,7 @@ def find_later_partners(summary: ExposureSummary, results: ResultsStore) -> list
 
     `WavefrontStep` stores the wavefront with the later exposure, whose change must then be announced.
     """
-    partner = summary.metrics.get(PARTNER)
+    partner = summary.metrics.get(PARTNER_METRIC)
     if not isinstance(partner, int) or partner < summary.exposure:
         return []
     partner_summary = results.latest_summary(summary.camera, partner, pipeline=summary.pipeline, run=summary.run)
@@ -65,7 +65,9 @@ def _find_sites(
     """Return the product keys of the extra- and intra-focal donut stamps for each site of an exposure or a pair."""
 
     def stamps(exposure: int) -> Stamps:
-        return list_stamps(results.results(exposure, camera=summary.camera, run=summary.run, pipeline=summary.pipeline))
+        return find_stamp_keys(
+            results.results(exposure, camera=summary.camera, run=summary.run, pipeline=summary.pipeline)
+        )
 
     if summary.image_type != ImageType.CWFS.value:
         return corner_sites(summary.camera, stamps(summary.exposure))
@@ -115,13 +117,13 @@ class WavefrontStep:
         if not sites:
             return
         if partner is not None:
-            summary.metrics[PARTNER] = partner.exposure
+            summary.metrics[PARTNER_METRIC] = partner.exposure
         if partner is None or partner.exposure < summary.exposure:
             self._fit(summary, sites, products)
             return
         # Workers take the newest exposure first, so the earlier exposure of a pair may finish last. The result is always
         # stored with the later exposure.
-        added = partner.model_copy(update={"metrics": {PARTNER: summary.exposure}, "products": {}})
+        added = partner.model_copy(update={"metrics": {PARTNER_METRIC: summary.exposure}, "products": {}})
         self._fit(added, sites, products)
         if stored := results.add_to_summary(partner, metrics=added.metrics, products=added.products):
             put_summary(stored, products, as_stored=results.same_summary)
@@ -174,9 +176,9 @@ class WavefrontStep:
     @staticmethod
     def _store_results(summary: ExposureSummary, products: ProductsStore, report: JointReport, folder: Path) -> None:
         summary.metrics |= report.metrics()
-        key = summary_key(summary, kind=REPORT, extension="json")
+        key = summary_key(summary, kind=REPORT_PRODUCT, extension="json")
         products.put(key, report.model_dump_json().encode(), content_type="application/json")
-        summary.products[REPORT] = key
+        summary.products[REPORT_PRODUCT] = key
         for kind in ("wavefront", "wavefront_donuts"):
             path = folder / f"{kind}.png"
             if path.exists():

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 
 from payloads.focus.exposures import find_focus_side
-from payloads.focus.joint_documents import PARTNER, REPORT, JointReport
+from payloads.focus.joint_documents import PARTNER_METRIC, REPORT_PRODUCT, JointReport
 from payloads.focus.observatory_frame import find_site_detector
 from payloads.focus.pairs import FocusSide
 from rapid.board.requests.models import PROMPT
@@ -49,14 +49,14 @@ class ActiveOptics(ResultsDestination):
 
     def payload(self, summary: ExposureSummary, results: list[DetectorResult]) -> bytes | None:  # noqa: ARG002 - required by the interface
         """Return the joint wavefront fit of a recent summary of the prompt run or of a request; None for a campaign."""
-        key = summary.products.get(REPORT)
+        key = summary.products.get(REPORT_PRODUCT)
         if key is None or not (summary.run == PROMPT or summary.run.startswith("request-")):
             return None
         if summary.gathered_at is None or datetime.now(UTC) - as_utc(summary.gathered_at) > MAX_AGE:
             return None
         # MTAOS looks for the tables of a pair under its extra-focal exposure.
         is_intra_focal = find_focus_side(summary) is FocusSide.INTRA
-        visit = summary.metrics.get(PARTNER, summary.exposure) if is_intra_focal else summary.exposure
+        visit = summary.metrics.get(PARTNER_METRIC, summary.exposure) if is_intra_focal else summary.exposure
         document = {"camera": summary.camera, "visit": visit, "run": summary.run}
         return json.dumps({**document, "report": json.loads(self._products.get(key))}).encode()
 

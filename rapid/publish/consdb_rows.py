@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping
 import structlog
 from pydantic import Field
 
-from payloads.focus.joint_documents import REPORT, JointReport
+from payloads.focus.joint_documents import REPORT_PRODUCT, JointReport
 from payloads.focus.observatory_frame import physical_rotator_deg
 from payloads.focus.optics import OPTICS
 from rapid.definitions.camera.models import Purpose
@@ -263,9 +263,9 @@ def _add_optics(summary: ExposureSummary, tables: dict[str, dict[str, Row]], pro
         return
     visit = tables["visit1_quicklook"][""]
     visit |= {"visit_id": summary.exposure, "physical_rotator_angle": rotator_deg}
-    if products is not None and REPORT in summary.products:
+    if products is not None and REPORT_PRODUCT in summary.products:
         try:
-            report = JointReport.model_validate_json(products.get(summary.products[REPORT]))
+            report = JointReport.model_validate_json(products.get(summary.products[REPORT_PRODUCT]))
         except NotFoundError:
             log.warning("the wavefront was deleted: no Zernikes are sent", exposure_id=summary.exposure)
             return

@@ -17,7 +17,7 @@ from rapid.definitions.camera.models import Camera, Detector, Purpose
 from rapid.errors import PayloadError
 from replay.simulated.plan import PlannedExposure
 
-NOLL = (6, 7, 8)
+NOLL_INDICES = (6, 7, 8)
 """Noll indices of astigmatism and coma in the camera's axes. A plan uses focal-plane axes, which swap x and y."""
 
 
@@ -71,7 +71,7 @@ def add_corner_donuts(
         model = danish.SingleDonutModel(
             donut_factory(camera.name, pixel_m=detector.pixel_mm * 1e-3),
             z_ref=intrinsic_zernikes_m(camera.name, **optics),
-            z_terms=NOLL,
+            z_terms=NOLL_INDICES,
             thx=thx,
             thy=thy,
             npix=2 * half + 1,

@@ -17,7 +17,7 @@ from typer.testing import CliRunner
 from payloads.astrometry.catalogue import ReferenceCatalogue
 from payloads.astrometry.matching import Pointing, pixels_to_field_angle, unproject
 from payloads.difference.store import TemplateStore
-from payloads.difference.tiles import tile_of
+from payloads.difference.tiles import find_tile
 from payloads.keep.calibrated import read_calibrated
 from rapid.calibs.store import CalibStore
 from rapid.client.tables import RapidData
@@ -129,7 +129,7 @@ def test_the_sky_is_no_longer_mirrored(opened):
     run_command(opened.system, f"template build -e {exposure}-{exposure + 1} --min-exposures 2")
     tiles = json.loads(run_command(opened.system, "template list --json"))
     made = [tile for tile in tiles if not tile["is_mirrored"]]
-    assert {tile["tile"] for tile in made} == {tile_of(*place).name for place in zip(*sky, strict=True)}
+    assert {tile["tile"] for tile in made} == {find_tile(*place).name for place in zip(*sky, strict=True)}
 
 
 @pytest.mark.parametrize("folder", [folder for folder in FOLDERS if (DATA / folder / "catalogue").exists()])
@@ -137,7 +137,7 @@ def test_it_is_known_whether_a_learnt_catalogue_is_mirrored(folder):
     catalogue = ReferenceCatalogue(DATA / folder / "catalogue")
     assert len(catalogue.stars_around(60.0, -30.0, 0.5, "r")) > 0
     camera = load_camera(str(DATA / folder / f"cameras/{CAMERA}.yaml"))
-    assert catalogue.facts.is_mirrored_for(camera) == (folder in MIRRORED_FOLDERS)
+    assert catalogue.metadata.is_mirrored_for(camera) == (folder in MIRRORED_FOLDERS)
 
 
 @pytest.mark.parametrize("folder", FOLDERS)

@@ -17,7 +17,7 @@ import numpy as np
 import pytest
 from lsst.daf.butler import Butler
 
-from payloads.focus.joint_documents import NOLL, REPORT, JointReport, SiteWavefront
+from payloads.focus.joint_documents import NOLL_INDICES, REPORT_PRODUCT, JointReport, SiteWavefront
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.lsst_pipeline.butler_payload import ButlerPipeline, ButlerPipelineConfig
 from payloads.plugin import Frame
@@ -166,13 +166,13 @@ def test_the_calibs_that_the_observatory_has_certified_can_be_imported(theirs) -
 
 def test_the_stack_reads_our_zernikes_and_their_empty_stamps(theirs, tmp_path) -> None:
     site = SiteWavefront(
-        name="R00", thx_deg=-1.19, thy_deg=-1.19, n_pairs=1, zernikes_um=[0.5] * len(NOLL), errors_um=[0.01] * len(NOLL),
+        name="R00", thx_deg=-1.19, thy_deg=-1.19, n_pairs=1, zernikes_um=[0.5] * len(NOLL_INDICES), errors_um=[0.01] * len(NOLL_INDICES),
         chi2_per_dof=1.0, blur_arcsec=0.8, aberration_fwhm_arcsec=0.4,
     )  # fmt: skip
     report = JointReport(optics="LSSTCam", band="r", sites=[site], field=None, n_pairs=1, n_pairs_possible=1)
     products = DirectoryStore(tmp_path)
     products.put("wavefront.json", report.model_dump_json().encode())
-    summary = make_summary(1, products={REPORT: "wavefront.json"}, gathered_at=datetime.now(UTC))
+    summary = make_summary(1, products={REPORT_PRODUCT: "wavefront.json"}, gathered_at=datetime.now(UTC))
     with closing(ActiveOptics(theirs, "LSSTCam/runs/aos", products)) as destination:
         destination.send(OutboxMessage("wavefront", lambda: None), destination.payload(summary, []))
     butler = Butler.from_config(theirs, collections="LSSTCam/runs/aos", instrument="LSSTCam")

@@ -192,13 +192,13 @@ class StarComparison:
             for radius, cell in MATCH_ATTEMPTS if np.isfinite(positions).all() else ():
                 new_positions = self.current_stars.plane[current_indices] / self._match_unit_arcsec
                 match = match_points(
-                    positions[reference_indices], new_positions, radius_arcsec=radius, cell_arcsec=cell
+                    positions[reference_indices], new_positions, radius_arcsec=radius, vote_radius_arcsec=cell
                 )
-                if match is not None and len(match.first) >= min_matches:
+                if match is not None and len(match.point_indices) >= min_matches:
                     return (
                         self._match_unit_arcsec * match.apply(positions),
-                        reference_indices[match.first],
-                        current_indices[match.second],
+                        reference_indices[match.point_indices],
+                        current_indices[match.reference_indices],
                     )
         return None
 

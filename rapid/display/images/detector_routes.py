@@ -7,7 +7,7 @@ import numpy as np
 from fastapi import APIRouter, Response
 from pydantic import Field
 
-from payloads.focal_plane.mosaic import to_jpeg, upright
+from payloads.focal_plane.mosaic import orient_for_display, to_jpeg
 from payloads.focal_plane.stretch import choose_stretch
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.definitions.camera.models import Detector
@@ -75,8 +75,8 @@ def draw_preview(image: CachedImage, detector: Detector, *, is_sky: bool) -> byt
     factor = min(PREVIEW_SIDE_PX / max(height, width), 1.0)
     size = (max(round(width * factor), 1), max(round(height * factor), 1))
     reduced = np.asarray(cv2.resize(np.asarray(image.pixels), size, interpolation=cv2.INTER_AREA), np.float32)
-    reduced = np.ascontiguousarray(upright(reduced, detector))
-    return to_jpeg(choose_stretch([reduced], sky=is_sky).levels(reduced))
+    reduced = np.ascontiguousarray(orient_for_display(reduced, detector))
+    return to_jpeg(choose_stretch([reduced], is_sky_image=is_sky).levels(reduced))
 
 
 def detector_routes(pictures: Pictures) -> APIRouter:

@@ -121,7 +121,7 @@ class ImageMaker:
             cards=cards | {"BUNIT": unit.replace("e⁻", "electron"), "PICTURE": task.correction.value},
             amps={amp: {name: levels.get(name) for name in AMP_LEVELS} for amp, levels in frame.amps.items()},
             segments=segments,
-            stretch=choose_stretch([sample], sky=not info.image_type.is_calibration),
+            stretch=choose_stretch([sample], is_sky_image=not info.image_type.is_calibration),
             median=median,
             noise=1.4826 * float(np.median(np.abs(finite - median))) if finite.size else 0.0,
             took_s=round(time.perf_counter() - start, 4),

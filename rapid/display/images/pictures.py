@@ -16,7 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.astrometry.mirrored_tables import correct_positions
-from payloads.difference.sky_map import SkyMap
+from payloads.difference.detector_wcs import DetectorWcs
 from payloads.focal_plane.binned_images import FluxScale, read_binned, subtract_sky
 from payloads.focal_plane.mosaic import BINNING
 from rapid.base.runtime.lru_cache import LruCache
@@ -176,7 +176,7 @@ class Pictures:
         except (KeyError, NotFoundError, ValueError):
             return {}
 
-    def header_map(self, view: ExposureView, source: PictureSource) -> tuple[SkyMap | None, bool]:
+    def header_map(self, view: ExposureView, source: PictureSource) -> tuple[DetectorWcs | None, bool]:
         """Return a detector's WCS from its header or the pointing, and whether the rotation angle is known. This blocks."""
         wcs, metrics = self.sources.wcs(source), source.metrics
         if "solved_ra_deg" in metrics:
@@ -188,7 +188,7 @@ class Pictures:
         detector_wcs = header_map(self.camera, self.detector(source), view.info, wcs)
         return detector_wcs, wcs is not None or view.info.get("rotator_angle_deg") is not None
 
-    def find_best_wcs(self, view: ExposureView, source: PictureSource) -> tuple[SkyMap | None, bool]:
+    def find_best_wcs(self, view: ExposureView, source: PictureSource) -> tuple[DetectorWcs | None, bool]:
         """Return a detector's best WCS, from the catalogue match if possible, and whether the angle is known. This blocks."""
         detector_wcs, is_angle_known = self.header_map(view, source)
         if detector_wcs is not None and (source.is_matched or self.sources.wcs(source) is None):

@@ -28,7 +28,7 @@ class Pyramids:
         self._open: LruCache[str, Pyramid] = LruCache(MAX_OPEN_PYRAMIDS)
         self._lock = threading.Lock()
 
-    def of(self, key: str) -> Pyramid:
+    def from_shape(self, key: str) -> Pyramid:
         """Return the tile pyramid with a key of the products store, reading it unless it is cached."""
         if not is_safe_key(key) or not key.endswith(".zip"):
             raise NotFoundError("tile pyramid", key[:200])
@@ -65,6 +65,6 @@ class Pyramids:
     def _finer_levels(self, stored: PyramidInfo) -> list[Level]:
         levels, scale = list[Level](), BINNING
         while stored.levels and scale < stored.levels[0].scale:
-            levels.append(Level.of(scale, mosaic_shape(self._camera, binning=scale)))
+            levels.append(Level.from_shape(scale, mosaic_shape(self._camera, binning=scale)))
             scale *= 2
         return levels

@@ -8,7 +8,7 @@ import numpy as np
 from fastapi import APIRouter, Path, Query
 from starlette.responses import Response
 
-from payloads.focal_plane.mosaic import to_jpeg, upright
+from payloads.focal_plane.mosaic import orient_for_display, to_jpeg
 from payloads.focal_plane.pyramid import QUALITY, TILE_PX, PyramidInfo
 from payloads.focal_plane.stretch import Curve, Stretch
 from rapid.base.runtime.lazy_modules import lazy_module
@@ -189,7 +189,7 @@ def _draw_tile(
     cached_image: CachedImage, definition: Detector, scale: int, column: int, row: int, stretch: Stretch
 ) -> bytes:
     """Return one tile; only the pixels it shows are read."""
-    picture = upright(cached_image.pixels, definition)
+    picture = orient_for_display(cached_image.pixels, definition)
     span = TILE_PX * scale
     part = picture[row * span : (row + 1) * span, column * span : (column + 1) * span]
     if part.size == 0:

@@ -9,7 +9,12 @@ from pydantic import Field
 
 from payloads.astrometry.distortion import fit_distortion
 from payloads.astrometry.matching import Pointing, project, unproject
-from payloads.difference.sky_map import SkyMap, fit_sky_map, make_sky_map_from_pointing, make_sky_map_from_wcs
+from payloads.difference.detector_wcs import (
+    DetectorWcs,
+    fit_detector_wcs,
+    make_detector_wcs_from_header,
+    make_detector_wcs_from_pointing,
+)
 from rapid.definitions.camera.geometry import focal_plane_to_detector
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.exposure.models import RawWcs
@@ -40,27 +45,27 @@ class SkyPlane(FrozenModel):
     )
 
 
-def header_map(camera: Camera, detector: Detector, info: Mapping[str, Any], wcs: RawWcs | None) -> SkyMap | None:
+def header_map(camera: Camera, detector: Detector, info: Mapping[str, Any], wcs: RawWcs | None) -> DetectorWcs | None:
     """Return a detector's WCS from its raw's header, or else from the exposure's pointing; None if both are missing."""
     if wcs is not None:
-        return make_sky_map_from_wcs(camera, detector, wcs)
+        return make_detector_wcs_from_header(camera, detector, wcs)
     ra_deg, dec_deg = info.get("ra_deg"), info.get("dec_deg")
     if not isinstance(ra_deg, int | float) or not isinstance(dec_deg, int | float):
         return None
     pointing = Pointing(ra_deg, dec_deg, info.get("rotator_angle_deg") or 0.0, camera.parity)
-    return make_sky_map_from_pointing(camera, detector, pointing)
+    return make_detector_wcs_from_pointing(camera, detector, pointing)
 
 
-def fit_to_stars(header_wcs: SkyMap, stars: Mapping[str, Any]) -> SkyMap:
+def fit_to_stars(header_wcs: DetectorWcs, stars: Mapping[str, Any]) -> DetectorWcs:
     """Recover the WCS from the pixel and sky positions in a star table. With too few stars, return the header's WCS."""
     centre = {"ra_deg": header_wcs.centre_ra_deg, "dec_deg": header_wcs.centre_dec_deg}
     try:
-        return fit_sky_map(header_wcs.camera, header_wcs.detector, **centre, stars=stars)
+        return fit_detector_wcs(header_wcs.camera, header_wcs.detector, **centre, stars=stars)
     except (PayloadError, ValueError):
         return header_wcs
 
 
-def aim_deg(detector_wcs: SkyMap) -> tuple[float, float]:
+def aim_deg(detector_wcs: DetectorWcs) -> tuple[float, float]:
     """Return the sky position of the camera's aim point, or of its boresight.
 
     To measure the offset of a star from this point, use the same WCS for both, so that a pointing error cancels.
@@ -76,7 +81,7 @@ def aim_deg(detector_wcs: SkyMap) -> tuple[float, float]:
     return float(ra[0]), float(dec[0])
 
 
-def sky_plane(exact_wcs: SkyMap) -> SkyPlane:
+def sky_plane(exact_wcs: DetectorWcs) -> SkyPlane:
     """Return the tangent-plane approximation that best fits a detector's WCS."""
     detector = exact_wcs.detector
     x0, y0 = (detector.width - 1) / 2, (detector.height - 1) / 2

@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.focal_plane.mosaic import upright
+from payloads.focal_plane.mosaic import orient_for_display
 from rapid.definitions.camera.geometry import detector_to_focal_plane
 from rapid.definitions.camera.models import Detector
 
@@ -80,5 +80,5 @@ def cut_stamp(image: NDArray[np.float32], detector: Detector, x: float, y: float
     patch = np.nan_to_num(patch - (np.median(finite) if finite.size else 0.0), posinf=0.0, neginf=0.0)
     core = slice(side // 4, side - side // 4)  # find the peak here, so that a brighter star near the edge is ignored
     levels = np.clip(patch / max(patch[core, core].max(initial=0.0), 1e-9), 0.0, 1.0)
-    pixels: list[list[int]] = np.rint(255 * upright(levels, detector)).astype(int).tolist()
+    pixels: list[list[int]] = np.rint(255 * orient_for_display(levels, detector)).astype(int).tolist()
     return pixels

@@ -9,7 +9,7 @@ from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureS
 from tests.integration.rapid.display.stage import BEGIN, DAY_OBS, Stage
 from tests.support.records import make_result
 
-NOLL = list(range(4, 23))
+NOLL_INDICES = list(range(4, 23))
 BEST_MM = 0.02
 
 
@@ -70,8 +70,8 @@ def write_sweep_point(stage: Stage, seq_num: int, z_mm: float, *, has_fit: bool)
 
 def write_wavefront(stage: Stage, seq_num: int) -> None:
     """Write the wavefront of an exposure, with four corners."""
-    zernikes = [0.1 - 0.01 * k for k in range(len(NOLL))]
-    errors = [0.01] * len(NOLL)
+    zernikes = [0.1 - 0.01 * k for k in range(len(NOLL_INDICES))]
+    errors = [0.01] * len(NOLL_INDICES)
     sites = [
         {
             "name": name,
@@ -89,7 +89,7 @@ def write_wavefront(stage: Stage, seq_num: int) -> None:
     report = {
         "optics": "LSSTCam",
         "band": "r",
-        "noll": NOLL,
+        "noll": NOLL_INDICES,
         "sites": sites,
         "field": {"coefficients_um": [zernikes], "errors_um": [errors]},
         "n_pairs": 12,
@@ -100,7 +100,7 @@ def write_wavefront(stage: Stage, seq_num: int) -> None:
     metrics = {"wavefront_n_pairs": 12, "wavefront_n_pairs_possible": 12, "wavefront_n_sites": 4}
     metrics |= {"wavefront_focus_offset_um": 5.25, "wavefront_focus_offset_error_um": 0.5}
     metrics |= {"wavefront_field_fwhm_arcsec": 0.11}
-    for j, value in zip(NOLL, zernikes, strict=True):
+    for j, value in zip(NOLL_INDICES, zernikes, strict=True):
         metrics |= {f"wavefront_z{j}_um": value, f"wavefront_z{j}_error_um": 0.01}
     put(stage, seq_num, pipeline="wavefront", metrics=metrics, products={"wavefront": key})
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from lsst.daf.butler import Butler
 
-from payloads.focus.joint_documents import REPORT, JointReport
+from payloads.focus.joint_documents import REPORT_PRODUCT, JointReport
 from rapid.definitions.camera.store import load_camera
 from rapid.publish.active_optics import ActiveOptics
 from rapid.publish.messages import OutboxMessage
@@ -40,7 +40,7 @@ class AosRepository:
     def summary_with(self, report: JointReport, seq_num: int, **changes) -> ExposureSummary:
         key = f"wavefronts/{seq_num}.json"
         self.products.put(key, report.model_dump_json().encode())
-        fields = {"pipeline": "wavefront", "products": {REPORT: key}, "gathered_at": datetime.now(UTC)}
+        fields = {"pipeline": "wavefront", "products": {REPORT_PRODUCT: key}, "gathered_at": datetime.now(UTC)}
         return make_summary(seq_num, **fields | changes)
 
     def send(self, summary: ExposureSummary) -> None:

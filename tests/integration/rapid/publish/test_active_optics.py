@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 from lsst.daf.butler import Butler
 
-from payloads.focus.joint_documents import NOLL, PARTNER, JointReport, SiteWavefront
+from payloads.focus.joint_documents import NOLL_INDICES, PARTNER_METRIC, JointReport, SiteWavefront
 from rapid.publish.delivery import Delivery
 from rapid.publish.messages import DeferredError
 from tests.integration.rapid.publish.aos_repository import CHAIN, AosRepository
@@ -22,7 +22,7 @@ def make_report(z4_um: float = 0.5, sites: dict[str, tuple[float, float]] = CORN
     """Return a wavefront whose Z5 is a tenth of the site's index."""
     fixed = {
         "n_pairs": 2,
-        "errors_um": [0.01] * len(NOLL),
+        "errors_um": [0.01] * len(NOLL_INDICES),
         "chi2_per_dof": 1.0,
         "blur_arcsec": 0.8,
         "aberration_fwhm_arcsec": 0.4,
@@ -48,7 +48,7 @@ def read_um(
         values = {}
         for ref in butler.query_datasets("zernikes", where=f"visit in ({visit})", explain=False):
             table = butler.get("zernikes", dataId=ref.dataId)
-            assert table.meta["noll_indices"] == list(NOLL)
+            assert table.meta["noll_indices"] == list(NOLL_INDICES)
             average = table[table["label"] == "average"][0]
             values[ref.dataId["detector"]] = [average[name].to_value("um") for name in table.meta[columns]]
             assert not butler.exists("donutStampsIntra", data_id=ref.dataId)
@@ -82,6 +82,10 @@ def test_tables_wait_for_their_visit_and_only_the_normal_processing_replaces_the
 
 def test_the_tables_of_a_pair_belong_to_its_extra_focal_exposure(repository):
     repository.define_visit(VISIT)
-    intra = {"image_type": "cwfs", "info": {"image_type": "cwfs", "reason": "intra"}, "metrics": {PARTNER: VISIT}}
+    intra = {
+        "image_type": "cwfs",
+        "info": {"image_type": "cwfs", "reason": "intra"},
+        "metrics": {PARTNER_METRIC: VISIT},
+    }
     repository.send(repository.summary_with(make_report(sites={"R22_S11": (0.0, 0.0)}), 8, **intra))
     assert list(read_um(repository)) == [94]

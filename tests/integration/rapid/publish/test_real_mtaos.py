@@ -18,7 +18,7 @@ import numpy as np
 import pytest
 
 from payloads.focus.joint import fit_sites
-from payloads.focus.joint_documents import STAMPS, JointReport
+from payloads.focus.joint_documents import STAMPS_PRODUCT, JointReport
 from payloads.focus.stamps import from_fits
 from payloads.focus.wavefront_payload import Wavefront, WavefrontConfig
 from rapid.definitions.camera.store import load_camera
@@ -70,7 +70,7 @@ def measure(telescope: batoid.Optic, rotator_deg: float, rng: np.random.Generato
     for frame in corner_frames(telescope, rng, rotator_deg=rotator_deg):
         Wavefront(WavefrontConfig()).run(frame)
         raft = frame.detector.raft
-        files[raft] = (*files.get(raft, ()), from_fits(frame.files[STAMPS].data))
+        files[raft] = (*files.get(raft, ()), from_fits(frame.files[STAMPS_PRODUCT].data))
     return fit_sites(files)[0]
 
 

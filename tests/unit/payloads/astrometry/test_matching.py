@@ -8,8 +8,8 @@ from astropy.wcs import WCS
 from payloads.astrometry.catalogue import CatalogueStars, separation_deg
 from payloads.astrometry.matching import (
     Pointing,
+    list_candidate_orientations,
     match_points,
-    orientations,
     pixels_to_field_angle,
     project,
     solve,
@@ -104,11 +104,11 @@ def test_stars_are_matched_and_the_pointing_error_is_recovered(detector, offset,
     x, y, lookup, truth = make_sky(det, pointing, offset=offset, roll_deg=roll)
     solution = solve(CAMERA, det, pointing, x, y, lookup, radius_arcsec=reach)
     assert solution is not None
-    assert solution.turned == ""
+    assert solution.orientation_change == ""
     found = project(solution.ra_deg[:80], solution.dec_deg[:80], centre_ra_deg=60, centre_dec_deg=-30)
     assert np.abs(found - truth).max() < 0.06
     assert solution.match.rms_arcsec == pytest.approx(0.05, rel=0.25)
-    assert len(solution.match.first) >= 75
+    assert len(solution.match.point_indices) >= 75
     assert solution.match.rotation_deg == pytest.approx(-roll, abs=0.01)
     assert solution.match.scale == pytest.approx(1.0, abs=2e-4)
     middle = pixels_to_field_angle(CAMERA, det, (det.width - 1) / 2, (det.height - 1) / 2)
@@ -123,15 +123,15 @@ def test_a_header_with_another_meaning_of_its_angle_is_still_solved(angle, parit
     x, y, lookup, _ = make_sky(det, Pointing(60.0, -30.0, angle, parity), offset=(5.0, 5.0))
     solution = solve(CAMERA, det, Pointing(60.0, -30.0, 17.0, 1), x, y, lookup)
     assert solution is not None
-    assert solution.turned
+    assert solution.orientation_change
     assert (solution.pointing.angle_deg % 360, solution.pointing.parity) == (angle % 360, parity)
 
 
 def test_the_headers_orientation_comes_first_and_none_comes_twice():
-    found = [(p.angle_deg % 360, p.parity) for p, _ in orientations(Pointing(1, 2, 17.0, 1))]
+    found = [(p.angle_deg % 360, p.parity) for p, _ in list_candidate_orientations(Pointing(1, 2, 17.0, 1))]
     assert found[0] == (17.0, 1)
     assert len(found) == len(set(found)) == 16
-    assert len(orientations(Pointing(1, 2, 90.0, 1))) == 8
+    assert len(list_candidate_orientations(Pointing(1, 2, 90.0, 1))) == 8
 
 
 @pytest.mark.parametrize("seed", range(8))

@@ -16,7 +16,7 @@ from astropy.io import fits
 from astropy.wcs import WCS
 
 from payloads.astrometry.catalogue import ReferenceCatalogue, write_catalogue
-from payloads.difference.sky_map import fit_sky_map, make_sky_map_from_wcs
+from payloads.difference.detector_wcs import fit_detector_wcs, make_detector_wcs_from_header
 from rapid.cli.camera_new import infer_camera
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.definitions.sky_folder import GAIA_FOLDER, SKY_FOLDER_VARIABLE
@@ -143,11 +143,13 @@ def test_stars_and_sky_maps_follow_the_distortion_of_the_header(tmp_path, cards)
     telescope.take(header, **header)
     frame, (x, y) = telescope.frame, np.array([[0.0, 699.0, 20.0, 350.0], [0.0, 499.0, 480.0, 250.0]])
     assert telescope.error_arcsec() < 0.1
-    of_stars = fit_sky_map(frame.camera, frame.detector, ra_deg=RA_DEG, dec_deg=DEC_DEG, stars=frame.tables["stars"])
-    for sky_map in (make_sky_map_from_wcs(frame.camera, frame.detector, frame.info.wcs), of_stars):
-        ours = SkyCoord(*sky_map.to_sky(x, y), unit="deg")
+    of_stars = fit_detector_wcs(
+        frame.camera, frame.detector, ra_deg=RA_DEG, dec_deg=DEC_DEG, stars=frame.tables["stars"]
+    )
+    for detector_wcs in (make_detector_wcs_from_header(frame.camera, frame.detector, frame.info.wcs), of_stars):
+        ours = SkyCoord(*detector_wcs.to_sky(x, y), unit="deg")
         assert ours.separation(telescope.wcs.pixel_to_world(x, y)).arcsec.max() < 0.1
-        np.testing.assert_allclose(sky_map.to_px(ours.ra.deg, ours.dec.deg), (x, y), atol=0.01)
+        np.testing.assert_allclose(detector_wcs.to_px(ours.ra.deg, ours.dec.deg), (x, y), atol=0.01)
 
 
 @pytest.mark.skipif(

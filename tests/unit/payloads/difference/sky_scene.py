@@ -5,10 +5,10 @@ from dataclasses import dataclass, field
 import numpy as np
 
 from payloads.astrometry.matching import Pointing, pixels_to_field_angle, project, unproject
-from payloads.difference.align import Contribution, align, star_rows
+from payloads.difference.align import InputImage, align, extract_psf_stars
 from payloads.difference.build import build_templates
 from payloads.difference.payload import DifferenceConfig, SubtractTemplate
-from payloads.difference.sky_map import fit_sky_map
+from payloads.difference.detector_wcs import fit_detector_wcs
 from payloads.difference.store import make_store
 from payloads.mask import BAD, CR, INTRP, SAT
 from payloads.plugin import Frame
@@ -160,17 +160,19 @@ def take(sky: Sky, exposure: Exposure, *, quality: bool = True) -> Frame:
     return frame
 
 
-def make_contribution(frame: Frame) -> Contribution:
+def make_contribution(frame: Frame) -> InputImage:
     """Return a frame's contribution to a template."""
     info, loss = frame.info, frame.metrics["aperture_loss_mag"]
     stars = frame.tables["stars"]
-    return Contribution(
+    return InputImage(
         exposure_id=info.exposure_id,
         camera=frame.camera,
         detector=frame.detector,
         exposure_time_s=info.exposure_time_s,
-        sky_map=fit_sky_map(frame.camera, frame.detector, ra_deg=info.ra_deg, dec_deg=info.dec_deg, stars=stars),
-        stars=star_rows(stars, aperture_loss_mag=loss),
+        detector_wcs=fit_detector_wcs(
+            frame.camera, frame.detector, ra_deg=info.ra_deg, dec_deg=info.dec_deg, stars=stars
+        ),
+        stars=extract_psf_stars(stars, aperture_loss_mag=loss),
         fwhm_arcsec=frame.metrics["psf_fwhm_arcsec"],
         load=lambda: (frame.image, frame.variance, frame.mask),
     )

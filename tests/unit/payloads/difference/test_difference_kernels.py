@@ -4,7 +4,17 @@ import numpy as np
 import pytest
 from scipy import ndimage, signal
 
-from payloads.difference.kernels import BAD, GOOD, LANCZOS, NOTHING, SATURATED, bin_planes, combine, fill_holes, warp
+from payloads.difference.kernels import (
+    BAD,
+    GOOD,
+    LANCZOS,
+    NO_DATA,
+    SATURATED,
+    bin_planes,
+    combine,
+    fill_bad_pixels,
+    warp,
+)
 from payloads.difference.match import convolve, decompose, gaussian, smooth
 
 pytestmark = pytest.mark.timeout(900)
@@ -25,7 +35,7 @@ def warp_affine(image, shape, matrix, offset, *, quality=None, variance=None, ou
     y, x = np.mgrid[:rows, :columns].astype(np.float64) * step
     node_x, node_y = matrix[0, 0] * x + matrix[0, 1] * y + offset[0], matrix[1, 0] * x + matrix[1, 1] * y + offset[1]
     out, out_variance = np.zeros(shape, np.float32), np.zeros(shape, np.float32)
-    out_quality = np.full(shape, NOTHING, np.uint8) if out_quality is None else out_quality
+    out_quality = np.full(shape, NO_DATA, np.uint8) if out_quality is None else out_quality
     quality = np.zeros(image.shape, np.uint8) if quality is None else quality
     variance = np.ones(image.shape, np.float32) if variance is None else variance
     warp(image, variance, 1, quality, node_x, node_y, step, LANCZOS, out, out_variance, out_quality)
@@ -69,8 +79,8 @@ def test_a_warp_agrees_with_scipys_spline_away_from_edges() -> None:
 
 def test_a_warp_keeps_existing_pixels_and_propagates_bad_ones() -> None:
     image, quality = np.ones((40, 40), np.float32), np.zeros((40, 40), np.uint8)
-    quality[10, 10], quality[20, 20], quality[30, 30] = BAD, SATURATED, NOTHING
-    initial_quality = np.full((40, 40), NOTHING, np.uint8)
+    quality[10, 10], quality[20, 20], quality[30, 30] = BAD, SATURATED, NO_DATA
+    initial_quality = np.full((40, 40), NO_DATA, np.uint8)
     initial_quality[:, :5] = GOOD
     out, _, out_quality = warp_affine(
         image, (40, 40), np.eye(2), np.zeros(2), quality=quality, out_quality=initial_quality
@@ -78,15 +88,15 @@ def test_a_warp_keeps_existing_pixels_and_propagates_bad_ones() -> None:
     assert (out[:, :5] == 0).all()
     assert (out_quality[9:11, 9:11] == BAD).all()
     assert (out_quality[19:21, 19:21] == SATURATED).all()
-    assert (out_quality[29:31, 29:31] == NOTHING).all()
-    assert (out_quality[:2, 5:] == NOTHING).all()
+    assert (out_quality[29:31, 29:31] == NO_DATA).all()
+    assert (out_quality[:2, 5:] == NO_DATA).all()
     assert out_quality[15, 15] == GOOD
     assert out[15, 15] == pytest.approx(1.0, abs=1e-6)
 
 
 def test_nan_nodes_give_no_data() -> None:
     out, _, quality = warp_affine(np.ones((40, 40), np.float32), (30, 30), np.eye(2), np.array([np.nan, 0.0]))
-    assert (quality == NOTHING).all()
+    assert (quality == NO_DATA).all()
     assert (out == 0).all()
 
 
@@ -104,7 +114,7 @@ def test_blocks_are_summed_and_bad_pixels_replaced_by_the_block_mean() -> None:
             good = (mask[block] == 0) & np.isfinite(image[block])
             n = np.count_nonzero(good)
             full = bool((mask[block] & 2).any())
-            assert quality[row, column] == (SATURATED if full else NOTHING if n == 0 else BAD if n < 4 else GOOD)
+            assert quality[row, column] == (SATURATED if full else NO_DATA if n == 0 else BAD if n < 4 else GOOD)
             assert sums[row, column] == pytest.approx(4 * image[block][good].mean() if n else 0.0, rel=1e-5)
             assert variances[row, column] == pytest.approx(
                 16 * variance[block][good].sum() / n**2 if n else 0.0, rel=1e-5
@@ -115,10 +125,10 @@ def test_holes_get_the_mean_of_their_neighbours() -> None:
     image, quality = np.arange(25, dtype=np.float32).reshape(5, 5), np.zeros((5, 5), np.uint8)
     quality[2, 2] = BAD
     image[2, 2] = 1e6
-    fill_holes(image, quality, 2)
+    fill_bad_pixels(image, quality, 2)
     assert image[2, 2] == pytest.approx(12.0)
-    nothing = np.full((5, 5), NOTHING, np.uint8)
-    fill_holes(image, nothing, 2)
+    nothing = np.full((5, 5), NO_DATA, np.uint8)
+    fill_bad_pixels(image, nothing, 2)
     assert (image == 0).all()
 
 
@@ -162,8 +172,8 @@ def test_the_fainter_of_two_images_is_used_where_they_differ() -> None:
 
 
 def test_pixels_with_too_few_images_have_no_data() -> None:
-    quality = [[GOOD, NOTHING, SATURATED, BAD], [GOOD, GOOD, SATURATED, BAD], [NOTHING, NOTHING, SATURATED, GOOD]]
+    quality = [[GOOD, NO_DATA, SATURATED, BAD], [GOOD, GOOD, SATURATED, BAD], [NO_DATA, NO_DATA, SATURATED, GOOD]]
     out, _, out_quality, counts = combine_all([[1, 1, 1, 1], [1, 1, 1, 1], [9, 9, 9, 7]], quality=quality, min_count=2)
-    assert out_quality.tolist() == [GOOD, NOTHING, SATURATED, GOOD]
+    assert out_quality.tolist() == [GOOD, NO_DATA, SATURATED, GOOD]
     assert out.tolist() == [1, 0, 0, 7]
     assert counts.tolist() == [2, 0, 0, 1]

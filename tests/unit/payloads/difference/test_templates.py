@@ -12,15 +12,15 @@ from payloads.astrometry.catalogue import separation_deg
 from payloads.difference.align import align
 from payloads.difference.build import build_templates
 from payloads.difference.payload import DifferenceConfig, SubtractTemplate
-from payloads.difference.sky_map import find_overlapping_tiles, fit_sky_map, make_sky_map_from_pointing
+from payloads.difference.detector_wcs import find_overlapping_tiles, fit_detector_wcs, make_detector_wcs_from_pointing
 from payloads.difference.store import TemplateStore, make_store
 from payloads.difference.tiles import (
     N_ZONES,
     TILE_DEG,
     Tile,
     count_zone_tiles,
+    find_tile,
     make_tile_geometry,
-    tile_of,
     tiles_around,
 )
 from rapid.definitions.camera.store import load_camera
@@ -60,7 +60,7 @@ def test_every_position_lies_well_inside_the_image_of_its_tile() -> None:
     positions = [(float(rng.uniform(0, 360)), float(np.degrees(np.arcsin(rng.uniform(-1, 1))))) for _ in range(500)]
     positions += [(0.0, 90.0), (359.99, -90.0), (0.0, 0.0), (-0.001, 0.25), (12.0, 89.9), (200.0, -89.76)]
     for ra, dec in positions:
-        tile = tile_of(ra, dec)
+        tile = find_tile(ra, dec)
         geometry = make_tile_geometry(tile, 0.4)
         x, y = geometry.to_px(ra, dec)
         assert 7 <= x[0] <= geometry.width - 8, (ra, dec)
@@ -93,31 +93,34 @@ def test_pixel_to_sky_conversion_round_trips(name) -> None:
     rng = np.random.default_rng(2)
     for detector in camera.detectors[:: max(1, len(camera.detectors) // 5)]:
         pointing = make_boresight(Exposure(1, angle_deg=33.0))
-        sky_map = make_sky_map_from_pointing(camera, detector, pointing)
+        detector_wcs = make_detector_wcs_from_pointing(camera, detector, pointing)
         x, y = rng.uniform(0, detector.width, 20), rng.uniform(0, detector.height, 20)
-        ra, dec = sky_map.to_sky(x, y)
-        np.testing.assert_allclose(sky_map.to_px(ra, dec), (x, y), atol=1e-6)
+        ra, dec = detector_wcs.to_sky(x, y)
+        np.testing.assert_allclose(detector_wcs.to_px(ra, dec), (x, y), atol=1e-6)
         centre = {"ra_deg": pointing.ra_deg, "dec_deg": pointing.dec_deg}
         table = {"x": x.tolist(), "y": y.tolist(), "ra_deg": ra.tolist(), "dec_deg": dec.tolist()}
-        fitted = fit_sky_map(camera, detector, **centre, stars=table)
+        fitted = fit_detector_wcs(camera, detector, **centre, stars=table)
         corner = fitted.to_sky([0.0, detector.width], [0.0, detector.height])
-        assert separation_deg(*(c[0] for c in corner), *(c[:1] for c in sky_map.to_sky([0.0], [0.0])))[0] * 3600 < 1e-3
+        assert (
+            separation_deg(*(c[0] for c in corner), *(c[:1] for c in detector_wcs.to_sky([0.0], [0.0])))[0] * 3600
+            < 1e-3
+        )
 
 
 def test_stars_that_do_not_constrain_the_sky_map_are_refused() -> None:
     boresight = {"ra_deg": 10.0, "dec_deg": -20.0}
     with pytest.raises(PayloadError, match="no pointing"):
-        fit_sky_map(CAMERA, DETECTOR, ra_deg=None, dec_deg=1.0, stars={})
+        fit_detector_wcs(CAMERA, DETECTOR, ra_deg=None, dec_deg=1.0, stars={})
     with pytest.raises(PayloadError, match="only 0 stars"):
-        fit_sky_map(CAMERA, DETECTOR, **boresight, stars=None)
+        fit_detector_wcs(CAMERA, DETECTOR, **boresight, stars=None)
     line = {"x": [1.0, 2.0, 3.0, 4.0], "y": [1.0, 2.0, 3.0, 4.0], "ra_deg": [10.0] * 4, "dec_deg": [-20.0] * 4}
     with pytest.raises(PayloadError, match="on a line"):
-        fit_sky_map(CAMERA, DETECTOR, **boresight, stars=line)
+        fit_detector_wcs(CAMERA, DETECTOR, **boresight, stars=line)
     rng = np.random.default_rng(3)
     noise = {"x": rng.uniform(0, 900, 9).tolist(), "y": rng.uniform(0, 900, 9).tolist()}
     noise |= {"ra_deg": (10 + rng.normal(0, 0.01, 9)).tolist(), "dec_deg": (-20 + rng.normal(0, 0.01, 9)).tolist()}
     with pytest.raises(PayloadError, match="differ by"):
-        fit_sky_map(CAMERA, DETECTOR, **boresight, stars=noise)
+        fit_detector_wcs(CAMERA, DETECTOR, **boresight, stars=noise)
 
 
 def test_a_ring_of_tiles_covers_a_detector_at_any_rotation() -> None:
@@ -126,9 +129,9 @@ def test_a_ring_of_tiles_covers_a_detector_at_any_rotation() -> None:
         for away in (1.02, 1.28):
             dec = CENTRE[1] + away * np.cos(np.radians(angle))
             ra = CENTRE[0] + away * np.sin(np.radians(angle)) / np.cos(np.radians(dec))
-            assert tile_of(ra, dec) in ring
-    assert tile_of(*CENTRE) not in ring
-    assert tiles_around(*CENTRE, 0.0, 0.5)[0] == tile_of(*CENTRE)
+            assert find_tile(ra, dec) in ring
+    assert find_tile(*CENTRE) not in ring
+    assert tiles_around(*CENTRE, 0.0, 0.5)[0] == find_tile(*CENTRE)
 
 
 def test_the_same_exposures_give_identical_bytes_and_no_new_version(folder, frames, tmp_path) -> None:
@@ -168,7 +171,7 @@ def test_an_image_with_a_wrong_pointing_is_rejected(frames) -> None:
 
 def test_templates_of_a_mirrored_sky_are_not_used(frames, tmp_path) -> None:
     # The camera that the products belong to has the other parity than the one with which they were put on the sky.
-    contributions = [replace(make_contribution(frame), source="LATISS/20261120/000001") for frame in frames]
+    contributions = [replace(make_contribution(frame), product_key="LATISS/20261120/000001") for frame in frames]
     store = make_store(tmp_path / "store", scale_arcsec=0.4)
     assert any(report.is_new for report in build_templates(align(contributions)[0], store, band="r"))
     assert all(record.is_mirrored for record in store.records())
@@ -195,7 +198,7 @@ def test_a_damaged_template_is_reported_and_does_not_stop_the_quick_look(frames,
     for record in TemplateStore(tmp_path / "store").records():
         record.path.write_bytes(record.path.read_bytes()[:9000])
     with pytest.raises(StoreError, match="cannot be read"):
-        TemplateStore(tmp_path / "store").get(tile_of(*CENTRE), "r")
+        TemplateStore(tmp_path / "store").get(find_tile(*CENTRE), "r")
     frame = frames[0]
     SubtractTemplate(DifferenceConfig(templates=tmp_path / "store")).run(frame)
     assert "cannot be read" in frame.metrics["difference_note"]
@@ -222,7 +225,7 @@ def test_announced_templates_are_preloaded_and_then_released(folder, frames, rea
     pointing = make_boresight(Exposure(1))
     sky, bands = (pointing.ra_deg, pointing.dec_deg), frozenset({"r", "z"})
     payload.preload(sky, bands, camera=CAMERA, detector=DETECTOR, angle_deg=pointing.angle_deg)
-    below = find_overlapping_tiles(make_sky_map_from_pointing(CAMERA, DETECTOR, pointing))
+    below = find_overlapping_tiles(make_detector_wcs_from_pointing(CAMERA, DETECTOR, pointing))
     n_read = len(reads)
     assert n_read >= len(below) >= 2
     payload.run(frames[1])
@@ -251,15 +254,15 @@ def test_memory_for_templates_is_bounded(folder, frames, reads) -> None:
     payload.preload(CENTRE, frozenset({"r"}))
     store = payload.open_store()
     assert len(reads) == 1  # 26 MB each: there is room for no second
-    assert len(store.held) == 1
+    assert len(store.cached_keys) == 1
     payload.run(frames[2])
     assert frames[2].metrics["template_n_tiles"] >= 2
-    assert len(store.held) == 1
+    assert len(store.cached_keys) == 1
 
 
 def test_a_newer_version_is_read_and_a_removed_one_is_evicted(frames, tmp_path, reads) -> None:
     build(tmp_path / "store", frames[:2], min_exposures=1)
-    store, tile = TemplateStore(tmp_path / "store"), tile_of(*CENTRE)
+    store, tile = TemplateStore(tmp_path / "store"), find_tile(*CENTRE)
     assert store.get(tile, "r").version == store.get(tile, "r").version == 1
     assert len(reads) == 1
     build(tmp_path / "store", frames, min_exposures=1)

@@ -4,7 +4,7 @@ import cv2
 import numpy as np
 import pytest
 
-from payloads.focal_plane.mosaic import draw_mosaic, halve, make_mosaic, native_scale, to_jpeg
+from payloads.focal_plane.mosaic import downsample_by_two, draw_mosaic, make_mosaic, native_scale, to_jpeg
 from payloads.focal_plane.stretch import BACKGROUND, Curve, Stretch, choose_stretch
 from rapid.definitions.camera.geometry import detector_to_focal_plane, extent_mm
 from rapid.definitions.camera.store import load_camera
@@ -76,15 +76,15 @@ def test_stretch_keeps_missing_detectors_dark_and_never_saturates_on_one_star():
     mosaic = rng.normal(900, 30, (400, 400)).astype(np.float32)
     mosaic[:, :100] = np.nan
     mosaic[200, 200] = 1e6
-    levels = choose_stretch([mosaic], sky=True).levels(mosaic)
+    levels = choose_stretch([mosaic], is_sky_image=True).levels(mosaic)
     assert (levels[:, :100] == BACKGROUND).all()
     assert 40 < np.median(levels[:, 150:]) < 160
     ramp = np.linspace(0, 1, 10_000, dtype=np.float32).reshape(100, 100)
-    flat = choose_stretch([ramp], sky=False).levels(ramp)
+    flat = choose_stretch([ramp], is_sky_image=False).levels(ramp)
     assert flat.min() < 40
     assert flat.max() > 240
     nothing = np.full((5, 5), np.nan, np.float32)
-    assert (choose_stretch([nothing], sky=True).levels(nothing) == BACKGROUND).all()
+    assert (choose_stretch([nothing], is_sky_image=True).levels(nothing) == BACKGROUND).all()
 
 
 def test_the_jpeg_can_be_read_back():
@@ -97,7 +97,7 @@ def test_the_jpeg_can_be_read_back():
 def test_halving_keeps_an_odd_edge(shape, half):
     levels = np.full(shape, 90, np.uint8)
     levels[-1, -1] = 200
-    halved = halve(levels)
+    halved = downsample_by_two(levels)
     assert halved.shape == half
     assert halved[-1, -1] > 90
 

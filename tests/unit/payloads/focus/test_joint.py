@@ -13,11 +13,11 @@ from payloads.focus.joint import fit_sites, interleave, pair_donuts
 from payloads.focus.joint_documents import JointInput, JointReport, SiteInput
 from payloads.focus.optics import intrinsic_zernikes_m, z4_um_per_mm
 from payloads.focus.stamps import DonutFile, FittedDonut, from_fits, to_fits
-from payloads.focus.wavefront import NOLL, DonutStamp, bin_stamp, fit_wavefront
+from payloads.focus.wavefront import NOLL_INDICES, DonutStamp, bin_stamp, fit_wavefront
 from rapid.base.runtime.line_process import request_once
 from tests.unit.payloads.focus.test_wavefront import N_FULL, render, rss_nm, simulate
 
-ZERO = np.zeros(len(NOLL))
+ZERO = np.zeros(len(NOLL_INDICES))
 
 
 def make_donut(stamp: DonutStamp, x: float = 100.0, y: float = 100.0, fwhm: float = 0.9) -> FittedDonut:
@@ -38,7 +38,7 @@ def make_donut_file(*donuts: FittedDonut, name: str = "R00", band: str = "r") ->
 @pytest.mark.slow("fits of whole fields of donuts, with known truth")
 def test_corners_give_their_wavefronts_with_errors_and_the_fields_mean_and_tilt():
     rng = np.random.default_rng(11)
-    mean, tilt_x = rng.normal(0, 0.12e-6, len(NOLL)), rng.normal(0, 0.04e-6, len(NOLL))
+    mean, tilt_x = rng.normal(0, 0.12e-6, len(NOLL_INDICES)), rng.normal(0, 0.04e-6, len(NOLL_INDICES))
     files = {}
     for name, (u, v) in {"R00": (-1, -1), "R04": (-1, 1), "R40": (1, -1), "R44": (1, 1)}.items():
         truth = mean + u * tilt_x
@@ -67,7 +67,7 @@ def test_corners_give_their_wavefronts_with_errors_and_the_fields_mean_and_tilt(
 @pytest.mark.slow("fits of whole fields of donuts, with known truth")
 def test_several_pairs_are_better_than_one_and_one_is_better_than_a_donut_alone():
     rng = np.random.default_rng(2)
-    truth = rng.normal(0, 0.15e-6, len(NOLL))
+    truth = rng.normal(0, 0.15e-6, len(NOLL_INDICES))
     sides = {}
     for sign in (1, -1):
         stamps = [simulate(truth, rng, defocus_mm=1.5 * sign, fwhm=0.9) for _ in range(3)]

@@ -8,7 +8,7 @@ import pytest
 
 from payloads.focus.defocus import defocus_from_diameter_um
 from payloads.focus.donut import measure_donuts
-from payloads.focus.wavefront import NOLL, DonutStamp, bin_stamp, fit_wavefront
+from payloads.focus.wavefront import NOLL_INDICES, DonutStamp, bin_stamp, fit_wavefront
 from payloads.quality.mode import Mode, choose_mode, commanded_defocus_um
 from rapid.definitions.exposure.models import ImageType
 from replay.simulated.render import donut_template
@@ -42,7 +42,7 @@ def test_the_fit_finds_every_zernike_term_of_a_traced_telescope():
         0.07,
     ]
     thx, thy = np.deg2rad([0.9, -0.5])
-    telescope = with_mirror_figure(nominal_telescope(), dict(zip(NOLL, sizes, strict=True)))
+    telescope = with_mirror_figure(nominal_telescope(), dict(zip(NOLL_INDICES, sizes, strict=True)))
     truth_um = (wavefront_um(telescope, thx, thy) - wavefront_um(nominal_telescope(), thx, thy))[4:]
     stamps = [
         DonutStamp(bin_stamp(2e7 * trace_donut(telescope, thx, thy, defocus_mm=z), 2), 4000.0, 20e-6, 0.4, z, thx, thy)

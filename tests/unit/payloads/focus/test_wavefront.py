@@ -12,7 +12,7 @@ import pytest
 from payloads.focus import optics
 from payloads.focus.optics import donut_factory, fwhm_per_um, intrinsic_zernikes_m, zernikes_to_fwhm
 from payloads.focus.stamps import from_fits
-from payloads.focus.wavefront import NOLL, DonutStamp, bin_stamp, fit_wavefront
+from payloads.focus.wavefront import NOLL_INDICES, DonutStamp, bin_stamp, fit_wavefront
 from payloads.focus.wavefront_payload import Wavefront, WavefrontConfig, wavefront_metrics
 from rapid.definitions.camera.geometry import detector_to_focal_plane, focal_plane_to_field_angle
 from rapid.definitions.camera.store import load_camera
@@ -29,7 +29,7 @@ def render(zernikes_m, *, defocus_mm, thx, thy, fwhm, flux=2e6, camera_mm=0.0):
         "LSSTCam", band="r", defocus_mm=defocus_mm, camera_mm=camera_mm, thx_rad=thx, thy_rad=thy
     )
     model = danish.SingleDonutModel(
-        donut_factory("LSSTCam", pixel_m=10e-6), z_ref=reference, z_terms=NOLL, thx=thx, thy=thy, npix=N_FULL
+        donut_factory("LSSTCam", pixel_m=10e-6), z_ref=reference, z_terms=NOLL_INDICES, thx=thx, thy=thy, npix=N_FULL
     )
     return model.model(flux, 0.1, -0.2, fwhm, zernikes_m)
 
@@ -48,7 +48,7 @@ def rss_nm(fit, zernikes_m):
 def test_a_pair_is_better_than_its_donuts_alone_and_all_find_the_aberrations():
     """`test_joint` fits more pairs, with other truths."""
     rng = np.random.default_rng(1)
-    truth = rng.normal(0, 0.15e-6, len(NOLL))
+    truth = rng.normal(0, 0.15e-6, len(NOLL_INDICES))
     fwhm = rng.uniform(0.75, 1.1)
     stamps = [simulate(truth, rng, defocus_mm=sign * 1.5, fwhm=fwhm) for sign in (1, -1)]
     alone, pulls = [], []
@@ -94,7 +94,7 @@ def test_the_model_is_oriented_like_traced_rays():
     ok = ~rays.vignetted & ~rays.failed
     edges = np.arange(N_FULL + 1) - N_FULL / 2
     spots, _, _ = np.histogram2d((rays.y[ok] - chief.y[0]) * 1e5, (rays.x[ok] - chief.x[0]) * 1e5, bins=[edges, edges])
-    model = render(np.zeros(len(NOLL)), defocus_mm=1.5, thx=thx, thy=thy, fwhm=0.8)
+    model = render(np.zeros(len(NOLL_INDICES)), defocus_mm=1.5, thx=thx, thy=thy, fwhm=0.8)
 
     def likeness(image):
         coarse = bin_stamp(image, 6)
@@ -112,7 +112,7 @@ def test_the_payload_fits_a_donut_on_a_detector(name):
     # The camera is moved for one, the other half lies 1.5 mm beyond focus.
     focus_z_mm = 1.5 if name == "R22_S11" else None
     moved = {"defocus_mm": 0.0, "camera_mm": 1.5} if focus_z_mm else {"defocus_mm": 1.5}
-    truth = np.zeros(len(NOLL))
+    truth = np.zeros(len(NOLL_INDICES))
     truth[[1, 3, 7]] = 0.3e-6, -0.2e-6, 0.15e-6  # Z5, Z7, Z11
     x, y = 700, 600
     x_deg, y_deg = focal_plane_to_field_angle(camera, *detector_to_focal_plane(detector, x, y))
@@ -131,10 +131,10 @@ def test_the_payload_fits_a_donut_on_a_detector(name):
     assert (donut.stamp.camera_mm, donut.stamp.defocus_mm) == (moved.get("camera_mm", 0.0), moved["defocus_mm"])
     assert donut.zernikes_um[1] == frame.metrics["z5_um"]
     assert frame.metrics["wavefront_chi2_per_dof"] == pytest.approx(1.0, abs=0.1)
-    fitted_um = np.array([frame.metrics[f"z{j}_um"] for j in NOLL])
+    fitted_um = np.array([frame.metrics[f"z{j}_um"] for j in NOLL_INDICES])
     assert np.sqrt(((fitted_um - 1e6 * truth) ** 2).sum()) < 0.15
     assert frame.metrics["wavefront_blur_arcsec"] == pytest.approx(0.9, rel=0.1)
-    expected = zernikes_to_fwhm(NOLL, 1e6 * truth)
+    expected = zernikes_to_fwhm(NOLL_INDICES, 1e6 * truth)
     assert frame.metrics["wavefront_fwhm_arcsec"] == pytest.approx(expected, rel=0.25)
 
 
@@ -201,13 +201,13 @@ def test_binning_adds_up_and_leaves_an_odd_number():
 
 def test_the_mean_of_wavefronts_is_weighted_by_their_errors():
     rng = np.random.default_rng(2)
-    base = fit_like(np.zeros(len(NOLL)), 0.05)
-    other = fit_like(np.full(len(NOLL), 0.1), 0.05)
-    good = fit_like(np.full(len(NOLL), 0.1), 0.005)
+    base = fit_like(np.zeros(len(NOLL_INDICES)), 0.05)
+    other = fit_like(np.full(len(NOLL_INDICES), 0.1), 0.05)
+    good = fit_like(np.full(len(NOLL_INDICES), 0.1), 0.005)
     assert wavefront_metrics([base, other])["z7_um"] == pytest.approx(0.05)
     assert wavefront_metrics([base, other])["z7_error_um"] == pytest.approx(np.hypot(0.05, 0.012))
     assert wavefront_metrics([base, good])["z7_um"] == pytest.approx(0.1, abs=0.002)
-    assert wavefront_metrics([fit_like(rng.normal(size=len(NOLL)), 0.1)])["z4_error_um"] == pytest.approx(
+    assert wavefront_metrics([fit_like(rng.normal(size=len(NOLL_INDICES)), 0.1)])["z4_error_um"] == pytest.approx(
         np.hypot(0.1, 0.017)
     )
     assert wavefront_metrics([good] * 100)["z5_error_um"] > 0.05, "many donuts do not mend the model"
@@ -216,4 +216,4 @@ def test_the_mean_of_wavefronts_is_weighted_by_their_errors():
 def fit_like(zernikes_um, error_um):
     from payloads.focus.wavefront import WavefrontFit
 
-    return WavefrontFit(zernikes_um, np.full(len(NOLL), error_um), (0.8,), 1.0, 0.1, True)
+    return WavefrontFit(zernikes_um, np.full(len(NOLL_INDICES), error_um), (0.8,), 1.0, 0.1, True)

@@ -12,7 +12,7 @@ from payloads.focus.exposures import find_focus_side
 from payloads.focus.joint import JointReport
 from payloads.focus.optics import donut_factory, intrinsic_zernikes_m
 from payloads.focus.stamps import DonutFile, FittedDonut, to_fits
-from payloads.focus.wavefront import NOLL, DonutStamp, bin_stamp
+from payloads.focus.wavefront import NOLL_INDICES, DonutStamp, bin_stamp
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import PayloadRetryError
 from rapid.gather.wavefront import WavefrontStep, choose_partner, corner_sites, find_later_partners, pair_sites
@@ -22,7 +22,7 @@ from rapid.stores.results.store import open_results
 from tests.support.records import make_result, make_summary
 
 LSSTCAM = load_camera("LSSTCam")
-TRUTH_UM = np.zeros(len(NOLL))
+TRUTH_UM = np.zeros(len(NOLL_INDICES))
 TRUTH_UM[[0, 3, 7]] = 0.2, -0.15, 0.1  # Z4, Z7, Z11
 
 
@@ -34,7 +34,7 @@ def render_stamp(*, defocus_mm=0.0, camera_mm=0.0, seed=1) -> DonutStamp:
         "LSSTCam", band="r", defocus_mm=defocus_mm, camera_mm=camera_mm, thx_rad=angle, thy_rad=angle
     )
     model = danish.SingleDonutModel(
-        donut_factory("LSSTCam", pixel_m=10e-6), z_ref=reference, z_terms=NOLL, thx=angle, thy=angle, npix=183
+        donut_factory("LSSTCam", pixel_m=10e-6), z_ref=reference, z_terms=NOLL_INDICES, thx=angle, thy=angle, npix=183
     )
     light = model.model(3e6, 0.0, 0.0, 0.9, TRUTH_UM * 1e-6)
     noisy = light + np.random.default_rng(seed).normal(size=light.shape) * np.sqrt(np.maximum(light, 0) + 500.0)
@@ -50,7 +50,7 @@ class DonutStores:
 
     def add(self, seq_num: int, name: str, stamp: DonutStamp, **fields) -> None:
         detector = LSSTCAM.by_name[name]
-        donut = FittedDonut(stamp, 100.0, 100.0, 0.9, np.zeros(len(NOLL)))
+        donut = FittedDonut(stamp, 100.0, 100.0, 0.9, np.zeros(len(NOLL_INDICES)))
         key = f"LSSTCam/20261120/{seq_num:06d}/prompt/wavefront/{name}.wavefront_stamps.fits"
         self.products.put(key, to_fits(DonutFile("LSSTCam", "r", name, (donut,))), content_type="application/fits")
         self.results.put_result(

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from payloads.focal_plane.detectors import plot_pattern, plot_sheet, sketch
+from payloads.focal_plane.detectors import draw_text_map, plot_pattern, plot_sheet
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.patterns import parse_pattern
 
@@ -60,11 +60,11 @@ def test_the_sheet_shows_every_pattern_and_phase():
 def test_a_sketch_has_a_letter_for_each_science_detector():
     camera = load_camera("LSSTCam")
     chosen = parse_pattern("R22_S20 | R01_S00").detectors(camera)
-    text = sketch(camera, chosen)
+    text = draw_text_map(camera, chosen)
     assert text.count("#") == 2
     assert text.count(".") == 187
     lines = text.splitlines()
     assert len(lines) == 15 + 4
     assert lines[-1] == "       # . .  . . .  . . ."
     assert lines[8] == ". . .  . . .  # . .  . . .  . . ."
-    assert sketch(load_camera("LATISS"), {0}) == "#"
+    assert draw_text_map(load_camera("LATISS"), {0}) == "#"
