@@ -14,6 +14,12 @@ from scipy.spatial import cKDTree
 
 from payloads.astrometry.matching import Pointing, match_points, project
 from payloads.difference.detect import DifferenceSources, detect
+from payloads.difference.detector_wcs import (
+    DetectorWcs,
+    find_overlapping_tiles,
+    fit_detector_wcs,
+    make_detector_wcs_from_pointing,
+)
 from payloads.difference.kernels import LANCZOS, NO_DATA, warp
 from payloads.difference.match import smooth
 from payloads.difference.picture import draw_template
@@ -24,12 +30,6 @@ from payloads.difference.planes import (
     make_interpolation_grid,
     prepare_planes,
     warp_to_detector,
-)
-from payloads.difference.detector_wcs import (
-    DetectorWcs,
-    find_overlapping_tiles,
-    fit_detector_wcs,
-    make_detector_wcs_from_pointing,
 )
 from payloads.difference.store import TemplateStore
 from payloads.difference.subtract import Difference, StarList, subtract

@@ -7,8 +7,8 @@ import numpy as np
 import sep
 from numpy.typing import NDArray
 
-from payloads.difference.kernels import GOOD, LANCZOS, NO_DATA, bin_planes, fill_bad_pixels, warp
 from payloads.difference.detector_wcs import DetectorWcs
+from payloads.difference.kernels import GOOD, LANCZOS, NO_DATA, bin_planes, fill_bad_pixels, warp
 from payloads.difference.template_file import VARIANCE_BIN_PX, Template
 from payloads.difference.tiles import TileGeometry
 from payloads.mask import CR, EDGE, NOT_FOR_STATISTICS, SAT, SUSPECT

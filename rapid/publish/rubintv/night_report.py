@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from payloads.focal_plane.course_plot import plot_time_series
+from payloads.focal_plane.time_series_plot import plot_time_series
 from payloads.night.efficiency import compute_efficiency
 from payloads.night.exposures import begin_utc
 from payloads.night.quality import get_reported_metrics

@@ -7,8 +7,8 @@ import numpy as np
 from payloads.astrometry.matching import Pointing, pixels_to_field_angle, project, unproject
 from payloads.difference.align import InputImage, align, extract_psf_stars
 from payloads.difference.build import build_templates
-from payloads.difference.payload import DifferenceConfig, SubtractTemplate
 from payloads.difference.detector_wcs import fit_detector_wcs
+from payloads.difference.payload import DifferenceConfig, SubtractTemplate
 from payloads.difference.store import make_store
 from payloads.mask import BAD, CR, INTRP, SAT
 from payloads.plugin import Frame

@@ -11,8 +11,8 @@ from astropy.wcs import WCS
 from payloads.astrometry.catalogue import separation_deg
 from payloads.difference.align import align
 from payloads.difference.build import build_templates
-from payloads.difference.payload import DifferenceConfig, SubtractTemplate
 from payloads.difference.detector_wcs import find_overlapping_tiles, fit_detector_wcs, make_detector_wcs_from_pointing
+from payloads.difference.payload import DifferenceConfig, SubtractTemplate
 from payloads.difference.store import TemplateStore, make_store
 from payloads.difference.tiles import (
     N_ZONES,
