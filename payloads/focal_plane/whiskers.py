@@ -26,12 +26,12 @@ from rapid.errors import RapidError
 log = structlog.get_logger()
 
 AltAzMatrix = NDArray[np.float64]
-"""A matrix from focal-plane to alt-az altaz_matrix, as `altaz_axes` returns it."""
+"""A matrix from focal-plane to alt-az axes, as `altaz_axes` returns it."""
 
 MIN_STARS = 3
 """Minimum number of stars in a cell. The median of fewer is too noisy."""
 GRID_SIZES = ((1, 8), (9, 4), (21, 3), (80, 2))
-"""Pairs of (maximum number of detectors, cells per detector cells_per_side). Larger cameras have one cell per detector."""
+"""Pairs of (maximum number of detectors, cells per detector side). Larger cameras have one cell per detector."""
 
 
 class Whisker(FrozenModel):

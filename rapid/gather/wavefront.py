@@ -14,7 +14,7 @@ import structlog
 
 from payloads.focus.exposures import find_focus_side
 from payloads.focus.joint_documents import PARTNER_METRIC, REPORT_PRODUCT, JointInput, JointReport, SiteInput
-from payloads.focus.joint_sites import Stamps, choose_partner, corner_sites, find_stamp_keys, pair_sites
+from payloads.focus.joint_sites import StampKeys, choose_partner, corner_sites, find_stamp_keys, pair_sites
 from payloads.focus.pairs import FocusSide
 from rapid.base.runtime.line_process import ChildProcessFailedError, request_once
 from rapid.base.runtime.tasks import background_tasks
@@ -64,7 +64,7 @@ def _find_sites(
 ) -> dict[str, tuple[str, str]]:
     """Return the product keys of the extra- and intra-focal donut stamps for each site of an exposure or a pair."""
 
-    def stamps(exposure: int) -> Stamps:
+    def stamps(exposure: int) -> StampKeys:
         return find_stamp_keys(
             results.results(exposure, camera=summary.camera, run=summary.run, pipeline=summary.pipeline)
         )

@@ -7,7 +7,7 @@ from numpy.typing import NDArray
 
 from payloads.focal_plane.binned_images import CELL_PX, bin_further, read_binned, subtract_sky
 from payloads.focal_plane.mosaic import BINNING, draw_square, mosaic_shape, to_jpeg
-from payloads.focal_plane.pyramid import QUALITY, TILE_PX, Level, Pyramid, PyramidInfo
+from payloads.focal_plane.pyramid import TILE_JPEG_QUALITY, TILE_PX, Level, Pyramid, PyramidInfo
 from payloads.focal_plane.stretch import BACKGROUND
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.camera.models import Camera, Detector
@@ -60,7 +60,7 @@ class Pyramids:
 
         corner = column * TILE_PX, row * TILE_PX
         levels = draw_square(self._camera, read_image, info.stretch, corner=corner, side_px=TILE_PX, binning=scale)
-        return to_jpeg(levels, quality=QUALITY) if (levels != BACKGROUND).any() else None
+        return to_jpeg(levels, quality=TILE_JPEG_QUALITY) if (levels != BACKGROUND).any() else None
 
     def _finer_levels(self, stored: PyramidInfo) -> list[Level]:
         levels, scale = list[Level](), BINNING

@@ -9,7 +9,7 @@ from fastapi import APIRouter, Path, Query
 from starlette.responses import Response
 
 from payloads.focal_plane.mosaic import orient_for_display, to_jpeg
-from payloads.focal_plane.pyramid import QUALITY, TILE_PX, PyramidInfo
+from payloads.focal_plane.pyramid import TILE_JPEG_QUALITY, TILE_PX, PyramidInfo
 from payloads.focal_plane.stretch import Curve, Stretch
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.definitions.camera.models import Detector
@@ -198,4 +198,4 @@ def _draw_tile(
     if scale > 1:
         size = (max(part.shape[1] // scale, 1), max(part.shape[0] // scale, 1))
         part = np.asarray(cv2.resize(part, size, interpolation=cv2.INTER_AREA), np.float32)
-    return to_jpeg(stretch.levels(part), quality=QUALITY + 6)
+    return to_jpeg(stretch.levels(part), quality=TILE_JPEG_QUALITY + 6)
