@@ -27,7 +27,7 @@ from payloads.trend.models import SeriesKey, SeriesNumbers, date_of, day_obs_of_
 from payloads.trend.policy import site_policy
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.results.store import open_results
-from rapid.stores.trends.search import EDGE_DAYS, WINDOW_DAYS, TrendSearch
+from rapid.stores.trends.search import WARM_UP_DAYS, WINDOW_DAYS, TrendSearch
 from replay.simulated.trends import METRICS, list_channels, simulate
 
 FIRST_DAY = date(2025, 11, 21).toordinal()
@@ -49,11 +49,15 @@ def follow(watch, series, metric, values, channels, per_day=1):
         rows = slice(first, today + 1)
         window = SeriesNumbers(series, key, exposures[rows], days[rows], values[rows].astype(np.float32))
         start = time.perf_counter()
-        changes = watch.look(window, channels, policy, int(days[today]), NOW)
+        changes = watch.search_window(window, channels, policy, int(days[today]), NOW)
         elapsed_s += time.perf_counter() - start
-        whole = max(first, today - (WINDOW_DAYS - EDGE_DAYS) * per_day)
+        whole = max(first, today - (WINDOW_DAYS - WARM_UP_DAYS) * per_day)
         raised += watch.alarms.reconcile(
-            series, changes, window_first_day=int(days[whole]), outliers_from=int(days[today]), watched=None
+            series,
+            changes,
+            window_first_day=int(days[whole]),
+            outliers_from=int(days[today]),
+            first_unsearched_day=None,
         )
     final = [alarm for alarm in watch.alarms.alarms("LSSTCam", limit=100_000) if alarm.series == series]
     return final, raised, elapsed_s

@@ -141,7 +141,7 @@ def run(name, opened, args):
         def search():
             series, key = next((s, k) for s, k in keys.items() if k.metric == metric and k.image_type == image_type)
             window = store.numbers(series, key, first_day=first, n_channels=len(names))
-            return watch.look(window, names, policy.of(metric, image_type), day, datetime.now(UTC))
+            return watch.search_window(window, names, policy.of(metric, image_type), day, datetime.now(UTC))
 
         timed("search of one number's last 180 days after a new exposure", search)
         results.close()

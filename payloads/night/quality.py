@@ -34,11 +34,11 @@ def count_exposures(exposures: Iterable[NightExposure]) -> list[Count]:
 
 def summarize_quality(exposures: Iterable[NightExposure]) -> list[Spread]:
     """Return the distributions of all metrics that reports show."""
-    main_summaries = tuple(exposures)
+    select_main_pipeline_summaries = tuple(exposures)
     return [
         spread
         for name, metric in get_reported_metrics().items()
-        for spread in compute_spreads(main_summaries, **_label_fields(name, metric))
+        for spread in compute_spreads(select_main_pipeline_summaries, **_label_fields(name, metric))
     ]
 
 

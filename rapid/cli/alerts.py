@@ -53,7 +53,7 @@ def list_alerts(
         alerts = (
             store.of_night(stores.camera, day_obs)
             if day_obs
-            else store.shown(stores.camera.name, now=datetime.now(UTC))
+            else store.list_firing(stores.camera.name, now=datetime.now(UTC))
         )
     if as_json:
         print_json(alerts)
@@ -227,7 +227,7 @@ def try_on_nights(
     """
     from rapid.outside.telemetry.influx import open_telemetry
     from rapid.stores.alerts.past import try_rules
-    from rapid.stores.alerts.store import start_of_day
+    from rapid.stores.alerts.store import start_of_observing_day
     from rapid.system.alerts import read_alerts
     from rapid.system.settings import make_settings
 
@@ -247,7 +247,7 @@ def try_on_nights(
             for night in dict.fromkeys(nights)
         }
     for night, rule in ((night, rule) for night in by_night for rule in all_rules):
-        start = start_of_day(stores.camera, int(night))
+        start = start_of_observing_day(stores.camera, int(night))
         if not by_night[night][rule.name].not_tried:
             by_night[night][rule.name].warning = _make_mixed_sensors_warning(
                 rule, settings, start, start + timedelta(days=1)

@@ -104,7 +104,13 @@ def cleanup(
 def _format_totals(totals: "dict[Category, Total]", policy: "RetentionPolicy", *, is_deleted: bool) -> list[str]:
     lines = [f"{'':20}{'kept for':>10}{'files':>10}{'size':>10}  nights"]
     for category, total in totals.items():
-        period = f"{policy.days[category]} days" if category in policy.days else "ever" if category.has_period else "-"
+        period = (
+            f"{policy.days[category]} days"
+            if category in policy.days
+            else "ever"
+            if category.needs_retention_period
+            else "-"
+        )
         nights = " to ".join(map(str, sorted({*total.nights[:1], *total.nights[-1:]})))
         lines.append(
             f"{category.label:20}{period:>10}{total.n_files:>10,}{format_size(total.size_bytes):>10}  {nights}".rstrip()

@@ -51,14 +51,14 @@ def _format_table(exclusions: "list[Exclusion]", *, now: datetime, with_history:
 def estimate_next_exposure_time(stores: Stores) -> datetime:
     """Return the time from which a change applies: that of the next exposure, or now if the last one is unknown."""
     from rapid.errors import StoreError
-    from rapid.stores.exclusions.decide import next_exposure_from
+    from rapid.stores.exclusions.decide import find_next_exposure_start
 
     try:
         keys = stores.board.newest()
         state = stores.board.state(keys[0]) if keys else None
     except StoreError:
         return stores.now
-    return next_exposure_from(StoredMetadata(state.info if state else {}).begin, now=stores.now)
+    return find_next_exposure_start(StoredMetadata(state.info if state else {}).begin, now=stores.now)
 
 
 @exclude_app.command("add")
@@ -82,7 +82,7 @@ def add(
 
     Example: rapid exclude add R22_S11 R01_S00/C07 --reason 'noisy'
     """
-    from rapid.stores.exclusions.decide import parse_bound, parse_targets
+    from rapid.stores.exclusions.decide import parse_targets, parse_validity_time
     from rapid.stores.exclusions.store import ExclusionStore
 
     stores = Stores(camera, redis_url=redis, data=data)
@@ -91,8 +91,8 @@ def add(
         parse_targets(targets, stores.camera),
         reason=reason,
         author=whoami(),
-        valid_from=parse_bound(valid_from, "--from") if valid_from else estimate_next_exposure_time(stores),
-        valid_to=parse_bound(valid_to, "--to", is_end=True) if valid_to else None,
+        valid_from=parse_validity_time(valid_from, "--from") if valid_from else estimate_next_exposure_time(stores),
+        valid_to=parse_validity_time(valid_to, "--to", is_end=True) if valid_to else None,
         now=stores.now,
     )
     stores.notify("exclusion_changed", what="excluded", names=[exclusion.name for exclusion in added])
@@ -119,12 +119,12 @@ def end(
 
     Example: rapid exclude end R22_S11 --reason 'cable replaced'
     """
-    from rapid.stores.exclusions.decide import find_exclusions, parse_bound
+    from rapid.stores.exclusions.decide import find_exclusions, parse_validity_time
     from rapid.stores.exclusions.store import ExclusionStore
 
     stores = Stores(camera, redis_url=redis, data=data)
     exclusions = ExclusionStore(stores.results.engine)
-    timestamp = parse_bound(at, "--at", is_end=True) if at else estimate_next_exposure_time(stores)
+    timestamp = parse_validity_time(at, "--at", is_end=True) if at else estimate_next_exposure_time(stores)
     current = exclusions.list_unexpired(stores.camera.name, min(timestamp, stores.now))
     ended: list[Exclusion] = []
     try:
@@ -155,13 +155,13 @@ def list_(
 
     Example: rapid exclude list --all --json
     """
-    from rapid.stores.exclusions.decide import parse_bound
+    from rapid.stores.exclusions.decide import parse_validity_time
     from rapid.stores.exclusions.store import ExclusionStore
 
     stores = Stores(camera, redis_url=redis, data=data)
     exclusions = ExclusionStore(stores.results.engine)
     if at:
-        selected = exclusions.active(stores.camera.name, parse_bound(at, "--at"))
+        selected = exclusions.active(stores.camera.name, parse_validity_time(at, "--at"))
     elif with_history:
         selected = exclusions.history(stores.camera.name, limit=10_000)
     else:

@@ -133,7 +133,8 @@ def list_exposures(
     stores = Stores(camera, redis_url=redis, data=data)
     store = BadExposureStore(stores.results.engine)
     _print_exclusions(
-        store.listed(stores.camera.name, day_obs=day_obs, with_history=with_history, limit=100_000), as_json=as_json
+        store.list_exclusions(stores.camera.name, day_obs=day_obs, with_history=with_history, limit=100_000),
+        as_json=as_json,
     )
 
 
@@ -230,7 +231,7 @@ def list_rules(
     from rapid.stores.exclusions.rule_store import RuleStore
 
     stores = Stores(camera, redis_url=redis, data=data)
-    rules = RuleStore(stores.results.engine).listed(stores.camera.name, with_history=with_history)
+    rules = RuleStore(stores.results.engine).list_rules(stores.camera.name, with_history=with_history)
     print_list(rules, _format_rule, as_json=as_json, if_empty="there are no rules")
 
 

@@ -160,7 +160,7 @@ def list_overrides(
     from rapid.stores.nightlog.corrections import observer_verdicts, verdicts_as_csv
 
     with Stores(camera, data=data) as stores:
-        overrides = observer_verdicts(stores.results, stores.camera.name, day_obs=day_obs, with_accepted=accepted)
+        overrides = observer_verdicts(stores.results, stores.camera.name, day_obs=day_obs, include_agreements=accepted)
     if as_csv:
         print(verdicts_as_csv(overrides), end="")
         return

@@ -62,10 +62,10 @@ def show_state(camera: CameraName = None, data: Data = None, as_json: AsJson = F
 
 
 def _set_state(state: str, reason: str, stores: Stores) -> None:
-    from rapid.stores.alerts.night_state import MAX_REASON, NightState, NightStateChange, NightStateStore
+    from rapid.stores.alerts.night_state import MAX_REASON_LENGTH, NightState, NightStateChange, NightStateStore
 
-    if len(reason) > MAX_REASON:
-        raise BadRequestError("reason", f"must have at most {MAX_REASON} characters")
+    if len(reason) > MAX_REASON_LENGTH:
+        raise BadRequestError("reason", f"must have at most {MAX_REASON_LENGTH} characters")
     change = NightStateChange(state=NightState(state), reason=reason, by=whoami(), at=stores.now)
     with stores:
         NightStateStore(stores.results.engine).put(stores.camera.name, change)

@@ -12,19 +12,21 @@ from rapid.cli.stores import Stores
 from rapid.errors import ConfigurationError, NotFoundError
 
 if TYPE_CHECKING:
-    from rapid.stores.results.changes import Changes, DueSummary
+    from rapid.stores.results.changes import DeliveryLedger, DueSummary
 
 sinks_app = typer.Typer(help="Show the outbox: results that wait for delivery to other systems.", no_args_is_help=True)
 
 
 @contextmanager
-def _open_deliveries(data: Any, sink: str = "") -> "Iterator[tuple[Changes, list[tuple[str, tuple[str, str]]]]]":
+def _open_deliveries(data: Any, sink: str = "") -> "Iterator[tuple[DeliveryLedger, list[tuple[str, tuple[str, str]]]]]":
     """Open the record of deliveries. Yield it with a list of (short sink name, (destination, camera)) pairs."""
-    from rapid.stores.results.changes import Changes
+    from rapid.stores.results.changes import DeliveryLedger
 
     with Stores(None, data=data) as stores:
-        deliveries = Changes(stores.results.engine)
-        destinations = [(destination[0].partition(" ")[0], destination) for destination in deliveries.places()]
+        deliveries = DeliveryLedger(stores.results.engine)
+        destinations = [
+            (destination[0].partition(" ")[0], destination) for destination in deliveries.list_destinations()
+        ]
         selected = [(name, destination) for name, destination in destinations if sink in {"", name}]
         if sink and not selected:
             names = ", ".join(sorted({name for name, _ in destinations})) or "none"
@@ -43,7 +45,7 @@ def status(data: Data = None, as_json: AsJson = False) -> None:
         for name, destination in destinations:
             n_waiting, oldest = deliveries.waiting(*destination)
             since = oldest.isoformat(timespec="seconds") if oldest else None
-            n_failed = len(deliveries.given_up(*destination))
+            n_failed = len(deliveries.list_rejected(*destination))
             row = {"sink": name, "camera": destination[1], "n_waiting": n_waiting, "oldest": since, "n_dead": n_failed}
             rows.append(row)
 
@@ -90,7 +92,7 @@ def list_failed(
                 **(_describe_contents(stores, destination[1], failure.due) if as_json else {}),
             }
             for name, destination in destinations
-            for failure in deliveries.given_up(*destination, limit=limit)
+            for failure in deliveries.list_rejected(*destination, limit=limit)
         ]
     print_list(rows, "{died_at}  {sink:10} {what}: {why}".format_map, as_json=as_json, if_empty="nothing has failed")
 
@@ -106,7 +108,7 @@ def retry(
     Example: rapid sinks retry influx
     """
     with _open_deliveries(data, sink) as (deliveries, destinations):
-        n_retried = sum(deliveries.try_again(*destination) for _, destination in destinations)
+        n_retried = sum(deliveries.retry_rejected(*destination) for _, destination in destinations)
     print_json({"sink": sink, "n_revived": n_retried}) if as_json else print(f"queued again: {n_retried}")
 
 

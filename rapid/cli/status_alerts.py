@@ -26,7 +26,7 @@ def _read_alerts(results_url: str, camera: str) -> list[str] | None:
     from rapid.stores.results.store import open_results
 
     with contextlib.closing(open_results(results_url)) as results:
-        alerts = AlertStore(results.engine).shown(camera, now=datetime.now(UTC))
+        alerts = AlertStore(results.engine).list_firing(camera, now=datetime.now(UTC))
     return [
         one_line(
             f"alert {alert.id} ({alert.trouble.severity.value}): {alert.trouble.text}"

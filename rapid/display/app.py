@@ -89,7 +89,7 @@ from rapid.errors import MAX_NAME, ConfigurationError, RapidError
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.products.store import open_products
-from rapid.stores.results.orders.store import OperationsStore
+from rapid.stores.results.orders.store import ClusterOrderStore
 from rapid.stores.results.store import ResultsStore, open_results
 
 log = structlog.get_logger()
@@ -215,7 +215,7 @@ def create_app(
     @contextlib.asynccontextmanager
     async def lifespan(_: FastAPI) -> AsyncIterator[None]:
         available_roles = poll_available_roles(
-            reader, OperationsStore(results.engine), every_s=settings.heartbeat_s / 2
+            reader, ClusterOrderStore(results.engine), every_s=settings.heartbeat_s / 2
         )
         background_tasks = [asyncio.create_task(reader.run()), asyncio.create_task(available_roles)]
         background_tasks.append(asyncio.create_task(reader.source_monitor.run()))
@@ -308,7 +308,7 @@ def create_app(
         report_routes(reader, results, products, settings.run), dependencies=[Depends(make_url_validator(archive))]
     )
     app.include_router(handover_routes(settings, archive, reader, results, control))
-    app.include_router(cluster_routes(access, OperationsStore(results.engine), reader, hub))
+    app.include_router(cluster_routes(access, ClusterOrderStore(results.engine), reader, hub))
     app.include_router(monitoring_page_routes(settings, archive))
     app.include_router(exclusion_routes(access, ExclusionStore(results.engine), reader))
     app.include_router(calib_routes(access, results, reader, run=settings.run, thresholds=settings.thresholds))

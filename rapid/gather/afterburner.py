@@ -37,7 +37,7 @@ def add_afterburner(summary: ExposureSummary, results: ResultsStore, products: P
         summary, metrics=metrics, n_afterburned=n_afterburned, afterburners=collect_afterburners(included)
     )
     if updated_summary is not None:
-        put_summary(updated_summary, products, as_stored=results.same_summary)
+        put_summary(updated_summary, products, read_stored=results.same_summary)
     return updated_summary
 
 

@@ -56,7 +56,7 @@ def refit_sweep(late_summary: ExposureSummary, results: ResultsStore, products: 
     changed = results.add_to_summary(last, metrics=last.metrics, products=last.products)
     if changed is None:
         return []
-    put_summary(changed, products, as_stored=results.same_summary)
+    put_summary(changed, products, read_stored=results.same_summary)
     return [changed]
 
 
@@ -74,12 +74,12 @@ def judge_following(
             return
         changed = judge_with_new_history(summary, results, requirements=requirements)
         if changed is not None:
-            put_summary(changed, products, as_stored=results.same_summary)
+            put_summary(changed, products, read_stored=results.same_summary)
         yield changed or summary, changed is not None
 
 
 def _read_following(late_summary: ExposureSummary, results: ResultsStore, *, limit: int) -> Iterator[ExposureSummary]:
-    for exposure in FeatureStore(results.engine).following(late_summary, limit=limit):
+    for exposure in FeatureStore(results.engine).list_later_exposures(late_summary, limit=limit):
         if (
             summary := results.latest_summary(
                 late_summary.camera, exposure, pipeline=late_summary.pipeline, run=late_summary.run

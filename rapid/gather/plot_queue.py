@@ -28,7 +28,7 @@ from rapid.definitions.exposure.times import chronological_key
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import Retry, StoreError
 from rapid.gather.plot_messages import PLOTS_DURATION, NightTask, PlotProcessResponse, PlotProcessTask, PlotTask
-from rapid.stores.nightlog.night import strip_details
+from rapid.stores.nightlog.night import compact_summary
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.store import ResultsStore
@@ -232,7 +232,7 @@ def _find_summaries_without_plots(results: ResultsStore, camera: str) -> list[Ex
     """Return the summaries without plots of the two newest nights, newest first."""
     nights = [day_obs for day_obs, _ in results.nights(camera)[:2]]
     summaries = (summary for day_obs in nights for summary in iter_summaries(results, camera, day_obs=day_obs))
-    missing = [strip_details(summary) for summary in summaries if PLOTS_DURATION not in summary.timings]
+    missing = [compact_summary(summary) for summary in summaries if PLOTS_DURATION not in summary.timings]
     return sorted(missing, key=lambda summary: chronological_key(summary.exposure), reverse=True)
 
 

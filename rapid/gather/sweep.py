@@ -92,4 +92,4 @@ def _add_to_last_exposure(
 ) -> None:
     """Add a group's result to the summary of its last exposure, where readers look for it, in any order of processing."""
     if stored := results.add_to_summary(last, metrics=metrics):
-        put_summary(stored, products, as_stored=results.same_summary)
+        put_summary(stored, products, read_stored=results.same_summary)

@@ -73,6 +73,6 @@ def update_verdicts_of_exposure(
             continue
         judged = judge_again(summary, results, requirements=requirements)
         if judged is not None:
-            put_summary(judged, products, as_stored=results.same_summary)
+            put_summary(judged, products, read_stored=results.same_summary)
             changed.append(judged)
     return changed

@@ -126,7 +126,7 @@ class WavefrontStep:
         added = partner.model_copy(update={"metrics": {PARTNER_METRIC: summary.exposure}, "products": {}})
         self._fit(added, sites, products)
         if stored := results.add_to_summary(partner, metrics=added.metrics, products=added.products):
-            put_summary(stored, products, as_stored=results.same_summary)
+            put_summary(stored, products, read_stored=results.same_summary)
 
     def _fit(self, summary: ExposureSummary, sites: dict[str, tuple[str, str]], products: ProductsStore) -> None:
         title = f"Wavefront, {summary.day_obs} {summary.seq_num}"

@@ -29,7 +29,7 @@ from rapid.outside.arrival.fingerprint import hash_uri
 from rapid.outside.arrival.listing import find_detector_id
 from rapid.outside.arrival.models import RawHeader, RawVersion
 from rapid.stores.exclusions.decide import Excluded
-from rapid.stores.results.raw_contents import PostedRaws, RawContents, StoredContent
+from rapid.stores.results.raw_contents import EnqueuedRaws, EnqueuedRawStore, StoredRawVersion
 from rapid.stores.results.store import ResultsStore
 
 log = structlog.get_logger()
@@ -54,7 +54,7 @@ N_CACHED_RECORDS = 64
 class EnqueuedRawsRecord:
     """The record of one exposure's raws whose jobs have been enqueued, with their sizes and fingerprints."""
 
-    def __init__(self, enqueued_raws: PostedRaws) -> None:
+    def __init__(self, enqueued_raws: EnqueuedRaws) -> None:
         self.enqueued_raws = enqueued_raws
 
     def compare(self, raw_key: RawKey, version: RawVersion) -> Novelty:
@@ -67,11 +67,11 @@ class EnqueuedRawsRecord:
             (
                 candidate
                 for candidate in (version.uri, uncompressed, *compressed_uris(uncompressed))
-                if hash_uri(candidate) == stored.place
+                if hash_uri(candidate) == stored.uri_digest
             ),
             "",
         )
-        return compare_raws(version, RawVersion(uri, stored.size_bytes, stored.mark, stored.ends))
+        return compare_raws(version, RawVersion(uri, stored.size_bytes, stored.version_tag, stored.fingerprint))
 
     def is_replaced_by(self, raw_key: RawKey, version: RawVersion) -> bool:
         """Whether a raw has other pixels than the one that was enqueued for its detector."""
@@ -80,7 +80,7 @@ class EnqueuedRawsRecord:
     def add(self, pipelines: Collection[str], versions: Mapping[RawKey, RawVersion]) -> bool:
         """Add enqueued raws; return whether anything is new."""
         added = {
-            _format_raw_key(raw_key): StoredContent(
+            _format_raw_key(raw_key): StoredRawVersion(
                 version.size_bytes, version.mark, version.ends, hash_uri(version.uri)
             )
             for raw_key, version in versions.items()
@@ -223,8 +223,8 @@ class EnqueuedRawsStore:
 
     def __init__(self, camera: Camera, results: ResultsStore) -> None:
         self._camera = camera
-        self._raw_contents_store = RawContents(results.engine)
-        self._completed_cache: LruCache[int, Mapping[str, StoredContent]] = LruCache(N_CACHED_RECORDS)
+        self._raw_contents_store = EnqueuedRawStore(results.engine)
+        self._completed_cache: LruCache[int, Mapping[str, StoredRawVersion]] = LruCache(N_CACHED_RECORDS)
         self._unwritten_records: dict[int, EnqueuedRawsRecord] = {}
         self._wake = asyncio.Event()
         self._lock = threading.Lock()
@@ -243,10 +243,10 @@ class EnqueuedRawsStore:
             else [completed_contents.get(_format_raw_key((detector, parsed_name.is_guider)))]
         )
         return (version.size_bytes, version.mark) in {
-            (stored.size_bytes, stored.mark) for stored in enqueued_raws if stored is not None
+            (stored.size_bytes, stored.version_tag) for stored in enqueued_raws if stored is not None
         }
 
-    def _get_if_complete(self, exposure_id: int) -> Mapping[str, StoredContent]:
+    def _get_if_complete(self, exposure_id: int) -> Mapping[str, StoredRawVersion]:
         """Return the fingerprints of an exposure's raws if it is fully processed, and an empty mapping otherwise."""
         with self._lock:
             if exposure_id not in self._completed_cache:
@@ -262,7 +262,7 @@ class EnqueuedRawsStore:
                 self._completed_cache[exposure_id] = enqueued_raws.contents if is_processed else {}
             return self._completed_cache[exposure_id]
 
-    def list_enqueued_in_night(self, day_obs: int) -> dict[int, PostedRaws]:
+    def list_enqueued_in_night(self, day_obs: int) -> dict[int, EnqueuedRaws]:
         """Return the enqueued raws of an observing day, by exposure id. Blocks on the database."""
         return self._raw_contents_store.of_night(self._camera.name, day_obs)
 

@@ -19,7 +19,7 @@ from rapid.outside.butler.repository import Repository
 from rapid.publish.delivery import ResultsDestination
 from rapid.publish.messages import OutboxMessage
 from rapid.stores.products.store import ProductsStore
-from rapid.stores.results.changes import Changes
+from rapid.stores.results.changes import DeliveryLedger
 from rapid.stores.results.models import CalibRecord, CalibState, DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
@@ -63,7 +63,7 @@ class ButlerDestination(ResultsDestination):
         self._results = results
         self._products = products
         self._calibs = calibs
-        self._changes = Changes(results.engine)
+        self._changes = DeliveryLedger(results.engine)
         self._ledger_name = make_ledger_name(root)
         self._stored_datasets: ResultDatasets | None = None
         self._calib_datasets: CalibDatasets | None = None

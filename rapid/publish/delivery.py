@@ -24,7 +24,7 @@ from rapid.publish.messages import OutboxMessage
 from rapid.publish.metrics import PublishMetrics
 from rapid.publish.outbox import Outbox
 from rapid.publish.threads import in_thread
-from rapid.stores.results.changes import NO_NIGHT, Changes, DueSummary
+from rapid.stores.results.changes import NO_NIGHT, DeliveryLedger, DueSummary
 from rapid.stores.results.models import CalibRecord, DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
@@ -87,7 +87,7 @@ class ResultsDestination:
 
 @dataclass(frozen=True)
 class DeliveryCheckpoint:
-    """What a destination had received before it entered the ledger; see `rapid.stores.results.changes.Changes.begin`."""
+    """What a destination had received before it entered the ledger; see `rapid.stores.results.changes.DeliveryLedger.begin`."""
 
     since: datetime | None = None
     first_night: int = 0
@@ -140,7 +140,7 @@ class Delivery:
 
         self._destination = destination
         self._results = results
-        self._ledger = Changes(results.engine)
+        self._ledger = DeliveryLedger(results.engine)
         self.here = (destination.place, camera)
         """The key of the destination in the ledger: its name there, and the camera."""
 
@@ -208,7 +208,7 @@ class Delivery:
             await in_thread(lambda: self._ledger.begin(ledger_name, camera, **vars(checkpoint)))
         if self._former is not None:
             await in_thread(partial(self._import_legacy_state, self._former))
-        await in_thread(lambda: self._ledger.try_again(ledger_name, camera, limit=MAX_RETRIED))
+        await in_thread(lambda: self._ledger.retry_rejected(ledger_name, camera, limit=MAX_RETRIED))
 
     def _import_legacy_state(self, former: LegacyDeliveryState) -> None:
         self._ledger.make_due(*self.here, former.unsent(self.name))
@@ -248,7 +248,7 @@ class Delivery:
 
     def _record_finished(self) -> None:
         finished = dict(self._finished)
-        self._ledger.note(*self.here, finished.values())
+        self._ledger.record_outcomes(*self.here, finished.values())
         for key, outcome in finished.items():
             # Leave an entry that changed meanwhile: the result was sent again, or another thread has already recorded it.
             if self._finished.get(key) is outcome:

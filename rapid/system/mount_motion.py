@@ -37,7 +37,7 @@ def make_mount_motion(
     products, loop = open_products(settings.products), asyncio.get_running_loop()
 
     def publish_summary(summary: ExposureSummary) -> None:
-        put_summary(summary, products, as_stored=results.same_summary)
+        put_summary(summary, products, read_stored=results.same_summary)
         key = BatchKey(run=summary.run, exposure_id=summary.exposure, pipeline=summary.pipeline)
         event_data = {"version": summary.version, "products": {}}
         publishing = board.publish(EventKind.PRODUCTS_ADDED, batch=key, data=event_data)

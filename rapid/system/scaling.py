@@ -15,7 +15,7 @@ from rapid.board.dispatch.board import Board
 from rapid.board.dispatch.models import EventKind
 from rapid.errors import RapidError, StoreError
 from rapid.stores.results.orders.models import OrderKind, OrderState, SupervisorRecord
-from rapid.stores.results.orders.store import OperationsStore
+from rapid.stores.results.orders.store import ClusterOrderStore
 from rapid.stores.results.store import open_results
 from rapid.system.supervisor import Supervisor
 
@@ -75,7 +75,7 @@ class Scaler:
         except RapidError as error:
             log.error("workers cannot be scaled", error=error.message)
             return
-        store = OperationsStore(results.engine)
+        store = ClusterOrderStore(results.engine)
         try:
             with Board(self._supervisor.redis_url, self._camera, outage_s=5.0) as board:
                 self._listen(store, board)
@@ -84,7 +84,7 @@ class Scaler:
                 store.drop_supervisor(self._camera, self.name)
             results.close()
 
-    def _listen(self, store: OperationsStore, board: Board) -> None:
+    def _listen(self, store: ClusterOrderStore, board: Board) -> None:
         last_id = ""
         while not self._stopping.is_set():
             try:
@@ -101,7 +101,7 @@ class Scaler:
                 log.warning("orders cannot be received", error=error.message)
                 self._stopping.wait(2.0)
 
-    def _write_heartbeat(self, store: OperationsStore) -> None:
+    def _write_heartbeat(self, store: ClusterOrderStore) -> None:
         record = SupervisorRecord(
             name=self.name,
             host=self._host,
@@ -111,7 +111,7 @@ class Scaler:
         )
         store.put_supervisor(self._camera, record)
 
-    def _carry_out_orders(self, store: OperationsStore, board: Board) -> None:
+    def _carry_out_orders(self, store: ClusterOrderStore, board: Board) -> None:
         store.expire(self._camera, now=datetime.now(UTC))
         for order in store.waiting(self._camera, frozenset({OrderKind.SCALE}), target=self.name):
             before, target = self._supervisor.n_workers, order.value or 0

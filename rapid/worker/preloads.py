@@ -50,7 +50,7 @@ class PreloadedVisits:
         if preload.is_release:
             calib_ids = self._calib_ids_by_visit.pop(preload.group_id, [])
             still_needed = {calib_id for ids in self._calib_ids_by_visit.values() for calib_id in ids}
-            self._calib_cache.let_go(calib_id for calib_id in calib_ids if calib_id not in still_needed)
+            self._calib_cache.release(calib_id for calib_id in calib_ids if calib_id not in still_needed)
             sky_field = self._sky_field_by_visit.pop(preload.group_id, None)
             if sky_field is not None and sky_field not in self._sky_field_by_visit.values():
                 self._call_payloads("release", sky_field)

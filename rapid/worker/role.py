@@ -25,7 +25,7 @@ from rapid.board.dispatch.board import AsyncBoard
 from rapid.board.dispatch.models import Job, Priority, WorkerMode, WorkerSpec
 from rapid.definitions.camera.models import Camera
 from rapid.errors import LeaseLostError, RapidError, Retry, StoreError
-from rapid.stores.results.afterburner import NotJoinedError
+from rapid.stores.results.afterburner import AfterburnerMergeError
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore
 from rapid.worker.children import PayloadChildren
@@ -260,7 +260,7 @@ class Worker:
                     else store.join_result(result, pipeline=base_pipeline)
                 )
             )
-        except (NotJoinedError, StoreError) as error:
+        except (AfterburnerMergeError, StoreError) as error:
             return _Outcome(error=serialise_error(error))
         finally:
             await cancel(lease_task)

@@ -20,7 +20,7 @@ from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.errors import ConfigurationError
-from rapid.stores.calibs.store import Verified
+from rapid.stores.calibs.store import VerificationOutcome
 from rapid.stores.results.models import Scalar
 from rapid.worker.run import ExcludedAmpsLookup, PipelineRun, PipelineRunner, RawInput
 
@@ -97,7 +97,7 @@ class Verifier:
         inputs: tuple[int, ...],
         excluded_amps: Mapping[str, str],
         get_excluded_amps: ExcludedAmpsLookup | None = None,
-    ) -> Verified:
+    ) -> VerificationOutcome:
         """Verify a new master and record the verdict in the result of its build.
 
         Parameters
@@ -151,7 +151,7 @@ class Verifier:
             )
         no_threshold_reason = "no threshold is valid on the date of its exposures"
         reasons = verification.failures or tuple(f"{test} not measured" for test in verification.not_measured)
-        return Verified(
+        return VerificationOutcome(
             outcome=verification.outcome.value,
             is_success=verification.outcome.is_success,
             failures=verification.failures,

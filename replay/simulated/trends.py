@@ -20,7 +20,7 @@ from rapid.definitions.camera.models import Camera, Purpose
 from rapid.stores.results.trend_schema import trend_values
 from rapid.stores.trends.arrays import pack
 from rapid.stores.trends.channels import load_channels, save_channels
-from rapid.stores.trends.update import ensure_series, mark_unwatched
+from rapid.stores.trends.update import ensure_series, mark_unsearched
 
 ROWS_PER_INSERT = 500
 """Number of arrays written in one statement: 6 MB for LSSTCam."""
@@ -161,7 +161,7 @@ def load_arrays(
     """
     with engine.begin() as connection:
         if not len(load_channels(connection, camera)):
-            save_channels(connection, camera, channels, since=0)
+            save_channels(connection, camera, channels, n_saved=0)
     n_values = 0
     for metric in metrics:
         values = numbers(metric)
@@ -182,6 +182,6 @@ def load_arrays(
             ]
             for begin in range(0, len(rows), ROWS_PER_INSERT):
                 connection.execute(trend_values.insert(), rows[begin : begin + ROWS_PER_INSERT])
-            mark_unwatched(connection, {series}, days[0])
+            mark_unsearched(connection, {series}, days[0])
         n_values += values.size
     return n_values

@@ -5,7 +5,7 @@ import threading
 from contextlib import asynccontextmanager
 
 from rapid.publish.delivery import Delivery
-from rapid.stores.results.changes import Changes
+from rapid.stores.results.changes import DeliveryLedger
 
 LONG_S = 60.0
 
@@ -26,7 +26,7 @@ async def delivering(delivery: Delivery):
 
 async def until_delivered(delivery: Delivery, results) -> None:
     """Wait until the ledger shows that every item was delivered or given up."""
-    ledger, (place, camera) = Changes(results.engine), delivery.here
+    ledger, (place, camera) = DeliveryLedger(results.engine), delivery.here
     async with asyncio.timeout(LONG_S):
         while ledger.due(place, camera, limit=1, calibs=delivery.has_calibs):
             delivery.search_now()

@@ -11,7 +11,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from rapid.stores.results.engine import NEWEST
+from rapid.stores.results.engine import NEWEST_REVISION
 
 USER = "postgres" if os.geteuid() == 0 else None
 """The server refuses to run as root."""
@@ -92,7 +92,7 @@ def empty_database(url: str, *, has_tables: bool = False) -> None:
         tables = {name for (name,) in rows}
         if has_tables and "alembic_version" in tables:
             version = connection.execute("SELECT version_num FROM alembic_version").fetchone()
-            if version == (NEWEST,):
+            if version == (NEWEST_REVISION,):
                 names = ", ".join(f'"{name}"' for name in sorted(tables - {"alembic_version"}))
                 connection.execute(f"TRUNCATE {names} RESTART IDENTITY CASCADE".encode())
                 return

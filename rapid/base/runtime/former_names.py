@@ -459,6 +459,7 @@ FORMER_NAMES = {
     "rapid.outside.butler.output": {"ResultsShelf": "ResultDatasets"},
     "rapid.outside.butler.raws": {"RawShelf": "RawDatasets"},
     "rapid.publish.delivery": {
+        "Changes": "DeliveryLedger",
         "COUNT_S": "COUNT_INTERVAL_S",
         "Former": "LegacyDeliveryState",
         "Had": "DeliveryCheckpoint",
@@ -472,6 +473,11 @@ FORMER_NAMES = {
         "RubinTVPublisher": "rapid.publish.rubintv.publisher:RubinTVPublisher",
     },
     "rapid.stores.calibs.store": {
+        "CalibFacts": "CalibMetadata",
+        "InForce": "ValidCalibs",
+        "Verified": "VerificationOutcome",
+        "calib_id_of": "make_calib_id",
+        "filter_in_names": "sanitise_filter_name",
         "naive": "to_naive_utc",
         "Recent": "rapid.base.runtime.lru_cache:LruCache",
         "lazy_module": "rapid.base.runtime.lazy_modules:lazy_module",
@@ -487,6 +493,7 @@ FORMER_NAMES = {
         "path_of": "url_to_path",
         "without_login": "rapid.base.text.plain_text:strip_credentials",
     },
+    "rapid.stores.results.changes": {"Changes": "DeliveryLedger"},
     "rapid.stores.results.models": {
         "Document": "rapid.documents:NoExtraFieldsModel",
         "LONGEST_REASON": "MAX_REASON_LENGTH",

@@ -14,7 +14,7 @@ from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.models import Camera, Purpose
 from rapid.documents import FrozenModel
-from rapid.stores.nightlog.night import load_stripped_summaries
+from rapid.stores.nightlog.night import load_compact_exposure_summaries
 from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
@@ -69,7 +69,7 @@ def find_missing_results(
     check_run(RequestArchive(results.engine), results, camera.name, run)
     candidates = _list_candidates(day_obs, results, camera, listing, run)
     summaries: dict[int, list[ExposureSummary]] = {}
-    for summary in load_stripped_summaries(results, camera.name, day_obs, run=run):
+    for summary in load_compact_exposure_summaries(results, camera.name, day_obs, run=run):
         summaries.setdefault(summary.exposure, []).append(summary)
     quarantined = {
         (record.exposure, record.detector): record.reason

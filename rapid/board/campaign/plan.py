@@ -100,7 +100,7 @@ def read_rule(select: CampaignSelection) -> MetricRule | None:
     if not select.where.strip():
         return None
     try:
-        return parse_rule(select.where, about_exposures=True)
+        return parse_rule(select.where, allow_metadata_only=True)
     except RuleError as error:
         raise BadRequestError("select.campaign.where", error.message.removeprefix("rule: ")) from error
 

@@ -117,7 +117,9 @@ def _check_selection(spec: RequestSpec) -> None:
                 end for id_range in getattr(campaign, name) for end in (id_range.first, id_range.last)
             )
         try:
-            for metric in parse_rule(campaign.where, about_exposures=True).metrics if campaign.where.strip() else ():
+            for metric in (
+                parse_rule(campaign.where, allow_metadata_only=True).metrics if campaign.where.strip() else ()
+            ):
                 check_metric(metric)
         except RuleError as error:
             raise BadRequestError("select.campaign.where", error.reason) from None

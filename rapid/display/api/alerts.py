@@ -16,7 +16,7 @@ from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel
 from rapid.stores.alerts.exposures import AlertExposure
 from rapid.stores.alerts.models import Alert, Silence
-from rapid.stores.alerts.night_state import MAX_REASON, NightState, NightStateChange, NightStateStore
+from rapid.stores.alerts.night_state import MAX_REASON_LENGTH, NightState, NightStateChange, NightStateStore
 from rapid.stores.alerts.silences import MAX_DURATION, SilenceStore
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.results.store import ResultsStore
@@ -41,7 +41,7 @@ class NewSilence(NoExtraFieldsModel):
     """A request to silence an alert."""
 
     duration_s: float = Field(ge=1, le=MAX_DURATION.total_seconds(), description="Duration in seconds.")
-    reason: str = Field(min_length=1, max_length=MAX_REASON, pattern=r"^[^\x00]*$")
+    reason: str = Field(min_length=1, max_length=MAX_REASON_LENGTH, pattern=r"^[^\x00]*$")
 
 
 class SilenceList(BaseModel):
@@ -54,7 +54,7 @@ class NewNightState(NoExtraFieldsModel):
     """A request to set the state of the night."""
 
     state: NightState
-    reason: str = Field(default="", max_length=MAX_REASON, pattern=r"^[^\x00]*$")
+    reason: str = Field(default="", max_length=MAX_REASON_LENGTH, pattern=r"^[^\x00]*$")
 
 
 def _make_alert_list(alerts: list[Alert]) -> AlertList:
@@ -76,7 +76,9 @@ def alert_routes(
     @router.get("/api/alerts", summary="The firing alerts")
     async def present_alerts() -> AlertList:
         """Return the alerts that the alert bar on every page shows."""
-        return _make_alert_list(await reader.query_results(lambda: store.shown(camera.name, now=datetime.now(UTC))))
+        return _make_alert_list(
+            await reader.query_results(lambda: store.list_firing(camera.name, now=datetime.now(UTC)))
+        )
 
     @router.get("/api/nights/{day_obs}/alerts", summary="All alerts of a night")
     async def alerts_of_night(

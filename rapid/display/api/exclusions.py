@@ -15,8 +15,8 @@ from rapid.display.api.query_checks import check_detector
 from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError
-from rapid.stores.exclusions.decide import MAX_TARGETS, next_exposure_from, parse_bound, parse_targets
-from rapid.stores.exclusions.models import MAX_REASON, Exclusion, ExclusionError
+from rapid.stores.exclusions.decide import MAX_TARGETS, find_next_exposure_start, parse_targets, parse_validity_time
+from rapid.stores.exclusions.models import MAX_REASON_LENGTH, Exclusion, ExclusionError
 from rapid.stores.exclusions.store import ExclusionStore
 
 ResponseDocs = dict[int | str, dict[str, Any]]
@@ -42,7 +42,7 @@ class ExclusionRequest(NoExtraFieldsModel):
     targets: list[int | str] = Field(
         min_length=1, max_length=MAX_TARGETS, description="Detectors (94, R22_S11), amps (R22_S11/C00), rafts (R22)."
     )
-    reason: str = Field(min_length=1, max_length=MAX_REASON, description="Reason, shown with the detector.")
+    reason: str = Field(min_length=1, max_length=MAX_REASON_LENGTH, description="Reason, shown with the detector.")
     valid_from: str | None = Field(
         default=None, max_length=64, description="Start: ISO time or observing day; default: the next exposure."
     )
@@ -64,7 +64,7 @@ def exclusion_routes(access: Access, store: ExclusionStore, reader: EventReader)
     def next_exposure(now: datetime) -> datetime:
         newest = reader.night.newest
         info = reader.night.view(newest).info if newest is not None else {}
-        return next_exposure_from(StoredMetadata(info).begin, now=now)
+        return find_next_exposure_start(StoredMetadata(info).begin, now=now)
 
     def make_view(exclusions: list[Exclusion], now: datetime) -> ExclusionsView:
         begin = next_exposure(now)
@@ -116,8 +116,8 @@ def exclusion_routes(access: Access, store: ExclusionStore, reader: EventReader)
         now = datetime.now(UTC)
         try:
             targets = parse_targets(request.targets, camera)
-            begin = parse_bound(request.valid_from, "valid_from") if request.valid_from else next_exposure(now)
-            end = parse_bound(request.valid_to, "valid_to", is_end=True) if request.valid_to else None
+            begin = parse_validity_time(request.valid_from, "valid_from") if request.valid_from else next_exposure(now)
+            end = parse_validity_time(request.valid_to, "valid_to", is_end=True) if request.valid_to else None
             new_exclusions = await asyncio.to_thread(
                 store.exclude,
                 camera.name,
@@ -142,7 +142,7 @@ def exclusion_routes(access: Access, store: ExclusionStore, reader: EventReader)
     async def end(
         exclusion_id: ExclusionId,
         user: Annotated[Principal, Depends(access.may_change)],
-        reason: Annotated[str, Query(max_length=MAX_REASON, description="Reason, for the history.")] = "",
+        reason: Annotated[str, Query(max_length=MAX_REASON_LENGTH, description="Reason, for the history.")] = "",
         at: Annotated[
             str | None, Query(max_length=64, description="End of the exclusion; default: the next exposure.")
         ] = None,
@@ -151,7 +151,7 @@ def exclusion_routes(access: Access, store: ExclusionStore, reader: EventReader)
         """End an exclusion. It stays in the history, with the user who ended it."""
         now = datetime.now(UTC)
         try:
-            end_time = parse_bound(at, "at") if at else next_exposure(now)
+            end_time = parse_validity_time(at, "at") if at else next_exposure(now)
             ended = await asyncio.to_thread(
                 store.end, camera.name, exclusion_id, by=user.name, at=end_time, now=now, reason=reason, undo=undo
             )

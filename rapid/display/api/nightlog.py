@@ -21,7 +21,7 @@ from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError, NotFoundError
 from rapid.stores.nightlog.export import as_csv
-from rapid.stores.nightlog.models import MAX_TEXT, Flag, LogEntry, LogError, collect_flags, collect_overrides
+from rapid.stores.nightlog.models import MAX_TEXT_LENGTH, Flag, LogEntry, LogError, collect_flags, collect_overrides
 from rapid.stores.nightlog.store import NightLog
 
 EntryId = Annotated[int, Path(gt=0, le=2**53, description="Entry id.")]
@@ -52,7 +52,7 @@ class LogRequest(NoExtraFieldsModel):
     day_obs: Annotated[int | None, AS_DAY] = Field(
         default=None, ge=19900101, le=99991231, description="Night of the entry, if it is not on an exposure."
     )
-    text: str = Field(default="", max_length=2 * MAX_TEXT)
+    text: str = Field(default="", max_length=2 * MAX_TEXT_LENGTH)
     flag: Flag | None = Field(default=None, description="`none` removes an earlier flag; null keeps it.")
     verdict: Judgement | None = Field(
         default=None, description="The observer's grade, which confirms or overrides the computed one."

@@ -27,7 +27,7 @@ from rapid.display.api.query_checks import check_day, check_days, check_detector
 from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError
-from rapid.stores.trends.alarms import MAX_REASON, AlarmError, AlarmStore
+from rapid.stores.trends.alarms import MAX_REASON_LENGTH, AlarmError, AlarmStore
 from rapid.stores.trends.events import EventStore
 from rapid.stores.trends.store import TrendStore
 
@@ -76,7 +76,7 @@ class AlarmsView(BaseModel):
 class AcknowledgeRequest(NoExtraFieldsModel):
     """Acknowledgement of an alarm."""
 
-    reason: str = Field(min_length=1, max_length=MAX_REASON, description="Cause of the alarm, or action taken.")
+    reason: str = Field(min_length=1, max_length=MAX_REASON_LENGTH, description="Cause of the alarm, or action taken.")
 
 
 class MetricsView(BaseModel):

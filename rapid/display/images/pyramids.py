@@ -12,7 +12,7 @@ from payloads.focal_plane.stretch import BACKGROUND
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.errors import NotFoundError
-from rapid.stores.products.naming import detector_key_beside, is_safe_key
+from rapid.stores.products.naming import is_safe_key, sibling_detector_key
 from rapid.stores.products.store import ProductsStore
 
 MAX_OPEN_PYRAMIDS = 3
@@ -50,7 +50,7 @@ class Pyramids:
 
         def read_image(detector: Detector) -> NDArray[np.float32] | None:
             try:
-                data = self._products.get(detector_key_beside(key, detector.name, kind="binned", extension="fits"))
+                data = self._products.get(sibling_detector_key(key, detector.name, kind="binned", extension="fits"))
                 image = bin_further(read_binned(data), scale // BINNING)
             except (NotFoundError, ValueError):
                 return None  # Omit this detector, as the stored levels do.

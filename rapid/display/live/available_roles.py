@@ -13,7 +13,7 @@ from rapid.display.headline import AvailableRoles
 from rapid.display.live.reader import EventReader
 from rapid.errors import StoreError
 from rapid.stores.results.orders.models import SupervisorRecord
-from rapid.stores.results.orders.store import OperationsStore
+from rapid.stores.results.orders.store import ClusterOrderStore
 
 log = structlog.get_logger()
 
@@ -76,7 +76,7 @@ def available_roles(
     )
 
 
-async def poll_available_roles(reader: EventReader, operations: OperationsStore, *, every_s: float) -> None:
+async def poll_available_roles(reader: EventReader, operations: ClusterOrderStore, *, every_s: float) -> None:
     """Poll the running roles and pass them to the reader, until the task is cancelled."""
     camera = reader.camera.name
     grace_period = StartupGracePeriod()

@@ -18,7 +18,7 @@ from rapid.display.live.metric_catalogue import add_derived_metrics
 from rapid.display.live.table_rows import make_row
 from rapid.display.models import DetectorCell, ExposureRow, ExposureView
 from rapid.errors import NOT_A_RAW_CODES
-from rapid.stores.nightlog.night import strip_details
+from rapid.stores.nightlog.night import compact_summary
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary, QuarantineRecord, Scalar
 
 MAX_CADENCE_SAMPLES, MIN_CADENCE_SAMPLES = 11, 4
@@ -189,11 +189,11 @@ class LiveNight:
             if not added and summary.n_afterburned == batch.summary.n_afterburned:
                 return None
             # The same version may have new plots or metrics that were added after the summary.
-            batch.summary = strip_details(summary)
+            batch.summary = compact_summary(summary)
             return []
         if batch.summary is not None and batch.summary.version > summary.version:
             return None
-        batch.summary = strip_details(summary)
+        batch.summary = compact_summary(summary)
         batch.image_type = summary.image_type
         batch.info.update(summary.info)
         batch.control = summary.control or batch.control

@@ -35,7 +35,7 @@ from rapid.display.models import DetectorCell, ExposureUpdate, LastImage, Source
 from rapid.display.settings import DisplaySettings
 from rapid.errors import StoreError
 from rapid.stores.alerts.models import ALERT
-from rapid.stores.nightlog.night import load_stripped_summaries
+from rapid.stores.nightlog.night import load_compact_exposure_summaries
 from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
@@ -222,7 +222,7 @@ class EventReader:
         """Return the newest summaries of a night from the results store."""
         run = self._settings.run
         return await self.query_results(
-            lambda: load_stripped_summaries(self._results, self.camera.name, day_obs, run=run)
+            lambda: load_compact_exposure_summaries(self._results, self.camera.name, day_obs, run=run)
         )
 
     # -- Helpers -----------------------------------------------------------------------------------

@@ -15,7 +15,7 @@ from rapid.errors import StoreError
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.nightlog.handover import Handover, make_handover, read_exclusions
-from rapid.stores.nightlog.night import main_summaries
+from rapid.stores.nightlog.night import select_main_pipeline_summaries
 from rapid.stores.nightlog.page import render_handover
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.store import ResultsStore
@@ -38,13 +38,13 @@ def handover_routes(
         summaries = await read_night_summaries(reader, day_obs)
 
         def read() -> Handover:
-            exposures, now = main_summaries(summaries), datetime.now(UTC)
+            exposures, now = select_main_pipeline_summaries(summaries), datetime.now(UTC)
             alerts, is_current = AlertStore(engine), day_obs == reader.night.day_obs
             return make_handover(
                 camera,
                 exposures,
                 summaries,
-                alerts=alerts.shown(camera.name, now=now) if is_current else alerts.of_night(camera, day_obs),
+                alerts=alerts.list_firing(camera.name, now=now) if is_current else alerts.of_night(camera, day_obs),
                 exclusions=read_exclusions(ExclusionStore(engine), camera, day_obs, exposures, now=now),
                 entries=NightLog(engine).entries(camera.name, day_obs=day_obs),
             )

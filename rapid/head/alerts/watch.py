@@ -133,7 +133,7 @@ class AlertService(LeaderService):
 
         A simulated night can have any date. Its exposures count as current unless their files predate this service.
         """
-        if not self._is_archival(exposure.taken_at, now=exposure.known_at):
+        if not self._is_archival(exposure.taken_at, now=exposure.summarised_at):
             return exposure
         if exposure.values.get("simulated") and (
             arriving_exposure := self._recent_exposures.find(exposure.exposure_id)
@@ -234,7 +234,7 @@ class AlertService(LeaderService):
         self, name: SystemValue, value: int | str, detail: str = "", *, exposure_id: int | None = None
     ) -> None:
         reading = Reading(at=datetime.now(UTC), value=value, detail=detail, exposure_id=exposure_id)
-        self._monitor.engine.set_system(name, {"": reading})
+        self._monitor.engine.set_system_value(name, {"": reading})
 
     async def _measure_system(self) -> None:
         grace_end_s = time.monotonic() + self._settings.startup_grace_s
@@ -265,12 +265,12 @@ class AlertService(LeaderService):
                 missing = await self._missing_exposure_finder.measure(
                     now, [announcement for announcement in visits if announcement[1] >= started_ms]
                 )
-                self._monitor.engine.set_system(SystemValue.N_MISSING_EXPOSURES, {"": missing})
+                self._monitor.engine.set_system_value(SystemValue.N_MISSING_EXPOSURES, {"": missing})
                 rule_errors = [
                     f"{rule}: {reason}" for rule, reason in sorted(self._external_reader.errors_by_rule.items())
                 ]
                 self._set_system_value(SystemValue.N_RULES_WITHOUT_DATA, len(rule_errors), "; ".join(rule_errors)[:400])
-                self._monitor.engine.set_system(
+                self._monitor.engine.set_system_value(
                     SystemValue.N_MIXED_SENSORS, self._external_reader.read_mixed_sensors(now)
                 )
                 alarms = await asyncio.to_thread(read_trend_alarms, self._results, self._camera.name, now)
@@ -278,7 +278,7 @@ class AlertService(LeaderService):
                 if self._settings.max_exposure_age_s is not None:
                     first_day = self._camera.day_obs_at(now - MAX_ALARM_AGE)
                     alarms = {day: reading for day, reading in alarms.items() if int(day) >= first_day}
-                self._monitor.engine.set_system(SystemValue.N_TREND_ALARMS, alarms)
+                self._monitor.engine.set_system_value(SystemValue.N_TREND_ALARMS, alarms)
             await self._evaluate()
             await asyncio.sleep(self._settings.measure_interval_s)
 
@@ -286,7 +286,7 @@ class AlertService(LeaderService):
         """Measure the disks in a separate task, because a hanging network disk must not block the other alerts."""
         while True:
             disks = await asyncio.to_thread(read_free_disk_space, self._settings.folders, datetime.now(UTC))
-            self._monitor.engine.set_system(SystemValue.DISK_FREE_PERCENT, disks)
+            self._monitor.engine.set_system_value(SystemValue.DISK_FREE_PERCENT, disks)
             await asyncio.sleep(self._settings.measure_interval_s)
 
     async def _add_value(self, rule: AlertRule, value: Any) -> None:

@@ -275,7 +275,7 @@ def _find_exclusions(results: ResultsStore, camera: Camera, exposure_ids: tuple[
         if start_times:
             begin = begin_utc(start_times[0], now=datetime.now(UTC))
             reasons |= choose_excluded(exclusions.active(camera.name, begin), camera, begin).detectors
-        for entry in bad_exposures.listed(camera.name, exposure=exposure, limit=len(camera.detectors) + 1):
+        for entry in bad_exposures.list_exclusions(camera.name, exposure=exposure, limit=len(camera.detectors) + 1):
             reasons |= dict.fromkeys(camera.by_id if entry.detector is None else (entry.detector,), entry.description)
         # Only detectors that some summary expected need a reason; the others were not read out or not requested.
         expected = {detector for entry in summaries for detector in entry.detectors}

@@ -33,7 +33,7 @@ from rapid.errors import BadRequestError, PayloadError, RapidError
 from rapid.head.requests.analysis_messages import FAILURE_CODE, AnalysisTask
 from rapid.outside.telemetry.influx import TelemetryError, TelemetryReader, open_telemetry
 from rapid.outside.telemetry.models import TelemetryConfig
-from rapid.stores.nightlog.night import main_summaries, strip_details
+from rapid.stores.nightlog.night import compact_summary, select_main_pipeline_summaries
 from rapid.stores.products.naming import sanitise_key_part
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import ExposureSummary
@@ -112,8 +112,8 @@ class StoredTimeSpan:
         # Add a day on each side, because a site's observing day may begin at any hour.
         days = [day_obs_at(self.begin + timedelta(days=n)) for n in range(-1, (self.end - self.begin).days + 3)]
         with closing(open_results(self._task.site.results)) as results:
-            return main_summaries(
-                strip_details(summary)
+            return select_main_pipeline_summaries(
+                compact_summary(summary)
                 for day_obs in days
                 for summary in iter_summaries(results, self._task.camera, day_obs=day_obs)
                 if (begin_utc := tai_to_utc(summary.metadata.begin)) and self.begin <= begin_utc <= self.end

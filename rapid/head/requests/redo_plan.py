@@ -88,7 +88,7 @@ def prepare_redo(results: ResultsStore, camera: Camera, selection: AffectedExpos
         _replace_calibs(results, camera, store, affected, selection.replacement, author=author)
     else:
         exposure = selection.exposure or 0
-        excluded = BadExposureStore(results.engine).listed(camera.name, exposure=exposure)
+        excluded = BadExposureStore(results.engine).list_exclusions(camera.name, exposure=exposure)
         if not excluded:
             raise NotBadError(
                 f"exposure {exposure} is not excluded: exclude it first", field="select.affected.exposure"

@@ -68,7 +68,7 @@ class IdleCleanup(LeaderService):
         )
 
     def _clean_night(self, cleanup: "Cleanup", day_obs: int, now: datetime) -> None:
-        state = cleanup.read_night_state(day_obs, now)
+        state = cleanup.read_night_signature(day_obs, now)
         if self._state_at_last_cleanup.get(day_obs) != state and _delete(
             cleanup, cleanup.find_in_night(day_obs, now), now
         ):

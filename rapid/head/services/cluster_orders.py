@@ -15,7 +15,7 @@ from rapid.board.dispatch.restart import order_restart
 from rapid.errors import RapidError, StoreError
 from rapid.head.services.protocol import LeaderContext, LeaderService
 from rapid.stores.results.orders.models import ClusterOrder, OrderKind, OrderState
-from rapid.stores.results.orders.store import OperationsStore
+from rapid.stores.results.orders.store import ClusterOrderStore
 
 log = structlog.get_logger()
 
@@ -41,7 +41,7 @@ class ClusterOrderRunner(LeaderService):
         self._camera = context.camera.name
         self._board = context.board
         self._results = context.results
-        self._store = OperationsStore(context.results.engine)
+        self._store = ClusterOrderStore(context.results.engine)
         self._poll_interval_s = poll_interval_s
 
     async def run(self) -> None:

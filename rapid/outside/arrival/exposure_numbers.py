@@ -19,10 +19,10 @@ from rapid.outside.arrival.decide import FileKind
 from rapid.outside.arrival.fingerprint import Fingerprint, hash_uri
 from rapid.outside.arrival.inspect_file import inspect_file
 from rapid.outside.arrival.models import RawHeader
-from rapid.stores.results.raw_contents import PostedRaws, RawContents
+from rapid.stores.results.raw_contents import EnqueuedRaws, EnqueuedRawStore
 from rapid.stores.results.store import ResultsStore
 
-PostedNight = Callable[[int], Mapping[int, PostedRaws]]
+PostedNight = Callable[[int], Mapping[int, EnqueuedRaws]]
 """Function that returns the enqueued raws of an observing day by exposure id. It may raise `StoreError`."""
 
 N_NUMBERS = 100_000
@@ -71,7 +71,7 @@ class _Night:
 
 def make_enqueued_raws_reader(results: ResultsStore, camera: Camera) -> PostedNight:
     """Return a function that reads the enqueued raws of a camera's night from the results store."""
-    return partial(RawContents(results.engine).of_night, camera.name)
+    return partial(EnqueuedRawStore(results.engine).of_night, camera.name)
 
 
 class ExposureNumbers:
@@ -143,10 +143,10 @@ class ExposureNumbers:
             seq_num = exposure_id % N_NUMBERS
             night.taken.add(seq_num)
             for content in enqueued_raws.contents.values():
-                if (fingerprint := Fingerprint.from_text(content.ends)) is None:
+                if (fingerprint := Fingerprint.from_text(content.fingerprint)) is None:
                     night.without_begin.add(seq_num)
                 else:
-                    night.add(_NumberedRaw(seq_num, fingerprint, content.place))
+                    night.add(_NumberedRaw(seq_num, fingerprint, content.uri_digest))
         return night
 
 

@@ -15,7 +15,7 @@ from rapid.errors import RapidError
 from rapid.publish.alerts.decide import Notification, read_severity
 from rapid.stores.alerts.messages import Message, Status
 from rapid.stores.alerts.models import Alert, Resolution
-from rapid.stores.nightlog.night import main_summaries
+from rapid.stores.nightlog.night import select_main_pipeline_summaries
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
@@ -96,7 +96,7 @@ class Composer:
         if self._results is None or alert.trouble.exposure_id is None:
             return None
         versions = self._results.summary_versions(alert.camera, alert.trouble.exposure_id)
-        with_verdict = main_summaries(
+        with_verdict = select_main_pipeline_summaries(
             summary for summary in reversed(versions) if summary.run == "prompt" and summary.verdict
         )
         return with_verdict[0] if with_verdict else None

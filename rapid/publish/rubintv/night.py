@@ -7,7 +7,7 @@ from typing import Any
 
 from rapid.publish.rubintv.decide import QueuedExposure, Row, find_product, make_row, merge_rows
 from rapid.publish.rubintv.models import CameraSpec, Catalogue
-from rapid.stores.nightlog.night import Night, keep_night_metrics
+from rapid.stores.nightlog.night import Night, keep_only_reported_metrics
 from rapid.stores.results.models import ExposureSummary
 
 
@@ -56,7 +56,7 @@ class PublishedNight:
                 return False
             exposure.versions[update.pipeline] = version
             if isinstance(update, ExposureSummary):
-                exposure.summaries[update.pipeline] = keep_night_metrics(update)
+                exposure.summaries[update.pipeline] = keep_only_reported_metrics(update)
             for camera in self._catalogue.cameras:
                 camera_rows = exposure.rows.setdefault(camera.name, {})
                 camera_rows.pop(update.pipeline, None)

@@ -7,7 +7,7 @@ The diagnosis of successive exposures moves between related causes: thickening c
 from payloads.verdict.models import Cause, CauseKind
 from payloads.verdict.verdict import Verdict
 
-GROUPS = {
+CAUSE_KINDS_BY_GROUP = {
     "transparency": "clouds patchy_clouds no_stars light_missing dark_part stars_missing cover_closed",
     "image_quality": "atmosphere blur focus focus_drift deliberate_defocus tilt aberrations",
     "tracking": "tracking wind_shake motion moving_target double_stars",
@@ -16,10 +16,10 @@ GROUPS = {
 }
 """The kinds of causes in each group. A kind that is not listed is a group of its own."""
 
-_GROUP_BY_KIND = {kind: group for group, kinds in GROUPS.items() for kind in kinds.split()}
+_GROUP_BY_KIND = {kind: group for group, kinds in CAUSE_KINDS_BY_GROUP.items() for kind in kinds.split()}
 
-MIN_LOSS_BESIDE_DEAD_AMPS = 0.3
-"""Minimum loss of effective exposure time at which a second cause counts as major beside dead amplifiers.
+MIN_SECOND_CAUSE_LOSS = 0.3
+"""Minimum fraction of the effective exposure time that a second cause must lose to be major next to dead amplifiers.
 
 Such a cause would spoil the exposure even if all amplifiers worked.
 """
@@ -44,15 +44,16 @@ def group_names() -> list[str]:
 def find_main_group(verdict: Verdict) -> str | None:
     """Return the group of a verdict's main cause, or an empty string if the cause is unknown.
 
-    The result is None if named dead amplifiers are the only major cause, because they have an alert of their own.
+    The result is None if the only major cause is a list of dead amplifiers, because those have an alert of their own.
     """
     if not verdict.causes_to_correct:
         return ""
-    main, *others = verdict.causes_to_correct
-    if not names_dead_amps(main):
-        return find_group(main.kind.value)
-    major = (cause for cause in others if (cause.cost or 0.0) >= MIN_LOSS_BESIDE_DEAD_AMPS)
-    return next((find_group(cause.kind.value) for cause in major), None)
+    main_cause, *other_causes = verdict.causes_to_correct
+    if not names_dead_amps(main_cause):
+        return find_group(main_cause.kind.value)
+    # `cost` is the fraction of the effective exposure time that is lost to a cause.
+    major_causes = (cause for cause in other_causes if (cause.cost or 0.0) >= MIN_SECOND_CAUSE_LOSS)
+    return next((find_group(cause.kind.value) for cause in major_causes), None)
 
 
 def names_dead_amps(cause: Cause) -> bool:

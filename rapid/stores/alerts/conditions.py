@@ -20,14 +20,14 @@ _COMPARISON = re.compile(rf"\s*([<>=≤≥≠]|!=).*|\s*{_NUMBER}\s*(%|(\.\.+|�
 
 @dataclass(frozen=True)
 class Domain:
-    """The values that a rule's source can have.
+    """The possible values of the quantity that a rule watches.
 
     Attributes
     ----------
     types
         Some of `float`, `str` and `bool`.
     choices
-        All possible texts, if they are few.
+        All possible strings, if there are only a few, as for the image type.
     """
 
     types: tuple[type, ...] = (float, str, bool)
@@ -36,17 +36,19 @@ class Domain:
     maximum: float = math.inf
 
     @classmethod
-    def from_header(cls, name: str) -> "Domain":
+    def from_header_field(cls, name: str) -> "Domain":
         """Return the domain of a field of `ExposureInfo`."""
         field = ExposureInfo.model_fields[name]
-        kinds = set(get_args(field.annotation) or [field.annotation]) - {NoneType}
-        if kinds == {ImageType}:
-            return cls((str,), choices=tuple(kind.value for kind in ImageType))
-        if kinds <= {int, float}:
-            lows = [bound.ge for bound in field.metadata if hasattr(bound, "ge")]
-            highs = [bound.le for bound in field.metadata if hasattr(bound, "le")]
-            return cls((float,), minimum=max(lows, default=-math.inf), maximum=min(highs, default=math.inf))
-        return cls((bool,)) if kinds == {bool} else cls((str,))
+        field_types = set(get_args(field.annotation) or [field.annotation]) - {NoneType}
+        if field_types == {ImageType}:
+            return cls((str,), choices=tuple(image_type.value for image_type in ImageType))
+        if field_types <= {int, float}:
+            lower_bounds = [bound.ge for bound in field.metadata if hasattr(bound, "ge")]
+            upper_bounds = [bound.le for bound in field.metadata if hasattr(bound, "le")]
+            return cls(
+                (float,), minimum=max(lower_bounds, default=-math.inf), maximum=min(upper_bounds, default=math.inf)
+            )
+        return cls((bool,)) if field_types == {bool} else cls((str,))
 
     @property
     def allowed_form(self) -> str:
@@ -62,10 +64,13 @@ class Domain:
         text = "a text, " if str in self.types else ""
         return text + NUMERIC_FORM + (f"; the value is {' and '.join(bounds)}" if bounds else "")
 
-    def list_examples(self, *conditions: Any) -> list[Any]:
-        """Return test values: those that the conditions mention, and their neighbours. None is a missing value."""
+    def list_test_values(self, *conditions: Any) -> list[Any]:
+        """Return values to test conditions with: those that they mention, the adjacent floats, and None (not measured)."""
         mentioned = [
-            value for condition in conditions for part in list_parts(condition) for value in _named_values(part)
+            value
+            for condition in conditions
+            for alternative in list_alternatives(condition)
+            for value in _iter_mentioned_values(alternative)
         ]
         examples: list[Any] = [None]
         if float in self.types:
@@ -73,49 +78,61 @@ class Domain:
             numbers += [0.0, self.minimum, self.maximum]
             neighbours = (
                 neighbour
-                for n in numbers
-                if math.isfinite(n)
-                for neighbour in (n, *(math.nextafter(n, direction) for direction in _INFINITIES))
+                for mentioned_number in numbers
+                if math.isfinite(mentioned_number)
+                for neighbour in (
+                    mentioned_number,
+                    *(math.nextafter(mentioned_number, direction) for direction in _INFINITIES),
+                )
             )
             examples += [number for number in neighbours if self.minimum <= number <= self.maximum]
         if str in self.types:
             texts = [value for value in mentioned if isinstance(value, str) and not _COMPARISON.fullmatch(value)]
-            examples += self.choices or [*texts, "\0"]
+            examples += self.choices or [*texts, "\0"]  # "\0" stands for any string that no condition mentions
         return examples + [True, False] * (bool in self.types)
 
     def check(self, condition: Any) -> Any:
-        """Return a condition with its choices in lower case.
+        """Validate a condition and return it; values that must be one of `choices` are converted to lower case.
 
         Raises
         ------
         ValueError
             Raised, with the allowed form, if no value meets the condition or one of its alternatives.
         """
-        parts = [part.lower() if self.choices and isinstance(part, str) else part for part in list_parts(condition)]
-        if self.choices == GRADES and len(parts) > 1:
-            parts = [part for part in parts if part != "cannot_tell"]  # such exposures are skipped
-        if not parts:
+        alternatives = [
+            alternative.lower() if self.choices and isinstance(alternative, str) else alternative
+            for alternative in list_alternatives(condition)
+        ]
+        if self.choices == GRADES and len(alternatives) > 1:
+            alternatives = [
+                alternative for alternative in alternatives if alternative != "cannot_tell"
+            ]  # rules never see this grade
+        if not alternatives:
             raise ValueError(f"an empty list is never met; write {self.allowed_form}")
-        for part in parts:
-            is_pattern = isinstance(part, HeaderCondition) and part.like is not None and not self.choices
-            if not is_pattern and not any(is_met(part, value) for value in self.list_examples(part)):
-                shown = part.model_dump(exclude_none=True) if isinstance(part, HeaderCondition) else part
-                raise ValueError(f"{shown!r} is never met; write {self.allowed_form}")
-        return parts if isinstance(condition, list) else parts[0]
+        for alternative in alternatives:
+            is_pattern = isinstance(alternative, HeaderCondition) and alternative.like is not None and not self.choices
+            if not is_pattern and not any(is_met(alternative, value) for value in self.list_test_values(alternative)):
+                displayed_value = (
+                    alternative.model_dump(exclude_none=True)
+                    if isinstance(alternative, HeaderCondition)
+                    else alternative
+                )
+                raise ValueError(f"{displayed_value!r} is never met; write {self.allowed_form}")
+        return alternatives if isinstance(condition, list) else alternatives[0]
 
 
 _INFINITIES = (-math.inf, math.inf)
 
 
-def list_parts(condition: Any) -> list[Any]:
-    """Return the alternatives of a condition."""
+def list_alternatives(condition: Any) -> list[Any]:
+    """Return the alternatives of a condition, which is a list of them, a single one, or None."""
     return [] if condition is None else condition if isinstance(condition, list) else [condition]
 
 
-def _named_values(part: Any) -> Iterator[Any]:
-    if not isinstance(part, HeaderCondition):
-        yield part
+def _iter_mentioned_values(alternative: Any) -> Iterator[Any]:
+    if not isinstance(alternative, HeaderCondition):
+        yield alternative
         return
-    yield from (limit for limit in (part.min, part.max) if limit is not None)
-    if part.like is not None:
-        yield re.sub(r"\[(.)[^\]]*\]", r"\1", part.like)  # a text that the pattern matches
+    yield from (limit for limit in (alternative.min, alternative.max) if limit is not None)
+    if alternative.like is not None:
+        yield re.sub(r"\[(.)[^\]]*\]", r"\1", alternative.like)  # a text that the pattern matches

@@ -1,7 +1,8 @@
-"""The rule engine: decide from the readings of all rules which problems exist. It has no clock and no I/O.
+"""The rule engine: decide which problems exist from the readings (the recent values) of all rules. No clock, no I/O.
 
-Alerts keep their readings and the state of their episode, so a new head continues them and notifies nobody twice.
-Rules on summaries count time by the exposures' headers, so a night gives the same episodes at any speed of processing.
+A stored alert includes its readings and the state of its episode. After a restart, the head therefore continues the alert
+and notifies nobody twice. Rules on exposure summaries take their times from the FITS headers and not from the wall clock,
+so a night gives the same episodes at any speed of processing.
 """
 
 import math
@@ -14,7 +15,7 @@ from rapid.base.text.plain_text import one_line
 from rapid.stores.alerts.episodes import Episode, find_unresolved
 from rapid.stores.alerts.exposures import AlertExposure
 from rapid.stores.alerts.formula import evaluate
-from rapid.stores.alerts.models import N_READINGS, Alert, AlertCondition, Reading, Resolution, Severity
+from rapid.stores.alerts.models import MAX_READINGS, Alert, AlertCondition, Reading, Resolution, Severity
 from rapid.stores.alerts.night_state import NightState
 from rapid.stores.alerts.rules import PLACEHOLDER, AlertRule, SystemValue, sort_by_dependency
 from rapid.stores.results.models import Scalar
@@ -26,7 +27,7 @@ OLD_DATA_NOTE = "Nobody was notified, because the exposure is old."
 
 
 class RuleEngine:
-    """The newest readings of some rules. Call `decide` after each new one, and as time passes.
+    """Holds the newest readings of the rules. Call `decide` after each new reading, and as time passes.
 
     A rule may watch several *subjects*, each with an alert of its own: disks, types of calibration, or groups of causes.
 
@@ -49,18 +50,18 @@ class RuleEngine:
         self._exposures: dict[int | None, AlertExposure] = {}
         self._exposure_delay = timedelta(0)
         self._met_since: dict[tuple[str, str], datetime] = {}
-        self._active: set[tuple[str, str]] = set()
+        self._active_rule_subjects: set[tuple[str, str]] = set()
         self._started_at: dict[str, datetime] = {}
         self._episodes: dict[str, Episode] = {}
         for alert in sorted(alerts, key=lambda alert: alert.begun_at):
-            problem = alert.trouble
+            problem = alert.trouble  # the stored name of the alert's problem
             self._started_at[problem.key] = alert.begun_at
             if problem.rule not in self._rules or alert.resolution is Resolution.CORRECTED:
                 continue
             self._episodes[problem.key] = Episode(problem, is_firing=alert.is_open, last_seen_at=problem.last_met_at)
             if alert.is_open:
                 self._readings[problem.rule][problem.subject] = list(problem.readings)
-                self._active.add((problem.rule, problem.subject))
+                self._active_rule_subjects.add((problem.rule, problem.subject))
 
     # Readings
 
@@ -72,20 +73,20 @@ class RuleEngine:
     def add_value(self, rule: AlertRule, value: Any, *, at: datetime) -> None:
         """Add a value of a rule's telemetry or topic."""
         if rule.counts(value := _to_scalar(value)):
-            self._add(rule, "", Reading(at=at, value=value))
+            self._add_reading(rule, "", Reading(at=at, value=value))
 
-    def set_system(self, name: SystemValue, readings: Mapping[str, Reading]) -> None:
-        """Set a value of the system for all its subjects. Only changes are kept."""
+    def set_system_value(self, name: SystemValue, readings: Mapping[str, Reading]) -> None:
+        """Set a value that the head measures, such as the free disk space, by subject. Unchanged values add no reading."""
         for rule in (rule for rule in self._rules.values() if rule.system is name):
             history = {subject: self._readings[rule.name].get(subject, []) for subject in readings}
             self._readings[rule.name] = history
             for subject, reading in readings.items():
                 if [(last.value, last.detail) for last in history[subject][-1:]] != [(reading.value, reading.detail)]:
-                    self._add(rule, subject, reading)
+                    self._add_reading(rule, subject, reading)
 
     def set_exposure_clock(self, newest: AlertExposure) -> None:
-        """Set the clock of the rules on summaries: it shows an exposure's end at the time when its summary was made."""
-        self._exposure_delay = newest.known_at - newest.taken_at
+        """Store the delay between an exposure's end and its summary. Rules on summaries subtract it from the wall clock."""
+        self._exposure_delay = newest.summarised_at - newest.taken_at
 
     def set_exposures(self, exposures: Sequence[AlertExposure]) -> None:
         """Replace the readings of the rules on summaries, because summaries change and arrive in any order."""
@@ -96,13 +97,15 @@ class RuleEngine:
             if rule.summary is None:
                 continue
             self._readings[rule.name] = {}
-            watched = [exposure for exposure in exposures if _is_watched(rule, exposure)]
+            watched_exposures = [exposure for exposure in exposures if _applies_to_exposure(rule, exposure)]
             if rule.by_cause:
-                self._add_grades_by_cause(rule, watched)
+                self._add_grades_by_cause(rule, watched_exposures)
                 continue
-            for exposure in watched:
+            for exposure in watched_exposures:
                 if rule.counts(value := _to_scalar(evaluate(rule.summary, exposure.values))):
-                    self._add(rule, "" if exposure.is_sky else exposure.image_type, _make_reading(exposure, value))
+                    self._add_reading(
+                        rule, "" if exposure.is_sky else exposure.image_type, _make_reading(exposure, value)
+                    )
 
     def _add_grades_by_cause(self, rule: AlertRule, exposures: Sequence[AlertExposure]) -> None:
         groups = {exposure.cause_group for exposure in exposures if exposure.cause_group is not None}
@@ -115,20 +118,21 @@ class RuleEngine:
                 last_met_at = exposure.taken_at
             for group in sorted(groups):
                 if (grade := exposure.find_grade(group)) is not None:
-                    self._add(rule, group, _make_reading(exposure, grade))
+                    self._add_reading(rule, group, _make_reading(exposure, grade))
 
-    def _add(self, rule: AlertRule, subject: str, reading: Reading) -> None:
+    def _add_reading(self, rule: AlertRule, subject: str, reading: Reading) -> None:
         readings = self._readings[rule.name].setdefault(subject, [])
         readings.append(reading)
-        del readings[:-N_READINGS]
+        del readings[:-MAX_READINGS]
 
-    def _clock(self, rule: AlertRule, now: datetime) -> datetime:
+    def _rule_time(self, rule: AlertRule, now: datetime) -> datetime:
+        """Return the present time for a rule: the wall clock, or for a rule on summaries, the time in the headers."""
         return now if rule.summary is None else now - self._exposure_delay
 
     # Episodes
 
     def decide(self, now: datetime) -> list[AlertCondition]:
-        """Return the present problems. Among rules that share a problem, the most urgent one describes it."""
+        """Return the present problems. If several rules detect the same problem, the most severe one describes it."""
         for episode in self._episodes.values():
             rule = self._rules[episode.problem.rule]
             episode.extend(rule, self._readings[rule.name].get(episode.problem.subject, ()))
@@ -155,7 +159,9 @@ class RuleEngine:
     def _keep_firing_or_resolve(self, episode: Episode, now: datetime) -> None:
         problem, rule = episode.problem, self._rules[episode.problem.rule]
         resolution = self._find_resolution(rule, problem, now)
-        if resolution in {Resolution.RECOVERED, Resolution.CORRECTED} and episode.is_held(rule, self._clock(rule, now)):
+        if resolution in {Resolution.RECOVERED, Resolution.CORRECTED} and episode.is_held(
+            rule, self._rule_time(rule, now)
+        ):
             readings = self._readings[rule.name].get(problem.subject) or problem.readings
             episode.problem = problem.model_copy(update={"is_recovering": True, "readings": tuple(readings)})
             return
@@ -173,7 +179,7 @@ class RuleEngine:
                 return Resolution.CORRECTED
         if not readings:
             return Resolution.EXPIRED if rule.system is None else Resolution.RECOVERED
-        is_stale = (self._clock(rule, now) - readings[-1].at).total_seconds() > rule.max_age_s
+        is_stale = (self._rule_time(rule, now) - readings[-1].at).total_seconds() > rule.max_age_s
         return Resolution.EXPIRED if is_stale else Resolution.RECOVERED
 
     # Rules
@@ -184,24 +190,30 @@ class RuleEngine:
         active: set[tuple[str, str]] = set()
         for rule in self._rules.values():
             for subject, readings in self._readings[rule.name].items():
-                unresolved = self._find_firing_readings(rule, subject, self._clock(rule, now))
-                if not unresolved or self.night_state not in rule.during or not self._is_allowed(rule, subject, active):
+                unresolved_readings = self._find_firing_readings(rule, subject, self._rule_time(rule, now))
+                if (
+                    not unresolved_readings
+                    or self.night_state not in rule.during
+                    or not self._is_prerequisite_met(rule, subject, active)
+                ):
                     continue
                 active.add((rule.name, subject))
-                problem = self._mark_by_exposure(rule, _describe(rule, subject, unresolved, readings))
+                problem = self._apply_exposure_flags(rule, _make_problem(rule, subject, unresolved_readings, readings))
                 if problem.severity.rank >= problems.get(problem.key, problem).severity.rank:
                     problems[problem.key] = problem
-        self._active = active
+        self._active_rule_subjects = active
         return problems
 
-    def _is_allowed(self, rule: AlertRule, subject: str, active: set[tuple[str, str]]) -> bool:
+    def _is_prerequisite_met(self, rule: AlertRule, subject: str, active: set[tuple[str, str]]) -> bool:
+        """Return whether the rule that ``only_while`` names is among the active pairs of rule name and subject."""
         if rule.only_while is None:
             return True
         if rule.by_cause and rule.only_while in self._rules and self._rules[rule.only_while].by_cause:
             return (rule.only_while, subject) in active
         return any(name == rule.only_while for name, _ in active)
 
-    def _mark_by_exposure(self, rule: AlertRule, problem: AlertCondition) -> AlertCondition:
+    def _apply_exposure_flags(self, rule: AlertRule, problem: AlertCondition) -> AlertCondition:
+        """Return a problem with the severity ``none`` if its exposure is old, or flagged if its verdict is provisional."""
         exposure = self._exposures.get(problem.exposure_id) if rule.summary is not None else None
         if exposure is None:
             return problem
@@ -217,26 +229,32 @@ class RuleEngine:
         since = self._met_since.pop(key, now)
         if not readings or (now - readings[-1].at).total_seconds() > rule.max_age_s:
             return []
-        unresolved = find_unresolved(rule, readings)
+        unresolved_readings = find_unresolved(rule, readings)
         streaks = [
-            list(group) for is_met, group in groupby(unresolved, lambda reading: rule.is_met(reading.value)) if is_met
+            list(group)
+            for is_met, group in groupby(unresolved_readings, lambda reading: rule.is_met(reading.value))
+            if is_met
         ]
-        if key in self._active and (streaks or len(unresolved) == N_READINGS):
-            return unresolved
+        if key in self._active_rule_subjects and (streaks or len(unresolved_readings) == MAX_READINGS):
+            return unresolved_readings
         episode = self._episodes.get(rule.make_key(subject))
-        if rule.is_ended_by(readings[-1].value) and not (episode and episode.is_firing):
+        if rule.is_clear(readings[-1].value) and not (episode and episode.is_firing):
             return []  # the problem was found late, and is already going away
         if not rule.for_s:
-            return unresolved if any(len(streak) >= rule.in_a_row for streak in streaks) else []
+            return unresolved_readings if any(len(streak) >= rule.in_a_row for streak in streaks) else []
         if not rule.is_met(readings[-1].value):
             return []
-        # Store when the condition was first met: only N_READINGS readings are kept, and a fast topic replaces all of
+        # Store when the condition was first met: only MAX_READINGS readings are kept, and a fast topic replaces all of
         # them within seconds.
         self._met_since[key] = since = min(since, streaks[-1][0].at)
-        return unresolved if len(streaks[-1]) >= rule.in_a_row and (now - since).total_seconds() >= rule.for_s else []
+        return (
+            unresolved_readings
+            if len(streaks[-1]) >= rule.in_a_row and (now - since).total_seconds() >= rule.for_s
+            else []
+        )
 
 
-def _is_watched(rule: AlertRule, exposure: AlertExposure) -> bool:
+def _applies_to_exposure(rule: AlertRule, exposure: AlertExposure) -> bool:
     if rule.image_types:
         return exposure.image_type in rule.image_types
     return exposure.is_sky and not (exposure.is_defocused and rule.depends_on_focus)
@@ -254,15 +272,17 @@ def _to_scalar(value: Any) -> Scalar:
     return one_line(str(value)[:MAX_VALUE_LENGTH].encode(errors="replace").decode())
 
 
-def _describe(
-    rule: AlertRule, subject: str, unresolved: Sequence[Reading], readings: Sequence[Reading]
+def _make_problem(
+    rule: AlertRule, subject: str, unresolved_readings: Sequence[Reading], readings: Sequence[Reading]
 ) -> AlertCondition:
-    newest = next((reading for reading in reversed(unresolved) if rule.is_met(reading.value)), unresolved[-1])
-    affected = [reading for reading in unresolved if not rule.is_ended_by(reading.value)]
+    newest = next(
+        (reading for reading in reversed(unresolved_readings) if rule.is_met(reading.value)), unresolved_readings[-1]
+    )
+    problem_readings = [reading for reading in unresolved_readings if not rule.is_clear(reading.value)]
     value = f"{float(f'{newest.value:.4g}'):g}" if isinstance(newest.value, float) else newest.value
     placeholders = {
         "value": "missing" if value is None else value,
-        "n": len(affected) if len(unresolved) < N_READINGS else f"{len(affected)} or more",
+        "n": len(problem_readings) if len(unresolved_readings) < MAX_READINGS else f"{len(problem_readings)} or more",
         "seq_num": f"{newest.exposure_id % 100_000:06d}" if newest.exposure_id else "",
         "subject": subject,
         "detail": newest.detail,
@@ -279,11 +299,11 @@ def _describe(
         severity=rule.alert,
         text=f"{sentence} {rule.text}".strip(),
         exposure_id=newest.exposure_id,
-        exposures=tuple(reading.exposure_id for reading in affected if reading.exposure_id),
+        exposures=tuple(reading.exposure_id for reading in problem_readings if reading.exposure_id),
         quantity=rule.quantity,
         limits=rule.limits,
         readings=tuple(readings),
         action=rule.text,
         last_met_at=newest.at if rule.episode_gap_s else None,
-        is_recovering=rule.is_ended_by(unresolved[-1].value),
+        is_recovering=rule.is_clear(unresolved_readings[-1].value),
     )

@@ -28,9 +28,9 @@ class Episode:
     last_seen_at: datetime | None
 
     def extend(self, rule: AlertRule, readings: Iterable[Reading]) -> None:
-        """Prolong the episode by the readings that are not clear and follow closely enough."""
+        """Extend the episode to include later readings that are not clear and are within ``episode_gap_s`` of it."""
         for reading in readings:
-            if self.last_seen_at is None or reading.at <= self.last_seen_at or rule.is_ended_by(reading.value):
+            if self.last_seen_at is None or reading.at <= self.last_seen_at or rule.is_clear(reading.value):
                 continue
             if self.is_firing or rule.is_within_episode(self.last_seen_at, reading.at):
                 self.last_seen_at = reading.at
@@ -47,7 +47,7 @@ class Episode:
 def find_unresolved(rule: AlertRule, readings: Sequence[Reading]) -> list[Reading]:
     """Return the readings since the rule was last resolved or expired, starting with the first that is not clear."""
     unresolved: list[Reading] = []
-    n_clear = 0
+    n_successive_clear = 0
     for reading in readings:
         if (
             unresolved
@@ -55,9 +55,9 @@ def find_unresolved(rule: AlertRule, readings: Sequence[Reading]) -> list[Readin
             and (reading.at - unresolved[-1].at).total_seconds() > rule.max_age_s
         ):
             unresolved = []
-        n_clear = n_clear + 1 if rule.is_ended_by(reading.value) else 0
-        if n_clear >= rule.resolve_after:
+        n_successive_clear = n_successive_clear + 1 if rule.is_clear(reading.value) else 0
+        if n_successive_clear >= rule.resolve_after:
             unresolved = []
-        elif unresolved or not n_clear:
+        elif unresolved or not n_successive_clear:
             unresolved.append(reading)
     return unresolved

@@ -1,6 +1,6 @@
-"""Evaluate the formulas of alert rules: names, numbers, ``+ - * /``, ``abs()``, and ``or`` for the first measured value.
+"""Evaluate the formulas of alert rules: names, numbers, ``+ - * /``, ``abs()`` and ``or``.
 
-Python's parser reads a formula; nothing is executed.
+``a or b`` is ``a`` if that was measured, and ``b`` otherwise. Python's parser reads a formula; nothing is executed.
 """
 
 import ast
@@ -17,7 +17,7 @@ _OPERATORS: dict[type[ast.AST], Callable[..., float]] = {
     ast.Mult: operator.mul,
     ast.Div: operator.truediv,
 }
-_ALLOWED = "a formula has names, numbers, + - * /, abs() and or; the limit belongs in `when`"
+_SYNTAX_HINT = "a formula has names, numbers, + - * /, abs() and or; the limit belongs in `when`"
 
 
 @lru_cache(maxsize=1024)
@@ -25,7 +25,7 @@ def _parse(formula: str) -> ast.expr:
     try:
         return ast.parse(" ".join(formula.replace("−", "-").replace("–", "-").split()), mode="eval").body
     except SyntaxError:
-        raise ValueError(f"cannot be read: {_ALLOWED}") from None
+        raise ValueError(f"cannot be read: {_SYNTAX_HINT}") from None
 
 
 def list_names_in_formula(formula: str) -> list[str]:
@@ -36,7 +36,7 @@ def list_names_in_formula(formula: str) -> list[str]:
 
 
 def evaluate(formula: str, values: Mapping[str, Any]) -> Any:
-    """Return a formula's value; None if a number is missing. The metric of a detector stands for its median.
+    """Return a formula's value; None if a number is missing. A name that is not in ``values`` stands for ``NAME_median``.
 
     Examples
     --------
@@ -60,12 +60,12 @@ def _evaluate(node: ast.expr, look_up: Callable[[str], Any]) -> Any:
             return look_up(name)
         case ast.Constant(int() | float() as number):
             return number
-        case ast.BinOp(left, sign, right) if type(sign) in _OPERATORS:
-            return apply(_OPERATORS[type(sign)], left, right)
+        case ast.BinOp(left, binary_operator, right) if type(binary_operator) in _OPERATORS:
+            return apply(_OPERATORS[type(binary_operator)], left, right)
         case ast.UnaryOp(ast.USub(), operand):
             return apply(operator.neg, operand)
         case ast.Call(ast.Name("abs"), [operand], []):
             return apply(abs, operand)
         case ast.BoolOp(ast.Or(), choices):
             return next((value for choice in choices if (value := _evaluate(choice, look_up)) is not None), None)
-    raise ValueError(f"cannot use {ast.unparse(node)[:60]!r}: {_ALLOWED}")
+    raise ValueError(f"cannot use {ast.unparse(node)[:60]!r}: {_SYNTAX_HINT}")

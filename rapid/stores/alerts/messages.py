@@ -1,4 +1,4 @@
-"""A notification about an alert, in a form from which every channel builds its own."""
+"""A notification about an alert, independent of the channel (mail, chat, pager) that formats and sends it."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -38,15 +38,15 @@ class Message:
     subject
         One short line: camera, severity and problem.
     sentence
-        The problem with its action, or the update about it.
+        The problem and the advised action; in a follow-up message, what has changed.
     cause, action
-        The two parts of the sentence. Only a firing alert has an action, so that nobody follows it twice.
+        The two parts of ``sentence``. Only a firing alert has an action, so that nobody carries it out twice.
     numbers
         The key numbers with their units, by title.
     url, picture_url
-        The alert's page and the exposure's picture on the display; empty if there is none.
+        The URLs of the alert's page and of the exposure's preview image on the display; empty if there is none.
     read_picture
-        Returns the exposure's picture as a JPEG file, or None.
+        Returns the exposure's preview image as a JPEG file, or None.
     previous_severity
         The severity in the last message to this receiver; None if this is the first one.
     """
@@ -68,7 +68,7 @@ class Message:
     @property
     def severity(self) -> Severity:
         """The alert's severity."""
-        return self.alert.trouble.severity
+        return self.alert.trouble.severity  # `trouble` is the alert's problem
 
     @property
     def text(self) -> str:

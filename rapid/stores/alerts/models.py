@@ -9,15 +9,15 @@ from pydantic import Field
 from rapid.documents import FrozenModel
 from rapid.stores.results.models import Scalar
 
-N_READINGS = 100
-"""Number of readings that a rule keeps, and that the report of an alert shows."""
+MAX_READINGS = 100
+"""Maximum number of readings that a rule keeps, and that the report of an alert shows."""
 
 ALERT = "alert"
-"""Key of the events that notify displays of alerts. Their kind is `log_changed`, which earlier releases know."""
+"""Key that marks an event as being about alerts. Such events have the kind ``log_changed``, which earlier releases know."""
 
 
 class Severity(StrEnum):
-    """The urgency of a problem, with the levels of the summit's Watcher."""
+    """The urgency of a problem. The levels are those of Watcher, the alarm system of the Rubin Observatory."""
 
     NONE = "none"
     """The alert is listed, but nobody is notified."""
@@ -58,7 +58,7 @@ class Resolution(StrEnum):
 
 
 class Reading(FrozenModel):
-    """One value of a rule."""
+    """One value of the quantity that a rule watches, with its time."""
 
     at: datetime = Field(description="UTC.")
     value: Scalar
@@ -72,7 +72,9 @@ class AlertCondition(FrozenModel):
     An alert keeps firing as long as a problem with the same key is detected, even if its text changes.
     """
 
-    key: str = Field(max_length=200, description="What it is about: ``exposures``, ``failed_calibration: flat``.")
+    key: str = Field(
+        max_length=200, description="Identifies the problem, such as ``exposures``, ``failed_calibration: flat``."
+    )
     rule: str = Field(default="", description="The rule that describes it.")
     subject: str = Field(default="", description="The disk or image type, if the rule watches several.")
     severity: Severity
@@ -117,7 +119,7 @@ class Silence(FrozenModel):
         }
 
     def to_event(self) -> dict[str, Any]:
-        """Return the data of its event. The key ``alert`` makes pages and publishers of all releases look again."""
+        """Return the data of its event in Redis. The key ``alert`` makes displays and publishers reload the alerts."""
         return {"what": "silence", ALERT: None, "status": "silence", "silence": self.id}
 
 
@@ -128,8 +130,8 @@ class Alert(FrozenModel):
     camera: str
     trouble: AlertCondition = Field(description="The problem that the alert is about.")
     begun_at: datetime = Field(description="UTC.")
-    day_obs: int | None = Field(default=None, description="The night that was observed or replayed at its start.")
-    request_id: str | None = Field(default=None, description="The request of its analysis.")
+    day_obs: int | None = Field(default=None, description="The night being observed or replayed when it began.")
+    request_id: str | None = Field(default=None, description="Id of the request for the analysis that it started.")
     over_at: datetime | None = Field(default=None, description="When it was resolved, UTC; None while it is firing.")
     seen_by: str = Field(default="", description="Name of the first person who has acknowledged it.")
     seen_at: datetime | None = Field(default=None, description="When it was acknowledged, UTC.")
@@ -137,7 +139,7 @@ class Alert(FrozenModel):
     reopened_at: datetime | None = Field(default=None, description="UTC; when it fired again in the same episode.")
     raised_at: datetime | None = Field(default=None, description="UTC; when its severity last rose.")
     first_key: str = Field(default="", description="Its key before the final verdict named the cause, if it differs.")
-    silence: Silence | None = Field(default=None, description="The silence that covers it. It is not stored with it.")
+    silence: Silence | None = Field(default=None, description="The silence that suppresses it; looked up on reading.")
 
     @property
     def is_open(self) -> bool:

@@ -24,9 +24,9 @@ class Monitor:
     Parameters
     ----------
     alerts
-        The last alert of each problem, so that a restart continues them.
+        The last stored alert for each problem, so that the alerts continue after a restart.
     history
-        The exposures before the start.
+        The exposures that were processed before this monitor started.
     """
 
     def __init__(
@@ -42,20 +42,22 @@ class Monitor:
         self.recent = RecentExposures(camera)
         self.night = NightStateChange()
         self._amps = DeadAmplifiers(camera)
-        self._amp_rules = {rule.name for rule in rules if rule.system is SystemValue.N_NEW_DEAD_AMPS}
+        self._dead_amp_rule_names = {rule.name for rule in rules if rule.system is SystemValue.N_NEW_DEAD_AMPS}
         self._interrupted_at: datetime | None = None
-        reported = [alert for alert in alerts if alert.trouble.rule in self._amp_rules]
-        reported_in = {alert.trouble.exposure_id for alert in reported}
+        dead_amp_alerts = [alert for alert in alerts if alert.trouble.rule in self._dead_amp_rule_names]
+        reported_exposure_ids = {alert.trouble.exposure_id for alert in dead_amp_alerts}
         for exposure in sorted(history, key=lambda exposure: (exposure.is_master, exposure.taken_at)):
             self.recent.add(exposure, now=now)
-            self._amps.add(exposure, is_news=exposure.is_current and exposure.exposure_id not in reported_in)
-        for alert in reported:
+            self._amps.add(
+                exposure, should_alert=exposure.is_current and exposure.exposure_id not in reported_exposure_ids
+            )
+        for alert in dead_amp_alerts:
             if alert.is_open and alert.trouble.readings:
                 self._amps.restore(alert.trouble.readings[-1], alert.trouble.components)
         self.update_readings()
 
     def add_exposure(self, exposure: AlertExposure, *, now: datetime) -> None:
-        """Add an exposure, and advance the clock of the exposures to it.
+        """Add an exposure, and advance the time that the rules on summaries use to the end of this exposure.
 
         Call `decide`, `update_readings` and `decide` again. The first decision ends the alerts that have expired before
         this exposure, which matters when a night is processed faster than it was observed.
@@ -64,22 +66,22 @@ class Monitor:
         newest = self.recent.tonight[-1]
         if newest.exposure_id == exposure.exposure_id:
             self.engine.set_exposure_clock(newest)
-            self._amps.add(newest, is_news=newest.is_current)
+            self._amps.add(newest, should_alert=newest.is_current)
 
     def update_readings(self) -> None:
         """Pass the exposures to the rules."""
         self.engine.set_exposures(self.recent.tonight)
-        self.engine.set_system(SystemValue.N_NEW_DEAD_AMPS, self._amps.readings())
+        self.engine.set_system_value(SystemValue.N_NEW_DEAD_AMPS, self._amps.readings())
 
     def set_night(self, change: NightStateChange) -> None:
         """Set the state of the night."""
         if change.state is not self.night.state and change.at is not None:
             # The time without images is counted again from here.
-            self.engine.set_system(SystemValue.MISSED_CADENCES, {"": Reading(at=change.at, value=0)})
+            self.engine.set_system_value(SystemValue.MISSED_CADENCES, {"": Reading(at=change.at, value=0)})
         self.night, self.engine.night_state = change, change.state
         if change.state is not NightState.OBSERVING:
             self._interrupted_at = change.at
-        elif change.by:
+        elif change.by:  # a person, not an exposure, has resumed the night
             self._interrupted_at = None
 
     def find_resumption(self) -> NightStateChange | None:
@@ -87,38 +89,38 @@ class Monitor:
 
         Calibrations do not resume a night, because they are taken with the dome closed.
         """
-        newest = self._newest_of_sky()
+        newest = self._newest_sky_exposure()
         if self.night.state is NightState.OBSERVING or self.night.at is None or newest is None:
             return None
-        if not newest.is_current or newest.known_at <= self.night.at:
+        if not newest.is_current or newest.summarised_at <= self.night.at:
             return None
-        return NightStateChange(reason=f"Resumed by exposure {newest.exposure_id}.", at=newest.known_at)
+        return NightStateChange(reason=f"Resumed by exposure {newest.exposure_id}.", at=newest.summarised_at)
 
     def update_missed_cadences(self, now: datetime, *, arrived_at: datetime | None = None) -> None:
         """Update the time since the last image, in units of the usual interval between exposures."""
         if self.night.by and self.night.at and self.recent.tonight:
             # Somebody who resumes the night needs time for the first exposure.
-            arrived_at = max(arrived_at or self.recent.tonight[-1].known_at, self.night.at)
+            arrived_at = max(arrived_at or self.recent.tonight[-1].summarised_at, self.night.at)
         reading = self.recent.missed_cadences(now, arrived_at=arrived_at)
         if self._was_last_exposure():
             reading = reading.model_copy(update={"value": 0, "detail": ""})
-        self.engine.set_system(SystemValue.MISSED_CADENCES, {"": reading})
+        self.engine.set_system_value(SystemValue.MISSED_CADENCES, {"": reading})
 
     def _was_last_exposure(self) -> bool:
         """Whether the newest exposure had begun before the night was interrupted, so that no further one is expected."""
-        newest = self._newest_of_sky()
+        newest = self._newest_sky_exposure()
         if newest is None or self._interrupted_at is None:
             return False
-        return newest.known_at - timedelta(seconds=newest.duration_s + MAX_LATENCY_S) < self._interrupted_at
+        return newest.summarised_at - timedelta(seconds=newest.duration_s + MAX_LATENCY_S) < self._interrupted_at
 
-    def _newest_of_sky(self) -> AlertExposure | None:
+    def _newest_sky_exposure(self) -> AlertExposure | None:
         return next((exposure for exposure in reversed(self.recent.tonight) if exposure.is_sky), None)
 
     def decide(self, now: datetime) -> list[AlertCondition]:
         """Return the present problems."""
         return [
             problem.model_copy(update={"components": self._amps.list_names(problem.exposure_id)})
-            if problem.rule in self._amp_rules
+            if problem.rule in self._dead_amp_rule_names
             else problem
             for problem in self.engine.decide(now)
         ]

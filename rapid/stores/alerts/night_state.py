@@ -8,13 +8,13 @@ import sqlalchemy as sa
 from pydantic import Field
 
 from rapid.documents import FrozenModel
-from rapid.stores.results.alert_schema import night_state as changes
+from rapid.stores.results.alert_schema import night_state as state_changes
 from rapid.stores.results.sql import SqlStore, add_row, record_to_row, row_to_record, to_naive_utc
 
-MAX_REASON = 500
+MAX_REASON_LENGTH = 500
 
 NIGHT_STATE = "night_state"
-"""The value of ``what`` in the events that announce a change."""
+"""The value of the key ``what`` (the topic) in the Redis events that announce a change of the night's state."""
 
 
 class NightState(StrEnum):
@@ -31,7 +31,7 @@ class NightStateChange(FrozenModel):
     """The state of the night, and who set it."""
 
     state: NightState = NightState.OBSERVING
-    reason: str = Field(default="", max_length=MAX_REASON, description="For example: high humidity.")
+    reason: str = Field(default="", max_length=MAX_REASON_LENGTH, description="For example: high humidity.")
     by: str = Field(default="", description="Who set it; empty if an exposure resumed the night.")
     at: datetime | None = Field(default=None, description="UTC; null if the state was never set.")
 
@@ -45,17 +45,26 @@ class NightStateStore(SqlStore):
 
     def current(self, camera: str) -> NightStateChange:
         """Return the present state."""
-        rows = self._fetch(sa.select(changes).where(changes.c.camera == camera).order_by(changes.c.id.desc()).limit(1))
+        rows = self._fetch(
+            sa.select(state_changes)
+            .where(state_changes.c.camera == camera)
+            .order_by(state_changes.c.id.desc())
+            .limit(1)
+        )
         return row_to_record(NightStateChange, rows[0]) if rows else NightStateChange()
 
     def put(self, camera: str, change: NightStateChange) -> NightStateChange:
         """Record a change, and return it."""
         with self._begin("cannot write the state of the night") as connection:
-            add_row(connection, changes, record_to_row(changes, change, camera=camera, by=change.by[:200]))
+            add_row(connection, state_changes, record_to_row(state_changes, change, camera=camera, by=change.by[:200]))
         return change
 
     def between(self, camera: str, start: datetime, end: datetime) -> list[NightStateChange]:
         """Return the changes in a time span, oldest first."""
-        during = changes.c.camera == camera, changes.c.at >= to_naive_utc(start), changes.c.at < to_naive_utc(end)
-        rows = self._fetch(sa.select(changes).where(*during).order_by(changes.c.id))
+        conditions = (
+            state_changes.c.camera == camera,
+            state_changes.c.at >= to_naive_utc(start),
+            state_changes.c.at < to_naive_utc(end),
+        )
+        rows = self._fetch(sa.select(state_changes).where(*conditions).order_by(state_changes.c.id))
         return [row_to_record(NightStateChange, row) for row in rows]

@@ -1,4 +1,4 @@
-"""Try rules on a past night, to see when they would have fired."""
+"""Run alert rules on the stored data of a past night (a *trial*), to see when they would have fired."""
 
 from collections import defaultdict
 from collections.abc import Callable, Sequence
@@ -18,13 +18,13 @@ from rapid.stores.alerts.models import AlertCondition
 from rapid.stores.alerts.monitor import Monitor
 from rapid.stores.alerts.night_state import NightStateStore
 from rapid.stores.alerts.rules import DAY_S, AlertRule
-from rapid.stores.alerts.store import start_of_day
+from rapid.stores.alerts.store import start_of_observing_day
 from rapid.stores.results.models import Scalar
 from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.store import ResultsStore
 
-STEP_S = 30.0
-"""Time between two decisions without a new value [s]."""
+EVALUATION_INTERVAL_S = 30.0
+"""Interval in seconds at which the rules are evaluated between exposures."""
 
 ReadTelemetry = Callable[[SeriesStatistic, Sequence[datetime]], list[Scalar]]
 
@@ -52,40 +52,47 @@ def try_rules(
     rules: Sequence[AlertRule], results: ResultsStore, camera: Camera, day_obs: int, *, telemetry: ReadTelemetry
 ) -> dict[str, RuleTrial]:
     """Return the trial of each rule by name, for the stored summaries and the telemetry of an observing day."""
-    start = start_of_day(camera, day_obs)
+    start = start_of_observing_day(camera, day_obs)
     history = read_history(results, camera.name, before=make_exposure_id(day_obs, 0))
-    monitor = Monitor(camera, rules, now=start, history=(replace(past, is_current=False) for past in history))
-    monitor.recent.tonight.clear()  # the night before only tells which amplifiers were already dead
+    monitor = Monitor(
+        camera, rules, now=start, history=(replace(old_exposure, is_current=False) for old_exposure in history)
+    )
+    monitor.recent.tonight.clear()  # the previous night is used only to learn which amplifiers were already dead
     monitor.update_readings()
     engine = monitor.engine
-    steps: defaultdict[datetime, list[Callable[[], None]]] = defaultdict(list)
+    updates_by_time: defaultdict[datetime, list[Callable[[], None]]] = defaultdict(list)
     trials = {rule.name: RuleTrial(not_tried=_explain_missing_values(rule)) for rule in rules}
 
     exposures = map(AlertExposure.from_summary, iter_summaries(results, camera.name, day_obs=day_obs))
     for exposure in sorted(exposures, key=lambda exposure: (exposure.is_master, exposure.exposure_id)):
         at = exposure.taken_at
-        steps[at] += [partial(monitor.add_exposure, replace(exposure, known_at=at), now=at), monitor.update_readings]
-    for moment in _list_times(start, STEP_S) if steps else ():
-        steps[moment].append(partial(monitor.update_missed_cadences, moment))
+        updates_by_time[at] += [
+            partial(monitor.add_exposure, replace(exposure, summarised_at=at), now=at),
+            monitor.update_readings,
+        ]
+    for moment in _list_times(start, EVALUATION_INTERVAL_S) if updates_by_time else ():
+        updates_by_time[moment].append(partial(monitor.update_missed_cadences, moment))
     for change in NightStateStore(results.engine).between(camera.name, start, start + timedelta(days=1)):
-        steps[change.at or start].append(partial(monitor.set_night, change))
+        updates_by_time[change.at or start].append(partial(monitor.set_night, change))
     for rule, series in ((rule, rule.telemetry) for rule in rules if rule.telemetry):
         moments = _list_times(start, series.every_s)
         try:
             for moment, value in zip(moments, telemetry(series, moments), strict=True):
-                steps[moment].append(partial(engine.add_value, rule, value, at=moment))
+                updates_by_time[moment].append(partial(engine.add_value, rule, value, at=moment))
         except RapidError as error:
             trials[rule.name].not_tried = error.message
 
-    ranks: dict[str, int] = {}
-    firing: set[str] = set()
-    for moment, step in ((at, step) for at in sorted(steps) for step in steps[at]):
-        step()
-        now_firing = set()
+    severity_ranks: dict[str, int] = {}
+    firing_keys: set[str] = set()
+    for moment, apply_update in (
+        (at, apply_update) for at in sorted(updates_by_time) for apply_update in updates_by_time[at]
+    ):
+        apply_update()
+        new_firing_keys = set()
         for problem in monitor.decide(moment):
-            _record(trials[problem.rule], problem, moment, ranks, was_firing=problem.key in firing)
-            now_firing.add(problem.key)
-        firing = now_firing
+            _record_alert(trials[problem.rule], problem, moment, severity_ranks, was_firing=problem.key in firing_keys)
+            new_firing_keys.add(problem.key)
+        firing_keys = new_firing_keys
         for rule in rules:
             if trials[rule.name].not_tried and engine.newest(rule) is not None:
                 trials[rule.name].not_tried = ""
@@ -95,13 +102,14 @@ def try_rules(
     return trials
 
 
-def _record(
-    trial: RuleTrial, problem: AlertCondition, at: datetime, ranks: dict[str, int], *, was_firing: bool
+def _record_alert(
+    trial: RuleTrial, problem: AlertCondition, at: datetime, severity_ranks: dict[str, int], *, was_firing: bool
 ) -> None:
-    """Record the start of an alert or a rise of its severity. ``ranks`` keeps the highest severity of each episode."""
+    """Record the start of an alert or a rise of its severity. ``severity_ranks`` has the maxima by key."""
     is_new = not was_firing and not problem.is_relapse
-    if is_new or problem.severity.rank > ranks[problem.key]:
-        ranks[problem.key] = problem.severity.rank
+    if is_new or problem.severity.rank > severity_ranks[problem.key]:
+        severity_ranks[problem.key] = problem.severity.rank
+        # The field `calls` lists the new alerts, and `rises` the increases of severity.
         (trial.calls if is_new else trial.rises).append(
             TrialAlert(at=at, text=problem.text, exposure_id=problem.exposure_id)
         )

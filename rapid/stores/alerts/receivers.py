@@ -1,7 +1,7 @@
 """Receivers: the destinations of notifications.
 
-Each kind of receiver is a *channel*: a subclass of `Receiver` that is named in `PACKAGED`, or that another package
-registers in the entry point group ``rapid.alert_channels``. A channel is imported when a site's file first uses it.
+Each kind of receiver is a *channel*: a subclass of `Receiver` that is named in `BUILT_IN_CHANNELS`, or that another package
+registers in the entry point group ``rapid.alert_channels``. A channel is imported when the alerts file first uses it.
 """
 
 import hashlib
@@ -18,7 +18,7 @@ from rapid.documents import FrozenModel
 from rapid.stores.alerts.messages import Message
 from rapid.stores.alerts.models import Severity
 
-PACKAGED = {
+BUILT_IN_CHANNELS = {
     "alertmanager": "rapid.publish.alerts.channels.alertmanager:Alertmanager",
     "apprise": "rapid.publish.alerts.channels.apprise_services:AppriseService",
     "email": "rapid.publish.alerts.channels.mail:Mail",
@@ -33,7 +33,7 @@ ENCODING_HINT = "in a login, write / as %2F, # as %23, ? as %3F and @ as %40"
 
 
 def has_server(address: str, *schemes: str) -> bool:
-    """Return whether an address is a URL of one of some schemes, with a valid host and port."""
+    """Return whether an address is a URL with one of the given schemes, and with a valid host and port."""
     try:
         parts = urlsplit(address)
         return parts.scheme in schemes and bool(parts.hostname) and parts.port != 0 and " " not in address
@@ -91,7 +91,7 @@ class Receiver(FrozenModel):
 
     @property
     def recipients(self) -> tuple[str, ...]:
-        """The parts of its address for which a delivery can fail separately."""
+        """The individual recipients, such as mail addresses, for which a delivery can fail separately."""
         return ("",)
 
     def send_to(self, message: Message, recipients: Sequence[str]) -> Mapping[str, str]:  # noqa: ARG002 - for subclasses
@@ -117,7 +117,7 @@ class Receiver(FrozenModel):
 
     @property
     def key(self) -> str:
-        """Its key in the record of deliveries; two addresses on one server differ."""
+        """The key under which its deliveries are recorded. It contains a hash of the whole address, not the address."""
         return f"{self.kind}-{hashlib.sha256(self.address.encode()).hexdigest()[:16]}"
 
     @property
@@ -128,24 +128,31 @@ class Receiver(FrozenModel):
 
 def channel_names() -> list[str]:
     """Return the names of all installed channels."""
-    return sorted({*PACKAGED, *list_entry_points(ALERT_CHANNELS)})
+    return sorted({*BUILT_IN_CHANNELS, *list_entry_points(ALERT_CHANNELS)})
 
 
 def read_receiver(entry: Any) -> Receiver:
-    """Return the receiver that an entry of a site's file describes; raises `ValueError` if it is not valid."""
+    """Return the receiver that an entry of the site's alerts file describes; raises `ValueError` if it is not valid."""
     if isinstance(entry, Receiver):
         return entry
-    names = channel_names()
+    installed_channels = channel_names()
     fields = {key: value for key, value in entry.items() if value is not None} if isinstance(entry, dict) else {}
-    kinds = [name for name in names if name in fields]
-    if len(kinds) != 1:
-        suggestion = "" if kinds else next(filter(None, (find_misspelled(str(key), names) for key in fields)), "")
-        raise ValueError(
-            f"needs exactly one of {', '.join(names)}" + (f"; did you mean {suggestion}?" if suggestion else "")
+    named_channels = [name for name in installed_channels if name in fields]
+    if len(named_channels) != 1:
+        suggestion = (
+            ""
+            if named_channels
+            else next(filter(None, (find_misspelled(str(key), installed_channels) for key in fields)), "")
         )
-    kind = kinds[0]
+        raise ValueError(
+            f"needs exactly one of {', '.join(installed_channels)}"
+            + (f"; did you mean {suggestion}?" if suggestion else "")
+        )
+    kind = named_channels[0]
     channel = (
-        load_entry(ALERT_CHANNELS, kind) if kind in list_entry_points(ALERT_CHANNELS) else resolve_name(PACKAGED[kind])
+        load_entry(ALERT_CHANNELS, kind)
+        if kind in list_entry_points(ALERT_CHANNELS)
+        else resolve_name(BUILT_IN_CHANNELS[kind])
     )
     if not (isinstance(channel, type) and issubclass(channel, Receiver) and kind in channel.model_fields):
         raise ValueError(f"the channel {kind} must be a subclass of {__name__}.Receiver with a field `{kind}`")

@@ -18,14 +18,14 @@ from rapid.definitions.pipeline.models import NAME, Condition, HeaderCondition, 
 from rapid.definitions.telemetry import InfluxName, SampleFilter, SeriesStatistic
 from rapid.documents import FrozenModel
 from rapid.stores.alerts.cause_groups import group_names
-from rapid.stores.alerts.conditions import GRADES, Domain, list_parts
+from rapid.stores.alerts.conditions import GRADES, Domain, list_alternatives
 from rapid.stores.alerts.formula import list_names_in_formula
-from rapid.stores.alerts.models import N_READINGS, Severity
+from rapid.stores.alerts.models import MAX_READINGS, Severity
 from rapid.stores.alerts.night_state import NightState
 
-SOURCES = ("summary", "telemetry", "kafka", "system")
+VALUE_SOURCE_FIELDS = ("summary", "telemetry", "kafka", "system")
 PLACEHOLDER = re.compile(r"\{(\w+)\}")
-NOT_METRICS = frozenset({"verdict", *ExposureInfo.model_fields})
+NON_METRIC_NAMES = frozenset({"verdict", *ExposureInfo.model_fields})
 DAY_S = 86_400.0
 
 DEFAULT_EPISODE_GAP_S = 600.0
@@ -34,7 +34,7 @@ DEFAULT_EPISODE_GAP_S = 600.0
 Without it, a value that fluctuates around the limit would raise a new alert at every crossing.
 """
 
-FOCUS_METRICS = ("verdict", "psf_", "n_stars", "hfr", "half_flux")
+FOCUS_DEPENDENT_PREFIXES = ("verdict", "psf_", "n_stars", "hfr", "half_flux")
 """Prefixes of the values that are meaningless in an exposure that is defocused on purpose."""
 
 
@@ -64,7 +64,7 @@ class TopicField(FrozenModel):
 
 
 class AlertRule(FrozenModel):
-    """One rule, with exactly one of `SOURCES`."""
+    """One alert rule. Exactly one of the fields in `VALUE_SOURCE_FIELDS` says where its values come from."""
 
     name: str = Field(pattern=NAME, max_length=64, description="Lower-case letters, digits and underscores.")
     description: str = Field(default="", max_length=1000, description="When the rule fires, for people who read it.")
@@ -79,13 +79,13 @@ class AlertRule(FrozenModel):
     causes: tuple[str, ...] = Field(default=(), description="With `by_cause`, only these groups.")
 
     when: Condition | None = Field(
-        default=None, description="The firing condition, written as for headers; by default any message of a topic."
+        default=None, description="The firing condition, such as {min: 12}; by default any Kafka message fires."
     )
     until: Condition | None = Field(
         default=None, description="The condition that resolves the alert; by default any value outside `when`."
     )
     in_a_row: int = Field(
-        default=1, ge=1, le=N_READINGS, description="Number of successive values that must meet `when`."
+        default=1, ge=1, le=MAX_READINGS, description="Number of successive values that must meet `when`."
     )
     for_s: float = Field(default=0.0, ge=0, le=DAY_S, description="Minimum time for which `when` must be met [s].")
     only_while: str | None = Field(default=None, description="Another rule that must be true too.")
@@ -100,7 +100,7 @@ class AlertRule(FrozenModel):
         default=tuple(NightState), min_length=1, description="The states of the night in which the rule can fire."
     )
     resolve_after: int = Field(
-        default=1, ge=1, le=N_READINGS, description="Number of successive clear values that resolve it."
+        default=1, ge=1, le=MAX_READINGS, description="Number of successive values meeting `until` that resolve it."
     )
     episode_gap_s: float | None = Field(
         default=None,
@@ -116,7 +116,7 @@ class AlertRule(FrozenModel):
         description="The alert expires after this time without a new value [s].",
     )
 
-    alert: Severity = Severity.WARNING
+    alert: Severity = Field(default=Severity.WARNING, description="The severity of its alerts.")
     group: str | None = Field(
         default=None,
         pattern=NAME,
@@ -133,11 +133,13 @@ class AlertRule(FrozenModel):
     @field_validator("summary")
     @classmethod
     def _check_formula(cls, formula: str | None) -> str | None:
-        for name in set() if formula is None else set(list_names_in_formula(formula)) - NOT_METRICS:
+        for name in set() if formula is None else set(list_names_in_formula(formula)) - NON_METRIC_NAMES:
             if name.isupper():
-                raise ValueError(f"summaries have no FITS keywords like {name}, but {', '.join(sorted(NOT_METRICS))}")
+                raise ValueError(
+                    f"summaries have no FITS keywords like {name}, but {', '.join(sorted(NON_METRIC_NAMES))}"
+                )
             if suggestion := find_misspelled(
-                name, NOT_METRICS | {metric_name_in_summary(metric) for metric in metric_catalogue()}
+                name, NON_METRIC_NAMES | {metric_name_in_summary(metric) for metric in metric_catalogue()}
             ):
                 raise ValueError(f"no value {name}; did you mean {suggestion}?")
             check_metric(name)
@@ -169,8 +171,11 @@ class AlertRule(FrozenModel):
         domain = _find_domain(info.data)
         condition = domain.check(condition)
         if info.field_name == "until" and (when := info.data.get("when")) is not None:
-            values = [value for value in domain.list_examples(when, condition) if value is not None]
-            values += [None] * any(isinstance(part, HeaderCondition) and part.present for part in list_parts(when))
+            values = [value for value in domain.list_test_values(when, condition) if value is not None]
+            values += [None] * any(
+                isinstance(alternative, HeaderCondition) and alternative.present
+                for alternative in list_alternatives(when)
+            )
             if not any(is_met(condition, value) and not is_met(when, value) for value in values):
                 raise ValueError("never resolves the alert: it needs a value that `when` does not include")
         return condition
@@ -186,8 +191,8 @@ class AlertRule(FrozenModel):
 
     @model_validator(mode="after")
     def _check_consistency(self) -> Self:
-        if sum(getattr(self, source) is not None for source in SOURCES) != 1:
-            raise ValueError(f"needs exactly one of {', '.join(SOURCES)}; `only_while` combines two rules")
+        if sum(getattr(self, source) is not None for source in VALUE_SOURCE_FIELDS) != 1:
+            raise ValueError(f"needs exactly one of {', '.join(VALUE_SOURCE_FIELDS)}; `only_while` combines two rules")
         if self.when is None and self.kafka is None:
             raise ValueError("needs `when`, for example {min: 12}")
         if self.when is not None and self.kafka is not None and self.kafka.field is None:
@@ -204,8 +209,8 @@ class AlertRule(FrozenModel):
         """Whether a value is a problem."""
         return self.when is None or is_met(self.when, value)
 
-    def is_ended_by(self, value: Any) -> bool:
-        """Whether a value is clear, so that it counts towards resolving the alert."""
+    def is_clear(self, value: Any) -> bool:
+        """Whether a value is *clear*: it does not meet ``when``, and meets ``until`` if there is one."""
         return not self.is_met(value) and (self.until is None or is_met(self.until, value))
 
     def counts(self, value: Any) -> bool:
@@ -213,7 +218,11 @@ class AlertRule(FrozenModel):
 
         A missing value neither fires nor resolves an alert, unless `when` tests for the presence of a value.
         """
-        return value is not None or self.when is None or any(part.present is not None for part in self._conditions)
+        return (
+            value is not None
+            or self.when is None
+            or any(alternative.present is not None for alternative in self._header_conditions)
+        )
 
     def is_within_episode(self, last_seen_at: datetime, moment: datetime) -> bool:
         """Whether a moment follows the last sign of a problem closely enough to belong to its episode."""
@@ -224,8 +233,8 @@ class AlertRule(FrozenModel):
         return f"{self.group or self.name}: {subject[-130:]}".removesuffix(": ")
 
     @property
-    def _conditions(self) -> list[HeaderCondition]:
-        return [part for part in list_parts(self.when) if isinstance(part, HeaderCondition)]
+    def _header_conditions(self) -> list[HeaderCondition]:
+        return [alternative for alternative in list_alternatives(self.when) if isinstance(alternative, HeaderCondition)]
 
     @property
     def limits(self) -> tuple[float, ...]:
@@ -235,17 +244,19 @@ class AlertRule(FrozenModel):
     @property
     def depends_on_focus(self) -> bool:
         """Whether its values are meaningless in a focus sweep."""
-        return any(name.startswith(FOCUS_METRICS) for name in list_names_in_formula(self.summary or "0"))
+        return any(name.startswith(FOCUS_DEPENDENT_PREFIXES) for name in list_names_in_formula(self.summary or "0"))
 
     @property
     def unlisted_names(self) -> list[str]:
-        """Names in its formula that are not listed metrics. They are typos, or metrics of a site's payloads."""
-        listed = {*NOT_METRICS, *metric_catalogue()}
+        """Names in its formula that are not in the metric catalogue. They are typos, or metrics of a site's payloads."""
+        catalogued_names = {*NON_METRIC_NAMES, *metric_catalogue()}
         return [
             name
             for name in (list_names_in_formula(self.summary) if self.summary else ())
             if not any(
-                fnmatchcase(part, listed_name) for listed_name in listed for part in (name, split_metric_name(name)[0])
+                fnmatchcase(spelling, name_pattern)
+                for name_pattern in catalogued_names
+                for spelling in (name, split_metric_name(name)[0])
             )
         ]
 
@@ -253,7 +264,7 @@ class AlertRule(FrozenModel):
     def quantity(self) -> str:
         """The name of its values."""
         if self.telemetry is not None:
-            return f"{self.telemetry.take} {self.telemetry.field}"
+            return f"{self.telemetry.take} {self.telemetry.field}"  # `take` is the statistic, such as mean
         if self.kafka is not None:
             return self.kafka.field or self.kafka.topic
         return str(self.summary or self.system)
@@ -273,26 +284,31 @@ class AlertRule(FrozenModel):
 
 
 def _list_limits(condition: Any) -> tuple[float, ...]:
-    parts = (part for part in list_parts(condition) if isinstance(part, HeaderCondition))
+    alternatives = (
+        alternative for alternative in list_alternatives(condition) if isinstance(alternative, HeaderCondition)
+    )
     return tuple(
-        limit for part in parts for limit in (part.min, part.max) if limit is not None and math.isfinite(limit)
+        limit
+        for alternative in alternatives
+        for limit in (alternative.min, alternative.max)
+        if limit is not None and math.isfinite(limit)
     )
 
 
 def _is_numeric(name: str) -> bool:
     if name in ExposureInfo.model_fields:
-        return float in Domain.from_header(name).types
+        return float in Domain.from_header_field(name).types
     return name in metric_catalogue() or bool(split_metric_name(name)[1])
 
 
 def _find_domain(fields: dict[str, Any]) -> Domain:
-    """Return the possible values of a rule's source, given the fields that were read so far."""
+    """Return the possible values of the quantity that a rule watches, given the fields that were validated so far."""
     if formula := fields.get("summary"):
         name = formula.strip()
         if name == "verdict":
             return Domain((str,), choices=GRADES)
         if name in ExposureInfo.model_fields:
-            return Domain.from_header(name)
+            return Domain.from_header_field(name)
         if not name.isidentifier() and " or " not in name:
             return Domain((float,))
         # A site's own payloads may also report texts.
@@ -317,7 +333,10 @@ def sort_by_dependency(rules: Sequence[AlertRule]) -> list[AlertRule]:
 
 
 def tolerance_rules(tile: str, *, low: float | None, high: float | None, why: str) -> list[AlertRule]:
-    """Return the rule for the tolerance of a tile of the display; none for an unknown tile, which the display refuses."""
+    """Return the alert rule for a metric that the display shows in a tile and that has limits ``low`` and ``high``.
+
+    ``why`` is the site's explanation of the limits. The list is empty for an unknown tile id, which the display reports.
+    """
     metrics = {
         name: (metric.tile.title or metric.title, metric.symbol, metric.tile.page)
         for name, metric in metric_catalogue().items()
@@ -332,7 +351,9 @@ def tolerance_rules(tile: str, *, low: float | None, high: float | None, why: st
     rule = AlertRule(
         name=f"tolerance_{re.sub('[^a-z0-9]', '_', tile.lower())}",
         summary=" or ".join(metrics),
-        image_types=tuple(kind for kind in ImageType if kind.is_calibration and page == "calibration"),
+        image_types=tuple(
+            image_type for image_type in ImageType if image_type.is_calibration and page == "calibration"
+        ),
         when=[*below, *above],
         episode_gap_s=1860.0,
         sentence=f"{{seq_num}}: {title} is out of tolerance: {{value}} {unit}".strip() + ".",

@@ -11,19 +11,22 @@ from rapid.stores.results.alert_schema import alert_silence as silences
 from rapid.stores.results.sql import SqlStore, add_row, record_to_row, row_to_record, to_naive_utc
 
 MAX_DURATION = timedelta(days=31)
-"""Maximum duration of a silence. A rule that is unwanted for longer should be disabled in the site's file."""
+"""Maximum duration of a silence. A rule that is unwanted for longer should be disabled in the alerts file."""
 
-MAX_REASON = 500
+MAX_REASON_LENGTH = 500
 
 
 class SilenceStore(SqlStore):
     """The silences of all cameras."""
 
     def add(self, camera: str, matches: str, *, duration: timedelta, by: str, reason: str, now: datetime) -> Silence:
-        """Start a silence; raises `BadRequestError` without a name or a reason, or for an impossible duration."""
+        """Silence the alerts whose problem key or rule name is ``matches``, or all alerts for ``*``.
+
+        Raises `BadRequestError` without a name or a reason, or for an impossible duration.
+        """
         for field, text in (("by", by), ("reason", reason)):
-            if not 0 < len(text.strip()) <= MAX_REASON:
-                raise BadRequestError(field, f"must have 1 to {MAX_REASON} characters")
+            if not 0 < len(text.strip()) <= MAX_REASON_LENGTH:
+                raise BadRequestError(field, f"must have 1 to {MAX_REASON_LENGTH} characters")
         if not timedelta(0) < duration <= MAX_DURATION:
             raise BadRequestError("duration", f"must be above 0 and at most {MAX_DURATION.days} days")
         silence = Silence(
@@ -35,7 +38,7 @@ class SilenceStore(SqlStore):
             return silence.model_copy(update={"id": add_row(connection, silences, row)})
 
     def expire(self, camera: str, silence_id: int, *, now: datetime) -> Silence:
-        """End a silence early; raises `NotFoundError` if the camera has none of that number."""
+        """End a silence early; raises `NotFoundError` if the camera has no silence with that id."""
         silence = row_to_record(Silence, self._find(silences, camera, silence_id, what="silence"))
         ends_at = min(silence.ends_at, now)
         with self._begin("cannot write a silence") as connection:
@@ -52,6 +55,6 @@ class SilenceStore(SqlStore):
 
 def with_silence(alert: Alert, candidates: Iterable[Silence], *, now: datetime) -> Alert:
     """Return an alert with the silence that covers it now, or that covered it when it was resolved."""
-    moment = alert.over_at or now
+    moment = alert.over_at or now  # `over_at` is the time of its resolution
     silence = next((silence for silence in candidates if silence.covers(alert.trouble, moment)), None)
     return alert.model_copy(update={"silence": silence})

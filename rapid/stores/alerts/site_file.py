@@ -1,4 +1,4 @@
-"""Read a site's file of rules and receivers, and merge it with the packaged rules."""
+"""Read a site's alerts file, which lists rules and receivers, and merge it with the built-in ("packaged") rules."""
 
 from collections.abc import Iterable
 from pathlib import Path
@@ -12,9 +12,9 @@ from rapid.base.text.validation_errors import describe_file_error, find_line
 from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError
 from rapid.stores.alerts.receivers import Receiver, read_receiver
-from rapid.stores.alerts.rules import SOURCES, AlertRule, sort_by_dependency
+from rapid.stores.alerts.rules import VALUE_SOURCE_FIELDS, AlertRule, sort_by_dependency
 
-PACKAGED = Path(__file__).with_name("packaged_rules.yaml")
+PACKAGED_RULES_FILE = Path(__file__).with_name("packaged_rules.yaml")
 
 
 class AlertFile(FrozenModel):
@@ -42,8 +42,8 @@ class AlertFile(FrozenModel):
 
 
 def _with_packaged_fields(entry: Any, packaged: dict[str, AlertRule]) -> Any:
-    """Return an entry without a source as a change of the packaged rule of its name."""
-    if not isinstance(entry, dict) or entry.keys() & set(SOURCES):
+    """Complete an entry that does not say where its values come from with the fields of the packaged rule of that name."""
+    if not isinstance(entry, dict) or entry.keys() & set(VALUE_SOURCE_FIELDS):
         return entry
     name = str(entry.get("name"))
     if suggestion := find_misspelled(name, packaged):
@@ -51,29 +51,33 @@ def _with_packaged_fields(entry: Any, packaged: dict[str, AlertRule]) -> Any:
     if name not in packaged:
         return entry
     # The entry may spell a key differently from the packaged rule.
-    overridden = {
+    overridden_fields = {
         key
         for key, field in AlertRule.model_fields.items()
         if isinstance(field.validation_alias, AliasChoices)
         and any(alias in entry for alias in field.validation_alias.choices)
     }
-    return packaged[name].model_dump(exclude_unset=True, exclude=overridden) | entry
+    return packaged[name].model_dump(exclude_unset=True, exclude=overridden_fields) | entry
 
 
 def load_alerts(file: Path | None, *, tolerances: Iterable[AlertRule] = ()) -> AlertFile:
     """Return all rules, the site's own last, and the site's receivers.
+
+    ``tolerances`` are the rules made from the limits on the display's metrics; they count as packaged rules.
 
     Raises
     ------
     ConfigurationError
         Raised, naming file, line and field, for anything in the file that is not valid.
     """
-    packaged = {rule.name: rule for rule in (*map(AlertRule.model_validate, read_yaml(PACKAGED)), *tolerances)}
+    packaged = {
+        rule.name: rule for rule in (*map(AlertRule.model_validate, read_yaml(PACKAGED_RULES_FILE)), *tolerances)
+    }
     if file is None:
         return AlertFile(alerts=tuple(packaged.values()))
     document = read_yaml(file, is_secret=True) or {}
     try:
-        site = AlertFile.model_validate(document, context=packaged)
+        site_config = AlertFile.model_validate(document, context=packaged)
     except ValidationError as error:
         location, reason = describe_file_error(error, file, AlertFile)
         raise ConfigurationError(f"{file.name}: {location.replace('.condition', '') or 'document'}", reason) from None
@@ -83,25 +87,25 @@ def load_alerts(file: Path | None, *, tolerances: Iterable[AlertRule] = ()) -> A
             f"{file.name}: {'.'.join(map(str, location))}", f"{reason} (line {find_line(file, location)})"
         )
 
-    changed = {rule.name for rule in site.alerts}
-    rules = {name: rule for name, rule in packaged.items() if name not in changed}
-    for index, rule in enumerate(site.alerts):
+    site_rule_names = {rule.name for rule in site_config.alerts}
+    rules = {name: rule for name, rule in packaged.items() if name not in site_rule_names}
+    for index, rule in enumerate(site_config.alerts):
         if rule.name in rules:
             raise make_error(f"{rule.name} is given twice", "alerts", index, "name")
         rules[rule.name] = rule
-    decidable = {rule.name for rule in sort_by_dependency(list(rules.values()))}
-    for index, rule in enumerate(site.alerts):
+    acyclic_rule_names = {rule.name for rule in sort_by_dependency(list(rules.values()))}
+    for index, rule in enumerate(site_config.alerts):
         if rule.only_while is not None and rule.only_while not in rules:
             raise make_error(
                 f"must name another rule{suggest_names(rule.only_while, rules)}", "alerts", index, "only_while"
             )
-        if rule.name not in decidable:
+        if rule.name not in acyclic_rule_names:
             raise make_error("is never met, because the rules wait for each other", "alerts", index, "only_while")
         if rule.only_while is not None and not set(rule.during) & set(rules[rule.only_while].during):
             raise make_error(
                 f"is never met: it has no state in common with {rule.only_while}", "alerts", index, "during"
             )
-    for index, receiver in enumerate(site.receivers):
-        if any(other.key == receiver.key for other in site.receivers[:index]):
+    for index, receiver in enumerate(site_config.receivers):
+        if any(other.key == receiver.key for other in site_config.receivers[:index]):
             raise make_error("this address is given twice", "receivers" if "receivers" in document else "tell", index)
-    return site.model_copy(update={"alerts": tuple(rules.values())})
+    return site_config.model_copy(update={"alerts": tuple(rules.values())})

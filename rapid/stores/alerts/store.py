@@ -1,4 +1,8 @@
-"""Alerts in the results store. A problem has only one firing alert, whichever head detects it."""
+"""Alerts in the results store. A problem has only one firing alert, whichever head detects it.
+
+Some stored names are older than the terms used here: ``trouble`` is an alert's problem, ``over_at`` the time of its
+resolution, and ``seen_by`` and ``seen_at`` record its acknowledgement. An *open* alert is one that is firing.
+"""
 
 import json
 from collections.abc import Iterable, Mapping, Sequence
@@ -17,30 +21,31 @@ from rapid.stores.results.alert_schema import alert_delivery
 from rapid.stores.results.sql import SqlStore, add_row, cast_to_text, to_naive_utc
 
 ALERT_LOCK = 0x616C657274
+"""PostgreSQL advisory lock ("alert" in ASCII), so that only one process changes alerts at a time."""
 
 RESEND_WINDOW = timedelta(days=1)
 """Time after its resolution during which an alert is still sent to receivers that have missed it."""
 
-MAX_LISTED = 2000
+MAX_LISTED_ALERTS = 2000
 
-FIRST_USE = 0
-"""A placeholder alert id in the record of deliveries, whose row has the time at which an address was added."""
+FIRST_USE_ALERT_ID = 0
+"""A placeholder alert id in the table of deliveries. Its row has the time at which a destination was first used."""
 
-DETAILS = ("resolution", "reopened_at", "raised_at", "first_key")
-CONDITION_DETAILS = ("action", "components", "last_met_at", "is_provisional", "is_recovering", "is_relapse")
-"""Fields that are stored in a column of their own, because earlier releases refuse a document that has them."""
+ALERT_DETAIL_FIELDS = ("resolution", "reopened_at", "raised_at", "first_key")
+PROBLEM_DETAIL_FIELDS = ("action", "components", "last_met_at", "is_provisional", "is_recovering", "is_relapse")
+"""Fields that are stored in the column ``details``, because earlier releases refuse a document that has them."""
 
 _ALERT, _DELIVERY = alerts.c, alert_delivery.c
 _IS_OPEN = _ALERT.over_at.is_(None)
 
 
-def start_of_day(camera: Camera, day_obs: int) -> datetime:
+def start_of_observing_day(camera: Camera, day_obs: int) -> datetime:
     """Return the start of a camera's observing day, UTC."""
     return datetime.strptime(str(day_obs), "%Y%m%d").replace(tzinfo=UTC) + camera.night_turn
 
 
 class AlertStore(SqlStore):
-    """The alerts of all cameras. Lists have the newest first, and no readings."""
+    """The alerts of all cameras. Methods that list alerts return the newest first, and leave out their readings."""
 
     def reconcile(
         self,
@@ -52,21 +57,21 @@ class AlertStore(SqlStore):
         resolutions: Mapping[str, Resolution] | None = None,
     ) -> list[Alert]:
         """Start, change and resolve alerts so that those of the present problems fire; return the changed ones."""
-        present = {problem.key: problem for problem in problems}
+        problems_by_key = {problem.key: problem for problem in problems}
         changed = []
         with self._begin("cannot write alerts") as connection:
             self._lock(connection, ALERT_LOCK)
             firing = [_row_to_alert(row) for row in connection.execute(_select(camera, _IS_OPEN, with_readings=True))]
-            current = {alert.id: present.pop(alert.trouble.key, None) for alert in firing}
+            problem_by_alert_id = {alert.id: problems_by_key.pop(alert.trouble.key, None) for alert in firing}
             for stored in firing:
-                if problem := current[stored.id] or pop_final_problem(stored.trouble, present):
+                if problem := problem_by_alert_id[stored.id] or pop_final_problem(stored.trouble, problems_by_key):
                     alert = stored.continued(problem, now=now)
                 else:
                     resolution = (resolutions or {}).get(stored.trouble.key)
                     alert = stored.model_copy(update={"over_at": now, "resolution": resolution})
                 if alert != stored:
                     changed.append(_replace(connection, alert))
-            for problem in present.values():
+            for problem in problems_by_key.values():
                 same_key = _select(camera, _ALERT.trouble == problem.key).limit(1)
                 if problem.is_relapse and (last := connection.execute(same_key).first()):
                     changed.append(_replace(connection, _row_to_alert(last).reopened(problem, now=now)))
@@ -76,7 +81,7 @@ class AlertStore(SqlStore):
         return changed
 
     def get(self, camera: str, alert_id: int) -> Alert:
-        """Return one alert with its readings; raises `NotFoundError` if the camera has none of that number."""
+        """Return one alert with its readings; raises `NotFoundError` if the camera has none with that id."""
         with self._begin() as connection:
             alert = _get(connection, camera, alert_id)
         return self._add_silences(camera, [alert], datetime.now(UTC))[0]
@@ -93,26 +98,26 @@ class AlertStore(SqlStore):
     def of_night(self, camera: Camera, day_obs: int, *, before: int | None = None) -> list[Alert]:
         """Return the alerts that were open during an observing day, or during its replay; ``before`` is for paging."""
         try:
-            start = start_of_day(camera, day_obs)
+            start = start_of_observing_day(camera, day_obs)
             was_open = sa.and_(_open_since(start), _ALERT.begun_at < to_naive_utc(start + timedelta(days=1)))
         except (ValueError, OverflowError):
             return []  # not a date
         older = [] if before is None else [_ALERT.id < before]
-        listed = self._list(_select(camera.name, sa.or_(_ALERT.day_obs == day_obs, was_open), *older))
-        return self._add_silences(camera.name, listed, datetime.now(UTC))
+        alert_list = self._list(_select(camera.name, sa.or_(_ALERT.day_obs == day_obs, was_open), *older))
+        return self._add_silences(camera.name, alert_list, datetime.now(UTC))
 
-    def shown(self, camera: str, *, now: datetime) -> list[Alert]:
+    def list_firing(self, camera: str, *, now: datetime) -> list[Alert]:
         """Return the firing alerts for the alert bar of every page, except those with the severity ``none``."""
         firing = [
             alert for alert in self._list(_select(camera, _IS_OPEN)) if alert.trouble.severity is not Severity.NONE
         ]
         return self._add_silences(camera, firing, now)
 
-    def _add_silences(self, camera: str, listed: list[Alert], now: datetime) -> list[Alert]:
-        if not listed:
+    def _add_silences(self, camera: str, alert_list: list[Alert], now: datetime) -> list[Alert]:
+        if not alert_list:
             return []
-        silences = SilenceStore(self.engine).list_since(camera, min(alert.over_at or now for alert in listed))
-        return [with_silence(alert, silences, now=now) for alert in listed]
+        silences = SilenceStore(self.engine).list_since(camera, min(alert.over_at or now for alert in alert_list))
+        return [with_silence(alert, silences, now=now) for alert in alert_list]
 
     def acknowledge(self, camera: str, alert_id: int, *, by: str, now: datetime) -> Alert:
         """Record who has acknowledged an alert. A later acknowledgement does not replace the first."""
@@ -121,7 +126,7 @@ class AlertStore(SqlStore):
         return self._set_once(camera, alert_id, seen_by=by[:200], seen_at=now)
 
     def link_analysis(self, camera: str, alert_id: int, request_id: str) -> Alert:
-        """Record the request of an alert's analysis."""
+        """Record the id of the request for the analysis that an alert has started."""
         return self._set_once(camera, alert_id, request_id=request_id)
 
     def _set_once(self, camera: str, alert_id: int, **fields: Any) -> Alert:
@@ -132,27 +137,32 @@ class AlertStore(SqlStore):
             return alert if is_set else _replace(connection, alert.model_copy(update=fields))
 
     def deliveries(self, camera: str, destination: str, *, now: datetime) -> list[tuple[Alert, str | None]]:
-        """Return recent alerts, oldest first, each with the last state that an address has received.
+        """Return recent alerts, oldest first, each with the last state that a destination has received.
 
-        An address that was just added does not receive the alerts that were resolved before.
+        A destination that was just added does not receive the alerts that were resolved before.
         """
         first_use = self._fetch(
-            sa.select(_DELIVERY.sent_at).where(_DELIVERY.alert == FIRST_USE, _DELIVERY.destination == destination)
+            sa.select(_DELIVERY.sent_at).where(
+                _DELIVERY.alert == FIRST_USE_ALERT_ID, _DELIVERY.destination == destination
+            )
         )
         if not first_use:
-            self.record_delivery(FIRST_USE, destination, "added", now=now)
+            self.record_delivery(FIRST_USE_ALERT_ID, destination, "added", now=now)
         since = max(first_use[0].sent_at.replace(tzinfo=UTC), now - RESEND_WINDOW) if first_use else now
-        sent = (
+        sent_state = (
             sa.select(_DELIVERY.state)
             .where(_DELIVERY.alert == _ALERT.id, _DELIVERY.destination == destination)
             .scalar_subquery()
         )
-        rows = self._fetch(_select(camera, _open_since(since)).add_columns(sent.label("sent")))
-        listed = self._add_silences(camera, [_row_to_alert(row) for row in rows], now)
-        return sorted(zip(listed, (row.sent for row in rows), strict=True), key=lambda pair: pair[0].id)
+        rows = self._fetch(_select(camera, _open_since(since)).add_columns(sent_state.label("sent")))
+        alert_list = self._add_silences(camera, [_row_to_alert(row) for row in rows], now)
+        return sorted(zip(alert_list, (row.sent for row in rows), strict=True), key=lambda pair: pair[0].id)
 
     def recipient_states(self, destination: str, alert_ids: Sequence[int]) -> dict[int, dict[str, str]]:
-        """Return, by alert, the states that are recorded for single recipients as ``DESTINATION RECIPIENT``."""
+        """Return the last state that each recipient of a destination has received, by alert id.
+
+        The rows of single recipients have the destination, a space and the recipient in the column ``destination``.
+        """
         states: dict[int, dict[str, str]] = {}
         if alert_ids:
             is_recipient_row = _DELIVERY.destination.startswith(f"{destination} ", autoescape=True)
@@ -163,7 +173,7 @@ class AlertStore(SqlStore):
         return states
 
     def record_delivery(self, alert_id: int, destination: str, state: str, *, now: datetime) -> None:
-        """Record that an address has received a state of an alert."""
+        """Record that a destination has received a state of an alert."""
         row = {"alert": alert_id, "destination": destination, "state": state, "sent_at": to_naive_utc(now)}
         self._upsert(alert_delivery, [row], ("alert", "destination"))
 
@@ -171,11 +181,11 @@ class AlertStore(SqlStore):
         return [_row_to_alert(row) for row in self._fetch(statement)]
 
 
-def pop_final_problem(provisional: AlertCondition, new: dict[str, AlertCondition]) -> AlertCondition | None:
-    """Remove and return the new problem that continues a provisional one under the cause of its final verdict."""
-    for problem in new.values() if provisional.is_provisional else ():
+def pop_final_problem(provisional: AlertCondition, new_problems: dict[str, AlertCondition]) -> AlertCondition | None:
+    """Remove and return the problem that replaces a provisional one, after the final verdict has named another cause."""
+    for problem in new_problems.values() if provisional.is_provisional else ():
         if problem.group == provisional.group and provisional.exposure_id in problem.exposures:
-            return new.pop(problem.key)
+            return new_problems.pop(problem.key)
     return None
 
 
@@ -186,7 +196,7 @@ def _open_since(moment: datetime) -> sa.ColumnElement[bool]:
 def _select(camera: str, *conditions: sa.ColumnElement[bool], with_readings: bool = False) -> sa.Select[Any]:
     readings = _ALERT.readings if with_readings else sa.null().label("readings")
     statement = sa.select(_ALERT.id, cast_to_text(_ALERT.document), _ALERT.details, readings)
-    return statement.where(_ALERT.camera == camera, *conditions).order_by(_ALERT.id.desc()).limit(MAX_LISTED)
+    return statement.where(_ALERT.camera == camera, *conditions).order_by(_ALERT.id.desc()).limit(MAX_LISTED_ALERTS)
 
 
 def _get(connection: sa.Connection, camera: str, alert_id: int) -> Alert:
@@ -210,8 +220,8 @@ def _alert_to_row(alert: Alert) -> dict[str, Any]:
         "begun_at": to_naive_utc(alert.begun_at),
         "over_at": to_naive_utc(alert.over_at),
         "readings": document["trouble"].pop("readings"),
-        "details": {name: document.pop(name) for name in DETAILS}
-        | {name: document["trouble"].pop(name) for name in CONDITION_DETAILS},
+        "details": {name: document.pop(name) for name in ALERT_DETAIL_FIELDS}
+        | {name: document["trouble"].pop(name) for name in PROBLEM_DETAIL_FIELDS},
         "document": document,
     }
 
@@ -219,7 +229,7 @@ def _alert_to_row(alert: Alert) -> dict[str, Any]:
 def _row_to_alert(row: sa.Row[Any]) -> Alert:
     document = json.loads(row.document)
     details = row.details or {}
-    document |= {name: details[name] for name in DETAILS if name in details}
-    document["trouble"] |= {name: details[name] for name in CONDITION_DETAILS if name in details}
+    document |= {name: details[name] for name in ALERT_DETAIL_FIELDS if name in details}
+    document["trouble"] |= {name: details[name] for name in PROBLEM_DETAIL_FIELDS if name in details}
     document["trouble"]["readings"] = row.readings or ()
     return Alert.model_validate({**document, "id": row.id})

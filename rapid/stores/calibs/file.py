@@ -1,11 +1,11 @@
 """Write and read calibs as plain, uncompressed FITS files, which workers can map into memory.
 
 The primary HDU is the image: float32, scaled 16-bit integers, or bytes for defects (see `payloads.calib_packing`). Its
-header has INSTRUME, DETECTOR, CALTYPE, FILTER, VALIDBEG (TAI), NINPUT, INPnnnnn and the provenance. The extensions are
-optional:
+header has INSTRUME, DETECTOR, CALTYPE, FILTER, VALIDBEG (TAI), NINPUT, INPnnnnn (the input exposure ids) and the provenance.
+The extensions are optional:
 
 ``BLOCKVAR``
-    The median variance of each block of pixels, in the image's unit squared.
+    The median variance in each square of ``BLOCKPIX`` by ``BLOCKPIX`` pixels, in the image's unit squared.
 ``MISSING``
     One bit for each pixel, set if no exposure had a value there.
 ``VARIANCE``, ``COUNTS``
@@ -39,13 +39,13 @@ DTYPES: dict[int, np.dtype[Any]] = {8: np.dtype("u1"), 16: np.dtype(">i2"), -32:
 
 
 @dataclass(frozen=True)
-class CalibFacts:
+class CalibMetadata:
     """The metadata in a calib's file.
 
     Attributes
     ----------
     table
-        Numbers by amplifier name, such as gains, coefficients or the nodes of a curve.
+        Values by amplifier name and value name, such as gains, coefficients or the nodes of a curve.
     """
 
     kind: str
@@ -59,7 +59,7 @@ class CalibFacts:
 
 
 def write_calib(
-    facts: CalibFacts,
+    metadata: CalibMetadata,
     image: NDArray[np.float32] | PackedCalib,
     variance: NDArray[np.float32] | None = None,
     counts: NDArray[np.integer[Any]] | None = None,
@@ -71,36 +71,36 @@ def write_calib(
     image, variance, counts
         The arguments of `payloads.calib_packing.pack_calib`, or its result alone.
     """
-    calib = image if isinstance(image, PackedCalib) else pack_calib(facts.kind, image, variance, counts)
+    calib = image if isinstance(image, PackedCalib) else pack_calib(metadata.kind, image, variance, counts)
     scaling = {"BSCALE": calib.image.step, "BZERO": calib.image.offset} if calib.image.is_scaled else {}
-    chunks = _write_image(calib.image.stored, {"EXTEND": True, **scaling, **_make_header(facts)})
+    chunks = _write_image(calib.image.stored, {"EXTEND": True, **scaling, **_make_header(metadata)})
     if isinstance(calib.variance, BlockPixels):
-        keys = {"BLOCKPIX": (BLOCK_PX, "side of a block [px]")}
-        chunks += _write_image(calib.variance.stored, keys, name="BLOCKVAR")
+        extra_cards = {"BLOCKPIX": (BLOCK_PX, "side of a block [px]")}
+        chunks += _write_image(calib.variance.stored, extra_cards, name="BLOCKVAR")
     elif calib.variance is not None:
         chunks += _write_image(calib.variance.stored, {}, name="VARIANCE")
     for name, plane in (("COUNTS", calib.counts), ("MISSING", calib.missing_bits)):
         if plane is not None:
             chunks += _write_image(plane, {}, name=name)
-    if facts.table:
-        chunks += _write_table(facts.table)
+    if metadata.table:
+        chunks += _write_table(metadata.table)
     return b"".join(chunks)
 
 
-def _make_header(facts: CalibFacts) -> dict[str, Any]:
+def _make_header(metadata: CalibMetadata) -> dict[str, Any]:
     header: dict[str, Any] = {
-        "INSTRUME": facts.camera,
-        "DETECTOR": int(facts.detector),
-        "CALTYPE": (facts.kind, "kind of calibration"),
+        "INSTRUME": metadata.camera,
+        "DETECTOR": int(metadata.detector),
+        "CALTYPE": (metadata.kind, "kind of calibration"),
     }
-    if facts.physical_filter:
-        header["FILTER"] = "".join(letter if " " <= letter <= "~" else "?" for letter in facts.physical_filter)
-    header["VALIDBEG"] = (facts.valid_from.isoformat(), "TAI, start of validity")
-    header["NINPUT"] = (len(facts.inputs), "exposures combined")
-    for number, exposure_id in enumerate(sorted(facts.inputs), start=1):
+    if metadata.physical_filter:
+        header["FILTER"] = "".join(letter if " " <= letter <= "~" else "?" for letter in metadata.physical_filter)
+    header["VALIDBEG"] = (metadata.valid_from.isoformat(), "TAI, start of validity")
+    header["NINPUT"] = (len(metadata.inputs), "exposures combined")
+    for number, exposure_id in enumerate(sorted(metadata.inputs), start=1):
         header[f"INP{number:05d}"] = int(exposure_id)
-    if facts.provenance is not None:
-        add_provenance(header, facts.provenance)
+    if metadata.provenance is not None:
+        add_provenance(header, metadata.provenance)
     return header
 
 
@@ -110,14 +110,14 @@ def _write_hdu(header: Mapping[str, Any], data: NDArray[Any]) -> list[bytes | me
     return [fits_cards.header(cards), data.reshape(-1).view(np.uint8).data, bytes(-data.nbytes % fits_cards.BLOCK)]
 
 
-def _write_image(pixels: NDArray[Any], keys: Mapping[str, Any], *, name: str = "") -> list[bytes | memoryview]:
+def _write_image(pixels: NDArray[Any], extra_cards: Mapping[str, Any], *, name: str = "") -> list[bytes | memoryview]:
     """Return an image extension, or the primary HDU if it has no name."""
     bitpix = next(bitpix for bitpix, dtype in DTYPES.items() if dtype.type is pixels.dtype.type)
     header: dict[str, Any] = {"XTENSION": "IMAGE"} if name else {"SIMPLE": True}
     header |= {"BITPIX": bitpix, "NAXIS": 2, "NAXIS1": pixels.shape[1], "NAXIS2": pixels.shape[0]}
     if name:
         header |= {"PCOUNT": 0, "GCOUNT": 1, "EXTNAME": name}
-    return _write_hdu({**header, **keys}, np.ascontiguousarray(pixels, dtype=DTYPES[bitpix]))
+    return _write_hdu({**header, **extra_cards}, np.ascontiguousarray(pixels, dtype=DTYPES[bitpix]))
 
 
 def _make_row_dtype(amp_width: int, name_width: int) -> np.dtype[Any]:
@@ -143,7 +143,7 @@ def _write_table(table: Table) -> list[bytes | memoryview]:
 
 
 def read_table(structure: FitsStructure) -> dict[str, dict[str, float]]:
-    """Return the numbers of each amplifier from a scanned file. The oldest files have them in a header key."""
+    """Return the table of values by amplifier from a parsed FITS file. The oldest files have it in a header key."""
     text = structure.primary.get("AMPTABLE")
     table: dict[str, dict[str, float]] = json.loads(text) if isinstance(text, str) else {}
     for hdu in structure.hdus:
@@ -156,7 +156,7 @@ def read_table(structure: FitsStructure) -> dict[str, dict[str, float]]:
 
 
 def view_calib(structure: FitsStructure) -> PackedCalib:
-    """Return the planes of a scanned file as views of its bytes."""
+    """Return the image, variance, counts and missing-pixel mask of a parsed FITS file, as views of its bytes."""
 
     def view(hdu: Hdu) -> NDArray[Any]:
         shape = hdu.header["NAXIS2"], hdu.header["NAXIS1"]

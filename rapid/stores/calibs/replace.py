@@ -4,15 +4,15 @@ from collections.abc import Iterable
 from datetime import UTC, datetime
 
 from rapid.errors import ConfigurationError
-from rapid.stores.calibs.store import COPY_OF, calib_id_of
+from rapid.stores.calibs.store import COPY_OF, make_calib_id
 from rapid.stores.results.models import CalibRecord, CalibState, Provenance
 from rapid.stores.results.store import ResultsStore
 
 
 def replace_calib(
-    results: ResultsStore, bad: CalibRecord, other: CalibRecord, *, author: str, reason: str
+    results: ResultsStore, bad_calib: CalibRecord, replacement: CalibRecord, *, author: str, reason: str
 ) -> CalibRecord:
-    """Certify the file of another calib for the validity of a bad one, as its next version.
+    """Register the file of another calib as the next version of a bad calib, with the bad calib's validity period.
 
     New exposures then use the replacement, and look-ups for earlier times stay reproducible. The replacement has a new
     calib id, which its results record. A second call changes nothing.
@@ -24,40 +24,50 @@ def replace_calib(
         other one is not certified.
     """
     for field in ("camera", "detector", "kind", "physical_filter"):
-        expected, actual = getattr(bad, field), getattr(other, field)
+        expected, actual = getattr(bad_calib, field), getattr(replacement, field)
         if expected != actual:
             raise ConfigurationError(
-                "replacement", f"{other.calib_id} is of {field} {actual}, {bad.calib_id} of {expected}"
+                "replacement", f"{replacement.calib_id} is of {field} {actual}, {bad_calib.calib_id} of {expected}"
             )
-    if other.sha256 == bad.sha256:
-        raise ConfigurationError("replacement", f"{other.calib_id} is the same file as {bad.calib_id}")
-    if other.state is not CalibState.CERTIFIED:
-        raise ConfigurationError("replacement", f"{other.calib_id} is {other.state.value}")
+    if replacement.sha256 == bad_calib.sha256:
+        raise ConfigurationError("replacement", f"{replacement.calib_id} is the same file as {bad_calib.calib_id}")
+    if replacement.state is not CalibState.CERTIFIED:
+        raise ConfigurationError("replacement", f"{replacement.calib_id} is {replacement.state.value}")
     created_at = datetime.now(UTC)
 
     def make_record(version: int) -> CalibRecord:
         changes = {
-            "calib_id": calib_id_of(bad.kind, bad.camera, bad.detector, bad.physical_filter, bad.valid_from, version),
-            "valid_from": bad.valid_from,
-            "valid_to": bad.valid_to,
+            "calib_id": make_calib_id(
+                bad_calib.kind,
+                bad_calib.camera,
+                bad_calib.detector,
+                bad_calib.physical_filter,
+                bad_calib.valid_from,
+                version,
+            ),
+            "valid_from": bad_calib.valid_from,
+            "valid_to": bad_calib.valid_to,
             "version": version,
             "created_at": created_at,
             "certified_by": author,
             "state_reason": reason,
-            "note": f"{other.calib_id} in place of {bad.calib_id}",
-            "provenance": _provenance_of_copy(other),
+            "note": f"{replacement.calib_id} in place of {bad_calib.calib_id}",
+            "provenance": _provenance_of_copy(replacement),
         }
-        return other.model_copy(update=changes)
+        return replacement.model_copy(update=changes)
 
     return results.add_calib(make_record)
 
 
-def _provenance_of_copy(other: CalibRecord) -> Provenance | None:
-    """Return the provenance of a copy: that of the original, and the original itself, so that `affected` finds both."""
-    if other.provenance is None:
+def _provenance_of_copy(original: CalibRecord) -> Provenance | None:
+    """Return the provenance of a replacement: that of the calib it copies, plus that calib's id.
+
+    ``rapid calib affected`` then also finds the replacement if the original turns out to be bad.
+    """
+    if original.provenance is None:
         return None
-    calibs = {**other.provenance.calibs, COPY_OF: other.calib_id}
-    return other.provenance.model_copy(update={"calibs": calibs})
+    calibs = {**original.provenance.calibs, COPY_OF: original.calib_id}
+    return original.provenance.model_copy(update={"calibs": calibs})
 
 
 def withdraw(
@@ -83,8 +93,8 @@ def restore(
 ) -> list[CalibRecord]:
     """Certify withdrawn calibs again, and withdraw their replacements.
 
-    Calibs that were withdrawn because of them are certified again too. If one was rebuilt meanwhile, the newer version stays in
-    use.
+    Calibs that were withdrawn because they were built from these are certified again too. If one was rebuilt meanwhile,
+    the newer version stays in use.
     """
     restored: list[CalibRecord] = []
     for calib_id in calib_ids:
@@ -109,6 +119,6 @@ def restore(
     return restored
 
 
-def make_withdrawal_reason(source: str) -> str:
+def make_withdrawal_reason(bad_input: str) -> str:
     """Return the reason for withdrawing a calib that was built with a bad calib or exposure."""
-    return f"built with {source}, which is bad"
+    return f"built with {bad_input}, which is bad"

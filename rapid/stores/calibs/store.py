@@ -28,14 +28,14 @@ from rapid.definitions.exposure.fits_header import FitsStructure, scan
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.errors import ConfigurationError, NotFoundError, RawError, StoreError
 from rapid.stores.calibs.checksum import mark_verified, verify_checksum
-from rapid.stores.calibs.file import CalibFacts, read_table, view_calib, write_calib
+from rapid.stores.calibs.file import CalibMetadata, read_table, view_calib, write_calib
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.models import CalibRecord, CalibState, Provenance
 from rapid.stores.results.sql import to_naive_utc
 from rapid.stores.results.store import ResultsStore
 
 PER_FILTER = frozenset(name for name, kind in CALIB_KINDS.items() if kind.is_per_filter)
-_NAME = re.compile(r"^[A-Za-z0-9_~.-]+$")
+_VALID_NAME = re.compile(r"^[A-Za-z0-9_~.-]+$")
 PAGE_PIXELS = 1024
 """Step between the pixels that are read to preload a plane.
 
@@ -43,18 +43,18 @@ A memory page holds at least this many pixels, so reading one pixel per step loa
 """
 
 COPY_OF = "copy_of"
-"""Key among the calibs of a replacement's provenance that names the calib whose file it uses."""
+"""Key in `Provenance.calibs` under which a replacement calib names the calib whose file it reuses."""
 
 MAX_CACHED_HEADERS = 1024
 """Number of calibs whose headers stay in memory: five for each CCD of LSSTCam."""
 
 
-def filter_in_names(physical_filter: str) -> str:
-    """Return a filter's name as part of ids and paths.
+def sanitise_filter_name(physical_filter: str) -> str:
+    """Return a filter's name in a form that is safe in calib ids and paths.
 
     Examples
     --------
-    >>> filter_in_names("SDSS r"), filter_in_names("r_57"), filter_in_names("H/1") == filter_in_names("H:1")
+    >>> sanitise_filter_name("SDSS r"), sanitise_filter_name("r_57"), sanitise_filter_name("H/1") == sanitise_filter_name("H:1")
     ('SDSS_r', 'r_57', False)
     """
     sanitised = re.sub(r"[^A-Za-z0-9_~.-]+|^\.+|\.\.+", "_", physical_filter)[:64]
@@ -66,23 +66,23 @@ def filter_in_names(physical_filter: str) -> str:
     )
 
 
-def calib_id_of(
+def make_calib_id(
     kind: str, camera: str, detector: int, physical_filter: str | None, begin: datetime, version: int
 ) -> str:
-    """Return the readable identity of a calib.
+    """Return the human-readable id of a calib.
 
     Examples
     --------
-    >>> calib_id_of("flat", "LSSTCam", 94, "r_57", datetime(2026, 11, 20, 20, 1), 1)
+    >>> make_calib_id("flat", "LSSTCam", 94, "r_57", datetime(2026, 11, 20, 20, 1), 1)
     'LSSTCam-094-flat-r_57-20261120T200100-v1'
     """
-    filter_part = f"-{filter_in_names(physical_filter)}" if physical_filter else ""
+    filter_part = f"-{sanitise_filter_name(physical_filter)}" if physical_filter else ""
     return f"{camera}-{detector:03d}-{kind}{filter_part}-{begin:%Y%m%dT%H%M%S}-v{version}"
 
 
 @dataclass(frozen=True)
-class Verified:
-    """The verification of a new calib, in the form of the registry.
+class VerificationOutcome:
+    """The outcome of the quality tests of a new calib, in the form in which the calib registry stores it.
 
     Attributes
     ----------
@@ -108,7 +108,7 @@ class _VerifiedFile:
 
 
 class CalibStore:
-    """Calibs of one installation.
+    """The calib files of one installation, and their rows in the calib registry.
 
     Parameters
     ----------
@@ -121,7 +121,7 @@ class CalibStore:
         # A registered calib must survive a power cut.
         self._files = DirectoryStore(root, durable=True)
         self._results = results
-        self._verified: LruCache[tuple[str, str], _VerifiedFile] = LruCache(MAX_CACHED_HEADERS)
+        self._verified_files: LruCache[tuple[str, str], _VerifiedFile] = LruCache(MAX_CACHED_HEADERS)
 
     def certify(
         self,
@@ -140,14 +140,14 @@ class CalibStore:
         certified_by: str = "policy",
         note: str = "",
         provenance: Provenance | None = None,
-        verified: Verified | None = None,
+        verified: VerificationOutcome | None = None,
     ) -> CalibRecord:
         """Store a calib, and certify it from ``valid_from`` on if it passed its verification.
 
         A calib that failed is stored as rejected and never used.
 
-        Storing the same pixels with the same validity again returns the first record, so a repeated build is idempotent
-        (invariant I3). Different pixels make a new version; earlier versions are kept.
+        Storing the same pixels with the same validity again returns the first record, so a repeated build is idempotent.
+        Different pixels make a new version; earlier versions are kept.
 
         Parameters
         ----------
@@ -157,13 +157,13 @@ class CalibStore:
         variance : ndarray of shape (height, width), float32
             In the image's unit squared.
         counts : ndarray of shape (height, width), integer
-            Exposures that each pixel is the mean of.
+            Number of exposures that were combined in each pixel.
         table
             Per-amp numbers, by amp name.
         provenance
-            How the calib was built, for header and registry. `affected` needs it to find results of bad inputs.
+            How the calib was built, for its header and the registry. It allows finding what a bad input has affected.
         verified
-            The verification; None certifies without one.
+            The outcome of its quality tests; None certifies it without tests.
 
         Raises
         ------
@@ -173,7 +173,7 @@ class CalibStore:
             Raised if the file cannot be written or the row not registered.
         """
         for field, value in (("kind", kind), ("camera", camera)):
-            if not _NAME.match(value):
+            if not _VALID_NAME.match(value):
                 raise ConfigurationError(field, f"{value!r} is not a valid name for a calib")
         try:
             packed = image if isinstance(image, PackedCalib) else pack_calib(kind, image, variance, counts)
@@ -181,7 +181,7 @@ class CalibStore:
             raise ConfigurationError("image", str(error)) from error
         # Whole seconds, as in the id: calibs of the same second are versions of one calib.
         begin = valid_from.replace(microsecond=0)
-        facts = CalibFacts(
+        metadata = CalibMetadata(
             kind=kind,
             camera=camera,
             detector=detector,
@@ -191,10 +191,10 @@ class CalibStore:
             inputs=tuple(inputs or ()),
             provenance=provenance,
         )
-        data = write_calib(facts, packed)
+        data = write_calib(metadata, packed)
         checksum = hashlib.sha256(data).hexdigest()
         # Named by content, so that other pixels with the same time get another file.
-        folder = f"{camera}/{kind}/{filter_in_names(physical_filter or 'none')}/{detector:03d}"
+        folder = f"{camera}/{kind}/{sanitise_filter_name(physical_filter or 'none')}/{detector:03d}"
         path = f"{folder}/{begin:%Y%m%dT%H%M%S}-{checksum[:12]}.fits"
         self._files.put(path, data, content_type="application/fits")
         mark_verified(self.root / path, checksum)
@@ -202,7 +202,7 @@ class CalibStore:
 
         def make_record(version: int) -> CalibRecord:
             return CalibRecord(
-                calib_id=calib_id_of(kind, camera, detector, physical_filter, begin, version),
+                calib_id=make_calib_id(kind, camera, detector, physical_filter, begin, version),
                 camera=camera,
                 detector=detector,
                 kind=kind,
@@ -247,7 +247,7 @@ class CalibStore:
         return records[0] if records else None
 
     def load(self, record: CalibRecord) -> CalibPlane:
-        """Return a calib's planes, which are mapped into memory.
+        """Return a calib's image and variance, which are mapped into memory.
 
         Raises
         ------
@@ -259,9 +259,9 @@ class CalibStore:
         path = self.root / record.path
         try:
             with path.open("rb") as file:
-                status = os.fstat(file.fileno())
+                file_stat = os.fstat(file.fileno())
                 data = mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ)
-            verified = self._verify(record, status, data)
+            verified = self._verify(record, file_stat, data)
             planes = view_calib(replace(verified.structure, data=data))
         except FileNotFoundError as error:
             raise NotFoundError("calib file", record.path) from error
@@ -279,22 +279,23 @@ class CalibStore:
             calib_ids={kind: calib_id for kind, calib_id in applied.items() if kind != COPY_OF},
         )
 
-    def _verify(self, record: CalibRecord, status: os.stat_result, data: mmap.mmap) -> _VerifiedFile:
+    def _verify(self, record: CalibRecord, file_stat: os.stat_result, data: mmap.mmap) -> _VerifiedFile:
         """Check the checksum of a calib's file and parse its headers, unless it is unchanged since the last time."""
-        key, size_and_mtime = (record.calib_id, record.sha256), (status.st_size, status.st_mtime_ns)
-        verified = self._verified.get(key)
+        key, size_and_mtime = (record.calib_id, record.sha256), (file_stat.st_size, file_stat.st_mtime_ns)
+        verified = self._verified_files.get(key)
         if verified is None or verified.size_and_mtime != size_and_mtime:
-            if not verify_checksum(self.root / record.path, status, data, record.sha256):
+            if not verify_checksum(self.root / record.path, file_stat, data, record.sha256):
                 message = f"calib {record.calib_id}: its file differs from the certified one"
                 raise StoreError(message, calib_id=record.calib_id)
             structure = scan(data)
             # Each mapping holds a file descriptor, so only the headers are kept.
             headers = replace(structure, data=None)
             verified = _VerifiedFile(size_and_mtime, headers, read_table(structure), self._bias_inputs(record))
-        self._verified[key] = verified
+        self._verified_files[key] = verified
         return verified
 
     def _bias_inputs(self, record: CalibRecord) -> tuple[int, ...]:
+        """Return the exposures of the master bias that was subtracted from a master dark; empty for other kinds."""
         calib_id = record.provenance.calibs.get("bias") if record.provenance and record.kind == "dark" else None
         try:
             return tuple(self._results.calib(record.camera, calib_id).inputs) if calib_id else ()
@@ -303,8 +304,8 @@ class CalibStore:
 
 
 @dataclass(frozen=True)
-class InForce:
-    """The calibs of a detector, by kind and filter, for exposures between two times [TAI]."""
+class ValidCalibs:
+    """The calibs that a detector uses, by kind and filter, for exposures that start between two times [TAI]."""
 
     since: datetime
     records: dict[tuple[str, str], CalibRecord]
@@ -323,25 +324,29 @@ class CalibCache:
     def __init__(self, store: CalibStore, results: ResultsStore, *, max_loaded: int = 64) -> None:
         self._store = store
         self._results = results
-        self._generation = -1
-        self._in_force: dict[tuple[str, int], InForce] = {}
+        self._registry_generation = -1
+        self._valid_calibs: dict[tuple[str, int], ValidCalibs] = {}
         self._loaded: LruCache[str, CalibPlane] = LruCache(max_loaded)
 
     def refresh(self) -> None:
         """Check once per job whether the registry has changed."""
         generation = self._results.calib_generation()
-        if generation != self._generation:
-            self._in_force.clear()
-            self._generation = generation
+        if generation != self._registry_generation:
+            self._valid_calibs.clear()
+            self._registry_generation = generation
 
     def get(self, info: ExposureInfo, kind: str) -> CalibPlane | None:
         """Return the calib of a kind for an exposure's detector, or None."""
         at = to_naive_utc(info.begin) or datetime.now(UTC).replace(tzinfo=None)
-        in_force = self._in_force.get((info.camera, info.detector))
-        if in_force is None or at < in_force.since or (in_force.until is not None and at >= in_force.until):
-            in_force = InForce(at, *self._results.calibs_in_force(info.camera, info.detector, at))
-            self._in_force[info.camera, info.detector] = in_force
-        record = in_force.records.get((kind, calib_key(kind, info)))
+        valid_calibs = self._valid_calibs.get((info.camera, info.detector))
+        if (
+            valid_calibs is None
+            or at < valid_calibs.since
+            or (valid_calibs.until is not None and at >= valid_calibs.until)
+        ):
+            valid_calibs = ValidCalibs(at, *self._results.calibs_in_force(info.camera, info.detector, at))
+            self._valid_calibs[info.camera, info.detector] = valid_calibs
+        record = valid_calibs.records.get((kind, calib_key(kind, info)))
         return None if record is None else self._load(record)
 
     def _load(self, record: CalibRecord) -> CalibPlane:
@@ -360,21 +365,23 @@ class CalibCache:
         plane.pixels.stored.reshape(-1)[::PAGE_PIXELS].max(initial=0)  # mapped pages are only read when they are used
         return is_new
 
-    def let_go(self, calib_ids: Iterable[str]) -> None:
-        """Drop calibs that were loaded early but are not needed."""
+    def release(self, calib_ids: Iterable[str]) -> None:
+        """Drop calibs that were preloaded but are not needed."""
         for calib_id in calib_ids:
             self._loaded.pop(calib_id, None)
 
+    let_go = release  # the former name
+
 
 class FrameCalibs:
-    """The calibs of one frame; payloads use them as `payloads.plugin.Calibs`."""
+    """The calibs for one detector of one exposure; payloads use them as `payloads.plugin.Calibs`."""
 
     def __init__(self, cache: CalibCache, info: ExposureInfo) -> None:
         self._cache = cache
         self._info = info
 
     def get(self, kind: str) -> CalibPlane | None:
-        """Return the certified calib of a kind for this frame, or None."""
+        """Return the certified calib of a kind for this detector and exposure, or None."""
         return self._cache.get(self._info, kind)
 
 

@@ -1,4 +1,4 @@
-"""Exposures that are excluded from builds of calibs, by a user or by a rule on their metrics.
+"""Exposures that must not be combined into master calibs, because a user or a rule on their metrics has excluded them.
 
 An exclusion of a detector or amp (`rapid.stores.exclusions.models`) covers a period, and its images are not processed. An
 excluded exposure is still processed and shown, but no bias, dark, flat or gain is built from it. Nothing is deleted:
@@ -15,8 +15,8 @@ from pydantic import Field
 from rapid.documents import FrozenModel
 from rapid.stores.exclusions.decide import check_reason
 from rapid.stores.exclusions.models import (
-    MAX_NAME,
-    MAX_REASON,
+    MAX_NAME_LENGTH,
+    MAX_REASON_LENGTH,
     EndedAlreadyError,
     ExcludedAlreadyError,
     ExclusionError,
@@ -46,7 +46,7 @@ class ExcludedExposure(FrozenModel):
     detector: int | None = Field(default=None, description="None for every detector.")
     detector_name: str | None = None
     rule: int | None = Field(default=None, description="Number of the rule that found it; None if a user excluded it.")
-    reason: str = Field(min_length=1, max_length=MAX_REASON)
+    reason: str = Field(min_length=1, max_length=MAX_REASON_LENGTH)
     author: str = Field(description="User who excluded it or made the rule.")
     created_at: datetime = Field(description="UTC.")
     ended_by: str | None = None
@@ -69,22 +69,22 @@ class ExcludedExposure(FrozenModel):
         return self.ended_at is None
 
 
-class EndableStore(SqlStore):
-    """A store of rows that are never deleted, but ended by somebody with a reason."""
+class SoftDeleteStore(SqlStore):
+    """Base class for exclusions and their rules: rows are never deleted, but marked as ended, with a user and a reason."""
 
     def _end(self, table: sa.Table, *conditions: Any, by: str, now: datetime, reason: str) -> int:
-        """End the rows that meet conditions and are in force; return their number."""
+        """Mark the active rows that meet the conditions as ended; return how many there were."""
         reason = check_reason(reason) if reason.strip() else ""
         with self._begin(f"cannot write {table.name}") as connection:
             n_ended = connection.execute(
                 table.update()
                 .where(*conditions, table.c.ended_at.is_(None))
-                .values(ended_by=by[:MAX_NAME], ended_at=to_naive_utc(now), end_reason=reason or None)
+                .values(ended_by=by[:MAX_NAME_LENGTH], ended_at=to_naive_utc(now), end_reason=reason or None)
             )
             return int(n_ended.rowcount)
 
 
-class BadExposureStore(EndableStore):
+class BadExposureStore(SoftDeleteStore):
     """Exposures excluded from builds, in the results store."""
 
     def exclude(
@@ -102,7 +102,7 @@ class BadExposureStore(EndableStore):
         Parameters
         ----------
         targets
-            Detectors; every one if empty.
+            The detectors to exclude; all detectors if empty.
         now
             The time that is recorded in the history.
 
@@ -140,10 +140,14 @@ class BadExposureStore(EndableStore):
         Parameters
         ----------
         matches
-            Exposure, detector, its name, and the reason with the value measured.
+            For each match: the exposure id, the detector's number and name, and the reason with the measured value.
         """
         rows = [
-            {**_make_row(camera, exposure, (detector, name), author, now), "reason": reason[:MAX_REASON], "rule": rule}
+            {
+                **_make_row(camera, exposure, (detector, name), author, now),
+                "reason": reason[:MAX_REASON_LENGTH],
+                "rule": rule,
+            }
             for exposure, detector, name, reason in matches
         ]
         return self._add(camera, rows, refuse_duplicates=False)
@@ -171,24 +175,31 @@ class BadExposureStore(EndableStore):
                     exclusion=first_duplicate.id,
                     field="exposures",
                 )
-        return self._where(_COLUMNS.camera == camera, _COLUMNS.id.in_(new_ids))
+        return self._list_matching(_COLUMNS.camera == camera, _COLUMNS.id.in_(new_ids))
 
-    def undo(self, camera: str, number: int, *, by: str, now: datetime, reason: str = "") -> ExcludedExposure:
+    def undo(self, camera: str, exclusion_id: int, *, by: str, now: datetime, reason: str = "") -> ExcludedExposure:
         """Include an exposure in builds again.
 
         Raises
         ------
         NotFoundError
-            Raised for a number that the camera does not have.
+            Raised if the camera has no exclusion with that id.
         EndedAlreadyError
             Raised if the exclusion was undone already.
         """
         n_ended = self._end(
-            schema.exposure_exclusion, _COLUMNS.camera == camera, _COLUMNS.id == number, by=by, now=now, reason=reason
+            schema.exposure_exclusion,
+            _COLUMNS.camera == camera,
+            _COLUMNS.id == exclusion_id,
+            by=by,
+            now=now,
+            reason=reason,
         )
-        exclusion = self.get(camera, number)
+        exclusion = self.get(camera, exclusion_id)
         if not n_ended:
-            raise EndedAlreadyError(f"{exclusion.name} was included again by {exclusion.ended_by}", exclusion=number)
+            raise EndedAlreadyError(
+                f"{exclusion.name} was included again by {exclusion.ended_by}", exclusion=exclusion_id
+            )
         return exclusion
 
     def undo_rule(self, camera: str, rule: int, *, by: str, now: datetime, reason: str) -> int:
@@ -196,14 +207,14 @@ class BadExposureStore(EndableStore):
         conditions = (_COLUMNS.camera == camera, _COLUMNS.rule == rule)
         return self._end(schema.exposure_exclusion, *conditions, by=by, now=now, reason=reason)
 
-    def get(self, camera: str, number: int) -> ExcludedExposure:
-        """Return an exclusion; raises `NotFoundError` if the camera has none of that number."""
-        return _row_to_exclusion(self._find(schema.exposure_exclusion, camera, number, what="exposure exclusion"))
+    def get(self, camera: str, exclusion_id: int) -> ExcludedExposure:
+        """Return an exclusion; raises `NotFoundError` if the camera has none with that id."""
+        return _row_to_exclusion(self._find(schema.exposure_exclusion, camera, exclusion_id, what="exposure exclusion"))
 
     def excluded_inputs(self, camera: str, exposures: Iterable[int], detector: int) -> dict[int, str]:
-        """Return the reasons, by exposure, of those excluded from builds of a detector's calib."""
+        """Return the exposures that must not go into a detector's master calib, each with the reason."""
         exposure_ids = list(exposures)
-        rows = self._where(
+        rows = self._list_matching(
             _COLUMNS.camera == camera,
             _COLUMNS.exposure.in_(exposure_ids),
             _COLUMNS.detector.in_([ALL_DETECTORS, detector]),
@@ -211,7 +222,7 @@ class BadExposureStore(EndableStore):
         )
         return {row.exposure: row.description for row in reversed(rows)}
 
-    def listed(
+    def list_exclusions(
         self,
         camera: str,
         *,
@@ -233,9 +244,9 @@ class BadExposureStore(EndableStore):
             conditions += [_COLUMNS.exposure >= day_obs * 100_000, _COLUMNS.exposure < (day_obs + 1) * 100_000]
         if not with_history:
             conditions.append(_COLUMNS.ended_at.is_(None))
-        return self._where(*conditions, limit=limit)
+        return self._list_matching(*conditions, limit=limit)
 
-    def _where(self, *conditions: Any, limit: int | None = None) -> list[ExcludedExposure]:
+    def _list_matching(self, *conditions: Any, limit: int | None = None) -> list[ExcludedExposure]:
         statement = sa.select(schema.exposure_exclusion).where(*conditions).order_by(_COLUMNS.id.desc()).limit(limit)
         return [_row_to_exclusion(row) for row in self._fetch(statement)]
 
@@ -246,7 +257,7 @@ def _make_row(camera: str, exposure: int, detector: tuple[int, str], author: str
         "exposure": exposure,
         "detector": detector[0],
         "detector_name": detector[1],
-        "author": author[:MAX_NAME],
+        "author": author[:MAX_NAME_LENGTH],
         "created_at": to_naive_utc(now),
     }
 

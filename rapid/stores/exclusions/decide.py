@@ -1,7 +1,7 @@
 """Decide which detectors and amps are excluded from an exposure, and during which period. Pure functions.
 
 The head applies exclusions once per exposure, by its start time. So a change applies from the next exposure on, and an
-exposure that is enqueued again during a recovery gets the same exclusions (invariants I2 and I9).
+exposure that is enqueued again, after Redis has lost its data, gets the same exclusions as the first time.
 """
 
 import re
@@ -15,15 +15,15 @@ from rapid.definitions.exposure.spellings import find_detector, find_detectors
 from rapid.definitions.exposure.times import tai_to_utc
 from rapid.definitions.exposure.values import EARLIEST_DATE, LATEST_DATE
 from rapid.definitions.pipeline.models import Pipeline
-from rapid.stores.exclusions.models import MAX_REASON, UNPRINTABLE, Exclusion, ExclusionError, Target
+from rapid.stores.exclusions.models import MAX_REASON_LENGTH, UNPRINTABLE, Exclusion, ExclusionError, Target
 
 MAX_TARGETS = 300
-"""A camera has 205 detectors; a longer list is a mistake."""
+"""Maximum number of detectors and amps in one request. LSSTCam has 205 detectors, so a longer list is a mistake."""
 
-ISR = "isr"
+ISR_PAYLOAD = "isr"
 """The payload that masks excluded amps."""
 
-_DAY = re.compile(r"(\d{4})-?(\d{2})-?(\d{2})")
+_DAY_OBS_PATTERN = re.compile(r"(\d{4})-?(\d{2})-?(\d{2})")
 
 
 @dataclass(frozen=True)
@@ -42,17 +42,17 @@ class Excluded:
     amps: dict[str, dict[str, str]] = field(default_factory=dict)
 
     def among(self, detectors: Iterable[int]) -> dict[int, str]:
-        """Return the reasons by excluded detector, among those given: ``BatchSpec.excluded``."""
-        return {number: self.detectors[number] for number in detectors if number in self.detectors}
+        """Return those of the given detectors that are excluded, each with the reason, for ``BatchSpec.excluded``."""
+        return {detector_id: self.detectors[detector_id] for detector_id in detectors if detector_id in self.detectors}
 
     def config_for(self, pipeline: Pipeline) -> dict[str, Any]:
-        """Return the pipeline configuration for excluded amps: ``BatchSpec.config``, or a part of it.
+        """Return the pipeline settings that mask the excluded amps, to be merged into ``BatchSpec.config``.
 
         Empty for a pipeline without the ISR payload, because only that payload masks amps.
         """
-        if not self.amps or all(step.payload != ISR for step in pipeline.steps):
+        if not self.amps or all(step.payload != ISR_PAYLOAD for step in pipeline.steps):
             return {}
-        return {ISR: {"excluded_amps": self.amps}}
+        return {ISR_PAYLOAD: {"excluded_amps": self.amps}}
 
     @property
     def metadata(self) -> dict[str, Any]:
@@ -83,14 +83,14 @@ def choose_excluded(exclusions: Iterable[Exclusion], camera: Camera, begin: date
             detectors.setdefault(exclusion.detector, exclusion.description)
         else:
             amps.setdefault(exclusion.detector, {}).setdefault(exclusion.amp, exclusion.description)
-    for number, reasons in amps.items():
-        names = set(camera.by_id[number].amp_by_name)
+    for detector_id, reasons in amps.items():
+        names = set(camera.by_id[detector_id].amp_by_name)
         if names <= set(reasons):
-            detectors.setdefault(number, f"every amp is off: {next(iter(reasons.values()))}")
+            detectors.setdefault(detector_id, f"every amp is off: {next(iter(reasons.values()))}")
     amps_by_detector_name = {
-        camera.by_id[number].name: dict(sorted(reasons.items()))
-        for number, reasons in sorted(amps.items())
-        if number not in detectors
+        camera.by_id[detector_id].name: dict(sorted(reasons.items()))
+        for detector_id, reasons in sorted(amps.items())
+        if detector_id not in detectors
     }
     return Excluded(detectors=dict(sorted(detectors.items())), amps=amps_by_detector_name)
 
@@ -100,8 +100,8 @@ def begin_utc(begin_tai: datetime | None, *, now: datetime) -> datetime:
     return tai_to_utc(begin_tai) or now
 
 
-def next_exposure_from(newest_begin_tai: datetime | None, *, now: datetime) -> datetime:
-    """Return the time from which a change made now applies: the next exposure is the first one affected.
+def find_next_exposure_start(newest_begin_tai: datetime | None, *, now: datetime) -> datetime:
+    """Return the start time to give a new exclusion, so that the next exposure is the first one that it affects.
 
     This is just after the start of the newest exposure, or now if that is earlier or there is no exposure. A replayed
     night has other dates than the clock; this rule finds the next exposure there as well.
@@ -111,8 +111,8 @@ def next_exposure_from(newest_begin_tai: datetime | None, *, now: datetime) -> d
     return min(now, begin_utc(newest_begin_tai, now=now) + timedelta(milliseconds=1))
 
 
-def parse_bound(text: str, field_name: str, *, is_end: bool = False) -> datetime:
-    """Return a limit of validity as UTC with zone.
+def parse_validity_time(text: str, field_name: str, *, is_end: bool = False) -> datetime:
+    """Parse the start or end of an exclusion's validity, and return it as a timezone-aware UTC time.
 
     Parameters
     ----------
@@ -120,7 +120,7 @@ def parse_bound(text: str, field_name: str, *, is_end: bool = False) -> datetime
         An ISO 8601 time, UTC unless it says otherwise, or an observing day: ``20261120`` or ``2026-11-20``, which
         starts at noon UTC. As an end, the day is included: the limit is noon of the next day.
     field_name
-        Its name in errors.
+        The name of the field, for error messages.
 
     Raises
     ------
@@ -129,14 +129,14 @@ def parse_bound(text: str, field_name: str, *, is_end: bool = False) -> datetime
 
     Examples
     --------
-    >>> parse_bound("20261120", "valid_from").isoformat()
+    >>> parse_validity_time("20261120", "valid_from").isoformat()
     '2026-11-20T12:00:00+00:00'
-    >>> parse_bound("2026-11-20T14:00:00-03:00", "valid_to").isoformat()
+    >>> parse_validity_time("2026-11-20T14:00:00-03:00", "valid_to").isoformat()
     '2026-11-20T17:00:00+00:00'
     """
     cleaned = text.strip()
     try:
-        day = _DAY.fullmatch(cleaned)
+        day = _DAY_OBS_PATTERN.fullmatch(cleaned)
         if day:
             noon = datetime(*(int(part) for part in day.groups()), 12, tzinfo=UTC)  # type: ignore[misc,arg-type] # three numbers
             moment = noon + timedelta(days=1 if is_end else 0)
@@ -208,19 +208,19 @@ def find_exclusions(texts: Sequence[str], exclusions: Iterable[Exclusion], camer
     ExclusionError
         Raised for a detector or amp that is not excluded.
     """
-    numbers_seen: dict[int, None] = {}
-    listed = list(exclusions)
+    exclusion_ids: dict[int, None] = {}
+    active_exclusions = list(exclusions)
     for text in texts:
-        named = text.strip().removeprefix("#")
-        if named.isascii() and named.isdigit() and len(named) < 12:
-            numbers_seen[int(named)] = None
+        id_or_target = text.strip().removeprefix("#")
+        if id_or_target.isascii() and id_or_target.isdigit() and len(id_or_target) < 12:
+            exclusion_ids[int(id_or_target)] = None
             continue
-        names = {target.name for target in parse_targets([named], camera)}
-        numbers = [exclusion.id for exclusion in listed if exclusion.name in names]
-        if not numbers:
-            raise ExclusionError("targets", f"{named[:64]} is not excluded")
-        numbers_seen.update(dict.fromkeys(numbers))
-    return list(numbers_seen)
+        names = {target.name for target in parse_targets([id_or_target], camera)}
+        matching_ids = [exclusion.id for exclusion in active_exclusions if exclusion.name in names]
+        if not matching_ids:
+            raise ExclusionError("targets", f"{id_or_target[:64]} is not excluded")
+        exclusion_ids.update(dict.fromkeys(matching_ids))
+    return list(exclusion_ids)
 
 
 def check_reason(reason: str) -> str:
@@ -234,8 +234,8 @@ def check_reason(reason: str) -> str:
     trimmed = reason.strip()
     if not trimmed:
         raise ExclusionError("reason", "is missing; give one, so that others know why")
-    if len(trimmed) > MAX_REASON:
-        raise ExclusionError("reason", f"is longer than {MAX_REASON} characters")
+    if len(trimmed) > MAX_REASON_LENGTH:
+        raise ExclusionError("reason", f"is longer than {MAX_REASON_LENGTH} characters")
     if UNPRINTABLE.search(trimmed):
         raise ExclusionError("reason", "must be one line of printable text")
     return trimmed

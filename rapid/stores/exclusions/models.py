@@ -12,8 +12,8 @@ from pydantic import Field
 from rapid.documents import FrozenModel
 from rapid.errors import FieldError, RefusedError
 
-MAX_REASON = 500
-MAX_NAME = 200
+MAX_REASON_LENGTH = 500
+MAX_NAME_LENGTH = 200
 
 UNPRINTABLE = re.compile(r"[\x00-\x1f\x7f]")
 
@@ -54,7 +54,7 @@ class Exclusion(Target):
 
     id: int
     camera: str
-    reason: str = Field(min_length=1, max_length=MAX_REASON)
+    reason: str = Field(min_length=1, max_length=MAX_REASON_LENGTH)
     author: str = Field(description="User who excluded it.")
     created_at: datetime = Field(description="Time at which the exclusion was made, UTC.")
     valid_from: datetime = Field(description="Start of the first excluded exposure, UTC.")

@@ -1,8 +1,8 @@
 """Exclusion rules in the results store, and the exposures that they exclude.
 
-A rule checks the exposures from which calibs are built: first all stored exposures of its nights, then, before each
-build, the exposures to be combined. It stores an exclusion with its own number for each match. So builds can be
-understood years later, and each exclusion can be undone separately.
+A rule checks the exposures from which master calibs are built. When it is added, it checks all stored exposures in its
+range of nights. Later, it checks the input exposures before each build. Each match is stored as a separate exclusion, so
+the inputs of a build can be explained years later, and each exclusion can be undone separately.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -15,9 +15,9 @@ from pydantic import Field
 
 from rapid.definitions.metrics import check_metric, metric_catalogue
 from rapid.documents import FrozenModel
-from rapid.stores.exclusions.bad_exposures import BadExposureStore, EndableStore, ExcludedExposure
+from rapid.stores.exclusions.bad_exposures import BadExposureStore, ExcludedExposure, SoftDeleteStore
 from rapid.stores.exclusions.decide import check_reason
-from rapid.stores.exclusions.models import MAX_NAME, EndedAlreadyError, ExclusionError
+from rapid.stores.exclusions.models import MAX_NAME_LENGTH, EndedAlreadyError, ExclusionError
 from rapid.stores.exclusions.rules import MetricRule, RuleMatch, parse_rule
 from rapid.stores.results import schema
 from rapid.stores.results.models import DetectorResult
@@ -62,7 +62,7 @@ class MatchedResult(NamedTuple):
     image_type: str
 
 
-class RuleStore(EndableStore):
+class RuleStore(SoftDeleteStore):
     """Rules of all cameras."""
 
     def add(
@@ -97,43 +97,43 @@ class RuleStore(EndableStore):
             "camera": camera,
             "expression": rule.text,
             "reason": reason,
-            "author": author[:MAX_NAME],
+            "author": author[:MAX_NAME_LENGTH],
             "created_at": to_naive_utc(now),
             "first_day": first_day,
             "last_day": last_day,
         }
         with self._begin("cannot write rule") as connection:
-            number = add_row(connection, schema.exclusion_rule, row)
-        created = self.get(camera, number)
-        return created, self._store_matches(created, self._search(created, rule), now=now)
+            rule_id = add_row(connection, schema.exclusion_rule, row)
+        stored_rule = self.get(camera, rule_id)
+        return stored_rule, self._store_matches(stored_rule, self._find_matches(stored_rule, rule), now=now)
 
     def end(
-        self, camera: str, number: int, *, by: str, now: datetime, reason: str = "", undo: bool = False
+        self, camera: str, rule_id: int, *, by: str, now: datetime, reason: str = "", undo: bool = False
     ) -> ExclusionRule:
         """End a rule. With ``undo``, the exposures that it excluded are included in builds again.
 
         Raises
         ------
         NotFoundError
-            Raised for a number that the camera does not have.
+            Raised if the camera has no rule with that id.
         EndedAlreadyError
             Raised if the rule was ended already.
         """
         n_ended = self._end(
-            schema.exclusion_rule, _COLUMNS.camera == camera, _COLUMNS.id == number, by=by, now=now, reason=reason
+            schema.exclusion_rule, _COLUMNS.camera == camera, _COLUMNS.id == rule_id, by=by, now=now, reason=reason
         )
-        rule = self.get(camera, number)
+        rule = self.get(camera, rule_id)
         if not n_ended:
-            raise EndedAlreadyError(f"rule {number} was ended by {rule.ended_by}", rule=number)
+            raise EndedAlreadyError(f"rule {rule_id} was ended by {rule.ended_by}", rule=rule_id)
         if undo:
-            BadExposureStore(self.engine).undo_rule(camera, number, by=by, now=now, reason=reason)
+            BadExposureStore(self.engine).undo_rule(camera, rule_id, by=by, now=now, reason=reason)
         return rule
 
-    def get(self, camera: str, number: int) -> ExclusionRule:
-        """Return a rule; raises `NotFoundError` if the camera has none of that number."""
-        return _row_to_rule(self._find(schema.exclusion_rule, camera, number, what="exclusion rule"))
+    def get(self, camera: str, rule_id: int) -> ExclusionRule:
+        """Return a rule; raises `NotFoundError` if the camera has none with that id."""
+        return _row_to_rule(self._find(schema.exclusion_rule, camera, rule_id, what="exclusion rule"))
 
-    def listed(self, camera: str, *, with_history: bool = False) -> list[ExclusionRule]:
+    def list_rules(self, camera: str, *, with_history: bool = False) -> list[ExclusionRule]:
         """Return the rules, newest first; optionally with ended ones."""
         conditions = [_COLUMNS.camera == camera, *(() if with_history else (_COLUMNS.ended_at.is_(None),))]
         statement = sa.select(schema.exclusion_rule).where(*conditions).order_by(_COLUMNS.id.desc()).limit(1000)
@@ -155,17 +155,17 @@ class RuleStore(EndableStore):
             first_day=first_day,
             last_day=last_day,
         )
-        return self._search(draft, rule)
+        return self._find_matches(draft, rule)
 
     def apply(self, camera: str, exposures: Sequence[int], *, now: datetime) -> list[ExcludedExposure]:
         """Apply every rule to some exposures before a build, and exclude the matches."""
-        created: list[ExcludedExposure] = []
-        for rule in self.listed(camera):
+        new_records: list[ExcludedExposure] = []
+        for rule in self.list_rules(camera):
             day_obs = {exposure // 100_000 for exposure in exposures}
             if any(rule.first_day <= day and (rule.last_day is None or day <= rule.last_day) for day in day_obs):
-                matches = self._search(rule, parse_rule(rule.expression), exposures=exposures)
-                created += self._store_matches(rule, matches, now=now)
-        return created
+                matches = self._find_matches(rule, parse_rule(rule.expression), exposures=exposures)
+                new_records += self._store_matches(rule, matches, now=now)
+        return new_records
 
     def _check_metrics(self, camera: str, rule: MetricRule) -> None:
         """Refuse a misspelt metric name: one that is close, but not equal, to a listed or recently measured metric."""
@@ -176,29 +176,31 @@ class RuleStore(EndableStore):
                 raise ExclusionError("expression", str(error)) from None
         columns = schema.detector_result.c
         text = sa.cast(columns.document, sa.Text).label("document")
-        chosen = sa.select(text).where(columns.camera == camera, columns.pipeline.in_(INPUT_PIPELINES))
-        latest = [
+        statement = sa.select(text).where(columns.camera == camera, columns.pipeline.in_(INPUT_PIPELINES))
+        recent_results = [
             DetectorResult.model_validate_json(row.document)
-            for row in self._fetch(chosen.order_by(columns.id.desc()).limit(N_RECENT_RESULTS))
+            for row in self._fetch(statement.order_by(columns.id.desc()).limit(N_RECENT_RESULTS))
         ]
-        existing = {name for result in latest for values in (result.metrics, *result.amps.values()) for name in values}
-        if not existing:
+        measured_metrics = {
+            name for result in recent_results for values in (result.metrics, *result.amps.values()) for name in values
+        }
+        if not measured_metrics:
             return
-        for name in sorted(set(rule.metrics) - existing - set(metric_catalogue())):
-            suggestions = get_close_matches(name, sorted(existing), n=1, cutoff=MIN_TYPO_SIMILARITY)
+        for name in sorted(set(rule.metrics) - measured_metrics - set(metric_catalogue())):
+            suggestions = get_close_matches(name, sorted(measured_metrics), n=1, cutoff=MIN_TYPO_SIMILARITY)
             if suggestions:
                 raise ExclusionError("expression", f"no result has the metric {name}; did you mean {suggestions[0]}?")
 
-    def _search(
-        self, rule: ExclusionRule, parsed: MetricRule, *, exposures: Sequence[int] | None = None
+    def _find_matches(
+        self, rule: ExclusionRule, parsed_rule: MetricRule, *, exposures: Sequence[int] | None = None
     ) -> Iterator[tuple[MatchedResult, RuleMatch]]:
-        for result in self._results(rule, exposures):
-            finding = parsed.find(result)
-            if finding is not None:
+        for result in self._iter_results(rule, exposures):
+            rule_match = parsed_rule.find(result)
+            if rule_match is not None:
                 match = MatchedResult(result.exposure, result.detector, result.detector_name, result.image_type)
-                yield match, finding
+                yield match, rule_match
 
-    def _results(self, rule: ExclusionRule, exposures: Sequence[int] | None) -> Iterable[DetectorResult]:
+    def _iter_results(self, rule: ExclusionRule, exposures: Sequence[int] | None) -> Iterable[DetectorResult]:
         columns = schema.detector_result.c
         conditions: list[Any] = [
             columns.camera == rule.camera,
@@ -230,8 +232,8 @@ class RuleStore(EndableStore):
         self, rule: ExclusionRule, matches: Iterable[tuple[MatchedResult, RuleMatch]], *, now: datetime
     ) -> list[ExcludedExposure]:
         rows = [
-            (result.exposure, result.detector, result.detector_name, f"{rule.reason}: {finding}")
-            for result, finding in matches
+            (result.exposure, result.detector, result.detector_name, f"{rule.reason}: {rule_match}")
+            for result, rule_match in matches
         ]
         return BadExposureStore(self.engine).add_matches(rule.camera, rule.id, rows, author=rule.author, now=now)
 

@@ -1,4 +1,4 @@
-"""Rules on metrics, which choose the detectors of exposures to exclude from builds. Pure functions.
+"""Rules on metrics, which select the detector images that must not go into master calibs. Pure functions.
 
 A rule is an expression of `payloads.expressions` on the metrics of a detector or of an amp. A rule on amp metrics matches
 if a single amp satisfies the whole expression. A missing measurement never excludes a detector.
@@ -43,15 +43,15 @@ class RuleMatch:
 
 
 class MetricRule(Expression):
-    """A rule; see `parse_rule`."""
+    """A parsed expression that is tested against detector results; see `parse_rule`."""
 
     def find(self, result: DetectorResult) -> RuleMatch | None:
         """Return the rule's match in a result, or None."""
         for amp, variables in _iter_variables(result):
             if self._test(variables):
-                shown = {name: variables.get(name) for name in self.names if name not in METADATA_NAMES}
+                compared_values = {name: variables.get(name) for name in self.names if name not in METADATA_NAMES}
                 return RuleMatch(
-                    amp if any(name in result.amps.get(amp or "", {}) for name in self.names) else None, shown
+                    amp if any(name in result.amps.get(amp or "", {}) for name in self.names) else None, compared_values
                 )
         return None
 
@@ -74,13 +74,13 @@ def _iter_variables(result: DetectorResult) -> Iterator[tuple[str | None, dict[s
         yield amp, {**result.metrics, **values, **metadata, "amp": amp}
 
 
-def parse_rule(text: str, *, about_exposures: bool = False) -> MetricRule:
+def parse_rule(text: str, *, allow_metadata_only: bool = False) -> MetricRule:
     """Return a rule.
 
     Parameters
     ----------
-    about_exposures
-        The rule chooses exposures and need not name a metric.
+    allow_metadata_only
+        True if the expression selects exposures for a request or campaign. It may then use metadata only, and no metric.
 
     Raises
     ------
@@ -96,7 +96,7 @@ def parse_rule(text: str, *, about_exposures: bool = False) -> MetricRule:
         rule = parse_expression(text, MetricRule)
     except ExpressionError as error:
         raise RuleError("rule", str(error)) from None
-    if not about_exposures and not set(rule.names) - METADATA_NAMES:
+    if not allow_metadata_only and not set(rule.names) - METADATA_NAMES:
         reason = "names no metric: exposures are excluded by their number, detectors by their name (column 1)"
         raise RuleError("rule", reason)
     return rule

@@ -13,7 +13,7 @@ import sqlalchemy as sa
 from rapid.errors import NotFoundError
 from rapid.stores.exclusions.decide import check_reason
 from rapid.stores.exclusions.models import (
-    MAX_NAME,
+    MAX_NAME_LENGTH,
     EndedAlreadyError,
     ExcludedAlreadyError,
     Exclusion,
@@ -69,7 +69,7 @@ class ExclusionStore(SqlStore):
                 "detector_name": target.detector_name,
                 "amp": target.amp or "",
                 "reason": reason,
-                "author": author[:MAX_NAME],
+                "author": author[:MAX_NAME_LENGTH],
                 "created_at": to_naive_utc(now),
                 "valid_from": to_naive_utc(valid_from),
                 "valid_to": to_naive_utc(valid_to),
@@ -79,8 +79,8 @@ class ExclusionStore(SqlStore):
         with self._begin("cannot write exclusion") as connection:
             self._lock(connection, EXCLUSION_LOCK)
             self._refuse_overlap(connection, camera, targets, valid_from, valid_to)
-            numbers = [add_row(connection, schema.exclusion, row) for row in rows]
-        return [self.get(camera, number) for number in numbers]
+            exclusion_ids = [add_row(connection, schema.exclusion, row) for row in rows]
+        return [self.get(camera, exclusion_id) for exclusion_id in exclusion_ids]
 
     def end(
         self,
@@ -119,14 +119,14 @@ class ExclusionStore(SqlStore):
             if stored is None:
                 raise NotFoundError("exclusion", exclusion_id)
             exclusion = _row_to_exclusion(stored)
-            _refuse_second_end(exclusion, at, undo=undo)
+            _check_not_ended(exclusion, at, undo=undo)
             end = exclusion.valid_from if undo else max(at, exclusion.valid_from)
             connection.execute(
                 schema.exclusion.update()
                 .where(_COLUMNS.id == exclusion_id)
                 .values(
                     valid_to=to_naive_utc(end),
-                    ended_by=by[:MAX_NAME],
+                    ended_by=by[:MAX_NAME_LENGTH],
                     ended_at=to_naive_utc(now),
                     end_reason=reason or None,
                 )
@@ -134,7 +134,7 @@ class ExclusionStore(SqlStore):
         return self.get(camera, exclusion_id)
 
     def get(self, camera: str, exclusion_id: int) -> Exclusion:
-        """Return one exclusion; raises `NotFoundError` if the camera has none of that number."""
+        """Return one exclusion; raises `NotFoundError` if the camera has none with that id."""
         return _row_to_exclusion(self._find(schema.exclusion, camera, exclusion_id, what="exclusion"))
 
     def active(self, camera: str, at: datetime) -> list[Exclusion]:
@@ -172,7 +172,7 @@ class ExclusionStore(SqlStore):
         Parameters
         ----------
         before
-            Return only exclusions with a smaller number, for paging.
+            Return only exclusions with a smaller id, for paging.
         """
         conditions = match_values((_COLUMNS.camera, camera), (_COLUMNS.detector, detector))
         if before is not None:
@@ -207,7 +207,8 @@ class ExclusionStore(SqlStore):
                 )
 
 
-def _refuse_second_end(exclusion: Exclusion, at: datetime, *, undo: bool) -> None:
+def _check_not_ended(exclusion: Exclusion, at: datetime, *, undo: bool) -> None:
+    """Raise `EndedAlreadyError` if ending the exclusion at this time, or undoing it, would change nothing."""
     if exclusion.ended_at is not None and (exclusion.is_undone or not undo):
         raise EndedAlreadyError(
             f"{exclusion.name} was ended by {exclusion.ended_by} at {exclusion.ended_at:%Y-%m-%d %H:%M} UTC",

@@ -11,7 +11,7 @@ from payloads.verdict.verdict import Check, Judgement
 from rapid.base.text.plain_text import spreadsheet_safe_cell
 from rapid.documents import FrozenModel
 from rapid.stores.nightlog.models import LogEntry
-from rapid.stores.nightlog.night import main_summaries
+from rapid.stores.nightlog.night import select_main_pipeline_summaries
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.store import ResultsStore
 
@@ -33,35 +33,40 @@ class ObserverVerdict(FrozenModel):
 
 
 def observer_verdicts(
-    results: ResultsStore, camera: str, *, day_obs: int | None = None, with_accepted: bool = False, run: str = "prompt"
+    results: ResultsStore,
+    camera: str,
+    *,
+    day_obs: int | None = None,
+    include_agreements: bool = False,
+    run: str = "prompt",
 ) -> list[ObserverVerdict]:
     """Return the observer overrides of a night or of all nights, oldest first.
 
     Parameters
     ----------
-    with_accepted
-        Also include the verdicts that observers confirmed.
+    include_agreements
+        Also include the entries in which an observer agreed with the computed grade.
     """
-    newest: dict[int, LogEntry] = {}
+    newest_entries: dict[int, LogEntry] = {}
     for entry in NightLog(results.engine).entries(camera, day_obs=day_obs, with_verdict=True):
         if entry.exposure_id is not None:
-            newest[entry.exposure_id] = entry
-    chosen = [entry for entry in newest.values() if entry.is_override or with_accepted]
+            newest_entries[entry.exposure_id] = entry
+    selected_entries = [entry for entry in newest_entries.values() if entry.is_override or include_agreements]
     return [
         _add_computed_verdict(entry, results, camera, run)
-        for entry in sorted(chosen, key=lambda chosen_entry: chosen_entry.exposure_id or 0)
+        for entry in sorted(selected_entries, key=lambda chosen_entry: chosen_entry.exposure_id or 0)
     ]
 
 
 def _add_computed_verdict(entry: LogEntry, results: ResultsStore, camera: str, run: str) -> ObserverVerdict:
     exposure_id = entry.exposure_id or 0
-    # The newest versions must come last, because `main_summaries` keeps the last summary of each pipeline.
+    # The newest versions must come last, because `select_main_pipeline_summaries` keeps the last summary of each pipeline.
     versions = [summary for summary in reversed(results.summary_versions(camera, exposure_id)) if summary.run == run]
-    computed = next((summary.verdict for summary in main_summaries(versions)), None)
+    computed_verdict = next((summary.verdict for summary in select_main_pipeline_summaries(versions)), None)
     return ObserverVerdict(
         exposure_id=exposure_id,
         day_obs=entry.day_obs,
-        judged=entry.judged,
+        judged=entry.judged,  # the computed grade; `verdict` is the observer's
         verdict=entry.verdict or Judgement.CANNOT_TELL,
         is_corrected=entry.is_override,
         author=entry.author,
@@ -69,8 +74,12 @@ def _add_computed_verdict(entry: LogEntry, results: ResultsStore, camera: str, r
         text=entry.text,
         **(
             {}
-            if computed is None
-            else {"cause": computed.main_cause or "", "reason": computed.reason, "checks": computed.checks}
+            if computed_verdict is None
+            else {
+                "cause": computed_verdict.main_cause or "",
+                "reason": computed_verdict.reason,
+                "checks": computed_verdict.checks,
+            }
         ),
     )
 
@@ -80,8 +89,8 @@ def verdicts_as_csv(overrides: Iterable[ObserverVerdict]) -> str:
     overrides = list(overrides)
     fields = [name for name in ObserverVerdict.model_fields if name != "checks"]
     requirements = list(dict.fromkeys(check.requirement for override in overrides for check in override.checks))
-    out = io.StringIO()
-    writer = csv.writer(out, lineterminator="\n")
+    buffer = io.StringIO()
+    writer = csv.writer(buffer, lineterminator="\n")
     writer.writerow([*fields, *(column for name in requirements for column in (name, f"{name}_limit"))])
     for override in overrides:
         row, checks = override.model_dump(mode="json"), {check.requirement: check for check in override.checks}
@@ -91,4 +100,4 @@ def verdicts_as_csv(overrides: Iterable[ObserverVerdict]) -> str:
         writer.writerow(
             [spreadsheet_safe_cell(value) for value in (*(row[name] for name in fields), *sum(numbers, ()))]
         )
-    return out.getvalue()
+    return buffer.getvalue()

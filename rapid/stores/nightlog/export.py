@@ -16,17 +16,17 @@ COLUMNS = (
     "flag",
     "text",
     "replaces",
-    "verdict",
-    "judged",
+    "verdict",  # the observer's grade
+    "judged",  # the computed grade
 )
 
 
 def as_csv(entries: list[LogEntry]) -> str:
     """Return entries as CSV; an apostrophe goes before a text that a spreadsheet would read as a formula."""
-    out = io.StringIO()
-    writer = csv.writer(out, lineterminator="\n")
+    buffer = io.StringIO()
+    writer = csv.writer(buffer, lineterminator="\n")
     writer.writerow(COLUMNS)
     for entry in entries:
         fields = entry.model_dump(mode="json")
         writer.writerow([spreadsheet_safe_cell(fields[name]) for name in COLUMNS])
-    return out.getvalue()
+    return buffer.getvalue()

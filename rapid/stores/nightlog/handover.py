@@ -13,7 +13,7 @@ from payloads.night.models import Part
 from payloads.verdict.verdict import Require
 from rapid.definitions.camera.models import Camera
 from rapid.stores.alerts.models import Alert
-from rapid.stores.alerts.store import start_of_day
+from rapid.stores.alerts.store import start_of_observing_day
 from rapid.stores.exclusions.models import Exclusion
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.nightlog.models import LogEntry
@@ -33,11 +33,11 @@ class Measurement(Part):
 
 
 class PatternPeriod(Part):
-    """Consecutive exposures that were processed with one CCD pattern."""
+    """Consecutive exposures that were processed with the same CCD selection pattern (the subset of CCDs to process)."""
 
     pattern: str
     first: int = Field(description="Sequence number of the first exposure.")
-    last: int
+    last: int = Field(description="Sequence number of the last exposure.")
 
 
 class Handover(Part):
@@ -53,7 +53,7 @@ class Handover(Part):
     focus_offset_um: Measurement | None = Field(default=None, description="The last measured distance from focus.")
     best_focus_mm: Measurement | None = Field(default=None, description="The result of the last focus sweep.")
     focuser_unit: str = Field(default="mm", description="The unit in which the camera's headers give the focus.")
-    focuser_unit_mm: float = Field(default=1.0, description="The size of that unit.")
+    focuser_unit_mm: float = Field(default=1.0, description="The size of that unit in millimetres.")
     transparency: Measurement | None = Field(default=None, description="The last measurement.")
     median_transparency: float | None = None
     min_transparency: Measurement | None = None
@@ -76,9 +76,15 @@ def read_exclusions(
     A replayed night is processed long after its date. Exclusions that were made while it was processed, or shortly
     after, count for it as long as they are in force.
     """
-    start = start_of_day(camera, day_obs)
+    start = start_of_observing_day(camera, day_obs)
     end = start + timedelta(days=1)
-    processed_until = max((s.gathered_at for s in exposures if s.gathered_at), default=start) + SHIFT_LENGTH
+    processed_until = (
+        max(
+            (exposure_summary.gathered_at for exposure_summary in exposures if exposure_summary.gathered_at),
+            default=start,
+        )
+        + SHIFT_LENGTH
+    )
     return [
         exclusion
         for exclusion in store.history(camera.name, limit=MAX_EXCLUSIONS)[::-1]
@@ -102,37 +108,46 @@ def make_handover(
     Parameters
     ----------
     exposures
-        The main summary of each exposure, in order of time.
+        For each exposure, the summary of its main pipeline (usually the quick look), in order of time.
     summaries
-        The summaries of all pipelines, because wavefront metrics are not in the main summaries.
+        The summaries of all pipelines, because the wavefront metrics come from a pipeline of their own.
     """
     index_by_exposure = {summary.exposure: index for index, summary in enumerate(exposures)}
-    in_order = sorted(
-        (s for s in summaries if s.exposure in index_by_exposure),
+    sorted_summaries = sorted(
+        (exposure_summary for exposure_summary in summaries if exposure_summary.exposure in index_by_exposure),
         key=lambda summary: index_by_exposure[summary.exposure],
     )
     sky_exposures = [summary for summary in exposures if summary.is_sky]
-    transparencies = _measurements({s.exposure: measured_transparency(s) for s in sky_exposures}, sky_exposures)
+    transparencies = _measurements(
+        {exposure_summary.exposure: measured_transparency(exposure_summary) for exposure_summary in sky_exposures},
+        sky_exposures,
+    )
     focuser = camera.headers.focus
     unit_mm = focuser.unit_mm if focuser else 1.0
     # If the size of a focuser's step is unknown, a sweep gives only the position in steps.
-    in_steps = _last_metric(in_order, "best_focus_position")
-    best_focus = in_steps and in_steps.model_copy(update={"value": in_steps.value * unit_mm})
+    best_focus_steps = _last_metric(sorted_summaries, "best_focus_position")
+    best_focus = best_focus_steps and best_focus_steps.model_copy(update={"value": best_focus_steps.value * unit_mm})
     return Handover(
         n_detectors=len(camera.detectors),
         open_alerts=[alert for alert in alerts if alert.is_open],
         exclusions=list(exclusions),
-        patterns=_patterns(exposures),
+        patterns=_list_pattern_periods(exposures),
         focus_position_mm=_last(
-            _measurements({s.exposure: number_of(s.info.get("focus_z_mm")) for s in sky_exposures}, sky_exposures)
+            _measurements(
+                {
+                    exposure_summary.exposure: number_of(exposure_summary.info.get("focus_z_mm"))
+                    for exposure_summary in sky_exposures
+                },
+                sky_exposures,
+            )
         ),
-        focus_offset_um=_last_metric(in_order, "wavefront_focus_offset_um", "star_focus_offset_um"),
-        best_focus_mm=_last_metric(in_order, "best_focus_mm") or best_focus,
+        focus_offset_um=_last_metric(sorted_summaries, "wavefront_focus_offset_um", "star_focus_offset_um"),
+        best_focus_mm=_last_metric(sorted_summaries, "best_focus_mm") or best_focus,
         focuser_unit=focuser.unit_name if focuser else "mm",
         focuser_unit_mm=unit_mm,
         transparency=_last(transparencies),
-        median_transparency=median(point.value for point in transparencies) if transparencies else None,
-        min_transparency=min(transparencies, key=lambda point: point.value, default=None),
+        median_transparency=median(measurement.value for measurement in transparencies) if transparencies else None,
+        min_transparency=min(transparencies, key=lambda measurement: measurement.value, default=None),
         notes=[entry for entry in entries if entry.text and entry.is_active],
     )
 
@@ -160,9 +175,15 @@ def _last_metric(summaries: Sequence[ExposureSummary], *names: str) -> Measureme
     return _last(_measurements(values, summaries))
 
 
-def _patterns(exposures: Sequence[ExposureSummary]) -> list[PatternPeriod]:
-    controlled = (summary for summary in exposures if summary.control.get("pattern"))
-    periods = [(pattern, list(group)) for pattern, group in groupby(controlled, lambda s: str(s.control["pattern"]))]
+def _list_pattern_periods(exposures: Sequence[ExposureSummary]) -> list[PatternPeriod]:
+    # `control` is the control state under which an exposure was processed.
+    summaries_with_pattern = (summary for summary in exposures if summary.control.get("pattern"))
+    periods = [
+        (pattern, list(group))
+        for pattern, group in groupby(
+            summaries_with_pattern, lambda exposure_summary: str(exposure_summary.control["pattern"])
+        )
+    ]
     return [
         PatternPeriod(pattern=pattern, first=group[0].seq_num, last=group[-1].seq_num) for pattern, group in periods
     ]

@@ -11,7 +11,7 @@ from payloads.verdict.verdict import Judgement
 from rapid.documents import FrozenModel
 from rapid.errors import FieldError, RefusedError
 
-MAX_TEXT = 4000
+MAX_TEXT_LENGTH = 4000
 _UNPRINTABLE = re.compile(r"[\x00-\x08\x0b-\x1f\x7f]")
 
 
@@ -28,7 +28,7 @@ class RetractedAlreadyError(RefusedError):
 
 
 class Flag(StrEnum):
-    """The quality of an exposure, with the values of the summit's exposure log."""
+    """The quality of an exposure. The values are those of the Rubin Observatory's exposure log."""
 
     NONE = "none"
     """The exposure is fine; removes an earlier flag."""
@@ -77,13 +77,13 @@ def check_text(text: str) -> str:
         Raised if it is too long.
     """
     cleaned = _UNPRINTABLE.sub("", text.replace("\r\n", "\n")).strip()
-    if len(cleaned) > MAX_TEXT:
-        raise LogError("text", f"has {len(cleaned)} characters; the limit is {MAX_TEXT}")
+    if len(cleaned) > MAX_TEXT_LENGTH:
+        raise LogError("text", f"has {len(cleaned)} characters; the limit is {MAX_TEXT_LENGTH}")
     return cleaned
 
 
 def collect_flags(entries: list[LogEntry]) -> dict[int, Flag]:
-    """Return the flag in force of every flagged exposure.
+    """Return the current flag of every flagged exposure, by exposure id.
 
     Parameters
     ----------
@@ -97,7 +97,7 @@ def collect_flags(entries: list[LogEntry]) -> dict[int, Flag]:
     return {exposure: flag for exposure, flag in flags.items() if flag is not Flag.NONE}
 
 
-_JUDGEMENT_OF_FLAG = {Flag.JUNK: Judgement.BAD, Flag.QUESTIONABLE: Judgement.USABLE}
+_GRADE_BY_FLAG = {Flag.JUNK: Judgement.BAD, Flag.QUESTIONABLE: Judgement.USABLE}
 
 
 def collect_overrides(entries: Iterable[LogEntry]) -> dict[int, Judgement]:
@@ -108,12 +108,12 @@ def collect_overrides(entries: Iterable[LogEntry]) -> dict[int, Judgement]:
     entries
         In any order; those that were retracted do not count.
     """
-    judgements: dict[int, Judgement | None] = {}
+    grades: dict[int, Judgement | None] = {}
     for entry in sorted(entries, key=lambda entry: entry.id):
         if not entry.is_active or entry.exposure_id is None:
             continue
         if entry.verdict is not None:
-            judgements[entry.exposure_id] = entry.verdict
+            grades[entry.exposure_id] = entry.verdict
         elif entry.flag is not None:
-            judgements[entry.exposure_id] = _JUDGEMENT_OF_FLAG.get(entry.flag)
-    return {exposure: judgement for exposure, judgement in judgements.items() if judgement is not None}
+            grades[entry.exposure_id] = _GRADE_BY_FLAG.get(entry.flag)
+    return {exposure: grade for exposure, grade in grades.items() if grade is not None}

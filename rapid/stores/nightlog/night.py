@@ -1,4 +1,4 @@
-"""Choose the summaries that count in reports of a night.
+"""Select one summary for each exposure, for the reports of a night.
 
 Three reports use them: the HTML report (`rapid.stores.nightlog.report`), the numbers for scripts
 (`rapid.stores.nightlog.rollup`) and RubinTV's (`rapid.publish.rubintv.night_report`). `payloads.night` aggregates them.
@@ -22,25 +22,27 @@ NOT_MISSING = frozenset({DetectorState.FINISHED, DetectorState.EXCLUDED, Detecto
 
 
 class Night(totals.Night[ExposureSummary]):
-    """The main summaries of a night."""
+    """The exposures of a night, each represented by the summary of its main pipeline."""
 
     @classmethod
     def of(cls, summaries: Iterable[ExposureSummary], *, observed: Mapping[int, Judgement] | None = None) -> "Night":
-        """Return the night of the newest summaries of all pipelines, with observers' verdicts by exposure."""
-        return cls(tuple(main_summaries(summaries)), observed or {})
+        """Build a night from the newest summaries of all pipelines. ``observed`` has the observer overrides."""
+        return cls(tuple(select_main_pipeline_summaries(summaries)), observed or {})
 
 
-def main_summaries(summaries: Iterable[ExposureSummary]) -> list[ExposureSummary]:
-    """Return the main summary of each exposure, in order; summaries of several exposures are left out."""
+def select_main_pipeline_summaries(summaries: Iterable[ExposureSummary]) -> list[ExposureSummary]:
+    """Return the summary of each exposure's main pipeline (see `main_pipeline`), oldest first, without calib builds."""
     by_exposure: dict[int, dict[str, ExposureSummary]] = {}
     for summary in summaries:
         if not is_calib_build_pipeline(summary.pipeline):
             by_exposure.setdefault(summary.exposure, {})[summary.pipeline] = summary
-    main = (
-        pipelines[main_pipeline({name: candidate.n_expected for name, candidate in pipelines.items()})]
-        for pipelines in by_exposure.values()
+    selected = (
+        summaries_by_pipeline[
+            main_pipeline({name: candidate.n_expected for name, candidate in summaries_by_pipeline.items()})
+        ]
+        for summaries_by_pipeline in by_exposure.values()
     )
-    return sorted(main, key=lambda candidate: (chronological_key(candidate.exposure), candidate.exposure))
+    return sorted(selected, key=lambda candidate: (chronological_key(candidate.exposure), candidate.exposure))
 
 
 @lru_cache(maxsize=1024)
@@ -49,22 +51,26 @@ def _intern_status(status: DetectorStatus) -> DetectorStatus:
     return status
 
 
-def strip_details(summary: ExposureSummary) -> ExposureSummary:
-    """Return a summary without the parts that pages read from the store when needed, so that a thousand fit in memory.
+def compact_summary(summary: ExposureSummary) -> ExposureSummary:
+    """Return a summary without its provenance and with shared status objects, so that a thousand fit in memory.
 
     Nearly all of the 205 detectors have the same status. Sharing one object between them takes a twentieth of the
     memory that separate objects would.
     """
-    shared = {detector: _intern_status(status) for detector, status in summary.detectors.items()}
-    return summary.model_copy(update={"detectors": shared, "provenance": None})
+    shared_statuses = {detector: _intern_status(status) for detector, status in summary.detectors.items()}
+    return summary.model_copy(update={"detectors": shared_statuses, "provenance": None})
 
 
-def load_stripped_summaries(results: ResultsStore, camera: str, day_obs: int, *, run: str) -> list[ExposureSummary]:
-    """Return the summaries of a night after `strip_details`, newest first, without holding all full ones in memory."""
-    return [strip_details(summary) for summary in iter_summaries(results, camera, day_obs=day_obs, run=run)]
+def load_compact_exposure_summaries(
+    results: ResultsStore, camera: str, day_obs: int, *, run: str
+) -> list[ExposureSummary]:
+    """Return the summaries of a night after `compact_summary`, newest first, without holding all full ones in memory."""
+    return [compact_summary(summary) for summary in iter_summaries(results, camera, day_obs=day_obs, run=run)]
 
 
-def keep_night_metrics(summary: ExposureSummary) -> ExposureSummary:
-    """Return a summary with only the numbers that reports of a night show."""
+def keep_only_reported_metrics(summary: ExposureSummary) -> ExposureSummary:
+    """Return a summary with only the metrics that the reports of a night show."""
     metrics = {name: summary.metrics[name] for name in get_reported_metrics() if name in summary.metrics}
-    return strip_details(summary).model_copy(update={"metrics": metrics, "products": {}, "control": {}, "timings": {}})
+    return compact_summary(summary).model_copy(
+        update={"metrics": metrics, "products": {}, "control": {}, "timings": {}}
+    )

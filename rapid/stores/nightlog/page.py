@@ -9,23 +9,23 @@ from payloads.night.chart import chart
 from rapid.stores.nightlog.handover import Handover
 from rapid.stores.nightlog.report_models import NightReport
 
-DASH = "—"
+MISSING_VALUE = "—"
 
 
-def _number(value: float | None, decimals: int = 2) -> str:
-    return DASH if value is None else f"{value:.{decimals}f}".replace("-", "−")
+def _format_number(value: float | None, decimals: int = 2) -> str:
+    return MISSING_VALUE if value is None else f"{value:.{decimals}f}".replace("-", "−")
 
 
-def _percent(value: float | None) -> str:
-    return DASH if value is None else f"{100 * value:.1f} %"
+def _format_percent(value: float | None) -> str:
+    return MISSING_VALUE if value is None else f"{100 * value:.1f} %"
 
 
-def _duration(hours: float) -> str:
+def _format_duration(hours: float) -> str:
     """Return a duration in seconds, minutes or hours.
 
     Examples
     --------
-    >>> _duration(0.01), _duration(0.03), _duration(2.5)
+    >>> _format_duration(0.01), _format_duration(0.03), _format_duration(2.5)
     ('36 s', '2 min', '2.5 h')
     """
     if hours < 1 / 60:
@@ -40,7 +40,7 @@ _ENVIRONMENT = Environment(
     trim_blocks=True,
     lstrip_blocks=True,
 )
-_ENVIRONMENT.filters |= {"number": _number, "percent": _percent, "duration": _duration}
+_ENVIRONMENT.filters |= {"number": _format_number, "percent": _format_percent, "duration": _format_duration}
 
 
 def render_handover(handover: Handover, *, link_to: str | None, next_pattern: str = "") -> str:
@@ -51,7 +51,7 @@ def render_handover(handover: Handover, *, link_to: str | None, next_pattern: st
     link_to
         URL or path prefix of a display, without the last slash; None for no links.
     next_pattern
-        The CCD pattern that is set for the next exposure; empty if it is unknown.
+        The name of the CCD selection pattern that is set for the next exposure; empty if it is unknown.
     """
     template = _ENVIRONMENT.get_template("handover.html")
     return template.render(handover=handover, link_to=link_to, next_pattern=next_pattern)
@@ -71,21 +71,21 @@ def render_report(
     link_to
         Address of a display, without the last slash; exposures then link to their pages there. Empty for no links.
     problems
-        Sentences about the page's address, shown at the top.
+        Warnings about invalid parameters in the page's URL, shown at the top.
     pictures
-        Small pictures by exposure, from `rapid.stores.nightlog.thumbnails`.
+        Thumbnails as ``data:`` URLs by exposure id, from `rapid.stores.nightlog.thumbnails`.
     """
     charts = [
         (series, chart(series, begin=report.efficiency.night_begin, end=report.efficiency.night_end))
         for series in report.series
     ]
     day = str(report.day_obs)
-    shown_day = f"{day[:4]}-{day[4:6]}-{day[6:]}"
+    iso_date = f"{day[:4]}-{day[4:6]}-{day[6:]}"
     return _ENVIRONMENT.get_template("report.html").render(
         handover_html=render_handover(report.handover, link_to=link_to or None),
         report=report,
         charts=charts,
-        day=shown_day,
+        day=iso_date,
         link_to=link_to,
         problems=problems,
         pictures=pictures or {},

@@ -17,8 +17,8 @@ from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.nightlog.corrections import observer_verdicts
 from rapid.stores.nightlog.handover import make_handover, measured_transparency, read_exclusions
 from rapid.stores.nightlog.models import collect_flags, collect_overrides
-from rapid.stores.nightlog.night import NOT_MISSING, Night, load_stripped_summaries
-from rapid.stores.nightlog.night import main_summaries as main_summaries
+from rapid.stores.nightlog.night import NOT_MISSING, Night, load_compact_exposure_summaries
+from rapid.stores.nightlog.night import select_main_pipeline_summaries as select_main_pipeline_summaries
 from rapid.stores.nightlog.report_models import FailureCount, MissingReport, NightReport
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.models import CalibRecord, DetectorState, ExposureSummary, QuarantineRecord
@@ -33,24 +33,27 @@ def night_report(
     Raises
     ------
     StoreError
-        Raised if the results store does not answer.
+        Raised if the results store is unavailable.
     """
     now = now or datetime.now(UTC)
     summaries = [
-        _with_transparency(summary) for summary in load_stripped_summaries(results, camera.name, day_obs, run=run)
+        _with_transparency(summary)
+        for summary in load_compact_exposure_summaries(results, camera.name, day_obs, run=run)
     ]
     failures = results.failures(camera.name, day_obs=day_obs, limit=None)
-    raws = [raw for raw in results.quarantined(camera.name, limit=None) if _night_of_raw(raw) == day_obs]
+    quarantined_raws = [raw for raw in results.quarantined(camera.name, limit=None) if _night_of_raw(raw) == day_obs]
     comments = NightLog(results.engine).entries(camera.name, day_obs=day_obs)
-    candidates = results.calibs(camera.name, state=None, near_night=day_obs)
-    calibs = [calib for calib in candidates if _night_of_calib(calib) == day_obs]
+    nearby_calibs = results.calibs(camera.name, state=None, near_night=day_obs)
+    calibs = [calib for calib in nearby_calibs if _night_of_calib(calib) == day_obs]
     night = Night.of(summaries, observed=collect_overrides(comments))
-    names = {detector.id: detector.name for detector in camera.detectors}
-    spreads = summarize_quality(night.exposures)
-    totals = {spread.quantity: spread for spread in spreads}  # the last entry of each quantity covers all filters
-    for spread in spreads:
-        if spread.physical_filter is None and spread is not totals[spread.quantity]:
-            spread.physical_filter = "no filter"
+    detector_names = {detector.id: detector.name for detector in camera.detectors}
+    quality_statistics = summarize_quality(night.exposures)
+    all_filter_statistics = {
+        statistic.quantity: statistic for statistic in quality_statistics
+    }  # the last entry of each quantity covers all filters
+    for statistic in quality_statistics:
+        if statistic.physical_filter is None and statistic is not all_filter_statistics[statistic.quantity]:
+            statistic.physical_filter = "no filter"
     alerts = AlertStore(results.engine).of_night(camera, day_obs)[::-1]
     exclusions = read_exclusions(ExclusionStore(results.engine), camera, day_obs, night.exposures, now=now)
     return NightReport(
@@ -73,12 +76,18 @@ def night_report(
             camera, night.exposures, summaries, alerts=alerts, exclusions=exclusions, entries=comments
         ),
         counts=count_exposures(night.exposures),
-        quality=spreads,
+        quality=quality_statistics,
         series=make_time_series(night.exposures, summaries),
-        missing=[line for summary in night.exposures for line in list_missing(summary, names)],
-        not_read_out=[line for summary in night.exposures for line in not_read_out(summary, names, camera)],
+        missing=[
+            missing_report for summary in night.exposures for missing_report in list_missing(summary, detector_names)
+        ],
+        not_read_out=[
+            missing_report
+            for summary in night.exposures
+            for missing_report in not_read_out(summary, detector_names, camera)
+        ],
         failures=_count_failures(failures),
-        quarantined=[f"{raw.uri.rsplit('/', 1)[-1]}: {raw.reason}" for raw in raws],
+        quarantined=[f"{raw.uri.rsplit('/', 1)[-1]}: {raw.reason}" for raw in quarantined_raws],
         calibrations=[
             *summarize_calib_exposures(
                 summary for summary in summaries if not is_calib_build_pipeline(summary.pipeline)
@@ -103,21 +112,23 @@ def is_sky(summary: ExposureSummary) -> bool:
     return summary.is_sky
 
 
-def list_missing(summary: ExposureSummary, names: dict[int, str]) -> list[MissingReport]:
+def list_missing(summary: ExposureSummary, detector_names: dict[int, str]) -> list[MissingReport]:
     """Return the detectors of an exposure that lack a result, by state and reason."""
     grouped: dict[tuple[str, str], list[str]] = {}
     for detector, status in sorted(summary.detectors.items()):
         if status.state not in NOT_MISSING:
             reason = status.reason or ("its raw has not arrived" if status.state is DetectorState.WAITING else "")
-            grouped.setdefault((status.state.value, reason), []).append(names.get(detector, str(detector)))
+            grouped.setdefault((status.state.value, reason), []).append(detector_names.get(detector, str(detector)))
     return [_make_missing_report(summary, state, reason, detectors) for (state, reason), detectors in grouped.items()]
 
 
-def not_read_out(summary: ExposureSummary, names: dict[int, str], camera: Camera) -> list[MissingReport]:
+def not_read_out(summary: ExposureSummary, detector_names: dict[int, str], camera: Camera) -> list[MissingReport]:
     """Return the CCDs of an exposure that the camera did not read out; it may be complete without them."""
-    unread = detectors_not_read_out(camera, summary.control, summary.detectors)
+    unread_detectors = detectors_not_read_out(camera, summary.control, summary.detectors)
     return (
-        [_make_missing_report(summary, "not read out", "", [names[detector] for detector in unread])] if unread else []
+        [_make_missing_report(summary, "not read out", "", [detector_names[detector] for detector in unread_detectors])]
+        if unread_detectors
+        else []
     )
 
 

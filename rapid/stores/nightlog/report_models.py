@@ -1,4 +1,4 @@
-"""The parts of a night's report."""
+"""The data models of a night's report."""
 
 from datetime import datetime
 
@@ -30,7 +30,7 @@ class FailureCount(Part):
 
     code: str
     message: str
-    n: int
+    n: int = Field(description="Number of jobs.")
     first_job: str
 
 
@@ -48,14 +48,18 @@ class NightReport(Part):
     n_failed: int
     efficiency: Efficiency
     verdicts: dict[str, int] = Field(default_factory=dict, description="Exposures of the sky by verdict.")
-    lost: list[LostTime] = Field(default_factory=list, description="Losses by cause, the largest first.")
-    story: list[Chapter] = Field(default_factory=list, description="What was wrong when, in order of time.")
+    lost: list[LostTime] = Field(
+        default_factory=list, description="Lost effective exposure time by cause, the largest first."
+    )
+    story: list[Chapter] = Field(
+        default_factory=list, description="The timeline of the night: each period with its problem, in order of time."
+    )
     corrected: list[ObserverVerdict] = Field(default_factory=list, description="The observer overrides.")
     alerts: list[Alert] = Field(default_factory=list, description="In order of time.")
     handover: Handover = Field(default_factory=Handover)
-    counts: list[Count]
-    quality: list[Spread]
-    series: list[Series]
+    counts: list[Count] = Field(description="Numbers of exposures.")
+    quality: list[Spread] = Field(description="Statistics of each quality metric, by filter and for all filters.")
+    series: list[Series] = Field(description="Time series of the metrics, for the charts.")
     missing: list[MissingReport]
     not_read_out: list[MissingReport] = Field(
         default_factory=list, description="CCDs that the camera did not read out, though all were selected."

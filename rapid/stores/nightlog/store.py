@@ -33,6 +33,8 @@ class NightLog(SqlStore):
     ) -> LogEntry:
         """Write an entry; with ``replaces`` it also retracts an earlier entry of the same exposure.
 
+        ``verdict`` is the observer's grade for the exposure, and ``judged`` is the grade that was computed for it.
+
         Raises
         ------
         LogError

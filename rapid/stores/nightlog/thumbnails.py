@@ -24,12 +24,12 @@ MAX_THUMBNAILS = 30
 
 
 def thumbnail(products: ProductsStore, key: str) -> bytes:
-    """Return a small JPEG of a picture among the products.
+    """Return a small JPEG version of the image product with this key.
 
     Raises
     ------
     NotFoundError
-        Raised if there is no such picture, or if it cannot be read.
+        Raised if there is no such image, or if it cannot be read.
     """
     data = np.frombuffer(products.get(key), np.uint8)
     image = cv2.imdecode(data, cv2.IMREAD_REDUCED_GRAYSCALE_4) if data.size else None
@@ -41,10 +41,10 @@ def thumbnail(products: ProductsStore, key: str) -> bytes:
 
 
 def make_thumbnails(story: Iterable[Chapter], products: ProductsStore) -> dict[int, str]:
-    """Return thumbnails for the night's timeline as ``data:`` URLs, by exposure id; missing pictures are left out."""
-    pictures = {picture.exposure_id: picture.product for chapter in story for picture in chapter.pictures}
+    """Return thumbnails for the night's timeline as ``data:`` URLs, by exposure id; missing images are left out."""
+    product_keys = {picture.exposure_id: picture.product for chapter in story for picture in chapter.pictures}
     thumbnails = {}
-    for exposure_id, key in list(pictures.items())[:MAX_THUMBNAILS]:
+    for exposure_id, key in list(product_keys.items())[:MAX_THUMBNAILS]:
         try:
             thumbnails[exposure_id] = f"data:image/jpeg;base64,{base64.b64encode(thumbnail(products, key)).decode()}"
         except RapidError:

@@ -14,12 +14,12 @@ from rapid.stores.products.naming import TEMPORARY_PREFIX, StoredFile, check_key
 
 
 def write_atomically(path: Path, data: bytes | memoryview, *, durable: bool) -> None:
-    """Write a file so that a reader sees the old content or the new, never a part.
+    """Write a file so that a reader sees the old content or the new, never a partial file.
 
     Parameters
     ----------
     durable
-        Wait until the file is on disk, so that it survives a power cut; costs some ms.
+        Wait until the file is on disk, so that it survives a power cut; this takes a few milliseconds.
 
     Raises
     ------
@@ -27,8 +27,8 @@ def write_atomically(path: Path, data: bytes | memoryview, *, durable: bool) -> 
         Raised if the disk is full or the folder cannot be written; no partial file remains.
     """
     path.parent.mkdir(parents=True, exist_ok=True)
-    if not _write_unnamed(path, data, durable=durable):
-        _write_named(path, data, durable=durable)
+    if not _write_via_unnamed_file(path, data, durable=durable):
+        _write_via_temporary_name(path, data, durable=durable)
     if durable:
         folder = os.open(path.parent, os.O_RDONLY)
         try:
@@ -37,7 +37,7 @@ def write_atomically(path: Path, data: bytes | memoryview, *, durable: bool) -> 
             os.close(folder)
 
 
-def _write_unnamed(path: Path, data: bytes | memoryview, *, durable: bool) -> bool:
+def _write_via_unnamed_file(path: Path, data: bytes | memoryview, *, durable: bool) -> bool:
     """Write a file that gets its name when it is complete, so that a killed writer leaves no partial file.
 
     Returns
@@ -75,7 +75,7 @@ def _link_descriptor(descriptor: int, path: Path) -> None:
     os.link(f"/proc/self/fd/{descriptor}", path, src_dir_fd=0, follow_symlinks=True)
 
 
-def _write_named(path: Path, data: bytes | memoryview, *, durable: bool) -> None:
+def _write_via_temporary_name(path: Path, data: bytes | memoryview, *, durable: bool) -> None:
     """Write a file under a temporary name first."""
     # In the same folder: a rename is atomic only within one file system.
     descriptor, name = tempfile.mkstemp(prefix=TEMPORARY_PREFIX, dir=path.parent)
@@ -151,20 +151,22 @@ class DirectoryStore:
     def list(self, prefix: str = "") -> Iterator[str]:
         """Yield the keys that start with a prefix, in order."""
         # The last, perhaps incomplete, part of the prefix selects within its folder.
-        folder, _, start = prefix.rpartition("/")
+        folder, _, name_prefix = prefix.rpartition("/")
         if folder and not is_safe_key(folder):
             return
-        yield from self._walk(self.root / folder if folder else self.root, f"{folder}/" if folder else "", start)
+        yield from self._walk(self.root / folder if folder else self.root, f"{folder}/" if folder else "", name_prefix)
 
-    def _walk(self, folder: Path, key_prefix: str, start: str) -> Iterator[str]:
+    def _walk(self, folder: Path, key_prefix: str, name_prefix: str) -> Iterator[str]:
         try:
             with os.scandir(folder) as entries:
                 # Folders are sorted with their trailing slash, as in full keys, so that the order is the same as in S3.
-                names = sorted((e.name + "/" if e.is_dir() else e.name) for e in entries if e.name[:1] != ".")
+                names = sorted(
+                    (entry.name + "/" if entry.is_dir() else entry.name) for entry in entries if entry.name[:1] != "."
+                )
         except (FileNotFoundError, NotADirectoryError):
             return
         for name in names:
-            if not name.startswith(start):
+            if not name.startswith(name_prefix):
                 continue
             if name.endswith("/"):
                 yield from self._walk(folder / name, key_prefix + name, "")
@@ -196,8 +198,8 @@ class DirectoryStore:
                 yield from self.list_files(key) if is_safe_key(key) else ()
             elif is_safe_key(key) or entry.name.startswith(TEMPORARY_PREFIX):
                 with suppress(FileNotFoundError):
-                    status = entry.stat()
-                    yield StoredFile(key, status.st_size, datetime.fromtimestamp(status.st_mtime, UTC))
+                    file_stat = entry.stat()
+                    yield StoredFile(key, file_stat.st_size, datetime.fromtimestamp(file_stat.st_mtime, UTC))
 
     def delete_file(self, file: StoredFile) -> None:
         """Remove a file that `list_files` has returned; no error if it no longer exists."""

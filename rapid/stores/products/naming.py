@@ -1,4 +1,4 @@
-"""Keys of products: deterministic, so that a second write replaces the first (invariant I3).
+"""Keys of products. They are deterministic, so a job that runs twice overwrites its products and adds no duplicates.
 
 ``{camera}/{day_obs}/{seq_num:06d}/{run}/{pipeline}/{detector_name}.{kind}.{extension}`` for a detector,
 ``.../{kind}.v{version}.{extension}`` for a version of the focal-plane summary.
@@ -13,14 +13,14 @@ from rapid.definitions.exposure.models import make_exposure_id
 MAX_KEY_BYTES = 1000
 """S3 allows 1024 bytes; the store's own prefix takes some of them."""
 
-MAX_PART_BYTES = 200
+MAX_KEY_PART_BYTES = 200
 """File systems allow 255 bytes in a name; the temporary file's suffix takes some of them."""
 
 TEMPORARY_PREFIX = ".put-"
 """Prefix of the name of a file that is being written. No key starts with a dot, so it is never taken for a product."""
 
-_PART = re.compile(r"[A-Za-z0-9_~+=@-][A-Za-z0-9_.~+=@-]*")
-_UNSAFE = re.compile(r"[^A-Za-z0-9_~+=@-]+")
+_VALID_KEY_PART = re.compile(r"[A-Za-z0-9_~+=@-][A-Za-z0-9_.~+=@-]*")
+_UNSAFE_CHARACTERS = re.compile(r"[^A-Za-z0-9_~+=@-]+")
 
 
 class DetectorKeyFields(Protocol):
@@ -75,7 +75,9 @@ def is_safe_key(key: str) -> bool:
     """
     if not key or len(key.encode("utf-8", "replace")) > MAX_KEY_BYTES:
         return False
-    return all(len(part) <= MAX_PART_BYTES and _PART.fullmatch(part) is not None for part in key.split("/"))
+    return all(
+        len(part) <= MAX_KEY_PART_BYTES and _VALID_KEY_PART.fullmatch(part) is not None for part in key.split("/")
+    )
 
 
 def check_key(key: str) -> str:
@@ -99,13 +101,14 @@ def sanitise_key_part(text: str) -> str:
     >>> sanitise_key_part("SDSSr_65mm~empty"), sanitise_key_part("BG40 65mm/1"), sanitise_key_part("")
     ('SDSSr_65mm~empty', 'BG40-65mm-1', 'none')
     """
-    return _UNSAFE.sub("-", text) or "none"
+    return _UNSAFE_CHARACTERS.sub("-", text) or "none"
 
 
 def exposure_prefix(camera: str, exposure: int, day_obs: int, seq_num: int) -> str:
     """Return the folder of an exposure's products.
 
-    Exposures of older controllers share day and sequence number with others; their folder also has the id.
+    Exposures from different controllers (the systems that command the camera) can have the same day and sequence number.
+    If the id does not follow from those two alone, it is appended to the folder's name.
 
     Examples
     --------
@@ -114,10 +117,10 @@ def exposure_prefix(camera: str, exposure: int, day_obs: int, seq_num: int) -> s
     >>> exposure_prefix("LSSTCam", 7024032100720, 20240321, 720)
     'LSSTCam/20240321/000720-7024032100720'
     """
-    number = f"{seq_num:06d}"
+    folder_name = f"{seq_num:06d}"
     if exposure != make_exposure_id(day_obs, seq_num):
-        number = f"{number}-{exposure}"
-    return f"{camera}/{day_obs}/{number}"
+        folder_name = f"{folder_name}-{exposure}"
+    return f"{camera}/{day_obs}/{folder_name}"
 
 
 def detector_key(result: DetectorKeyFields, *, kind: str, extension: str) -> str:
@@ -132,7 +135,7 @@ def detector_key(result: DetectorKeyFields, *, kind: str, extension: str) -> str
     return check_key(f"{prefix}/{result.run}/{result.pipeline}/{result.detector_name}.{kind}.{extension}")
 
 
-def detector_key_beside(key: str, detector_name: str, *, kind: str, extension: str) -> str:
+def sibling_detector_key(key: str, detector_name: str, *, kind: str, extension: str) -> str:
     """Return the key of a detector's product, from that of any product of the same exposure, run and pipeline."""
     return f"{key.rpartition('/')[0]}/{detector_name}.{kind}.{extension}"
 

@@ -30,7 +30,7 @@ else:
 NOT_FOUND_CODES = {"404", "NoSuchKey", "NotFound"}
 ACCESS_DENIED_CODES = {"403", "AccessDenied", "InvalidAccessKeyId", "SignatureDoesNotMatch"}
 
-CREDENTIALS_IN_URL = "credentials belong in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, not in a URL"
+CREDENTIALS_IN_URL_MESSAGE = "credentials belong in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, not in a URL"
 
 
 @dataclass(frozen=True)
@@ -85,7 +85,7 @@ def parse_object_uri(uri: str) -> S3Location:
         endpoint_url = f"{scheme.removeprefix('s3+')}://{host}"
     bucket, _, path = rest.partition("/")
     if "@" in bucket or (endpoint_url and "@" in endpoint_url):
-        raise ConfigurationError("url", CREDENTIALS_IN_URL)
+        raise ConfigurationError("url", CREDENTIALS_IN_URL_MESSAGE)
     if not bucket:
         raise ConfigurationError("url", f"{uri!r} names no bucket")
     return S3Location(bucket=bucket, path=path, endpoint_url=endpoint_url)
@@ -101,7 +101,7 @@ def parse_store_url(url: str) -> S3Location:
     """
     address, _, query = url.partition("?")
     if "@" in query:
-        raise ConfigurationError("url", CREDENTIALS_IN_URL)  # of the endpoint, or a password with a question mark
+        raise ConfigurationError("url", CREDENTIALS_IN_URL_MESSAGE)  # in endpoint_url, or a password that contains "?"
     location = parse_object_uri(address)
     options = dict(parse_qsl(query))
     unknown = options.keys() - {"endpoint_url", "region", "profile"}
@@ -131,13 +131,13 @@ def _wrap_parser_errors(client: Any) -> None:
 
     call = client._make_api_call
 
-    def checked(operation: str, arguments: dict[str, Any]) -> Any:
+    def call_with_wrapped_errors(operation: str, arguments: dict[str, Any]) -> Any:
         try:
             return call(operation, arguments)
         except (ResponseParserError, ValueError, RecursionError) as error:
             raise NotS3Error(reason=type(error).__name__) from error
 
-    client._make_api_call = checked
+    client._make_api_call = call_with_wrapped_errors
 
 
 @lru_cache(maxsize=16)
@@ -220,7 +220,7 @@ def fetch_object(location: S3Location, key: str, *, offset: int = 0, length: int
 
 
 class S3Store:
-    """Products as objects in a bucket."""
+    """Products as objects in a bucket. ``place`` is the location of the store: its bucket, key prefix and server."""
 
     def __init__(self, place: S3Location) -> None:
         self.place = place
@@ -231,14 +231,16 @@ class S3Store:
         return client_for(self.place)
 
     def put(self, key: str, data: bytes, *, content_type: str = "application/octet-stream") -> None:
-        """Write a product in one PUT: a reader sees the old or the new product, never a part."""
-        name = self._prefix + check_key(key)
+        """Write a product in one PUT: a reader sees the old or the new product, never a partial one."""
+        object_key = self._prefix + check_key(key)
         try:
-            self._s3.put_object(Bucket=self.place.bucket, Key=name, Body=data, ContentType=content_type)
+            self._s3.put_object(Bucket=self.place.bucket, Key=object_key, Body=data, ContentType=content_type)
         except S3_ERRORS as error:
             # A missing bucket is not a missing product.
-            problem = as_rapid_error(error, kind="product", key=key)
-            raise (problem if isinstance(problem, StoreError) else StoreError(f"product {key}: {error}")) from error
+            converted_error = as_rapid_error(error, kind="product", key=key)
+            raise (
+                converted_error if isinstance(converted_error, StoreError) else StoreError(f"product {key}: {error}")
+            ) from error
 
     def get(self, key: str) -> bytes:
         """Return a product's bytes."""
@@ -256,10 +258,10 @@ class S3Store:
         try:
             self._s3.head_object(Bucket=self.place.bucket, Key=self._prefix + key)
         except S3_ERRORS as error:
-            problem = as_rapid_error(error, kind="product", key=key)
-            if isinstance(problem, NotFoundError):
+            converted_error = as_rapid_error(error, kind="product", key=key)
+            if isinstance(converted_error, NotFoundError):
                 return False
-            raise problem from error
+            raise converted_error from error
         return True
 
     def list(self, prefix: str = "") -> Iterator[str]:
@@ -285,9 +287,9 @@ class S3Store:
 
     def delete(self, key: str) -> None:
         """Remove a product; no error if it does not exist."""
-        name = self._prefix + check_key(key)
+        object_key = self._prefix + check_key(key)
         try:
-            self._s3.delete_object(Bucket=self.place.bucket, Key=name)
+            self._s3.delete_object(Bucket=self.place.bucket, Key=object_key)
         except S3_ERRORS as error:
             raise as_rapid_error(error, kind="product", key=key) from error
 

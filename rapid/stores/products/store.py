@@ -13,7 +13,7 @@ from rapid.stores.products.s3 import S3Store, is_s3_uri, parse_store_url
 
 
 class ProductsStore(Protocol):
-    """Complete objects by key (see `rapid.stores.products.naming`). Threads and processes may share a store."""
+    """Stores products by key (see `rapid.stores.products.naming`). Threads and processes may share a store."""
 
     def put(self, key: str, data: bytes, *, content_type: str = "application/octet-stream") -> None:
         """Write a complete product; it replaces an older one with the same key.

@@ -1,7 +1,7 @@
-"""Write a summary's document so that it ends up equal to the summary in the results store.
+"""Write a summary's JSON file in the products store so that it ends up equal to the summary in the results store.
 
-Several processes add to a published summary (plots, an afterburner's numbers, the mount's motion), and each rewrites
-``summary.vN.json``. The store orders their changes, but an older document could overwrite a newer one.
+Several processes add to a published summary (plots, an afterburner's metrics, the mount's motion), and each rewrites
+``summary.vN.json``. The results store serialises their changes, but an older file could still overwrite a newer one.
 """
 
 from collections.abc import Callable
@@ -14,20 +14,20 @@ MAX_WRITES = 5
 """Maximum number of writes. Fewer processes than this add to a summary, so it changes fewer times than this."""
 
 
-class _Document(SummaryKeyFields, Protocol):
+class _SerialisableSummary(SummaryKeyFields, Protocol):
     def model_dump_json(self) -> str: ...
 
 
-Summary = TypeVar("Summary", bound=_Document)
+Summary = TypeVar("Summary", bound=_SerialisableSummary)
 
 
-def put_summary(summary: Summary, products: ProductsStore, *, as_stored: Callable[[Summary], Summary | None]) -> None:
-    """Write the stored summary; repeat if the store changed it meanwhile.
+def put_summary(summary: Summary, products: ProductsStore, *, read_stored: Callable[[Summary], Summary | None]) -> None:
+    """Write a summary's JSON file; repeat if the summary has changed in the results store meanwhile.
 
     Parameters
     ----------
-    as_stored
-        Reads the same version of the summary from the store; None if it does not exist.
+    read_stored
+        Reads the same version of the summary from the results store; returns None if it does not exist.
 
     Notes
     -----
@@ -35,10 +35,10 @@ def put_summary(summary: Summary, products: ProductsStore, *, as_stored: Callabl
     the final document equals the stored summary.
     """
     key = summary_key(summary, kind="summary", extension="json")
-    document = (as_stored(summary) or summary).model_dump_json()
+    document = (read_stored(summary) or summary).model_dump_json()
     for _ in range(MAX_WRITES):
         products.put(key, document.encode(), content_type="application/json")
-        stored = as_stored(summary)
+        stored = read_stored(summary)
         newest = document if stored is None else stored.model_dump_json()
         if newest == document:
             return

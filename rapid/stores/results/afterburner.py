@@ -1,8 +1,8 @@
-"""Add an afterburner's measurements to the result of their detector. Pure; `rapid.stores.results.store` stores the result.
+"""Merge an afterburner's measurements into the result of their detector. These functions do no I/O.
 
-A result has one row for all its numbers. `Provenance.afterburner` names those of the afterburner and the software that
-measured them. They stay if the same result is stored again (a job may run twice), and are removed if the result is made
-again with other calibs.
+An afterburner is a slower pipeline that runs after the quick look, when workers are idle. Its metrics are stored in the
+same row as those of the quick look, and `Provenance.afterburner` lists them with the software that measured them. They
+stay if the same result is stored again (a job may run twice), and are removed if it is made again with other calibs.
 """
 
 from collections.abc import Mapping
@@ -17,13 +17,13 @@ EXTENSIBLE_FIELDS = ("metrics", "products", "timings")
 """The mappings of a result to which an afterburner may add entries."""
 
 
-class NotJoinedError(RapidError):
-    """An afterburner's measurements do not fit the stored result."""
+class AfterburnerMergeError(RapidError):
+    """An afterburner's measurements cannot be merged into the stored result."""
 
     code = "not_joined"
 
 
-class OutdatedError(NotJoinedError):
+class OutdatedError(AfterburnerMergeError):
     """The result has changed since the afterburner started. Running the afterburner again solves this."""
 
     code = "not_joined_outdated"
@@ -46,26 +46,26 @@ def join_results(base: DetectorResult, after: DetectorResult) -> DetectorResult:
 
     Raises
     ------
-    NotJoinedError
+    AfterburnerMergeError
         Raised if it measured another raw, or uses a name that the result already has.
     OutdatedError
         Raised if it used other calibs, because the result was made again meanwhile.
     """
     base_provenance, afterburner_provenance = base.provenance, after.provenance
     if base_provenance.raw_sha256 != afterburner_provenance.raw_sha256:
-        raise NotJoinedError("the result was made from another raw")
+        raise AfterburnerMergeError("the result was made from another raw")
     changed_kinds = {
         kind for kind, calib_id in afterburner_provenance.calibs.items() if base_provenance.calibs.get(kind) != calib_id
     }
     if changed_kinds:
         raise OutdatedError(f"the result was made again with another {', '.join(sorted(changed_kinds))}")
-    base_only = without_afterburner(base)
+    base_result = without_afterburner(base)
     amp_metrics = sorted({name for values in after.amps.values() for name in values})
-    _refuse_duplicates("metric", base_only.metrics, after.metrics)
-    _refuse_duplicates("product", base_only.products, after.products)
+    _refuse_duplicates("metric", base_result.metrics, after.metrics)
+    _refuse_duplicates("product", base_result.products, after.products)
     for amp, values in after.amps.items():
-        _refuse_duplicates(f"metric of amp {amp}", base_only.amps.get(amp, {}), values)
-    timings = {name: value for name, value in after.timings.items() if name not in base_only.timings}
+        _refuse_duplicates(f"metric of amp {amp}", base_result.amps.get(amp, {}), values)
+    timings = {name: value for name, value in after.timings.items() if name not in base_result.timings}
     provenance = AfterburnerProvenance(
         software_version=afterburner_provenance.software_version,
         pipeline=afterburner_provenance.pipeline,
@@ -79,12 +79,12 @@ def join_results(base: DetectorResult, after: DetectorResult) -> DetectorResult:
         host=afterburner_provenance.host,
         finished_at=after.finished_at,
     )
-    return base_only.model_copy(
+    return base_result.model_copy(
         update={
-            "metrics": {**base_only.metrics, **after.metrics},
-            "amps": _merge_amps(base_only.amps, after.amps),
-            "products": {**base_only.products, **after.products},
-            "timings": {**base_only.timings, **timings},
+            "metrics": {**base_result.metrics, **after.metrics},
+            "amps": _merge_amps(base_result.amps, after.amps),
+            "products": {**base_result.products, **after.products},
+            "timings": {**base_result.timings, **timings},
             "provenance": base_provenance.model_copy(update={"afterburner": provenance}),
         }
     )
@@ -104,7 +104,10 @@ def keep_joined(result: DetectorResult, stored: DetectorResult) -> DetectorResul
     return result.model_copy(
         update={
             **{
-                name: {**_only(getattr(stored, name), getattr(afterburner_provenance, name)), **getattr(result, name)}
+                name: {
+                    **_select_keys(getattr(stored, name), getattr(afterburner_provenance, name)),
+                    **getattr(result, name),
+                }
                 for name in EXTENSIBLE_FIELDS
             },
             "amps": _merge_amps({amp: values for amp, values in amps.items() if values}, result.amps),
@@ -121,31 +124,31 @@ def without_afterburner(result: DetectorResult) -> DetectorResult:
     return result.model_copy(
         update={
             **{
-                name: _without(getattr(result, name), getattr(afterburner_provenance, name))
+                name: _drop_keys(getattr(result, name), getattr(afterburner_provenance, name))
                 for name in EXTENSIBLE_FIELDS
             },
             "amps": {
                 amp: kept
                 for amp, values in result.amps.items()
-                if (kept := _without(values, afterburner_provenance.amp_metrics))
+                if (kept := _drop_keys(values, afterburner_provenance.amp_metrics))
             },
             "provenance": result.provenance.model_copy(update={"afterburner": None}),
         }
     )
 
 
-def _refuse_duplicates(label: str, existing: Mapping[str, object], new: Mapping[str, object]) -> None:
+def _refuse_duplicates(item_kind: str, existing: Mapping[str, object], new: Mapping[str, object]) -> None:
     if duplicates := sorted(existing.keys() & new.keys()):
-        raise NotJoinedError(f"{label} {duplicates[0]} is in the result already")
+        raise AfterburnerMergeError(f"{item_kind} {duplicates[0]} is in the result already")
 
 
 def _merge_amps(first: dict[str, dict[str, T]], second: dict[str, dict[str, T]]) -> dict[str, dict[str, T]]:
     return {amp: {**first.get(amp, {}), **second.get(amp, {})} for amp in {**first, **second}}
 
 
-def _only(values: Mapping[str, T], names: list[str]) -> dict[str, T]:
+def _select_keys(values: Mapping[str, T], names: list[str]) -> dict[str, T]:
     return {name: value for name, value in values.items() if name in names}
 
 
-def _without(values: Mapping[str, T], names: list[str]) -> dict[str, T]:
+def _drop_keys(values: Mapping[str, T], names: list[str]) -> dict[str, T]:
     return {name: value for name, value in values.items() if name not in names}

@@ -6,13 +6,13 @@ from rapid.stores.results.schema import camera_table, metadata
 
 alert = camera_table(
     "alert",
-    Column("trouble", String(200), nullable=False),
+    Column("trouble", String(200), nullable=False),  # the key of the alert's problem
     Column("begun_at", DateTime, nullable=False),
-    Column("over_at", DateTime, nullable=True),
+    Column("over_at", DateTime, nullable=True),  # when it was resolved; null while it is firing
     Column("document", JSON, nullable=False),
     Column("day_obs", Integer, nullable=True),
     Column("readings", JSON, nullable=True),
-    Column("details", JSON, nullable=True),
+    Column("details", JSON, nullable=True),  # fields that earlier releases would refuse in the document
     Index("ix_alert_over", "camera", "over_at"),
 )
 
@@ -27,7 +27,7 @@ night_state = camera_table(
 
 alert_silence = camera_table(
     "alert_silence",
-    Column("matches", String(200), nullable=False),
+    Column("matches", String(200), nullable=False),  # a problem's key, a rule's name, or * for all alerts
     Column("reason", Text, nullable=False),
     Column("by", String(200), nullable=False),
     Column("starts_at", DateTime, nullable=False),

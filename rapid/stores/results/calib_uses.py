@@ -13,7 +13,7 @@ from rapid.stores.results import schema
 from rapid.stores.results.models import CalibRecord, DetectorResult
 from rapid.stores.results.sql import insert_for
 
-_USES_OF_RESULT = {
+_RECORDED_USES_QUERIES = {
     column: sa.select(table.c[column]).where(table.c.result == sa.bindparam("result"))
     for table, column in ((schema.result_calib, "calib"), (schema.result_input, "exposure"))
 }
@@ -26,8 +26,8 @@ def _insert_new(connection: sa.Connection, table: sa.Table, rows: Sequence[dict[
         connection.execute(statement.on_conflict_do_nothing(), rows)
 
 
-def calib_numbers(connection: sa.Connection, calib_ids: Iterable[str]) -> dict[str, int]:
-    """Return the number of each calib id; an id without one gets a new number."""
+def ensure_calib_numbers(connection: sa.Connection, calib_ids: Iterable[str]) -> dict[str, int]:
+    """Return the short integer key of each calib id in the table ``calib_name``; unknown ids are added to the table."""
     sorted_ids = sorted(set(calib_ids))  # rows are always locked in the same order, so that two writers cannot deadlock
     table = schema.calib_name
 
@@ -46,20 +46,20 @@ def calib_numbers(connection: sa.Connection, calib_ids: Iterable[str]) -> dict[s
 
 
 def record_result_uses(connection: sa.Connection, result_key: int, result: DetectorResult) -> None:
-    """Record the calibs and the combined exposures of a result.
+    """Record which calibs a result used and, for a calib build, which exposures it combined.
 
     Parameters
     ----------
     result_key
-        Number of its row.
+        The id of the result's row.
     """
     provenance = result.provenance
-    calibs = calib_numbers(connection, provenance.calibs.values())
+    calibs = ensure_calib_numbers(connection, provenance.calibs.values())
     for table, column, values in (
         (schema.result_calib, "calib", set(calibs.values())),
         (schema.result_input, "exposure", set(provenance.inputs)),
     ):
-        stored_values = set(connection.execute(_USES_OF_RESULT[column], {"result": result_key}).scalars())
+        stored_values = set(connection.execute(_RECORDED_USES_QUERIES[column], {"result": result_key}).scalars())
         if removed := stored_values - values:
             connection.execute(table.delete().where(table.c.result == result_key, table.c[column].in_(removed)))
         rows = [{column: value, "result": result_key} for value in sorted(values - stored_values)]
@@ -69,9 +69,13 @@ def record_result_uses(connection: sa.Connection, result_key: int, result: Detec
 def record_calib_origin(connection: sa.Connection, record: CalibRecord) -> None:
     """Record the calibs and exposures from which a calib was built."""
     parents = sorted(set(record.provenance.calibs.values())) if record.provenance else []
-    numbers = calib_numbers(connection, [record.calib_id, *parents])
+    numbers = ensure_calib_numbers(connection, [record.calib_id, *parents])
     calib_number = numbers[record.calib_id]
-    _insert_new(connection, schema.calib_parent, [{"parent": numbers[p], "child": calib_number} for p in parents])
     _insert_new(
-        connection, schema.calib_input, [{"exposure": e, "calib": calib_number} for e in sorted(set(record.inputs))]
+        connection, schema.calib_parent, [{"parent": numbers[parent], "child": calib_number} for parent in parents]
+    )
+    _insert_new(
+        connection,
+        schema.calib_input,
+        [{"exposure": exposure_id, "calib": calib_number} for exposure_id in sorted(set(record.inputs))],
     )

@@ -1,8 +1,8 @@
 """The delivery ledger, which records the results that each destination has, lacks, or has rejected.
 
-A destination, such as ConsDB or a Butler repository, is named by the parameter and the column ``place``. A result is *due*
-if it has changed since the destination last received it. Nothing else is stored about pending results, so an outage of any
-length needs no extra space.
+A destination is an external system, such as ConsDB or a Butler repository. The parameter and the column ``place``
+are its name. A result is *due* if it has changed since the destination last received it. Nothing else is stored
+about pending results, so an outage of any length needs no extra space.
 """
 
 from collections.abc import Iterable
@@ -13,7 +13,14 @@ from typing import Any
 import sqlalchemy as sa
 
 from rapid.stores.results import schema
-from rapid.stores.results.changes_schema import SUMMARY, calib_put, night_change, night_put, summary_change, summary_put
+from rapid.stores.results.changes_schema import (
+    SUMMARY_KEY_COLUMNS,
+    calib_put,
+    night_change,
+    night_put,
+    summary_change,
+    summary_put,
+)
 from rapid.stores.results.sql import SqlStore, to_naive_utc
 
 UNNAMED_RUN_PREFIX = "request-"
@@ -78,8 +85,8 @@ class CalibSeries:
     event: int
 
     @property
-    def as_due(self) -> DueSummary:
-        """Its row in the ledger."""
+    def ledger_row(self) -> DueSummary:
+        """The series in the form of a ledger row, which reuses the fields of a summary."""
         return DueSummary(self.detector, NO_NIGHT, self.physical_filter, self.kind, self.event)
 
 
@@ -92,41 +99,48 @@ class RejectedResult:
     at: datetime
 
 
-class Changes(SqlStore):
+class DeliveryLedger(SqlStore):
     """Finds the results that a destination lacks, and records what it has received.
 
-    Methods block. Each raises `StoreError` if the database is unavailable.
+    In every method, ``place`` is the name of the destination. Methods block.
+    Each raises `StoreError` if the database is unavailable.
     """
 
     # Destinations
 
     def begin(self, place: str, camera: str, *, since: datetime | None = None, first_night: int = 0) -> bool:
-        """Add a destination to the ledger; return False if it was there.
+        """Add a destination to the ledger; return False if it is there already.
 
         Parameters
         ----------
         since, first_night
-            The destination has everything gathered before this time, or of earlier nights.
+            Summaries that were gathered before ``since``, or belong to a night before ``first_night``, count as delivered.
         """
-        t = schema.exposure_summary.c
-        delivered = sa.select(sa.literal(place), *(summary_change.c[name] for name in (*SUMMARY, "n")))
+        summary_columns = schema.exposure_summary.c
+        delivered = sa.select(sa.literal(place), *(summary_change.c[name] for name in (*SUMMARY_KEY_COLUMNS, "n")))
         delivered = delivered.where(
-            *(summary_change.c[name] == t[name] for name in SUMMARY), t.newest, t.camera == camera
+            *(summary_change.c[name] == summary_columns[name] for name in SUMMARY_KEY_COLUMNS),
+            summary_columns.newest,
+            summary_columns.camera == camera,
         )
-        delivered = delivered.where(sa.or_(t.gathered_at < to_naive_utc(since or UNIX_EPOCH), t.day_obs < first_night))
+        delivered = delivered.where(
+            sa.or_(
+                summary_columns.gathered_at < to_naive_utc(since or UNIX_EPOCH), summary_columns.day_obs < first_night
+            )
+        )
         with self._begin(f"cannot write {calib_put.name}") as connection:
             if connection.execute(sa.select(calib_put).where(*_match_destination(calib_put, place, camera))).first():
                 return False
             connection.execute(calib_put.insert().values(place=place, camera=camera, event=0))
-            connection.execute(summary_put.insert().from_select(["place", *SUMMARY, "n"], delivered))
+            connection.execute(summary_put.insert().from_select(["place", *SUMMARY_KEY_COLUMNS, "n"], delivered))
         return True
 
-    def places(self) -> list[tuple[str, str]]:
+    def list_destinations(self) -> list[tuple[str, str]]:
         """Return all destinations with their cameras."""
         return [(row.place, row.camera) for row in self._fetch(sa.select(calib_put).order_by(calib_put.c.place))]
 
     def forget(self, place: str, camera: str) -> None:
-        """Record that a destination is empty, because it was created again."""
+        """Clear the record of what a destination has received, because it was created again and is empty."""
         with self._begin() as connection:
             for table in (night_put, summary_put):
                 connection.execute(table.delete().where(*_match_destination(table, place, camera)))
@@ -137,7 +151,7 @@ class Changes(SqlStore):
     def due(self, place: str, camera: str, *, limit: int, calibs: bool = False) -> list[DueSummary]:
         """Return what a destination lacks, the most urgent first: the newest night, then calibs, then other nights."""
         collected: list[DueSummary] = []
-        due_calibs = [series.as_due for series in self.due_calibs(place, camera)] if calibs else []
+        due_calibs = [series.ledger_row for series in self.due_calibs(place, camera)] if calibs else []
         for night in self.due_nights(place, camera):
             due = self.due_summaries(place, camera, night)
             if not due:
@@ -149,18 +163,22 @@ class Changes(SqlStore):
         return (collected + due_calibs)[:limit]
 
     def due_nights(self, place: str, camera: str) -> list[DueNight]:
-        """Return the nights with due summaries, newest first; the night's own run comes before campaigns."""
-        c, p = night_change.c, night_put.c
+        """Return the nights with due summaries, newest first; the run ``prompt`` comes before reprocessing runs."""
+        change_columns, delivery_columns = night_change.c, night_put.c
         joined = night_change.outerjoin(
-            night_put, (p.place == place) & (p.camera == c.camera) & (p.day_obs == c.day_obs) & (p.run == c.run)
+            night_put,
+            (delivery_columns.place == place)
+            & (delivery_columns.camera == change_columns.camera)
+            & (delivery_columns.day_obs == change_columns.day_obs)
+            & (delivery_columns.run == change_columns.run),
         )
         statement = (
-            sa.select(c.day_obs, c.run, c.n)
+            sa.select(change_columns.day_obs, change_columns.run, change_columns.n)
             .select_from(joined)
             .where(
-                c.camera == camera,
-                ~c.run.startswith(UNNAMED_RUN_PREFIX, autoescape=True),
-                sa.or_(p.n.is_(None), p.n != c.n),
+                change_columns.camera == camera,
+                ~change_columns.run.startswith(UNNAMED_RUN_PREFIX, autoescape=True),
+                sa.or_(delivery_columns.n.is_(None), delivery_columns.n != change_columns.n),
             )
         )
         nights = [DueNight(row.day_obs, row.run, row.n) for row in self._fetch(statement)]
@@ -168,9 +186,19 @@ class Changes(SqlStore):
 
     def due_summaries(self, place: str, camera: str, night: DueNight) -> list[DueSummary]:
         """Return the due summaries of a night, newest exposure first."""
-        c = summary_change.c
-        statement = sa.select(c.exposure, c.day_obs, c.run, c.pipeline, c.n).select_from(self._summaries(place))
-        due_rows = self._fetch(statement.where(*_match_due(camera, night)).order_by(c.exposure.desc(), c.pipeline))
+        change_columns = summary_change.c
+        statement = sa.select(
+            change_columns.exposure,
+            change_columns.day_obs,
+            change_columns.run,
+            change_columns.pipeline,
+            change_columns.n,
+        ).select_from(self._join_changes_to_deliveries(place))
+        due_rows = self._fetch(
+            statement.where(*_match_due(camera, night)).order_by(
+                change_columns.exposure.desc(), change_columns.pipeline
+            )
+        )
         return [DueSummary(**row._mapping) for row in due_rows]
 
     def n_due(self, place: str, camera: str) -> int:
@@ -179,10 +207,12 @@ class Changes(SqlStore):
 
     def waiting(self, place: str, camera: str) -> tuple[int, datetime | None]:
         """Return the number of due summaries, and when the oldest was gathered."""
-        t = schema.exposure_summary.c
-        key_matches = (t[name] == summary_change.c[name] for name in SUMMARY)
-        joined = self._summaries(place).outerjoin(schema.exposure_summary, sa.and_(t.newest, *key_matches))
-        columns: list[Any] = [sa.func.count().label("n"), sa.func.min(t.gathered_at).label("oldest")]
+        summary_columns = schema.exposure_summary.c
+        key_matches = (summary_columns[name] == summary_change.c[name] for name in SUMMARY_KEY_COLUMNS)
+        joined = self._join_changes_to_deliveries(place).outerjoin(
+            schema.exposure_summary, sa.and_(summary_columns.newest, *key_matches)
+        )
+        columns: list[Any] = [sa.func.count().label("n"), sa.func.min(summary_columns.gathered_at).label("oldest")]
         statement = sa.select(*columns).select_from(joined)
         nights = [
             self._fetch(statement.where(*_match_due(camera, night)))[0] for night in self.due_nights(place, camera)
@@ -191,38 +221,44 @@ class Changes(SqlStore):
         return sum(night.n for night in nights), oldest and oldest.replace(tzinfo=UTC)
 
     @staticmethod
-    def _summaries(place: str) -> sa.Join:
-        key_matches = (summary_put.c[name] == summary_change.c[name] for name in SUMMARY)
+    def _join_changes_to_deliveries(place: str) -> sa.Join:
+        key_matches = (summary_put.c[name] == summary_change.c[name] for name in SUMMARY_KEY_COLUMNS)
         return summary_change.outerjoin(summary_put, sa.and_(summary_put.c.place == place, *key_matches))
 
     def due_calibs(self, place: str, camera: str) -> list[CalibSeries]:
-        """Return the groups of calibs with a change of state, the last changed first."""
-        e, c, p = schema.calib_event.c, schema.calib.c, summary_put.c
-        newest = sa.func.max(e.id)
+        """Return the calib series whose state has changed since the last delivery, the most recently changed first."""
+        event_columns, calib_columns, delivery_columns = schema.calib_event.c, schema.calib.c, summary_put.c
+        newest = sa.func.max(event_columns.id)
         last_delivered_event = (
             sa.select(calib_put.c.event).where(*_match_destination(calib_put, place, camera)).scalar_subquery()
         )
         progress_query = sa.select(newest.label("last"), sa.func.coalesce(last_delivered_event, 0).label("done")).where(
-            e.camera == camera
+            event_columns.camera == camera
         )
         progress = self._fetch(progress_query)[0]
         newest_event, delivered_event = progress.last, progress.done
         if newest_event is None or newest_event <= delivered_event:
             return []
         is_delivery_row = (
-            (p.place == place) & (p.camera == c.camera) & (p.day_obs == NO_NIGHT) & (p.exposure == c.detector)
+            (delivery_columns.place == place)
+            & (delivery_columns.camera == calib_columns.camera)
+            & (delivery_columns.day_obs == NO_NIGHT)
+            & (delivery_columns.exposure == calib_columns.detector)
         )
-        events_with_calibs = schema.calib_event.join(schema.calib, c.calib_id == e.calib_id)
+        events_with_calibs = schema.calib_event.join(schema.calib, calib_columns.calib_id == event_columns.calib_id)
         statement = (
-            sa.select(c.kind, c.detector, c.physical_filter, newest.label("event"))
+            sa.select(calib_columns.kind, calib_columns.detector, calib_columns.physical_filter, newest.label("event"))
             .select_from(
                 events_with_calibs.outerjoin(
-                    summary_put, is_delivery_row & (p.run == c.physical_filter) & (p.pipeline == c.kind)
+                    summary_put,
+                    is_delivery_row
+                    & (delivery_columns.run == calib_columns.physical_filter)
+                    & (delivery_columns.pipeline == calib_columns.kind),
                 )
             )
-            .where(e.camera == camera, e.id > delivered_event)
-            .group_by(c.kind, c.detector, c.physical_filter)
-            .having(newest > sa.func.coalesce(sa.func.max(p.n), 0))
+            .where(event_columns.camera == camera, event_columns.id > delivered_event)
+            .group_by(calib_columns.kind, calib_columns.detector, calib_columns.physical_filter)
+            .having(newest > sa.func.coalesce(sa.func.max(delivery_columns.n), 0))
             .order_by(newest.desc())
         )
         changed = [CalibSeries(**row._mapping) for row in self._fetch(statement)]
@@ -232,8 +268,8 @@ class Changes(SqlStore):
 
     # Delivered and failed results
 
-    def note(self, place: str, camera: str, ended: Iterable[tuple[DueSummary, str | None]]) -> None:
-        """Record the states that were delivered to a destination, or the errors with which it rejected them.
+    def record_outcomes(self, place: str, camera: str, ended: Iterable[tuple[DueSummary, str | None]]) -> None:
+        """Record delivery outcomes: each is a summary with None if it was delivered, or with the error if it was rejected.
 
         In both cases the result is due again after its next change.
         """
@@ -242,10 +278,10 @@ class Changes(SqlStore):
             {"place": place, "camera": camera, **asdict(due), "error": error and _to_printable(error), "at": now}
             for due, error in ended
         ]
-        self._upsert(summary_put, rows, ("place", *SUMMARY))
+        self._upsert(summary_put, rows, ("place", *SUMMARY_KEY_COLUMNS))
 
     def record_night(self, place: str, camera: str, night: DueNight) -> None:
-        """Record that the destination has a whole night, in its state after that number of changes."""
+        """Record that the destination has all results of a night, up to the change counter ``night.n``."""
         row = {"place": place, "camera": camera, "day_obs": night.day_obs, "run": night.run, "n": night.n}
         self._upsert(night_put, [row], ("place", "camera", "day_obs", "run"))
 
@@ -253,46 +289,62 @@ class Changes(SqlStore):
         """Record that the destination has all changes of calibs up to and including the one with the id ``event``."""
         self._upsert(calib_put, [{"place": place, "camera": camera, "event": event}], ("place", "camera"))
 
-    def given_up(self, place: str, camera: str, *, limit: int | None = None) -> list[RejectedResult]:
+    def list_rejected(self, place: str, camera: str, *, limit: int | None = None) -> list[RejectedResult]:
         """Return the results that a destination has rejected, newest first."""
-        c = summary_put.c
-        statement = sa.select(summary_put).where(*_match_destination(summary_put, place, camera), c.error.is_not(None))
+        delivery_columns = summary_put.c
+        statement = sa.select(summary_put).where(
+            *_match_destination(summary_put, place, camera), delivery_columns.error.is_not(None)
+        )
         return [
             RejectedResult(_row_to_due(row), row.error, row.at.replace(tzinfo=UTC))
-            for row in self._fetch(statement.order_by(c.at.desc()).limit(limit))
+            for row in self._fetch(statement.order_by(delivery_columns.at.desc()).limit(limit))
         ]
 
-    def try_again(self, place: str, camera: str, *, limit: int | None = None) -> int:
+    def retry_rejected(self, place: str, camera: str, *, limit: int | None = None) -> int:
         """Make the newest rejected results due again, by default all of them; return their number."""
-        failed = [rejected.due for rejected in self.given_up(place, camera, limit=limit)]
+        failed = [rejected.due for rejected in self.list_rejected(place, camera, limit=limit)]
         self._mark_due_again(place, camera, failed)
         return len(failed)
 
     def make_due(self, place: str, camera: str, summaries: Iterable[tuple[int, str, str]]) -> None:
-        """Make summaries due again that a destination turns out to lack, given by exposure, pipeline and run."""
-        p = summary_put.c
+        """Make summaries due again if a destination turns out not to have them. Each is (exposure, pipeline, run)."""
+        delivery_columns = summary_put.c
         for exposure, pipeline, run in summaries:
-            key_matches = (p.exposure == exposure, p.pipeline == pipeline, p.run == run)
+            key_matches = (
+                delivery_columns.exposure == exposure,
+                delivery_columns.pipeline == pipeline,
+                delivery_columns.run == run,
+            )
             rows = self._fetch(
                 sa.select(summary_put).where(*_match_destination(summary_put, place, camera), *key_matches)
             )
             self._mark_due_again(place, camera, list(map(_row_to_due, rows)))
 
     def _mark_due_again(self, place: str, camera: str, due_summaries: list[DueSummary]) -> None:
-        changed: Any = night_change.update().values(n=night_change.c.n + 1).where(night_change.c.camera == camera)
+        increment_counter: Any = (
+            night_change.update().values(n=night_change.c.n + 1).where(night_change.c.camera == camera)
+        )
         with self._begin(f"cannot write {summary_put.name}") as connection:
             for due in due_summaries:
-                key_matches = (summary_put.c[name] == getattr(due, name) for name in (*SUMMARY[1:], "n"))
+                key_matches = (summary_put.c[name] == getattr(due, name) for name in (*SUMMARY_KEY_COLUMNS[1:], "n"))
                 connection.execute(
                     summary_put.delete().where(*_match_destination(summary_put, place, camera), *key_matches)
                 )
             for day_obs, run in {(due.day_obs, due.run) for due in due_summaries}:
                 # Increment the night's counter, so that the night is searched again even if another process is recording
                 # it as fully delivered at this moment.
-                connection.execute(changed.where(night_change.c.day_obs == day_obs, night_change.c.run == run))
+                connection.execute(
+                    increment_counter.where(night_change.c.day_obs == day_obs, night_change.c.run == run)
+                )
             if events := [due.n for due in due_summaries if due.day_obs == NO_NIGHT]:
                 conditions = (*_match_destination(calib_put, place, camera), calib_put.c.event >= min(events))
                 connection.execute(calib_put.update().where(*conditions).values(event=min(events) - 1))
+
+    # The former names of these methods.
+    places = list_destinations
+    note = record_outcomes
+    given_up = list_rejected
+    try_again = retry_rejected
 
 
 def _row_to_due(row: sa.Row[Any]) -> DueSummary:
@@ -304,10 +356,15 @@ def _match_destination(table: sa.Table, place: str, camera: str) -> tuple[sa.Col
 
 
 def _match_due(camera: str, night: DueNight) -> tuple[sa.ColumnElement[bool], ...]:
-    c, p = summary_change.c, summary_put.c
-    return c.camera == camera, c.day_obs == night.day_obs, c.run == night.run, sa.or_(p.n.is_(None), p.n != c.n)
+    change_columns, delivery_columns = summary_change.c, summary_put.c
+    return (
+        change_columns.camera == camera,
+        change_columns.day_obs == night.day_obs,
+        change_columns.run == night.run,
+        sa.or_(delivery_columns.n.is_(None), delivery_columns.n != change_columns.n),
+    )
 
 
 def _to_printable(text: str) -> str:
-    """Return a text of another system in a form that every database stores."""
+    """Return an external system's error message without the control characters that some databases refuse."""
     return "".join(character if character.isprintable() else " " for character in text[:1000])

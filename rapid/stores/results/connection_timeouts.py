@@ -9,4 +9,7 @@ LIBPQ_TIMEOUTS: dict[str, Any] = {
     "keepalives_count": 3,
     "tcp_user_timeout": 10_000,
 }
-"""Parameters of libpq [s; the last one in ms]. Without them, a role waits a quarter of an hour for a dead server."""
+"""Parameters of libpq. Without them, a process waits a quarter of an hour for a dead server.
+
+The times are in seconds, except for ``tcp_user_timeout``, which is in milliseconds.
+"""

@@ -1,4 +1,7 @@
-"""All changes of the control state, in SQL. After a flush of Redis, the state is recovered from them."""
+"""The history of the control state (the settings that operators change at run time, such as which CCDs are processed).
+
+It is kept in SQL, so that the state can be recovered if Redis loses its data.
+"""
 
 from collections.abc import Sequence
 from typing import Any
@@ -17,11 +20,11 @@ class ControlChangeRecord(FrozenModel):
 
     camera: str
     version: int
-    changed_ms: int
+    changed_ms: int = Field(description="Time of the change, in milliseconds since 1970.")
     changed_by: str
-    door: str = Field(description="The source of the change, such as http.")
+    door: str = Field(description="The interface through which the change was made, such as http.")
     reason: str = ""
-    change: dict[str, Any] = Field(description="Two tables, before and after, with fields by dotted path.")
+    change: dict[str, Any] = Field(description="The changed fields by dotted path, in `before` and `after`.")
     state: dict[str, Any] = Field(description="The whole state, as JSON.")
 
 

@@ -20,7 +20,7 @@ IDENTITY_COLUMNS = ("run", "camera", "exposure", "day_obs", "seq_num", "pipeline
 """Columns of summaries that are also in their documents."""
 
 NOTE_METRIC = "summary_note"
-"""The metric in which a substitute summary gives the reason."""
+"""The metric in which a substitute for a damaged summary says why the original cannot be read."""
 
 
 def read_summary(row: Any) -> ExposureSummary:

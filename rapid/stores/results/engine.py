@@ -16,7 +16,13 @@ from sqlalchemy.exc import DBAPIError, SQLAlchemyError
 
 from rapid.errors import ConfigurationError, StoreError
 from rapid.stores.results.connection_timeouts import LIBPQ_TIMEOUTS
-from rapid.stores.results.migrations import KNOWN, NEWEST, find_missing, migrate, version
+from rapid.stores.results.migrations import (
+    KNOWN_REVISIONS,
+    NEWEST_REVISION,
+    find_missing_additions,
+    migrate,
+    version_table,
+)
 from rapid.stores.results.network_folder import find_network_type
 from rapid.stores.results.sql import serialise_json
 
@@ -48,11 +54,11 @@ def open_engine(url: str) -> sa.Engine:
         if is_sqlite and parsed.database:
             folder = Path(parsed.database).parent
             folder.mkdir(parents=True, exist_ok=True)
-            if kind := find_network_type(folder):
+            if file_system := find_network_type(folder):
                 log.warning(
                     "results store is SQLite on a network file system: use it from one host only, or PostgreSQL",
                     folder=str(folder),
-                    file_system=kind,
+                    file_system=file_system,
                 )
         options: dict[str, Any] = (
             {"connect_args": {"timeout": BUSY_TIMEOUT_S}} if is_sqlite else {"pool_pre_ping": True}
@@ -79,18 +85,19 @@ def open_engine(url: str) -> sa.Engine:
 
 def limit_postgresql_waits(engine: sa.Engine | type[sa.Engine] = sa.Engine) -> None:
     """Set timeouts on the PostgreSQL connections of an engine; by default of all engines, also those of libraries."""
-    if not sa.event.contains(engine, "do_connect", _connect_watched):
-        sa.event.listen(engine, "do_connect", _connect_watched)
+    if not sa.event.contains(engine, "do_connect", _connect_with_timeouts):
+        sa.event.listen(engine, "do_connect", _connect_with_timeouts)
 
 
-def _connect_watched(dialect: Any, _record: Any, arguments: Any, parameters: dict[str, Any]) -> Any:
+def _connect_with_timeouts(dialect: Any, _record: Any, arguments: Any, parameters: dict[str, Any]) -> Any:
+    """Open a PostgreSQL connection with timeouts; None lets SQLAlchemy connect in its usual way."""
     if dialect.driver == "psycopg2":  # used by a site's Butler; it gets only the network timeouts
         return dialect.connect(*arguments, **(LIBPQ_TIMEOUTS | parameters))
     if dialect.driver != "psycopg":
         return None
-    from rapid.stores.results.silent_server import WatchedConnection  # only PostgreSQL needs the driver
+    from rapid.stores.results.silent_server import WatchdogConnection  # only PostgreSQL needs the driver
 
-    return WatchedConnection.open(*arguments, **parameters)
+    return WatchdogConnection.open(*arguments, **parameters)
 
 
 def _configure_sqlite(connection: Any, _record: Any) -> None:
@@ -100,33 +107,33 @@ def _configure_sqlite(connection: Any, _record: Any) -> None:
     cursor.close()
 
 
-def _revision(connection: sa.Connection) -> str | None:
-    """Return the database's migration; None if it has no tables yet."""
+def _read_revision(connection: sa.Connection) -> str | None:
+    """Return the database's schema revision; None if it has no tables yet."""
     # Check for the table first: once it exists, no other role removes it.
-    if not sa.inspect(connection).has_table(version.name):
+    if not sa.inspect(connection).has_table(version_table.name):
         return None
-    return connection.execute(sa.select(version.c.version_num)).scalar()
+    return connection.execute(sa.select(version_table.c.version_num)).scalar()
 
 
 def _migrate(engine: sa.Engine) -> None:
     with engine.connect() as connection:
-        revision = _revision(connection)
-        missing = find_missing(connection)
-    if revision == NEWEST and not missing:
+        revision = _read_revision(connection)
+        missing_additions = find_missing_additions(connection)
+    if revision == NEWEST_REVISION and not missing_additions:
         return
-    if revision is not None and revision not in KNOWN:
+    if revision is not None and revision not in KNOWN_REVISIONS:
         engine.dispose()
         raise ConfigurationError("results_url", f"the database is at migration {revision}, newer than this software")
     with engine.begin() as connection:
         if engine.dialect.name == "postgresql":
             connection.execute(sa.select(sa.func.pg_advisory_xact_lock(MIGRATION_LOCK)))
         else:
-            # Check and migration are one transaction.
+            # The check and the migration must be one transaction.
             connection.exec_driver_sql("BEGIN IMMEDIATE")
-        revision = _revision(connection)
-        missing = find_missing(connection)
-        if revision != NEWEST or missing:  # no other role has migrated it meanwhile
-            migrate(connection, revision, missing)
+        revision = _read_revision(connection)
+        missing_additions = find_missing_additions(connection)
+        if revision != NEWEST_REVISION or missing_additions:  # no other role has migrated it meanwhile
+            migrate(connection, revision, missing_additions)
 
 
 def _retry_busy(action: Callable[[], None]) -> None:

@@ -1,5 +1,7 @@
 """Store the features of exposures and the baselines of nights, and read the history that a verdict needs.
 
+A *feature* is a measured quantity with its uncertainty, such as the FWHM. A *baseline* is its usual value and scatter.
+
 The amount that is read does not grow with the length of a night or with the age of the installation.
 """
 
@@ -21,17 +23,18 @@ from rapid.stores.results.sql import JsonText, SqlStore, cast_to_text, upsert
 
 log = structlog.get_logger()
 
-SERIES = ("camera", "run", "pipeline")
+SERIES_KEY_COLUMNS = ("camera", "run", "pipeline")
 """The columns that identify one series of exposures. Baselines are not shared between series."""
 N_NEWEST, N_SAMPLED = 40, 80
-"""Number of a night's newest exposures that are all read, and the maximum size of the sample of older ones."""
-MAX_NIGHT_ROWS, MAX_FIELD_ROWS = 200, 40
+"""A verdict reads the `N_NEWEST` newest exposures of its night, and a sample of at most `N_SAMPLED` older ones."""
+MAX_BASELINE_NIGHTS, MAX_SAME_FIELD_EXPOSURES = 200, 40
 """Maximum number of nights that are read for one filter, and of the clearest exposures of one field."""
-N_OTHER_NIGHT_ROWS = 20
+MAX_OTHER_BASELINES = 20
+"""Maximum number of baselines that are read from other configurations (filter and readout mode)."""
 
 
 def _series_columns() -> list[Column[Any]]:
-    return [Column(name, String(64), primary_key=True) for name in SERIES]
+    return [Column(name, String(64), primary_key=True) for name in SERIES_KEY_COLUMNS]
 
 
 exposure_features = Table(
@@ -44,10 +47,10 @@ exposure_features = Table(
     Column("ra_deg", Float),
     Column("dec_deg", Float),
     Column("n_stars", Integer, nullable=False),
-    Column("system", BigInteger),
+    Column("system", BigInteger),  # the photometric reference: the star catalogue, or a reference exposure's id
     Column("dimming_mag", Float),
     Column("document", JSON, nullable=False),
-    Index("ix_exposure_features_night", *SERIES, "day_obs", "exposure"),
+    Index("ix_exposure_features_night", *SERIES_KEY_COLUMNS, "day_obs", "exposure"),
     Index("ix_exposure_features_pointing", "camera", "configuration", "dec_deg"),
     Index("ix_exposure_features_system", "camera", "system", "dimming_mag"),
 )
@@ -59,7 +62,7 @@ night_baselines = Table(
     Column("configuration", String(160), primary_key=True),
     Column("day_obs", Integer, primary_key=True, autoincrement=False),
     Column("document", JSON, nullable=False),
-    Index("ix_night_baselines_night", *SERIES, "day_obs"),
+    Index("ix_night_baselines_night", *SERIES_KEY_COLUMNS, "day_obs"),
 )
 
 
@@ -68,18 +71,18 @@ def _configuration_key(setup: Setup) -> str:
 
 
 def _in_series(table: Table, summary: ExposureSummary) -> list[sa.ColumnElement[bool]]:
-    return [table.c[name] == getattr(summary, name) for name in SERIES]
+    return [table.c[name] == getattr(summary, name) for name in SERIES_KEY_COLUMNS]
 
 
 class FeatureStore(SqlStore):
-    """The stored features. A ``summary`` selects the series, and only exposures before it are returned."""
+    """The stored features. Methods take a ``summary``, whose camera, run and pipeline select the series of exposures."""
 
     def put(self, summary: ExposureSummary, features: Features, tonight: Sequence[Features]) -> None:
-        """Store the features of an exposure, and the baselines of its night from it and the exposures before it."""
-        series = {name: getattr(summary, name) for name in SERIES}
-        shared = series | {"day_obs": summary.day_obs, "configuration": _configuration_key(features.setup)}
+        """Store the features of an exposure, and update the baselines of its night. ``tonight`` has the earlier ones."""
+        series = {name: getattr(summary, name) for name in SERIES_KEY_COLUMNS}
+        shared_columns = series | {"day_obs": summary.day_obs, "configuration": _configuration_key(features.setup)}
         photometry = features.photometry
-        row = shared | {
+        row = shared_columns | {
             "exposure": summary.exposure,
             "ra_deg": features.setup.ra_deg,
             "dec_deg": features.setup.dec_deg,
@@ -94,13 +97,13 @@ class FeatureStore(SqlStore):
             *_in_series(exposure_features, summary),
             columns.day_obs == summary.day_obs,
             columns.exposure > summary.exposure,
-            columns.configuration == shared["configuration"],
+            columns.configuration == shared_columns["configuration"],
         )
         with self._begin("cannot write exposure_features") as connection:
-            upsert(connection, exposure_features, [row], (*SERIES, "exposure"))
+            upsert(connection, exposure_features, [row], (*SERIES_KEY_COLUMNS, "exposure"))
             if connection.execute(later.limit(1)).first() is None:
-                night = shared | {"document": JsonText.of(baselines)}
-                upsert(connection, night_baselines, [night], (*SERIES, "configuration", "day_obs"))
+                night = shared_columns | {"document": JsonText.of(baselines)}
+                upsert(connection, night_baselines, [night], (*SERIES_KEY_COLUMNS, "configuration", "day_obs"))
 
     def night(self, camera: str, day_obs: int, *, run: str = "prompt") -> list[Features]:
         """Return the features of all exposures of a night, oldest first."""
@@ -117,11 +120,11 @@ class FeatureStore(SqlStore):
         older = ids[:-N_NEWEST]
         # The step is a power of two, so that the same exposures stay in the sample as the night grows.
         step = 2 ** math.ceil(math.log2(len(older) / N_SAMPLED)) if len(older) > N_SAMPLED else 1
-        chosen = {*older[:5], *older[::step], *ids[-N_NEWEST:]}
-        return self._read(*series, columns.exposure.in_(chosen)) if ids else []
+        sampled_ids = {*older[:5], *older[::step], *ids[-N_NEWEST:]}
+        return self._read(*series, columns.exposure.in_(sampled_ids)) if ids else []
 
-    def following(self, summary: ExposureSummary, *, limit: int) -> list[int]:
-        """Return the ids of the next exposures that have been judged, of this night or of later ones."""
+    def list_later_exposures(self, summary: ExposureSummary, *, limit: int) -> list[int]:
+        """Return the ids of the next exposures that have stored features, in this night or in later ones."""
         columns = exposure_features.c
         later = sa.select(columns.exposure).where(
             *_in_series(exposure_features, summary), columns.exposure > summary.exposure
@@ -146,24 +149,24 @@ class FeatureStore(SqlStore):
                     without_index(columns.exposure) < summary.exposure,
                 )
                 .order_by(columns.dimming_mag)
-                .limit(MAX_FIELD_ROWS)
+                .limit(MAX_SAME_FIELD_EXPOSURES)
             )
             same_field = self._read(*_in_series(exposure_features, summary), columns.exposure.in_(clearest))
-        return History(tonight=tonight, nights=self._nights(summary, features.setup), same_field=same_field)
+        return History(tonight=tonight, nights=self._read_baselines(summary, features.setup), same_field=same_field)
 
     def deepest_of_field(self, summary: ExposureSummary, setup: Setup, *, limit: int = 8) -> list[Features]:
         """Return the earlier exposures with the most stars at the same coordinates and in the same filter, of any night."""
         if setup.ra_deg is None or setup.dec_deg is None:
             return []
-        columns, radius = exposure_features.c, setup.pointing_tolerance_deg
-        ra_tolerance_deg = min(radius / max(math.cos(math.radians(setup.dec_deg)), 1e-3), 180.0)
+        columns, tolerance_deg = exposure_features.c, setup.pointing_tolerance_deg
+        ra_tolerance_deg = min(tolerance_deg / max(math.cos(math.radians(setup.dec_deg)), 1e-3), 180.0)
         ra_distance_deg = sa.func.abs(columns.ra_deg - setup.ra_deg)
         deepest = (
             sa.select(columns.exposure)
             .where(
                 *_in_series(exposure_features, summary),
                 columns.configuration == _configuration_key(setup),
-                columns.dec_deg.between(setup.dec_deg - radius, setup.dec_deg + radius),
+                columns.dec_deg.between(setup.dec_deg - tolerance_deg, setup.dec_deg + tolerance_deg),
                 sa.or_(ra_distance_deg <= ra_tolerance_deg, ra_distance_deg >= 360.0 - ra_tolerance_deg),
                 without_index(columns.exposure) < summary.exposure,
             )
@@ -172,16 +175,19 @@ class FeatureStore(SqlStore):
         )
         return self._read(*_in_series(exposure_features, summary), columns.exposure.in_(deepest))
 
-    def _nights(self, summary: ExposureSummary, setup: Setup) -> list[NightBaselines]:
-        """Return many earlier nights in the same configuration, and the last few in any other, oldest first."""
+    def _read_baselines(self, summary: ExposureSummary, setup: Setup) -> list[NightBaselines]:
+        """Return the baselines of many earlier nights in this configuration, and of the last few in others."""
         columns = night_baselines.c
         earlier = sa.select(cast_to_text(columns.document), columns.day_obs).where(
             *_in_series(night_baselines, summary), columns.day_obs < summary.day_obs
         )
-        earlier, is_same = earlier.order_by(columns.day_obs.desc()), columns.configuration == _configuration_key(setup)
+        earlier, is_same_configuration = (
+            earlier.order_by(columns.day_obs.desc()),
+            columns.configuration == _configuration_key(setup),
+        )
         rows = [
-            *self._fetch(earlier.where(is_same).limit(MAX_NIGHT_ROWS)),
-            *self._fetch(earlier.where(~is_same).limit(N_OTHER_NIGHT_ROWS)),
+            *self._fetch(earlier.where(is_same_configuration).limit(MAX_BASELINE_NIGHTS)),
+            *self._fetch(earlier.where(~is_same_configuration).limit(MAX_OTHER_BASELINES)),
         ]
         nights = []
         for row in rows:

@@ -7,7 +7,7 @@ from rapid.stores.results.models import Provenance
 
 
 class Header(Protocol):
-    """A header of astropy, or a dict: takes a value, or a value with its comment, by key."""
+    """An astropy header or a dict: a key is assigned a value, or a tuple of a value and its comment."""
 
     def __setitem__(self, key: str, value: Any, /) -> None: ...
 
@@ -16,7 +16,7 @@ def add_provenance(header: Header, provenance: Provenance) -> None:
     """Add software, pipeline, configuration, calibs and checksums of raws to a header.
 
     Keys: ``SOFTVER``, ``PIPELINE`` (its version in the comment), ``CONFHASH``, ``RAWSHA``, ``CALIBS`` and ``PAYLOADS``
-    (JSON objects), and of a combined product ``ISHnnnnn``, the checksum of the input of key ``INPnnnnn``.
+    (JSON objects). A combined product also gets ``ISHnnnnn``, the checksum of the input exposure in ``INPnnnnn``.
     """
     header["SOFTVER"] = (provenance.software_version, "version of Rapid Analysis")
     header["PIPELINE"] = (provenance.pipeline, f"version {provenance.pipeline_version}")

@@ -1,4 +1,4 @@
-"""Tables of the night log, of orders to the cluster, and of the supervisors that start workers."""
+"""Tables of the night log, of operators' commands to the cluster ("orders"), and of the supervisors that start workers."""
 
 from sqlalchemy import BigInteger, Column, DateTime, Index, Integer, String, Text, UniqueConstraint
 
@@ -15,8 +15,8 @@ night_log = camera_table(
     Column("replaces", BigInteger, nullable=True),
     Column("retracted_by", String(200), nullable=True),
     Column("retracted_at", DateTime, nullable=True),
-    Column("verdict", String(16), nullable=True),
-    Column("judged", String(16), nullable=True),
+    Column("verdict", String(16), nullable=True),  # the observer's grade
+    Column("judged", String(16), nullable=True),  # the computed grade
     Index("ix_night_log_night", "camera", "day_obs", "id"),
     Index("ix_night_log_exposure", "camera", "exposure"),
 )
@@ -42,6 +42,6 @@ supervisor = camera_table(
     Column("host", String(200), nullable=False),
     Column("n_workers", Integer, nullable=False),
     Column("max_workers", Integer, nullable=False),
-    Column("seen_at", DateTime, nullable=False),
+    Column("seen_at", DateTime, nullable=False),  # the last heartbeat
     UniqueConstraint("camera", "name", name="uq_supervisor"),
 )

@@ -1,4 +1,7 @@
-"""Find summaries without an afterburner's numbers by SQL, because a campaign has thousands of large documents."""
+"""Find the summaries that lack the metrics of their afterburner (a slower pipeline that runs when workers are idle).
+
+The test is done in SQL, because a reprocessing campaign has too many large summaries to load.
+"""
 
 from collections.abc import Collection
 
@@ -9,23 +12,26 @@ from rapid.stores.results.sql import SqlStore
 
 
 class MissingAfterburnerQuery(SqlStore):
-    """Finds summaries without an afterburner's numbers."""
+    """Finds the summaries in which the afterburner has processed fewer detectors than have finished."""
 
     def lacking(
         self, camera: str, *, run: str, nights: Collection[int], pipelines: Collection[str]
     ) -> list[tuple[int, str]]:
-        """Return exposure and pipeline of summaries with finished detectors that lack an afterburner's numbers.
+        """Return exposure and pipeline of summaries with finished detectors that lack an afterburner's metrics.
 
         Newest exposure first.
         """
         columns = schema.exposure_summary.c
-        n_added = sa.func.coalesce(columns.document["n_afterburned"].as_integer(), 0)
+        n_with_afterburner = sa.func.coalesce(columns.document["n_afterburned"].as_integer(), 0)
         missing: list[tuple[int, str]] = []
         for day_obs in sorted(nights, reverse=True):
             statement = (
                 sa.select(columns.exposure, columns.pipeline)
                 .where(columns.camera == camera, columns.day_obs == day_obs, columns.newest, columns.run == run)
-                .where(columns.pipeline.in_(list(pipelines)), n_added < columns.document["n_finished"].as_integer())
+                .where(
+                    columns.pipeline.in_(list(pipelines)),
+                    n_with_afterburner < columns.document["n_finished"].as_integer(),
+                )
                 .order_by(columns.exposure.desc(), columns.pipeline)
             )
             missing += [(int(row.exposure), str(row.pipeline)) for row in self._fetch(statement)]

@@ -1,8 +1,9 @@
 """Documents of the results of jobs and gathers.
 
 `DetectorResult` is the document of a pipeline run on one raw: `rapid process` prints it, a worker
-stores it, the display shows it. `ExposureSummary` is one version of an exposure's focal-plane summary
-(invariants I4 and I10).
+stores it, the display shows it. `ExposureSummary` is one version of an exposure's focal-plane summary, which the gather
+role makes by combining the detectors' results. Each version is stored separately, and a partial one names its missing
+detectors. An *afterburner* is a slower pipeline that adds metrics to a result later, when workers are idle.
 """
 
 from datetime import datetime
@@ -77,7 +78,8 @@ class SummaryProvenance(NoExtraFieldsModel):
     )
     payloads: dict[str, list[str]] = Field(default_factory=dict, description="Versions of each payload, by name.")
     calibs: dict[str, dict[str, str]] = Field(
-        default_factory=dict, description="By kind, the detectors of each calib id, which has * for the detector."
+        default_factory=dict,
+        description="By kind, the detectors that used each calib id; * replaces the detector's number.",
     )
     raw_sha256: dict[int, str] = Field(default_factory=dict, description="Checksum of each detector's raw.")
     raws_sha256: str = Field(
@@ -108,7 +110,8 @@ class DetectorResult(NoExtraFieldsModel):
     metrics: dict[str, Scalar] = Field(default_factory=dict, description="None if not measured; never NaN.")
     amps: dict[str, dict[str, Scalar]] = Field(default_factory=dict, description="By amp name.")
     areas: SkipJsonSchema[dict[str, list[float | None]]] = Field(
-        default_factory=dict, description="By column, numbers of 4 x 4 equal areas, and of the brightest stars."
+        default_factory=dict,
+        description="Table columns with values for a 4 x 4 grid on the detector, and for the brightest stars.",
     )
     """Stored in a separate column, because earlier releases would refuse a document with this unknown field."""
 
@@ -147,6 +150,7 @@ class DetectorState(StrEnum):
 
 
 UNSETTLED = frozenset({DetectorState.WAITING, DetectorState.QUEUED, DetectorState.RUNNING})
+"""The states of a detector that a gather still waits for."""
 SETTLED = frozenset(DetectorState) - UNSETTLED
 
 
@@ -165,6 +169,7 @@ class GatherReason(StrEnum):
     COMPLETE = "complete"
     TIMEOUT = "timeout"
     REGATHER = "regather"
+    """More results have arrived since the previous version of the summary."""
 
 
 class ExposureSummary(NoExtraFieldsModel):
@@ -177,10 +182,12 @@ class ExposureSummary(NoExtraFieldsModel):
     seq_num: int
     pipeline: str
     image_type: str
-    version: int = Field(ge=1, description="1 for the gather, 2.. for re-gathers.")
+    version: int = Field(ge=1, description="1 for the first summary; it grows with each later gather.")
     reason: GatherReason
     token: int = Field(
-        default=0, ge=0, description="Fencing token of its gather; for one version, the higher wins (I3)."
+        default=0,
+        ge=0,
+        description="Fencing token of its gather; if two write the same version, the higher token wins.",
     )
     n_finished: int
     n_expected: int
@@ -197,7 +204,8 @@ class ExposureSummary(NoExtraFieldsModel):
     )
     info: dict[str, Any] = Field(default_factory=dict, description="ExposureInfo without the detector's fields.")
     control: dict[str, Any] = Field(
-        default_factory=dict, description="Control state at its dispatch: pattern, phase, shedding (I9)."
+        default_factory=dict,
+        description="Control state when it was enqueued: CCD selection pattern, its phase, load shedding.",
     )
     products: dict[str, str] = Field(default_factory=dict, description="Keys in the products store: mosaic, plots.")
     timings: dict[str, float] = Field(default_factory=dict)
@@ -262,7 +270,7 @@ class QuarantineRecord(BaseModel):
 
 
 class CalibState(StrEnum):
-    """Whether look-ups may choose a calib."""
+    """Whether a calib may be chosen for an exposure."""
 
     CERTIFIED = "certified"
     REJECTED = "rejected"
@@ -287,7 +295,7 @@ class CalibRecord(BaseModel):
     sha256: str
     inputs: list[int] = Field(default_factory=list, description="Exposures it was built from.")
     created_at: datetime
-    certified_by: str = "policy"
+    certified_by: str = Field(default="policy", description='A user, or "policy" if it was certified automatically.')
     note: str = ""
     provenance: Provenance | None = Field(
         default=None, description="How it was built: software, configuration, calibs used, checksums of the raws."

@@ -3,7 +3,7 @@
 import re
 from pathlib import Path
 
-MOUNTS = Path("/proc/self/mounts")
+MOUNTS_FILE = Path("/proc/self/mounts")
 """Only Linux has this file; on other systems every folder counts as local."""
 
 NETWORK_TYPES = frozenset(
@@ -25,22 +25,22 @@ NETWORK_TYPES = frozenset(
     ]
 )
 
-_ESCAPED = re.compile(r"\\([0-7]{3})")
+_OCTAL_ESCAPE = re.compile(r"\\([0-7]{3})")
 
 
 def find_network_type(folder: Path) -> str | None:
     """Return the type of a folder's network file system ("nfs4"); None for a local folder."""
     try:
-        lines = MOUNTS.read_text(encoding="utf-8", errors="surrogateescape").splitlines()
+        lines = MOUNTS_FILE.read_text(encoding="utf-8", errors="surrogateescape").splitlines()
     except OSError:
         return None
     resolved = folder.resolve()
-    file_system, depth = None, 0
+    file_system, deepest_mount_depth = None, 0
     for line in lines:
-        _, mounted_on, kind, *_ = line.split(" ")
+        _, mounted_on, mount_type, *_ = line.split(" ")
         # Spaces in a path are written as octal numbers.
-        root = Path(_ESCAPED.sub(lambda code: chr(int(code[1], 8)), mounted_on))
+        mount_point = Path(_OCTAL_ESCAPE.sub(lambda match: chr(int(match[1], 8)), mounted_on))
         # If two are mounted on the same folder, the later one hides the earlier.
-        if resolved.is_relative_to(root) and len(root.parts) >= depth:
-            file_system, depth = kind, len(root.parts)
+        if resolved.is_relative_to(mount_point) and len(mount_point.parts) >= deepest_mount_depth:
+            file_system, deepest_mount_depth = mount_type, len(mount_point.parts)
     return file_system if file_system in NETWORK_TYPES else None

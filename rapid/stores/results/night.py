@@ -26,11 +26,11 @@ def iter_summaries(
         if len(summaries) < limit:
             yield from summaries
             return
-        last = summaries[-1].exposure
-        complete = [summary for summary in summaries if summary.exposure != last]
-        if not complete:
+        last_exposure_id = summaries[-1].exposure
+        fully_read = [summary for summary in summaries if summary.exposure != last_exposure_id]
+        if not fully_read:
             limit *= 2  # an exposure with more pipelines than fit on a page
             continue
-        yield from complete
+        yield from fully_read
         # The last exposure may continue on the next page, so the next page starts with it again.
-        before, limit = last + 1, page
+        before, limit = last_exposure_id + 1, page

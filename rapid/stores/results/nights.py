@@ -1,7 +1,7 @@
 """List the nights with results and their numbers of exposures, and detect changes. The display polls this all night.
 
-The cost hardly grows with the number of nights: they are found by steps through an index, and a night without changes
-is not counted again.
+The cost hardly grows with the number of nights: each night is found by one index look-up, and the exposures of a night are
+counted again only if it has changed.
 """
 
 from collections.abc import Callable, Sequence
@@ -24,22 +24,22 @@ class NightCounts:
 
     def of(self, camera: str) -> list[tuple[int, int]]:
         """Return day_obs and number of exposures of every night of a camera, newest first."""
-        days = self._days(camera)
+        nights = self._list_nights(camera)
         changes = night_change.c
         change_counts = sa.select(changes.day_obs, sa.func.sum(changes.n).label("n")).where(changes.camera == camera)
         change_count_by_night = {
             row.day_obs: int(row.n) for row in self._fetch(change_counts.group_by(changes.day_obs))
         }
         counts = []
-        for day_obs in days:
+        for day_obs in nights:
             change_count, count = self._cache.get((camera, day_obs), (-1, 0))
             if change_count != change_count_by_night.get(day_obs, 0):
-                change_count, count = change_count_by_night.get(day_obs, 0), self._count(camera, day_obs)
+                change_count, count = change_count_by_night.get(day_obs, 0), self._count_exposures(camera, day_obs)
                 self._cache[camera, day_obs] = change_count, count
             counts.append((day_obs, count))
         return counts
 
-    def _days(self, camera: str) -> list[int]:
+    def _list_nights(self, camera: str) -> list[int]:
         """Return the nights, newest first, with one look-up in the index for each."""
         columns = schema.exposure_summary.c
         newest = (
@@ -53,10 +53,10 @@ class NightCounts:
         nights = newest.union_all(sa.select(older.scalar_subquery()).where(newest.c.day_obs.is_not(None)))
         return [row.day_obs for row in self._fetch(sa.select(nights.c.day_obs)) if row.day_obs is not None]
 
-    def _count(self, camera: str, day_obs: int) -> int:
+    def _count_exposures(self, camera: str, day_obs: int) -> int:
         columns = schema.exposure_summary.c
-        counted = sa.select(sa.func.count(sa.distinct(columns.seq_num)).label("n"))
-        return int(self._fetch(counted.where(columns.camera == camera, columns.day_obs == day_obs))[0].n)
+        count_query = sa.select(sa.func.count(sa.distinct(columns.seq_num)).label("n"))
+        return int(self._fetch(count_query.where(columns.camera == camera, columns.day_obs == day_obs))[0].n)
 
 
 def without_index(exposure: sa.Column[int]) -> sa.ColumnElement[int]:

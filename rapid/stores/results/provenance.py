@@ -1,4 +1,4 @@
-"""Collect the provenance of a summary from its results. Pure."""
+"""Combine the provenance of detector results into the provenance of their summary. These functions do no I/O."""
 
 import hashlib
 from collections import defaultdict
@@ -8,15 +8,15 @@ from itertools import groupby
 from rapid.stores.results.models import DetectorResult, SummaryProvenance
 
 
-def compute_checksum(parts: Mapping[int, str]) -> str:
-    """Return one checksum for several: sha256 over lines of number, space, checksum, in order of number.
+def compute_checksum(checksums: Mapping[int, str]) -> str:
+    """Combine checksums by detector number into one: the sha256 of the sorted lines ``NUMBER CHECKSUM``.
 
     Examples
     --------
     >>> compute_checksum({2: "b", 1: "a"}) == compute_checksum({1: "a", 2: "b"})
     True
     """
-    lines = "".join(f"{number} {checksum}\n" for number, checksum in sorted(parts.items()))
+    lines = "".join(f"{number} {checksum}\n" for number, checksum in sorted(checksums.items()))
     return hashlib.sha256(lines.encode()).hexdigest()
 
 
@@ -56,35 +56,37 @@ def summarise_provenance(
     software_version, host
         Software and host that make the summary.
     """
-    in_order = sorted(results, key=lambda item: item.detector)
+    sorted_results = sorted(results, key=lambda item: item.detector)
     versions: dict[str, set[str]] = defaultdict(set)
-    detectors_by: dict[str, dict[str, list[int]]] = defaultdict(lambda: defaultdict(list))
+    detectors_by_field: dict[str, dict[str, list[int]]] = defaultdict(lambda: defaultdict(list))
     calibs: dict[str, dict[str, list[int]]] = defaultdict(lambda: defaultdict(list))
-    raws: dict[int, str] = {}
+    raw_checksums: dict[int, str] = {}
     inputs: set[int] = set()
-    for result in in_order:
-        origin, detector = result.provenance, result.detector
-        detectors_by["results"][origin.software_version].append(detector)
-        detectors_by["pipeline_versions"][origin.pipeline_version].append(detector)
-        detectors_by["config_hashes"][origin.config_hash].append(detector)
-        for name, version in origin.payloads.items():
+    for result in sorted_results:
+        provenance, detector = result.provenance, result.detector
+        detectors_by_field["results"][provenance.software_version].append(detector)
+        detectors_by_field["pipeline_versions"][provenance.pipeline_version].append(detector)
+        detectors_by_field["config_hashes"][provenance.config_hash].append(detector)
+        for name, version in provenance.payloads.items():
             versions[name].add(version)
-        for kind, calib_id in origin.calibs.items():
+        for kind, calib_id in provenance.calibs.items():
             calibs[kind][without_detector(calib_id, detector)].append(detector)
-        raws[detector] = origin.raw_sha256
-        inputs |= set(origin.inputs)
+        raw_checksums[detector] = provenance.raw_sha256
+        inputs |= set(provenance.inputs)
     return SummaryProvenance(
         software_version=software_version,
         pipeline=pipeline,
-        results=_ranges(detectors_by["results"]),
-        pipeline_versions=_ranges(detectors_by["pipeline_versions"]),
-        config_hashes=_ranges(detectors_by["config_hashes"]),
-        payloads={name: sorted(names) for name, names in sorted(versions.items())},
-        calibs={kind: _ranges(used) for kind, used in sorted(calibs.items())},
-        raw_sha256=raws,
-        raws_sha256=compute_checksum(raws) if raws else "",
+        results=_format_ranges_by_value(detectors_by_field["results"]),
+        pipeline_versions=_format_ranges_by_value(detectors_by_field["pipeline_versions"]),
+        config_hashes=_format_ranges_by_value(detectors_by_field["config_hashes"]),
+        payloads={name: sorted(payload_versions) for name, payload_versions in sorted(versions.items())},
+        calibs={
+            kind: _format_ranges_by_value(detectors_by_calib) for kind, detectors_by_calib in sorted(calibs.items())
+        },
+        raw_sha256=raw_checksums,
+        raws_sha256=compute_checksum(raw_checksums) if raw_checksums else "",
         inputs=sorted(inputs),
-        afterburners=collect_afterburners(in_order),
+        afterburners=collect_afterburners(sorted_results),
         host=host,
     )
 
@@ -93,10 +95,10 @@ def collect_afterburners(results: Iterable[DetectorResult]) -> dict[str, str]:
     """Return the configuration hashes of the afterburners in some results, with the detectors of each."""
     by_afterburner: dict[str, list[int]] = defaultdict(list)
     for result in results:
-        if (added := result.provenance.afterburner) is not None:
-            by_afterburner[added.config_hash].append(result.detector)
-    return _ranges(by_afterburner)
+        if (afterburner := result.provenance.afterburner) is not None:
+            by_afterburner[afterburner.config_hash].append(result.detector)
+    return _format_ranges_by_value(by_afterburner)
 
 
-def _ranges(detectors_by_value: Mapping[str, list[int]]) -> dict[str, str]:
+def _format_ranges_by_value(detectors_by_value: Mapping[str, list[int]]) -> dict[str, str]:
     return {value: format_detector_ranges(detectors) for value, detectors in detectors_by_value.items()}

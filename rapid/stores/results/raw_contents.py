@@ -1,4 +1,4 @@
-"""Record fingerprints of the raws whose jobs were enqueued ("posted"), so that a later head can tell which are new."""
+"""Record fingerprints of the raws whose jobs were enqueued, so that a restarted head can tell which raws are new."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
@@ -11,27 +11,27 @@ from rapid.stores.results.sql import SqlStore
 
 
 @dataclass(frozen=True)
-class StoredContent:
+class StoredRawVersion:
     """A fingerprint of the content of a raw, for comparison with another file.
 
     Attributes
     ----------
-    mark
+    version_tag
         Identifies the file's modification time, or the object's ETag.
-    ends
+    fingerprint
         The fingerprint of the file's bytes, which stays the same if the same content is written again.
-    place
-        Digest of its URI.
+    uri_digest
+        A hash of its URI.
     """
 
     size_bytes: int
-    mark: str
-    ends: str = ""
-    place: str = ""
+    version_tag: str
+    fingerprint: str = ""
+    uri_digest: str = ""
 
 
 @dataclass(frozen=True)
-class PostedRaws:
+class EnqueuedRaws:
     """The raws of one exposure for which jobs were enqueued.
 
     Attributes
@@ -43,31 +43,31 @@ class PostedRaws:
     """
 
     pipelines: frozenset[str] = frozenset()
-    contents: dict[str, StoredContent] = field(default_factory=dict)
+    contents: dict[str, StoredRawVersion] = field(default_factory=dict)
 
 
-def _document_to_raws(document: dict[str, Any]) -> PostedRaws:
-    contents = {detector: StoredContent(*content) for detector, content in document["raws"].items()}
-    return PostedRaws(frozenset(document["pipelines"]), contents)
+def _document_to_raws(document: dict[str, Any]) -> EnqueuedRaws:
+    contents = {detector: StoredRawVersion(*content) for detector, content in document["raws"].items()}
+    return EnqueuedRaws(frozenset(document["pipelines"]), contents)
 
 
-class RawContents(SqlStore):
+class EnqueuedRawStore(SqlStore):
     """Fingerprints of the enqueued raws of all cameras. Methods block briefly; asyncio roles call them in a thread."""
 
-    def get(self, camera: str, exposure: int) -> PostedRaws:
+    def get(self, camera: str, exposure: int) -> EnqueuedRaws:
         """Return the enqueued raws of an exposure; empty if there are none."""
         columns = raw_contents.c
         rows = self._fetch(sa.select(columns.document).where(columns.camera == camera, columns.exposure == exposure))
-        return _document_to_raws(rows[0].document) if rows else PostedRaws()
+        return _document_to_raws(rows[0].document) if rows else EnqueuedRaws()
 
-    def of_night(self, camera: str, day_obs: int) -> dict[int, PostedRaws]:
+    def of_night(self, camera: str, day_obs: int) -> dict[int, EnqueuedRaws]:
         """Return the enqueued raws of an observing day, by exposure id."""
         columns = raw_contents.c
         is_of_night = columns.exposure.between(day_obs * 100_000, day_obs * 100_000 + 99_999)
         rows = self._fetch(sa.select(columns.exposure, columns.document).where(columns.camera == camera, is_of_night))
         return {row.exposure: _document_to_raws(row.document) for row in rows}
 
-    def put(self, camera: str, posted: Iterable[tuple[int, PostedRaws]]) -> None:
+    def put(self, camera: str, enqueued: Iterable[tuple[int, EnqueuedRaws]]) -> None:
         """Write the enqueued raws of exposures, in place of earlier entries."""
         rows = [
             {
@@ -78,7 +78,7 @@ class RawContents(SqlStore):
                     "raws": {detector: list(vars(content).values()) for detector, content in raws.contents.items()},
                 },
             }
-            for exposure, raws in posted
+            for exposure, raws in enqueued
         ]
         self._upsert(raw_contents, rows, ("camera", "exposure"))
 

@@ -1,7 +1,7 @@
 """The registry of calibs: their validity, their states, and all changes of state.
 
 A calib's row is never deleted. Look-ups choose among the certified calibs. With ``as_of`` they return what they would
-have found at an earlier time, before later changes.
+have found at an earlier time, before later changes. A *retired* calib is one whose file the cleanup has deleted.
 """
 
 from collections.abc import Callable, Iterable, Mapping
@@ -20,20 +20,20 @@ from rapid.stores.results.sql import SqlStore, cast_to_text, match_values, recor
 CALIB_LOCK = 0x63616C6962
 """PostgreSQL advisory lock ("calib" in ASCII), so that versions are assigned and become visible in order."""
 
-MAX_REASON = 1000
+MAX_REASON_LENGTH = 1000
 
 CLEANUP_AUTHOR = "rapid cleanup"
 """Author of the event that records the deletion of a calib's file."""
 
-_GENERATION = sa.select(sa.func.coalesce(sa.func.max(schema.calib_event.c.id), 0))
-"""The statement is built once, because every job runs it."""
+_GENERATION_QUERY = sa.select(sa.func.coalesce(sa.func.max(schema.calib_event.c.id), 0))
+"""The query for `CalibRegistry.calib_generation`. It is built once, because every job runs it."""
 
 
 class CalibRegistry(SqlStore):
     """The rows of calibs in the results store."""
 
     def add_calib(self, make: Callable[[int], CalibRecord]) -> CalibRecord:
-        """Register a calib under the next free version of its validity.
+        """Register a calib with the next free version number for its detector, kind, filter and start of validity.
 
         Parameters
         ----------
@@ -46,26 +46,28 @@ class CalibRegistry(SqlStore):
             The new record. If the same file (by its checksum) was registered before for the same camera, detector,
             kind, filter and start of validity: the earlier record, in its current state.
         """
-        t = schema.calib
+        table = schema.calib
         draft = make(1)
         is_same_validity = (
-            (t.c.camera == draft.camera)
-            & (t.c.detector == draft.detector)
-            & (t.c.kind == draft.kind)
-            & (t.c.physical_filter == (draft.physical_filter or ""))
-            & (t.c.valid_from == to_naive_utc(draft.valid_from))
+            (table.c.camera == draft.camera)
+            & (table.c.detector == draft.detector)
+            & (table.c.kind == draft.kind)
+            & (table.c.physical_filter == (draft.physical_filter or ""))
+            & (table.c.valid_from == to_naive_utc(draft.valid_from))
         )
         with self._begin("cannot register calib") as connection:
             self._lock(connection, CALIB_LOCK)
             rows = connection.execute(
-                sa.select(t.c.version, cast_to_text(t.c.document)).where(is_same_validity)
+                sa.select(table.c.version, cast_to_text(table.c.document)).where(is_same_validity)
             ).fetchall()
             for row in rows:
                 existing = CalibRecord.model_validate_json(row.document)
                 if existing.sha256 == draft.sha256 and not _is_retired(connection, existing.calib_id):
                     return existing
             record = make(max((row.version for row in rows), default=0) + 1)
-            connection.execute(t.insert(), [record_to_row(t, record, physical_filter=record.physical_filter or "")])
+            connection.execute(
+                table.insert(), [record_to_row(table, record, physical_filter=record.physical_filter or "")]
+            )
             record_calib_origin(connection, record)
             self._add_event(
                 connection, record, at=record.created_at, author=record.certified_by, reason=record.state_reason
@@ -74,7 +76,7 @@ class CalibRegistry(SqlStore):
 
     @staticmethod
     def _add_event(connection: sa.Connection, record: CalibRecord, *, at: datetime, author: str, reason: str) -> None:
-        fields = {"at": to_naive_utc(at), "author": author[:200], "reason": reason[:MAX_REASON]}
+        fields = {"at": to_naive_utc(at), "author": author[:200], "reason": reason[:MAX_REASON_LENGTH]}
         row = record_to_row(schema.calib_event, record, **fields, is_override=record.is_overridden)
         connection.execute(schema.calib_event.insert(), [row])
 
@@ -105,28 +107,28 @@ class CalibRegistry(SqlStore):
         NotFoundError
             Raised if the camera has no such calib.
         """
-        t = schema.calib
+        table = schema.calib
         with self._begin("cannot change a calib's state") as connection:
             self._lock(connection, CALIB_LOCK)
-            is_this_calib = (t.c.camera == camera) & (t.c.calib_id == calib_id)
-            row = connection.execute(sa.select(cast_to_text(t.c.document)).where(is_this_calib)).fetchone()
+            is_this_calib = (table.c.camera == camera) & (table.c.calib_id == calib_id)
+            row = connection.execute(sa.select(cast_to_text(table.c.document)).where(is_this_calib)).fetchone()
             if row is None:
                 raise NotFoundError("calib", calib_id, owner=camera)
-            before = CalibRecord.model_validate_json(row.document)
-            if before.state is state:
-                return before
+            old_record = CalibRecord.model_validate_json(row.document)
+            if old_record.state is state:
+                return old_record
             if _is_retired(connection, calib_id):
                 raise ConfigurationError("calib", f"the file of {calib_id} was deleted by the cleanup; build it again")
-            is_overridden = state is CalibState.CERTIFIED and (is_override or before.is_overridden)
-            after = before.model_copy(
-                update={"state": state, "is_overridden": is_overridden, "state_reason": reason[:MAX_REASON]}
+            is_overridden = state is CalibState.CERTIFIED and (is_override or old_record.is_overridden)
+            new_record = old_record.model_copy(
+                update={"state": state, "is_overridden": is_overridden, "state_reason": reason[:MAX_REASON_LENGTH]}
             )
             if state is CalibState.CERTIFIED:
-                after = after.model_copy(update={"certified_by": author[:200]})
+                new_record = new_record.model_copy(update={"certified_by": author[:200]})
             connection.execute(
-                t.update()
+                table.update()
                 .where(is_this_calib)
-                .values(state=state.value, document=replace_non_finite(after.model_dump(mode="json")))
+                .values(state=state.value, document=replace_non_finite(new_record.model_dump(mode="json")))
             )
             # Never earlier than the last change: the clocks of two hosts may differ, and the history must stay in
             # order.
@@ -136,24 +138,24 @@ class CalibRegistry(SqlStore):
             moment = to_naive_utc(at or datetime.now(UTC))
             if newest is not None and moment is not None:
                 moment = max(moment, newest)
-            self._add_event(connection, after, at=moment or datetime.now(UTC), author=author, reason=reason)
-        return after
+            self._add_event(connection, new_record, at=moment or datetime.now(UTC), author=author, reason=reason)
+        return new_record
 
     def retire_calib(self, camera: str, calib_id: str) -> None:
         """Withdraw a calib permanently, before its file is deleted. Its row and its history are kept."""
-        t = schema.calib
-        is_this_calib = (t.c.camera == camera) & (t.c.calib_id == calib_id)
+        table = schema.calib
+        is_this_calib = (table.c.camera == camera) & (table.c.calib_id == calib_id)
         with self._begin("cannot retire a calib") as connection:
             self._lock(connection, CALIB_LOCK)
             if _is_retired(connection, calib_id):
                 return
             record = CalibRecord.model_validate_json(
-                connection.execute(sa.select(cast_to_text(t.c.document)).where(is_this_calib)).scalar_one()
+                connection.execute(sa.select(cast_to_text(table.c.document)).where(is_this_calib)).scalar_one()
             )
             reason = "Its file was deleted at the end of its retention period."
             record = record.model_copy(update={"state": CalibState.WITHDRAWN, "state_reason": reason})
             document = replace_non_finite(record.model_dump(mode="json"))
-            connection.execute(t.update().where(is_this_calib).values(state=record.state.value, document=document))
+            connection.execute(table.update().where(is_this_calib).values(state=record.state.value, document=document))
             self._add_event(connection, record, at=datetime.now(UTC), author=CLEANUP_AUTHOR, reason=reason)
 
     def set_calib_verification(
@@ -166,19 +168,21 @@ class CalibRegistry(SqlStore):
         NotFoundError
             Raised if the camera has no such calib.
         """
-        t = schema.calib
-        is_this_calib = (t.c.camera == camera) & (t.c.calib_id == calib_id)
+        table = schema.calib
+        is_this_calib = (table.c.camera == camera) & (table.c.calib_id == calib_id)
         with self._begin("cannot write a calib's verification") as connection:
             self._lock(connection, CALIB_LOCK)
-            row = connection.execute(sa.select(cast_to_text(t.c.document)).where(is_this_calib)).fetchone()
+            row = connection.execute(sa.select(cast_to_text(table.c.document)).where(is_this_calib)).fetchone()
             if row is None:
                 raise NotFoundError("calib", calib_id, owner=camera)
             changes = {"outcome": outcome, "failures": list(failures), "verification": dict(document)}
-            after = CalibRecord.model_validate_json(row.document).model_copy(update=changes)
+            new_record = CalibRecord.model_validate_json(row.document).model_copy(update=changes)
             connection.execute(
-                t.update().where(is_this_calib).values(document=replace_non_finite(after.model_dump(mode="json")))
+                table.update()
+                .where(is_this_calib)
+                .values(document=replace_non_finite(new_record.model_dump(mode="json")))
             )
-        return after
+        return new_record
 
     def calibs(
         self,
@@ -206,34 +210,39 @@ class CalibRegistry(SqlStore):
         near_night
             Only calibs with inputs of this night, or created on its date or the next.
         """
-        t = schema.calib.c
+        columns = schema.calib.c
         conditions = match_values(
-            (t.camera, camera), (t.kind, kind), (t.detector, detector), (t.physical_filter, physical_filter)
+            (columns.camera, camera),
+            (columns.kind, kind),
+            (columns.detector, detector),
+            (columns.physical_filter, physical_filter),
         )
         if near_night is not None:
             conditions.append(_near_night_condition(near_night))
         if at is not None:
             moment = to_naive_utc(at)
-            conditions.extend((t.valid_from <= moment, sa.or_(t.valid_to.is_(None), t.valid_to > moment)))
+            conditions.extend(
+                (columns.valid_from <= moment, sa.or_(columns.valid_to.is_(None), columns.valid_to > moment))
+            )
         if as_of is not None:
-            conditions.append(t.created_at <= to_naive_utc(as_of))
+            conditions.append(columns.created_at <= to_naive_utc(as_of))
         if state is not None and as_of is not None:
-            e = schema.calib_event.c
-            state_then = (
-                sa.select(e.state)
-                .where(e.calib_id == t.calib_id, e.at <= to_naive_utc(as_of))
-                .order_by(e.at.desc(), e.id.desc())
+            event_columns = schema.calib_event.c
+            state_as_of = (
+                sa.select(event_columns.state)
+                .where(event_columns.calib_id == columns.calib_id, event_columns.at <= to_naive_utc(as_of))
+                .order_by(event_columns.at.desc(), event_columns.id.desc())
                 .limit(1)
                 .correlate(schema.calib)
                 .scalar_subquery()
             )
-            conditions.append(state_then == state.value)
+            conditions.append(state_as_of == state.value)
         elif state is not None:
-            conditions.append(t.state == state.value)
+            conditions.append(columns.state == state.value)
         statement = (
-            sa.select(cast_to_text(t.document))
+            sa.select(cast_to_text(columns.document))
             .where(*conditions)
-            .order_by(t.valid_from.desc(), t.version.desc(), t.id.desc())
+            .order_by(columns.valid_from.desc(), columns.version.desc(), columns.id.desc())
         )
         return [CalibRecord.model_validate_json(row.document) for row in self._fetch(statement.limit(limit))]
 
@@ -244,20 +253,25 @@ class CalibRegistry(SqlStore):
 
         The second value is the next time at which the validity of any of the detector's calibs starts or ends.
         """
-        t, moment = schema.calib.c, to_naive_utc(at)
-        conditions = (t.camera == camera, t.detector == detector, t.state == CalibState.CERTIFIED.value)
-        rank = sa.func.row_number().over(
-            partition_by=(t.kind, t.physical_filter), order_by=(t.valid_from.desc(), t.version.desc(), t.id.desc())
+        columns, moment = schema.calib.c, to_naive_utc(at)
+        conditions = (
+            columns.camera == camera,
+            columns.detector == detector,
+            columns.state == CalibState.CERTIFIED.value,
         )
-        is_valid = (t.valid_from <= moment) & sa.or_(t.valid_to.is_(None), t.valid_to > moment)
-        ranked = sa.select(t.id, rank.label("rank")).where(*conditions, is_valid).subquery()
-        newest = sa.select(cast_to_text(t.document)).join_from(schema.calib, ranked, t.id == ranked.c.id)
+        rank = sa.func.row_number().over(
+            partition_by=(columns.kind, columns.physical_filter),
+            order_by=(columns.valid_from.desc(), columns.version.desc(), columns.id.desc()),
+        )
+        is_valid = (columns.valid_from <= moment) & sa.or_(columns.valid_to.is_(None), columns.valid_to > moment)
+        ranked = sa.select(columns.id, rank.label("rank")).where(*conditions, is_valid).subquery()
+        newest = sa.select(cast_to_text(columns.document)).join_from(schema.calib, ranked, columns.id == ranked.c.id)
         newest_records = [
             CalibRecord.model_validate_json(row.document) for row in self._fetch(newest.where(ranked.c.rank == 1))
         ]
         next_boundaries = [
             self._fetch(sa.select(sa.func.min(boundary)).where(*conditions, boundary > moment))[0][0]
-            for boundary in (t.valid_from, t.valid_to)
+            for boundary in (columns.valid_from, columns.valid_to)
         ]
         records = {(record.kind, record.physical_filter or ""): record for record in newest_records}
         return records, min((boundary for boundary in next_boundaries if boundary is not None), default=None)
@@ -270,8 +284,10 @@ class CalibRegistry(SqlStore):
         NotFoundError
             Raised if the camera has no such calib.
         """
-        t = schema.calib.c
-        rows = self._fetch(sa.select(cast_to_text(t.document)).where(t.camera == camera, t.calib_id == calib_id))
+        columns = schema.calib.c
+        rows = self._fetch(
+            sa.select(cast_to_text(columns.document)).where(columns.camera == camera, columns.calib_id == calib_id)
+        )
         if not rows:
             raise NotFoundError("calib", calib_id, owner=camera)
         return CalibRecord.model_validate_json(rows[0].document)
@@ -280,16 +296,16 @@ class CalibRegistry(SqlStore):
         self, camera: str, calib_id: str | None = None, *, since: datetime | None = None
     ) -> list[CalibEvent]:
         """Return the changes of a calib's state, or of all calibs', oldest first."""
-        t = schema.calib_event.c
-        conditions = match_values((t.camera, camera), (t.calib_id, calib_id))
+        columns = schema.calib_event.c
+        conditions = match_values((columns.camera, camera), (columns.calib_id, calib_id))
         if since is not None:
-            conditions.append(t.at >= to_naive_utc(since))
-        rows = self._fetch(sa.select(schema.calib_event).where(*conditions).order_by(t.at, t.id))
+            conditions.append(columns.at >= to_naive_utc(since))
+        rows = self._fetch(sa.select(schema.calib_event).where(*conditions).order_by(columns.at, columns.id))
         return [row_to_record(CalibEvent, row) for row in rows]
 
     def calib_generation(self) -> int:
-        """Return a number that grows with every change relevant to look-ups, for a quick check of caches."""
-        return int(self._fetch(_GENERATION)[0][0])
+        """Return a counter that grows whenever a calib is added or changes state, so that caches can be checked quickly."""
+        return int(self._fetch(_GENERATION_QUERY)[0][0])
 
 
 def _is_retired(connection: sa.Connection, calib_id: str) -> bool:
@@ -300,12 +316,12 @@ def _is_retired(connection: sa.Connection, calib_id: str) -> bool:
 
 def _near_night_condition(day_obs: int) -> sa.ColumnElement[bool]:
     """Return the SQL condition for ``near_night``. It is applied in SQL because a season has too many calibs to read."""
-    calib, name, used = schema.calib.c, schema.calib_name.c, schema.calib_input.c
-    # Exposure ids of other controllers have thousands of years added.
+    calib_columns, name_columns, input_columns = schema.calib.c, schema.calib_name.c, schema.calib_input.c
+    # A controller (a system that commands the camera) other than the default adds a multiple of 1000 years to its ids.
     first_exposure_ids = (day_obs * 100_000 + n * 10**12 for n in range(8))
-    of_night = sa.select(used.calib).where(
-        sa.or_(*(used.exposure.between(first, first + 99_999) for first in first_exposure_ids))
+    of_night = sa.select(input_columns.calib).where(
+        sa.or_(*(input_columns.exposure.between(first, first + 99_999) for first in first_exposure_ids))
     )
-    has_inputs = calib.calib_id.in_(sa.select(name.calib_id).where(name.id.in_(of_night)))
+    has_inputs = calib_columns.calib_id.in_(sa.select(name_columns.calib_id).where(name_columns.id.in_(of_night)))
     start = datetime.fromisoformat(str(min(day_obs, 9999_12_29)))
-    return has_inputs | calib.created_at.between(start, start + timedelta(days=2))
+    return has_inputs | calib_columns.created_at.between(start, start + timedelta(days=2))

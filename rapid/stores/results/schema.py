@@ -27,10 +27,10 @@ BigKey = BigInteger().with_variant(Integer, "sqlite")
 """SQLite numbers rows automatically only with an INTEGER key."""
 
 
-def camera_table(name: str, *parts: SchemaItem) -> Table:
-    """Return a table of numbered rows that belong to a camera, with further columns, constraints and indexes."""
+def camera_table(name: str, *schema_items: SchemaItem) -> Table:
+    """Return a table with the columns ``id`` and ``camera``, followed by the given columns, constraints and indexes."""
     key = Column("id", BigKey, primary_key=True, autoincrement=True)
-    return Table(name, metadata, key, Column("camera", String(64), nullable=False), *parts)
+    return Table(name, metadata, key, Column("camera", String(64), nullable=False), *schema_items)
 
 
 def _history_columns() -> tuple[Column[Any], ...]:
@@ -46,7 +46,7 @@ def _history_columns() -> tuple[Column[Any], ...]:
 
 
 def _make_pair_table(name: str, first: str, second: str, *indexes: Index) -> Table:
-    """Return a table of pairs of numbers, without anything else."""
+    """Return a many-to-many link table, which has only two integer columns."""
     columns = (
         Column(column_name, BigInteger, primary_key=True, autoincrement=False) for column_name in (first, second)
     )
@@ -64,7 +64,7 @@ detector_result = camera_table(
     Column("image_type", String(32), nullable=False),
     Column("finished_at", DateTime, nullable=True),
     Column("document", JSON, nullable=False),
-    Column("areas", JSON, nullable=True),
+    Column("areas", JSON, nullable=True),  # `DetectorResult.areas`: metrics on a grid over the detector
     UniqueConstraint("camera", "exposure", "run", "pipeline", "detector", name="uq_detector_result"),
     Index("ix_detector_result_day", "camera", "day_obs"),
 )
@@ -78,7 +78,7 @@ exposure_summary = camera_table(
     Column("pipeline", String(64), nullable=False),
     Column("image_type", String(32), nullable=False),
     Column("version", Integer, nullable=False),
-    Column("newest", Boolean, nullable=False),
+    Column("newest", Boolean, nullable=False),  # whether this is the summary's newest version
     Column("is_complete", Boolean, nullable=False),
     Column("gathered_at", DateTime, nullable=True),
     Column("document", JSON, nullable=False),
@@ -145,7 +145,7 @@ control_change = camera_table(
     Column("version", Integer, nullable=False),
     Column("changed_ms", BigInteger, nullable=False),
     Column("changed_by", String(200), nullable=False),
-    Column("door", String(32), nullable=False),
+    Column("door", String(32), nullable=False),  # the interface through which the change was made, such as http
     Column("reason", String(1000), nullable=False),
     Column("change", JSON, nullable=False),
     Column("state", JSON, nullable=False),
@@ -204,7 +204,7 @@ calib_name = Table(
     Column("id", BigKey, primary_key=True, autoincrement=True),
     Column("calib_id", String(200), nullable=False, unique=True),
 )
-"""Short numbers for calib ids, because the table of uses gets hundreds of millions of rows in a year."""
+"""Integer keys for calib ids. They keep ``result_calib`` small, which gets hundreds of millions of rows in a year."""
 
 result_calib = _make_pair_table("result_calib", "calib", "result", Index("ix_result_calib_result", "result"))
 
@@ -219,4 +219,4 @@ raw_contents = Table(
     Column("exposure", BigInteger, primary_key=True, autoincrement=False),
     Column("document", JSON, nullable=False),
 )
-"""One row per exposure, 10 kB for LSSTCam."""
+"""Fingerprints of the raws whose jobs were enqueued: one row per exposure, 10 kB for LSSTCam."""

@@ -26,7 +26,7 @@ SLOW_STATEMENT_S = 3.0
 """Duration of a statement after which its server is probed."""
 
 
-class WatchedConnection(psycopg.Connection[Any]):
+class WatchdogConnection(psycopg.Connection[Any]):
     """A connection that stops waiting if its server is unresponsive."""
 
     server: tuple[str, object] | None = None
@@ -54,14 +54,14 @@ class _Watchdog:
     """The waiting connections of this process, and the thread that checks their servers."""
 
     def __init__(self) -> None:
-        self._since: dict[WatchedConnection, float] = {}
+        self._waiting_since: dict[WatchdogConnection, float] = {}
         self._lock = threading.Lock()
         self._thread: threading.Thread | None = None
 
     @contextlib.contextmanager
-    def waiting(self, connection: WatchedConnection) -> Generator[None]:
+    def waiting(self, connection: WatchdogConnection) -> Generator[None]:
         with self._lock:
-            self._since[connection] = time.monotonic()
+            self._waiting_since[connection] = time.monotonic()
             if self._thread is None or not self._thread.is_alive():
                 self._thread = threading.Thread(target=self._check_servers, name="silent-server", daemon=True)
                 self._thread.start()
@@ -69,7 +69,7 @@ class _Watchdog:
             yield
         finally:
             with self._lock:
-                self._since.pop(connection, None)
+                self._waiting_since.pop(connection, None)
 
     def _check_servers(self) -> None:
         timer = threading.Event()
@@ -77,13 +77,15 @@ class _Watchdog:
             with self._lock:
                 cutoff = time.monotonic() - SLOW_STATEMENT_S
                 servers = {
-                    watched.server for watched, since in self._since.items() if watched.server and since < cutoff
+                    waiting_connection.server
+                    for waiting_connection, since in self._waiting_since.items()
+                    if waiting_connection.server and since < cutoff
                 }
             for server in servers:
                 if not _is_responding(*server):
                     log.error("the results store is not responding, so its connections are closed")
                     with self._lock:
-                        for connection in self._since:
+                        for connection in self._waiting_since:
                             if connection.server == server:
                                 _shut_down(connection)
 

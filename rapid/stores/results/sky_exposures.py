@@ -1,4 +1,4 @@
-"""The table in which the previous release finds earlier exposures of a field.
+"""The table in which the previous software release looks up earlier exposures of the same field.
 
 This release uses `rapid.stores.results.features` instead. The table is still filled, because a gather of the previous
 release reads it during a rolling upgrade.
@@ -11,12 +11,12 @@ from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.schema import metadata
 from rapid.stores.results.sql import upsert
 
-KEYS = ("camera", "run", "pipeline", "exposure")
+KEY_COLUMNS = ("camera", "run", "pipeline", "exposure")
 
 sky_exposure = Table(
     "sky_exposure",
     metadata,
-    *(Column(name, String(64), primary_key=True) for name in KEYS[:3]),
+    *(Column(name, String(64), primary_key=True) for name in KEY_COLUMNS[:3]),
     Column("exposure", BigInteger, primary_key=True, autoincrement=False),
     Column("physical_filter", String(64), nullable=False),
     Column("ra_deg", Float, nullable=False),
@@ -33,10 +33,12 @@ def record_sky_exposure(connection: sa.Connection, summary: ExposureSummary) -> 
     if summary.image_type != "science" or header.ra_deg is None or header.dec_deg is None or not n_stars:
         return
     if summary.verdict is None or not summary.verdict.reason:
-        row = {name: getattr(summary, name) for name in KEYS} | {"physical_filter": (header.physical_filter or "")[:64]}
+        row = {name: getattr(summary, name) for name in KEY_COLUMNS} | {
+            "physical_filter": (header.physical_filter or "")[:64]
+        }
         upsert(
             connection,
             sky_exposure,
             [row | {"ra_deg": header.ra_deg, "dec_deg": header.dec_deg, "n_stars": n_stars}],
-            KEYS,
+            KEY_COLUMNS,
         )

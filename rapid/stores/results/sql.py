@@ -38,20 +38,22 @@ def row_to_fields(row: sa.Row[Any]) -> dict[str, Any]:
     return {name: as_utc(value) if isinstance(value, datetime) else value for name, value in row._mapping.items()}
 
 
-def row_to_record(kind: type[Record], row: sa.Row[Any]) -> Record:
+def row_to_record(model: type[Record], row: sa.Row[Any]) -> Record:
     """Return a row as a record, from the columns with the names of its fields."""
-    return kind.model_validate({name: value for name, value in row_to_fields(row).items() if name in kind.model_fields})
+    return model.model_validate(
+        {name: value for name, value in row_to_fields(row).items() if name in model.model_fields}
+    )
 
 
-def record_to_row(table: sa.Table, record: BaseModel, **others: Any) -> dict[str, Any]:
-    """Return a record as a row: its fields for the columns of their names, itself as the document.
+def record_to_row(table: sa.Table, record: BaseModel, **column_values: Any) -> dict[str, Any]:
+    """Convert a model to a row. Fields go to the columns of the same name, and the whole model to the column ``document``.
 
     Parameters
     ----------
     **others
-        Columns with other values than those of the record.
+        Values for further columns, or in place of the record's own.
     """
-    row = {name: getattr(record, name) for name in type(record).model_fields if name in table.c} | others
+    row = {name: getattr(record, name) for name in type(record).model_fields if name in table.c} | column_values
     row = {name: to_naive_utc(value) if isinstance(value, datetime) else value for name, value in row.items()}
     # PostgreSQL's driver would store the name of an enumeration's member instead of its value.
     row = {name: value.value if isinstance(value, Enum) else value for name, value in row.items()}
@@ -65,7 +67,7 @@ class JsonText(str):
 
     @classmethod
     def of(cls, value: Any, *, without: set[str] | None = None) -> "JsonText":
-        """Return a record or plain values as text, with null for every number that is not finite."""
+        """Serialise a model or plain values, except for the fields in ``without``. NaN and infinities become null."""
         return cls(pydantic_core.to_json(value, exclude=without, inf_nan_mode="null", ensure_ascii=True).decode())
 
 
@@ -106,23 +108,25 @@ def _is_record_error(error: Exception) -> bool:
 
 
 @contextmanager
-def database_errors(doing: str = "") -> Iterator[None]:
+def database_errors(message_prefix: str = "") -> Iterator[None]:
     """Convert errors of a database to `StoreError`, or to `BadRecordError` if it refuses only this record.
 
     Parameters
     ----------
-    doing
+    message_prefix
         Beginning of the message, e.g. "cannot write an order".
     """
     try:
         yield
     except (SQLAlchemyError, UnicodeError, OverflowError, pydantic_core.PydanticSerializationError) as error:
-        kind = BadRecordError if _is_record_error(error) else StoreError
-        raise kind(f"results store: {doing}{': ' if doing else ''}{error}", error=type(error).__name__) from error
+        error_class = BadRecordError if _is_record_error(error) else StoreError
+        raise error_class(
+            f"results store: {message_prefix}{': ' if message_prefix else ''}{error}", error=type(error).__name__
+        ) from error
 
 
 def insert_for(dialect: sa.Dialect) -> Any:
-    """Return the ``insert`` of the database's dialect, which supports conflicts.
+    """Return the ``insert`` of the database's dialect, which supports ``ON CONFLICT``.
 
     Imports only the dialect in use: the other one takes half a second, and a worker must start within one second.
     """
@@ -136,7 +140,7 @@ def insert_for(dialect: sa.Dialect) -> Any:
 
 
 def add_row(connection: sa.Connection, table: sa.Table, row: dict[str, Any]) -> int:
-    """Insert a row and return its number.
+    """Insert a row and return its id.
 
     Does not use ``RETURNING``, which needs SQLite 3.35; many clusters have 3.34.
     """
@@ -178,9 +182,9 @@ class SqlStore:
         self._fetch(sa.select(sa.literal(1)))
 
     @contextmanager
-    def _begin(self, doing: str = "") -> Iterator[sa.Connection]:
+    def _begin(self, message_prefix: str = "") -> Iterator[sa.Connection]:
         """Open a transaction; errors are converted by `database_errors`."""
-        with database_errors(doing), self.engine.begin() as connection:
+        with database_errors(message_prefix), self.engine.begin() as connection:
             if self.engine.dialect.name == "postgresql":
                 # Set for this transaction only, because PgBouncer shares the session with other clients afterwards.
                 connection.exec_driver_sql(
@@ -188,10 +192,10 @@ class SqlStore:
                 )
             yield connection
 
-    def _lock(self, connection: sa.Connection, number: int) -> None:
+    def _lock(self, connection: sa.Connection, lock_id: int) -> None:
         """Make other writers with the same lock wait until the transaction ends."""
         if self.engine.dialect.name == "postgresql":
-            connection.execute(sa.select(sa.func.pg_advisory_xact_lock(number)))
+            connection.execute(sa.select(sa.func.pg_advisory_xact_lock(lock_id)))
         else:
             connection.exec_driver_sql("BEGIN IMMEDIATE")
 
@@ -199,11 +203,11 @@ class SqlStore:
         with database_errors(), self.engine.connect() as connection:
             return connection.execute(statement).fetchall()
 
-    def _find(self, table: sa.Table, camera: str, number: int, *, what: str) -> sa.Row[Any]:
-        """Return a row by its number; raise `NotFoundError` if the camera has none of that number."""
-        rows = self._fetch(sa.select(table).where(table.c.camera == camera, table.c.id == number))
+    def _find(self, table: sa.Table, camera: str, row_id: int, *, what: str) -> sa.Row[Any]:
+        """Return a row by its id. If the camera has none, raise `NotFoundError`, whose message calls the row ``what``."""
+        rows = self._fetch(sa.select(table).where(table.c.camera == camera, table.c.id == row_id))
         if not rows:
-            raise NotFoundError(what, number, owner=camera)
+            raise NotFoundError(what, row_id, owner=camera)
         return rows[0]
 
     def _upsert(self, table: sa.Table, rows: list[dict[str, Any]], keys: Sequence[str]) -> None:

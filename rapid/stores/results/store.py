@@ -41,9 +41,9 @@ from rapid.stores.results.sql import (
 from rapid.stores.results.trend_schema import queue_for_trends
 
 BATCH_COLUMNS = ("camera", "exposure", "run", "pipeline")
-"""The columns that identify a batch."""
+"""The columns that identify a batch: all jobs of one pipeline on one exposure."""
 
-# Building a statement takes longer than executing it, and these run for every CCD.
+# These statements are built once, because they run for every CCD and building takes longer than executing them.
 _RESULT_KEYS = (*BATCH_COLUMNS, "detector")
 _RESULT = schema.detector_result.c
 _RESULT_ID = sa.select(_RESULT.id).where(*(_RESULT[name] == sa.bindparam(name) for name in _RESULT_KEYS))
@@ -54,8 +54,8 @@ _LOCK_RESULT = _RESULT_ID.with_only_columns(
 
 def _summary_columns() -> tuple[Any, ...]:
     """Return the columns needed to read a summary, even if its document is damaged."""
-    t = schema.exposure_summary.c
-    return cast_to_text(t.document), *(t[name] for name in IDENTITY_COLUMNS)
+    columns = schema.exposure_summary.c
+    return cast_to_text(columns.document), *(columns[name] for name in IDENTITY_COLUMNS)
 
 
 class ResultsStore(CalibRegistry):
@@ -74,7 +74,7 @@ class ResultsStore(CalibRegistry):
     def put_result(self, result: DetectorResult) -> None:
         """Write a detector's result; it replaces an older one of the same run, exposure, pipeline and detector.
 
-        An afterburner's numbers stay if both results come from the same image (`rapid.stores.results.afterburner`).
+        Metrics that an afterburner (a slower pipeline that runs later) has added stay if both come from the same image.
         """
         with self._begin("cannot write detector_result") as connection:
             stored = self._stored_result(connection, result, pipeline=result.pipeline)
@@ -90,7 +90,7 @@ class ResultsStore(CalibRegistry):
 
         Raises
         ------
-        NotJoinedError
+        AfterburnerMergeError
             Raised if there is no such result, or if the afterburner measured another one.
         """
         with self._begin("cannot write detector_result") as connection:
@@ -113,10 +113,12 @@ class ResultsStore(CalibRegistry):
 
     @staticmethod
     def _write_result(connection: sa.Connection, result: DetectorResult) -> None:
-        t = schema.detector_result
+        table = schema.detector_result
         # The areas have a separate column, because earlier releases refuse a document with an unknown field.
-        row = record_to_row(t, result, areas=JsonText.of(result.areas), document=JsonText.of(result, without={"areas"}))
-        upsert(connection, t, [row], _RESULT_KEYS)
+        row = record_to_row(
+            table, result, areas=JsonText.of(result.areas), document=JsonText.of(result, without={"areas"})
+        )
+        upsert(connection, table, [row], _RESULT_KEYS)
         # A separate query, because SQLite below 3.35 has no RETURNING.
         result_key = connection.execute(_RESULT_ID, {name: row[name] for name in _RESULT_KEYS}).scalar_one()
         record_result_uses(connection, result_key, result)
@@ -132,12 +134,21 @@ class ResultsStore(CalibRegistry):
         detector: int | None = None,
     ) -> list[DetectorResult]:
         """Return the detector results of an exposure, by detector."""
-        t = schema.detector_result.c
+        columns = schema.detector_result.c
         conditions = match_values(
-            (t.exposure, exposure), (t.camera, camera), (t.run, run), (t.pipeline, pipeline), (t.detector, detector)
+            (columns.exposure, exposure),
+            (columns.camera, camera),
+            (columns.run, run),
+            (columns.pipeline, pipeline),
+            (columns.detector, detector),
         )
-        columns = (cast_to_text(t.document), cast_to_text(t.areas, "areas"), t.exposure, t.detector)
-        return read_results(self._fetch(sa.select(*columns).where(*conditions).order_by(t.detector, t.id)))
+        selected = (
+            cast_to_text(columns.document),
+            cast_to_text(columns.areas, "areas"),
+            columns.exposure,
+            columns.detector,
+        )
+        return read_results(self._fetch(sa.select(*selected).where(*conditions).order_by(columns.detector, columns.id)))
 
     def results_of(self, summary: ExposureSummary) -> list[DetectorResult]:
         """Return the detector results of a summary's batch."""
@@ -147,20 +158,28 @@ class ResultsStore(CalibRegistry):
         self, camera: str, day_obs: int, *, detector: int, pipeline: str | None = None, run: str = "prompt"
     ) -> list[DetectorResult]:
         """Return a detector's results of a night, in the order of the exposures: the history of its metrics."""
-        t = schema.detector_result.c
+        columns = schema.detector_result.c
         conditions = match_values(
-            (t.camera, camera), (t.day_obs, day_obs), (t.detector, detector), (t.run, run), (t.pipeline, pipeline)
+            (columns.camera, camera),
+            (columns.day_obs, day_obs),
+            (columns.detector, detector),
+            (columns.run, run),
+            (columns.pipeline, pipeline),
         )
-        columns = (cast_to_text(t.document), t.exposure, t.detector)
+        selected = (cast_to_text(columns.document), columns.exposure, columns.detector)
         return read_results(
-            self._fetch(sa.select(*columns).where(*conditions).order_by(without_index(t.exposure), t.pipeline))
+            self._fetch(
+                sa.select(*selected).where(*conditions).order_by(without_index(columns.exposure), columns.pipeline)
+            )
         )
 
     def finished_detectors(self, camera: str, exposure: int, *, run: str = "prompt") -> dict[str, frozenset[int]]:
-        """Return the detectors of an exposure with a result, by pipeline (for recovery, invariant I2)."""
-        t = schema.detector_result.c
+        """Return the detectors of an exposure that have a result, by pipeline, so that they are not enqueued again."""
+        columns = schema.detector_result.c
         rows = self._fetch(
-            sa.select(t.pipeline, t.detector).where(t.camera == camera, t.exposure == exposure, t.run == run)
+            sa.select(columns.pipeline, columns.detector).where(
+                columns.camera == camera, columns.exposure == exposure, columns.run == run
+            )
         )
         by_pipeline: dict[str, set[int]] = {}
         for row in rows:
@@ -175,21 +194,23 @@ class ResultsStore(CalibRegistry):
         Raises
         ------
         LeaseLostError
-            Raised if a later gather has written this version, because this one lost its lease (I3).
+            Raised if a gather with a higher fencing token has written this version, so this gather has lost its lease.
         """
-        t = schema.exposure_summary
-        is_same_batch = match_record(t, summary, BATCH_COLUMNS)
+        table = schema.exposure_summary
+        is_same_batch = match_record(table, summary, BATCH_COLUMNS)
         with self._begin("cannot write exposure_summary") as connection:
             # Two versions written at the same time must not both become the newest. SQLite has only one writer anyway.
             self._lock(connection, summary.exposure)
-            written = sa.select(t.c.document).where(is_same_batch & (t.c.version == summary.version))
-            stored_document = connection.execute(written).scalar_one_or_none()
+            stored_query = sa.select(table.c.document).where(is_same_batch & (table.c.version == summary.version))
+            stored_document = connection.execute(stored_query).scalar_one_or_none()
             if stored_document is not None and stored_document.get("token", 0) > summary.token:
-                what = f"summary {summary.version} of {summary.pipeline} of exposure {summary.exposure}"
-                raise LeaseLostError(f"the lease on {what} was given to another", what=what)
-            upsert(connection, t, [record_to_row(t, summary, newest=True)], (*BATCH_COLUMNS, "version"))
-            newest_version = connection.execute(sa.select(sa.func.max(t.c.version)).where(is_same_batch)).scalar_one()
-            connection.execute(t.update().where(is_same_batch).values(newest=(t.c.version == newest_version)))
+                description = f"summary {summary.version} of {summary.pipeline} of exposure {summary.exposure}"
+                raise LeaseLostError(f"the lease on {description} was given to another", what=description)
+            upsert(connection, table, [record_to_row(table, summary, newest=True)], (*BATCH_COLUMNS, "version"))
+            newest_version = connection.execute(
+                sa.select(sa.func.max(table.c.version)).where(is_same_batch)
+            ).scalar_one()
+            connection.execute(table.update().where(is_same_batch).values(newest=(table.c.version == newest_version)))
             count_change(connection, summary)
             record_sky_exposure(connection, summary)
 
@@ -252,36 +273,44 @@ class ResultsStore(CalibRegistry):
         before
             Only exposures with a smaller id: for paging.
         """
-        t = schema.exposure_summary.c
-        conditions = [t.newest, *match_values((t.camera, camera), (t.day_obs, day_obs), (t.run, run))]
-        exposure = t.exposure if day_obs is None else without_index(t.exposure)
+        columns = schema.exposure_summary.c
+        conditions = [
+            columns.newest,
+            *match_values((columns.camera, camera), (columns.day_obs, day_obs), (columns.run, run)),
+        ]
+        exposure = columns.exposure if day_obs is None else without_index(columns.exposure)
         if before is not None:
             conditions.append(exposure < before)
-        order = (exposure.desc(), t.pipeline)
+        order = (exposure.desc(), columns.pipeline)
         if day_obs is not None and limit is not None:
             # Select the ids first, without the documents, which can be a thousand times as large as the other columns.
-            conditions = [t.id.in_(sa.select(t.id).where(*conditions).order_by(*order).limit(limit))]
+            conditions = [columns.id.in_(sa.select(columns.id).where(*conditions).order_by(*order).limit(limit))]
         statement = sa.select(*_summary_columns()).where(*conditions).order_by(*order).limit(limit)
         return [read_summary(row) for row in self._fetch(statement)]
 
     def last_gathered(self, camera: str, *, limit: int) -> list[ExposureSummary]:
-        """Return the summaries of the normal processing that were stored last, whatever their exposures' numbers."""
-        t = schema.exposure_summary.c
-        last = sa.select(t.id).where(t.newest, t.camera == camera, t.run == "prompt").order_by(t.id.desc()).limit(limit)
-        return [read_summary(row) for row in self._fetch(sa.select(*_summary_columns()).where(t.id.in_(last)))]
+        """Return the most recently stored summaries of the run ``prompt``, regardless of their exposure ids."""
+        columns = schema.exposure_summary.c
+        last = (
+            sa.select(columns.id)
+            .where(columns.newest, columns.camera == camera, columns.run == "prompt")
+            .order_by(columns.id.desc())
+            .limit(limit)
+        )
+        return [read_summary(row) for row in self._fetch(sa.select(*_summary_columns()).where(columns.id.in_(last)))]
 
     def summary_versions(self, camera: str, exposure: int) -> list[ExposureSummary]:
         """Return every version of every summary of an exposure, newest version first."""
-        t = schema.exposure_summary.c
+        columns = schema.exposure_summary.c
         statement = (
             sa.select(*_summary_columns())
-            .where(t.camera == camera, t.exposure == exposure)
-            .order_by(t.run, t.pipeline, t.version.desc())
+            .where(columns.camera == camera, columns.exposure == exposure)
+            .order_by(columns.run, columns.pipeline, columns.version.desc())
         )
         return [read_summary(row) for row in self._fetch(statement)]
 
     def same_summary(self, summary: ExposureSummary) -> ExposureSummary | None:
-        """Return the current state of a version of a summary; None if it does not exist."""
+        """Read the same version of a summary again from the store; None if it does not exist."""
         return self.summary_version(
             summary.camera, summary.exposure, run=summary.run, pipeline=summary.pipeline, version=summary.version
         )
@@ -290,13 +319,13 @@ class ResultsStore(CalibRegistry):
         self, camera: str, exposure: int, *, run: str, pipeline: str, version: int
     ) -> ExposureSummary | None:
         """Return one version of one summary; None if it does not exist."""
-        t = schema.exposure_summary.c
+        columns = schema.exposure_summary.c
         conditions = (
-            t.camera == camera,
-            t.exposure == exposure,
-            t.run == run,
-            t.pipeline == pipeline,
-            t.version == version,
+            columns.camera == camera,
+            columns.exposure == exposure,
+            columns.run == run,
+            columns.pipeline == pipeline,
+            columns.version == version,
         )
         rows = self._fetch(sa.select(*_summary_columns()).where(*conditions))
         return read_summary(rows[0]) if rows else None
@@ -305,22 +334,31 @@ class ResultsStore(CalibRegistry):
         self, camera: str, exposure: int, *, pipeline: str | None = None, run: str = "prompt"
     ) -> ExposureSummary | None:
         """Return the newest version of an exposure's summary; with several pipelines, the one gathered last."""
-        t = schema.exposure_summary.c
+        columns = schema.exposure_summary.c
         conditions = [
-            t.newest,
-            *match_values((t.camera, camera), (t.exposure, exposure), (t.run, run), (t.pipeline, pipeline)),
+            columns.newest,
+            *match_values(
+                (columns.camera, camera), (columns.exposure, exposure), (columns.run, run), (columns.pipeline, pipeline)
+            ),
         ]
         rows = self._fetch(
-            sa.select(*_summary_columns()).where(*conditions).order_by(t.gathered_at.desc(), t.id.desc()).limit(1)
+            sa.select(*_summary_columns())
+            .where(*conditions)
+            .order_by(columns.gathered_at.desc(), columns.id.desc())
+            .limit(1)
         )
         return read_summary(rows[0]) if rows else None
 
     def complete_batches(self, camera: str, *, day_obs: int, run: str = "prompt") -> frozenset[tuple[int, str]]:
         """Return (exposure, pipeline) of every summary of a night whose newest version is complete."""
-        t = schema.exposure_summary.c
+        columns = schema.exposure_summary.c
         rows = self._fetch(
-            sa.select(t.exposure, t.pipeline).where(
-                t.camera == camera, t.day_obs == day_obs, t.run == run, t.newest, t.is_complete
+            sa.select(columns.exposure, columns.pipeline).where(
+                columns.camera == camera,
+                columns.day_obs == day_obs,
+                columns.run == run,
+                columns.newest,
+                columns.is_complete,
             )
         )
         return frozenset((row.exposure, row.pipeline) for row in rows)
@@ -351,7 +389,7 @@ class ResultsStore(CalibRegistry):
     def quarantined(
         self, camera: str, *, limit: int | None = 200, day_obs: int | None = None, are_errors: bool | None = None
     ) -> list[QuarantineRecord]:
-        """Return quarantined raws, newest first; with a night, those of its exposures, of any controller.
+        """Return quarantined raws, newest first. ``day_obs`` restricts them to the exposures of one night.
 
         ``are_errors`` selects unusable raws (True), or files of other cameras, processed copies and stacks (False).
         """
@@ -361,13 +399,13 @@ class ResultsStore(CalibRegistry):
             is_other = table.c.code.in_(sorted(NOT_A_RAW_CODES))
             statement = statement.where(~is_other if are_errors else is_other)
         if day_obs is not None:
-            # Exposure ids of other controllers have thousands of years added to their day; the modulo removes them.
+            # Some camera controllers add thousands of years to the day in their exposure ids; the modulo removes them.
             statement = statement.where(((table.c.exposure - day_obs * 100_000) % 10**12).between(0, 99_999))
         statement = statement.order_by(table.c.quarantined_at.desc()).limit(limit)
         return [row_to_record(QuarantineRecord, row) for row in self._fetch(statement)]
 
     def release_quarantine(self, camera: str, uri: str) -> None:
-        """Remove a quarantined raw after a good one came under the same name."""
+        """Remove a raw from quarantine after a readable file has arrived under the same name."""
         table = schema.quarantine
         with self._begin() as connection:
             connection.execute(table.delete().where(table.c.camera == camera, table.c.uri == uri))
@@ -406,7 +444,7 @@ class ResultsStore(CalibRegistry):
         table = schema.failure
         conditions = [table.c.camera == camera]
         if day_obs is not None:
-            # The first digits of an exposure's id may stand for its controller.
+            # The first two digits of an exposure id may identify the camera's controller, so they are ignored.
             conditions.append(table.c.exposure // 100_000 % 1_000_000 == day_obs % 1_000_000)
         if exposure is not None:
             conditions.append(table.c.exposure == exposure)

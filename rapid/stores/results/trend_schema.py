@@ -1,9 +1,9 @@
 """Tables of the trends, and the queue of calibration results that the trends do not have yet.
 
-Users need all numbers of one exposure (the results store's documents) and one number over months (the trends). The
-transaction that stores a result also adds it to the queue, so that the trends miss no number; `rapid.stores.trends.store`
-processes the queue. Arrays are little-endian float32, with one number per channel. A channel is an amp of a camera,
-or the whole detector if the name of the amp is empty.
+The results store keeps all metrics of one exposure together; the trends keep one metric together over months. The
+transaction that stores a result also adds it to the queue, so that the trends miss no value; `rapid.stores.trends.feed`
+processes the queue. Arrays are little-endian float32, with one value per channel. A channel is one amplifier, or a whole
+detector if the name of the amplifier is empty.
 """
 
 import sqlalchemy as sa
@@ -13,7 +13,7 @@ from rapid.definitions.exposure.models import ImageType
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.schema import camera_table, metadata
 
-TRENDED = frozenset(kind.value for kind in ImageType if kind.is_calibration)
+TRENDED_IMAGE_TYPES = frozenset(image_type.value for image_type in ImageType if image_type.is_calibration)
 """Image types in the trends. Sky images are left out, because they depend more on the sky than on the camera."""
 
 trend_pending = camera_table(
@@ -41,13 +41,13 @@ trend_series = camera_table(
     Column("run", String(64), nullable=False),
     Column("pipeline", String(64), nullable=False),
     Column("image_type", String(32), nullable=False),
-    Column("condition", String(128), nullable=False),
+    Column("condition", String(128), nullable=False),  # what makes exposures comparable, such as a flat's filter
     Column("metric", String(128), nullable=False),
     Column("unwatched_day", Integer, nullable=True),
     UniqueConstraint("camera", "metric", "image_type", "condition", "pipeline", "run", name="uq_trend_series"),
     Index("ix_trend_series_unwatched", "camera", "unwatched_day"),
 )
-"""Series of comparable numbers, with the first day that was not searched for changes yet."""
+"""Series of comparable values. ``unwatched_day`` is the first day that has not been searched for changes yet."""
 
 trend_values = Table(
     "trend_values",
@@ -60,7 +60,7 @@ trend_values = Table(
     Index("ix_trend_values_exposure", "exposure"),
     Index("ix_trend_values_day", "series", "day_obs"),
 )
-"""One number of every channel for one exposure. Not compressed, so that a part can be read without the rest."""
+"""The values of all channels for one series and exposure. Not compressed, so that a slice can be read on its own."""
 
 _UNCOMPRESSED = sa.DDL("ALTER TABLE trend_values ALTER COLUMN packed SET STORAGE EXTERNAL")  # type: ignore[no-untyped-call]  # SQLAlchemy's own
 sa.event.listen(trend_values, "after_create", _UNCOMPRESSED.execute_if(dialect="postgresql"))
@@ -84,6 +84,6 @@ trend_alarm = camera_table(
 
 def queue_for_trends(connection: sa.Connection, result: DetectorResult) -> None:
     """Add the result of a calibration exposure to the queue of the trends; ignore other results."""
-    if result.image_type in TRENDED and (result.amps or result.metrics):
+    if result.image_type in TRENDED_IMAGE_TYPES and (result.amps or result.metrics):
         row = {name: getattr(result, name) for name in ("camera", "exposure", "run", "pipeline", "detector")}
         connection.execute(trend_pending.insert(), [row])

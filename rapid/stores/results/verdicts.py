@@ -1,4 +1,4 @@
-"""Judge a summary with everything that the results store knows about its exposure and the earlier ones.
+"""Compute the verdict on an exposure from everything that the results store has on it and on earlier exposures.
 
 Wavefronts, guiders and the mount are measured separately from the images, and often later. The verdict is then made again.
 """
@@ -23,7 +23,7 @@ from rapid.stores.results.models import DetectorResult, ExposureSummary, GatherR
 from rapid.stores.results.store import ResultsStore
 
 N_NEARBY_SUMMARIES = 12
-"""Number of summaries that are read: those of this exposure and of at least three before it, up to three each."""
+"""Number of summaries to read: this exposure and at least three before it, with up to three pipelines each."""
 AUXILIARY_PREFIXES = ("wavefront_", "guider_")
 """Prefixes of the metrics that are not measured on the science images."""
 SAME_SKY_TOLERANCE, MIN_WAVELENGTH_RATIO = 0.1, 1.15
@@ -52,7 +52,7 @@ def judge_summary(
     requirements
         A site's file of requirements; None for the packaged ones.
     measured
-        Receives the metrics that only the whole field gives: the focus offset from the shapes of stars.
+        An output: the metrics of the focus offset, which is fitted to star shapes over the whole field, are added to it.
     features
         The exposure's features, if they are known to be unchanged.
     camera
@@ -63,7 +63,7 @@ def judge_summary(
     ConfigurationError
         Raised if the requirements are not valid. The message names the file and the entry.
     """
-    camera, required = camera or load_camera(summary.camera), load_requirements(requirements)
+    camera, loaded_requirements = camera or load_camera(summary.camera), load_requirements(requirements)
     nearby = results.summaries(
         summary.camera, day_obs=summary.day_obs, run=summary.run, before=summary.exposure + 1, limit=N_NEARBY_SUMMARIES
     )
@@ -71,30 +71,32 @@ def judge_summary(
     if has_features(summary, camera):
         store = FeatureStore(results.engine)
         tonight, setup = store.tonight(summary), read_setup(summary, camera)
-        siblings = [
+        other_pipelines = [
             other for other in nearby if other.exposure == summary.exposure and other.pipeline != summary.pipeline
         ]
         features = features or extract_features(
             summary,
             camera,
             select_science(summary, camera, results.results_of(summary) if found is None else found),
-            required,
+            loaded_requirements,
             auxiliary={
                 name: value
-                for other in siblings
+                for other in other_pipelines
                 for name, value in other.metrics.items()
                 if name.startswith(AUXILIARY_PREFIXES)
             },
             references=_find_references(summary, setup, tonight, results),
-            other_filter=_find_other_filter(summary, setup, tonight, results),
+            other_filter=_find_same_sky_in_other_filter(summary, setup, tonight, results),
             late_detectors=_find_late_detectors(summary, earlier),
         )
-        verdict: Verdict | None = judge_features(features, store.history(summary, features, tonight), required)
+        verdict: Verdict | None = judge_features(
+            features, store.history(summary, features, tonight), loaded_requirements
+        )
         store.put(summary, features, tonight)
         if measured is not None:
             measured.update(_read_star_focus(features))
     else:
-        verdict = judge(summary, camera, requirements=required)
+        verdict = judge(summary, camera, requirements=loaded_requirements)
     if verdict is None or not earlier:
         return verdict
     return add_cause_start_time(
@@ -115,12 +117,12 @@ def judge_again(
 def judge_with_new_history(
     summary: ExposureSummary, results: ResultsStore, *, requirements: Path | None = None
 ) -> ExposureSummary | None:
-    """Judge a stored summary again because an earlier exposure has come in; return it if an observer would see a change."""
+    """Judge a stored summary again after an earlier exposure arrived late; return it if its verdict's text changed."""
     features = FeatureStore(results.engine).get(summary)
     # The features can be reused if the photometry is calibrated against the catalogue. If it is relative to a
     # reference exposure, the new earlier exposure may change it.
-    is_final = features is not None and features.photometry is not None and features.photometry.system == CATALOGUE
-    verdict = judge_summary(summary, results, requirements=requirements, features=features if is_final else None)
+    is_reusable = features is not None and features.photometry is not None and features.photometry.system == CATALOGUE
+    verdict = judge_summary(summary, results, requirements=requirements, features=features if is_reusable else None)
     if verdict is None or (summary.verdict is not None and verdict.text == summary.verdict.text):
         return None
     return results.add_to_summary(summary, verdict=verdict)
@@ -133,10 +135,13 @@ def judge_stored_night(
 
     No pixels are read and nothing is stored. Exposures without features, such as calibrations, are left out.
     """
-    store, required = FeatureStore(results.engine), load_requirements(requirements)
+    store, loaded_requirements = FeatureStore(results.engine), load_requirements(requirements)
     for summary in reversed(results.summaries(camera, day_obs=day_obs, limit=None)):
         if (features := store.get(summary)) is not None:
-            yield summary, judge_features(features, store.history(summary, features, store.tonight(summary)), required)
+            yield (
+                summary,
+                judge_features(features, store.history(summary, features, store.tonight(summary)), loaded_requirements),
+            )
 
 
 def _read_star_focus(features: Features) -> dict[str, float]:
@@ -153,15 +158,17 @@ def _read_star_focus(features: Features) -> dict[str, float]:
 
 
 def _find_late_detectors(summary: ExposureSummary, earlier: list[ExposureSummary]) -> frozenset[int]:
-    """Return the detectors whose raws may still arrive before the re-gather.
+    """Return the detectors whose raws may still arrive in time for the next version of the summary.
 
     Detectors that are also missing from the last exposure with a final verdict are left out. Otherwise the newest
     exposure of a camera that has lost a raft would always be provisional.
     """
     if summary.reason is not GatherReason.TIMEOUT or not summary.n_finished:
         return frozenset()
-    judged = next((other for other in earlier if other.verdict is not None and not other.verdict.is_provisional), None)
-    return summary.not_arrived - (judged.not_arrived if judged else frozenset())
+    last_final = next(
+        (other for other in earlier if other.verdict is not None and not other.verdict.is_provisional), None
+    )
+    return summary.not_arrived - (last_final.not_arrived if last_final else frozenset())
 
 
 def _find_references(
@@ -173,54 +180,70 @@ def _find_references(
     if the pointing has drifted for a long time.
     """
     same_target = [
-        record
-        for record in select_comparable(tonight, setup.configuration)
-        if setup.has_same_pointing(record.setup) or (setup.target and setup.target == record.setup.target)
+        earlier_features
+        for earlier_features in select_comparable(tonight, setup.configuration)
+        if setup.has_same_pointing(earlier_features.setup)
+        or (setup.target and setup.target == earlier_features.setup.target)
     ]
     candidates = [
-        record
-        for record in (*FeatureStore(results.engine).deepest_of_field(summary, setup), *same_target)
-        if record.photometry is not None and record.photometry.system != CATALOGUE and record.sources is not None
+        earlier_features
+        for earlier_features in (*FeatureStore(results.engine).deepest_of_field(summary, setup), *same_target)
+        if earlier_features.photometry is not None
+        and earlier_features.photometry.system != CATALOGUE
+        and earlier_features.sources is not None
     ]
 
-    def rank(record: Features) -> tuple[bool, bool, bool, float]:
-        ellipticity = record.psf.ellipticity.value if record.psf and record.psf.ellipticity else 0.5
+    def rank(earlier_features: Features) -> tuple[bool, bool, bool, float]:
+        ellipticity = (
+            earlier_features.psf.ellipticity.value if earlier_features.psf and earlier_features.psf.ellipticity else 0.5
+        )
         return (
-            setup.has_same_pointing(record.setup),
-            setup.has_similar_time(record.setup),
-            setup.target == record.setup.target,
-            (record.sources.n_star_like if record.sources else 0)
+            setup.has_same_pointing(earlier_features.setup),
+            setup.has_similar_time(earlier_features.setup),
+            setup.target == earlier_features.setup.target,
+            (earlier_features.sources.n_star_like if earlier_features.sources else 0)
             * (1.0 - ellipticity) ** 2
-            * (1.0 - record.star_loss) ** 4,
+            * (1.0 - earlier_features.star_loss) ** 4,
         )
 
     if candidates:
-        chosen = (max(candidates, key=rank), max(candidates, key=lambda record: record.exposure_id))
-        for record in {record.exposure_id: record for record in chosen}.values():
-            if (reference := _read_reference(summary, record, results)) is not None:
+        chosen = (max(candidates, key=rank), max(candidates, key=lambda earlier_features: earlier_features.exposure_id))
+        for earlier_features in {
+            earlier_features.exposure_id: earlier_features for earlier_features in chosen
+        }.values():
+            if (reference := _read_reference(summary, earlier_features, results)) is not None:
                 yield reference
 
 
-def _find_other_filter(
+def _find_same_sky_in_other_filter(
     summary: ExposureSummary, setup: Setup, tonight: Sequence[Features], results: ResultsStore
 ) -> Reference | None:
-    """Return the previous exposure of the field if it claims a clearly different filter but had the same background."""
-    level = summary.metrics.get("sky_level_e_median")
-    for record in reversed(tonight[-3:]):
-        other, sky = record.setup, record.background
-        if not (setup.wavelength_nm and other.wavelength_nm and sky and isinstance(level, float)):
+    """Return a recent exposure of the field with a clearly different filter in its header but the same sky background.
+
+    Such a pair suggests that the filter did not move.
+    """
+    sky_level_e = summary.metrics.get("sky_level_e_median")
+    for earlier_features in reversed(tonight[-3:]):
+        other_setup, sky = earlier_features.setup, earlier_features.background
+        if not (setup.wavelength_nm and other_setup.wavelength_nm and sky and isinstance(sky_level_e, float)):
             continue
-        is_different = abs(math.log(setup.wavelength_nm / other.wavelength_nm)) > math.log(MIN_WAVELENGTH_RATIO)
-        rate, other_rate = level * (other.exposure_time_s or 0.0), sky.level_e * (setup.exposure_time_s or 0.0)
+        is_different = abs(math.log(setup.wavelength_nm / other_setup.wavelength_nm)) > math.log(MIN_WAVELENGTH_RATIO)
+        # Each sky level is multiplied by the other exposure time, which compares the rates without a division.
+        scaled_level, other_scaled_level = (
+            sky_level_e * (other_setup.exposure_time_s or 0.0),
+            sky.level_e * (setup.exposure_time_s or 0.0),
+        )
         if (
             is_different
-            and setup.has_same_pointing(other)
-            and math.isclose(rate, other_rate, rel_tol=SAME_SKY_TOLERANCE)
+            and setup.has_same_pointing(other_setup)
+            and math.isclose(scaled_level, other_scaled_level, rel_tol=SAME_SKY_TOLERANCE)
         ):
-            return _read_reference(summary, record, results)
+            return _read_reference(summary, earlier_features, results)
     return None
 
 
-def _read_reference(summary: ExposureSummary, record: Features, results: ResultsStore) -> Reference | None:
-    other = results.latest_summary(summary.camera, record.exposure_id, pipeline=summary.pipeline, run=summary.run)
-    return None if other is None else Reference(record, results.results_of(other), other.info)
+def _read_reference(summary: ExposureSummary, earlier_features: Features, results: ResultsStore) -> Reference | None:
+    other = results.latest_summary(
+        summary.camera, earlier_features.exposure_id, pipeline=summary.pipeline, run=summary.run
+    )
+    return None if other is None else Reference(earlier_features, results.results_of(other), other.info)

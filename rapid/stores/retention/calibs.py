@@ -1,4 +1,4 @@
-"""Find the files of superseded calibs that nothing needs, and the caches beside the calibs."""
+"""Find the calib files that can be deleted: superseded calibs that nothing needs, and caches of earlier releases."""
 
 from collections import defaultdict
 from collections.abc import Iterable
@@ -38,28 +38,34 @@ class CalibUsage(SqlStore):
         or shares its file.
         """
         calibs = self._read_calibs(camera)
-        deadline = now.replace(tzinfo=None) - keep
+        cutoff = now.replace(tzinfo=None) - keep
         series = defaultdict(list)
         for calib in calibs:
             series[calib.detector, calib.kind, calib.physical_filter].append(calib)
         unneeded = {
             calib.calib_id
-            for members in series.values()
-            for calib in _select_out_of_use(members, deadline)
+            for series_calibs in series.values()
+            for calib in _select_out_of_use(series_calibs, cutoff)
             if not calib.is_used
         }
         ids_by_path = defaultdict(list)
         for calib in calibs:
             ids_by_path[calib.path].append(calib.calib_id)
-        links = self._read_parents() + [(a, b) for ids in ids_by_path.values() for a in ids for b in ids if a != b]
+        links = self._read_parents() + [
+            (first_id, second_id)
+            for ids in ids_by_path.values()
+            for first_id in ids
+            for second_id in ids
+            if first_id != second_id
+        ]
         while needed := {parent for parent, child in links if parent in unneeded and child not in unneeded}:
             unneeded -= needed
         return {path: ids for path, ids in ids_by_path.items() if unneeded.issuperset(ids)}
 
     def _read_calibs(self, camera: str) -> list[sa.Row[Any]]:
-        """Return a camera's calibs, in the order of preference of a look-up."""
+        """Return a camera's calibs, newest start of validity first, which is the order in which they are preferred."""
         calib, name, event, use = schema.calib.c, schema.calib_name.c, schema.calib_event.c, schema.result_calib.c
-        # A cleanup that was killed may have retired a calib without deleting its file. That does not restart the period.
+        # A killed cleanup may have retired a calib without deleting its file. The retention period continues.
         last_change = sa.select(sa.func.max(event.at)).where(
             event.calib_id == calib.calib_id, event.author != CLEANUP_AUTHOR
         )
@@ -80,7 +86,7 @@ class CalibUsage(SqlStore):
         return list(self._fetch(statement.where(calib.camera == camera).order_by(*order)))
 
     def _read_parents(self) -> list[tuple[str, str]]:
-        """Return the ids of all pairs of a calib and one that was built from it."""
+        """Return all pairs of ids (parent, child) in which the child was built with the parent."""
         parent, child, link = schema.calib_name.alias(), schema.calib_name.alias(), schema.calib_parent.c
         statement = sa.select(parent.c.calib_id.label("parent"), child.c.calib_id.label("child")).where(
             parent.c.id == link.parent, child.c.id == link.child
@@ -88,14 +94,14 @@ class CalibUsage(SqlStore):
         return [(row.parent, row.child) for row in self._fetch(statement)]
 
 
-def _select_out_of_use(series: Iterable[sa.Row[Any]], deadline: datetime) -> list[sa.Row[Any]]:
+def _select_out_of_use(series: Iterable[sa.Row[Any]], cutoff: datetime) -> list[sa.Row[Any]]:
     """Return those calibs of one detector, kind and filter that no new exposure could have used since the deadline."""
     out_of_use, is_replaced = [], False
     for calib in series:
-        if (calib.changed_at or calib.created_at) > deadline:
+        if (calib.changed_at or calib.created_at) > cutoff:
             continue
         is_certified = calib.state == CalibState.CERTIFIED.value
-        if is_replaced or not is_certified or (calib.valid_to is not None and calib.valid_to <= deadline):
+        if is_replaced or not is_certified or (calib.valid_to is not None and calib.valid_to <= cutoff):
             out_of_use.append(calib)
-        is_replaced |= is_certified and calib.valid_to is None and calib.valid_from <= deadline
+        is_replaced |= is_certified and calib.valid_to is None and calib.valid_from <= cutoff
     return out_of_use

@@ -47,8 +47,8 @@ class Cleanup:
         """Return the nights that have summaries, oldest first."""
         return sorted(day_obs for day_obs, _ in self._results.nights(self.camera.name))
 
-    def read_night_state(self, day_obs: int, now: datetime) -> tuple[frozenset[Category], int]:
-        """Return a value that changes when more of a night's products expire, or when the night is processed again."""
+    def read_night_signature(self, day_obs: int, now: datetime) -> tuple[frozenset[Category], int]:
+        """Return a night's expired categories and its number of summaries. A change calls for a new cleanup."""
         expired = list_expired_categories(self.policy, day_obs, self.camera.day_obs_at(now))
         return expired, SummaryCounter(self._results.engine).count(self.camera.name, day_obs)
 
@@ -75,9 +75,9 @@ class Cleanup:
         }
         batches = []
         for category, candidates in selected.items():
-            old = tuple(file for file in candidates if now - file.modified_at >= self.policy.min_age)
+            old_files = tuple(file for file in candidates if now - file.modified_at >= self.policy.min_age)
             if candidates:
-                batches.append(Batch(category, store, old, n_recent=len(candidates) - len(old)))
+                batches.append(Batch(category, store, old_files, n_recent=len(candidates) - len(old_files)))
         return batches
 
     def _find_superseded(self, now: datetime) -> dict[str, list[str]]:
@@ -108,7 +108,7 @@ class Cleanup:
         return Deletion(replace(batch, files=deleted), tuple(errors))
 
     def _retire_calibs(self, batch: Batch, now: datetime) -> Batch:
-        """Retire the calibs of a batch in the registry, so that no look-up chooses one whose file is gone.
+        """Withdraw the calibs of a batch permanently, so that none is chosen for an exposure after its file is gone.
 
         The registry is read again first, because a calib may have been used or certified since the batch was made.
         """

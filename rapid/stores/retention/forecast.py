@@ -20,7 +20,7 @@ from rapid.stores.results.store import ResultsStore
 from rapid.stores.retention.models import Category, RetentionPolicy
 from rapid.stores.retention.products import classify_product, count_days
 
-N_NIGHTS = 7
+N_RECENT_NIGHTS = 7
 """Number of recent nights whose mean size is assumed for each coming night."""
 N_SAMPLED_EXPOSURES = 8
 """Number of exposures of the last night whose files are measured."""
@@ -29,13 +29,13 @@ MAX_NIGHTS = 3650
 
 
 @dataclass(frozen=True)
-class Growth:
+class NightlyGrowth:
     """Data that each night adds to a folder.
 
     Attributes
     ----------
     n_nights
-        Number of nights after which as much is deleted as is added; None if nothing is deleted.
+        Number of further nights until the cleanup deletes as much as each night adds; None if nothing is deleted.
     """
 
     folder: Path
@@ -53,16 +53,18 @@ class DiskForecast:
     nights_left: int | None
 
 
-def count_nights_left(free_bytes: float, growths: list[Growth]) -> int | None:
+def count_nights_left(free_bytes: float, folder_growths: list[NightlyGrowth]) -> int | None:
     """Return the number of whole nights that fit into the free space; None if it is more than `MAX_NIGHTS`.
 
     Examples
     --------
-    >>> count_nights_left(100, [Growth(Path(), 10), Growth(Path(), 20, n_nights=2)])
+    >>> count_nights_left(100, [NightlyGrowth(Path(), 10), NightlyGrowth(Path(), 20, n_nights=2)])
     6
     """
     for night in range(MAX_NIGHTS):
-        free_bytes -= sum(item.bytes_per_night for item in growths if item.n_nights is None or night < item.n_nights)
+        free_bytes -= sum(
+            item.bytes_per_night for item in folder_growths if item.n_nights is None or night < item.n_nights
+        )
         if free_bytes < 0:
             return night
     return None
@@ -85,23 +87,27 @@ def forecast_disks(
     if not nights:
         return []
     today = camera.day_obs_at(now)
-    # The current night is not over, so it counts only if it is the first.
-    counts = [count for day_obs, count in nights if day_obs != today][:N_NIGHTS] or [nights[0][1]]
-    n_exposures = sum(counts) / len(counts)
-    growths = []
+    # The current night is not over, so it is used only if there is no other night.
+    exposure_counts = [count for day_obs, count in nights if day_obs != today][:N_RECENT_NIGHTS] or [nights[0][1]]
+    n_exposures = sum(exposure_counts) / len(exposure_counts)
+    folder_growths = []
     for folder, category, size in _measure_exposure(camera, results, products, nights[0][0]):
         n_nights = None
         if category is not None and (days := policy.days.get(category)) is not None:
             n_retained_nights = sum(count_days(day_obs, today) <= days for day_obs, _ in nights)
             n_nights = max(days + 1 - n_retained_nights, 1)
-        growths.append(Growth(folder, size * n_exposures, n_nights))
+        folder_growths.append(NightlyGrowth(folder, size * n_exposures, n_nights))
     if (database := _find_database(results)) is not None:
-        growths.append(Growth(database.parent, _measure_file(database) * n_exposures / sum(n for _, n in nights)))
-    paths = _RecentCalibs(results.engine).list_paths(camera.name, since=now - timedelta(days=N_NIGHTS))
-    growths.append(Growth(calibs, sum(_measure_file(calibs / path) for path in paths) / min(len(nights), N_NIGHTS)))
+        folder_growths.append(
+            NightlyGrowth(database.parent, _measure_file(database) * n_exposures / sum(n for _, n in nights))
+        )
+    paths = _RecentCalibs(results.engine).list_paths(camera.name, since=now - timedelta(days=N_RECENT_NIGHTS))
+    folder_growths.append(
+        NightlyGrowth(calibs, sum(_measure_file(calibs / path) for path in paths) / min(len(nights), N_RECENT_NIGHTS))
+    )
 
     by_device = defaultdict(list)
-    for growth in growths:
+    for growth in folder_growths:
         if growth.bytes_per_night and growth.folder.is_dir():
             by_device[growth.folder.stat().st_dev].append(growth)
     forecasts = []

@@ -19,10 +19,13 @@ class Category(StrEnum):
     STAR_LISTS = "star_lists"
     SUPERSEDED_CALIBS = "superseded_calibs"
     ORPHANS = "orphans"
+    """Remnants of interrupted writes, and products of results or summaries that were never stored."""
+
     CACHES = "caches"
+    """Uncompressed copies of calibs, which earlier releases made."""
 
     @property
-    def has_period(self) -> bool:
+    def needs_retention_period(self) -> bool:
         """Whether its files are deleted only if a retention period is set."""
         return self not in {Category.ORPHANS, Category.CACHES}
 

@@ -18,7 +18,7 @@ from rapid.stores.retention.models import Batch, Category, RetentionPolicy
 
 PICTURE_SUFFIXES = (".jpg", ".jpeg", ".png", ".webp", ".mp4", ".binned.fits", ".difference.fits")
 STAR_LIST_SUFFIXES = (".stars.json", ".difference_sources.json")
-_TILES = re.compile(r"_tiles\.v\d+\.zip$")
+_TILE_ARCHIVE = re.compile(r"_tiles\.v\d+\.zip$")
 _SUMMARY_FILE = re.compile(r"(?P<kind>[^.]+)\.v\d+\.[^/]+")
 N_KEY_PARTS = 6
 """Number of parts in the key of an exposure's product: camera, night, exposure, run, pipeline and file name."""
@@ -32,7 +32,7 @@ def classify_product(key: str) -> Category | None:
     >>> [classify_product(name) for name in ("a/mosaic.v1.jpg", "a/R22_S11.stars.json", "a/summary.v1.json")]
     [<Category.PICTURES: 'pictures'>, <Category.STAR_LISTS: 'star_lists'>, None]
     """
-    if key.endswith(PICTURE_SUFFIXES) or _TILES.search(key):
+    if key.endswith(PICTURE_SUFFIXES) or _TILE_ARCHIVE.search(key):
         return Category.PICTURES
     return Category.STAR_LISTS if key.endswith(STAR_LIST_SUFFIXES) else None
 
@@ -50,7 +50,7 @@ def list_expired_categories(policy: RetentionPolicy, day_obs: int, today: int) -
 
 
 class SummaryCounter(SqlStore):
-    """A quick test of whether a night has new products."""
+    """Counts the summaries of a night, as a quick test of whether it has new products."""
 
     def count(self, camera: str, day_obs: int) -> int:
         """Return the number of a night's summaries in all runs and versions."""
@@ -60,7 +60,7 @@ class SummaryCounter(SqlStore):
 
 
 class NightIndex(SqlStore):
-    """What the results store knows about the products of one night."""
+    """The summaries and results that the results store has for one night, to tell which product files belong to one."""
 
     def __init__(self, engine: sa.Engine, camera: Camera, day_obs: int) -> None:
         super().__init__(engine)
@@ -70,21 +70,21 @@ class NightIndex(SqlStore):
         rows = self._select(schema.exposure_summary, summary.id)
         self._summary_rows: defaultdict[str, list[int]] = defaultdict(list)
         for row in rows:
-            self._summary_rows[self._name_folder(row)].append(row.id)
+            self._summary_rows[self._make_folder_key(row)].append(row.id)
         self._runs = {row.run for row in rows}
-        self._results = {
-            (self._name_folder(row), row.detector) for row in self._select(schema.detector_result, result.detector)
+        self._folders_and_detectors = {
+            (self._make_folder_key(row), row.detector) for row in self._select(schema.detector_result, result.detector)
         }
-        self._listed: dict[int, frozenset[str] | None] = {}
+        self._product_keys_by_row: dict[int, frozenset[str] | None] = {}
 
     def _select(self, table: sa.Table, *columns: sa.Column[Any]) -> list[sa.Row[Any]]:
         statement = sa.select(table.c.exposure, table.c.seq_num, table.c.run, *columns)
         return list(self._fetch(statement.where(table.c.camera == self._camera.name, table.c.day_obs == self._day_obs)))
 
-    def _name_folder(self, row: sa.Row[Any]) -> str:
+    def _make_folder_key(self, row: sa.Row[Any]) -> str:
         return f"{exposure_prefix(self._camera.name, row.exposure, self._day_obs, row.seq_num)}/{row.run}"
 
-    def is_known(self, key: str) -> bool:
+    def is_in_known_run(self, key: str) -> bool:
         """Return whether a file is in a run that has summaries in this night.
 
         Other files are never touched. They may be those of another installation, or the results store may be the wrong one.
@@ -101,23 +101,25 @@ class NightIndex(SqlStore):
             return False
         folder, name = "/".join(parts[:4]), parts[-1]
         if (detector := self._detector_ids.get(name.partition(".")[0])) is not None:
-            return (folder, detector) not in self._results
+            return (folder, detector) not in self._folders_and_detectors
         if (match := _SUMMARY_FILE.fullmatch(name)) is None or match["kind"] == "summary":
             return False  # A summary's document holds numbers and a verdict, which are never deleted.
         # The file is kept if any summary of the exposure lists it, or cannot be read and therefore might list it.
-        lists = map(self._read_listed, self._summary_rows.get(folder, ()))
-        return not any(listed is None or key in listed for listed in lists)
+        product_key_sets = map(self._read_product_keys, self._summary_rows.get(folder, ()))
+        return not any(product_keys is None or key in product_keys for product_keys in product_key_sets)
 
-    def _read_listed(self, row_id: int) -> frozenset[str] | None:
+    def _read_product_keys(self, row_id: int) -> frozenset[str] | None:
         """Return the keys of the products that a summary lists; None if the summary cannot be read."""
-        if row_id not in self._listed:
+        if row_id not in self._product_keys_by_row:
             summary = schema.exposure_summary.c
             (row,) = self._fetch(sa.select(cast_to_text(summary.document)).where(summary.id == row_id))
             try:
-                self._listed[row_id] = frozenset(ExposureSummary.model_validate_json(row.document).products.values())
+                self._product_keys_by_row[row_id] = frozenset(
+                    ExposureSummary.model_validate_json(row.document).products.values()
+                )
             except (ValidationError, TypeError):
-                self._listed[row_id] = None
-        return self._listed[row_id]
+                self._product_keys_by_row[row_id] = None
+        return self._product_keys_by_row[row_id]
 
 
 def find_deletable_products(
@@ -126,10 +128,10 @@ def find_deletable_products(
     """Return the expired and the orphaned products of a night."""
     expired = list_expired_categories(policy, day_obs, camera.day_obs_at(now))
     index = NightIndex(engine, camera, day_obs)
-    old: defaultdict[Category, list[StoredFile]] = defaultdict(list)
+    old_files: defaultdict[Category, list[StoredFile]] = defaultdict(list)
     n_recent: defaultdict[Category, int] = defaultdict(int)
     for file in products.list_files(f"{camera.name}/{day_obs}/"):
-        if not index.is_known(file.key):
+        if not index.is_in_known_run(file.key):
             continue
         category = classify_product(file.key)
         if category is None or category not in expired:
@@ -139,9 +141,9 @@ def find_deletable_products(
         if now - file.modified_at < policy.min_age:
             n_recent[category] += 1
         else:
-            old[category].append(file)
+            old_files[category].append(file)
     return [
-        Batch(category, products, tuple(old[category]), day_obs, n_recent[category])
+        Batch(category, products, tuple(old_files[category]), day_obs, n_recent[category])
         for category in Category
-        if old[category] or n_recent[category]
+        if old_files[category] or n_recent[category]
     ]

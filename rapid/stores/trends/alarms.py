@@ -1,4 +1,7 @@
-"""Alarms in the results store: raise, update and acknowledge them."""
+"""Trend alarms in the results store: raise, update and acknowledge them.
+
+A trend alarm reports a change in a calibration metric, such as the read noise. It is not an alert about the night.
+"""
 
 import json
 from collections.abc import Sequence
@@ -15,7 +18,7 @@ from rapid.stores.results.sql import SqlStore, add_row, match_values, to_naive_u
 from rapid.stores.results.trend_schema import trend_alarm, trend_series
 from rapid.stores.trends.feed import TREND_LOCK
 
-MAX_REASON = 500
+MAX_REASON_LENGTH = 500
 _ALARM = trend_alarm.c
 _SERIES = trend_series.c
 
@@ -84,7 +87,7 @@ class AlarmStore(SqlStore):
         return int(self._fetch(count.where(_ALARM.camera == camera, _ALARM.state == AlarmState.OPEN.value))[0][0])
 
     def get(self, camera: str, alarm_id: int) -> Alarm:
-        """Return one alarm; raises `NotFoundError` if the camera has none of that number."""
+        """Return one alarm; raises `NotFoundError` if the camera has none with that id."""
         statement = sa.select(_ALARM.id, sa.cast(_ALARM.document, sa.Text).label("document"))
         rows = self._fetch(statement.where(_ALARM.camera == camera, _ALARM.id == alarm_id))
         if not rows:
@@ -106,8 +109,8 @@ class AlarmStore(SqlStore):
         reason = " ".join(reason.split())
         if not reason:
             raise AlarmError("reason", "must say what it was, or what is done about it")
-        if len(reason) > MAX_REASON:
-            raise AlarmError("reason", f"is longer than {MAX_REASON} characters")
+        if len(reason) > MAX_REASON_LENGTH:
+            raise AlarmError("reason", f"is longer than {MAX_REASON_LENGTH} characters")
         if not by.strip():
             raise AlarmError("by", "must say who acknowledges")
         with self._begin("cannot acknowledge") as connection:
@@ -131,20 +134,27 @@ class AlarmStore(SqlStore):
         return changed
 
     def reconcile(
-        self, series: int, found: Sequence[Alarm], *, window_first_day: int, outliers_from: int, watched: int | None
+        self,
+        series: int,
+        detected_alarms: Sequence[Alarm],
+        *,
+        window_first_day: int,
+        outliers_from: int,
+        first_unsearched_day: int | None,
     ) -> list[Alarm]:
-        """Update the alarms of a series with the results of a search.
+        """Update the alarms of a series with the results of a search for changes.
 
         Parameters
         ----------
-        found
+        detected_alarms
             The alarms that the search has found.
         window_first_day
             The first day of the search; alarms about earlier changes are not touched.
         outliers_from
             The first day on which the search looked for single bad exposures.
         watched
-            The series' ``unwatched_day`` before the search. It is cleared unless it has changed meanwhile.
+            The series' first unsearched day (the column ``unwatched_day``) before the search. The column is cleared
+            unless it has changed meanwhile.
 
         Returns
         -------
@@ -155,18 +165,20 @@ class AlarmStore(SqlStore):
         with self._begin("cannot write alarms") as connection:
             self._lock(connection, TREND_LOCK)
             stored = self._read(connection, _ALARM.series == series)
-            for alarm in compare_alarms(stored, found, window_first_day=window_first_day, outliers_from=outliers_from):
+            for alarm in compare_alarms(
+                stored, detected_alarms, window_first_day=window_first_day, outliers_from=outliers_from
+            ):
                 if alarm.id:
                     self._replace(connection, alarm)
                 else:
                     raised.append(
                         alarm.model_copy(update={"id": add_row(connection, trend_alarm, _alarm_to_row(alarm))})
                     )
-            is_unchanged_series = sa.and_(_SERIES.id == series, _SERIES.unwatched_day == watched)
+            is_unchanged_series = sa.and_(_SERIES.id == series, _SERIES.unwatched_day == first_unsearched_day)
             connection.execute(trend_series.update().where(is_unchanged_series).values(unwatched_day=None))
         return raised
 
-    def unwatched(self, camera: str | None = None) -> dict[int, int]:
+    def list_unsearched(self, camera: str | None = None) -> dict[int, int]:
         """Return the series with values that have not been searched yet, and the first day of those values."""
         conditions: list[Any] = [_SERIES.unwatched_day.is_not(None)]
         if camera is not None:

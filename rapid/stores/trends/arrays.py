@@ -31,11 +31,11 @@ def unpack(packed: Sequence[bytes | memoryview], n_channels: int) -> NDArray[np.
     if all(len(array) == full_length for array in packed):
         flat = np.frombuffer(b"".join(packed), "<f4")
         return flat.reshape(len(packed), n_channels).astype(np.float32)
-    out = np.full((len(packed), n_channels), np.nan, np.float32)
+    matrix = np.full((len(packed), n_channels), np.nan, np.float32)
     for row, array in enumerate(packed):
-        part = np.frombuffer(array, "<f4")[:n_channels]
-        out[row, : len(part)] = part
-    return out
+        row_values = np.frombuffer(array, "<f4")[:n_channels]
+        matrix[row, : len(row_values)] = row_values
+    return matrix
 
 
 def patch_array(packed: bytes | memoryview | None, positions: NDArray[np.int64], values: NDArray[np.floating]) -> bytes:

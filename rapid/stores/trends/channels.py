@@ -14,9 +14,9 @@ def load_channels(connection: sa.Connection, camera: str) -> Channels:
     return Channels([Channel(row.position, row.detector, row.detector_name, row.amp) for row in rows])
 
 
-def save_channels(connection: sa.Connection, camera: str, channels: Channels, *, since: int) -> None:
-    """Write the channels that were added after the first ``since``."""
-    new = [
+def save_channels(connection: sa.Connection, camera: str, channels: Channels, *, n_saved: int) -> None:
+    """Write the new channels; ``n_saved`` is the number of channels that are in the table already."""
+    new_rows = [
         {
             "camera": camera,
             "position": row.position,
@@ -24,7 +24,7 @@ def save_channels(connection: sa.Connection, camera: str, channels: Channels, *,
             "detector_name": row.detector_name,
             "amp": row.amp,
         }
-        for row in channels.rows[since:]
+        for row in channels.rows[n_saved:]
     ]
-    if new:
-        connection.execute(trend_channel.insert(), new)
+    if new_rows:
+        connection.execute(trend_channel.insert(), new_rows)

@@ -40,21 +40,26 @@ class EventStore(SqlStore):
         first_day: int | None = None,
         last_day: int | None = None,
     ) -> TrendEvents:
-        """Return the events that concern histories of one detector, from their first to their last day."""
+        """Return the events that belong on the trend plots of one detector, within the days that the plots cover."""
         days = [day for history in histories for day in history.days]
         first = max(first_day or FIRST_DAY, min(days, default=FIRST_DAY))
         last = min(last_day or LAST_DAY, max(days, default=LAST_DAY))
         if not histories:
             return TrendEvents(calibs=[], exclusions=[], alarms=[])
         detector = histories[0].detector
-        series = {(h.key.image_type, h.key.condition, h.key.pipeline, h.key.run) for h in histories}
+        series = {
+            (history.key.image_type, history.key.condition, history.key.pipeline, history.key.run)
+            for history in histories
+        }
         alarms = AlarmStore(self.engine).alarms(
             camera, metric=histories[0].key.metric, detector=detector, first_day=first, last_day=last
         )
         return TrendEvents(
             calibs=self._calibs(camera, detector, histories, first, last),
             exclusions=self._exclusions(camera, detector, histories, first, last),
-            alarms=[a for a in alarms if (a.image_type, a.condition, a.pipeline, a.run) in series],
+            alarms=[
+                alarm for alarm in alarms if (alarm.image_type, alarm.condition, alarm.pipeline, alarm.run) in series
+            ],
         )
 
     def _calibs(
@@ -100,17 +105,24 @@ class EventStore(SqlStore):
         self, camera: str, detector: int, histories: Sequence[SeriesHistory], first: int, last: int
     ) -> list[ExclusionEvent]:
         begin, end = _day_range_to_times(first, last)
-        excluded, excluded_exposure = exclusion.c, exposure_exclusion.c
+        exclusion_columns, exposure_columns = exclusion.c, exposure_exclusion.c
         rows = self._fetch(
             sa.select(exclusion)
-            .where(excluded.camera == camera, excluded.detector == detector, excluded.valid_from < to_naive_utc(end))
+            .where(
+                exclusion_columns.camera == camera,
+                exclusion_columns.detector == detector,
+                exclusion_columns.valid_from < to_naive_utc(end),
+            )
             .where(
                 sa.or_(
-                    excluded.valid_to.is_(None),
-                    sa.and_(excluded.valid_to > to_naive_utc(begin), excluded.valid_to > excluded.valid_from),
+                    exclusion_columns.valid_to.is_(None),
+                    sa.and_(
+                        exclusion_columns.valid_to > to_naive_utc(begin),
+                        exclusion_columns.valid_to > exclusion_columns.valid_from,
+                    ),
                 )
             )
-            .order_by(excluded.valid_from)
+            .order_by(exclusion_columns.valid_from)
         )
         events = [
             ExclusionEvent(
@@ -123,33 +135,33 @@ class EventStore(SqlStore):
             )
             for row in rows
         ]
-        exposures = {
+        day_by_exposure = {
             exposure: day
             for history in histories
             for exposure, day in zip(history.exposures, history.days, strict=True)
         }
-        if exposures:
+        if day_by_exposure:
             excluded_exposure_rows = self._fetch(
                 sa.select(exposure_exclusion)
                 .where(
-                    excluded_exposure.camera == camera,
-                    excluded_exposure.ended_at.is_(None),
-                    excluded_exposure.detector.in_([detector, -1]),
+                    exposure_columns.camera == camera,
+                    exposure_columns.ended_at.is_(None),
+                    exposure_columns.detector.in_([detector, -1]),  # -1 stands for all detectors
                 )
-                .where(excluded_exposure.exposure.between(min(exposures), max(exposures)))
-                .order_by(excluded_exposure.exposure)
+                .where(exposure_columns.exposure.between(min(day_by_exposure), max(day_by_exposure)))
+                .order_by(exposure_columns.exposure)
             )
             events += [
                 ExclusionEvent(
                     what="exposure",
                     target=str(row.exposure),
-                    first_day=exposures[row.exposure],
-                    last_day=exposures[row.exposure],
+                    first_day=day_by_exposure[row.exposure],
+                    last_day=day_by_exposure[row.exposure],
                     exposure=row.exposure,
                     reason=row.reason,
                     author=row.author,
                 )
                 for row in excluded_exposure_rows
-                if row.exposure in exposures
+                if row.exposure in day_by_exposure
             ]
         return events

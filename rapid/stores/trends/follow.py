@@ -1,7 +1,7 @@
-"""Keep trends and alarms up to date while a role runs.
+"""Keep the trends and their alarms up to date in the background of the gather role.
 
-A gather step starts a search when a calibration exposure is complete. One search also runs at the start, for exposures that
-came while the role was down. A search includes all new exposures, so twenty biases in a row do not need twenty searches.
+A search for changes in the trends starts when a calibration exposure is complete. One search also runs at the start, for
+exposures that came while the role was down. A search includes all new exposures, so twenty biases need only one search.
 """
 
 import asyncio
@@ -15,7 +15,7 @@ from rapid.base.runtime.backoff import wait_for_event
 from rapid.base.runtime.tasks import run_unless_set
 from rapid.errors import StoreError
 from rapid.stores.results.models import ExposureSummary
-from rapid.stores.results.trend_schema import TRENDED
+from rapid.stores.results.trend_schema import TRENDED_IMAGE_TYPES
 
 log = structlog.get_logger()
 
@@ -27,9 +27,9 @@ RETRY_S = 60.0
 
 
 class TrendFollower:
-    """Watches trends as summaries are made.
+    """Searches the trends for changes as new summaries are made.
 
-    An instance is a gather step: add it to the steps, and run `run` alongside the gather role.
+    The gather role calls an instance after each summary: add it to the role's steps, and run `run` alongside the role.
 
     Parameters
     ----------
@@ -46,12 +46,12 @@ class TrendFollower:
 
     def __call__(self, summary: ExposureSummary, _results: Any, _products: Any) -> None:
         """Signal that an exposure is complete. It is called from a thread of the gather role."""
-        if summary.image_type in TRENDED and self._loop is not None:
+        if summary.image_type in TRENDED_IMAGE_TYPES and self._loop is not None:
             with contextlib.suppress(RuntimeError):  # the loop is closing: the next start searches again
                 self._loop.call_soon_threadsafe(self._wake.set)
 
     async def run(self, stop: asyncio.Event) -> None:
-        """Watch until ``stop`` is set; a running search is finished first."""
+        """Search whenever there are new exposures, until ``stop`` is set; a running search is finished first."""
         self._loop = asyncio.get_running_loop()
         # Results that arrived while no gather ran can wait until the role has started.
         wait_s: float | None = self._interval_s
@@ -64,7 +64,7 @@ class TrendFollower:
             try:
                 await asyncio.to_thread(self._search, stop)
             except StoreError as error:
-                log.warning("trends wait for the results store", error=error.message)
+                log.warning("trend search postponed: the results store is unavailable", error=error.message)
                 wait_s = RETRY_S
             except Exception as error:
                 # An error in the trend search must not stop the gather role.

@@ -1,7 +1,7 @@
-"""Search new numbers for changes, and keep the alarms up to date.
+"""Search the trends of calibration metrics for changes, and keep the alarms up to date.
 
-Each search covers the last half year of every series with new numbers, and uses no results of earlier searches. So a
-corrected number or a new exclusion also corrects the alarms.
+Each search covers the last half year of every series with new values, and uses no results of earlier searches. So a
+corrected value or a new exclusion also corrects the alarms.
 """
 
 from collections.abc import Callable
@@ -26,11 +26,11 @@ log = structlog.get_logger()
 WINDOW_DAYS = 180
 """Number of days in a search: enough to detect a drift of 0.1 % a month, but without last year's values."""
 
-EDGE_DAYS = 21
+WARM_UP_DAYS = 21
 """Number of days at the start of a full window whose alarms are not updated, because too few exposures precede them."""
 
 STRIDE_DAYS = 30
-"""Number of days by which the search window advances if the new numbers span a long time, so that it misses none."""
+"""Number of days by which the search window advances if the new values span a long time, so that it misses none."""
 
 
 class TrendSearch:
@@ -42,7 +42,7 @@ class TrendSearch:
         The minimum changes that raise an alarm; by default those of the installation.
     """
 
-    look = staticmethod(find_alarms)
+    search_window = staticmethod(find_alarms)
 
     def __init__(self, engine: sa.Engine, *, policy: TrendPolicy | None = None, window_days: int = WINDOW_DAYS) -> None:
         self.trends = TrendStore(engine)
@@ -53,7 +53,7 @@ class TrendSearch:
     def run(
         self, camera: str | None = None, *, now: datetime | None = None, should_stop: Callable[[], bool] = lambda: False
     ) -> list[Alarm]:
-        """Update the trends, search series with new numbers, and store the alarms.
+        """Update the trends, search series with new values, and store the alarms.
 
         Parameters
         ----------
@@ -72,26 +72,30 @@ class TrendSearch:
         """
         self.trends.update()
         raised: list[Alarm] = []
-        cameras: dict[str, tuple[dict[int, SeriesKey], Channels]] = {}
-        for series, day in self.alarms.unwatched(camera).items():
+        camera_cache: dict[str, tuple[dict[int, SeriesKey], Channels]] = {}
+        for series, day in self.alarms.list_unsearched(camera).items():
             if should_stop():
                 break
-            key = self._key(series, cameras)
+            key = self._find_series_key(series, camera_cache)
             if key is not None:
-                raised += self._search_series(series, key, cameras[key.camera][1], day, now or utc_now())
+                raised += self._search_series(series, key, camera_cache[key.camera][1], day, now or utc_now())
         for alarm in raised:
-            log.warning("trend alarm", alarm=alarm.id, target=alarm.target, kind=alarm.kind.value, says=alarm.text)
+            log.warning(
+                "trend alarm", alarm=alarm.id, target=alarm.target, kind=alarm.kind.value, description=alarm.text
+            )
         return raised
 
-    def _key(self, series: int, cameras: dict[str, tuple[dict[int, SeriesKey], Channels]]) -> SeriesKey | None:
-        for keys, _ in cameras.values():
+    def _find_series_key(
+        self, series: int, camera_cache: dict[str, tuple[dict[int, SeriesKey], Channels]]
+    ) -> SeriesKey | None:
+        for keys, _ in camera_cache.values():
             if series in keys:
                 return keys[series]
         name = self.trends.camera_of(series)
         if name is None:
             return None
         keys = self.trends.keys(name, run=None)
-        cameras[name] = (keys, self.trends.channels(name))
+        camera_cache[name] = (keys, self.trends.channels(name))
         return keys.get(series)
 
     def _search_series(
@@ -99,14 +103,14 @@ class TrendSearch:
     ) -> list[Alarm]:
         policy = self._policy.of(key.metric, key.image_type)
         if not policy.alarms:
-            # A metric whose alarms have been disabled resolves the alarms that it has raised.
-            self.alarms.reconcile(series, [], window_first_day=0, outliers_from=0, watched=from_day)
+            # Alarms are disabled for this metric, so resolve those that it raised earlier.
+            self.alarms.reconcile(series, [], window_first_day=0, outliers_from=0, first_unsearched_day=from_day)
             return []
         numbers = self.trends.numbers(
             series, key, first_day=days_before(from_day, self._window_days), n_channels=len(channels)
         )
         if not len(numbers.days):
-            self.alarms.reconcile(series, [], window_first_day=0, outliers_from=0, watched=from_day)
+            self.alarms.reconcile(series, [], window_first_day=0, outliers_from=0, first_unsearched_day=from_day)
             return []
         values = self._without_excluded(numbers, channels)
         raised: list[Alarm] = []
@@ -117,34 +121,34 @@ class TrendSearch:
             rows = np.flatnonzero((numbers.days >= first) & (numbers.days <= end))
             if len(rows):
                 window = SeriesNumbers(series, key, numbers.exposures[rows], numbers.days[rows], values[rows])
-                alarms = self.look(window, channels, policy, begin, now)
+                alarms = self.search_window(window, channels, policy, begin, now)
                 raised += self.alarms.reconcile(
                     series,
                     alarms,
-                    window_first_day=max(int(window.days[0]), days_before(end, self._window_days - EDGE_DAYS)),
+                    window_first_day=max(int(window.days[0]), days_before(end, self._window_days - WARM_UP_DAYS)),
                     outliers_from=begin,
-                    watched=from_day if end == window_ends[-1] else None,
+                    first_unsearched_day=from_day if end == window_ends[-1] else None,
                 )
             begin = end
         return raised
 
     def _without_excluded(self, numbers: SeriesNumbers, channels: Channels) -> NDArray[np.float32]:
-        """Return numbers with NaN for exclusions, which must not cause alarms."""
-        bad_exposure, excluded = exposure_exclusion.c, exclusion.c
+        """Return a series' values with NaN for excluded exposures, detectors and amps, which must not cause alarms."""
+        exposure_columns, exclusion_columns = exposure_exclusion.c, exclusion.c
         with self.trends.engine.connect() as connection:
             excluded_exposure_rows = connection.execute(
-                sa.select(bad_exposure.exposure, bad_exposure.detector).where(
-                    bad_exposure.camera == numbers.key.camera,
-                    bad_exposure.ended_at.is_(None),
-                    bad_exposure.exposure.between(int(numbers.exposures.min()), int(numbers.exposures.max())),
+                sa.select(exposure_columns.exposure, exposure_columns.detector).where(
+                    exposure_columns.camera == numbers.key.camera,
+                    exposure_columns.ended_at.is_(None),
+                    exposure_columns.exposure.between(int(numbers.exposures.min()), int(numbers.exposures.max())),
                 )
             ).fetchall()
             last = to_naive_utc(datetime.combine(date_of(int(numbers.days[-1])), datetime.max.time()))
             excluded_channels = connection.execute(
-                sa.select(excluded.detector, excluded.amp).where(
-                    excluded.camera == numbers.key.camera,
-                    excluded.valid_from <= last,
-                    sa.or_(excluded.valid_to.is_(None), excluded.valid_to > last),
+                sa.select(exclusion_columns.detector, exclusion_columns.amp).where(
+                    exclusion_columns.camera == numbers.key.camera,
+                    exclusion_columns.valid_from <= last,
+                    sa.or_(exclusion_columns.valid_to.is_(None), exclusion_columns.valid_to > last),
                 )
             ).fetchall()
         exposures = [(row.exposure, row.detector) for row in excluded_exposure_rows]

@@ -1,7 +1,7 @@
 """Read the trends: the list of series, one detector's history, and the drift of a whole camera.
 
-One row has one number of every channel for one exposure, so a year of one metric is a few hundred rows. For a single
-detector the database returns only its part of each row.
+One row has one metric of every channel (amplifier or whole detector) for one exposure, so a year of one metric is a few
+hundred rows. For a single detector the database returns only its slice of each row.
 """
 
 from typing import Any
@@ -61,7 +61,7 @@ class TrendStore(TrendFeed):
         pipeline: str | None = None,
         run: str | None = "prompt",
     ) -> dict[int, SeriesKey]:
-        """Return series by their numbers, in the order of metric, image type and condition."""
+        """Return the matching series by their ids, in the order of metric, image type and condition."""
         conditions = match_values(
             (_SERIES.camera, camera),
             (_SERIES.metric, metric),
@@ -70,24 +70,26 @@ class TrendStore(TrendFeed):
             (_SERIES.pipeline, pipeline),
             (_SERIES.run, run),
         )
-        ordered = sa.select(trend_series).where(*conditions)
-        ordered = ordered.order_by(_SERIES.metric, _SERIES.image_type, _SERIES.condition, _SERIES.pipeline, _SERIES.run)
+        statement = sa.select(trend_series).where(*conditions)
+        statement = statement.order_by(
+            _SERIES.metric, _SERIES.image_type, _SERIES.condition, _SERIES.pipeline, _SERIES.run
+        )
         names = SeriesKey.model_fields
         return {
             row.id: SeriesKey.model_validate({name: row._mapping[name] for name in names})
-            for row in self._fetch(ordered)
+            for row in self._fetch(statement)
         }
 
     def metrics(self, camera: str, *, run: str | None = "prompt") -> list[SeriesFacts]:
-        """Return every series with numbers, its days and its number of exposures."""
+        """Return every series that has values, with its range of days and its number of exposures."""
         keys = self.keys(camera, run=run)
-        count = sa.select(
+        count_query = sa.select(
             _VALUES.series,
             sa.func.count().label("n"),
             sa.func.min(_VALUES.day_obs).label("first"),
             sa.func.max(_VALUES.day_obs).label("last"),
         ).group_by(_VALUES.series)
-        by_series = {row.series: row for row in self._fetch(count)}
+        by_series = {row.series: row for row in self._fetch(count_query)}
         return [
             SeriesFacts(
                 **key.model_dump(),
@@ -114,19 +116,19 @@ class TrendStore(TrendFeed):
         first_day: int = FIRST_DAY,
         last_day: int = LAST_DAY,
     ) -> list[SeriesHistory]:
-        """Return a detector's numbers of a metric, one history for each series.
+        """Return a detector's values of a metric, one history for each series.
 
         Parameters
         ----------
         amp
-            Only this amp; "" for the detector's own number. By default all are returned.
+            Only this amp; "" for the detector's own value. By default all are returned.
         first_day, last_day
             Observing days, both included.
 
         Raises
         ------
         NoTrendError
-            Raised for a metric, detector or amp without stored numbers.
+            Raised for a metric, detector or amp without stored values.
         """
         keys = self.keys(camera, metric=metric, image_type=image_type, condition=condition, pipeline=pipeline, run=run)
         if not keys:
@@ -141,11 +143,11 @@ class TrendStore(TrendFeed):
         first_position = min(channel.position for channel in channels)
         n_channels = max(channel.position for channel in channels) + 1 - first_position
         # The database slices the array, so that 64 bytes of a row are transferred instead of 13 000.
-        part = sa.func.substr(
+        array_slice = sa.func.substr(
             _VALUES.packed, first_position * ITEM_BYTES + 1, n_channels * ITEM_BYTES, type_=sa.LargeBinary
         ).label("part")
         statement = (
-            sa.select(_VALUES.series, _VALUES.exposure, _VALUES.day_obs, _VALUES.taken_at, part)
+            sa.select(_VALUES.series, _VALUES.exposure, _VALUES.day_obs, _VALUES.taken_at, array_slice)
             .where(_VALUES.series.in_(list(keys)), _VALUES.day_obs.between(first_day, last_day))
             .order_by(_VALUES.series, _VALUES.day_obs, _VALUES.exposure)
         )
@@ -172,7 +174,7 @@ class TrendStore(TrendFeed):
     def numbers(
         self, series: int, key: SeriesKey, *, first_day: int = FIRST_DAY, last_day: int = LAST_DAY, n_channels: int
     ) -> SeriesNumbers:
-        """Return a series' numbers of the whole camera, in the order they were taken."""
+        """Return the values of a series for the whole camera, in the order in which the exposures were taken."""
         statement = (
             sa.select(_VALUES.exposure, _VALUES.day_obs, _VALUES.packed)
             .where(_VALUES.series == series, _VALUES.day_obs.between(first_day, last_day))
@@ -199,7 +201,7 @@ class TrendStore(TrendFeed):
         first_day: int = FIRST_DAY,
         last_day: int = LAST_DAY,
     ) -> DriftMap:
-        """Return the change of a number for every amp; of several series, the one with most exposures.
+        """Return the change of a metric for every amp. If several series match, the one with most exposures is used.
 
         Raises
         ------
@@ -207,12 +209,12 @@ class TrendStore(TrendFeed):
             Raised if there is no such trend in these days.
         """
         keys = self.keys(camera, metric=metric, image_type=image_type, condition=condition, pipeline=pipeline, run=run)
-        count = (
+        count_query = (
             sa.select(_VALUES.series, sa.func.count().label("n"))
             .where(_VALUES.series.in_(list(keys)), _VALUES.day_obs.between(first_day, last_day))
             .group_by(_VALUES.series)
         )
-        counts = {row.series: row.n for row in self._fetch(count)} if keys else {}
+        counts = {row.series: row.n for row in self._fetch(count_query)} if keys else {}
         if not counts:
             raise NoTrendError("metric", metric, owner=camera)
         series = max(counts, key=lambda candidate: (counts[candidate], -candidate))

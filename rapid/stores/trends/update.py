@@ -20,7 +20,7 @@ from rapid.stores.trends.channels import load_channels, save_channels
 _SERIES = trend_series.c
 _VALUES = trend_values.c
 
-Batch = tuple[str, int, str, str]
+BatchKey = tuple[str, int, str, str]
 """Camera, exposure, run, pipeline."""
 
 
@@ -34,26 +34,26 @@ class TrendWriter:
 
     def run(self, entries: Sequence[sa.Row[Any]]) -> None:
         """Write the metrics of the queued results into the arrays."""
-        batches: dict[Batch, set[int]] = {}
+        batches: dict[BatchKey, set[int]] = {}
         for entry in entries:
             batches.setdefault((entry.camera, entry.exposure, entry.run, entry.pipeline), set()).add(entry.detector)
-        sizes: dict[str, int] = {}
+        n_saved_channels: dict[str, int] = {}
         for batch, detectors in batches.items():
             if batch[0] not in self._channels:
                 channels = self._channels[batch[0]] = load_channels(self._connection, batch[0])
-                sizes[batch[0]] = len(channels)
+                n_saved_channels[batch[0]] = len(channels)
             self._update_batch(batch, detectors)
         for camera, channels in self._channels.items():
-            save_channels(self._connection, camera, channels, since=sizes[camera])
+            save_channels(self._connection, camera, channels, n_saved=n_saved_channels[camera])
 
-    def _update_batch(self, batch: Batch, detectors: set[int]) -> None:
-        results = self._results(batch, detectors)
+    def _update_batch(self, batch: BatchKey, detectors: set[int]) -> None:
+        results = self._read_results(batch, detectors)
         channels = self._channels[batch[0]]
         # All positions of these detectors are cleared first, which removes values that a result no longer has.
         positions_to_clear = np.array([row.position for row in channels.rows if row.detector in detectors], np.int64)
-        numbers = by_series(self._numbers(batch, results), channels)
-        stored = self._stored(batch)
-        series_ids = self._series(batch, numbers)
+        numbers = by_series(self._extract_numbers(batch, results), channels)
+        stored_arrays = self._read_stored_arrays(batch)
+        series_ids = self._ensure_series_ids(batch, numbers)
         day_obs = results[0].day_obs if results else batch[1] // 100_000
         taken_at = min((begin for result in results if (begin := to_naive_utc(result.begin)) is not None), default=None)
         rows: list[dict[str, Any]] = [
@@ -63,29 +63,29 @@ class TrendWriter:
                 "day_obs": day_obs,
                 "taken_at": taken_at,
                 "packed": patch_array(
-                    _blank_positions(stored.pop(series_ids[key], None), positions_to_clear), positions, values
+                    _blank_positions(stored_arrays.pop(series_ids[key], None), positions_to_clear), positions, values
                 ),
             }
             for key, (positions, values) in numbers.items()
         ]
-        touched = {series_ids[key] for key in numbers} | self._clear(batch[1], stored, positions_to_clear)
+        changed_series = {series_ids[key] for key in numbers} | self._clear(batch[1], stored_arrays, positions_to_clear)
         self._write(rows)
-        mark_unwatched(self._connection, touched, day_obs)
+        mark_unsearched(self._connection, changed_series, day_obs)
 
-    def _clear(self, exposure: int, stored: dict[int, bytes], positions_to_clear: NDArray[np.int64]) -> set[int]:
-        """Remove numbers from series that the newest documents do not mention."""
-        touched = set()
-        for series, packed in stored.items():
+    def _clear(self, exposure: int, stored_arrays: dict[int, bytes], positions_to_clear: NDArray[np.int64]) -> set[int]:
+        """Clear some channels in the stored arrays of series that the new results lack; return the changed series."""
+        changed_series = set()
+        for series, packed in stored_arrays.items():
             emptied = _blank_positions(packed, positions_to_clear)
             if emptied == packed:
                 continue
-            touched.add(series)
+            changed_series.add(series)
             is_same_row = sa.and_(_VALUES.series == series, _VALUES.exposure == exposure)
             if np.isfinite(np.frombuffer(emptied or b"", "<f4")).any():
                 self._connection.execute(trend_values.update().where(is_same_row).values(packed=emptied))
             else:
                 self._connection.execute(trend_values.delete().where(is_same_row))
-        return touched
+        return changed_series
 
     def _write(self, rows: list[dict[str, Any]]) -> None:
         if not rows:
@@ -101,7 +101,7 @@ class TrendWriter:
             statement.on_conflict_do_update(index_elements=["series", "exposure"], set_=updates), rows
         )
 
-    def _results(self, batch: Batch, detectors: set[int]) -> list[DetectorResult]:
+    def _read_results(self, batch: BatchKey, detectors: set[int]) -> list[DetectorResult]:
         camera, exposure, run, pipeline = batch
         columns = detector_result.c
         rows = self._connection.execute(
@@ -114,11 +114,11 @@ class TrendWriter:
         ).fetchall()
         return [DetectorResult.model_validate_json(row.document) for row in rows]
 
-    def _numbers(self, batch: Batch, results: Sequence[DetectorResult]) -> list[ResultNumbers]:
+    def _extract_numbers(self, batch: BatchKey, results: Sequence[DetectorResult]) -> list[ResultNumbers]:
         info = self._summary_info(batch) if any(result.begin is None for result in results) else {}
         return [numbers_of(result, info, is_build=bool(result.provenance.inputs)) for result in results]
 
-    def _summary_info(self, batch: Batch) -> dict[str, Any]:
+    def _summary_info(self, batch: BatchKey) -> dict[str, Any]:
         camera, exposure, run, pipeline = batch
         columns = exposure_summary.c
         row = self._connection.execute(
@@ -133,7 +133,7 @@ class TrendWriter:
         info = json.loads(row.document).get("info") if row else None
         return info if isinstance(info, dict) else {}
 
-    def _stored(self, batch: Batch) -> dict[int, bytes]:
+    def _read_stored_arrays(self, batch: BatchKey) -> dict[int, bytes]:
         camera, exposure, run, pipeline = batch
         rows = self._connection.execute(
             sa.select(_VALUES.series, _VALUES.packed)
@@ -144,7 +144,7 @@ class TrendWriter:
         )
         return {row.series: bytes(row.packed) for row in rows}
 
-    def _series(self, batch: Batch, keys: Iterable[Measured]) -> dict[Measured, int]:
+    def _ensure_series_ids(self, batch: BatchKey, keys: Iterable[Measured]) -> dict[Measured, int]:
         camera, _, run, pipeline = batch
         return ensure_series(self._connection, camera, run, pipeline, keys)
 
@@ -171,13 +171,16 @@ def ensure_series(
     missing = [key for key in keys if key not in ids]
     if missing:
         shared = {"camera": camera, "run": run, "pipeline": pipeline}
-        rows = [{**shared, "metric": metric, "image_type": kind, "condition": c} for metric, kind, c in missing]
+        rows = [
+            {**shared, "metric": metric, "image_type": image_type, "condition": condition}
+            for metric, image_type, condition in missing
+        ]
         connection.execute(trend_series.insert(), rows)
         ids = read_ids()
     return ids
 
 
-def mark_unwatched(connection: sa.Connection, series: set[int], day_obs: int) -> None:
+def mark_unsearched(connection: sa.Connection, series: set[int], day_obs: int) -> None:
     """Mark some series as not yet searched for changes, from a day on."""
     if series:
         earliest = sa.case((_SERIES.unwatched_day < day_obs, _SERIES.unwatched_day), else_=day_obs)

@@ -12,7 +12,7 @@ from payloads.calib_packing import pack_calib
 from payloads.calib_pixels import CalibPixels
 from payloads.isr.calib_rows import make_calib_rows, read_calib_row
 from payloads.plugin import CalibPlane
-from rapid.stores.calibs.file import CalibFacts, read_planes, write_calib
+from rapid.stores.calibs.file import CalibMetadata, read_planes, write_calib
 
 SHAPE = (300, 410)
 READ_NOISE_E, DARK_TIME_S, FLAT_LEVEL_E = 5.0, 30.0, 40_000.0
@@ -37,7 +37,7 @@ def make_masters(n_inputs: int, hottest_e: float) -> dict[str, tuple[np.ndarray,
 
 def write(kind: str, *planes: np.ndarray) -> bytes:
     begin = datetime.fromisoformat("2026-11-20T20:00:00")
-    return write_calib(CalibFacts(kind, "LSSTCam", 94, begin, table={"C00": {"gain": 1.5}}), *planes)
+    return write_calib(CalibMetadata(kind, "LSSTCam", 94, begin, table={"C00": {"gain": 1.5}}), *planes)
 
 
 @pytest.mark.parametrize("n_inputs", [5, 50])

@@ -22,7 +22,7 @@ from rapid.stores.calibs.affected.models import Affected, AffectedError
 from rapid.stores.calibs.affected.store import ProvenanceStore
 from rapid.stores.exclusions.bad_exposures import MAX_EXPOSURES, BadExposureStore, ExcludedExposure
 from rapid.stores.exclusions.decide import parse_targets
-from rapid.stores.exclusions.models import MAX_REASON, ExclusionError
+from rapid.stores.exclusions.models import MAX_REASON_LENGTH, ExclusionError
 from rapid.stores.exclusions.rule_store import ExclusionRule, RuleStore
 
 ResponseDocs = dict[int | str, dict[str, Any]]
@@ -54,7 +54,7 @@ class ExposureExclusionRequest(NoExtraFieldsModel):
         min_length=1, max_length=MAX_EXPOSURES, description='Ids and ranges: 2026112000012, "2026112000012-15".'
     )
     detectors: list[int | str] = Field(default=[], max_length=300, description="Detectors to exclude; default: all.")
-    reason: str = Field(min_length=1, max_length=MAX_REASON)
+    reason: str = Field(min_length=1, max_length=MAX_REASON_LENGTH)
     force: bool = Field(default=False, description="Also exclude exposures that do not exist.")
 
 
@@ -64,7 +64,7 @@ class RuleRequest(NoExtraFieldsModel):
     expression: str = Field(
         min_length=1, max_length=MAX_LENGTH, description="For example: bias_mean_e > 5 and detector in R22"
     )
-    reason: str = Field(min_length=1, max_length=MAX_REASON)
+    reason: str = Field(min_length=1, max_length=MAX_REASON_LENGTH)
     first_day: Day = Field(description="First observing day to which the rule applies.")
     last_day: Day | None = None
 
@@ -163,7 +163,7 @@ def build_exclusion_routes(
         if exposure is not None:
             check_day("exposure", exposure // 100_000)
         return await reader.query_results(
-            lambda: exposures.listed(
+            lambda: exposures.list_exclusions(
                 camera.name, exposure=exposure, day_obs=day_obs, rule=rule, with_history=history, limit=limit
             )
         )
@@ -207,7 +207,7 @@ def build_exclusion_routes(
     async def include(
         number: RecordId,
         user: Annotated[Principal, Depends(access.may_change)],
-        reason: Annotated[str, Query(max_length=MAX_REASON)] = "",
+        reason: Annotated[str, Query(max_length=MAX_REASON_LENGTH)] = "",
     ) -> ExcludedExposure:
         """Undo an exclusion. It stays in the history, with the user who undid it."""
         try:
@@ -224,7 +224,7 @@ def build_exclusion_routes(
         history: Annotated[bool, Query(description="Include ended rules.")] = False,
     ) -> list[ExclusionRule]:
         """Return the rules that exclude exposures from builds."""
-        return await reader.query_results(lambda: rules.listed(camera.name, with_history=history))
+        return await reader.query_results(lambda: rules.list_rules(camera.name, with_history=history))
 
     preview_lock = asyncio.Lock()
 
@@ -291,7 +291,7 @@ def build_exclusion_routes(
     async def end_rule(
         number: RecordId,
         user: Annotated[Principal, Depends(access.may_change)],
-        reason: Annotated[str, Query(max_length=MAX_REASON)] = "",
+        reason: Annotated[str, Query(max_length=MAX_REASON_LENGTH)] = "",
         undo: Annotated[bool, Query(description="Include its exposures in builds again.")] = False,
     ) -> ExclusionRule:
         """End a rule. It stays in the history."""

@@ -18,7 +18,7 @@ from rapid.display.live.broadcast import Hub
 from rapid.display.live.reader import EventReader
 from rapid.errors import BadRequestError, NotFoundError
 from rapid.stores.results.orders.models import ClusterOrder, OrderError, OrderKind, OrderSpec, check_order
-from rapid.stores.results.orders.store import OperationsStore
+from rapid.stores.results.orders.store import ClusterOrderStore
 
 MAX_DEAD_LETTERS = 100
 MAX_RECENT_COMMANDS = 30
@@ -29,7 +29,7 @@ MAX_READS = 60
 ORDER_ERRORS: dict[int | str, dict[str, Any]] = {**WRITE_ERROR_RESPONSES}
 
 
-def cluster_routes(access: Access, store: OperationsStore, reader: EventReader, hub: Hub) -> APIRouter:
+def cluster_routes(access: Access, store: ClusterOrderStore, reader: EventReader, hub: Hub) -> APIRouter:
     """Return the routes below ``/api/cluster``."""
     router = APIRouter(tags=["system"], responses=ERRORS)
     camera = reader.camera

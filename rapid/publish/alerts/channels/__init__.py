@@ -1,1 +1,1 @@
-"""The packaged channels, one in each module. `rapid.stores.alerts.receivers.PACKAGED` lists them."""
+"""The packaged channels, one in each module. `rapid.stores.alerts.receivers.BUILT_IN_CHANNELS` lists them."""

@@ -3,13 +3,13 @@
 from collections.abc import Iterable, Mapping
 
 
-def compute_stages(sources: Iterable[int], children: Mapping[int, Iterable[int]]) -> dict[int, int]:
-    """Return the stage of each calib: the longest chain of builds from a bad one.
+def compute_stages(bad_calibs: Iterable[int], children: Mapping[int, Iterable[int]]) -> dict[int, int]:
+    """Return the rebuild stage of each calib: the length of the longest chain of builds from a bad calib to it.
 
     Parameters
     ----------
-    sources
-        The bad calibs and exposures: stage 0.
+    bad_calibs
+        The ids of the bad calibs, which have stage 0.
     children
         The calibs that were built with each calib.
 
@@ -29,10 +29,10 @@ def compute_stages(sources: Iterable[int], children: Mapping[int, Iterable[int]]
     >>> compute_stages([1], {1: [2, 3], 2: [3]})
     {1: 0, 2: 1, 3: 2}
     """
-    stages = dict.fromkeys(sources, 0)
+    stages = dict.fromkeys(bad_calibs, 0)
     frontier = list(stages)
-    limit = len({*children, *(child for descendants in children.values() for child in descendants)}) + 1
-    for stage in range(1, limit + 1):
+    max_stage = len({*children, *(child for descendants in children.values() for child in descendants)}) + 1
+    for stage in range(1, max_stage + 1):
         descendants = {child: None for parent in frontier for child in children.get(parent, ())}
         frontier = [child for child in descendants if stages.get(child, -1) < stage and stages.get(child) != 0]
         if not frontier:

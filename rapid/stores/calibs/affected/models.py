@@ -8,7 +8,7 @@ from rapid.errors import FieldError
 
 
 class AffectedError(FieldError):
-    """An unknown calib or exposure."""
+    """The calib or exposure whose effects were asked for is unknown or ambiguous."""
 
     code = "bad_source"
 
@@ -18,7 +18,7 @@ class AffectedCalib(FrozenModel):
 
     calib_id: str
     stage: int = Field(ge=1, description="The calib is rebuilt after those of lower stages.")
-    because_of: tuple[str, ...] = Field(description="Affected calibs or exposures that it was built with.")
+    because_of: tuple[str, ...] = Field(description="The bad or affected calibs and exposures it was built from.")
     state: str = Field(
         default="", description="certified, rejected, withdrawn; empty if the registry has no such calib."
     )
@@ -33,11 +33,13 @@ class AffectedBatch(FrozenModel):
     pipeline: str
     image_type: str
     detectors: tuple[int, ...]
-    stage: int = Field(ge=0, description="Builds of stage n make calibs of stage n + 1; other results come last.")
+    stage: int = Field(
+        ge=0, description="Order of reprocessing: calib builds by the stage of their inputs, then the rest."
+    )
 
     @property
     def is_build(self) -> bool:
-        """Whether the result is a calib."""
+        """Whether its pipeline builds a master calib."""
         return is_calib_build_pipeline(self.pipeline)
 
 

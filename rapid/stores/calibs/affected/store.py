@@ -35,8 +35,8 @@ class ProvenanceStore(SqlStore):
         if "*" not in pattern:
             condition: Any = id_column == pattern
         else:
-            text = pattern.replace("!", "!!").replace("%", "!%").replace("_", "!_").replace("*", "%")
-            condition = id_column.like(text, escape="!")
+            like_pattern = pattern.replace("!", "!!").replace("%", "!%").replace("_", "!_").replace("*", "%")
+            condition = id_column.like(like_pattern, escape="!")
         of_other_camera = sa.select(schema.calib.c.calib_id).where(
             schema.calib.c.calib_id == id_column, schema.calib.c.camera != camera
         )
@@ -77,88 +77,96 @@ class ProvenanceStore(SqlStore):
         """
         if (calib is None) == (exposure is None):
             raise AffectedError("calib", "give a calib or an exposure")
-        names: dict[int, str] = {}
-        sources: dict[int, tuple[str, ...]] = {}
-        builds: set[int] = set()
+        # Calibs are identified by their row numbers in the table `calib_name`.
+        calib_ids_by_number: dict[int, str] = {}
+        bad_exposure_by_calib: dict[int, tuple[str, ...]] = {}
+        build_result_ids: set[int] = set()
         if calib is not None:
             ids = self.matching_calibs(camera, calib)
-            names = self._read_names(schema.calib_name.c.calib_id, ids)
-            roots = set(names)
+            calib_ids_by_number = self._read_calib_ids(schema.calib_name.c.calib_id, ids)
+            root_calibs = set(calib_ids_by_number)
         else:
             inputs = schema.calib_input.c
             name_columns, calib_columns = schema.calib_name.c, schema.calib.c
             joined = schema.calib_input.join(schema.calib_name, name_columns.id == inputs.calib).join(
                 schema.calib, calib_columns.calib_id == name_columns.calib_id
             )
-            of_exposure = self._fetch(
+            calib_rows = self._fetch(
                 sa.select(inputs.calib, calib_columns.detector)
                 .select_from(joined)
                 .where(inputs.exposure == exposure, calib_columns.camera == camera)
             )
-            direct = {row.calib for row in of_exposure if detectors is None or row.detector in detectors}
-            sources = {number: (str(exposure),) for number in direct}
+            built_from_exposure = {row.calib for row in calib_rows if detectors is None or row.detector in detectors}
+            bad_exposure_by_calib = {calib_number: (str(exposure),) for calib_number in built_from_exposure}
             uses, result_columns = schema.result_input.c, schema.detector_result.c
             dependent_results = self._fetch(
                 sa.select(uses.result, result_columns.detector)
                 .select_from(schema.result_input.join(schema.detector_result, uses.result == result_columns.id))
                 .where(uses.exposure == exposure, result_columns.camera == camera)
             )
-            builds = {row.result for row in dependent_results if detectors is None or row.detector in detectors}
-            roots = direct
-            if not roots and not builds:
+            build_result_ids = {
+                row.result for row in dependent_results if detectors is None or row.detector in detectors
+            }
+            root_calibs = built_from_exposure
+            if not root_calibs and not build_result_ids:
                 self._check_exposure(camera, exposure)
-        children = self._find_descendants(roots)
-        stages = compute_stages(roots, children)
+        children = self._find_descendants(root_calibs)
+        stages = compute_stages(root_calibs, children)
         if exposure is not None:
-            stages = {number: stage + 1 for number, stage in stages.items()}  # the exposure itself is stage 0
-        names |= self._read_names(schema.calib_name.c.id, set(stages) - set(names))
+            stages = {
+                calib_number: stage + 1 for calib_number, stage in stages.items()
+            }  # the exposure itself is stage 0
+        calib_ids_by_number |= self._read_calib_ids(schema.calib_name.c.id, set(stages) - set(calib_ids_by_number))
         parents: dict[int, list[str]] = defaultdict(list)
         for parent, descendants in children.items():
             for child in descendants:
-                parents[child].append(names[parent])
-        states = self._read_states(camera, [names[number] for number in stages])
-        built = [
+                parents[child].append(calib_ids_by_number[parent])
+        states = self._read_states(camera, [calib_ids_by_number[calib_number] for calib_number in stages])
+        affected_calibs = [
             AffectedCalib(
-                calib_id=names[number],
+                calib_id=calib_ids_by_number[calib_number],
                 stage=stage,
-                because_of=(*sources.get(number, ()), *sorted(parents[number])),
-                state=states.get(names[number], ""),
+                because_of=(*bad_exposure_by_calib.get(calib_number, ()), *sorted(parents[calib_number])),
+                state=states.get(calib_ids_by_number[calib_number], ""),
             )
-            for number, stage in stages.items()
+            for calib_number, stage in stages.items()
             if stage > 0
         ]
         return Affected(
             camera=camera,
-            calibs=tuple(sorted(names[number] for number in roots)) if calib is not None else (),
+            calibs=tuple(sorted(calib_ids_by_number[calib_number] for calib_number in root_calibs))
+            if calib is not None
+            else (),
             exposures=(exposure,) if exposure is not None else (),
-            built=tuple(sorted(built, key=lambda built_calib: (built_calib.stage, built_calib.calib_id))),
-            batches=tuple(self._find_batches(camera, stages, builds)),
+            built=tuple(sorted(affected_calibs, key=lambda built_calib: (built_calib.stage, built_calib.calib_id))),
+            batches=tuple(self._find_batches(camera, stages, build_result_ids)),
         )
 
     def _check_exposure(self, camera: str, exposure: int | None) -> None:
-        """Raise `AffectedError` for an exposure without results: it may be a typing error."""
+        """Raise `AffectedError` for an exposure without results, because its id may be mistyped."""
         columns = schema.detector_result.c
         if not self._fetch(
             sa.select(columns.id).where(columns.camera == camera, columns.exposure == exposure).limit(1)
         ):
             raise AffectedError("exposure", f"{camera} has no results of exposure {exposure}")
 
-    def _find_descendants(self, roots: Iterable[int]) -> dict[int, list[int]]:
+    def _find_descendants(self, root_calibs: Iterable[int]) -> dict[int, list[int]]:
         """Return the calibs that were built with each affected calib."""
         children: dict[int, list[int]] = defaultdict(list)
-        seen, frontier = set(roots), sorted(roots)
+        seen, frontier = set(root_calibs), sorted(root_calibs)
         columns = schema.calib_parent.c
         while frontier:
             links = self._fetch_in(sa.select(columns.parent, columns.child), columns.parent, frontier)
-            new = set()
+            child_calibs = set()
             for row in links:
                 children[row.parent].append(row.child)
-                new.add(row.child)
-            frontier = sorted(new - seen)
-            seen |= new
+                child_calibs.add(row.child)
+            frontier = sorted(child_calibs - seen)
+            seen |= child_calibs
         return children
 
-    def _find_batches(self, camera: str, stages: dict[int, int], builds: set[int]) -> list[AffectedBatch]:
+    def _find_batches(self, camera: str, stages: dict[int, int], build_result_ids: set[int]) -> list[AffectedBatch]:
+        """Return the results that used a calib in ``stages`` or are in ``build_result_ids``, in batches."""
         uses, result_columns = schema.result_calib.c, schema.detector_result.c
         columns = (
             result_columns.id,
@@ -174,7 +182,9 @@ class ProvenanceStore(SqlStore):
         # Rows are filtered by camera below, in Python. With that condition in the query, SQLite would first read all
         # results of the camera.
         by_calib = self._fetch_in(sa.select(uses.calib, *columns).select_from(joined), uses.calib, stages)
-        by_input = self._fetch_in(sa.select(sa.literal(0).label("calib"), *columns), result_columns.id, builds)
+        by_input = self._fetch_in(
+            sa.select(sa.literal(0).label("calib"), *columns), result_columns.id, build_result_ids
+        )
         rows_by_id: dict[int, tuple[Any, int]] = {}
         for row in chain(by_calib, by_input):
             if row.camera != camera:
@@ -186,22 +196,22 @@ class ProvenanceStore(SqlStore):
             grouped[row.run, row.exposure, row.pipeline].append((row, stage))
         final_stage = max((stage for _, stage in rows_by_id.values()), default=0) + 1
         batches = []
-        for (run, exposure, pipeline), members in grouped.items():
-            stage = max(stage for _, stage in members) if is_calib_build_pipeline(pipeline) else final_stage
+        for (run, exposure, pipeline), rows_and_stages in grouped.items():
+            stage = max(stage for _, stage in rows_and_stages) if is_calib_build_pipeline(pipeline) else final_stage
             batches.append(
                 AffectedBatch(
                     run=run,
                     exposure=exposure,
-                    day_obs=members[0][0].day_obs,
+                    day_obs=rows_and_stages[0][0].day_obs,
                     pipeline=pipeline,
-                    image_type=members[0][0].image_type,
-                    detectors=tuple(sorted(row.detector for row, _ in members)),
+                    image_type=rows_and_stages[0][0].image_type,
+                    detectors=tuple(sorted(row.detector for row, _ in rows_and_stages)),
                     stage=stage,
                 )
             )
         return sorted(batches, key=lambda batch: (batch.stage, -batch.exposure, batch.run, batch.pipeline))
 
-    def _read_names(self, column: Any, values: Iterable[Any]) -> dict[int, str]:
+    def _read_calib_ids(self, column: Any, values: Iterable[Any]) -> dict[int, str]:
         columns = schema.calib_name.c
         return {row.id: row.calib_id for row in self._fetch_in(sa.select(columns.id, columns.calib_id), column, values)}
 

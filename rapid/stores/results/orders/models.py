@@ -9,12 +9,12 @@ from pydantic import Field
 from rapid.documents import FrozenModel
 from rapid.errors import FieldError
 
-MAX_TARGET = 200
-MAX_TEXT = 500
+MAX_TARGET_LENGTH = 200
+MAX_REASON_LENGTH = 500
 MAX_WORKERS = 1024
 """Upper limit, above the number of cores of any site; each supervisor has a lower limit of its own."""
 
-_POOL = re.compile(r"[A-Za-z0-9_-]*")
+_POOL_NAME = re.compile(r"[A-Za-z0-9_-]*")
 
 
 class OrderError(FieldError):
@@ -27,7 +27,7 @@ class OrderKind(StrEnum):
     """The kinds of orders."""
 
     RESTART_WORKERS = "restart_workers"
-    """Target: a pool, or empty for all. Workers finish their job first, or release it after the drain time."""
+    """Target: a pool, or empty for all. Workers finish their job first, or return it to the queue after a timeout."""
 
     RESTART_WORKER = "restart_worker"
     """Target: a worker."""
@@ -39,7 +39,7 @@ class OrderKind(StrEnum):
     """Target: a failed job, which is dropped."""
 
     SCALE = "scale"
-    """Target: a supervisor. Value: its new number of ordinary workers."""
+    """Target: a supervisor. Value: its new number of workers, not counting dedicated pools."""
 
 
 class OrderState(StrEnum):
@@ -56,9 +56,11 @@ class OrderSpec(FrozenModel):
     """The contents of a new order."""
 
     kind: OrderKind
-    target: str = Field(default="", max_length=MAX_TARGET, description="Pool, worker, job or supervisor; see the kind.")
+    target: str = Field(
+        default="", max_length=MAX_TARGET_LENGTH, description="Pool, worker, job or supervisor; see the kind."
+    )
     value: int | None = Field(default=None, ge=1, le=MAX_WORKERS, description="Number of workers, for scale.")
-    reason: str = Field(default="", max_length=MAX_TEXT, description="Reason, for the log.")
+    reason: str = Field(default="", max_length=MAX_REASON_LENGTH, description="Reason, for the log.")
 
 
 def check_order(spec: OrderSpec) -> None:
@@ -70,7 +72,7 @@ def check_order(spec: OrderSpec) -> None:
         Raised if a field is missing or superfluous; the error names it.
     """
     if spec.kind is OrderKind.RESTART_WORKERS:
-        if not _POOL.fullmatch(spec.target):
+        if not _POOL_NAME.fullmatch(spec.target):
             raise OrderError("target", f"{spec.target!r} is not a pool")
     elif not spec.target:
         raise OrderError("target", f"{spec.kind.value} needs one")
@@ -97,6 +99,6 @@ class SupervisorRecord(FrozenModel):
 
     name: str = Field(description="Host and folder; unique among the camera's supervisors.")
     host: str
-    n_workers: int = Field(description="Ordinary workers that it runs or will run.")
+    n_workers: int = Field(description="Number of workers that it runs or will run, without dedicated pools.")
     max_workers: int = Field(description="Maximum number of workers that it starts.")
     seen_at: datetime = Field(description="Last heartbeat, UTC.")

@@ -8,14 +8,14 @@ from rapid.stores.results.log_schema import cluster_order, supervisor
 from rapid.stores.results.orders.models import ClusterOrder, OrderKind, OrderSpec, OrderState, SupervisorRecord
 from rapid.stores.results.sql import SqlStore, add_row, match_values, row_to_record, to_naive_utc
 
-EXPIRE_S = 60.0
+ORDER_TIMEOUT_S = 60.0
 """An order expires after this time, so that it is not carried out unexpectedly when a head or supervisor returns."""
 
 SUPERVISOR_TIMEOUT_S = 45.0
 """A supervisor without a heartbeat for this time (three times its interval) is no longer listed."""
 
 
-class OperationsStore(SqlStore):
+class ClusterOrderStore(SqlStore):
     """Orders and supervisors of all cameras."""
 
     def add(self, camera: str, spec: OrderSpec, *, author: str, now: datetime) -> ClusterOrder:
@@ -35,10 +35,10 @@ class OperationsStore(SqlStore):
 
     def end(self, order_id: int, state: OrderState, outcome: str, *, now: datetime) -> bool:
         """Record the outcome of an order; return False if it had one already."""
-        t = cluster_order
+        table = cluster_order
         statement = (
-            t.update()
-            .where(t.c.id == order_id, t.c.state == OrderState.WAITING.value)
+            table.update()
+            .where(table.c.id == order_id, table.c.state == OrderState.WAITING.value)
             .values(state=state.value, outcome=outcome[:1000], ended_at=to_naive_utc(now))
         )
         with self._begin("cannot end an order") as connection:
@@ -46,25 +46,29 @@ class OperationsStore(SqlStore):
 
     def waiting(self, camera: str, kinds: frozenset[OrderKind], *, target: str | None = None) -> list[ClusterOrder]:
         """Return waiting orders of some kinds, oldest first; optionally only those for one target."""
-        t = cluster_order.c
-        conditions = match_values((t.camera, camera), (t.state, OrderState.WAITING.value), (t.target, target))
-        chosen = sa.select(cluster_order).where(*conditions, t.kind.in_(sorted(kind.value for kind in kinds)))
-        rows = self._fetch(chosen.order_by(t.id))
+        columns = cluster_order.c
+        conditions = match_values(
+            (columns.camera, camera), (columns.state, OrderState.WAITING.value), (columns.target, target)
+        )
+        statement = sa.select(cluster_order).where(*conditions, columns.kind.in_(sorted(kind.value for kind in kinds)))
+        rows = self._fetch(statement.order_by(columns.id))
         return [row_to_record(ClusterOrder, row) for row in rows]
 
     def recent(self, camera: str, *, limit: int = 50) -> list[ClusterOrder]:
         """Return the newest orders, newest first."""
-        t = cluster_order.c
-        rows = self._fetch(sa.select(cluster_order).where(t.camera == camera).order_by(t.id.desc()).limit(limit))
+        columns = cluster_order.c
+        rows = self._fetch(
+            sa.select(cluster_order).where(columns.camera == camera).order_by(columns.id.desc()).limit(limit)
+        )
         return [row_to_record(ClusterOrder, row) for row in rows]
 
     def expire(self, camera: str, *, now: datetime) -> int:
         """Mark the orders that no process executed in time as expired; return their number."""
-        t = cluster_order
-        before = to_naive_utc(now - timedelta(seconds=EXPIRE_S))
+        table = cluster_order
+        cutoff = to_naive_utc(now - timedelta(seconds=ORDER_TIMEOUT_S))
         statement = (
-            t.update()
-            .where(t.c.camera == camera, t.c.state == OrderState.WAITING.value, t.c.created_at < before)
+            table.update()
+            .where(table.c.camera == camera, table.c.state == OrderState.WAITING.value, table.c.created_at < cutoff)
             .values(
                 state=OrderState.EXPIRED.value,
                 outcome="no process was there to carry it out",
@@ -86,7 +90,9 @@ class OperationsStore(SqlStore):
 
     def supervisors(self, camera: str, *, now: datetime) -> list[SupervisorRecord]:
         """Return the running supervisors, by name."""
-        t = supervisor.c
+        columns = supervisor.c
         since = to_naive_utc(now - timedelta(seconds=SUPERVISOR_TIMEOUT_S))
-        rows = self._fetch(sa.select(supervisor).where(t.camera == camera, t.seen_at > since).order_by(t.name))
+        rows = self._fetch(
+            sa.select(supervisor).where(columns.camera == camera, columns.seen_at > since).order_by(columns.name)
+        )
         return [row_to_record(SupervisorRecord, row) for row in rows]

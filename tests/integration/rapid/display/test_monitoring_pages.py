@@ -15,7 +15,7 @@ from rapid.head.services.cluster_orders import ClusterOrderRunner
 from rapid.head.services.protocol import LeaderContext
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.orders.models import SupervisorRecord
-from rapid.stores.results.orders.store import OperationsStore
+from rapid.stores.results.orders.store import ClusterOrderStore
 from tests.integration.rapid.display.sample_night import put, write_bias, write_sample_night, write_sweep_point
 from tests.integration.rapid.display.stage import DAY_OBS, WAIT_S, Stage, serve_display
 
@@ -198,11 +198,11 @@ def test_commands_need_a_token(open_page, stage, url):
     page.get_by_role("button", name="Cancel").click()
     expect(page.locator("#order-error")).to_contain_text("require a token")
     assert len(stage.board.dead_letters(10)) == 1
-    assert OperationsStore(stage.results.engine).recent(stage.camera.name) == []
+    assert ClusterOrderStore(stage.results.engine).recent(stage.camera.name) == []
 
 
 def test_impossible_commands_are_rejected_with_their_field(stage, url, log):
-    store = OperationsStore(stage.results.engine)
+    store = ClusterOrderStore(stage.results.engine)
     store.put_supervisor(
         stage.camera.name, SupervisorRecord(name="vm:/d", host="vm", n_workers=2, max_workers=4, seen_at=stage.now)
     )

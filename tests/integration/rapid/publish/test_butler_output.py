@@ -20,7 +20,7 @@ from rapid.outside.butler.output import ResultDatasets
 from rapid.outside.butler.repository import RepositorySettings, open_repository
 from rapid.publish.butler import ButlerDestination
 from rapid.publish.delivery import Delivery
-from rapid.stores.calibs.store import CalibStore, Verified
+from rapid.stores.calibs.store import CalibStore, VerificationOutcome
 from rapid.stores.products.naming import detector_key, summary_key
 from rapid.stores.results.models import CalibState
 from tests.support.deliver import deliver, delivering, until_delivered
@@ -417,7 +417,7 @@ async def test_a_calib_that_was_withdrawn_is_not_certified_by_a_result_that_used
 async def test_a_calib_that_was_never_certified_is_not_published(night) -> None:
     night.calibs.certify(
         kind="bias", camera="LSSTCam", detector=94, image=np.full((4, 5), 2.0, np.float32),
-        valid_from=datetime(2026, 11, 1), verified=Verified("failed", False, ("noise",), {}),  # noqa: DTZ001 - TAI has no zone
+        valid_from=datetime(2026, 11, 1), verified=VerificationOutcome("failed", False, ("noise",), {}),  # noqa: DTZ001 - TAI has no zone
     )  # fmt: skip
     await night.catch_up()
     with Butler.from_config(str(night.repo)) as butler:

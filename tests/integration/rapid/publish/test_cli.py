@@ -9,7 +9,7 @@ from typer.testing import CliRunner
 from rapid.cli import app
 from rapid.errors import ConfigurationError
 from rapid.stores.products.directory import DirectoryStore
-from rapid.stores.results.changes import Changes
+from rapid.stores.results.changes import DeliveryLedger
 from rapid.stores.results.store import open_results
 from tests.support.records import make_summary
 
@@ -98,10 +98,10 @@ def test_an_invalid_date_is_refused(data, tmp_path):
 
 def test_waiting_and_failed_results_are_listed_and_can_be_retried(data):
     store = open_results(str(data / "results.sqlite"))
-    ledger = Changes(store.engine)
+    ledger = DeliveryLedger(store.engine)
     ledger.begin("influx", "LSSTCam")
     first = ledger.due("influx", "LSSTCam", limit=1)[0]
-    ledger.note("influx", "LSSTCam", [(first, "no such field")])
+    ledger.record_outcomes("influx", "LSSTCam", [(first, "no such field")])
 
     def report(*arguments: str):
         done = CliRunner().invoke(app, ["sinks", *arguments, "--data", str(data), "--json"])

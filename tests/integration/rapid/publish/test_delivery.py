@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 from rapid.publish.delivery import Delivery, DeliveryCheckpoint, ResultsDestination
-from rapid.stores.results.changes import Changes
+from rapid.stores.results.changes import DeliveryLedger
 from rapid.stores.results.store import open_results
 from tests.support.deliver import deliver
 from tests.support.records import make_summary
@@ -51,7 +51,7 @@ def test_a_kill_loses_nothing_and_repeats_only_unrecorded_results(tmp_path):
     results = open_results(url)
     for number in range(1, N + 1):
         results.put_summary(make_summary(number))
-    ledger = Changes(results.engine)
+    ledger = DeliveryLedger(results.engine)
     with subprocess.Popen([sys.executable, "-c", SENDS, url], stdout=subprocess.PIPE, text=True) as process:
         first = [int(process.stdout.readline())]
         wait_until(lambda: ledger.waiting("place", "LSSTCam")[0] <= N - 5)
@@ -102,7 +102,7 @@ async def test_a_change_while_it_is_sent_is_sent_too(tmp_path):
 
     await deliver(Delivery(RecordingDestination(change), results, camera="LSSTCam"), results)
     assert got == [1, 1]
-    assert Changes(results.engine).waiting("place", "LSSTCam") == (0, None)
+    assert DeliveryLedger(results.engine).waiting("place", "LSSTCam") == (0, None)
     results.close()
 
 
@@ -110,7 +110,7 @@ def test_a_search_that_outlives_its_role_may_record_the_same_result(tmp_path, mo
     results = open_results(str(tmp_path / "results.sqlite"))
     results.put_summary(make_summary(1))
     delivery = Delivery(RecordingDestination(print), results, camera="LSSTCam")
-    ledger = Changes(results.engine)
+    ledger = DeliveryLedger(results.engine)
     ledger.begin("place", "LSSTCam")
     (due,) = ledger.due("place", "LSSTCam", limit=1)
     delivery._finished[due.name] = (due, None)

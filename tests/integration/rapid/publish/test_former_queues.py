@@ -10,7 +10,7 @@ import redis
 from rapid.board.dispatch.board import Board
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.publish.metrics import PublishMetrics
-from rapid.stores.results.changes import Changes
+from rapid.stores.results.changes import DeliveryLedger
 from rapid.stores.results.store import open_results
 from tests.integration.rapid.publish.consdb_server import serve_consdb
 from tests.integration.rapid.publish.write_queues import MARKS, publishing, serve_metrics, settings_for
@@ -32,10 +32,10 @@ def test_the_queues_of_an_earlier_version_are_taken_over(commit, tmp_path, monke
             client.hset(MARKS, mapping=json.loads((folder / "marks.json").read_text()))
         settings = settings_for(folder, valkey.url, consdb, metrics)
         results = open_results(settings.results)
-        ledger = Changes(results.engine)
+        ledger = DeliveryLedger(results.engine)
 
         def is_done() -> bool:
-            places = ledger.places()
+            places = ledger.list_destinations()
             return len(places) == 3 and not any(ledger.n_due(*place) for place in places)
 
         with publishing(settings):

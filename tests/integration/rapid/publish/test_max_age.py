@@ -2,7 +2,7 @@
 
 import asyncio
 
-from rapid.stores.results.changes import Changes
+from rapid.stores.results.changes import DeliveryLedger
 from rapid.system.publish import run_publish
 from rapid.system.settings import make_settings
 from tests.integration.rapid.publish.consdb_server import serve_consdb
@@ -16,7 +16,7 @@ __all__ = ["board", "valkey"]  # fixtures
 async def test_results_that_consdb_does_not_accept_in_time_fail(valkey, board, results, tmp_path):
     results.put_result(make_result(12, 0, metrics={"psf_sigma_px": 1.7}))
     results.put_summary(make_summary(12))
-    ledger, stop = Changes(results.engine), asyncio.Event()
+    ledger, stop = DeliveryLedger(results.engine), asyncio.Event()
     with serve_consdb() as server:
         server.status = 503
         settings = make_settings(
@@ -28,9 +28,9 @@ async def test_results_that_consdb_does_not_accept_in_time_fail(valkey, board, r
             publish_drain_s=0.0,
         )
         role = asyncio.create_task(run_publish(settings, stop))
-        await asyncio.to_thread(wait_until, lambda: ledger.given_up("consdb", "LSSTCam"))
+        await asyncio.to_thread(wait_until, lambda: ledger.list_rejected("consdb", "LSSTCam"))
         stop.set()
         await role
-    letters = ledger.given_up("consdb", "LSSTCam")
+    letters = ledger.list_rejected("consdb", "LSSTCam")
     assert [letter.due.exposure for letter in letters] == [2026112000012]
     assert "503" in letters[0].error

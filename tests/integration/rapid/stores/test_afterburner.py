@@ -4,7 +4,7 @@ import threading
 
 import pytest
 
-from rapid.stores.results.afterburner import NotJoinedError, OutdatedError
+from rapid.stores.results.afterburner import AfterburnerMergeError, OutdatedError
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore
 from tests.support.records import make_result, make_summary
@@ -80,10 +80,10 @@ def test_a_result_made_with_other_settings_loses_the_afterburner_metrics(results
 @pytest.mark.parametrize(
     ("after", "error"),
     [
-        (with_provenance(make_afterburner_result(), raw_sha256="3" * 64), NotJoinedError),
+        (with_provenance(make_afterburner_result(), raw_sha256="3" * 64), AfterburnerMergeError),
         (with_provenance(make_afterburner_result(), calibs=FLATS), OutdatedError),
-        (make_afterburner_result(metrics={"psf_fwhm_arcsec": 0.7}), NotJoinedError),
-        (make_afterburner_result(amps={"C00": {"read_noise_e": 5.0}}), NotJoinedError),
+        (make_afterburner_result(metrics={"psf_fwhm_arcsec": 0.7}), AfterburnerMergeError),
+        (make_afterburner_result(amps={"C00": {"read_noise_e": 5.0}}), AfterburnerMergeError),
         (make_afterburner_result(detector=95), OutdatedError),
     ],
     ids=[

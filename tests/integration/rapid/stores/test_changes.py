@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from rapid.stores.calibs.store import CalibStore
-from rapid.stores.results.changes import Changes, DueNight
+from rapid.stores.results.changes import DeliveryLedger, DueNight
 from rapid.stores.results.models import CalibState
 from tests.support.records import WHEN, make_summary
 
@@ -21,7 +21,7 @@ def put(results, seq_num: int, *, day_obs: int = 20261120, run: str = "prompt", 
     return summary
 
 
-def due(changes: Changes, place: str = HERE) -> dict[str, list[int]]:
+def due(changes: DeliveryLedger, place: str = HERE) -> dict[str, list[int]]:
     return {
         f"{night.run} {night.day_obs}": [
             summary_due.exposure % 100_000 for summary_due in changes.due_summaries(place, CAMERA, night)
@@ -30,16 +30,16 @@ def due(changes: Changes, place: str = HERE) -> dict[str, list[int]]:
     }
 
 
-def put_all(changes: Changes, place: str = HERE) -> None:
+def put_all(changes: DeliveryLedger, place: str = HERE) -> None:
     for night in changes.due_nights(place, CAMERA):
         for summary_due in changes.due_summaries(place, CAMERA, night):
-            changes.note(place, CAMERA, [(summary_due, None)])
+            changes.record_outcomes(place, CAMERA, [(summary_due, None)])
         changes.record_night(place, CAMERA, night)
 
 
 @pytest.fixture
-def changes(results) -> Changes:
-    return Changes(results.engine)
+def changes(results) -> DeliveryLedger:
+    return DeliveryLedger(results.engine)
 
 
 def test_everything_is_due_once_newest_first_except_unnamed_runs(results, changes):
@@ -76,7 +76,7 @@ def test_a_change_during_delivery_stays_due(results, changes):
     (night,) = changes.due_nights(HERE, CAMERA)
     (summary_due,) = changes.due_summaries(HERE, CAMERA, night)
     put(results, 1, version=2)
-    changes.note(HERE, CAMERA, [(summary_due, None)])
+    changes.record_outcomes(HERE, CAMERA, [(summary_due, None)])
     changes.record_night(HERE, CAMERA, night)
     assert due(changes) == {"prompt 20261120": [1]}
 
@@ -86,17 +86,17 @@ def test_a_rejected_result_is_listed_and_is_due_again_after_a_change_or_a_retry(
     put(results, 2)
     changes.begin(HERE, CAMERA)
     first, second = changes.due(HERE, CAMERA, limit=9)
-    changes.note(HERE, CAMERA, [(first, "no such\0column\udc80"), (second, "x" * 2000)])
+    changes.record_outcomes(HERE, CAMERA, [(first, "no such\0column\udc80"), (second, "x" * 2000)])
     assert changes.due(HERE, CAMERA, limit=9) == []
-    assert {summary_due.due.name: summary_due.error[:9] for summary_due in changes.given_up(HERE, CAMERA)} == {
+    assert {summary_due.due.name: summary_due.error[:9] for summary_due in changes.list_rejected(HERE, CAMERA)} == {
         "2026112000002 quicklook prompt": "no such c", "2026112000001 quicklook prompt": "xxxxxxxxx",
     }  # fmt: skip
     results.add_to_summary(summary, n_afterburned=1)
     (changed,) = changes.due(HERE, CAMERA, limit=9)
     assert changed.exposure == summary.exposure
-    changes.note(HERE, CAMERA, [(changed, None)])
+    changes.record_outcomes(HERE, CAMERA, [(changed, None)])
     assert changes.due(HERE, CAMERA, limit=9) == []
-    assert (changes.try_again(HERE, CAMERA), changes.try_again(HERE, CAMERA)) == (1, 0)
+    assert (changes.retry_rejected(HERE, CAMERA), changes.try_again(HERE, CAMERA)) == (1, 0)
     assert [summary_due.name for summary_due in changes.due(HERE, CAMERA, limit=9)] == [first.name]
 
 
@@ -109,7 +109,7 @@ def test_a_new_destination_is_not_sent_earlier_results(results, changes):
     assert not changes.begin(HERE, CAMERA), "only once"
     assert changes.begin(THERE, CAMERA, first_night=20261120)
     assert [summary_due.exposure % 100_000 for summary_due in changes.due(THERE, CAMERA, limit=9)] == [4, 3]
-    assert changes.places() == [(THERE, CAMERA), (HERE, CAMERA)]
+    assert changes.list_destinations() == [(THERE, CAMERA), (HERE, CAMERA)]
 
 
 def test_a_recreated_destination_is_sent_everything(results, changes):
@@ -145,10 +145,10 @@ def test_calibs_are_due_when_their_state_changes(results, changes, tmp_path):
     (line,) = changes.due_calibs(HERE, CAMERA)
     assert line.kind == "bias"
     assert len(changes.due_calibs(THERE, CAMERA)) == 2
-    changes.note(HERE, CAMERA, [(line.as_due, "refused")])
+    changes.record_outcomes(HERE, CAMERA, [(line.ledger_row, "refused")])
     assert changes.due_calibs(HERE, CAMERA) == []
-    assert [summary_due.due.name for summary_due in changes.given_up(HERE, CAMERA)] == ["calib bias 94"]
-    assert changes.try_again(HERE, CAMERA) == 1
+    assert [summary_due.due.name for summary_due in changes.list_rejected(HERE, CAMERA)] == ["calib bias 94"]
+    assert changes.retry_rejected(HERE, CAMERA) == 1
     assert changes.due_calibs(HERE, CAMERA) == [line]
 
 
@@ -163,6 +163,6 @@ def test_results_from_before_the_counters_existed_are_due(results_url):
     store.close()
     store = open_results(results_url)
     try:
-        assert due(Changes(store.engine)) == {"prompt 20261120": [1]}
+        assert due(DeliveryLedger(store.engine)) == {"prompt 20261120": [1]}
     finally:
         store.close()

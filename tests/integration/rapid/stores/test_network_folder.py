@@ -18,7 +18,7 @@ def test_a_store_on_a_network_file_system_logs_a_warning(tmp_path, monkeypatch, 
         mounts.append(f"host:/data {str(data).replace(' ', chr(92) + '040')} {below} rw 0 0")
     file = tmp_path / "mounts"
     file.write_text("\n".join(mounts))
-    monkeypatch.setattr(network_folder, "MOUNTS", file)
+    monkeypatch.setattr(network_folder, "MOUNTS_FILE", file)
     with capture_logs() as logs:
         open_results(str(data / "results.sqlite")).close()
     assert [entry["file_system"] for entry in logs if "file_system" in entry] == is_reported

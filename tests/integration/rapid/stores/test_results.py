@@ -15,7 +15,7 @@ from alembic.migration import MigrationContext
 
 from rapid.errors import BadRecordError, ConfigurationError, LeaseLostError, Retry, StoreError
 from rapid.stores.results import migrations, schema
-from rapid.stores.results.migrations import NEWEST
+from rapid.stores.results.migrations import NEWEST_REVISION
 from rapid.stores.results.models import CalibRecord, DetectorState, DetectorStatus, QuarantineRecord
 from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.store import open_results
@@ -33,7 +33,9 @@ def test_an_older_database_gets_the_present_tables(results, results_url, revisio
     with again.engine.connect() as connection:
         context = MigrationContext.configure(connection, opts={"compare_type": True})
         assert compare_metadata(context, schema.metadata) == []
-        assert connection.execute(sa.text("SELECT version_num FROM alembic_version")).scalars().all() == [NEWEST]
+        assert connection.execute(sa.text("SELECT version_num FROM alembic_version")).scalars().all() == [
+            NEWEST_REVISION
+        ]
     again.close()
 
 

@@ -31,7 +31,7 @@ CAMERA = load_camera("LSSTCam")
 LATER = (datetime.now(UTC) + timedelta(days=100)).replace(hour=18)
 """A time at which everything that a test has written is old."""
 OLD_NIGHT, LAST_NIGHT = (CAMERA.day_obs_at(LATER - timedelta(days=days)) for days in (31, 30))
-EVERYTHING = RetentionPolicy({category: 30 for category in Category if category.has_period})
+EVERYTHING = RetentionPolicy({category: 30 for category in Category if category.needs_retention_period})
 
 
 @pytest.fixture(params=["directory", "bucket"])

@@ -47,7 +47,7 @@ def test_the_engine_that_a_butler_makes_has_the_same_limits(server):
     daf_butler()
     engine = sa.create_engine(server.replace("postgresql:", "postgresql+psycopg:"))
     with engine.connect() as connection:
-        assert isinstance(connection.connection.dbapi_connection, silent_server.WatchedConnection)
+        assert isinstance(connection.connection.dbapi_connection, silent_server.WatchdogConnection)
     engine.dispose()
 
 

@@ -31,7 +31,7 @@ def test_a_concurrent_addition_is_in_the_document(results, tmp_path):
 
     def add_mount():
         changed = results.add_to_summary(summary, metrics={"mount_rms_arcsec": 0.05})
-        put_summary(changed, products, as_stored=results.same_summary)
+        put_summary(changed, products, read_stored=results.same_summary)
 
     overtaken = results.add_to_summary(summary, metrics={"ee80_radius_arcsec": 0.9})
     crossed = Crossed(products, add_mount)
@@ -39,7 +39,7 @@ def test_a_concurrent_addition_is_in_the_document(results, tmp_path):
     put_summary(
         overtaken,
         crossed,
-        as_stored=lambda summary_given: reads.pop() if reads else results.same_summary(summary_given),
+        read_stored=lambda summary_given: reads.pop() if reads else results.same_summary(summary_given),
     )
     assert crossed.n_puts == 2
     assert {"mount_rms_arcsec", "ee80_radius_arcsec"} <= document(products, summary)["metrics"].keys()
@@ -49,7 +49,7 @@ def test_a_summary_that_nobody_changes_is_written_once(results, tmp_path):
     summary, products = make_summary(), DirectoryStore(tmp_path)
     results.put_summary(summary)
     crossed = Crossed(products)
-    put_summary(summary, crossed, as_stored=results.same_summary)
+    put_summary(summary, crossed, read_stored=results.same_summary)
     assert crossed.n_puts == 1
     stored = results.same_summary(summary)
     assert document(products, summary) == json.loads(stored.model_dump_json())
@@ -60,11 +60,11 @@ def test_the_number_of_writes_is_bounded_for_a_summary_that_keeps_changing(resul
     results.put_summary(summary)
     changes = [lambda n=n: results.add_to_summary(summary, metrics={"changed": n}) for n in range(3 * MAX_WRITES)]
     crossed = Crossed(DirectoryStore(tmp_path), *changes)
-    put_summary(summary, crossed, as_stored=results.same_summary)
+    put_summary(summary, crossed, read_stored=results.same_summary)
     assert crossed.n_puts == MAX_WRITES
 
 
 def test_a_summary_that_is_not_stored_is_written_as_given(results, tmp_path):
     summary, products = make_summary(), DirectoryStore(tmp_path)
-    put_summary(summary, products, as_stored=results.same_summary)
+    put_summary(summary, products, read_stored=results.same_summary)
     assert document(products, summary) == json.loads(summary.model_dump_json())

@@ -137,7 +137,7 @@ def test_a_failed_update_is_repeated_completely(results, trends, monkeypatch):
 
     results.put_result(bias())
     with monkeypatch.context() as broken:
-        broken.setattr(fold, "mark_unwatched", lambda *_: (_ for _ in ()).throw(RuntimeError("killed")))
+        broken.setattr(fold, "mark_unsearched", lambda *_: (_ for _ in ()).throw(RuntimeError("killed")))
         with pytest.raises(RuntimeError, match="killed"):
             trends.update()
     assert count(results, trend_values) == 0

@@ -7,7 +7,7 @@ import pytest
 from rapid.board.dispatch.board import Board
 from rapid.board.dispatch.models import EventKind
 from rapid.stores.results.orders.models import ClusterOrder, OrderSpec, OrderState
-from rapid.stores.results.orders.store import OperationsStore
+from rapid.stores.results.orders.store import ClusterOrderStore
 from rapid.stores.results.store import open_results
 from rapid.system.scaling import Scaler
 from rapid.system.settings import make_settings
@@ -35,7 +35,7 @@ def running(tmp_path):
 def test_workers_are_started_and_drained_by_order(running):
     supervisor, scaler, settings = running
     results = open_results(settings.results)
-    store = OperationsStore(results.engine)
+    store = ClusterOrderStore(results.engine)
     with Board(supervisor.redis_url, CAMERA) as board:
 
         def order(n: int) -> ClusterOrder:

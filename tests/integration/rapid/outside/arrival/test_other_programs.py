@@ -20,7 +20,7 @@ from rapid.outside.arrival.inspect_file import inspect_file, make_raw_version
 from rapid.outside.arrival.listing import RawListing
 from rapid.outside.arrival.models import RawArrived, RawQuarantined
 from rapid.outside.arrival.source import read_raw
-from rapid.stores.results.raw_contents import PostedRaws
+from rapid.stores.results.raw_contents import EnqueuedRaws
 from rapid.worker.run import PipelineRunner, RawInput
 
 pytestmark = pytest.mark.filterwarnings("ignore:Callback with id:RuntimeWarning")
@@ -121,7 +121,7 @@ def test_ten_frames_a_second_get_ids_that_survive_a_restart(tmp_path, camera, ti
     assert [raw.info.exposure_id for raw in raws] == list(range(first, first + 30))
     for raw, path in zip(raws, paths, strict=True):
         assert read_info(read_raw(raw.uri), uri=raw.uri, camera=camera)[0] == raw.info
-        look, exposure = inspect_raw_file(path, camera), EnqueuedRawsRecord(PostedRaws())
+        look, exposure = inspect_raw_file(path, camera), EnqueuedRawsRecord(EnqueuedRaws())
         exposure.add([], {(0, False): make_raw_version(raw.uri, look.stamp, look.ends)})
         posted[raw.info.exposure_id] = exposure.enqueued_raws
     restarted = ExposureNumbers(camera, lambda _day_obs: posted)
@@ -154,7 +154,7 @@ def test_a_listing_has_the_raws_of_a_fast_series_under_their_posted_numbers_and_
         write(
             root / f"zz_{number}.fits", make_pixels(number) / 65535.0, **{"DATE-OBS": f"2026-11-21T03:00:00.{number}5"}
         )
-        look, exposure = inspect_raw_file(path, camera), EnqueuedRawsRecord(PostedRaws())
+        look, exposure = inspect_raw_file(path, camera), EnqueuedRawsRecord(EnqueuedRaws())
         raw = numbers.assign(look.header)
         exposure.add([], {(0, False): make_raw_version(raw.uri, look.stamp, look.ends)})
         posted[raw.info.exposure_id] = exposure.enqueued_raws, raw.uri

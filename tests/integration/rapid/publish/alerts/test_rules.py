@@ -101,7 +101,7 @@ def test_the_tolerance_of_a_tile_is_a_rule_that_a_site_can_change(read):
 def test_a_rule_on_one_value_per_minute_fires_and_resolves(read, results, fields, values, expected, restarts):
     rules = read(f"alerts: [{{name: wind, kafka: {{topic: a, field: b}}, when: {{min: 12}}, {fields}}}]").alerts
     engine, store, letters = RuleEngine(rules), AlertStore(results.engine), ""
-    engine.set_system(SystemValue.DISK_FREE_PERCENT, {"/data": Reading(at=START, value=1.0)})
+    engine.set_system_value(SystemValue.DISK_FREE_PERCENT, {"/data": Reading(at=START, value=1.0)})
     for minute, value in enumerate(values):
         now = START + timedelta(minutes=minute)
         engine.add_value(rules[-1], value, at=now)

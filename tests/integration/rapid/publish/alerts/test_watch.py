@@ -99,7 +99,7 @@ async def test_an_alert_outlives_its_head_and_notifies_again_when_it_gets_worse(
             await night.expose(seq_num, "g")
         over = await night.hear("poor_exposures", "resolve")
     assert first.id in [alert.id for alert in night.store.of_night(CAMERA, 20251120)]
-    assert night.store.shown(CAMERA.name, now=over.over_at) == []
+    assert night.store.list_firing(CAMERA.name, now=over.over_at) == []
 
 
 async def test_a_new_head_finds_the_newest_exposure_after_the_numbers_have_started_again(night):
@@ -108,12 +108,14 @@ async def test_a_new_head_finds_the_newest_exposure_after_the_numbers_have_start
     await night.expose(1, "b")
     async with night.head("alerts: [{name: no_worker, for_s: 0}]", worker_start_timeout_s=600):
         alert = await night.hear("bad_exposure")
-    assert [shown.id for shown in night.store.shown(CAMERA.name, now=alert.begun_at)] == [alert.id]
+    assert [shown.id for shown in night.store.list_firing(CAMERA.name, now=alert.begun_at)] == [alert.id]
 
 
 async def test_old_exposures_and_foreign_files_notify_nobody(night):
     now = datetime.now(UTC)
-    AlarmStore(night.results.engine).reconcile(0, [make_alarm(now)], window_first_day=0, outliers_from=0, watched=None)
+    AlarmStore(night.results.engine).reconcile(
+        0, [make_alarm(now)], window_first_day=0, outliers_from=0, first_unsearched_day=None
+    )
     async with night.head(
         "alerts: [{name: unreadable_raws, for_s: 0}]", max_exposure_age_s=3600, worker_start_timeout_s=600
     ):
@@ -121,7 +123,7 @@ async def test_old_exposures_and_foreign_files_notify_nobody(night):
             await night.board.publish(EventKind.RAW_QUARANTINED, data={"code": "raw_wrong_camera", "reason": "other"})
         await night.expose(1, "b", at=now - timedelta(hours=2), gathered_at=now)
         assert (await night.hear("bad_exposure")).trouble.severity == "none"
-        assert night.store.shown(CAMERA.name, now=now) == []
+        assert night.store.list_firing(CAMERA.name, now=now) == []
         await night.expose(2, "b")
         present = await night.hear("bad_exposure")
     assert (present.trouble.severity, present.trouble.exposures) == ("warning", (2025112000002,))
@@ -195,7 +197,7 @@ async def test_messages_of_a_topic_start_and_end_alerts(night):
         assert (await night.hear("fault", "resolve")).trouble.text == "Fault: state.name is FAULT 2."
         quake = await night.hear("quake", "resolve")
     assert quake.request_id is not None
-    assert quake.id not in [alert.id for alert in night.store.shown(CAMERA.name, now=quake.over_at)]
+    assert quake.id not in [alert.id for alert in night.store.list_firing(CAMERA.name, now=quake.over_at)]
 
 
 async def test_a_summary_that_no_gather_takes_raises_an_alert(night):
@@ -241,7 +243,7 @@ async def test_the_alarms_of_a_day_are_one_alert_until_they_are_acknowledged(nig
     now, store = datetime.now(UTC), AlarmStore(night.results.engine)
     alarm = make_alarm(now)
     alarms = [alarm, alarm.model_copy(update={"amp": "C01", "significance": 20})]
-    raised = store.reconcile(0, alarms, window_first_day=0, outliers_from=0, watched=None)
+    raised = store.reconcile(0, alarms, window_first_day=0, outliers_from=0, first_unsearched_day=None)
     async with night.head():
         text = (await night.hear("trend_alarms")).trouble.text
         assert "(alarms: 2)" in text

@@ -9,7 +9,7 @@ import structlog
 from rapid.publish.delivery import Delivery
 from rapid.publish.metric_stores.destination import MetricDestination
 from rapid.publish.metric_stores.models import MetricDocument, SendResult
-from rapid.stores.results.changes import Changes
+from rapid.stores.results.changes import DeliveryLedger
 from rapid.stores.results.store import ResultsStore, open_results
 from tests.support.deliver import deliver, delivering, until_delivered
 from tests.support.records import make_result, make_summary
@@ -107,7 +107,7 @@ async def test_a_refused_result_is_a_dead_letter_until_the_next_start_and_blocks
     await deliver(delivery, results)
     assert (sink.exposures(), sink.exposures("detector")) == ([1, 2], [])
     assert delivery.status.n_dead == 2
-    (letter, _) = Changes(results.engine).given_up("told", "LSSTCam")
+    (letter, _) = DeliveryLedger(results.engine).list_rejected("told", "LSSTCam")
     assert letter.error == "1 documents refused: refused"
     sink.refuses = ""
     await deliver(make_delivery(sink, results), results)

@@ -12,10 +12,10 @@ from rapid.stores.exclusions.decide import (
     Excluded,
     begin_utc,
     choose_excluded,
+    find_next_exposure_start,
     merge_config,
-    next_exposure_from,
-    parse_bound,
     parse_targets,
+    parse_validity_time,
 )
 from rapid.stores.exclusions.models import Exclusion, ExclusionError
 
@@ -100,10 +100,10 @@ def test_times_of_headers_are_tai_and_validity_is_utc():
 
 def test_a_change_applies_from_the_next_exposure_also_in_a_replayed_night():
     newest = datetime(2025, 1, 1, 3, 0, 37)  # noqa: DTZ001 - TAI has no zone
-    begin = next_exposure_from(newest, now=T0)
+    begin = find_next_exposure_start(newest, now=T0)
     assert begin_utc(newest, now=T0) < begin < begin_utc(newest + timedelta(seconds=1), now=T0)
-    assert next_exposure_from(None, now=T0) == T0
-    assert next_exposure_from(datetime(2030, 1, 1), now=T0) == T0  # noqa: DTZ001 - TAI has no zone
+    assert find_next_exposure_start(None, now=T0) == T0
+    assert find_next_exposure_start(datetime(2030, 1, 1), now=T0) == T0  # noqa: DTZ001 - TAI has no zone
 
 
 @pytest.mark.parametrize(
@@ -117,20 +117,20 @@ def test_a_change_applies_from_the_next_exposure_also_in_a_replayed_night():
     ],
 )
 def test_limits_are_iso_times_or_observing_days(text, is_end, expected):
-    assert parse_bound(text, "valid_from", is_end=is_end).isoformat() == expected
+    assert parse_validity_time(text, "valid_from", is_end=is_end).isoformat() == expected
 
 
 @pytest.mark.parametrize("text", ["", "tomorrow", "20261350", "2026-02-30", "1970-01-01T00:00", "99991231", "\x00"])
 def test_an_invalid_time_is_named(text):
     with pytest.raises(ExclusionError) as caught:
-        parse_bound(text, "valid_to", is_end=True)
+        parse_validity_time(text, "valid_to", is_end=True)
     assert caught.value.field == "valid_to"
 
 
 @given(st.text(max_size=40))
 def test_any_text_is_a_time_or_a_clear_error(text):
     try:
-        excluded = parse_bound(text, "valid_from", is_end=True)
+        excluded = parse_validity_time(text, "valid_from", is_end=True)
     except ExclusionError as error:
         excluded = error
     assert getattr(excluded, "tzinfo", None) is UTC or excluded.field == "valid_from"

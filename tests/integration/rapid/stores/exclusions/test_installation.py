@@ -8,7 +8,7 @@ import redis
 
 from rapid.board.dispatch.models import EventKind
 from rapid.board.dispatch.valkey import EmbeddedValkey
-from rapid.stores.exclusions.decide import next_exposure_from, parse_targets
+from rapid.stores.exclusions.decide import find_next_exposure_start, parse_targets
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.results.models import DetectorState
 from replay.simulated.night import NightSimulator, directory_sink
@@ -72,7 +72,7 @@ def test_excluded_detectors_and_amps_are_never_reported_as_missing(roles, night,
 
     # Include it again from the next exposure on, as the command and the display do, also in a replayed night.
     begin = summary.metadata.begin
-    store.end("SmallCam9", off.id, by="bob", at=next_exposure_from(begin, now=NOW), now=NOW)
+    store.end("SmallCam9", off.id, by="bob", at=find_next_exposure_start(begin, now=NOW), now=NOW)
     two = take(night, 2)
     assert roles.wait_for_summary(two).data["is_complete"]
     assert {result.detector for result in roles.results.results(two)} == set(range(90, 99))

@@ -120,7 +120,7 @@ def test_a_rule_excludes_what_is_stored_and_what_comes_before_the_next_build(res
     results.put_result(result_with(3, metrics={"level": 9.0}, pipeline="quicklook"))
     rules, bad = RuleStore(results.engine), BadExposureStore(results.engine)
     assert [str(finding) for _, finding in rules.preview(camera, "level > 5", first_day=first.day_obs)] == ["level = 9"]
-    assert bad.listed(camera) == []
+    assert bad.list_exclusions(camera) == []
     with pytest.raises(ExclusionError, match="no result has the metric levell; did you mean level"):
         rules.preview(camera, "levell > 5", first_day=first.day_obs)
     rule, matches = rules.add(camera, "level > 5", reason="too bright", author="ann", first_day=first.day_obs, now=NOW)
@@ -138,9 +138,9 @@ def test_a_rule_excludes_what_is_stored_and_what_comes_before_the_next_build(res
     bad.undo(camera, matches[0].id, by="bob", now=NOW, reason="it is fine")
     assert rules.apply(camera, [first.exposure], now=NOW) == []
     rules.end(camera, rule.id, by="bob", now=NOW, reason="too tight", undo=True)
-    assert bad.listed(camera) == []
-    assert len(bad.listed(camera, with_history=True)) == 2
-    assert rules.listed(camera) == []
+    assert bad.list_exclusions(camera) == []
+    assert len(bad.list_exclusions(camera, with_history=True)) == 2
+    assert rules.list_rules(camera) == []
     with pytest.raises(EndedAlreadyError):
         rules.end(camera, rule.id, by="bob", now=NOW)
 

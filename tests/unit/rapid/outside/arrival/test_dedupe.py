@@ -11,7 +11,7 @@ from rapid.definitions.exposure.models import ExposureInfo
 from rapid.head.exposures import EnqueuedRawsRecord
 from rapid.outside.arrival.arrival_filter import ArrivalFilter, Deduplicator, Novelty, RawIdentity, format_uri
 from rapid.outside.arrival.models import RawArrived, RawHeader, RawQuarantined, RawVersion
-from rapid.stores.results.raw_contents import PostedRaws
+from rapid.stores.results.raw_contents import EnqueuedRaws
 
 RAW = RawIdentity("LSSTCam", 2026112000001, 94)
 FIRST = RawVersion("/a.fits", 100, "1")
@@ -143,7 +143,7 @@ def test_an_object_and_its_compressed_copy_are_one_raw_also_for_a_later_head(mon
     arrival_filter = ArrivalFilter()
     assert len(arrival_filter.admit_all(header, first)) == 1
     assert arrival_filter.admit_all(header, second) == []
-    posted = EnqueuedRawsRecord(PostedRaws())
+    posted = EnqueuedRawsRecord(EnqueuedRaws())
     posted.add(["quicklook"], {(94, False): first})
     assert not posted.is_replaced_by((94, False), second)
     assert posted.is_replaced_by((94, False), RawVersion(first.uri, 99, "c" * 32))

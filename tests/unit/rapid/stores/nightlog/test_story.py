@@ -120,5 +120,5 @@ def test_observer_overrides_take_precedence_in_the_report_and_are_listed(tmp_pat
     header, line = verdicts_as_csv(observer_verdicts(results, "LSSTCam")).splitlines()
     assert header.endswith("cause,reason,transparency,transparency_limit")
     assert line.endswith("'=thin clouds,clouds,,0.4,0.75")
-    assert len(observer_verdicts(results, "LSSTCam", day_obs=DAY, with_accepted=True)) == 2
+    assert len(observer_verdicts(results, "LSSTCam", day_obs=DAY, include_agreements=True)) == 2
     results.close()

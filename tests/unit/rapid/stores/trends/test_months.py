@@ -12,7 +12,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.stores.results.store import open_results
 from rapid.stores.trends.alarms import AcknowledgedAlreadyError, AlarmError
 from rapid.stores.trends.search import TrendSearch
-from rapid.stores.trends.update import mark_unwatched
+from rapid.stores.trends.update import mark_unsearched
 from replay.simulated.trends import METRICS, list_channels, load_arrays, simulate
 
 FIRST = date(2026, 7, 20)
@@ -282,7 +282,7 @@ def test_a_new_search_of_all_days_gives_each_bad_exposure_one_alarm(months, chan
         load_arrays(months.results.engine, "LSSTCam", channels, [metric], lambda _, days=days: values[days], first)
         months.search()
     with months.results.engine.begin() as connection:
-        mark_unwatched(connection, {item.series for item in months.alarms()}, day_obs_of_ordinal(FIRST.toordinal()))
+        mark_unsearched(connection, {item.series for item in months.alarms()}, day_obs_of_ordinal(FIRST.toordinal()))
     months.search()
     assert [item.exposure for item in months.alarms()] == [20260810_00001, 20260809_00001]
 

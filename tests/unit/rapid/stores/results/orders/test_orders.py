@@ -12,7 +12,7 @@ from rapid.stores.results.orders.models import (
     SupervisorRecord,
     check_order,
 )
-from rapid.stores.results.orders.store import EXPIRE_S, SUPERVISOR_TIMEOUT_S, OperationsStore
+from rapid.stores.results.orders.store import ORDER_TIMEOUT_S, SUPERVISOR_TIMEOUT_S, ClusterOrderStore
 from rapid.stores.results.store import open_results
 
 NOW = datetime(2026, 11, 21, 3, tzinfo=UTC)
@@ -21,7 +21,7 @@ NOW = datetime(2026, 11, 21, 3, tzinfo=UTC)
 @pytest.fixture
 def store(tmp_path):
     results = open_results(str(tmp_path / "results.sqlite"))
-    yield OperationsStore(results.engine)
+    yield ClusterOrderStore(results.engine)
     results.close()
 
 
@@ -57,8 +57,8 @@ def test_an_order_ends_once(store):
 
 def test_an_unclaimed_order_expires(store):
     store.add("C", OrderSpec(kind="restart_workers"), author="ann", now=NOW)
-    assert store.expire("C", now=NOW + timedelta(seconds=EXPIRE_S - 1)) == 0
-    assert store.expire("C", now=NOW + timedelta(seconds=EXPIRE_S + 1)) == 1
+    assert store.expire("C", now=NOW + timedelta(seconds=ORDER_TIMEOUT_S - 1)) == 0
+    assert store.expire("C", now=NOW + timedelta(seconds=ORDER_TIMEOUT_S + 1)) == 1
     assert store.recent("C")[0].state is OrderState.EXPIRED
 
 
