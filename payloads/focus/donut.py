@@ -88,7 +88,7 @@ def _detect_candidates(sky: Sky, settings: DonutSettings, *, bin_factor: int) ->
         return []
     min_area = max(5, round(0.3 * math.pi / 4.0 * (settings.min_diameter_px / bin_factor) ** 2))
     sources = sep.extract(
-        sky.subtracted,
+        sky.subtracted_image,
         settings.detection_sigma,
         err=sky.block_noise,
         mask=sky.unusable if sky.unusable.any() else None,

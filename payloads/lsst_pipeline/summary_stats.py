@@ -45,7 +45,7 @@ def quality_metrics(stats: Any, frame: Frame, *, gain: float, n_snaps: int) -> d
         "zero_point_mag": zero_point,
         "magnitude_limit_5sigma": stats.magLim - 1.25 * math.log10(n_snaps),
     }
-    clear_sky_reference = load_reference_values().of(frame.camera.name, band, info.day_obs)
+    clear_sky_reference = load_reference_values().lookup(frame.camera.name, band, info.day_obs)
     if clear_sky_reference is not None and info.airmass is not None:
         numbers["transparency"] = compute_transparency(
             zero_point,

@@ -14,7 +14,7 @@ from payloads.quality.kernels import cut_stamp, weighted_moments
 TOLERANCE = 1e-6
 """The iteration ends when the centroid [sigma] and the moments [sigma^2] change by less than this."""
 MAX_ITERATIONS = 200
-WEIGHT_RADIUS2 = 25.0
+WEIGHT_RADIUS_SQUARED = 25.0
 """Squared radius at which the Gaussian weight is truncated [sigma^2]."""
 MAX_MOMENT_PX2 = 8000.0
 """Maximum second moment of a star [px^2]."""
@@ -24,7 +24,7 @@ MAX_STEP = 0.25
 
 @kernel(allocates=False)
 def _sum_weighted(stamp, x0, y0, ixx, iyy, ixy, sums):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Fill ``sums`` with the sums of the weighted image times 1, x, y, xx, yy, xy, about the centre.
+    """Fill ``sums`` with the sums of the weighted image times 1, x, y, xx, yy, xy, about the weight's centre (x0, y0).
 
     Along a row the weight's logarithm is a parabola, so each weight is the previous one times a factor, and each factor
     is the previous one times a constant. This needs two exponentials per row instead of one per pixel.
@@ -33,16 +33,16 @@ def _sum_weighted(stamp, x0, y0, ixx, iyy, ixy, sums):  # type: ignore[no-untype
     pxx, pyy, pxy = iyy / det, ixx / det, -ixy / det
     height, width = stamp.shape
     sums[:] = 0.0
-    ratio = math.exp(-pxx)
-    y_reach = math.sqrt(WEIGHT_RADIUS2 * iyy)
-    for y in range(max(0, math.ceil(y0 - y_reach)), min(height - 1, math.floor(y0 + y_reach)) + 1):
+    factor_ratio = math.exp(-pxx)
+    half_height = math.sqrt(WEIGHT_RADIUS_SQUARED * iyy)
+    for y in range(max(0, math.ceil(y0 - half_height)), min(height - 1, math.floor(y0 + half_height)) + 1):
         dy = y - y0
-        middle = x0 - pxy * dy / pxx
-        half_chord2 = (WEIGHT_RADIUS2 - (pyy - pxy * pxy / pxx) * dy * dy) / pxx
-        if half_chord2 <= 0.0:
+        chord_centre = x0 - pxy * dy / pxx
+        half_chord_squared = (WEIGHT_RADIUS_SQUARED - (pyy - pxy * pxy / pxx) * dy * dy) / pxx
+        if half_chord_squared <= 0.0:
             continue
-        first = max(0, math.ceil(middle - math.sqrt(half_chord2)))
-        last = min(width - 1, math.floor(middle + math.sqrt(half_chord2)))
+        first = max(0, math.ceil(chord_centre - math.sqrt(half_chord_squared)))
+        last = min(width - 1, math.floor(chord_centre + math.sqrt(half_chord_squared)))
         dx = first - x0
         weight = math.exp(-0.5 * ((pxx * dx + 2.0 * pxy * dy) * dx + pyy * dy * dy))
         factor = math.exp(-0.5 * (pxx * (2.0 * dx + 1.0) + 2.0 * pxy * dy))
@@ -54,7 +54,7 @@ def _sum_weighted(stamp, x0, y0, ixx, iyy, ixy, sums):  # type: ignore[no-untype
             s1 += flux * dx
             s2 += flux * dx * dx
             weight *= factor
-            factor *= ratio
+            factor *= factor_ratio
         sums[0] += s0
         sums[1] += s1
         sums[2] += s0 * dy
@@ -69,7 +69,7 @@ def _clip(value, maximum):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN20
 
 
 @kernel
-def fit_weight(
+def fit_adaptive_moments(
     stamp: NDArray[np.float32], x: float, y: float, sigma: float
 ) -> tuple[bool, float, float, float, float, float]:
     """Find the Gaussian whose centroid and moments equal those of the image weighted with it.
@@ -104,13 +104,13 @@ def fit_weight(
         if not flux > 0.0:
             break
         # The square of the shorter axis limits the steps.
-        minor2 = 0.5 * (ixx + iyy - math.sqrt((ixx - iyy) ** 2 + 4.0 * ixy * ixy))
-        minor = math.sqrt(minor2)
-        dx = _clip(2.0 * sums[1] / flux, MAX_STEP * minor)
-        dy = _clip(2.0 * sums[2] / flux, MAX_STEP * minor)
-        dxx = _clip(4.0 * (sums[3] / flux - 0.5 * ixx), MAX_STEP * minor2)
-        dyy = _clip(4.0 * (sums[4] / flux - 0.5 * iyy), MAX_STEP * minor2)
-        dxy = _clip(4.0 * (sums[5] / flux - 0.5 * ixy), MAX_STEP * minor2)
+        minor_variance = 0.5 * (ixx + iyy - math.sqrt((ixx - iyy) ** 2 + 4.0 * ixy * ixy))
+        minor_sigma = math.sqrt(minor_variance)
+        dx = _clip(2.0 * sums[1] / flux, MAX_STEP * minor_sigma)
+        dy = _clip(2.0 * sums[2] / flux, MAX_STEP * minor_sigma)
+        dxx = _clip(4.0 * (sums[3] / flux - 0.5 * ixx), MAX_STEP * minor_variance)
+        dyy = _clip(4.0 * (sums[4] / flux - 0.5 * iyy), MAX_STEP * minor_variance)
+        dxy = _clip(4.0 * (sums[5] / flux - 0.5 * ixy), MAX_STEP * minor_variance)
         x += dx
         y += dy
         ixx += dxx
@@ -118,7 +118,10 @@ def fit_weight(
         ixy += dxy
         if not (ixx > 0.0 and iyy > 0.0 and ixx * iyy > ixy * ixy) or max(ixx, iyy) > MAX_MOMENT_PX2:
             break
-        if max(abs(dx), abs(dy)) < TOLERANCE * minor and max(abs(dxx), abs(dyy), abs(dxy)) < TOLERANCE * minor2:
+        if (
+            max(abs(dx), abs(dy)) < TOLERANCE * minor_sigma
+            and max(abs(dxx), abs(dyy), abs(dxy)) < TOLERANCE * minor_variance
+        ):
             return True, x, y, ixx, iyy, ixy
     return False, x, y, ixx, iyy, ixy
 
@@ -142,49 +145,49 @@ def measure_stamps(
     ----------
     limits : ndarray of shape (4,), float64
         Radius of the core [px]; inner radius of the background annulus [px]; and the two terms of the maximum
-        difference between the annulus and the sky map: one for noise, and one for the star's wings as a fraction of
-        its peak.
+        difference between the annulus and ``levels``, the sky map at each star: one for noise, and one for the star's
+        wings as a fraction of its peak.
     rows : ndarray of shape (n, 16), float64
-        Filled from its start: x, y, background, peak, ixx, iyy, ixy, higher moments.
+        Output, one row per measured star: x, y, background, peak, ixx, iyy, ixy, and the nine higher moments.
 
     Returns
     -------
     n
         Number of measured stars.
     """
-    core_px, ring_px, ring_noise, wing_fraction = limits[0], limits[1], limits[2], limits[3]
+    core_px, annulus_px, annulus_noise, wing_fraction = limits[0], limits[1], limits[2], limits[3]
     size = 2 * half_size_px + 1
-    middle = float(half_size_px)
+    stamp_centre = float(half_size_px)
     stamp = np.empty((size, size), dtype=np.float32)
     n = 0
     for star in range(x_px.shape[0]):
         x0, y0 = int(np.rint(x_px[star])) - half_size_px, int(np.rint(y_px[star])) - half_size_px
-        n_bad, background = cut_stamp(image, mask, reject_bits, x0, y0, core_px, ring_px, stamp)
+        n_bad, background = cut_stamp(image, mask, reject_bits, x0, y0, core_px, annulus_px, stamp)
         if n_bad > 0 or not math.isfinite(background):
             continue
         peak = stamp[0, 0]
         for j in range(size):
             for i in range(size):
                 peak = max(peak, stamp[j, i])
-        excess = background - levels[star]
-        if abs(excess) <= ring_noise + wing_fraction * peak:
+        annulus_excess = background - levels[star]
+        if abs(annulus_excess) <= annulus_noise + wing_fraction * peak:
             for j in range(size):
                 for i in range(size):
-                    stamp[j, i] += np.float32(excess)
+                    stamp[j, i] += np.float32(annulus_excess)
             background = levels[star]
-            peak += np.float32(excess)
-        has_converged, x, y, ixx, iyy, ixy = fit_weight(stamp, middle, middle, guess_sigma_px)
+            peak += np.float32(annulus_excess)
+        has_converged, x, y, ixx, iyy, ixy = fit_adaptive_moments(stamp, stamp_centre, stamp_centre, guess_sigma_px)
         if not has_converged or math.hypot(x - half_size_px, y - half_size_px) > core_px:
             continue
         if (ixx * iyy - ixy * ixy) ** 0.25 > half_size_px / 2.0:
             continue
-        higher = weighted_moments(stamp, x, y, ixx, iyy, ixy)
+        higher_moments = weighted_moments(stamp, x, y, ixx, iyy, ixy)
         row = rows[n]
         row[0], row[1], row[2], row[3] = x0 + x, y0 + y, background, peak
         row[4], row[5], row[6] = ixx, iyy, ixy
         is_finite = True
-        for moment in range(higher.shape[0]):
-            row[7 + moment] = higher[moment]
-            is_finite = is_finite and math.isfinite(higher[moment])
+        for moment in range(higher_moments.shape[0]):
+            row[7 + moment] = higher_moments[moment]
+            is_finite = is_finite and math.isfinite(higher_moments[moment])
         n += is_finite
     return n

@@ -1,6 +1,6 @@
-"""The grid of equal areas on each CCD, numbered row by row from the lower left.
+"""The 4 x 4 grid of equal regions (*areas*) into which each CCD is divided, numbered row by row from the lower left.
 
-It imports only NumPy, because verdicts use it too.
+It imports only NumPy, because the grading of exposures also uses it, in processes that do not load numba.
 """
 
 import math
@@ -12,9 +12,9 @@ from payloads.quantiles import median
 
 Array = NDArray[np.float64]
 
-N_SIDE = 4
+AREAS_PER_SIDE = 4
 """Areas along each side of a CCD."""
-N_AREAS = N_SIDE**2
+N_AREAS = AREAS_PER_SIDE**2
 MIN_STARS = 3
 """Minimum number of stars for the flux or FWHM of an area."""
 MIN_DETECTABLE_SNR = 30.0
@@ -34,7 +34,7 @@ BLEND_RADIUS_FWHM = 3.0
 EDGE_PX = 10
 """Distance from a CCD's edge within which no star is expected."""
 
-_ROW, _COLUMN = np.divmod(np.arange(N_AREAS), N_SIDE)
+_ROW, _COLUMN = np.divmod(np.arange(N_AREAS), AREAS_PER_SIDE)
 NEIGHBOURS = (np.abs(_ROW[:, None] - _ROW) <= 1) & (np.abs(_COLUMN[:, None] - _COLUMN) <= 1)
 """Whether two areas touch, or are the same; of shape (N_AREAS, N_AREAS)."""
 
@@ -49,7 +49,7 @@ def find_area(x_px: Array, y_px: Array, shape: tuple[int, int], *, edge_px: floa
     """
     x, y = np.asarray(x_px) + 0.5, np.asarray(y_px) + 0.5
     inside = (x >= edge_px) & (x < shape[1] - edge_px) & (y >= edge_px) & (y < shape[0] - edge_px)
-    area = np.floor(y * N_SIDE / shape[0]) * N_SIDE + np.floor(x * N_SIDE / shape[1])
+    area = np.floor(y * AREAS_PER_SIDE / shape[0]) * AREAS_PER_SIDE + np.floor(x * AREAS_PER_SIDE / shape[1])
     return np.where(inside, area, -1).astype(np.intp)
 
 
@@ -70,12 +70,17 @@ def median_by_area(values: Array, area: NDArray[np.integer]) -> Array:
     all_areas = np.arange(N_AREAS)
     is_in_area = all_areas[:, None] == area
     is_used = np.where(is_in_area.sum(axis=1, keepdims=True) >= MIN_STARS, is_in_area, NEIGHBOURS[:, area])
-    n, ordered = is_used.sum(axis=1), np.sort(np.where(is_used, values, np.nan), axis=1)
-    return np.where(n >= MIN_STARS, (ordered[all_areas, (n - 1) // 2] + ordered[all_areas, n // 2]) / 2, np.nan)
+    n, sorted_values = is_used.sum(axis=1), np.sort(np.where(is_used, values, np.nan), axis=1)
+    return np.where(
+        n >= MIN_STARS, (sorted_values[all_areas, (n - 1) // 2] + sorted_values[all_areas, n // 2]) / 2, np.nan
+    )
 
 
 def is_isolated(positions: Array, *, width: float) -> NDArray[np.bool_]:
-    """Return which stars have no brighter neighbour to blend with; ``positions`` has shape (n, 2), brightest first."""
+    """Return which stars have no brighter neighbour to blend with.
+
+    ``positions`` has shape (n, 2), brightest first. ``width`` is the FWHM of the PSF, in the same unit.
+    """
     return np.asarray(
         ~np.tril(squared_distances(positions, positions) <= (BLEND_RADIUS_FWHM * width) ** 2, k=-1).any(axis=1)
     )
@@ -86,35 +91,38 @@ def squared_distances(positions: Array, other_positions: Array) -> Array:
     return np.asarray((positions[:, :1] - other_positions[:, 0]) ** 2 + (positions[:, 1:] - other_positions[:, 1]) ** 2)
 
 
-def tally_known_stars(area: NDArray[np.intp], *, light: Array, core: Array) -> dict[str, list[float | None]]:
-    """Return the columns ``light``, ``core``, ``n_expected``, ``n_found`` and ``n_smeared`` of a CCD's areas.
+def count_expected_stars(area: NDArray[np.intp], *, light: Array, core: Array) -> dict[str, list[float | None]]:
+    """Count the expected and detected stars in each area of a CCD, and return these columns of results.
 
-    A smeared star counts as partly detected, because its flux has spread out of its core.
+    The columns are ``light`` and ``core`` (median flux ratios), ``n_expected``, ``n_found`` and ``n_smeared``. A star is
+    *smeared* if its flux has spread out of its core; it counts as partly detected.
 
     Parameters
     ----------
     area : ndarray of shape (n,)
         Area of each star that must be visible, by a catalogue or an earlier exposure.
     light, core : ndarray of shape (n,)
-        star is 0. ``light`` is the total flux.
-        star is 0.
+        The total flux and the core flux of each star, as ratios to the expected flux; 0 for a missing star. Stars
+        whose ``core`` is NaN are ignored.
     """
     is_expected = np.isfinite(core)
     area, light, core = area[is_expected], light[is_expected], core[is_expected]
     is_visible = core > MIN_CORE_FRACTION
     median_core = median_by_area(core[is_visible], area[is_visible])
-    relative = is_visible * core / np.fmin(median_core, 1.0)[area]
-    scatter = 1.48 * median(np.abs(relative - 1.0)) if len(area) else 0.0
-    detected = np.where(
-        relative > np.clip(1.0 - DETECTION_THRESHOLD_SIGMA * scatter, *DETECTION_THRESHOLD_RANGE), 1.0, relative**2
+    relative_core = is_visible * core / np.fmin(median_core, 1.0)[area]
+    scatter = 1.48 * median(np.abs(relative_core - 1.0)) if len(area) else 0.0
+    detection_weight = np.where(
+        relative_core > np.clip(1.0 - DETECTION_THRESHOLD_SIGMA * scatter, *DETECTION_THRESHOLD_RANGE),
+        1.0,
+        relative_core**2,
     )
-    is_smeared = is_visible & (detected < 1.0) & ~(DETECTION_THRESHOLD_RANGE[1] * light < core)
+    is_smeared = is_visible & (detection_weight < 1.0) & ~(DETECTION_THRESHOLD_RANGE[1] * light < core)
     return {
         "n_smeared": to_column(np.bincount(area[is_smeared], minlength=N_AREAS)),
         "light": to_column(median_by_area(light, area)),
         "core": to_column(median_core),
         "n_expected": to_column(np.bincount(area, minlength=N_AREAS)),
-        "n_found": to_column(np.bincount(area, detected, minlength=N_AREAS), 1),
+        "n_found": to_column(np.bincount(area, detection_weight, minlength=N_AREAS), 1),
     }
 
 

@@ -6,86 +6,90 @@ from numpy.typing import NDArray
 from payloads.kernel import kernel
 
 N_BLOCKS_PER_GROUP = 64
-"""Number of blocks processed together when binning a row."""
+"""Number of blocks (binned pixels) that are processed together when binning a row."""
+GOOD_BLOCK, SATURATED_BLOCK, BAD_BLOCK = 0, 1, 2
+"""Status of a block: good; has a saturated pixel; fewer than half of its pixels are good."""
 
 
 @kernel(allocates=False)
-def _is_clean(bits, selected):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    seen = np.int32(0)
+def _is_clean(bits, tested_bits):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+    all_bits = np.int32(0)
     for x in range(bits.shape[0]):
-        seen = np.int32(seen | bits[x])
-    return (seen & selected) == 0
+        all_bits = np.int32(all_bits | bits[x])
+    return (all_bits & tested_bits) == 0
 
 
 @kernel(allocates=False)
-def _add_lines(total, line, other):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    for x in range(total.shape[0]):
-        total[x] += line[x] + other[x]
+def _add_two_rows(column_sums, line, other):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+    for x in range(column_sums.shape[0]):
+        column_sums[x] += line[x] + other[x]
 
 
 @kernel(allocates=False)
-def _add_fours(total, sums):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _sum_groups_of_four(column_sums, sums):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     # A constant binning factor lets the compiler vectorise the loop.
     for column in range(sums.shape[0]):
         x = np.uint64(4 * column)
-        sums[column] = (total[x] + total[x + np.uint64(1)]) + (total[x + np.uint64(2)] + total[x + np.uint64(3)])
+        sums[column] = (column_sums[x] + column_sums[x + np.uint64(1)]) + (
+            column_sums[x + np.uint64(2)] + column_sums[x + np.uint64(3)]
+        )
 
 
 @kernel(allocates=False, fastmath={"reassoc"})
-def _average_clean(total, factor, binned, quality):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Average column sums of good pixels; return whether all are finite."""
+def _average_clean(column_sums, factor, binned, status):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+    """Average the column sums of blocks without masked pixels; return whether all averages are finite."""
     if factor == 4:
-        _add_fours(total, binned)
+        _sum_groups_of_four(column_sums, binned)
     else:
         for column in range(binned.shape[0]):
-            block = np.float32(0)
+            block_sum = np.float32(0)
             for x in range(column * factor, (column + 1) * factor):
-                block += total[x]
-            binned[column] = block
+                block_sum += column_sums[x]
+            binned[column] = block_sum
     scale = np.float32(1) / np.float32(factor * factor)
-    finite = np.float32(0)
+    zero_if_finite = np.float32(0)
     for column in range(binned.shape[0]):
         # Only NaN and infinity do not give zero when subtracted from themselves.
-        finite += binned[column] - binned[column]
+        zero_if_finite += binned[column] - binned[column]
         binned[column] *= scale
-        quality[column] = 0
-    return finite == np.float32(0)
+        status[column] = GOOD_BLOCK
+    return zero_if_finite == np.float32(0)
 
 
 @kernel(allocates=False)
-def _average_good(lines, bits, bad_bits, saturated_bit, factor, binned, quality):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _average_good(pixel_rows, bits, bad_bits, saturated_bit, factor, binned, status):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     """Average the good pixels of one row of blocks; return how many are bad and saturated."""
     n_bad = 0
     n_saturated = 0
     area = factor * factor
     has_mask = bits.shape[0] > 0
     for column in range(binned.shape[0]):
-        block = np.float32(0)
+        block_sum = np.float32(0)
         n_rejected = 0
-        n_full = 0
+        n_saturated_in_block = 0
         for y in range(factor):
             for x in range(column * factor, (column + 1) * factor):
-                value = lines[y, x]
+                value = pixel_rows[y, x]
                 flags = bits[y, x] if has_mask else np.int32(0)
-                n_full += (flags & saturated_bit) != 0
+                n_saturated_in_block += (flags & saturated_bit) != 0
                 if (flags & bad_bits) != 0 or value - value != np.float32(0):
                     n_rejected += 1
                 else:
-                    block += value
+                    block_sum += value
         n_bad += n_rejected
-        n_saturated += n_full
+        n_saturated += n_saturated_in_block
         if 2 * n_rejected <= area and n_rejected < area:
-            binned[column] = block / np.float32(area - n_rejected)
-            quality[column] = 1 if n_full > 0 else 0
+            binned[column] = block_sum / np.float32(area - n_rejected)
+            status[column] = SATURATED_BLOCK if n_saturated_in_block > 0 else GOOD_BLOCK
         else:
             binned[column] = np.float32(0)
-            quality[column] = 2
+            status[column] = BAD_BLOCK
     return n_bad, n_saturated
 
 
 @kernel(allocates=False)
-def _bin_blocks(image, mask, bad_bits, saturated_bit, factor, binned, quality, total, no_line, is_valid):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Average all blocks, or only those whose ``quality`` is not zero; see `bin_image`."""
+def _bin_blocks(image, mask, bad_bits, saturated_bit, factor, binned, status, column_sums, zero_row, is_prebinned):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+    """Average all blocks or, with ``is_prebinned``, only those whose ``status`` is not zero; see `bin_image`."""
     n_rows, n_columns = binned.shape
     has_mask = mask.shape[0] > 0
     n_bad = 0
@@ -94,40 +98,40 @@ def _bin_blocks(image, mask, bad_bits, saturated_bit, factor, binned, quality, t
         y0, y1 = row * factor, (row + 1) * factor
         first = 0
         while first < n_columns:
-            if is_valid:
-                while first < n_columns and quality[row, first] == 0:
+            if is_prebinned:
+                while first < n_columns and status[row, first] == 0:
                     first += 1
                 last = first
-                while last < n_columns and quality[row, last] != 0:
+                while last < n_columns and status[row, last] != 0:
                     last += 1
             else:
                 last = min(first + N_BLOCKS_PER_GROUP, n_columns)
             x0, x1 = first * factor, last * factor
             # Most groups of blocks have no bad pixels.
-            is_clean = not is_valid
+            is_clean = not is_prebinned
             for y in range(y0, y1):
                 is_clean = is_clean and (not has_mask or _is_clean(mask[y, x0:x1], bad_bits | saturated_bit))
             if is_clean:
-                sums = total[: x1 - x0]
+                sums = column_sums[: x1 - x0]
                 sums[:] = np.float32(0)
                 for y in range(y0, y1 - 1, 2):
-                    _add_lines(sums, image[y, x0:x1], image[y + 1, x0:x1])
+                    _add_two_rows(sums, image[y, x0:x1], image[y + 1, x0:x1])
                 if factor % 2 == 1:
-                    _add_lines(sums, image[y1 - 1, x0:x1], no_line[: x1 - x0])
-                is_clean = _average_clean(sums, factor, binned[row, first:last], quality[row, first:last])
+                    _add_two_rows(sums, image[y1 - 1, x0:x1], zero_row[: x1 - x0])
+                is_clean = _average_clean(sums, factor, binned[row, first:last], status[row, first:last])
             if not is_clean:
                 bits = mask[y0:y1, x0:x1] if has_mask else mask[:0, :0]
-                rejected, full = _average_good(
+                n_bad_in_group, n_saturated_in_group = _average_good(
                     image[y0:y1, x0:x1],
                     bits,
                     bad_bits,
                     saturated_bit,
                     factor,
                     binned[row, first:last],
-                    quality[row, first:last],
+                    status[row, first:last],
                 )
-                n_bad += rejected
-                n_saturated += full
+                n_bad += n_bad_in_group
+                n_saturated += n_saturated_in_group
             first = last
     return n_bad, n_saturated
 
@@ -139,9 +143,9 @@ def bin_image(
     saturated_bit: int,
     factor: int,
     binned: NDArray[np.float32],
-    quality: NDArray[np.uint8],
+    status: NDArray[np.uint8],
     *,
-    is_known: bool = False,
+    is_prebinned: bool = False,
 ) -> tuple[int, int]:
     """Average blocks of pixels, leaving out the bad ones.
 
@@ -156,21 +160,21 @@ def bin_image(
         Side of a block [px].
     binned : ndarray of shape (height // factor, width // factor), float32
         Written: mean of a block's good pixels, 0 where fewer than half are good.
-    quality : ndarray of the same shape, uint8
-        Written: 0 good; 1 has a saturated pixel; 2 fewer than half of the pixels are good.
-    is_known
-        Whether ``binned`` has the means of all blocks already, except where ``quality`` is not 0.
+    status : ndarray of the same shape, uint8
+        Written: `GOOD_BLOCK`, `SATURATED_BLOCK` or `BAD_BLOCK`.
+    is_prebinned
+        Whether ``binned`` has the means of all blocks already, except where ``status`` is not 0.
 
     Returns
     -------
     n_bad, n_saturated
         Number of such pixels in complete blocks. Pixels that are not finite count as bad.
     """
-    total, no_line = (
+    column_sums, zero_row = (
         np.empty(N_BLOCKS_PER_GROUP * factor, np.float32),
         np.zeros(N_BLOCKS_PER_GROUP * factor, np.float32),
     )
     n_bad, n_saturated = _bin_blocks(
-        image, mask, bad_bits, saturated_bit, factor, binned, quality, total, no_line, is_known
+        image, mask, bad_bits, saturated_bit, factor, binned, status, column_sums, zero_row, is_prebinned
     )
     return int(n_bad), int(n_saturated)

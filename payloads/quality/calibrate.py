@@ -32,7 +32,7 @@ from payloads.astrometry.matching import (
 from payloads.astrometry.mirrored_tables import PLACED_BY_WCS_COLUMN
 from payloads.astrometry.plate_solving import PlateSolver, StarsAround
 from payloads.plugin import Frame, Metric
-from payloads.quality.measure import Quality
+from payloads.quality.measure import QualityResult
 from payloads.quality.photometry import MAG_PER_LN
 from payloads.quality.standard import find_wavelength_nm, photometric_band
 from payloads.quality.zero_point import (
@@ -68,7 +68,7 @@ CALIBRATION_METRICS = (
 )
 """Metrics in every result of a sky image; None if not measured."""
 
-_OFFSETS = ("pointing_offset_ra_arcsec", "pointing_offset_dec_arcsec")
+_POINTING_OFFSET_METRICS = ("pointing_offset_ra_arcsec", "pointing_offset_dec_arcsec")
 
 
 def read_pointing(frame: Frame) -> Pointing | None:
@@ -79,16 +79,16 @@ def read_pointing(frame: Frame) -> Pointing | None:
     return Pointing(info.ra_deg, info.dec_deg, info.rotator_angle_deg or 0.0, frame.camera.parity)
 
 
-def aperture_loss_mag(quality: Quality) -> float:
+def aperture_loss_mag(quality: QualityResult) -> float:
     """Return the difference between the stars' total and aperture magnitudes; 0 without a profile."""
-    enclosed = quality.profile.enclosed(quality.aperture_px) if quality.profile else 1.0
+    enclosed = quality.profile.enclosed_fraction(quality.aperture_px) if quality.profile else 1.0
     return -MAG_PER_LN * math.log(enclosed) if 0.5 < enclosed <= 1.0 else 0.0
 
 
-def learn_stars(
+def collect_reference_stars(
     frames: Iterable[Frame], *, values: ReferenceValues | None = None
 ) -> tuple[NDArray[np.float64], NDArray[np.float64], dict[str, NDArray[np.float64]], int, Parity]:
-    """Return the PSF stars of measured frames as a relative reference, for a catalogue of system ``instrument``.
+    """Return the PSF stars of measured frames, for a reference catalogue in the instrument's own magnitude system.
 
     Parameters
     ----------
@@ -109,19 +109,19 @@ def learn_stars(
     """
     reference_values = values or load_reference_values()
     positions: list[tuple[float, float]] = []
-    rows: list[tuple[str, float]] = []
+    band_magnitudes: list[tuple[str, float]] = []
     n_frames = 0
     parity: Parity = 1
     for frame in frames:
         info, stars = frame.info, frame.tables.get("stars", {})
         band = photometric_band(info.band, info.physical_filter)
-        loss = frame.metrics.get("aperture_loss_mag")
-        if info.airmass is None or not info.exposure_time_s or not isinstance(loss, float):
+        aperture_correction_mag = frame.metrics.get("aperture_loss_mag")
+        if info.airmass is None or not info.exposure_time_s or not isinstance(aperture_correction_mag, float):
             continue
-        clear_sky_values = reference_values.of(info.camera, band, info.day_obs)
+        clear_sky_values = reference_values.lookup(info.camera, band, info.day_obs)
         extinction_mag = (clear_sky_values.extinction_mag if clear_sky_values else 0.0) * (info.airmass - 1.0)
         star_measurements = [
-            ((ra, dec), (band, magnitude - loss - extinction_mag))
+            ((ra, dec), (band, magnitude - aperture_correction_mag - extinction_mag))
             for ra, dec, magnitude, is_psf in zip(
                 stars["ra_deg"], stars["dec_deg"], stars["instrument_mag"], stars["is_psf_star"], strict=True
             )
@@ -130,11 +130,11 @@ def learn_stars(
         n_frames += bool(star_measurements)
         parity = frame.camera.parity
         positions += [position for position, _ in star_measurements]
-        rows += [row for _, row in star_measurements]
+        band_magnitudes += [row for _, row in star_measurements]
     table = np.array(positions, dtype=np.float64).reshape(-1, 2)
     magnitudes = {
-        band: np.array([magnitude if star_band == band else np.nan for star_band, magnitude in rows])
-        for band in sorted({band for band, _ in rows})
+        band: np.array([magnitude if star_band == band else np.nan for star_band, magnitude in band_magnitudes])
+        for band in sorted({band for band, _ in band_magnitudes})
     }
     return table[:, 0], table[:, 1], magnitudes, n_frames, parity
 
@@ -163,12 +163,16 @@ def _describe_discrepancy(solution: Solution, frame: Frame) -> str | None:
     return f"header orientation was {solution.orientation_change}" if solution.orientation_change else None
 
 
-def _offset_arcsec(header: Pointing, ra_deg: Points, dec_deg: Points) -> Points:
+def _offset_arcsec(header_pointing: Pointing, ra_deg: Points, dec_deg: Points) -> Points:
     """Return the offset from the header's pointing to a position, east and north, valid for any distance."""
-    ra, dec, dec0 = math.radians(ra_deg[0] - header.ra_deg), math.radians(dec_deg[0]), math.radians(header.dec_deg)
+    ra, dec, dec0 = (
+        math.radians(ra_deg[0] - header_pointing.ra_deg),
+        math.radians(dec_deg[0]),
+        math.radians(header_pointing.dec_deg),
+    )
     east = math.cos(dec) * math.sin(ra)
     bearing = math.atan2(east, math.cos(dec0) * math.sin(dec) - math.sin(dec0) * math.cos(dec) * math.cos(ra))
-    distance_deg = float(separation_deg(header.ra_deg, header.dec_deg, ra_deg, dec_deg)[0])
+    distance_deg = float(separation_deg(header_pointing.ra_deg, header_pointing.dec_deg, ra_deg, dec_deg)[0])
     return 3600.0 * distance_deg * np.array([math.sin(bearing), math.cos(bearing)])
 
 
@@ -178,10 +182,10 @@ class StarCalibrator:
     Parameters
     ----------
     catalogue
-        Its directory. If None, stars get positions from the header and there is no zero point. It is opened at its
-        first use, and tried again after each failure, so that a catalogue that is added during the night is used.
+        The catalogue's directory. If None, stars get positions from the header and there is no zero point. It is
+        opened at its first use, and tried again after each failure, so that it may be added during the night.
     values
-        Clear-sky values of the instruments.
+        Zero points and extinction coefficients of the instruments under a clear sky.
     max_pointing_error_arcsec
         Maximum error of the header's pointing.
     use_astrometry_net
@@ -197,13 +201,13 @@ class StarCalibrator:
         use_astrometry_net: bool = False,
     ) -> None:
         self._sky_folder = Path(folder) if (folder := os.environ.get(SKY_FOLDER_VARIABLE)) else None
-        self._given_directory = catalogue and catalogue.expanduser()
+        self._configured_directory = catalogue and catalogue.expanduser()
         self._solver = PlateSolver(
             self._sky_folder, use_astrometry_net=use_astrometry_net, max_pointing_error_arcsec=max_pointing_error_arcsec
         )
         self._catalogue: ReferenceCatalogue | None = None
-        self._values = values
-        self._radius_arcsec = max_pointing_error_arcsec
+        self._reference_values = values
+        self._max_pointing_error_arcsec = max_pointing_error_arcsec
         self.solution: Solution | None = None
         """Match of the last frame to the catalogue, in the filter's band; None without one."""
         self.zero_point: ZeroPoint | None = None
@@ -212,8 +216,8 @@ class StarCalibrator:
     @property
     def _directory(self) -> Path | None:
         """The site's catalogue, or else the cache of Gaia stars once it exists."""
-        if self._given_directory is not None or self._sky_folder is None:
-            return self._given_directory
+        if self._configured_directory is not None or self._sky_folder is None:
+            return self._configured_directory
         return self._sky_folder / GAIA_FOLDER if (self._sky_folder / GAIA_FOLDER / METADATA_FILE).is_file() else None
 
     def preload(self, sky: tuple[float, float], bands: frozenset[str]) -> None:
@@ -222,7 +226,7 @@ class StarCalibrator:
         Parameters
         ----------
         sky
-            Right ascension and declination of its centre, ICRS [deg].
+            Right ascension and declination of the field's centre, ICRS [deg].
         bands
             Possible bands of the exposure; bands missing in the catalogue are ignored.
         """
@@ -232,7 +236,9 @@ class StarCalibrator:
         for band in bands & set(catalogue.metadata.bands):
             catalogue.stars_around(*sky, FIELD_RADIUS_DEG, band)
 
-    def run(self, frame: Frame, quality: Quality, stars: dict[str, list[Any]], *, gain: float) -> dict[str, Metric]:
+    def run(
+        self, frame: Frame, quality: QualityResult, stars: dict[str, list[Any]], *, gain: float
+    ) -> dict[str, Metric]:
         """Add ``ra_deg`` and ``dec_deg`` to the star table; return `CALIBRATION_METRICS`.
 
         Parameters
@@ -250,7 +256,7 @@ class StarCalibrator:
         stars["dec_deg"] = [None] * n
         if n == 0 or not quality.has_psf:
             return metrics
-        metrics["aperture_loss_mag"] = loss = aperture_loss_mag(quality)
+        metrics["aperture_loss_mag"] = aperture_correction_mag = aperture_loss_mag(quality)
         x_px, y_px = np.asarray(stars["x"], np.float64), np.asarray(stars["y"], np.float64)
         wcs = frame.info.wcs
         distortion = fit_wcs_distortion(frame.camera, frame.detector, wcs) if wcs else None
@@ -259,10 +265,14 @@ class StarCalibrator:
         angles = field_angles(frame.camera, frame.detector, x_px, y_px, distortion)
         if solution is not None:
             ra, dec = solution.ra_deg, solution.dec_deg
-            solved = metrics if "solved_ra_deg" in metrics else {}
-            metrics |= self._astrometry(frame, solution) | {name: solved[name] for name in _OFFSETS if solved}
+            plate_solver_metrics = metrics if "solved_ra_deg" in metrics else {}
+            metrics |= self._astrometry_metrics(frame, solution) | {
+                name: plate_solver_metrics[name] for name in _POINTING_OFFSET_METRICS if plate_solver_metrics
+            }
             if band is not None:
-                metrics |= self._photometry(frame, quality, solution, stars, loss, band, gain)
+                metrics |= self._photometry_metrics(
+                    frame, quality, solution, stars, aperture_correction_mag, band, gain
+                )
         elif wcs is not None:
             matrix, offset = fit_affine_to_wcs(frame.camera, frame.detector, wcs)
             points = angles @ matrix.T + offset
@@ -302,35 +312,37 @@ class StarCalibrator:
         camera, detector = frame.camera, frame.detector
         catalogue, metrics["calibration_note"] = self._open_catalogue(frame)
         band = _choose_band(catalogue.metadata, frame) if catalogue else None
-        counts: list[int] = []
+        n_stars_per_query: list[int] = []
         stars_around: StarsAround | None = None
         if catalogue is not None:
 
             def stars_around(ra_deg: float, dec_deg: float, radius_deg: float) -> CatalogueStars:
                 # Any band will do for the positions.
                 stars = catalogue.stars_around(ra_deg, dec_deg, radius_deg, band or catalogue.metadata.bands[0])
-                counts.append(len(stars))
+                n_stars_per_query.append(len(stars))
                 return stars
 
         solution = None
         try:
             if pointing is not None and stars_around is not None:
-                options: dict[str, Any] = {"radius_arcsec": self._radius_arcsec, "distortion": distortion}
+                options: dict[str, Any] = {"radius_arcsec": self._max_pointing_error_arcsec, "distortion": distortion}
                 solution = solve(camera, detector, pointing, x_px, y_px, stars_around, **options)
-            n_in_field = max(counts, default=None)
+            n_in_field = max(n_stars_per_query, default=None)
             is_small_camera = len(camera.detectors) == 1 and not has_rubin_headers(camera)
             if solution is None and is_small_camera:
                 solution = self._solver.solve(frame, pointing, x_px, y_px, stars_around, distortion)
-                metrics |= {} if solution is None else self._solved_position(solution, pointing)
+                metrics |= {} if solution is None else self._plate_solver_metrics(solution, pointing)
         except StoreError as error:
             metrics["calibration_note"] = error.message  # names the bad tile; the PSF is useful without a zero point
             return None, None
         if catalogue is not None:
             name = catalogue.metadata.name
-            metrics["n_catalogue_stars"] = counts[-1] if counts and "solved_ra_deg" in metrics else n_in_field
+            metrics["n_catalogue_stars"] = (
+                n_stars_per_query[-1] if n_stars_per_query and "solved_ra_deg" in metrics else n_in_field
+            )
             if solution is None and pointing is None:
                 metrics["calibration_note"] = "the header has no pointing"
-            elif not any(counts):
+            elif not any(n_stars_per_query):
                 metrics["calibration_note"] = f"catalogue {name} has no stars here"
             elif solution is None:
                 metrics["calibration_note"] = f"stars could not be matched to catalogue {name}"
@@ -342,12 +354,14 @@ class StarCalibrator:
         return solution, band
 
     @staticmethod
-    def _solved_position(solution: Solution, header: Pointing | None) -> dict[str, Metric]:
+    def _plate_solver_metrics(solution: Solution, header_pointing: Pointing | None) -> dict[str, Metric]:
         """Return the position and angle that the plate solver has found, and the offset from the header's pointing."""
         pointing = solution.pointing
         boresight = solution.match.apply(np.zeros((1, 2)))
         ra_deg, dec_deg = unproject(boresight, centre_ra_deg=pointing.ra_deg, centre_dec_deg=pointing.dec_deg)
-        east, north = (None, None) if header is None else _offset_arcsec(header, ra_deg, dec_deg).tolist()
+        east, north = (
+            (None, None) if header_pointing is None else _offset_arcsec(header_pointing, ra_deg, dec_deg).tolist()
+        )
         return {
             "solved_ra_deg": float(ra_deg[0]),
             "solved_dec_deg": float(dec_deg[0]),
@@ -357,10 +371,10 @@ class StarCalibrator:
         }
 
     @staticmethod
-    def _astrometry(frame: Frame, solution: Solution) -> dict[str, Metric]:
+    def _astrometry_metrics(frame: Frame, solution: Solution) -> dict[str, Metric]:
         match, camera, detector = solution.match, frame.camera, frame.detector
-        middle = pixels_to_field_angle(camera, detector, (detector.width - 1) / 2, (detector.height - 1) / 2)
-        point = solution.pointing.to_plane(*middle)
+        detector_centre = pixels_to_field_angle(camera, detector, (detector.width - 1) / 2, (detector.height - 1) / 2)
+        point = solution.pointing.to_plane(*detector_centre)
         shift = (match.apply(point) - point)[0]
         return {
             "pointing_offset_ra_arcsec": float(shift[0]),
@@ -370,10 +384,10 @@ class StarCalibrator:
             "n_astrometry_stars": len(match.point_indices),
         }
 
-    def _photometry(
+    def _photometry_metrics(
         self,
         frame: Frame,
-        quality: Quality,
+        quality: QualityResult,
         solution: Solution,
         stars: dict[str, list[Any]],
         loss_mag: float,
@@ -383,6 +397,7 @@ class StarCalibrator:
         info, catalogue = frame.info, self._catalogue
         if catalogue is None or not info.exposure_time_s:
             return {}
+        # `first` and `second` are the indices of the matched pairs among the measured and the catalogue stars.
         star_indices, catalogue_indices = solution.match.point_indices, solution.match.reference_indices
         is_psf = quality.stars.is_psf[star_indices]
         star_indices, catalogue_indices = star_indices[is_psf], catalogue_indices[is_psf]
@@ -397,18 +412,20 @@ class StarCalibrator:
         if zero_point_fit is None:
             return {}
         if band in GAIA_BANDS:  # the band only approximates the filter, so the clear-sky values do not apply
-            report = self._report(zero_point_fit, None, frame, quality, gain=gain, is_relative=False)
+            report = self._zero_point_metrics(zero_point_fit, None, frame, quality, gain=gain, is_relative=False)
             return report | {"zero_point_system": str(band).replace("_", " ")}
-        clear_sky_values = self._values.of(info.camera, band, info.day_obs)
+        clear_sky_values = self._reference_values.lookup(info.camera, band, info.day_obs)
         is_relative = catalogue.metadata.system == "instrument"
-        return self._report(zero_point_fit, clear_sky_values, frame, quality, gain=gain, is_relative=is_relative)
+        return self._zero_point_metrics(
+            zero_point_fit, clear_sky_values, frame, quality, gain=gain, is_relative=is_relative
+        )
 
     @staticmethod
-    def _report(
+    def _zero_point_metrics(
         fit: ZeroPoint,
         clear_sky_values: BandValues | None,
         frame: Frame,
-        quality: Quality,
+        quality: QualityResult,
         *,
         gain: float,
         is_relative: bool,
@@ -432,11 +449,11 @@ class StarCalibrator:
                 extinction_mag=extinction,
                 airmass=airmass,
             )
-        limit = None
+        limiting_mag = None
         noise = quality.sky.noise
         if zero_point is not None and noise:
             sigma = float(np.median(quality.stars.sigma_px[quality.stars.is_psf]))
-            limit = magnitude_limit(
+            limiting_mag = magnitude_limit(
                 zero_point, sky_noise_e=noise * gain, n_effective_px=4.0 * math.pi * sigma**2, exposure_time_s=time_s
             )
         return {
@@ -446,5 +463,5 @@ class StarCalibrator:
             "n_zero_point_stars": fit.n_stars,
             "transparency": transparency,
             "transparency_error": None if transparency is None else transparency * fit.error_mag / MAG_PER_LN,
-            "magnitude_limit_5sigma": limit,
+            "magnitude_limit_5sigma": limiting_mag,
         }

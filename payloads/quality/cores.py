@@ -11,13 +11,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.quality.area_grid import Array
-from payloads.quality.sky import Sky, level_at
+from payloads.quality.sky import Sky, sky_level_at
 
 STAMP_HALF_SIZE_SIGMA = 3.5
 """Half side of a stamp, in units of a star's sigma."""
 WIDE_WEIGHT_RATIO = 1.7
-"""Width of the second Gaussian weight relative to the first. With it, core flux times spread² hardly depends on a
-star's width, and so estimates the total flux."""
+"""Width of the second Gaussian weight relative to the first. With it, the core flux times `Cores.width_ratio` squared
+hardly depends on a star's width, and so estimates the total flux."""
 HALO_RINGS, SKY_RINGS = (3.5, 4.5, 5.5, 6.5, 7.5), (13.0, 14.0, 15.0)
 """Radii [FWHM] of the rings, each one FWHM wide, that sample a star's halo and the sky around it."""
 N_RING_SAMPLES = 64
@@ -31,18 +31,18 @@ class Cores:
     ----------
     flux
         Total flux of a Gaussian star with this core [unit of the image].
-    spread
+    width_ratio
         Ratio of the flux under the wide Gaussian weight to the core flux; it grows with the star's width.
-    planes
-        All mask planes that occur in the core.
+    mask_bits
+        The bitwise OR of the mask in the core.
     """
 
     flux: Array
-    spread: Array
-    planes: NDArray[np.int32]
+    width_ratio: Array
+    mask_bits: NDArray[np.int32]
 
 
-def _finite(pixels: NDArray[np.float32]) -> NDArray[np.float32]:
+def _replace_non_finite(pixels: NDArray[np.float32]) -> NDArray[np.float32]:
     return pixels if np.isfinite(pixels).all() else np.nan_to_num(pixels)
 
 
@@ -51,13 +51,13 @@ def measure_cores(
 ) -> Cores:
     """Return the Gaussian-weighted flux at positions of shape (n, 2), which may be off by a pixel."""
     sigma_px = max(sigma_px, 1.0)
-    half = math.ceil(STAMP_HALF_SIZE_SIGMA * sigma_px)
-    steps = np.arange(-half, half + 1)
+    half_side_px = math.ceil(STAMP_HALF_SIZE_SIGMA * sigma_px)
+    offsets = np.arange(-half_side_px, half_side_px + 1)
     x, y = positions[:, :1], positions[:, 1:]
-    columns, rows = np.rint(x).astype(np.intp) + steps, np.rint(y).astype(np.intp) + steps
+    columns, rows = np.rint(x).astype(np.intp) + offsets, np.rint(y).astype(np.intp) + offsets
     height, width = image.shape
-    pixels = (width * rows.clip(0, height - 1))[:, :, None] + columns.clip(0, width - 1)[:, None, :]
-    stamps = _finite(image.take(pixels)) - level_at(sky, x[:, 0], y[:, 0])[:, None, None]
+    flat_indices = (width * rows.clip(0, height - 1))[:, :, None] + columns.clip(0, width - 1)[:, None, :]
+    stamps = _replace_non_finite(image.take(flat_indices)) - sky_level_at(sky, x[:, 0], y[:, 0])[:, None, None]
     flux = np.zeros(len(positions))
     for _ in range(2):  # the first round finds the centre
         weight_x, weight_y = (np.exp(-0.5 * (offset / sigma_px) ** 2) for offset in (columns - x, rows - y))
@@ -67,17 +67,19 @@ def measure_cores(
         )
         flux = by_column.sum(axis=1)
         # The weighted centroid lies half way between the star and the weight's centre, so its offset is doubled.
-        pull = 2.0 / np.maximum(flux, 1e-9)[:, None]
-        x = x + (pull * (by_column * (columns - x)).sum(axis=1, keepdims=True)).clip(-1.5, 1.5)
-        y = y + (pull * (by_row * (rows - y)).sum(axis=1, keepdims=True)).clip(-1.5, 1.5)
+        centroid_scale = 2.0 / np.maximum(flux, 1e-9)[:, None]
+        x = x + (centroid_scale * (by_column * (columns - x)).sum(axis=1, keepdims=True)).clip(-1.5, 1.5)
+        y = y + (centroid_scale * (by_row * (rows - y)).sum(axis=1, keepdims=True)).clip(-1.5, 1.5)
     weight_x, weight_y = (
         np.exp(-0.5 * (offset / (WIDE_WEIGHT_RATIO * sigma_px)) ** 2) for offset in (columns - x, rows - y)
     )
-    spread = np.einsum("nr,nc,nrc->n", weight_y, weight_x, stamps) / np.maximum(flux, 1e-9)
+    width_ratio = np.einsum("nr,nc,nrc->n", weight_y, weight_x, stamps) / np.maximum(flux, 1e-9)
     if mask is None:
-        return Cores(2.0 * flux, spread, np.zeros(len(positions), np.int32))
-    inner = slice(half // 2, -(half // 2))
-    return Cores(2.0 * flux, spread, np.bitwise_or.reduce(mask.take(pixels[:, inner, inner]), axis=(1, 2)))
+        return Cores(2.0 * flux, width_ratio, np.zeros(len(positions), np.int32))
+    core_slice = slice(half_side_px // 2, -(half_side_px // 2))
+    return Cores(
+        2.0 * flux, width_ratio, np.bitwise_or.reduce(mask.take(flat_indices[:, core_slice, core_slice]), axis=(1, 2))
+    )
 
 
 def measure_halo(
@@ -94,18 +96,20 @@ def measure_halo(
     noise
         Noise of one sky pixel.
     """
-    rings = (
+    ring_offsets = (
         fwhm_px
         * np.array([*HALO_RINGS, *SKY_RINGS])[:, None]
         * np.exp(2j * np.pi * np.arange(N_RING_SAMPLES) / N_RING_SAMPLES)
     )
     columns, rows = (
         np.rint(positions[:, axis, None, None] + offset).astype(np.intp).clip(0, image.shape[1 - axis] - 1)
-        for axis, offset in enumerate((rings.real, rings.imag))
+        for axis, offset in enumerate((ring_offsets.real, ring_offsets.imag))
     )
-    levels = np.sort(_finite(image[rows, columns]), axis=2)[:, :, N_RING_SAMPLES // 2]  # a median ignores neighbours
+    levels = np.sort(_replace_non_finite(image[rows, columns]), axis=2)[
+        :, :, N_RING_SAMPLES // 2
+    ]  # a median ignores neighbours
     n_rings, area_px = len(HALO_RINGS), 2.0 * math.pi * fwhm_px**2 * np.array(HALO_RINGS)
     halo = (levels[:, :n_rings] - levels[:, n_rings:].mean(axis=1, keepdims=True)) @ area_px
     error = 1.25 * noise * math.sqrt((area_px @ area_px + area_px.sum() ** 2 / len(SKY_RINGS)) / N_RING_SAMPLES)
-    weight = max(float(flux @ flux), 1e-9)
-    return float(halo @ flux) / weight, error / math.sqrt(weight)
+    sum_of_squared_flux = max(float(flux @ flux), 1e-9)
+    return float(halo @ flux) / sum_of_squared_flux, error / math.sqrt(sum_of_squared_flux)

@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 from payloads.kernel import kernel
 
 SMOOTHING = np.array([1.0, 2.0, 1.0]) / 4.0
-"""Smoothing filter along each axis: about the width of a star in blocks, as in SExtractor's default."""
+"""Smoothing filter along each axis: about the width of a star in the binned image, as in SExtractor's default."""
 SMOOTHING_VARIANCE = 0.5
 """Variance that the filter adds to a source along each axis [square of a pixel]."""
 MIN_CONTRAST = 0.005
@@ -28,7 +28,7 @@ PIXEL_VARIANCE = 1.0 / 12.0
 
 
 @dataclass(frozen=True)
-class Detected:
+class Detections:
     """Detected sources: unordered arrays of shape (n,), float64, in pixels of the searched image.
 
     Attributes
@@ -70,7 +70,7 @@ class SearchPlanes:
     smooth: NDArray[np.float32] = field(default_factory=lambda: np.zeros((2, 2), np.float32))
     rank: NDArray[np.int32] = field(default_factory=lambda: np.zeros(4, np.int32))
 
-    def fit(self, height: int, width: int) -> None:
+    def allocate(self, height: int, width: int) -> None:
         """Allocate the arrays for an image size, unless they already have that size."""
         shape = (height + 2, width + 2)
         if self.image.shape != shape:
@@ -89,20 +89,23 @@ def _find_root(chain, index):  # type: ignore[no-untyped-def] # noqa: ANN001, AN
 
 @kernel(allocates=False)
 def _merge_groups(root, other_root, source, neighbour, level, groups, contacts):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Merge two groups that touch at a level. Record the fainter source, and return its flux above that level."""
-    flux, size, top = groups[0], groups[1], groups[2]
+    """Merge two groups of sources that touch at a level; return the fainter group's flux above that level.
+
+    ``contacts`` receives the fainter group's main source, and the source that it touches.
+    """
+    flux, size, main_source = groups[0], groups[1], groups[2]
     root_excess, other_excess = flux[root] - level * size[root], flux[other_root] - level * size[other_root]
     is_fainter = root_excess < other_excess
-    contacts[0] = top[root] if is_fainter else top[other_root]
+    contacts[0] = main_source[root] if is_fainter else main_source[other_root]
     contacts[1] = neighbour if is_fainter else source
-    top[root] = top[other_root] if is_fainter else top[root]
+    main_source[root] = main_source[other_root] if is_fainter else main_source[root]
     flux[root] += flux[other_root]
     size[root] += size[other_root]
     return min(root_excess, other_excess)
 
 
 @kernel(allocates=False)
-def _flood(indices, levels, rank, stride, min_flux, contrast, labels, group, parent, groups, contacts):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _watershed(indices, levels, rank, stride, min_flux, contrast, labels, group, parent, groups, contacts):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     """Assign every pixel to a source; return the number of sources.
 
     Parameters
@@ -120,8 +123,11 @@ def _flood(indices, levels, rank, stride, min_flux, contrast, labels, group, par
         Written.
     group, parent : ndarray of shape (n,), int64
         Written, by source: union-find links to its group of touching sources, and to the source that absorbs it.
-    groups, contacts
-        Scratch of shapes (4, n), float64, and (n, 2), int64.
+    groups : ndarray of shape (4, n), float64
+        Scratch. Rows 0 to 2 hold each group's flux, number of pixels and main source; row 3 holds the fainter group's
+        excess flux at each contact.
+    contacts : ndarray of shape (n, 2), int64
+        Scratch for the pairs of sources that touch.
     """
     n = indices.shape[0]
     excess_flux = groups[3]
@@ -171,13 +177,13 @@ def _flood(indices, levels, rank, stride, min_flux, contrast, labels, group, par
 
 
 @kernel(allocates=False)
-def measure_sources(indices, levels, values, rank, stride, min_flux, contrast, chains, groups, contacts, sums):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+def measure_sources(indices, levels, values, rank, stride, min_flux, contrast, links, groups, contacts, sums):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
     """Find the sources among bright pixels, and compute the sums for each one.
 
     Parameters
     ----------
     indices, levels, rank, stride, min_flux, contrast
-        As for `_flood`.
+        As for `_watershed`.
     values : ndarray of shape (n,), float32
         The pixels before smoothing.
     chains, groups, contacts
@@ -191,8 +197,8 @@ def measure_sources(indices, levels, values, rank, stride, min_flux, contrast, c
     -------
     n_sources : int
     """
-    labels, group, parent = chains[0], chains[1], chains[2]
-    n_sources = _flood(indices, levels, rank, stride, min_flux, contrast, labels, group, parent, groups, contacts)
+    labels, group, parent = links[0], links[1], links[2]
+    n_sources = _watershed(indices, levels, rank, stride, min_flux, contrast, labels, group, parent, groups, contacts)
     last_row, last_column = rank.shape[0] // stride - 2, stride - 2
     for k in range(indices.shape[0]):
         row = sums[_find_root(parent, labels[k])]
@@ -223,9 +229,9 @@ def detect(
     *,
     noise: float,
     threshold_sigma: float,
-    noisy: NDArray[np.float32] | None = None,
+    relative_noise: NDArray[np.float32] | None = None,
     planes: SearchPlanes | None = None,
-) -> Detected:
+) -> Detections:
     """Find sources above the noise.
 
     Parameters
@@ -238,7 +244,7 @@ def detect(
         Noise of a pixel.
     threshold_sigma
         Minimum height of a smoothed pixel, in units of a single pixel's noise.
-    noisy : ndarray of the same shape, float32
+    relative_noise : ndarray of the same shape, float32
         Noise of each pixel as a multiple of ``noise``; None if it is the same everywhere.
     planes
         Work arrays to reuse; None allocates new ones.
@@ -250,23 +256,23 @@ def detect(
     height, width = image.shape
     stride = width + 2
     planes = planes or SearchPlanes()
-    planes.fit(height, width)
-    padded, smooth = planes.image, planes.smooth
+    planes.allocate(height, width)
+    padded, smoothed = planes.image, planes.smooth
     np.copyto(padded[1:-1, 1:-1], image)
     if unusable.any():
         padded[1:-1, 1:-1][unusable] = 0.0
-    cv2.sepFilter2D(padded, cv2.CV_32F, SMOOTHING, SMOOTHING, dst=smooth, borderType=cv2.BORDER_CONSTANT)
-    smooth[0] = smooth[-1] = smooth[:, 0] = smooth[:, -1] = 0.0
-    is_bright = smooth > threshold_sigma * noise
-    if noisy is not None:
-        is_bright[1:-1, 1:-1] &= smooth[1:-1, 1:-1] > threshold_sigma * noise * noisy
+    cv2.sepFilter2D(padded, cv2.CV_32F, SMOOTHING, SMOOTHING, dst=smoothed, borderType=cv2.BORDER_CONSTANT)
+    smoothed[0] = smoothed[-1] = smoothed[:, 0] = smoothed[:, -1] = 0.0
+    is_bright = smoothed > threshold_sigma * noise
+    if relative_noise is not None:
+        is_bright[1:-1, 1:-1] &= smoothed[1:-1, 1:-1] > threshold_sigma * noise * relative_noise
     bright_pixels = cv2.findNonZero(is_bright.view(np.uint8))
     if bright_pixels is None:
         empty = np.zeros(0)
-        return Detected(*(empty,) * 5, np.zeros(0, np.int64), np.zeros(0, np.bool_))
+        return Detections(*(empty,) * 5, np.zeros(0, np.int64), np.zeros(0, np.bool_))
     columns, rows = bright_pixels.reshape(-1, 2).T
     indices = rows.astype(np.int64) * stride + columns
-    levels = smooth.ravel()[indices]
+    levels = smoothed.ravel()[indices]
     # Sort by the upper half of the floats' bits: this is accurate to one part in 128 and takes a tenth of the time.
     order = np.argsort(~(levels.view(np.uint32) >> np.uint32(16)).astype(np.uint16), kind="stable")
     indices, levels = indices[order], levels[order]
@@ -282,14 +288,14 @@ def detect(
     n_pixels, flux, level_sum, x, y, xx, yy, xy, n_touching, n_at_edge = sums[sums[:, 0] > 0].T
     x, y, xx, yy, xy = (total / level_sum for total in (x, y, xx, yy, xy))
     xx, yy, xy = xx - x * x, yy - y * y, xy - x * y
-    pixel = np.where(xx * yy - xy * xy < MIN_DETERMINANT, PIXEL_VARIANCE, 0.0)
-    middle, half = 0.5 * (xx + yy) + pixel, np.hypot(0.5 * (xx - yy), xy)
-    return Detected(
+    added_variance = np.where(xx * yy - xy * xy < MIN_DETERMINANT, PIXEL_VARIANCE, 0.0)
+    mean_variance, half_difference = 0.5 * (xx + yy) + added_variance, np.hypot(0.5 * (xx - yy), xy)
+    return Detections(
         x=x - 1.0,
         y=y - 1.0,
         flux=flux,
-        major=np.sqrt(middle + half),
-        minor=np.sqrt(np.maximum(middle - half, 0.0)),
+        major=np.sqrt(mean_variance + half_difference),
+        minor=np.sqrt(np.maximum(mean_variance - half_difference, 0.0)),
         n_pixels=n_pixels.astype(np.int64),
         is_blended=(n_touching > 1) | (n_at_edge > 0),
     )

@@ -2,7 +2,8 @@
 
 The widths of the quick look describe the core of the image. Light scattered into the wings (by dust, mirror roughness,
 or defocus) increases the radii with 80 or 95 percent of the light. The payload measures the brightest stars in large
-stamps. It takes some tenths of a second per CCD, so it is intended for afterburners.
+cutouts. It takes some tenths of a second per CCD, so it is intended for afterburner pipelines, which run when the
+workers are idle.
 """
 
 import math
@@ -13,11 +14,11 @@ from numpy.typing import NDArray
 from pydantic import Field, model_validator
 
 from payloads.plugin import Frame, Metric, PayloadConfig
-from payloads.quality.measure import Settings, measure_quality
+from payloads.quality.measure import QualitySettings, measure_quality
 from payloads.quality.sky import Workspace
-from payloads.quality.stars import REJECT
+from payloads.quality.stars import STAR_REJECT_PLANES
 
-FRACTIONS = (0.5, 0.8, 0.95)
+ENCIRCLED_FRACTIONS = (0.5, 0.8, 0.95)
 """Fractions of the light whose radii are reported: core, shoulders, wings."""
 STEP_PX = 0.5
 """Step between the radii of a curve of growth [px]; it is interpolated linearly."""
@@ -28,14 +29,16 @@ class EncircledEnergyConfig(PayloadConfig):
 
     n_max_stars: int = Field(default=40, ge=1, le=500, description="Number of brightest stars to measure.")
     min_stars: int = Field(default=3, ge=1, description="Minimum number of stars for a result.")
-    radius_arcsec: float = Field(default=5.0, gt=0, le=20, description="Radius that contains all of the light.")
+    radius_arcsec: float = Field(
+        default=5.0, gt=0, le=20, description="Radius that is assumed to contain all of a star's light."
+    )
     sky_width_arcsec: float = Field(
-        default=1.5, gt=0, le=10, description="Width of the ring outside, which gives the sky."
+        default=1.5, gt=0, le=10, description="Width of the sky annulus outside that radius."
     )
     min_snr: float = Field(default=100.0, gt=0, description="Minimum S/N of a star's flux within the radius.")
 
     @model_validator(mode="after")
-    def _has_enough(self) -> "EncircledEnergyConfig":
+    def _check_star_counts(self) -> "EncircledEnergyConfig":
         if self.min_stars > self.n_max_stars:
             raise ValueError("min_stars is above n_max_stars")
         return self
@@ -57,7 +60,7 @@ def measure_growth(
     radius_px
         Radius that contains all of the light.
     sky_px
-        Width of the ring outside, whose median is the sky.
+        Width of the annulus outside that radius, whose median is the sky level.
 
     Returns
     -------
@@ -75,20 +78,20 @@ def measure_growth(
     grid_y, grid_x = np.mgrid[: stamp.shape[0], : stamp.shape[1]]
     distance = np.hypot(grid_x - x, grid_y - y)
     inside = distance <= radius_px + 0.5
-    ring = (distance > radius_px + 0.5) & (distance <= radius_px + 0.5 + sky_px)
-    good_ring = ring & ~bad
-    if bad[inside].any() or np.count_nonzero(good_ring) < max(0.5 * np.count_nonzero(ring), 8):
+    is_in_annulus = (distance > radius_px + 0.5) & (distance <= radius_px + 0.5 + sky_px)
+    is_good_sky = is_in_annulus & ~bad
+    if bad[inside].any() or np.count_nonzero(is_good_sky) < max(0.5 * np.count_nonzero(is_in_annulus), 8):
         return None
-    ring_pixels = stamp[good_ring].astype(np.float64)
-    sky = float(np.median(ring_pixels))
-    noise = 1.4826 * float(np.median(np.abs(ring_pixels - sky)))
-    light = stamp[inside].astype(np.float64) - sky
-    if ring_pixels.max() - sky > max(0.05 * float(light.max()), 8.0 * noise):
+    sky_pixels = stamp[is_good_sky].astype(np.float64)
+    sky = float(np.median(sky_pixels))
+    noise = 1.4826 * float(np.median(np.abs(sky_pixels - sky)))
+    net_pixels = stamp[inside].astype(np.float64) - sky
+    if sky_pixels.max() - sky > max(0.05 * float(net_pixels.max()), 8.0 * noise):
         return None
     radii = np.arange(0.0, radius_px + 0.5 * STEP_PX, STEP_PX)
     coverage = np.clip(radii[:, None] - distance[inside][None, :] + 0.5, 0.0, 1.0)
     coverage[0] = 0.0
-    growth = coverage @ light
+    growth = coverage @ net_pixels
     if not growth[-1] > 0.0:
         return None
     n_px = math.pi * radius_px**2
@@ -133,14 +136,16 @@ class EncircledEnergy:
             Raised if no payload has assembled the image yet.
         """
         image = np.ascontiguousarray(frame.assembled("encircled_energy"), dtype=np.float32)
-        scale = frame.camera.plate_scale_arcsec_per_mm * frame.detector.pixel_mm
-        growth_curves = self._curves(frame, image, scale)
+        scale_arcsec = frame.camera.plate_scale_arcsec_per_mm * frame.detector.pixel_mm
+        growth_curves = self._measure_growth_curves(frame, image, scale_arcsec)
         curves = np.array([growth for _, _, growth in growth_curves])
         radii = {
-            fraction: np.array([find_enclosing_radius(growth, fraction) for growth in curves]) * scale
-            for fraction in FRACTIONS
+            fraction: np.array([find_enclosing_radius(growth, fraction) for growth in curves]) * scale_arcsec
+            for fraction in ENCIRCLED_FRACTIONS
         }
-        metrics: dict[str, Metric] = {f"ee{round(100 * fraction)}_radius_arcsec": None for fraction in FRACTIONS}
+        metrics: dict[str, Metric] = {
+            f"ee{round(100 * fraction)}_radius_arcsec": None for fraction in ENCIRCLED_FRACTIONS
+        }
         metrics["ee80_radius_scatter_arcsec"] = None
         metrics["n_ee_stars"] = len(growth_curves)
         metrics["ee_note"] = (
@@ -149,10 +154,10 @@ class EncircledEnergy:
         if len(growth_curves) >= self.config.min_stars:
             for fraction, values in radii.items():
                 metrics[f"ee{round(100 * fraction)}_radius_arcsec"] = float(np.median(values))
-            middle = np.median(radii[0.8])
-            metrics["ee80_radius_scatter_arcsec"] = float(1.4826 * np.median(np.abs(radii[0.8] - middle)))
+            median_ee80 = np.median(radii[0.8])
+            metrics["ee80_radius_scatter_arcsec"] = float(1.4826 * np.median(np.abs(radii[0.8] - median_ee80)))
             frame.tables["growth"] = {
-                "radius_arcsec": [float(k * STEP_PX * scale) for k in range(curves.shape[1])],
+                "radius_arcsec": [float(k * STEP_PX * scale_arcsec) for k in range(curves.shape[1])],
                 "fraction": [float(value) for value in np.median(curves, axis=0)],
             }
         frame.metrics.update(metrics)
@@ -168,37 +173,37 @@ class EncircledEnergy:
                 amp_metrics["n_ee_stars"] = len(amp_stars)
                 amp_metrics["ee80_radius_arcsec"] = float(np.median(radii[0.8][amp_stars]))
 
-    def _curves(
-        self, frame: Frame, image: NDArray[np.float32], scale: float
+    def _measure_growth_curves(
+        self, frame: Frame, image: NDArray[np.float32], scale_arcsec: float
     ) -> list[tuple[float, float, NDArray[np.float64]]]:
         """Return position and curve of growth of the brightest isolated stars."""
         config = self.config
         quality = measure_quality(
             image,
             frame.mask,
-            pixel_scale_arcsec=scale,
+            pixel_scale_arcsec=scale_arcsec,
             gain=frame.gain,
-            settings=Settings(n_max_stars=4 * config.n_max_stars),
+            settings=QualitySettings(n_max_stars=4 * config.n_max_stars),
             workspace=self._workspace,
         )
-        radius, width = config.radius_arcsec / scale, config.sky_width_arcsec / scale
-        half = math.ceil(radius + width) + 1
+        radius_px, sky_width_px = config.radius_arcsec / scale_arcsec, config.sky_width_arcsec / scale_arcsec
+        half_side_px = math.ceil(radius_px + sky_width_px) + 1
         stars, sources = quality.stars, quality.sources
         curves: list[tuple[float, float, NDArray[np.float64]]] = []
         for k in np.flatnonzero(stars.is_psf):
             x, y = float(stars.x[k]), float(stars.y[k])
-            x0, y0 = round(x) - half, round(y) - half
-            if x0 < 0 or y0 < 0 or x0 + 2 * half >= image.shape[1] or y0 + 2 * half >= image.shape[0]:
+            x0, y0 = round(x) - half_side_px, round(y) - half_side_px
+            if x0 < 0 or y0 < 0 or x0 + 2 * half_side_px >= image.shape[1] or y0 + 2 * half_side_px >= image.shape[0]:
                 continue
             # Another source within the radius would count as light of this star.
             source_distances = np.hypot(sources.x - x, sources.y - y)
-            if np.count_nonzero(source_distances < radius) > 1:
+            if np.count_nonzero(source_distances < radius_px) > 1:
                 continue
-            region = (slice(y0, y0 + 2 * half + 1), slice(x0, x0 + 2 * half + 1))
-            bad = np.zeros((2 * half + 1, 2 * half + 1), dtype=bool)
+            region = (slice(y0, y0 + 2 * half_side_px + 1), slice(x0, x0 + 2 * half_side_px + 1))
+            bad = np.zeros((2 * half_side_px + 1, 2 * half_side_px + 1), dtype=bool)
             if frame.mask is not None:
-                bad = (frame.mask[region] & REJECT) != 0
-            curve = measure_growth(image[region], bad, x - x0, y - y0, radius_px=radius, sky_px=width)
+                bad = (frame.mask[region] & STAR_REJECT_PLANES) != 0
+            curve = measure_growth(image[region], bad, x - x0, y - y0, radius_px=radius_px, sky_px=sky_width_px)
             if curve is not None and curve[1] >= config.min_snr:
                 curves.append((x, y, curve[0]))
             if len(curves) >= config.n_max_stars:

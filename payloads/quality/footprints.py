@@ -28,11 +28,11 @@ MIN_LEVEL_SIGMA = 2.5
 MIN_PEAK_SIGMA = 7.0
 """Minimum peak of a footprint in units of the noise, after smoothing."""
 SMOOTH_BELOW_SIGMA = 60.0
-"""A source with a lower peak is smoothed, in proportion to its size."""
+"""A source with a lower peak than this, in units of the noise, is smoothed in proportion to its size."""
 MIN_CONTRAST = 0.03
 """Minimum peak relative to the local level. The structure of a flat field is weaker."""
 MIN_HALF_PX, MAX_HALF_CELLS = 10, 96
-"""Minimum half side of a window [px], and the half side above which the window is binned."""
+"""Minimum half side of the window (cutout) around a source [px], and the half side above which the window is binned."""
 MAX_MASKED_FRACTION = 0.2
 """Maximum fraction of bad pixels in a footprint."""
 MAX_TOTAL_WINDOW_AREA, SMALL_HALF_PX = 3.0, 48
@@ -53,15 +53,15 @@ class Footprint:
     major_px, minor_px, angle_rad
         Standard deviations of the light along its axes, corrected for the isophote as for a Gaussian, and the angle of
         the major axis from +x towards +y.
-    light : ndarray of shape (rows, columns), float32
-        The window without its background. A cell is ``step`` pixels wide.
-    inside : ndarray of the same shape, bool
+    pixels : ndarray of shape (rows, columns), float32
+        The window without its background, binned by ``bin_factor``. Its binned pixels are called *cells*.
+    is_inside : ndarray of the same shape, bool
         The cells of the footprint.
     centre
         Centroid in the window: column and row [cells].
     peak, noise
-        Maximum of ``light`` in the footprint, and the noise of a cell.
-    is_cut
+        Maximum of ``pixels`` in the footprint, and the noise of a cell.
+    is_truncated
         Whether the footprint is truncated by the edge of the image.
     """
 
@@ -70,13 +70,13 @@ class Footprint:
     major_px: float
     minor_px: float
     angle_rad: float
-    light: NDArray[np.float32]
-    inside: NDArray[np.bool_]
+    pixels: NDArray[np.float32]
+    is_inside: NDArray[np.bool_]
     centre: tuple[float, float]
-    step: int
+    bin_factor: int
     peak: float
     noise: float
-    is_cut: bool
+    is_truncated: bool
     is_saturated: bool
 
     @property
@@ -89,26 +89,29 @@ class Footprint:
         """Geometric mean of the widths along both axes."""
         return math.sqrt(self.major_px * self.minor_px)
 
-    def covers(self, x: NDArray[np.float64], y: NDArray[np.float64]) -> NDArray[np.bool_]:
+    def contains(self, x: NDArray[np.float64], y: NDArray[np.float64]) -> NDArray[np.bool_]:
         """Return which positions of the image lie in the footprint, or in the ellipse that includes its hole."""
-        rows = np.rint((y - self.y) / self.step + self.centre[1]).astype(np.intp)
-        columns = np.rint((x - self.x) / self.step + self.centre[0]).astype(np.intp)
-        is_near = (rows >= 0) & (rows < self.inside.shape[0]) & (columns >= 0) & (columns < self.inside.shape[1])
-        is_near[is_near] = self.inside[rows[is_near], columns[is_near]]
+        rows = np.rint((y - self.y) / self.bin_factor + self.centre[1]).astype(np.intp)
+        columns = np.rint((x - self.x) / self.bin_factor + self.centre[0]).astype(np.intp)
+        is_near = (rows >= 0) & (rows < self.is_inside.shape[0]) & (columns >= 0) & (columns < self.is_inside.shape[1])
+        is_near[is_near] = self.is_inside[rows[is_near], columns[is_near]]
         return np.asarray(is_near | (np.hypot(x - self.x, y - self.y) < self.minor_px))
 
 
 @dataclass(frozen=True)
 class _Window:
-    """A binned part of the image without its background, and the position of its first pixel."""
+    """A binned cutout of the image without its background.
 
-    light: NDArray[np.float32]
+    ``x0`` and ``y0`` give its first pixel. ``is_at_edge`` says which of its `_borders` lie on the image's edge.
+    """
+
+    pixels: NDArray[np.float32]
     x0: int
     y0: int
-    step: int
+    bin_factor: int
     level: float
     noise: float
-    planes: NDArray[np.int32] | None
+    mask_bits: NDArray[np.int32] | None
     is_at_edge: tuple[bool, ...]
 
 
@@ -124,90 +127,105 @@ class _Tracer:
         self._level, self._noise = sky.level or 0.0, sky.noise or 0.0
         self._remaining_px = MAX_TOTAL_WINDOW_AREA * max(image.size, 1024**2)
 
-    def _cut(self, x: float, y: float, half: int) -> _Window | None:
+    def _cut_window(self, x: float, y: float, half_side_px: int) -> _Window | None:
         height, width = self._image.shape
-        step = math.ceil(half / MAX_HALF_CELLS)
-        x0, y0 = max(round(x) - half, 0), max(round(y) - half, 0)
-        x1, y1 = min(round(x) + half + 1, width), min(round(y) + half + 1, height)
-        columns, rows = (x1 - x0) // step, (y1 - y0) // step
+        bin_factor = math.ceil(half_side_px / MAX_HALF_CELLS)
+        x0, y0 = max(round(x) - half_side_px, 0), max(round(y) - half_side_px, 0)
+        x1, y1 = min(round(x) + half_side_px + 1, width), min(round(y) + half_side_px + 1, height)
+        columns, rows = (x1 - x0) // bin_factor, (y1 - y0) // bin_factor
         if min(columns, rows) < 5:
             return None
-        region = slice(y0, y0 + rows * step), slice(x0, x0 + columns * step)
-        pixels, planes = self._image[region], None if self._mask is None else self._mask[region]
-        self._remaining_px -= pixels.size
-        if not np.isfinite(pixels).all():
-            pixels = np.where(np.isfinite(pixels), pixels, np.float32(self._level))
-        level = median(np.concatenate(_borders(pixels)))
-        light = repair_spikes(pixels, planes, level=level, noise=self._noise) - np.float32(level)
-        if step > 1:
-            light = np.asarray(cv2.resize(light, (columns, rows), interpolation=cv2.INTER_AREA), dtype=np.float32)
-            planes = None if planes is None else planes[::step, ::step]
+        region = slice(y0, y0 + rows * bin_factor), slice(x0, x0 + columns * bin_factor)
+        raw_pixels, mask_bits = self._image[region], None if self._mask is None else self._mask[region]
+        self._remaining_px -= raw_pixels.size
+        if not np.isfinite(raw_pixels).all():
+            raw_pixels = np.where(np.isfinite(raw_pixels), raw_pixels, np.float32(self._level))
+        level = median(np.concatenate(_borders(raw_pixels)))
+        pixels = repair_spikes(raw_pixels, mask_bits, level=level, noise=self._noise) - np.float32(level)
+        if bin_factor > 1:
+            pixels = np.asarray(cv2.resize(pixels, (columns, rows), interpolation=cv2.INTER_AREA), dtype=np.float32)
+            mask_bits = None if mask_bits is None else mask_bits[::bin_factor, ::bin_factor]
         return _Window(
-            light, x0, y0, step, level, self._noise / step, planes, (y0 == 0, y1 == height, x0 == 0, x1 == width)
+            pixels,
+            x0,
+            y0,
+            bin_factor,
+            level,
+            self._noise / bin_factor,
+            mask_bits,
+            (y0 == 0, y1 == height, x0 == 0, x1 == width),
         )
 
-    def trace(self, x: float, y: float, reach_px: float) -> Footprint | None:
-        """Return the footprint of the source within ``reach_px`` of a position.
+    def trace(self, x: float, y: float, search_radius_px: float) -> Footprint | None:
+        """Return the footprint of the source within ``search_radius_px`` of a position.
 
         The result is None if the source is too faint, is largely masked, or fits in no window within the budget.
         """
-        half = max(MIN_HALF_PX, math.ceil(2.5 * reach_px))
-        while (self._remaining_px > 0 or half <= SMALL_HALF_PX) and (window := self._cut(x, y, half)) is not None:
-            column, row = (x - window.x0) / window.step, (y - window.y0) / window.step
-            reach = reach_px / window.step + 1.0
-            near = tuple(slice(max(round(at - reach), 0), round(at + reach) + 1) for at in (row, column))
-            if window.light[near].max() < SMOOTH_BELOW_SIGMA * window.noise:
-                width = max(0.6, half / window.step / 24.0)
-                smooth = np.asarray(cv2.GaussianBlur(window.light, (0, 0), width), dtype=np.float32)
-                window = replace(window, light=smooth, noise=window.noise / (2.0 * math.sqrt(math.pi) * width))
-            _, peak, _, (top_x, top_y) = cv2.minMaxLoc(window.light[near])
+        half_side_px = max(MIN_HALF_PX, math.ceil(2.5 * search_radius_px))
+        while (self._remaining_px > 0 or half_side_px <= SMALL_HALF_PX) and (
+            window := self._cut_window(x, y, half_side_px)
+        ) is not None:
+            column, row = (x - window.x0) / window.bin_factor, (y - window.y0) / window.bin_factor
+            search_radius = search_radius_px / window.bin_factor + 1.0
+            search_region = tuple(
+                slice(max(round(position - search_radius), 0), round(position + search_radius) + 1)
+                for position in (row, column)
+            )
+            if window.pixels[search_region].max() < SMOOTH_BELOW_SIGMA * window.noise:
+                smoothing_sigma = max(0.6, half_side_px / window.bin_factor / 24.0)
+                smooth = np.asarray(cv2.GaussianBlur(window.pixels, (0, 0), smoothing_sigma), dtype=np.float32)
+                window = replace(
+                    window, pixels=smooth, noise=window.noise / (2.0 * math.sqrt(math.pi) * smoothing_sigma)
+                )
+            _, peak, _, (peak_x, peak_y) = cv2.minMaxLoc(window.pixels[search_region])
             if peak <= max(MIN_PEAK_SIGMA * window.noise, MIN_CONTRAST * window.level):
                 return None
-            is_bright = window.light > max(ISOPHOTE_FRACTION * peak, MIN_LEVEL_SIGMA * window.noise)
+            is_bright = window.pixels > max(ISOPHOTE_FRACTION * peak, MIN_LEVEL_SIGMA * window.noise)
             labels = np.asarray(cv2.connectedComponents(is_bright.view(np.uint8))[1])
-            inside = labels == labels[near][top_y, top_x]
-            touches = [bool(border.any()) for border in _borders(inside)]
-            footprint = _describe(window, inside, is_cut=any(touches))
+            is_inside = labels == labels[search_region][peak_y, peak_x]
+            touches_border = [bool(border.any()) for border in _borders(is_inside)]
+            footprint = _measure_footprint(window, is_inside, is_truncated=any(touches_border))
             exceeds_window = any(
-                touch and not is_edge for touch, is_edge in zip(touches, window.is_at_edge, strict=True)
+                touch and not is_edge for touch, is_edge in zip(touches_border, window.is_at_edge, strict=True)
             )
             # The background is measured on the window's border, which must therefore be well outside the source.
-            if not exceeds_window and (3.0 * footprint.minor_px < half or all(window.is_at_edge)):
-                is_masked = window.planes is not None and (
-                    np.count_nonzero(window.planes[inside] & (BAD | NO_DATA)) > MAX_MASKED_FRACTION * inside.sum()
+            if not exceeds_window and (3.0 * footprint.minor_px < half_side_px or all(window.is_at_edge)):
+                is_masked = window.mask_bits is not None and (
+                    np.count_nonzero(window.mask_bits[is_inside] & (BAD | NO_DATA))
+                    > MAX_MASKED_FRACTION * is_inside.sum()
                 )
                 return None if is_masked else footprint
-            half *= 2
+            half_side_px *= 2
         return None
 
 
-def _describe(window: _Window, inside: NDArray[np.bool_], *, is_cut: bool) -> Footprint:
-    light = window.light * inside
-    moments, step = cv2.moments(light), window.step
+def _measure_footprint(window: _Window, is_inside: NDArray[np.bool_], *, is_truncated: bool) -> Footprint:
+    pixels = window.pixels * is_inside
+    moments, bin_factor = cv2.moments(pixels), window.bin_factor
     column, row, xx, yy, xy = (moments[name] / moments["m00"] for name in ("m10", "m01", "mu20", "mu02", "mu11"))
     mean, difference = 0.5 * (xx + yy), math.hypot(0.5 * (xx - yy), xy)
     return Footprint(
-        x=window.x0 + (column + 0.5) * step - 0.5,
-        y=window.y0 + (row + 0.5) * step - 0.5,
-        major_px=step * math.sqrt(max(mean + difference, 1.0 / 12.0)) / TRUNCATION_FACTOR,
-        minor_px=step * math.sqrt(max(mean - difference, 1.0 / 12.0)) / TRUNCATION_FACTOR,
+        x=window.x0 + (column + 0.5) * bin_factor - 0.5,
+        y=window.y0 + (row + 0.5) * bin_factor - 0.5,
+        major_px=bin_factor * math.sqrt(max(mean + difference, 1.0 / 12.0)) / TRUNCATION_FACTOR,
+        minor_px=bin_factor * math.sqrt(max(mean - difference, 1.0 / 12.0)) / TRUNCATION_FACTOR,
         angle_rad=0.5 * math.atan2(2.0 * xy, xx - yy) % math.pi,
-        light=window.light,
-        inside=inside,
+        pixels=window.pixels,
+        is_inside=is_inside,
         centre=(column, row),
-        step=step,
-        peak=float(light.max()),
+        bin_factor=bin_factor,
+        peak=float(pixels.max()),
         noise=window.noise,
-        is_cut=is_cut,
-        is_saturated=window.planes is not None and bool((window.planes[inside] & (SAT | SUSPECT)).any()),
+        is_truncated=is_truncated,
+        is_saturated=window.mask_bits is not None and bool((window.mask_bits[is_inside] & (SAT | SUSPECT)).any()),
     )
 
 
 def _is_saturated(mask: NDArray[np.int32] | None, x: float, y: float) -> bool:
     """Return whether the centre of a source is saturated. Such a source need not be traced."""
     column, row = round(x), round(y)
-    near = slice(max(row - 2, 0), row + 3), slice(max(column - 2, 0), column + 3)
-    return mask is not None and bool((mask[near] & (SAT | SUSPECT)).any())
+    centre_region = slice(max(row - 2, 0), row + 3), slice(max(column - 2, 0), column + 3)
+    return mask is not None and bool((mask[centre_region] & (SAT | SUSPECT)).any())
 
 
 def trace_footprints(
@@ -224,9 +242,9 @@ def trace_footprints(
         footprint = tracer.trace(float(x[index]), float(y[index]), 1.5 * float(sources.major_px[index]))
         if footprint is None:
             continue
-        is_done |= footprint.covers(x, y)
+        is_done |= footprint.contains(x, y)
         # The footprint of a faint source can spread over a bright neighbour that has already been traced.
-        is_repeated = bool(centres) and bool(footprint.covers(*np.transpose(centres)).any())
+        is_repeated = bool(centres) and bool(footprint.contains(*np.transpose(centres)).any())
         if not (is_repeated or footprint.is_saturated):
             centres.append((footprint.x, footprint.y))
             yield footprint

@@ -14,14 +14,14 @@ from payloads.ranks import mean_of_ranks, median, sort
 
 MAD_TO_SIGMA = 1.4826
 """Ratio of a Gaussian's standard deviation to its median absolute deviation."""
-N_BACKGROUND_MIN = 20
-"""Minimum number of ring pixels for a local background."""
+MIN_BACKGROUND_PIXELS = 20
+"""Minimum number of pixels in the annulus (ring) around a star for a local background."""
 N_RING_SAMPLE = 64
 """Number of ring pixels, up to twice as many, that give the clipping limits; smaller rings are used completely."""
 
 
 @kernel(allocates=False)
-def _copy_line(line, target):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _copy_row(line, target):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     # An assignment of slices would also compile numba's error messages for different lengths.
     for x in range(line.shape[0]):
         target[x] = line[x]
@@ -72,14 +72,14 @@ def sample_residuals(
 
 
 @kernel(allocates=False)
-def _subtract_line(values, line):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _subtract_row(values, line):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     for x in range(values.shape[0]):
         values[x] -= line[x]
 
 
 @kernel
-def subtract_level(binned: NDArray[np.float32], level: NDArray[np.float32], every: int) -> None:
-    """Subtract a coarser map in place: ``level[y // every, x // every]`` from each ``binned[y, x]``.
+def subtract_level(binned: NDArray[np.float32], level: NDArray[np.float32], level_binning: int) -> None:
+    """Subtract a coarser map in place: ``level[y // n, x // n]`` from each ``binned[y, x]``, with n ``level_binning``.
 
     Parameters
     ----------
@@ -87,37 +87,37 @@ def subtract_level(binned: NDArray[np.float32], level: NDArray[np.float32], ever
         Changed.
     level : ndarray of shape (ceil(height / every), ceil(width / every)), float32
         In the same unit.
-    every
-        Side of the area of one value in the map [pixel of ``binned``].
+    level_binning
+        Binning of ``level`` relative to ``binned``.
     """
     width = binned.shape[1]
     line = np.empty(width, dtype=np.float32)
-    for first in range(0, binned.shape[0], every):
-        row = level[first // every]
+    for first in range(0, binned.shape[0], level_binning):
+        row = level[first // level_binning]
         for column in range(row.shape[0]):
-            for x in range(column * every, min((column + 1) * every, width)):
+            for x in range(column * level_binning, min((column + 1) * level_binning, width)):
                 line[x] = row[column]
-        for y in range(first, min(first + every, binned.shape[0])):
-            _subtract_line(binned[y], line)
+        for y in range(first, min(first + level_binning, binned.shape[0])):
+            _subtract_row(binned[y], line)
 
 
 @kernel
-def _median_within(values, low, high, ordered):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _median_within(values, low, high, sorted_sample):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     """Return the median of the values from low to high, NaN without any.
 
-    ``ordered`` is an ascending sample that gives the approximate median, so only values near it are sorted.
+    ``sorted_sample`` is an ascending sample that gives the approximate median, so only values near it are sorted.
     """
-    n_sample = ordered.shape[0]
-    begin, end = ordered[(2 * n_sample) // 5], ordered[(3 * n_sample) // 5]
-    near = np.empty(values.shape[0], dtype=values.dtype)
+    n_sample = sorted_sample.shape[0]
+    near_low, near_high = sorted_sample[(2 * n_sample) // 5], sorted_sample[(3 * n_sample) // 5]
+    near_median = np.empty(values.shape[0], dtype=values.dtype)
     n = n_below = n_near = 0
     for i in range(values.shape[0]):
         value = values[i]
         is_kept = (value >= low) & (value <= high)
         n += is_kept
-        n_below += is_kept & (value < begin)
-        near[n_near] = value
-        n_near += is_kept & (value >= begin) & (value <= end)
+        n_below += is_kept & (value < near_low)
+        near_median[n_near] = value
+        n_near += is_kept & (value >= near_low) & (value <= near_high)
     if n == 0:
         return np.nan
     first, second = (n - 1) // 2 - n_below, n // 2 - n_below
@@ -126,30 +126,30 @@ def _median_within(values, low, high, ordered):  # type: ignore[no-untyped-def] 
         n = 0
         for i in range(values.shape[0]):
             if low <= values[i] <= high:
-                near[n] = values[i]
+                near_median[n] = values[i]
                 n += 1
-        return median(near[:n])
-    return mean_of_ranks(near[:n_near], first, second)
+        return median(near_median[:n])
+    return mean_of_ranks(near_median[:n_near], first, second)
 
 
 @kernel(allocates=False)
-def _middle_distance(ordered, level):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _median_absolute_deviation(ordered, level):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     """Return the median distance of ascending values from a level, by steps outwards from it on both sides."""
     n = ordered.shape[0]
     right = 0
     while right < n and ordered[right] < level:
         right += 1
     left = right - 1
-    before = distance = 0.0
+    previous_distance = distance = 0.0
     for _ in range(n // 2 + 1):
-        before = distance
+        previous_distance = distance
         if right == n or (left >= 0 and level - ordered[left] <= ordered[right] - level):
             distance = level - ordered[left]
             left -= 1
         else:
             distance = ordered[right] - level
             right += 1
-    return distance if n % 2 == 1 else 0.5 * (before + distance)
+    return distance if n % 2 == 1 else 0.5 * (previous_distance + distance)
 
 
 @kernel
@@ -200,43 +200,48 @@ def cut_stamp(
             bits = mask[y0 + j, x0 : x0 + size]
             for i in range(size):
                 n_bad_row += np.int32((bits[i] & reject_bits) != 0)
-        room2 = ring_px * ring_px - (j - centre) ** 2
+        half_chord_squared = ring_px * ring_px - (j - centre) ** 2
         if n_bad_row == 0:
-            _copy_line(line, stamp[j])
+            _copy_row(line, stamp[j])
             # The ring contains both ends of the row.
-            n_end = size if room2 < 0.0 else max(0, int(np.ceil(centre - np.sqrt(room2))))
-            if n_end > 0 and room2 >= 0.0:
-                _copy_line(line[:n_end], ring[n_ring:])
-                _copy_line(line[size - n_end :], ring[n_ring + n_end :])
-                n_ring += 2 * n_end
-            elif n_end > 0:
-                _copy_line(line, ring[n_ring:])
+            n_ring_per_end = (
+                size if half_chord_squared < 0.0 else max(0, int(np.ceil(centre - np.sqrt(half_chord_squared))))
+            )
+            if n_ring_per_end > 0 and half_chord_squared >= 0.0:
+                _copy_row(line[:n_ring_per_end], ring[n_ring:])
+                _copy_row(line[size - n_ring_per_end :], ring[n_ring + n_ring_per_end :])
+                n_ring += 2 * n_ring_per_end
+            elif n_ring_per_end > 0:
+                _copy_row(line, ring[n_ring:])
                 n_ring += size
             continue
         for i in range(size):
             value = line[i]
-            dx2 = (i - centre) ** 2
+            dx_squared = (i - centre) ** 2
             if np.isfinite(value) and not (has_mask and (mask[y0 + j, x0 + i] & reject_bits) != 0):
                 stamp[j, i] = value
-                if dx2 > room2:
+                if dx_squared > half_chord_squared:
                     ring[n_ring] = value
                     n_ring += 1
                 continue
             stamp[j, i] = np.nan
             n_bad += 1
-            n_bad_core += dx2 + (j - centre) ** 2 <= core_px * core_px
-    if n_ring < N_BACKGROUND_MIN:
+            n_bad_core += dx_squared + (j - centre) ** 2 <= core_px * core_px
+    if n_ring < MIN_BACKGROUND_PIXELS:
         return n_bad_core, np.nan
     # The clipping limits need not be exact.
-    every = max(1, n_ring // N_RING_SAMPLE)
-    ordered = np.empty((n_ring + every - 1) // every, dtype=np.float32)
-    for i in range(ordered.shape[0]):
-        ordered[i] = ring[i * every]
-    sort(ordered)
-    level = 0.5 * (np.float64(ordered[(ordered.shape[0] - 1) // 2]) + np.float64(ordered[ordered.shape[0] // 2]))
-    reach = 3.0 * MAD_TO_SIGMA * _middle_distance(ordered, level)
-    clipped = _median_within(ring[:n_ring], level - reach, level + reach, ordered)
-    level = clipped if np.isfinite(clipped) else level
+    stride = max(1, n_ring // N_RING_SAMPLE)
+    sorted_sample = np.empty((n_ring + stride - 1) // stride, dtype=np.float32)
+    for i in range(sorted_sample.shape[0]):
+        sorted_sample[i] = ring[i * stride]
+    sort(sorted_sample)
+    level = 0.5 * (
+        np.float64(sorted_sample[(sorted_sample.shape[0] - 1) // 2])
+        + np.float64(sorted_sample[sorted_sample.shape[0] // 2])
+    )
+    clip_limit = 3.0 * MAD_TO_SIGMA * _median_absolute_deviation(sorted_sample, level)
+    clipped_median = _median_within(ring[:n_ring], level - clip_limit, level + clip_limit, sorted_sample)
+    level = clipped_median if np.isfinite(clipped_median) else level
     for j in range(size):
         for i in range(size):
             stamp[j, i] -= level
@@ -283,25 +288,25 @@ def weighted_moments(
     out[:] = 0.0
     norm = 0.0
     # Along a row the weight's logarithm is a parabola: two exponentials per row instead of one per pixel.
-    slope2 = du * du + dv * dv
-    ratio = np.exp(-slope2)
+    step_squared = du * du + dv * dv
+    factor_ratio = np.exp(-step_squared)
     for j in range(stamp.shape[0]):
         # The part of the row inside the circle of radius 5 in (u, v) is centred on its point nearest to the centre.
         u0, v0 = (-b * x - c * (j - y)) / det, (a * (j - y) + c * x) / det
-        nearest = -(u0 * du + v0 * dv) / slope2
-        room = (25.0 - (u0 + nearest * du) ** 2 - (v0 + nearest * dv) ** 2) / slope2
-        if room < 0.0:
+        nearest = -(u0 * du + v0 * dv) / step_squared
+        half_chord_squared = (25.0 - (u0 + nearest * du) ** 2 - (v0 + nearest * dv) ** 2) / step_squared
+        if half_chord_squared < 0.0:
             continue
-        first = max(0, math.ceil(nearest - math.sqrt(room)))
-        last = min(stamp.shape[1] - 1, math.floor(nearest + math.sqrt(room)))
+        first = max(0, math.ceil(nearest - math.sqrt(half_chord_squared)))
+        last = min(stamp.shape[1] - 1, math.floor(nearest + math.sqrt(half_chord_squared)))
         u, v = u0 + first * du, v0 + first * dv
         weight = np.exp(-0.5 * (u * u + v * v))
-        factor = np.exp(-(u * du + v * dv) - 0.5 * slope2)
+        factor = np.exp(-(u * du + v * dv) - 0.5 * step_squared)
         for i in range(first, last + 1):
             u, v = u0 + i * du, v0 + i * dv
             w = weight * stamp[j, i]
             weight *= factor
-            factor *= ratio
+            factor *= factor_ratio
             norm += w
             out[0] += w * u * u * u
             out[1] += w * u * u * v

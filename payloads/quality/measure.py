@@ -23,11 +23,11 @@ SIGMA_TO_FWHM = math.sqrt(8.0 * math.log(2.0))
 MAX_ELONGATION = 1.45
 """Ratio of the stars' longer axis to their mean width above which the flux aperture grows with that axis."""
 MAX_SPIKE_RATIO = 5.0
-"""Minimum ratio of hot pixels to other sources at which undersampled sources count as groups of hot pixels."""
+"""Ratio of hot pixels (spikes) to other sources above which undersampled sources are assumed to be hot pixels too."""
 
 
 @dataclass(frozen=True)
-class Settings:
+class QualitySettings:
     """Settings of `measure_quality`; the payload's configuration describes each."""
 
     n_max_stars: int = 200
@@ -39,7 +39,7 @@ class Settings:
 
 
 @dataclass(frozen=True)
-class Quality:
+class QualityResult:
     """The results for one image, in its own units.
 
     Attributes
@@ -52,7 +52,7 @@ class Quality:
         Number of detected sources with the size of PSF stars, bright or faint.
     morphology
         Whether the bright sources are rings or trails.
-    repaired : ndarray of the image's shape, float32
+    repaired_image : ndarray of the image's shape, float32
         The image without hot pixels and cosmic rays if the stars were measured on that, otherwise None.
     note
         Reason why there is no PSF, for users; empty if there is one.
@@ -67,7 +67,7 @@ class Quality:
     n_star_like: int
     note: str
     morphology: Morphology = field(default_factory=Morphology)
-    repaired: NDArray[np.float32] | None = None
+    repaired_image: NDArray[np.float32] | None = None
 
     @property
     def has_psf(self) -> bool:
@@ -91,11 +91,11 @@ def measure_quality(
     *,
     pixel_scale_arcsec: float,
     gain: float = 1.0,
-    settings: Settings | None = None,
+    settings: QualitySettings | None = None,
     workspace: Workspace | None = None,
     blocks: SmallBlocks | None = None,
     strip_height: int | None = None,
-) -> Quality:
+) -> QualityResult:
     """Measure sky, stars and PSF of one image.
 
     Parameters
@@ -110,9 +110,9 @@ def measure_quality(
     gain
         Electron per unit of the image.
     blocks
-        Means of blocks of this image with this mask, if they are known.
+        Means of the 4x4 blocks of this image with this mask, if the ISR has computed them.
     strip_height
-        For an image that is joined from strips: no star is measured across their edges.
+        If the image is joined from strips of the detector's rows, their height. No star is measured across their edges.
 
     Returns
     -------
@@ -124,7 +124,7 @@ def measure_quality(
     Only bright stars (S/N 50) are used if there are enough; otherwise the limit is lowered to 20 and 10. If
     there are still too few, hot pixels and cosmic rays are interpolated, so that the stars under them can be used.
     """
-    settings = settings or Settings()
+    settings = settings or QualitySettings()
     image = np.ascontiguousarray(image, dtype=np.float32)
     mask = None if mask is None else np.ascontiguousarray(mask, dtype=np.int32)
     factor = settings.bin_factor or choose_bin_factor(pixel_scale_arcsec, *image.shape)
@@ -136,14 +136,14 @@ def measure_quality(
     if sky.level is None:
         is_saturated = 2 * sky.n_saturated_px > image.size
         note = "no usable pixels: saturated" if is_saturated else "no usable pixels"
-        return Quality(sky, sources, no_stars, no_flux, None, 0.0, 0, note)
+        return QualityResult(sky, sources, no_stars, no_flux, None, 0.0, 0, note)
     n_detected = len(sources)
     sources = remove_spikes(sources, image, mask, sky)
     has_many_spikes = n_detected - len(sources) > MAX_SPIKE_RATIO * len(sources)
     morphology = measure_morphology(image, mask, sky, sources)
     if len(sources) == 0:
-        return Quality(sky, sources, no_stars, no_flux, None, 0.0, 0, "no sources detected", morphology)
-    sources = merge_fragments(sources, morphology, block_px=sky.factor)
+        return QualityResult(sky, sources, no_stars, no_flux, None, 0.0, 0, "no sources detected", morphology)
+    sources = merge_fragments(sources, morphology, block_px=sky.bin_factor)
     search = StarSearch(
         image,
         mask,
@@ -156,33 +156,33 @@ def measure_quality(
         n_max_stars=settings.n_max_stars,
         min_sigma_px=UNDERSAMPLED_PX if has_many_spikes else 0.0,
     )
-    stars, half = search.run(morphology)
-    noise, repaired = sky.noise or 0.0, None
+    stars, stamp_half_px = search.run(morphology)
+    noise, repaired_image = sky.noise or 0.0, None
     # Strips need no repair: if they have too few stars, the payload measures the full image instead.
     if np.count_nonzero(stars.is_psf) < settings.min_psf_stars and strip_height is None:
-        clean = repair_spikes(image, mask, level=sky.level, noise=noise)
+        clean_image = repair_spikes(image, mask, level=sky.level, noise=noise)
         clean_mask = None if mask is None else mask & ~np.int32(CR)
-        clean_stars, clean_half = replace(search, image=clean, mask=clean_mask).run(morphology)
+        clean_stars, clean_stamp_half_px = replace(search, image=clean_image, mask=clean_mask).run(morphology)
         if np.count_nonzero(clean_stars.is_psf) > np.count_nonzero(stars.is_psf):
-            stars, half, mask = clean_stars, clean_half, clean_mask
-            image = repaired = clean
+            stars, stamp_half_px, mask = clean_stars, clean_stamp_half_px, clean_mask
+            image = repaired_image = clean_image
     is_undersampled = 0.0 < morphology.minor_px < UNDERSAMPLED_PX and not has_many_spikes
     if is_undersampled and np.count_nonzero(stars.is_psf) < settings.min_psf_stars:
-        smooth_stars, smooth_half = search.smoothed().run(morphology)
+        smooth_stars, smooth_stamp_half_px = search.smoothed().run(morphology)
         if np.count_nonzero(smooth_stars.is_psf) > np.count_nonzero(stars.is_psf):
-            stars, half = smooth_stars, smooth_half
+            stars, stamp_half_px = smooth_stars, smooth_stamp_half_px
     psf_stars = stars.select(stars.is_psf)
-    radius = half - 1.0
+    radius_px = stamp_half_px - 1.0
     if len(psf_stars):
         aperture_px = settings.aperture_fwhm * SIGMA_TO_FWHM * median(psf_stars.sigma_px)
         elongation = median(psf_stars.major_px / psf_stars.sigma_px)
-        radius = min(aperture_px * max(1.0, elongation / MAX_ELONGATION), radius)
-    fluxes = measure_fluxes(image, stars, radius_px=radius, pixel_noise=noise, gain=gain)
+        radius_px = min(aperture_px * max(1.0, elongation / MAX_ELONGATION), radius_px)
+    fluxes = measure_fluxes(image, stars, radius_px=radius_px, pixel_noise=noise, gain=gain)
     if not len(psf_stars):
-        return Quality(sky, sources, stars, fluxes, None, radius, 0, "too few stars (0)", morphology)
-    profile = measure_profile(image, mask, psf_stars, half_size_px=half)
+        return QualityResult(sky, sources, stars, fluxes, None, radius_px, 0, "too few stars (0)", morphology)
+    profile = measure_profile(image, mask, psf_stars, half_size_px=stamp_half_px)
     n_star_like = _count_star_like(sources, stars)
-    return Quality(sky, sources, stars, fluxes, profile, radius, n_star_like, "", morphology, repaired)
+    return QualityResult(sky, sources, stars, fluxes, profile, radius_px, n_star_like, "", morphology, repaired_image)
 
 
 def robust_scatter(values: NDArray[np.float64]) -> float:

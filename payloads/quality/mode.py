@@ -9,14 +9,14 @@ from rapid.definitions.exposure.models import ExposureInfo, ImageType
 DONUT_DIAMETER_PX = 50.0
 """Minimum diameter at which a defocused star is measured as a donut, with a central hole."""
 DISPERSERS = ("holo", "ronchi", "blue300", "grating", "lpmm")
-"""Parts of the names of dispersers (LATISS writes ``filter~disperser``)."""
+"""Substrings of the names of dispersers. The spectrograph LATISS writes ``filter~disperser`` as its filter."""
 
 
 class Mode(StrEnum):
     """The kind of measurement for an image."""
 
     PHOTO = "photo"
-    """Point sources."""
+    """Imaging of point sources in focus."""
 
     DONUT = "donut"
     """Far out of focus."""
@@ -29,7 +29,10 @@ class Mode(StrEnum):
 
 
 def donuts_are_expected(info: ExposureInfo, camera: Camera, detector: Detector) -> bool:
-    """Return whether stars are far out of focus by command. Other observatories' focusers have an arbitrary zero."""
+    """Return whether the stars were deliberately defocused into donuts.
+
+    This is False for cameras whose focus value in the header has an arbitrary zero point.
+    """
     # A secondary mirror's position includes the night's focus corrections, which can be as large as a donut's offset.
     if camera.headers.focus is not None or camera.name in DEFOCUS_PER_FOCUSZ:
         return False
@@ -41,9 +44,9 @@ def commanded_defocus_um(info: ExposureInfo, detector: Detector) -> float | None
 
     Notes
     -----
-    FOCUSZ moves the camera in the direction of the incoming light: positive is beyond focus. The heights of the
-    wavefront halves have the opposite direction: the halves SW0, at -1.5 mm, are extra-focal. Where FOCUSZ moves the
-    secondary mirror, it is converted to the defocus at the detector.
+    The header key FOCUSZ is the camera's offset in the direction of the incoming light: positive is beyond focus. The
+    heights of the wavefront sensors' halves have the opposite sign: the halves SW0, at -1.5 mm, are extra-focal. Where
+    FOCUSZ moves the secondary mirror, it is converted to the defocus at the detector.
     """
     height_mm = detector.z_mm if detector.purpose is Purpose.WAVEFRONT else 0.0
     total_mm = (info.focus_z_mm or 0.0) * DEFOCUS_PER_FOCUSZ.get(info.camera, 1.0) - height_mm

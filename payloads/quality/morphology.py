@@ -1,4 +1,4 @@
-"""Decide from the brightest sources what the stars of an image look like: points of some size, rings or trails."""
+"""Decide from the brightest sources what the stars look like: points of some size, rings (defocus donuts) or trails."""
 
 import math
 from dataclasses import dataclass, field, replace
@@ -13,14 +13,14 @@ from payloads.quality.footprints import Footprint, trace_footprints
 from payloads.quality.rings import MAX_AXIS_RATIO, RadialProfile, Rings, find_rings, measure_radial_profile
 from payloads.quality.sky import Sky, Sources, clipped_scatter, detect_sources
 from payloads.quality.stars import close_pairs
-from payloads.quality.trails import Trails, count_points, find_trails
+from payloads.quality.trails import Trails, count_untrailed_sources, find_trails
 
 MAX_FOOTPRINTS = 24
 """Maximum number of sources that are classified."""
-N_ORDINARY, MAX_SIZE_RATIO = 4, 1.3
+N_ORDINARY_STARS, MAX_SIZE_RATIO = 4, 1.3
 """If this number of the brightest sources are round, peaked and equal in size within this ratio, no more are traced."""
 MIN_SOURCES, COARSE_FACTOR = 12, 4
-"""With fewer sources, wide and faint ones are searched for in blocks that are larger by this factor."""
+"""With fewer sources than the first value, wide and faint ones are searched for with this additional binning."""
 MIN_FAINT_RINGS = 3
 """Minimum number of rings if only the coarse search finds them, because flat-field structure can imitate a single ring."""
 MIN_DOMINANT_FRACTION = 0.5
@@ -70,15 +70,17 @@ class Morphology:
 
 
 def _detect_wide_sources(sky: Sky) -> Sources:
-    """Detect sources that are below the threshold in every single block."""
-    height, width = (side // COARSE_FACTOR for side in sky.subtracted.shape)
+    """Detect wide, faint sources, which stay below the threshold in every single binned pixel."""
+    height, width = (side // COARSE_FACTOR for side in sky.subtracted_image.shape)
     complete_blocks = slice(height * COARSE_FACTOR), slice(width * COARSE_FACTOR)
-    light = cv2.medianBlur(np.where(sky.unusable, np.float32(0.0), sky.subtracted)[complete_blocks], 3)
-    binned = np.asarray(cv2.resize(light, (width, height), interpolation=cv2.INTER_AREA), dtype=np.float32)
+    filtered = cv2.medianBlur(np.where(sky.unusable, np.float32(0.0), sky.subtracted_image)[complete_blocks], 3)
+    binned = np.asarray(cv2.resize(filtered, (width, height), interpolation=cv2.INTER_AREA), dtype=np.float32)
     noise = max(clipped_scatter(binned.ravel()), sky.block_noise / COARSE_FACTOR)
-    unusable, factor = np.zeros(binned.shape, dtype=bool), sky.factor * COARSE_FACTOR
-    coarse = replace(sky, subtracted=binned, unusable=unusable, block_noise=noise, noisy=None, factor=factor)
-    return detect_sources(coarse, threshold_sigma=3.0, min_blocks=3)
+    unusable, factor = np.zeros(binned.shape, dtype=bool), sky.bin_factor * COARSE_FACTOR
+    coarse_sky = replace(
+        sky, subtracted_image=binned, unusable=unusable, block_noise=noise, relative_noise=None, bin_factor=factor
+    )
+    return detect_sources(coarse_sky, threshold_sigma=3.0, min_blocks=3)
 
 
 def _are_ordinary_stars(footprints: list[Footprint], profiles: list[RadialProfile]) -> bool:
@@ -90,21 +92,23 @@ def _are_ordinary_stars(footprints: list[Footprint], profiles: list[RadialProfil
 def _classify(image: NDArray[np.float32], mask: NDArray[np.int32] | None, sky: Sky, sources: Sources) -> Morphology:
     footprints: list[Footprint] = []
     profiles: list[RadialProfile] = []
-    traced = trace_footprints(image, mask, sky, sources)
-    for footprint in islice(traced, MAX_FOOTPRINTS):
+    remaining_footprints = trace_footprints(image, mask, sky, sources)
+    for footprint in islice(remaining_footprints, MAX_FOOTPRINTS):
         footprints.append(footprint)
-        if not footprint.is_cut:
+        if not footprint.is_truncated:
             profiles.append(measure_radial_profile(footprint))
-        if len(profiles) == N_ORDINARY and _are_ordinary_stars(footprints, profiles):
+        if len(profiles) == N_ORDINARY_STARS and _are_ordinary_stars(footprints, profiles):
             break
     rings, trails = find_rings(profiles), find_trails(footprints)
     if trails.n:
-        trails = replace(trails, n_points=count_points(chain(footprints, traced), trails))
+        trails = replace(trails, n_points=count_untrailed_sources(chain(footprints, remaining_footprints), trails))
     # Blends, galaxies and nebulae are larger than stars, so the 40th percentile of the sizes is used, not the median.
-    uncut = sorted((footprint for footprint in footprints if not footprint.is_cut), key=lambda entry: entry.sigma_px)
-    if not uncut:
+    complete_footprints = sorted(
+        (footprint for footprint in footprints if not footprint.is_truncated), key=lambda entry: entry.sigma_px
+    )
+    if not complete_footprints:
         return Morphology(rings, trails)
-    typical = uncut[2 * len(uncut) // 5]
+    typical = complete_footprints[2 * len(complete_footprints) // 5]
     return Morphology(rings, trails, typical.major_px, typical.minor_px)
 
 
@@ -114,11 +118,13 @@ def measure_morphology(
     """Classify the brightest unsaturated sources of an image; ``sources`` must not include hot pixels."""
     morphology = _classify(image, mask, sky, sources)
     is_decided = morphology.is_defocused or morphology.is_trailed
-    has_few = not is_decided and (len(sources) < MIN_SOURCES or not morphology.major_px)
-    if has_few and sky.block_noise > 0.0 and min(sky.subtracted.shape) >= 4 * COARSE_FACTOR:
-        wide = _classify(image, mask, sky, _detect_wide_sources(sky))
-        if (wide.is_defocused and wide.rings.n >= MIN_FAINT_RINGS) or wide.is_trailed:
-            return wide
+    has_few_sources = not is_decided and (len(sources) < MIN_SOURCES or not morphology.major_px)
+    if has_few_sources and sky.block_noise > 0.0 and min(sky.subtracted_image.shape) >= 4 * COARSE_FACTOR:
+        wide_source_morphology = _classify(image, mask, sky, _detect_wide_sources(sky))
+        if (
+            wide_source_morphology.is_defocused and wide_source_morphology.rings.n >= MIN_FAINT_RINGS
+        ) or wide_source_morphology.is_trailed:
+            return wide_source_morphology
     return morphology
 
 
@@ -130,17 +136,17 @@ def merge_fragments(sources: Sources, morphology: Morphology, *, block_px: int) 
     sources
         A merged source has the total flux, the common centroid, and the size of its brightest fragment.
     """
-    along = across = MERGE_SIGMA * morphology.minor_px
+    merge_length_px = merge_width_px = MERGE_SIGMA * morphology.minor_px
     trails, angle = morphology.trails, 0.0
     if morphology.is_defocused:
-        along = across = morphology.rings.diameter_px or across
+        merge_length_px = merge_width_px = morphology.rings.diameter_px or merge_width_px
     elif morphology.is_trailed:
-        along, angle = trails.length_px or along, trails.angle_rad or 0.0
-        across = MERGE_SIGMA * (trails.width_px or morphology.minor_px)
-    if along < 2.0 * block_px or across <= 0.0 or len(sources) < 2:
+        merge_length_px, angle = trails.length_px or merge_length_px, trails.angle_rad or 0.0
+        merge_width_px = MERGE_SIGMA * (trails.width_px or morphology.minor_px)
+    if merge_length_px < 2.0 * block_px or merge_width_px <= 0.0 or len(sources) < 2:
         return sources
     rotated = (sources.x + 1j * sources.y) * np.exp(-1j * angle)
-    pairs = np.sort(close_pairs(rotated.imag / across, rotated.real / along, 1.0), axis=1)
+    pairs = np.sort(close_pairs(rotated.imag / merge_width_px, rotated.real / merge_length_px, 1.0), axis=1)
     merged_into = np.arange(len(sources))
     for brighter, fainter in sorted(pairs.tolist()):
         if merged_into[brighter] == brighter and merged_into[fainter] == fainter:
@@ -150,8 +156,11 @@ def merge_fragments(sources: Sources, morphology: Morphology, *, block_px: int) 
         np.bincount(merged_into, values, len(merged_into))
         for values in (weight, weight * sources.x, weight * sources.y)
     )
-    kept = np.flatnonzero(merged_into == np.arange(len(merged_into)))
-    kept = kept[np.argsort(-flux[kept], kind="stable")]
+    surviving = np.flatnonzero(merged_into == np.arange(len(merged_into)))
+    surviving = surviving[np.argsort(-flux[surviving], kind="stable")]
     return replace(
-        sources.select(kept), x=x[kept] / flux[kept], y=y[kept] / flux[kept], flux=flux[kept].astype(np.float64)
+        sources.select(surviving),
+        x=x[surviving] / flux[surviving],
+        y=y[surviving] / flux[surviving],
+        flux=flux[surviving].astype(np.float64),
     )

@@ -12,9 +12,10 @@ from payloads.quality.morphology import Morphology
 from payloads.quality.sky import Sources
 from payloads.quantiles import median, medians
 
-N_BRIGHT = 100
+N_BRIGHTEST_SOURCES = 100
 """Number of brightest sources that are compared."""
 MIN_SOURCES = 8
+"""Minimum number of sources for any result."""
 MIN_SEPARATION_ARCSEC, MAX_SEPARATION_ARCSEC = 1.2, 30.0
 """Range of separations searched for double images. Closer images look like one elongated star."""
 MIN_SEPARATION_RATIO = 1.3
@@ -48,7 +49,7 @@ def measure_telescope_motion(
     """
     names = ("source_length_arcsec", "source_axis_ratio", "double_part", "double_distance_arcsec")
     metrics: dict[str, Metric] = dict.fromkeys(names)
-    n = min(len(sources), N_BRIGHT)
+    n = min(len(sources), N_BRIGHTEST_SOURCES)
     if n < MIN_SOURCES:
         return metrics
     major, width = sources.major_px[:n], np.maximum(sources.sigma_px[:n], 0.3)
@@ -65,21 +66,23 @@ def measure_telescope_motion(
     max_separation_arcsec = MAX_SEPARATION_ARCSEC * cell_arcsec / VOTE_CELL_ARCSEC
     # The fainter of two images may be below the brightest sources, so companions are sought among twice as many.
     x, y = sources.x[: 2 * n] * scale_arcsec, sources.y[: 2 * n] * scale_arcsec
-    separation2 = (x[:n, None] - x) ** 2 + (y[:n, None] - y) ** 2
+    separation_squared = (x[:n, None] - x) ** 2 + (y[:n, None] - y) ** 2
     # Detection splits wide, uneven images of single stars into fragments, which must not count as pairs.
     min_separation = max(MIN_SEPARATION_ARCSEC, MIN_SEPARATION_RATIO * length_arcsec)
     is_pair = (
-        (separation2 > min_separation**2)
-        & (separation2 < max_separation_arcsec**2)
+        (separation_squared > min_separation**2)
+        & (separation_squared < max_separation_arcsec**2)
         & (np.arange(n)[:, None] < np.arange(len(x)))
     )
     first, second = np.nonzero(is_pair)
-    shifts = np.column_stack((x[second] - x[first], y[second] - y[first]))
+    offsets = np.column_stack((x[second] - x[first], y[second] - y[first]))
     # Each offset is counted with both signs, because either of two equally bright images may be listed first.
-    side = 2 * round(MAX_SEPARATION_ARCSEC / VOTE_CELL_ARCSEC) + 1
-    shifts = np.concatenate((shifts, -shifts))
-    cells = np.rint(shifts / cell_arcsec).astype(np.int64) + side // 2
-    votes = np.bincount(cells @ (side, 1), minlength=side * side).reshape(side, side)
+    n_cells_per_side = 2 * round(MAX_SEPARATION_ARCSEC / VOTE_CELL_ARCSEC) + 1
+    offsets = np.concatenate((offsets, -offsets))
+    cells = np.rint(offsets / cell_arcsec).astype(np.int64) + n_cells_per_side // 2
+    votes = np.bincount(cells @ (n_cells_per_side, 1), minlength=n_cells_per_side * n_cells_per_side).reshape(
+        n_cells_per_side, n_cells_per_side
+    )
     votes = votes[:-1] + votes[1:]
     votes = votes[:, :-1] + votes[:, 1:]
     peak = np.unravel_index(int(np.argmax(votes)), votes.shape)
@@ -89,7 +92,7 @@ def measure_telescope_motion(
     is_insignificant = votes[peak] <= local_mean_votes + CHANCE_SIGMA * math.sqrt(local_mean_votes) + CHANCE_VOTES
     metrics["double_part"] = 0.0 if is_insignificant else min(2.0 * (float(votes[peak]) - mean_votes) / n, 1.0)
     # The histogram gives the offset only to within a cell. The median of the pairs in the peak is more precise.
-    peak_shifts = shifts[((cells >= peak) & (cells <= np.add(peak, 1))).all(axis=1)]
-    if len(peak_shifts) and not is_insignificant:
-        metrics["double_distance_arcsec"] = float(np.hypot(*medians(peak_shifts.T)))
+    peak_offsets = offsets[((cells >= peak) & (cells <= np.add(peak, 1))).all(axis=1)]
+    if len(peak_offsets) and not is_insignificant:
+        metrics["double_distance_arcsec"] = float(np.hypot(*medians(peak_offsets.T)))
     return metrics

@@ -11,11 +11,11 @@ from payloads.mask import SAT
 from payloads.quality.sky import Sky
 from payloads.quantiles import median
 
-MIN_SIDE = 256
+MIN_SIDE_CELLS = 256
 """Minimum side to which an image is binned. The searches then take about a millisecond."""
 DIFFUSE_CELLS = 15
-"""Side of the square that light must fill to count as diffuse."""
-MAX_GAIN = 2.0
+"""Side of the square that light must fill to count as diffuse, in pixels of the overview (*cells*)."""
+MAX_PLAUSIBLE_GAIN = 2.0
 """Maximum plausible ratio of the sky level to its variance. Any level above that is treated as unsubtracted bias."""
 GRID_SIDE = 24
 """Number of points along each side at which extended light is measured."""
@@ -23,26 +23,26 @@ MIN_EXCESS = 0.05
 """Minimum extended light as a fraction of the sky. A quadratic surface follows vignetting more closely than this."""
 
 _Y, _X = np.mgrid[-1 : 1 : GRID_SIDE * 1j, -1 : 1 : GRID_SIDE * 1j].reshape(2, -1)
-_TERMS = np.column_stack((np.ones_like(_X), _X, _Y, _X**2, _X * _Y, _Y**2))
+_QUADRATIC_TERMS = np.column_stack((np.ones_like(_X), _X, _Y, _X**2, _X * _Y, _Y**2))
 
 
 @dataclass(frozen=True)
 class Overview:
-    """An image in cells of ``cell_px`` pixels.
+    """A coarsely binned image. Each of its pixels, called a *cell*, is ``cell_px`` detector pixels wide.
 
     Attributes
     ----------
-    light : ndarray of shape (rows, columns), float32
+    pixels : ndarray of shape (rows, columns), float32
         The image without its background.
     diffuse : ndarray of the same shape, float32
-        The part of ``light`` that remains without stars and narrow lines.
+        The part of ``pixels`` that remains when stars and narrow lines are removed.
     level, noise
         The sky level without a bias that was left in the image, and the noise of a cell.
     mask
         The mask planes at full resolution.
     """
 
-    light: NDArray[np.float32]
+    pixels: NDArray[np.float32]
     diffuse: NDArray[np.float32]
     cell_px: int
     level: float
@@ -55,27 +55,27 @@ class Overview:
             return False
         points = (np.linspace(start, end, 32) + 0.5 + 0.5j) * self.cell_px
         rows = points.imag.astype(np.intp)[:, None] + np.arange(-2 * self.cell_px, 2 * self.cell_px + 1)
-        planes = self.mask[rows.clip(0, len(self.mask) - 1), points.real.astype(np.intp)[:, None]]
-        return bool((planes & SAT).any(axis=1).mean() > 0.5)
+        mask_values = self.mask[rows.clip(0, len(self.mask) - 1), points.real.astype(np.intp)[:, None]]
+        return bool((mask_values & SAT).any(axis=1).mean() > 0.5)
 
 
 def make_overview(sky: Sky, mask: NDArray[np.int32] | None) -> Overview | None:
     """Return the overview of an image; None if it has no sky or no noise."""
     if sky.level is None or sky.block_noise <= 0.0:
         return None
-    factor = max(min(sky.subtracted.shape) // MIN_SIDE, 1)
-    height, width = (side // factor for side in sky.subtracted.shape)
-    whole_blocks = sky.subtracted[: height * factor, : width * factor]
-    light = np.asarray(cv2.resize(whole_blocks, (width, height), interpolation=cv2.INTER_AREA), dtype=np.float32)
-    # Blocks without good pixels count as sky. Correcting their cells is faster than copying all blocks.
+    factor = max(min(sky.subtracted_image.shape) // MIN_SIDE_CELLS, 1)
+    height, width = (side // factor for side in sky.subtracted_image.shape)
+    cropped = sky.subtracted_image[: height * factor, : width * factor]
+    pixels = np.asarray(cv2.resize(cropped, (width, height), interpolation=cv2.INTER_AREA), dtype=np.float32)
+    # Masked binned pixels must count as sky. Subtracting them from their cells is faster than copying the whole image.
     rows, columns = np.divmod(np.flatnonzero(sky.unusable), sky.unusable.shape[1])
     is_used = (rows < height * factor) & (columns < width * factor)
     rows, columns = rows[is_used], columns[is_used]
-    np.subtract.at(light.ravel(), rows // factor * width + columns // factor, whole_blocks[rows, columns] / factor**2)
+    np.subtract.at(pixels.ravel(), rows // factor * width + columns // factor, cropped[rows, columns] / factor**2)
     square = np.ones((DIFFUSE_CELLS, DIFFUSE_CELLS), dtype=np.uint8)
-    diffuse = np.asarray(cv2.morphologyEx(cv2.blur(light, (3, 3)), cv2.MORPH_OPEN, square), dtype=np.float32)
-    level = min(sky.level, MAX_GAIN * (sky.noise or math.inf) ** 2)
-    return Overview(light, diffuse, factor * sky.factor, level, sky.block_noise / factor, mask)
+    diffuse = np.asarray(cv2.morphologyEx(cv2.blur(pixels, (3, 3)), cv2.MORPH_OPEN, square), dtype=np.float32)
+    level = min(sky.level, MAX_PLAUSIBLE_GAIN * (sky.noise or math.inf) ** 2)
+    return Overview(pixels, diffuse, factor * sky.bin_factor, level, sky.block_noise / factor, mask)
 
 
 def measure_extended_fraction(overview: Overview | None, sky: Sky) -> float | None:
@@ -95,6 +95,8 @@ def measure_extended_fraction(overview: Overview | None, sky: Sky) -> float | No
     excess = values - median(values)
     for _ in range(3):
         is_sky = excess <= max(median(excess), 0.5 * threshold)
-        terms = _TERMS[is_sky]
-        excess = values - _TERMS @ np.linalg.solve(terms.T @ terms + 1e-9 * np.eye(6), terms.T @ values[is_sky])
+        terms = _QUADRATIC_TERMS[is_sky]
+        excess = values - _QUADRATIC_TERMS @ np.linalg.solve(
+            terms.T @ terms + 1e-9 * np.eye(6), terms.T @ values[is_sky]
+        )
     return float(np.mean(excess > threshold))

@@ -14,7 +14,7 @@ from payloads.plugin import Frame, Metric, PayloadConfig
 from payloads.quality.areas import MeasuredImage, measure_areas
 from payloads.quality.calibrate import CALIBRATION_METRICS, StarCalibrator
 from payloads.quality.kernels import MAD_TO_SIGMA
-from payloads.quality.measure import SIGMA_TO_FWHM, Quality, Settings, measure_quality
+from payloads.quality.measure import SIGMA_TO_FWHM, QualityResult, QualitySettings, measure_quality
 from payloads.quality.mode import Mode, choose_mode
 from payloads.quality.moves import measure_telescope_motion
 from payloads.quality.overview import make_overview, measure_extended_fraction
@@ -23,7 +23,7 @@ from payloads.quality.sky import Sky, Workspace, choose_bin_factor, measure_sky
 from payloads.quality.standard import find_band, standardise_fwhm
 from payloads.quality.streaks import find_streaks
 from payloads.quality.strips import full_frame_reason
-from payloads.quality.zero_point import PACKAGED, load_reference_values
+from payloads.quality.zero_point import PACKAGED_VALUES_PATH, load_reference_values
 
 PSF_METRICS = (
     "psf_fwhm_arcsec",
@@ -90,15 +90,15 @@ class ImageQuality:
 
     Writes the metrics ``quality_mode``, ``sky_level_e``, ``sky_noise_e``, ``sky_gradient_e``, ``n_saturated_px``,
     ``n_bad_px``, ``n_sources``, ``n_stars``, ``n_psf_stars``, ``star_count_ok``, ``quality_note`` and `PSF_METRICS`,
-    those of rings, trails, doubles and streaks, ``extended_fraction``, and the table ``stars``.
+    the metrics of defocus rings, trails, double images and streaks, ``extended_fraction``, and the table ``stars``.
 
     Notes
     -----
     ``psf_fwhm_arcsec`` is 2.355 sigma of the adaptive moments, the convention of the LSST pipelines;
     ``psf_fwhm_direct_arcsec`` is the width at half maximum of the stacked profile. They agree only for a Gaussian.
-    Ellipticities are distortions (a^2-b^2)/(a^2+b^2) in the detector's pixel frame. Medians over the PSF stars;
-    scatters are 1.4826 MAD. Higher moments are measured on the image weighted by its adaptive Gaussian, in units of its
-    width. A Gaussian has kurtosis 2, and all others are 0.
+    Ellipticities are distortions (a^2-b^2)/(a^2+b^2) in the detector's pixel frame. All values are medians over the PSF
+    stars, and scatters are 1.4826 MAD. Higher moments are measured on the image weighted by its adaptive Gaussian, in
+    units of its width. A Gaussian has kurtosis 2, and its other higher moments are 0.
     """
 
     name: ClassVar[str] = "quality"
@@ -109,9 +109,9 @@ class ImageQuality:
     def __init__(self, config: QualityConfig) -> None:
         self.config = config
         self._workspace = Workspace()
-        self._settings = Settings(
+        self._settings = QualitySettings(
             n_max_stars=config.n_max_stars,
-            snr_steps=(config.min_snr, *(s for s in (20.0, 10.0) if s < config.min_snr)),
+            snr_steps=(config.min_snr, *(snr for snr in (20.0, 10.0) if snr < config.min_snr)),
             min_psf_stars=config.min_psf_stars,
             detection_sigma=config.detection_sigma,
             bin_factor=config.bin_factor,
@@ -119,13 +119,13 @@ class ImageQuality:
         )
         self._calibrator = StarCalibrator(
             config.reference_catalogue,
-            load_reference_values(config.reference_values or PACKAGED),
+            load_reference_values(config.reference_values or PACKAGED_VALUES_PATH),
             max_pointing_error_arcsec=config.max_pointing_error_arcsec,
             use_astrometry_net=config.use_astrometry_net,
         )
 
     def preload(self, sky: tuple[float, float], bands: frozenset[str]) -> None:
-        """Read the reference catalogue of an announced field; see `payloads.quality.calibrate.StarCalibrator`."""
+        """Read the reference catalogue for the next field, at (RA, Dec) ``sky`` [deg], before its exposure arrives."""
         self._calibrator.preload(sky, bands)
 
     def run(self, frame: Frame) -> None:
@@ -165,30 +165,30 @@ class ImageQuality:
             frame.tables["donuts"] = donut_columns(donuts)
 
     def _measure_sky_only(self, frame: Frame, image: Any) -> None:
-        scale = frame.camera.plate_scale_arcsec_per_mm * frame.detector.pixel_mm
-        factor = self.config.bin_factor or choose_bin_factor(scale, *image.shape)
-        sky = measure_sky(image, frame.mask, factor=factor, workspace=self._workspace, blocks=frame.blocks)
+        scale_arcsec = frame.camera.plate_scale_arcsec_per_mm * frame.detector.pixel_mm
+        bin_factor = self.config.bin_factor or choose_bin_factor(scale_arcsec, *image.shape)
+        sky = measure_sky(image, frame.mask, factor=bin_factor, workspace=self._workspace, blocks=frame.blocks)
         gain = frame.gain
         frame.metrics.update(_sky_metrics(sky.level, sky.noise, sky.gradient, gain))
         frame.metrics.update({"n_saturated_px": sky.n_saturated_px, "n_bad_px": sky.n_bad_px})
 
     def _measure_stars(self, frame: Frame, image: Any) -> Sky:
-        scale = frame.camera.plate_scale_arcsec_per_mm * frame.detector.pixel_mm
+        scale_arcsec = frame.camera.plate_scale_arcsec_per_mm * frame.detector.pixel_mm
         gain, strips = frame.gain, frame.strips
         height = strips.detector_height if strips else image.shape[0]
-        factor = self.config.bin_factor or choose_bin_factor(scale, height, image.shape[1])
+        bin_factor = self.config.bin_factor or choose_bin_factor(scale_arcsec, height, image.shape[1])
         quality = measure_quality(
             image,
             frame.mask,
-            pixel_scale_arcsec=scale,
+            pixel_scale_arcsec=scale_arcsec,
             gain=gain,
-            settings=replace(self._settings, bin_factor=factor),
+            settings=replace(self._settings, bin_factor=bin_factor),
             workspace=self._workspace,
             blocks=frame.blocks,
             strip_height=strips.strip_height if strips else None,
         )
         sky, morphology = quality.sky, quality.morphology
-        image = image if quality.repaired is None else quality.repaired
+        image = image if quality.repaired_image is None else quality.repaired_image
         metrics: dict[str, Metric] = dict.fromkeys(PSF_METRICS)
         metrics |= _sky_metrics(sky.level, sky.noise, sky.gradient, gain)
         metrics |= {
@@ -202,33 +202,33 @@ class ImageQuality:
             "quality_note": quality.note or None,
         }
         if quality.has_psf:
-            metrics |= _psf_metrics(quality, scale)
+            metrics |= _psf_metrics(quality, scale_arcsec)
             fwhm = metrics["psf_fwhm_arcsec"]
             band = find_band(frame.info.band, frame.info.physical_filter)
             if isinstance(fwhm, float):
                 metrics["psf_fwhm_zenith_arcsec"] = standardise_fwhm(
                     fwhm, airmass=frame.info.airmass, band=band, physical_filter=frame.info.physical_filter
                 )
-        stars = star_columns(quality, scale, gain=gain, exposure_time_s=frame.info.exposure_time_s)
+        stars = star_columns(quality, scale_arcsec, gain=gain, exposure_time_s=frame.info.exposure_time_s)
         if strips is not None:
             stars["y"] = strips.to_detector(quality.stars.y).tolist()
             strips.scale_counts(metrics, ("n_saturated_px", "n_bad_px", "n_sources", "n_stars"))
         metrics |= self._calibrator.run(frame, quality, stars, gain=gain)
-        loss_mag = float(metrics["aperture_loss_mag"] or 0.0)
+        aperture_loss_mag = float(metrics["aperture_loss_mag"] or 0.0)
         if quality.has_psf:
             is_psf = quality.stars.is_psf
-            total_flux = quality.fluxes.flux[is_psf] / gain * math.exp(loss_mag / MAG_PER_LN)
+            total_flux = quality.fluxes.flux[is_psf] / gain * math.exp(aperture_loss_mag / MAG_PER_LN)
             hfr_px = measure_half_flux_radius(image, quality.stars.select(is_psf), total_flux)
-            metrics |= {"psf_hfr_px": hfr_px, "psf_hfr_arcsec": None if hfr_px is None else hfr_px * scale}
-        metrics |= morphology.to_metrics(scale) | measure_telescope_motion(
-            quality.sources, scale_arcsec=scale, morphology=morphology
+            metrics |= {"psf_hfr_px": hfr_px, "psf_hfr_arcsec": None if hfr_px is None else hfr_px * scale_arcsec}
+        metrics |= morphology.to_metrics(scale_arcsec) | measure_telescope_motion(
+            quality.sources, scale_arcsec=scale_arcsec, morphology=morphology
         )
         overview = make_overview(sky, frame.mask)
         streaks = find_streaks(overview, trail_angle_rad=morphology.trails.angle_rad)
         metrics |= {"n_streaks": streaks.n, "extended_fraction": measure_extended_fraction(overview, sky)}
         frame.metrics.update(metrics)
         frame.tables["stars"] = stars
-        total_mag = np.array(stars["instrument_mag"], dtype=np.float64) - loss_mag
+        total_mag = np.array(stars["instrument_mag"], dtype=np.float64) - aperture_loss_mag
         zero_point = self._calibrator.zero_point
         frame.areas = measure_areas(
             MeasuredImage(
@@ -237,11 +237,11 @@ class ImageQuality:
                 quality,
                 total_mag,
                 gain=gain,
-                scale_arcsec=scale,
+                scale_arcsec=scale_arcsec,
                 strips=strips,
                 detection_sigma=self._settings.detection_sigma,
             ),
-            streaked=streaks.covered,
+            streaked=streaks.pixel_mask,
             solution=self._calibrator.solution,
             zero_point_mag=None if zero_point is None else zero_point.zero_point_mag,
             n_detectors=len(frame.camera.detectors),
@@ -257,9 +257,9 @@ def _sky_metrics(level: float | None, noise: float | None, gradient: float | Non
     }
 
 
-def _psf_metrics(quality: Quality, scale_arcsec: float) -> dict[str, Metric]:
+def _psf_metrics(quality: QualityResult, scale_arcsec: float) -> dict[str, Metric]:
     """Return the medians over the PSF stars."""
-    stars, psf = quality.stars, quality.stars.is_psf
+    stars, is_psf = quality.stars, quality.stars.is_psf
     sigma_px = stars.sigma_px
     columns = {
         "psf_fwhm_arcsec": SIGMA_TO_FWHM * sigma_px * scale_arcsec,
@@ -269,9 +269,9 @@ def _psf_metrics(quality: Quality, scale_arcsec: float) -> dict[str, Metric]:
         "psf_ixx_px2": stars.ixx,
         "psf_iyy_px2": stars.iyy,
         "psf_ixy_px2": stars.ixy,
-        **{f"psf_{name}": values for name, values in stars.named_higher().items()},
+        **{f"psf_{name}": values for name, values in stars.named_higher_moments().items()},
     }
-    table = np.stack([values[psf] for values in columns.values()])
+    table = np.stack([values[is_psf] for values in columns.values()])
     medians = quantiles.medians(table)
     scatters = MAD_TO_SIGMA * quantiles.medians(np.abs(table[:3] - medians[:3, None]))
     metrics: dict[str, Metric] = {name: float(value) for name, value in zip(columns, medians, strict=True)}
@@ -283,7 +283,7 @@ def _psf_metrics(quality: Quality, scale_arcsec: float) -> dict[str, Metric]:
 
 
 def star_columns(
-    quality: Quality, scale_arcsec: float, *, gain: float, exposure_time_s: float | None
+    quality: QualityResult, scale_arcsec: float, *, gain: float, exposure_time_s: float | None
 ) -> dict[str, list[Any]]:
     """Return the table of measured stars, one list per column, brightest first.
 
@@ -306,7 +306,7 @@ def star_columns(
         "ixx_px2": stars.ixx.tolist(),
         "iyy_px2": stars.iyy.tolist(),
         "ixy_px2": stars.ixy.tolist(),
-        **{name: values.tolist() for name, values in stars.named_higher().items()},
+        **{name: values.tolist() for name, values in stars.named_higher_moments().items()},
         "peak_e": (stars.peak * gain).tolist(),
         "background_e": (stars.background * gain).tolist(),
         "is_psf_star": stars.is_psf.tolist(),

@@ -58,8 +58,8 @@ def measure_fluxes(
     noise = pixel_noise * gain
     signal = np.maximum(flux, 0.0)
     error = np.sqrt(signal + area * noise**2)
-    optimal = np.sqrt(signal + 4.0 * np.pi * stars.sigma_px**2 * noise**2)
-    snr = np.where(optimal > 0.0, flux / np.maximum(optimal, 1e-30), 0.0)
+    optimal_noise = np.sqrt(signal + 4.0 * np.pi * stars.sigma_px**2 * noise**2)
+    snr = np.where(optimal_noise > 0.0, flux / np.maximum(optimal_noise, 1e-30), 0.0)
     return Fluxes(flux, error, snr)
 
 
@@ -75,12 +75,12 @@ def measure_half_flux_radius(image: NDArray[np.float32], stars: Stars, total_flu
     total_flux : ndarray of shape (n,)
         In the unit of the image, including the light outside the aperture.
     """
-    used = np.flatnonzero(total_flux > 0.0)[:N_HFR_STARS]
-    if not len(used):
+    star_indices = np.flatnonzero(total_flux > 0.0)[:N_HFR_STARS]
+    if not len(star_indices):
         return None
-    radii = stars.sigma_px[used, None] * HFR_RADII
-    x, y = (np.repeat(position[used], len(HFR_RADII)) for position in (stars.x, stars.y))
+    radii = stars.sigma_px[star_indices, None] * HFR_RADII
+    x, y = (np.repeat(position[star_indices], len(HFR_RADII)) for position in (stars.x, stars.y))
     sums = sep.sum_circle(image, x, y, radii.ravel(), subpix=0)[0].reshape(radii.shape)
-    growth = (sums - np.pi * radii**2 * stars.background[used, None]) / total_flux[used, None]
+    growth = (sums - np.pi * radii**2 * stars.background[star_indices, None]) / total_flux[star_indices, None]
     growth = np.maximum.accumulate(np.nan_to_num(growth), axis=1)
     return median(np.array([np.interp(0.5, curve, radius) for curve, radius in zip(growth, radii, strict=True)]))

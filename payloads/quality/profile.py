@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 
 from payloads.quality.kernels import cut_stamp
 from payloads.quality.sky import NO_MASK
-from payloads.quality.stars import REJECT, Stars
+from payloads.quality.stars import STAR_REJECT_PLANES, Stars
 from payloads.quantiles import median
 
 N_STARS = 24
@@ -36,53 +36,53 @@ class StackedProfile:
     fwhm_px: float
     beta: float
 
-    def enclosed(self, radius_px: float) -> float:
+    def enclosed_fraction(self, radius_px: float) -> float:
         """Return the fraction of a star's light within a radius; 1 for a profile without a finite total.
 
         Examples
         --------
-        >>> round(StackedProfile(4.0, 3.5).enclosed(8.0), 4)
+        >>> round(StackedProfile(4.0, 3.5).enclosed_fraction(8.0), 4)
         0.9768
         """
         if self.beta <= 1.05:
             return 1.0
-        alpha2 = (0.5 * self.fwhm_px) ** 2 / math.expm1(math.log(2.0) / self.beta)
-        return 1.0 - math.pow(1.0 + radius_px**2 / alpha2, 1.0 - self.beta)
+        alpha_squared = (0.5 * self.fwhm_px) ** 2 / math.expm1(math.log(2.0) / self.beta)
+        return 1.0 - math.pow(1.0 + radius_px**2 / alpha_squared, 1.0 - self.beta)
 
 
-def _fit_moffat(r2: NDArray[np.float64], values: NDArray[np.float64]) -> NDArray[np.float64] | None:
+def _fit_moffat(radius_squared: NDArray[np.float64], values: NDArray[np.float64]) -> NDArray[np.float64] | None:
     """Fit a Moffat profile of height p[0], squared scale exp(p[1]) and index exp(p[2]); None if the fit fails.
 
-    The method is that of Levenberg and Marquardt; its start is close, so some steps suffice.
+    The method is Levenberg-Marquardt. The initial values are close to the solution, so a few steps suffice.
     """
     p: NDArray[np.float64] = np.array([1.0, math.log(8.0), math.log(3.5)])
-    change: NDArray[np.float64] = np.zeros(3)
-    damping, best = 1e-3, math.inf
+    step: NDArray[np.float64] = np.zeros(3)
+    damping, best_loss = 1e-3, math.inf
     jacobian = np.empty((3, len(values)))
-    normal, gradient = np.eye(3), np.zeros(3)
+    normal_matrix, gradient = np.eye(3), np.zeros(3)
     sum_of_squares = float(values @ values)
     for _ in range(MAX_STEPS):
-        trial = p + change
-        beta, scaled = math.exp(min(trial[2], MAX_LOG)), r2 * math.exp(min(-trial[1], MAX_LOG))
-        log = np.log1p(scaled)
-        shape = np.exp(-beta * log)
+        trial = p + step
+        beta, scaled = math.exp(min(trial[2], MAX_LOG)), radius_squared * math.exp(min(-trial[1], MAX_LOG))
+        log_term = np.log1p(scaled)
+        shape = np.exp(-beta * log_term)
         profile = trial[0] * shape
         residuals = profile - values
         loss = float(residuals @ residuals)
-        if not loss <= best:
+        if not loss <= best_loss:
             damping *= 10.0
         else:
-            is_done = best - loss <= RELATIVE_TOLERANCE * loss + ABSOLUTE_TOLERANCE * sum_of_squares
-            p, best, damping = trial, loss, max(0.1 * damping, MIN_DAMPING)
+            is_done = best_loss - loss <= RELATIVE_TOLERANCE * loss + ABSOLUTE_TOLERANCE * sum_of_squares
+            p, best_loss, damping = trial, loss, max(0.1 * damping, MIN_DAMPING)
             if is_done:
                 return p
             jacobian[0] = shape
             np.multiply(profile * beta, scaled / (1.0 + scaled), out=jacobian[1])
-            np.multiply(profile * -beta, log, out=jacobian[2])
-            normal, gradient = jacobian @ jacobian.T, jacobian @ residuals
-        diagonal = np.diag(np.maximum(normal.diagonal(), 1e-12))
-        change = np.asarray(-np.linalg.solve(normal + damping * diagonal, gradient), dtype=np.float64)
-        if not np.isfinite(change).all():
+            np.multiply(profile * -beta, log_term, out=jacobian[2])
+            normal_matrix, gradient = jacobian @ jacobian.T, jacobian @ residuals
+        diagonal = np.diag(np.maximum(normal_matrix.diagonal(), 1e-12))
+        step = np.asarray(-np.linalg.solve(normal_matrix + damping * diagonal, gradient), dtype=np.float64)
+        if not np.isfinite(step).all():
             return None
     return None
 
@@ -90,17 +90,26 @@ def _fit_moffat(r2: NDArray[np.float64], values: NDArray[np.float64]) -> NDArray
 def _cut_stamps(
     image: NDArray[np.float32], mask: NDArray[np.int32], stars: Stars, half_size_px: int
 ) -> tuple[NDArray[np.intp], NDArray[np.float32], NDArray[np.float64], NDArray[np.float64]]:
-    """Return which of the brightest stars have a stamp, these stamps without sky, and their pixels' offsets in x and y."""
+    """Return the indices of the brightest stars that have a stamp, the sky-subtracted stamps, and their pixels' offsets
+    from the star in x and y.
+    """
     size = 2 * half_size_px + 1
     x0, y0 = (np.rint(position[:N_STARS]).astype(np.intp) - half_size_px for position in (stars.x, stars.y))
     is_inside = (x0 >= 0) & (y0 >= 0) & (x0 + size <= image.shape[1]) & (y0 + size <= image.shape[0])
-    stamps, ring = np.empty((len(x0), size, size), dtype=np.float32), np.full(len(x0), np.nan)
+    stamps, annulus_level = np.empty((len(x0), size, size), dtype=np.float32), np.full(len(x0), np.nan)
     for k in np.flatnonzero(is_inside):
-        _, ring[k] = cut_stamp(image, mask, REJECT, int(x0[k]), int(y0[k]), 0.0, 0.75 * half_size_px, stamps[k])
-    used, steps = np.flatnonzero(np.isfinite(ring)), np.arange(size)
-    sky_offset = (ring[used] - stars.background[used]).astype(np.float32)  # same sky level as for the moments
-    dx, dy = steps - (stars.x[used] - x0[used])[:, None], steps - (stars.y[used] - y0[used])[:, None]
-    return used, stamps[used] + sky_offset[:, None, None], dx[:, None, :], dy[:, :, None]
+        _, annulus_level[k] = cut_stamp(
+            image, mask, STAR_REJECT_PLANES, int(x0[k]), int(y0[k]), 0.0, 0.75 * half_size_px, stamps[k]
+        )
+    star_indices, steps = np.flatnonzero(np.isfinite(annulus_level)), np.arange(size)
+    sky_offset = (annulus_level[star_indices] - stars.background[star_indices]).astype(
+        np.float32
+    )  # same sky level as for the moments
+    dx, dy = (
+        steps - (stars.x[star_indices] - x0[star_indices])[:, None],
+        steps - (stars.y[star_indices] - y0[star_indices])[:, None],
+    )
+    return star_indices, stamps[star_indices] + sky_offset[:, None, None], dx[:, None, :], dy[:, :, None]
 
 
 def measure_profile(
@@ -111,7 +120,7 @@ def measure_profile(
     Parameters
     ----------
     stars
-        Those of the star locus, brightest first.
+        The stars of the stellar locus (the PSF stars), brightest first.
 
     Returns
     -------
@@ -125,21 +134,21 @@ def measure_profile(
     2.355 sigma; for the Moffat of a seeing disk (beta 2.5-4) it is 5-10 % below that, as the adaptive weight
     reaches into the wings.
     """
-    used, stamps, dx, dy = _cut_stamps(image, NO_MASK if mask is None else mask, stars, half_size_px)
-    ixx, iyy, ixy = (moment[used, None, None] for moment in (stars.ixx, stars.iyy, stars.ixy))
+    star_indices, stamps, dx, dy = _cut_stamps(image, NO_MASK if mask is None else mask, stars, half_size_px)
+    ixx, iyy, ixy = (moment[star_indices, None, None] for moment in (stars.ixx, stars.iyy, stars.ixy))
     det = ixx * iyy - ixy**2
-    r2 = (iyy / det * dx**2 + ixx / det * dy**2) - 2.0 * ixy / det * dx * dy
-    norm = (np.exp(-0.5 * r2) * stamps).sum(axis=(1, 2), keepdims=True)
-    near = (r2 < FIT_RADIUS_SIGMA**2) & (norm > 0.0)
-    if not near.any():
+    radius_squared = (iyy / det * dx**2 + ixx / det * dy**2) - 2.0 * ixy / det * dx * dy
+    weighted_flux = (np.exp(-0.5 * radius_squared) * stamps).sum(axis=(1, 2), keepdims=True)
+    is_fitted = (radius_squared < FIT_RADIUS_SIGMA**2) & (weighted_flux > 0.0)
+    if not is_fitted.any():
         return None
     # Divide by the amplitude of the adaptive Gaussian, so that all profiles have the same height.
-    values = stamps * (math.pi * np.sqrt(det) / np.where(norm > 0.0, norm, 1.0))
+    values = stamps * (math.pi * np.sqrt(det) / np.where(weighted_flux > 0.0, weighted_flux, 1.0))
     # Ordinary least squares preserves the peak. A robust loss is unnecessary, because the stars are isolated.
-    moffat = _fit_moffat(r2[near], values[near])
+    moffat = _fit_moffat(radius_squared[is_fitted], values[is_fitted])
     if moffat is None:
         return None
     _, log_alpha2, log_beta = moffat
-    half_radius2 = math.exp(log_alpha2) * math.expm1(math.log(2.0) * math.exp(-log_beta))
-    fwhm_px = 2.0 * math.sqrt(half_radius2) * median(stars.sigma_px[:N_STARS])
+    hwhm_squared = math.exp(log_alpha2) * math.expm1(math.log(2.0) * math.exp(-log_beta))
+    fwhm_px = 2.0 * math.sqrt(hwhm_squared) * median(stars.sigma_px[:N_STARS])
     return StackedProfile(fwhm_px, math.exp(log_beta)) if 0.0 < fwhm_px < 2 * half_size_px + 1 else None

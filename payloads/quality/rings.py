@@ -31,10 +31,10 @@ MIN_SHARPNESS, MAX_CONCENTRATION = 0.785, 1.73
 """Limits of `RadialProfile.sharpness` and `RadialProfile.concentration` for an edge that seeing cannot produce."""
 MIN_DISC_SIGMA = 25.0
 """Minimum peak of a disc without a hole, in units of the noise. In fainter sources noise imitates a sharp edge."""
-CLEAR_SIGMA, MIN_CLEAR_SOURCES = 40.0, 3
-"""Sources with a lower peak than `CLEAR_SIGMA` times the noise are ignored if at least `MIN_CLEAR_SOURCES` reach it."""
-BLEND_DIAMETER = 1.15
-"""Minimum diameter of a blend's outline, relative to that of the rings."""
+BRIGHT_PEAK_SIGMA, MIN_BRIGHT_SOURCES = 40.0, 3
+"""Sources whose peak is below the first value times the noise are ignored if at least this many sources reach it."""
+BLEND_DIAMETER_RATIO = 1.15
+"""A source whose outline is larger than that of the rings by this factor counts as a blend."""
 MAX_DIAMETER_RATIO = 1.35
 """Maximum ratio between a ring's diameter and the median."""
 
@@ -51,7 +51,7 @@ class RadialProfile:
         Diameter at which the mean profile has fallen to half of its maximum.
     rim_fraction
         Fraction of the directions in which the rim is significantly brighter than the core.
-    core
+    core_level
         Level of the core relative to the peak.
     flatness
         Radius at 70 % of the maximum over that at 20 %: 0.47 for a Gaussian, and 1 for a uniform disc.
@@ -65,7 +65,7 @@ class RadialProfile:
     edge_diameter_px: float
     axis_ratio: float
     rim_fraction: float
-    core: float
+    core_level: float
     flatness: float
     sharpness: float
     concentration: float
@@ -75,7 +75,7 @@ class RadialProfile:
     def is_ring(self) -> bool:
         """Whether it is a donut or a disc."""
         is_flat = self.flatness >= MIN_FLATNESS
-        is_donut = is_flat and self.rim_fraction >= MIN_RIM_FRACTION and self.core < MAX_HOLE_LEVEL
+        is_donut = is_flat and self.rim_fraction >= MIN_RIM_FRACTION and self.core_level < MAX_HOLE_LEVEL
         is_sharp = self.sharpness >= MIN_SHARPNESS and self.concentration <= MAX_CONCENTRATION
         is_disc = is_sharp and self.diameter_px >= MIN_DISC_PX and self.peak_sigma >= MIN_DISC_SIGMA
         return self.axis_ratio <= MAX_AXIS_RATIO and self.diameter_px >= MIN_DONUT_PX and (is_donut or is_disc)
@@ -88,30 +88,32 @@ class RadialProfile:
 
 def measure_radial_profile(footprint: Footprint) -> RadialProfile:
     """Return the shape of a footprint."""
-    outline = np.zeros(footprint.inside.shape, dtype=np.uint8)
-    cv2.fillConvexPoly(outline, cv2.convexHull(cv2.findNonZero(footprint.inside.view(np.uint8))), (1,))
+    outline = np.zeros(footprint.is_inside.shape, dtype=np.uint8)
+    cv2.fillConvexPoly(outline, cv2.convexHull(cv2.findNonZero(footprint.is_inside.view(np.uint8))), (1,))
     moments = cv2.moments(outline)
     area = moments["m00"]
     radius = math.sqrt(area / math.pi)
-    total = moments["mu20"] + moments["mu02"] + area / 6.0
-    difference = math.hypot(moments["mu20"] - moments["mu02"], 2.0 * moments["mu11"])
+    moment_sum = moments["mu20"] + moments["mu02"] + area / 6.0
+    moment_difference = math.hypot(moments["mu20"] - moments["mu02"], 2.0 * moments["mu11"])
     points = complex(moments["m10"], moments["m01"]) / area + radius * DIRECTIONS[:, None] * RADII
     columns, rows = points.real.astype(np.float32), points.imag.astype(np.float32)
-    polar = np.asarray(cv2.remap(footprint.light, columns, rows, cv2.INTER_LINEAR), dtype=np.float64)
-    profile, core = polar.mean(axis=0), float(polar[:, CORE_RADII].mean())
-    falling = np.maximum.accumulate(profile[::-1])
-    faint, low, half, high = np.interp(falling[-1] * np.array([0.05, 0.2, 0.5, 0.7]), falling, RADII[::-1])
+    polar = np.asarray(cv2.remap(footprint.pixels, columns, rows, cv2.INTER_LINEAR), dtype=np.float64)
+    profile, core_level = polar.mean(axis=0), float(polar[:, CORE_RADII].mean())
+    rising_inwards = np.maximum.accumulate(profile[::-1])
+    radius_5, radius_20, radius_50, radius_70 = np.interp(
+        rising_inwards[-1] * np.array([0.05, 0.2, 0.5, 0.7]), rising_inwards, RADII[::-1]
+    )
     growth = np.maximum.accumulate(np.cumsum(profile * RADII))
-    inner, outer = np.interp(growth[-1] * np.array([0.5, 0.9]), growth, RADII)
+    half_flux_radius, flux_90_radius = np.interp(growth[-1] * np.array([0.5, 0.9]), growth, RADII)
     return RadialProfile(
-        diameter_px=2.0 * radius * footprint.step,
-        edge_diameter_px=float(2.0 * half * radius * footprint.step),
-        axis_ratio=math.sqrt((total + difference) / (total - difference)),
-        rim_fraction=float(np.mean(polar[:, RIM_RADII].max(axis=1) > 1.1 * core + 2.0 * footprint.noise)),
-        core=core / footprint.peak,
-        flatness=float(high / max(low, RADII[1])),
-        sharpness=float(low / max(faint, RADII[1])),
-        concentration=float(outer / max(inner, RADII[1])),
+        diameter_px=2.0 * radius * footprint.bin_factor,
+        edge_diameter_px=float(2.0 * radius_50 * radius * footprint.bin_factor),
+        axis_ratio=math.sqrt((moment_sum + moment_difference) / (moment_sum - moment_difference)),
+        rim_fraction=float(np.mean(polar[:, RIM_RADII].max(axis=1) > 1.1 * core_level + 2.0 * footprint.noise)),
+        core_level=core_level / footprint.peak,
+        flatness=float(radius_70 / max(radius_20, RADII[1])),
+        sharpness=float(radius_20 / max(radius_5, RADII[1])),
+        concentration=float(flux_90_radius / max(half_flux_radius, RADII[1])),
         peak_sigma=footprint.peak / max(footprint.noise, 1e-30),
     )
 
@@ -139,25 +141,25 @@ def find_rings(profiles: list[RadialProfile]) -> Rings:
     Defocus affects all stars. A ring beside much smaller, peaked stars is therefore a nebula, or a star that is saturated
     below the camera's stated limit.
     """
-    bright_profiles = [profile for profile in profiles if profile.peak_sigma >= CLEAR_SIGMA]
-    used_profiles = bright_profiles if len(bright_profiles) >= MIN_CLEAR_SOURCES else profiles
+    bright_profiles = [profile for profile in profiles if profile.peak_sigma >= BRIGHT_PEAK_SIGMA]
+    used_profiles = bright_profiles if len(bright_profiles) >= MIN_BRIGHT_SOURCES else profiles
     if not used_profiles:
         return Rings()
     diameters = np.array([profile.edge_diameter_px for profile in used_profiles if profile.is_ring])
     if len(diameters):
         median_diameter = np.sort(diameters)[len(diameters) // 2]
         diameters = diameters[np.abs(np.log(diameters / median_diameter)) < math.log(MAX_DIAMETER_RATIO)]
-        n_sharp = sum(
+        n_small_peaked = sum(
             profile.is_peaked and MAX_DIAMETER_RATIO**2 * profile.edge_diameter_px < median_diameter
             for profile in profiles
         )
-        if n_sharp < len(diameters):
-            largest = BLEND_DIAMETER * median(
+        if n_small_peaked < len(diameters):
+            max_diameter_px = BLEND_DIAMETER_RATIO * median(
                 np.array([profile.diameter_px for profile in used_profiles if profile.is_ring])
             )
-            n_others = sum(not profile.is_ring and profile.diameter_px < largest for profile in used_profiles)
+            n_others = sum(not profile.is_ring and profile.diameter_px < max_diameter_px for profile in used_profiles)
             # With several rings, larger sources are probably overlapping rings and are left out of the fraction. With
             # fewer rings that cannot be assumed, so all sources count.
-            n_counted = len(diameters) + n_others if len(diameters) >= MIN_CLEAR_SOURCES else len(used_profiles)
+            n_counted = len(diameters) + n_others if len(diameters) >= MIN_BRIGHT_SOURCES else len(used_profiles)
             return Rings(len(diameters), len(diameters) / n_counted, median(diameters))
     return Rings(fraction=0.0)

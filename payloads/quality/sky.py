@@ -2,6 +2,8 @@
 
 The full-size image is read only once, for binning. On the copy, background and detection take a quarter (2x2) or a
 sixteenth (4x4) of the time. The purpose is the sky level and the positions of stars, not a complete catalogue.
+
+A *block* is one pixel of the binned copy. A *cell* is one box of the mesh in which the background is estimated.
 """
 
 import math
@@ -14,20 +16,20 @@ from numpy.typing import NDArray
 
 from payloads.isr.statistics import clipped_statistics
 from payloads.mask import BAD, CR, NO_DATA, SAT, UNMASKEDNAN
-from payloads.quality.binning import bin_image
+from payloads.quality.binning import BAD_BLOCK, GOOD_BLOCK, bin_image
 from payloads.quality.detect import SearchPlanes, detect
 from payloads.quality.kernels import MAD_TO_SIGMA, sample_residuals, subtract_level
 from payloads.quantiles import median, percentiles
 from payloads.small_blocks import SIDE, SmallBlocks
 
-NOT_DETECTABLE = BAD | CR | NO_DATA | UNMASKEDNAN
+UNDETECTABLE_PLANES = BAD | CR | NO_DATA | UNMASKEDNAN
 """Mask planes of unusable pixels. Saturated pixels are used, so that a saturated star is one source and not a ring."""
 BACKGROUND_BOX_PX = 128
 """Side of a background cell [full-resolution px]: wider than the relevant wings of stars, 1/32 of a CCD."""
 N_NOISE_SAMPLES = 65_536
 """Number of pixels for the noise: their clipped scatter is accurate to 0.3 %."""
 N_BLOCK_SAMPLES = 32_768
-"""Number of blocks, up to four times as many, for the noise of blocks."""
+"""Minimum number of blocks in the sample from which the noise of blocks is measured."""
 MIN_CELL_BLOCKS = 32
 """Cells with at least this many blocks per side are measured on every second row and column. The remaining 256 blocks
 give the level to a twelfth of a block's noise, in a quarter of the time."""
@@ -37,7 +39,7 @@ NOISY_TILE_RATIO = 2.0
 """Minimum ratio of a tile's noise to the detector's for the tile to get its own threshold, as in a noisy amp."""
 MAX_SLOPE_FRACTION = 0.5
 """Maximum change of the sky across a cell, as a fraction of the scatter. With more, cells half as wide are used."""
-MAX_LIGHT_IN_NOISE = 3.0
+MAX_SCATTER_TO_ROUGHNESS = 3.0
 """Maximum ratio of a tile's scatter about the background to its block-to-block noise. Any excess is real structure."""
 N_STEP_SAMPLES = 4096
 """Number of pixels that are searched for a clipped or coarsely digitised sky."""
@@ -51,15 +53,15 @@ class Workspace:
     """Arrays that a worker reuses for images of the same size."""
 
     binned: NDArray[np.float32] = field(default_factory=lambda: np.empty((0, 0), np.float32))
-    quality: NDArray[np.uint8] = field(default_factory=lambda: np.empty((0, 0), np.uint8))
+    block_status: NDArray[np.uint8] = field(default_factory=lambda: np.empty((0, 0), np.uint8))
     samples: NDArray[np.float32] = field(default_factory=lambda: np.empty(N_NOISE_SAMPLES, np.float32))
     search: SearchPlanes = field(default_factory=SearchPlanes)
 
-    def fit(self, height: int, width: int) -> None:
+    def allocate(self, height: int, width: int) -> None:
         """Allocate the arrays for a binned size, unless they already have that size."""
         if self.binned.shape != (height, width):
             self.binned = np.empty((height, width), np.float32)
-            self.quality = np.empty((height, width), np.uint8)
+            self.block_status = np.empty((height, width), np.uint8)
 
 
 @dataclass(frozen=True)
@@ -74,30 +76,32 @@ class Sky:
         Clipped standard deviation of single full-resolution pixels about the background.
     gradient
         Difference between the largest and smallest background cells (95th and 5th percentile).
-    subtracted : ndarray of shape (height // factor, width // factor), float32
+    subtracted_image : ndarray of shape (height // factor, width // factor), float32
         Binned image minus its background; overwritten by the next image of the same workspace.
     level_map : ndarray of shape (ceil(height / level_factor), ceil(width / level_factor)), float32
         The background itself, in blocks of ``level_factor`` full-resolution pixels.
-    unusable : ndarray of the shape of ``subtracted``, bool
+    unusable : ndarray of the shape of ``subtracted_image``, bool
         Blocks with too few good pixels.
+    bin_factor
+        Side of a block [px].
     block_noise
         Noise of a block of the binned image.
-    noisy : ndarray of the shape of ``subtracted``, float32
+    relative_noise : ndarray of the shape of ``subtracted_image``, float32
         Local noise as a multiple of ``block_noise``; None if the noise is uniform.
     """
 
     level: float | None
     noise: float | None
     gradient: float | None
-    subtracted: NDArray[np.float32]
+    subtracted_image: NDArray[np.float32]
     level_map: NDArray[np.float32]
     unusable: NDArray[np.bool_]
     block_noise: float
-    factor: int
+    bin_factor: int
     level_factor: int
     n_bad_px: int
     n_saturated_px: int
-    noisy: NDArray[np.float32] | None = None
+    relative_noise: NDArray[np.float32] | None = None
 
 
 def clipped_scatter(values: NDArray[np.float32]) -> float:
@@ -122,19 +126,19 @@ def choose_bin_factor(pixel_scale_arcsec: float, height: int, width: int) -> int
 
 
 def _measure_cells(
-    binned: NDArray[np.float32], not_sky: NDArray[np.bool_], *, cell: int, every: int
+    binned: NDArray[np.float32], not_sky: NDArray[np.bool_], *, cell: int, stride: int
 ) -> tuple[NDArray[np.float32], NDArray[np.float32], float]:
-    """Return the background's map, with two values per cell and axis, and the scatter within the cells.
+    """Return the background map, its values at a spacing of half a cell, and the scatter within the cells.
 
     Parameters
     ----------
     cell
         Side of a cell [blocks].
-    every
+    stride
         Step between the rows and columns of blocks that are used and have a value in the map.
     """
-    sampled, excluded = (np.ascontiguousarray(plane[::every, ::every]) for plane in (binned, not_sky))
-    cell //= every
+    sampled, excluded = (np.ascontiguousarray(plane[::stride, ::stride]) for plane in (binned, not_sky))
+    cell //= stride
     background = sep.Background(
         sampled, mask=excluded, bw=min(cell, sampled.shape[1]), bh=min(cell, sampled.shape[0]), fw=3, fh=3
     )
@@ -146,8 +150,8 @@ def _measure_cells(
 def _median_cell_change(cells: NDArray[np.float32]) -> float:
     """Return the typical change of the sky across a cell."""
     steps = [np.abs(np.diff(cells, axis=axis)).ravel() for axis in (0, 1)]
-    both = np.concatenate(steps)
-    return 2.0 * median(both) if both.size else 0.0
+    all_steps = np.concatenate(steps)
+    return 2.0 * median(all_steps) if all_steps.size else 0.0
 
 
 def measure_sky(
@@ -174,7 +178,7 @@ def measure_sky(
     workspace
         Arrays to reuse; None creates new ones.
     blocks
-        Means of blocks of this image with this mask, if they are known.
+        Means of the 4x4 blocks of this image with this mask, if the ISR has computed them.
 
     Returns
     -------
@@ -186,51 +190,58 @@ def measure_sky(
     Background: mode estimate per cell with a 3x3 median filter over the cells (the SExtractor method, from
     sep). Noise: single pixels, not blocks, because charge diffusion and brighter-fatter correlate neighbours.
     """
-    work = workspace or Workspace()
+    buffers = workspace or Workspace()
     height, width = image.shape[0] // factor, image.shape[1] // factor
-    work.fit(height, width)
-    planes = NO_MASK if mask is None else mask
-    is_valid = blocks is not None and blocks.image is image and factor == SIDE
-    if blocks is not None and is_valid:
-        np.copyto(work.binned, blocks.means)
-        np.copyto(work.quality, blocks.flagged)
+    buffers.allocate(height, width)
+    mask_bits = NO_MASK if mask is None else mask
+    is_prebinned = blocks is not None and blocks.image is image and factor == SIDE
+    if blocks is not None and is_prebinned:
+        np.copyto(buffers.binned, blocks.means)
+        np.copyto(buffers.block_status, blocks.flagged)
     n_bad, n_saturated = bin_image(
-        image, planes, NOT_DETECTABLE, SAT, factor, work.binned, work.quality, is_known=is_valid
+        image,
+        mask_bits,
+        UNDETECTABLE_PLANES,
+        SAT,
+        factor,
+        buffers.binned,
+        buffers.block_status,
+        is_prebinned=is_prebinned,
     )
-    unusable = work.quality == 2
-    not_sky = work.quality > 0
-    binned = work.binned
+    unusable = buffers.block_status == BAD_BLOCK
+    not_sky = buffers.block_status > GOOD_BLOCK
+    binned = buffers.binned
     n_sky = not_sky.size - int(np.count_nonzero(not_sky))
     if not_sky.size == 0 or n_sky < MIN_USABLE_FRACTION * not_sky.size:
         binned[:] = 0.0
         return Sky(None, None, None, binned, binned, unusable, 0.0, factor, factor, n_bad, n_saturated)
     cell = max(8, box_px // factor)
-    every = 2 if cell >= MIN_CELL_BLOCKS else 1
-    level_map, cells, noise_in_cells = _measure_cells(binned, not_sky, cell=cell, every=every)
+    stride = 2 if cell >= MIN_CELL_BLOCKS else 1
+    level_map, cells, noise_in_cells = _measure_cells(binned, not_sky, cell=cell, stride=stride)
     if MAX_SLOPE_FRACTION * noise_in_cells < _median_cell_change(cells):
         # The sky is too steep for these cells: the steps of the map would be as large as the noise. Use a finer map.
-        every = 1
-        level_map, cells, noise_in_cells = _measure_cells(binned, not_sky, cell=max(8, cell // 2), every=every)
+        stride = 1
+        level_map, cells, noise_in_cells = _measure_cells(binned, not_sky, cell=max(8, cell // 2), stride=stride)
     step = max(1, math.isqrt(image.size // N_NOISE_SAMPLES) + 1)
-    n = sample_residuals(image, planes, NOT_DETECTABLE | SAT, level_map, factor * every, step, work.samples)
-    subtract_level(binned, level_map, every)
+    n = sample_residuals(image, mask_bits, UNDETECTABLE_PLANES | SAT, level_map, factor * stride, step, buffers.samples)
+    subtract_level(binned, level_map, stride)
     low, high = percentiles(cells, 5.0, 95.0)
     # The scatter within the cells includes the slope of the sky.
-    sparse = slice(None, None, max(1, math.isqrt(binned.size // N_BLOCK_SAMPLES)))
-    scatter_about_level = clipped_scatter(binned[sparse, sparse][~not_sky[sparse, sparse]])
+    sample_slice = slice(None, None, max(1, math.isqrt(binned.size // N_BLOCK_SAMPLES)))
+    scatter_about_level = clipped_scatter(binned[sample_slice, sample_slice][~not_sky[sample_slice, sample_slice]])
     min_noise = 0.5 * _digitisation_step(image, mask)
     block_noise = max(min(noise_in_cells, scatter_about_level or math.inf), min_noise / math.sqrt(factor))
     return Sky(
         level=median(cells),
-        noise=max(clipped_scatter(work.samples[:n]), min_noise),
+        noise=max(clipped_scatter(buffers.samples[:n]), min_noise),
         gradient=high - low,
-        subtracted=binned,
+        subtracted_image=binned,
         level_map=level_map,
         unusable=unusable,
         block_noise=block_noise,
-        noisy=_local_noise(binned, unusable, block_noise),
-        factor=factor,
-        level_factor=factor * every,
+        relative_noise=_local_noise(binned, unusable, block_noise),
+        bin_factor=factor,
+        level_factor=factor * stride,
         n_bad_px=n_bad,
         n_saturated_px=n_saturated,
     )
@@ -241,16 +252,18 @@ def _digitisation_step(image: NDArray[np.float32], mask: NDArray[np.int32] | Non
 
     Such a sky is clipped or has too few bits. Its scatter is zero, but a single step is not a source.
     """
-    sparse = slice(None, None, max(1, math.isqrt(image.size // N_STEP_SAMPLES)))
-    values = image[sparse, sparse]
-    values = np.sort(values if mask is None else values[mask[sparse, sparse] & NOT_DETECTABLE == 0], axis=None)
+    sample_slice = slice(None, None, max(1, math.isqrt(image.size // N_STEP_SAMPLES)))
+    values = image[sample_slice, sample_slice]
+    values = np.sort(
+        values if mask is None else values[mask[sample_slice, sample_slice] & UNDETECTABLE_PLANES == 0], axis=None
+    )
     if not len(values):
         return 0.0
-    middle = values[len(values) // 2]
-    if 2 * np.count_nonzero(values == middle) <= len(values):
+    median_value = values[len(values) // 2]
+    if 2 * np.count_nonzero(values == median_value) <= len(values):
         return 0.0
-    higher = image[(image > middle) & np.isfinite(image)]
-    return float(higher.min() - middle) if len(higher) else 0.0
+    higher_values = image[(image > median_value) & np.isfinite(image)]
+    return float(higher_values.min() - median_value) if len(higher_values) else 0.0
 
 
 def _local_noise(binned: NDArray[np.float32], unusable: NDArray[np.bool_], noise: float) -> NDArray[np.float32] | None:
@@ -272,7 +285,7 @@ def _local_noise(binned: NDArray[np.float32], unusable: NDArray[np.bool_], noise
     # that such a source does not raise the threshold and hide itself.
     left, right = (binned[sampled[0], 2 + shift : columns * side : 4] for shift in (-1, 1))
     roughness = np.abs(binned[sampled] - 0.5 * (left + right)).reshape(values.shape) / math.sqrt(1.5)
-    scatter = np.minimum(np.median(values, axis=(1, 3)), MAX_LIGHT_IN_NOISE * np.median(roughness, axis=(1, 3)))
+    scatter = np.minimum(np.median(values, axis=(1, 3)), MAX_SCATTER_TO_ROUGHNESS * np.median(roughness, axis=(1, 3)))
     ratio = cv2.medianBlur(np.maximum(scatter * (MAD_TO_SIGMA / noise), 1.0).astype(np.float32), 3)
     ratio[~is_noisy] = 1.0
     # The edge of a noisy amp lies within a tile, which may have been counted as quiet.
@@ -282,7 +295,7 @@ def _local_noise(binned: NDArray[np.float32], unusable: NDArray[np.bool_], noise
     return np.asarray(ratio, dtype=np.float32)
 
 
-def level_at(sky: Sky, x_px: NDArray[np.float64], y_px: NDArray[np.float64]) -> NDArray[np.float64]:
+def sky_level_at(sky: Sky, x_px: NDArray[np.float64], y_px: NDArray[np.float64]) -> NDArray[np.float64]:
     """Return the background at positions in the image; NaN without a sky."""
     if sky.level is None:
         return np.full(len(x_px), np.nan)
@@ -346,21 +359,21 @@ def detect_sources(
     if sky.level is None or sky.block_noise <= 0.0:
         return Sources(empty, empty, empty, empty, empty, np.zeros(0, dtype=bool))
     detections = detect(
-        sky.subtracted,
+        sky.subtracted_image,
         sky.unusable,
         noise=sky.block_noise,
         threshold_sigma=threshold_sigma,
-        noisy=sky.noisy,
+        relative_noise=sky.relative_noise,
         planes=workspace.search if workspace else None,
     )
-    large = np.flatnonzero(detections.n_pixels >= (min_blocks or (1 if sky.factor > 2 else 3)))
-    order = large[np.argsort(-detections.flux[large], kind="stable")]
-    offset = (sky.factor - 1) / 2.0
+    large_enough = np.flatnonzero(detections.n_pixels >= (min_blocks or (1 if sky.bin_factor > 2 else 3)))
+    order = large_enough[np.argsort(-detections.flux[large_enough], kind="stable")]
+    offset = (sky.bin_factor - 1) / 2.0
     return Sources(
-        x=detections.x[order] * sky.factor + offset,
-        y=detections.y[order] * sky.factor + offset,
-        flux=detections.flux[order] * sky.factor**2,
-        sigma_px=np.sqrt(detections.major * detections.minor)[order] * sky.factor,
-        major_px=detections.major[order] * sky.factor,
+        x=detections.x[order] * sky.bin_factor + offset,
+        y=detections.y[order] * sky.bin_factor + offset,
+        flux=detections.flux[order] * sky.bin_factor**2,
+        sigma_px=np.sqrt(detections.major * detections.minor)[order] * sky.bin_factor,
+        major_px=detections.major[order] * sky.bin_factor,
         is_blended=detections.is_blended[order],
     )

@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 
 from payloads.kernel import kernel
 from payloads.mask import CR
-from payloads.quality.sky import NO_MASK, Sky, Sources, level_at
+from payloads.quality.sky import NO_MASK, Sky, Sources, sky_level_at
 
 MIN_PEAK_SIGMA = 8.0
 """Minimum height of a spike above the sky. In fainter sources, noise can hide the neighbours' light."""
@@ -19,7 +19,7 @@ MAX_NEIGHBOUR_FRACTION = 0.1
 NOISE_ALLOWANCE = 2.8
 """Allowance for the noise of that sum, in units of a pixel's noise: two standard deviations."""
 MAX_WIDTH_BLOCKS = 1.1
-"""Maximum detected width of a spike along its shorter axis [blocks]. Smoothing alone gives 0.7."""
+"""Maximum detected width of a spike along its shorter axis [binned pixels]. Smoothing alone gives 0.7."""
 EDGE_PX = 2.0
 """Minimum distance of a source from the edge of the image."""
 NEIGHBOURS = np.array([[0, 1, 0], [1, 0, 1], [0, 1, 0]], dtype=np.uint8)
@@ -32,7 +32,7 @@ def mark_spikes(
     x_px: NDArray[np.float64],
     y_px: NDArray[np.float64],
     levels: NDArray[np.float64],
-    reach_px: int,
+    search_radius_px: int,
     noise: float,
     is_spike: NDArray[np.bool_],
 ) -> None:
@@ -43,7 +43,7 @@ def mark_spikes(
     mask : ndarray of the image's shape, or of shape (0, 0), int32
     x_px, y_px, levels : ndarray of shape (n,)
         Positions, and the sky level at each.
-    reach_px
+    search_radius_px
         Half side of the square that is searched for the brightest pixel.
     noise
         Noise of one sky pixel.
@@ -54,30 +54,32 @@ def mark_spikes(
     has_mask = mask.shape[0] > 0
     for source in range(x_px.shape[0]):
         column, row = int(x_px[source] + 0.5), int(y_px[source] + 0.5)
-        top, top_x, top_y = -np.inf, 0, 0
-        for y in range(max(1, row - reach_px), min(height - 1, row + reach_px + 1)):
-            for x in range(max(1, column - reach_px), min(width - 1, column + reach_px + 1)):
-                if image[y, x] > top:
-                    top, top_x, top_y = image[y, x], x, y
+        peak, peak_x, peak_y = -np.inf, 0, 0
+        for y in range(max(1, row - search_radius_px), min(height - 1, row + search_radius_px + 1)):
+            for x in range(max(1, column - search_radius_px), min(width - 1, column + search_radius_px + 1)):
+                if image[y, x] > peak:
+                    peak, peak_x, peak_y = image[y, x], x, y
         level = levels[source]
         is_spike[source] = False
-        if top - level > MIN_PEAK_SIGMA * noise:
-            across = image[top_y, top_x - 1] + image[top_y, top_x + 1] - 2.0 * level
-            up = image[top_y - 1, top_x] + image[top_y + 1, top_x] - 2.0 * level
-            limit = MAX_NEIGHBOUR_FRACTION * (top - level) + NOISE_ALLOWANCE * noise
+        if peak - level > MIN_PEAK_SIGMA * noise:
+            row_neighbour_sum = image[peak_y, peak_x - 1] + image[peak_y, peak_x + 1] - 2.0 * level
+            column_neighbour_sum = image[peak_y - 1, peak_x] + image[peak_y + 1, peak_x] - 2.0 * level
+            limit = MAX_NEIGHBOUR_FRACTION * (peak - level) + NOISE_ALLOWANCE * noise
             # If the brightest pixel is masked as a cosmic ray, the source is the remainder of that cosmic ray.
-            is_spike[source] = min(across, up) < limit or (has_mask and (mask[top_y, top_x] & CR) != 0)
+            is_spike[source] = min(row_neighbour_sum, column_neighbour_sum) < limit or (
+                has_mask and (mask[peak_y, peak_x] & CR) != 0
+            )
 
 
 def remove_spikes(sources: Sources, image: NDArray[np.float32], mask: NDArray[np.int32] | None, sky: Sky) -> Sources:
     """Return the sources that are neither hot pixels nor cosmic rays, nor bright rows or columns at the edge."""
-    narrow = np.flatnonzero(sources.sigma_px**2 < MAX_WIDTH_BLOCKS * sky.factor * sources.major_px)
-    x, y, is_spike = sources.x[narrow], sources.y[narrow], np.zeros(len(narrow), dtype=bool)
-    planes, reach_px = NO_MASK if mask is None else mask, max(2, sky.factor // 2)
-    mark_spikes(image, planes, x, y, level_at(sky, x, y), reach_px, float(sky.noise or 0.0), is_spike)
+    narrow_indices = np.flatnonzero(sources.sigma_px**2 < MAX_WIDTH_BLOCKS * sky.bin_factor * sources.major_px)
+    x, y, is_spike = sources.x[narrow_indices], sources.y[narrow_indices], np.zeros(len(narrow_indices), dtype=bool)
+    mask_bits, search_radius_px = NO_MASK if mask is None else mask, max(2, sky.bin_factor // 2)
+    mark_spikes(image, mask_bits, x, y, sky_level_at(sky, x, y), search_radius_px, float(sky.noise or 0.0), is_spike)
     height, width = image.shape
     keep = np.minimum.reduce((sources.x, sources.y, width - 1 - sources.x, height - 1 - sources.y)) > EDGE_PX
-    keep[narrow[is_spike]] = False
+    keep[narrow_indices[is_spike]] = False
     return sources.select(keep)
 
 

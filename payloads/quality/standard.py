@@ -1,4 +1,4 @@
-"""Convert seeing to the zenith and 500 nm, so that images of a night can be compared."""
+"""Find the band and wavelength of a filter, and scale seeing to the zenith and 500 nm so that images can be compared."""
 
 import re
 
@@ -10,7 +10,7 @@ EFFECTIVE_WAVELENGTH_NM: dict[str, float] = {
     "z": 868.1,
     "y": 972.6,
 }
-"""Effective wavelength of the LSSTCam bands [nm]; those of the other cameras differ by less than 2 % of seeing."""
+"""Effective wavelength of the LSSTCam bands [nm]. Using them for other cameras changes the seeing by less than 2 %."""
 OTHER_FILTERS_NM: dict[str, float] = {
     "u": 365.0,
     "b|blue": 440.0,
@@ -25,9 +25,9 @@ OTHER_FILTERS_NM: dict[str, float] = {
     "i[cj]?": 790.0,
     "z": 868.0,
 }
-"""Approximate wavelength of common filters [nm], by a pattern in their names.
+"""Approximate wavelength of common filters [nm], by a regular expression that matches their names.
 
-These filters get no band, because the catalogue magnitudes of that band differ.
+These filters are not mapped to an LSST band, because their magnitudes differ from the catalogue's in that band.
 """
 REFERENCE_WAVELENGTH_NM = 500.0
 AIRMASS_POWER = -0.6

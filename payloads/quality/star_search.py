@@ -10,11 +10,11 @@ from numpy.typing import NDArray
 from payloads.quality.detect import SMOOTHING, SMOOTHING_VARIANCE
 from payloads.quality.footprints import MIN_CONTRAST
 from payloads.quality.morphology import Morphology
-from payloads.quality.sky import Sky, Sources, level_at
+from payloads.quality.sky import Sky, Sources, sky_level_at
 from payloads.quality.stars import Stars, choose_candidates, estimate_snr, mark_star_locus, measure_moments
 from payloads.quantiles import median
 
-N_GUESS = 100
+N_SOURCES_FOR_SIZE_GUESS = 100
 """Number of brightest sources whose median size is the initial value for the adaptive moments."""
 STAMP_SIGMA, MIN_STAMP_SIGMA = 7.0, 5.2
 """Preferred and minimum half side of a stamp in standard deviations of a star. The minimum contains the flux aperture."""
@@ -26,24 +26,24 @@ MIN_SIGMA_PX = 0.3
 """Minimum width of a star along its shorter axis. The size of a pixel alone gives 0.29."""
 MIN_LOCUS_STARS = 3
 """Number of sources whose common shape shows that they are stars. Fewer must each look like a star."""
-LONE_MIN_SIGMA_PX, LONE_MAX_AXIS_RATIO, LONE_MIN_SNR = 0.6, 2.5, 15.0
+SINGLE_STAR_MIN_SIGMA_PX, SINGLE_STAR_MAX_AXIS_RATIO, SINGLE_STAR_MIN_SNR = 0.6, 2.5, 15.0
 """Minimum width, maximum axis ratio and minimum signal-to-noise ratio of a source that is judged on its own."""
 
 
 def _deconvolve_width(width_px: float, factor: int) -> float:
     """Return a detected source's width, corrected for the broadening by binning and smoothing."""
-    added = factor**2 * (SMOOTHING_VARIANCE + 1.0 / 12.0)
-    return math.sqrt(max(width_px**2 - added, 0.25 * width_px**2))
+    added_variance = factor**2 * (SMOOTHING_VARIANCE + 1.0 / 12.0)
+    return math.sqrt(max(width_px**2 - added_variance, 0.25 * width_px**2))
 
 
 @dataclass(frozen=True)
 class StarSearch:
-    """The search of one image.
+    """The inputs and settings of the search for PSF stars in one image.
 
     Attributes
     ----------
     shape
-        Height and width of the image, or of each of its strips.
+        Height and width of the image or, if it is joined from strips of the detector's rows, of one strip.
     snr_steps
         Minimum signal-to-noise ratios. The next is tried if fewer than ``min_psf_stars`` are found.
     min_sigma_px
@@ -70,52 +70,62 @@ class StarSearch:
         Faint detections are smaller than the stars, because only their cores are above the threshold. So the first
         stamps also fit the footprints of the bright sources, and they are resized until they fit the measured stars.
         """
-        sources, factor = self.sources, self.sky.factor
-        isolated = np.flatnonzero(~sources.is_blended)[:N_GUESS]
+        sources, factor = self.sources, self.sky.bin_factor
+        isolated = np.flatnonzero(~sources.is_blended)[:N_SOURCES_FOR_SIZE_GUESS]
         sigma = max(1.0, _deconvolve_width(median(sources.sigma_px[isolated]), factor)) if len(isolated) else 2.0
-        major = _deconvolve_width(median(sources.major_px[isolated]), factor) if len(isolated) else 2.0
-        if MIN_STAMP_SIGMA * morphology.major_px > self._half_size(major):
-            major = morphology.major_px
+        major_px = _deconvolve_width(median(sources.major_px[isolated]), factor) if len(isolated) else 2.0
+        if MIN_STAMP_SIGMA * morphology.major_px > self._stamp_half_size_px(major_px):
+            major_px = morphology.major_px
         footprint_sigma = math.sqrt(morphology.major_px * morphology.minor_px)
         sigma = footprint_sigma if footprint_sigma and not 0.7 < sigma / footprint_sigma < 1.5 else sigma
         if morphology.major_px:
-            major = min(major, 1.5 * morphology.major_px)
-        half = self._half_size(major)
-        stars = self._measure(half, sigma)
+            major_px = min(major_px, 1.5 * morphology.major_px)
+        half_size_px = self._stamp_half_size_px(major_px)
+        stars = self._measure(half_size_px, sigma)
         for _ in range(MAX_ROUNDS - 1):
             if not stars.is_psf.any():
                 break
-            major = median(stars.major_px[stars.is_psf])
-            required_half = self._half_size(major)
-            if required_half == half or MIN_STAMP_SIGMA * major <= half <= 2 * required_half:
+            major_px = median(stars.major_px[stars.is_psf])
+            required_half_size_px = self._stamp_half_size_px(major_px)
+            if (
+                required_half_size_px == half_size_px
+                or MIN_STAMP_SIGMA * major_px <= half_size_px <= 2 * required_half_size_px
+            ):
                 break
-            resized = self._measure(required_half, median(stars.sigma_px[stars.is_psf]))
-            if not resized.is_psf.any():
+            resized_stars = self._measure(required_half_size_px, median(stars.sigma_px[stars.is_psf]))
+            if not resized_stars.is_psf.any():
                 break
-            stars, half = resized, required_half
-        return stars, half
+            stars, half_size_px = resized_stars, required_half_size_px
+        return stars, half_size_px
 
     def smoothed(self) -> "StarSearch":
         """Return the search of a smoothed copy. Adaptive moments collapse on stars that are about one pixel wide."""
         image = np.asarray(cv2.sepFilter2D(self.image, cv2.CV_32F, SMOOTHING, SMOOTHING), dtype=np.float32)
         return replace(self, image=image, added_variance=SMOOTHING_VARIANCE)
 
-    def _half_size(self, major_px: float) -> int:
-        smallest = int(np.clip(round(3.2 / self.scale_arcsec), 8, 16))
-        half = max(min(STAMP_SIGMA * major_px, WIDE_HALF_PX), MIN_STAMP_SIGMA * major_px)
-        return max(smallest, min(math.ceil(half), MAX_HALF_PX, min(self.shape) // 4))
+    def _stamp_half_size_px(self, major_px: float) -> int:
+        min_half_size_px = int(np.clip(round(3.2 / self.scale_arcsec), 8, 16))
+        half_size_px = max(min(STAMP_SIGMA * major_px, WIDE_HALF_PX), MIN_STAMP_SIGMA * major_px)
+        return max(min_half_size_px, min(math.ceil(half_size_px), MAX_HALF_PX, min(self.shape) // 4))
 
-    def _measure(self, half: int, sigma_px: float) -> Stars:
+    def _measure(self, half_size_px: int, sigma_px: float) -> Stars:
         sources, noise = self.sources, self.sky.noise or 0.0
-        n_max = max(self.min_psf_stars, round(self.n_max_stars * min(1.0, WIDE_HALF_PX / half) ** 2))
+        n_max = max(self.min_psf_stars, round(self.n_max_stars * min(1.0, WIDE_HALF_PX / half_size_px) ** 2))
         for min_snr in self.snr_steps:
-            chosen = choose_candidates(
-                sources, min_snr=min_snr, pixel_noise=noise, n_max=n_max, half_size_px=half, shape=self.shape
+            candidate_indices = choose_candidates(
+                sources, min_snr=min_snr, pixel_noise=noise, n_max=n_max, half_size_px=half_size_px, shape=self.shape
             )
-            x, y = sources.x[chosen], sources.y[chosen]
-            level = level_at(self.sky, x, y)
+            x, y = sources.x[candidate_indices], sources.y[candidate_indices]
+            level = sky_level_at(self.sky, x, y)
             stars = measure_moments(
-                self.image, self.mask, x, y, half_size_px=half, guess_sigma_px=sigma_px, level=level, pixel_noise=noise
+                self.image,
+                self.mask,
+                x,
+                y,
+                half_size_px=half_size_px,
+                guess_sigma_px=sigma_px,
+                level=level,
+                pixel_noise=noise,
             )
             if self.added_variance:
                 stars = replace(stars, ixx=stars.ixx - self.added_variance, iyy=stars.iyy - self.added_variance)
@@ -126,13 +136,15 @@ class StarSearch:
         return stars
 
     def _mark_psf_stars(self, stars: Stars) -> Stars:
-        noise, sigma, major = self.sky.noise or 0.0, stars.sigma_px, stars.major_px
-        is_candidate = (sigma**2 / major >= MIN_SIGMA_PX) & (sigma >= self.min_sigma_px)
+        noise, sigma, major_px = self.sky.noise or 0.0, stars.sigma_px, stars.major_px
+        is_candidate = (sigma**2 / major_px >= MIN_SIGMA_PX) & (sigma >= self.min_sigma_px)
         is_psf = is_candidate.copy()
         is_psf[is_candidate] = mark_star_locus(stars.select(is_candidate), pixel_noise=noise)
         if np.count_nonzero(is_psf) < MIN_LOCUS_STARS:
-            is_candidate &= (sigma**2 / major >= LONE_MIN_SIGMA_PX) & ((major / sigma) ** 2 <= LONE_MAX_AXIS_RATIO)
-            is_candidate &= (estimate_snr(stars, noise) >= LONE_MIN_SNR) & (
+            is_candidate &= (sigma**2 / major_px >= SINGLE_STAR_MIN_SIGMA_PX) & (
+                (major_px / sigma) ** 2 <= SINGLE_STAR_MAX_AXIS_RATIO
+            )
+            is_candidate &= (estimate_snr(stars, noise) >= SINGLE_STAR_MIN_SNR) & (
                 stars.peak > MIN_CONTRAST * stars.background
             )
             is_psf = is_candidate.copy()

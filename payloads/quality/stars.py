@@ -1,7 +1,8 @@
 """Measure adaptive moments of sources, and select the stars.
 
 Moments follow Hirata & Seljak (2003). They are measured on full-resolution stamps with a local background
-(`payloads.quality.adaptive`), so no full-size arrays are needed.
+(`payloads.quality.adaptive`), so no full-size arrays are needed. The *locus* is the cluster that stars form in the
+space of size and ellipticity.
 """
 
 import math
@@ -16,35 +17,35 @@ from payloads.quality.kernels import MAD_TO_SIGMA
 from payloads.quality.sky import NO_MASK, Sources
 from payloads.quantiles import medians, percentiles
 
-REJECT = NOT_FOR_STATISTICS | CR | EDGE | SUSPECT
+STAR_REJECT_PLANES = NOT_FOR_STATISTICS | CR | EDGE | SUSPECT
 """Mask planes not allowed in a star's core. Near saturation, a star's profile is already too flat."""
 LOCUS_REFERENCE_SNR = 50.0
 """Signal-to-noise ratio below which the widths of the locus grow in proportion; moments scatter by about 2 / (S/N)."""
-LOCUS_SIZE = 0.12
+LOCUS_SIZE_WIDTH = 0.12
 """Half-width of the star locus in ln(size) in the search: the PSF varies less than this over one CCD."""
-LOCUS_E = 0.12
+LOCUS_ELLIPTICITY_WIDTH = 0.12
 """Half-width of the star locus in e1 and e2: three times their noise at S/N 50."""
-N_LOCUS = 100
+N_LOCUS_SOURCES = 100
 """Number of brightest stars among which the locus is searched."""
 MAX_DISTANCE = 2.2
 """Maximum distance of a star from the locus, in half-widths. Without this cap, galaxies would keep widening the locus."""
-GALAXY_FRACTION, MIN_GALAXY_FIELD, GALAXY_DISTANCE = 0.3, 10, 1.8
-"""If more than `GALAXY_FRACTION` of the sources are larger than a locus of at least `MIN_GALAXY_FIELD` members, small
-galaxies contaminate the locus. Its sizes are then cut at `GALAXY_DISTANCE` half-widths above their 10th percentile."""
-MIN_NARROW_VOTES, MIN_NARROW_SIZE = 0.4, 0.5
+GALAXY_FRACTION, MIN_LOCUS_FOR_GALAXY_CUT, GALAXY_CUT_DISTANCE = 0.3, 10, 1.8
+"""If more than this fraction of the sources are larger than a locus with at least this many members, small galaxies
+contaminate the locus. Its sizes are then cut at `GALAXY_CUT_DISTANCE` half-widths above their 10th percentile."""
+MIN_NARROW_DENSITY, MIN_NARROW_SIZE = 0.4, 0.5
 """Minimum density and size of a locus of smaller sources, relative to the densest locus, for it to be chosen instead.
 In a field of galaxies, the densest locus may be theirs."""
 MIN_NARROW_SNR = 20.0
 """Minimum signal-to-noise ratio of a source at which such a locus of smaller sources may be centred."""
-UNDERSAMPLED_PX, UNDERSAMPLED_VOTE = 0.75, 0.3
+UNDERSAMPLED_PX, UNDERSAMPLED_WEIGHT = 0.75, 0.3
 """Sources narrower than this width get this reduced weight in the locus search: they may be hot pixels or cosmic rays."""
 MIN_SCATTER = 0.02
 """Minimum scatter of the locus for clipping outliers, so that a noiseless image keeps its stars."""
 CLIP_SIGMA = 5.0
 """Maximum distance of stars from the locus in standard deviations."""
 MAX_WING_FRACTION = 0.02
-"""Excess of a ring above the sky, as a fraction of the peak, that a star's own wings can cause: a Moffat profile of
-index 2.5 at two widths."""
+"""Excess of the background annulus above the sky, as a fraction of the peak, that a star's own wings can cause. It is
+that of a Moffat profile of index 2.5 at two widths."""
 MIN_UNBLENDED = 30
 """With fewer isolated candidates, those that touch only faint or distant sources are used too."""
 MAX_NEIGHBOUR_FLUX = 0.02
@@ -65,7 +66,7 @@ class Stars:
         Height of the brightest pixel above it.
     ixx, iyy, ixy
         Adaptive second moments [px^2].
-    higher : ndarray of shape (n, 9)
+    higher_moments : ndarray of shape (n, 9)
         As from `payloads.quality.kernels.weighted_moments`.
     is_psf
         Whether it is consistent with the image's star locus.
@@ -78,7 +79,7 @@ class Stars:
     ixx: NDArray[np.float64]
     iyy: NDArray[np.float64]
     ixy: NDArray[np.float64]
-    higher: NDArray[np.float64]
+    higher_moments: NDArray[np.float64]
     is_psf: NDArray[np.bool_]
 
     def __len__(self) -> int:
@@ -108,9 +109,9 @@ class Stars:
         """Distortion 2 Ixy / (Ixx + Iyy)."""
         return 2.0 * self.ixy / (self.ixx + self.iyy)
 
-    def named_higher(self) -> dict[str, NDArray[np.float64]]:
+    def named_higher_moments(self) -> dict[str, NDArray[np.float64]]:
         """Return the higher moments as coma, trefoil, kurtosis and fourth-order ellipticity; arrays of shape (n,)."""
-        m30, m21, m12, m03, m40, m31, m22, m13, m04 = self.higher.T
+        m30, m21, m12, m03, m40, m31, m22, m13, m04 = self.higher_moments.T
         return {
             "coma1": m30 + m12,
             "coma2": m21 + m03,
@@ -232,19 +233,19 @@ def measure_moments(
     """
     size = 2 * half_size_px + 1
     core_px = min(3.0 * guess_sigma_px + 1.0, float(half_size_px))
-    ring_px = 0.75 * half_size_px
-    ring_noise = 5.0 * 1.25 * pixel_noise / math.sqrt(size * size - math.pi * ring_px**2)
+    annulus_px = 0.75 * half_size_px
+    annulus_noise = 5.0 * 1.25 * pixel_noise / math.sqrt(size * size - math.pi * annulus_px**2)
     table = np.empty((len(x), 16))
     n = measure_stamps(
         image,
         NO_MASK if mask is None else mask,
-        REJECT,
+        STAR_REJECT_PLANES,
         x,
         y,
         np.full(len(x), np.nan) if level is None else level,
         half_size_px,
         float(guess_sigma_px),
-        np.array([core_px, ring_px, ring_noise, MAX_WING_FRACTION]),
+        np.array([core_px, annulus_px, annulus_noise, MAX_WING_FRACTION]),
         table,
     )
     table = table[:n]
@@ -256,7 +257,7 @@ def measure_moments(
         ixx=table[:, 4],
         iyy=table[:, 5],
         ixy=table[:, 6],
-        higher=table[:, 7:],
+        higher_moments=table[:, 7:],
         is_psf=np.ones(len(table), dtype=bool),
     )
 
@@ -268,18 +269,26 @@ def estimate_snr(stars: Stars, pixel_noise: float) -> NDArray[np.float64]:
 
 
 def _find_locus(
-    points: NDArray[np.float64], scales: NDArray[np.float64], votes: NDArray[np.float64]
+    points: NDArray[np.float64], noise_scales: NDArray[np.float64], weights: NDArray[np.float64]
 ) -> NDArray[np.float64]:
-    """Return the centre of the densest locus, or of a nearly as dense one of smaller sources. Arrays are by source."""
-    is_near = sum((along[:, None] - along) ** 2 for along in points.T) <= scales**2
-    density = np.asarray(is_near) @ votes * np.sqrt(1.0 / scales)
+    """Return the centre of the densest locus, or of a nearly as dense one of smaller sources.
+
+    The arrays have one entry per source: its ln(size), e1 and e2 in half-widths of the locus; the factor by which noise
+    widens the locus for it; and its weight.
+    """
+    is_near = sum((coordinate[:, None] - coordinate) ** 2 for coordinate in points.T) <= noise_scales**2
+    density = np.asarray(is_near) @ weights * np.sqrt(1.0 / noise_scales)
     # The brightest source wins a tie: argmax takes the first, and sources are in order of brightness.
     best = int(np.argmax(density))
     size = points[:, 0]
-    is_smaller_locus = (density >= MIN_NARROW_VOTES * density[best]) & (scales <= LOCUS_REFERENCE_SNR / MIN_NARROW_SNR)
+    is_smaller_locus = (density >= MIN_NARROW_DENSITY * density[best]) & (
+        noise_scales <= LOCUS_REFERENCE_SNR / MIN_NARROW_SNR
+    )
     is_smaller_locus &= size < size[best] - MAX_DISTANCE
     if np.count_nonzero(np.asarray(is_near)[best]) > 2:
-        is_smaller_locus &= (size > size[best] + math.log(MIN_NARROW_SIZE) / LOCUS_SIZE) & (np.sum(is_near, axis=1) > 2)
+        is_smaller_locus &= (size > size[best] + math.log(MIN_NARROW_SIZE) / LOCUS_SIZE_WIDTH) & (
+            np.sum(is_near, axis=1) > 2
+        )
     return np.asarray(points[int(np.argmax(density * is_smaller_locus)) if is_smaller_locus.any() else best])
 
 
@@ -304,22 +313,24 @@ def mark_star_locus(stars: Stars, *, pixel_noise: float = 0.0) -> NDArray[np.boo
     if len(stars) < 2:
         return np.ones(len(stars), dtype=bool)
     sigma_px = stars.sigma_px
-    scales = np.clip(LOCUS_REFERENCE_SNR / np.maximum(estimate_snr(stars, pixel_noise), 1.0), 1.0, 5.0)
-    widths = np.array([LOCUS_SIZE, LOCUS_E, LOCUS_E])
+    noise_scales = np.clip(LOCUS_REFERENCE_SNR / np.maximum(estimate_snr(stars, pixel_noise), 1.0), 1.0, 5.0)
+    widths = np.array([LOCUS_SIZE_WIDTH, LOCUS_ELLIPTICITY_WIDTH, LOCUS_ELLIPTICITY_WIDTH])
     points = np.column_stack((np.log(np.maximum(sigma_px, 1e-3)), stars.e1, stars.e2)) / widths
-    votes = np.where(sigma_px < UNDERSAMPLED_PX, UNDERSAMPLED_VOTE, 1.0) / np.sqrt(scales)
-    densest = _find_locus(points[:N_LOCUS], scales[:N_LOCUS], votes[:N_LOCUS])
-    keep = np.asarray(((points - densest) ** 2).sum(axis=1) <= (1.5 * np.sqrt(scales)) ** 2, dtype=bool)
-    floor = scales[:, None] * (MIN_SCATTER / widths)
+    weights = np.where(sigma_px < UNDERSAMPLED_PX, UNDERSAMPLED_WEIGHT, 1.0) / np.sqrt(noise_scales)
+    densest = _find_locus(points[:N_LOCUS_SOURCES], noise_scales[:N_LOCUS_SOURCES], weights[:N_LOCUS_SOURCES])
+    keep = np.asarray(((points - densest) ** 2).sum(axis=1) <= (1.5 * np.sqrt(noise_scales)) ** 2, dtype=bool)
+    min_scatter = noise_scales[:, None] * (MIN_SCATTER / widths)
     for _ in range(3):
         centre = medians(points[keep].T)
         scatter = MAD_TO_SIGMA * medians(np.abs(points[keep] - centre).T)
-        limits = np.minimum(CLIP_SIGMA * np.maximum(scatter, floor), MAX_DISTANCE * np.sqrt(scales)[:, None])
+        limits = np.minimum(
+            CLIP_SIGMA * np.maximum(scatter, min_scatter), MAX_DISTANCE * np.sqrt(noise_scales)[:, None]
+        )
         is_within_limits = np.asarray((np.abs(points - centre) <= limits).all(axis=1), dtype=bool)
         if not is_within_limits.any() or (is_within_limits == keep).all():
             break
         keep = is_within_limits
     size = points[:, 0]
-    if np.count_nonzero(keep) >= MIN_GALAXY_FIELD and np.mean(size > size[keep].max()) > GALAXY_FRACTION:
-        keep &= size <= percentiles(size[keep], 10.0)[0] + GALAXY_DISTANCE * np.sqrt(scales)
+    if np.count_nonzero(keep) >= MIN_LOCUS_FOR_GALAXY_CUT and np.mean(size > size[keep].max()) > GALAXY_FRACTION:
+        keep &= size <= percentiles(size[keep], 10.0)[0] + GALAXY_CUT_DISTANCE * np.sqrt(noise_scales)
     return keep

@@ -2,6 +2,9 @@
 
 A Hough transform proposes lines, and the profiles along and across each line decide. Chains of stars and diffraction
 spikes are not even, galaxies and nebulae are not narrow, and bleed trails and bad columns follow the columns.
+
+A *cell* is one pixel of the binned `Overview`, and positions in it are complex numbers, column + 1j * row. The *height*
+of a line is its brightness above its surroundings.
 """
 
 import math
@@ -53,7 +56,7 @@ class Streaks:
     """The number of streaks, and a binned map of the pixels that they cover (a single cell if there is none)."""
 
     n: int
-    covered: NDArray[np.bool_]
+    pixel_mask: NDArray[np.bool_]
 
 
 def _sample(plane: NDArray[np.float32], points: NDArray[np.complexfloating]) -> NDArray[np.float32]:
@@ -69,16 +72,20 @@ def _propose_lines(is_bright: NDArray[np.uint8], min_length: float) -> list[tupl
     rows, columns = np.divmod(cells, is_bright.shape[1])
     n, *sums = (np.bincount(group, values, n_groups) for values in (None, rows, columns, rows**2 + columns**2))
     n = np.maximum(n, 1)
-    length2 = 12.0 * (sums[2] / n - (sums[0] / n) ** 2 - (sums[1] / n) ** 2)
+    length_squared = 12.0 * (sums[2] / n - (sums[0] / n) ** 2 - (sums[1] / n) ** 2)
     # Leaving out the stars saves most of the Hough transform's time. Noise may have broken a faint streak into fragments.
-    is_fragment = (length2 > (MIN_FRAGMENT_LENGTH * min_length) ** 2) & (length2 > MIN_FRAGMENT_ASPECT * n)
-    is_fragment |= length2 > min_length**2  # a streak that crosses a cluster or a halo
-    if np.sqrt(length2[is_fragment]).sum() < 0.5 * min_length:
+    is_fragment = (length_squared > (MIN_FRAGMENT_LENGTH * min_length) ** 2) & (
+        length_squared > MIN_FRAGMENT_ASPECT * n
+    )
+    is_fragment |= length_squared > min_length**2  # a streak that crosses a cluster or a halo
+    if np.sqrt(length_squared[is_fragment]).sum() < 0.5 * min_length:
         return []
-    chosen = np.zeros_like(is_bright)
-    chosen.ravel()[cells[is_fragment[group]]] = 1
-    gap = 0.15 * min_length
-    lines = cv2.HoughLinesP(chosen, 1, np.pi / 360, round(min_length / 2), minLineLength=min_length, maxLineGap=gap)
+    fragment_mask = np.zeros_like(is_bright)
+    fragment_mask.ravel()[cells[is_fragment[group]]] = 1
+    max_gap = 0.15 * min_length
+    lines = cv2.HoughLinesP(
+        fragment_mask, 1, np.pi / 360, round(min_length / 2), minLineLength=min_length, maxLineGap=max_gap
+    )
     endpoints = [] if lines is None else np.asarray(lines).reshape(-1, 4).tolist()
     return sorted(
         ((complex(x0, y0), complex(x1, y1)) for x0, y0, x1, y1 in endpoints), key=lambda line: -abs(line[1] - line[0])
@@ -88,52 +95,54 @@ def _propose_lines(is_bright: NDArray[np.uint8], min_length: float) -> list[tupl
 def _measure_ridge(overview: Overview, start: complex, end: complex) -> tuple[int, NDArray[np.float32]] | None:
     """Return the half width of a narrow, even line and the height of each of its segments; None for anything else."""
     length = abs(end - start)
-    contrast = MIN_CONTRAST * max(1.0, min(overview.light.shape) / length)
-    reach = 2 * HALF_WIDTHS[-1]
+    contrast = MIN_CONTRAST * max(1.0, min(overview.pixels.shape) / length)
+    max_offset = 2 * HALF_WIDTHS[-1]
     along = np.linspace(start, end, N_SEGMENTS * math.ceil(length / N_SEGMENTS))
     cross_sections = _sample(
-        overview.light, along + 1j * (end - start) / length * np.arange(-reach, reach + 1)[:, None]
+        overview.pixels, along + 1j * (end - start) / length * np.arange(-max_offset, max_offset + 1)[:, None]
     )
     profiles = medians(cross_sections.reshape(len(cross_sections), N_SEGMENTS, -1))
-    for half in (half for half in HALF_WIDTHS if length > MIN_ASPECT * half):
-        core = slice(reach - half // 2, reach + half // 2 + 1)
-        sides = np.maximum(profiles[reach - half], profiles[reach + half])
-        heights = profiles[core].max(axis=0) - sides
+    for half_width in (half_width for half_width in HALF_WIDTHS if length > MIN_ASPECT * half_width):
+        core = slice(max_offset - half_width // 2, max_offset + half_width // 2 + 1)
+        side_level = np.maximum(profiles[max_offset - half_width], profiles[max_offset + half_width])
+        heights = profiles[core].max(axis=0) - side_level
         height = median(heights)
-        outer_level = np.maximum(profiles[reach - 2 * half], profiles[reach + 2 * half])
+        outer_level = np.maximum(profiles[max_offset - 2 * half_width], profiles[max_offset + 2 * half_width])
         # The maximum over a wider core is raised more by noise.
-        if height < max((1.5 + 0.25 * half) * overview.noise, contrast * overview.level):
+        if height < max((1.5 + 0.25 * half_width) * overview.noise, contrast * overview.level):
             continue
-        step = abs(median(profiles[reach - half] - profiles[reach + half]))
-        is_narrow = median(sides - outer_level) < MAX_SIDE_LIGHT * height and step < MAX_STEP * height
+        step = abs(median(profiles[max_offset - half_width] - profiles[max_offset + half_width]))
+        is_narrow = median(side_level - outer_level) < MAX_SIDE_LIGHT * height and step < MAX_STEP * height
         is_even = (
             np.count_nonzero(heights < SEGMENT_HEIGHT_RANGE[0] * height) <= 1
             and np.count_nonzero(heights > SEGMENT_HEIGHT_RANGE[1] * height) <= 2
         )
         is_unbroken = (
             np.mean(
-                cross_sections[core].max(axis=0) - np.repeat(sides, len(along) // N_SEGMENTS)
+                cross_sections[core].max(axis=0) - np.repeat(side_level, len(along) // N_SEGMENTS)
                 > SEGMENT_HEIGHT_RANGE[0] * height
             )
             > 0.85
         )
         if is_narrow and is_even and is_unbroken:
-            return half, heights
+            return half_width, heights
     return None
 
 
-def _is_artefact(overview: Overview, start: complex, end: complex, half: int, heights: NDArray[np.float32]) -> bool:
+def _is_artefact(
+    overview: Overview, start: complex, end: complex, half_width: int, heights: NDArray[np.float32]
+) -> bool:
     """Return whether a line is a bad row, a bias ramp, or the diffraction spike or bleed trail of a bright star."""
     span, height = end - start, median(heights)
     follows_rows = abs(span.imag) <= MAX_AXIS_SLOPE * abs(span.real)
     is_weak = height < max(ROW_CONTRAST * overview.level, ROW_SIGMA * overview.noise)
-    if follows_rows and (is_weak or half > HALF_WIDTHS[0] or overview.is_saturated_along(start, end)):
+    if follows_rows and (is_weak or half_width > HALF_WIDTHS[0] or overview.is_saturated_along(start, end)):
         return True
     fractions = np.linspace(-1.0, 2.0, min(3 * math.ceil(abs(span)), MAX_SAMPLES))
-    light = _sample(overview.light, (start + span * fractions)[None, :])[0]
-    if light.max() < SPIKE_STAR_RATIO * height:
+    line_profile = _sample(overview.pixels, (start + span * fractions)[None, :])[0]
+    if line_profile.max() < SPIKE_STAR_RATIO * height:
         return False
-    distances = np.abs((np.arange(N_SEGMENTS) + 0.5) / N_SEGMENTS - fractions[np.argmax(light)])
+    distances = np.abs((np.arange(N_SEGMENTS) + 0.5) / N_SEGMENTS - fractions[np.argmax(line_profile)])
     near, _, far = np.split(heights[np.argsort(distances)], 3)
     return median(near) > SPIKE_FADING * median(far)
 
@@ -152,12 +161,12 @@ def find_streaks(overview: Overview | None, *, trail_angle_rad: float | None = N
     if overview is None:
         return no_streaks
     threshold = max(LINE_SIGMA * overview.noise, MIN_CONTRAST * overview.level)
-    narrow = overview.light - overview.diffuse
+    narrow_features = overview.pixels - overview.diffuse
     # Subtract the column medians in each half of the detector. This removes bad columns and amplifier edges, which
     # would slow the search. It also removes the bias of the diffuse light, whose minimum filter follows noise dips.
-    for half_image in np.array_split(narrow, min(2, len(narrow))):
+    for half_image in np.array_split(narrow_features, min(2, len(narrow_features))):
         half_image -= medians(half_image[::4].T)
-    is_bright = narrow > threshold
+    is_bright = narrow_features > threshold
     min_length = max(MIN_LENGTH_FRACTION * min(is_bright.shape), MIN_LENGTH_PX / overview.cell_px)
     lines = [
         (start, end)
@@ -175,8 +184,8 @@ def find_streaks(overview: Overview | None, *, trail_angle_rad: float | None = N
             streak_mask, (round(start.real), round(start.imag)), (round(end.real), round(end.imag)), (1,), 2 * ridge[0]
         )
         if not any(
-            max(abs(((point - origin) / direction).imag) for point in (start, end)) < 2 * half
-            for origin, direction, half in streaks
+            max(abs(((point - origin) / direction).imag) for point in (start, end)) < 2 * half_width
+            for origin, direction, half_width in streaks
         ):
             streaks.append((start, (end - start) / abs(end - start), ridge[0]))
     return Streaks(len(streaks), is_bright & (streak_mask > 0)) if streaks else no_streaks

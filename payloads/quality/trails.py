@@ -21,8 +21,8 @@ MIN_EVENNESS = 0.3
 ALONG_COLUMNS_RAD = math.radians(2.0)
 """Angle within which a line follows the columns, like a bad column."""
 MIN_WIDTH_PX = 0.6
-"""Minimum standard deviation across such a line, if it is a trail."""
-POINT_AXIS_RATIO, POINT_WIDTH = 1.5, (0.7, 1.5)
+"""Minimum standard deviation across a line that follows the columns, for it to count as a trail [px]."""
+POINT_AXIS_RATIO, POINT_WIDTH_RANGE = 1.5, (0.7, 1.5)
 """Maximum axis ratio of an untrailed source, and the range of its width relative to that of the trails."""
 POINT_SIGMA = 15.0
 """Minimum peak of an untrailed source in units of the noise. A fainter one may be a bright spot of a faint trail."""
@@ -58,26 +58,30 @@ def _is_trail(footprint: Footprint) -> bool:
     if footprint.axis_ratio < MIN_AXIS_RATIO:
         return False
     follows_columns = abs(footprint.angle_rad - 0.5 * math.pi) < ALONG_COLUMNS_RAD
-    if follows_columns and (footprint.is_cut or footprint.minor_px < MIN_WIDTH_PX):
+    if follows_columns and (footprint.is_truncated or footprint.minor_px < MIN_WIDTH_PX):
         return False
-    rows, columns = np.nonzero(footprint.inside)
-    along = columns * math.cos(footprint.angle_rad) + rows * math.sin(footprint.angle_rad)
-    along -= along.min()
-    n_bins = int(np.clip(along.max() / 1.5, 3, 12))
+    rows, columns = np.nonzero(footprint.is_inside)
+    distance_along = columns * math.cos(footprint.angle_rad) + rows * math.sin(footprint.angle_rad)
+    distance_along -= distance_along.min()
+    n_bins = int(np.clip(distance_along.max() / 1.5, 3, 12))
     ridge = np.zeros(n_bins)
-    np.maximum.at(ridge, (along * n_bins / (along.max() + 1e-6)).astype(np.intp), footprint.light[rows, columns])
+    np.maximum.at(
+        ridge,
+        (distance_along * n_bins / (distance_along.max() + 1e-6)).astype(np.intp),
+        footprint.pixels[rows, columns],
+    )
     return bool(ridge[n_bins // 4 : n_bins - n_bins // 4].min() >= MIN_EVENNESS * ridge.max())
 
 
-def count_points(footprints: Iterable[Footprint], trails: Trails) -> int:
+def count_untrailed_sources(footprints: Iterable[Footprint], trails: Trails) -> int:
     """Return how many footprints are round and as narrow as the trails."""
     width_px = trails.width_px or math.inf
     return sum(
-        point.axis_ratio < POINT_AXIS_RATIO
-        and POINT_WIDTH[0] < point.sigma_px / width_px < POINT_WIDTH[1]
-        and point.peak > POINT_SIGMA * point.noise
-        and not point.is_cut
-        for point in footprints
+        footprint.axis_ratio < POINT_AXIS_RATIO
+        and POINT_WIDTH_RANGE[0] < footprint.sigma_px / width_px < POINT_WIDTH_RANGE[1]
+        and footprint.peak > POINT_SIGMA * footprint.noise
+        and not footprint.is_truncated
+        for footprint in footprints
     )
 
 
@@ -92,23 +96,25 @@ def find_trails(footprints: list[Footprint]) -> Trails:
     # correction for truncation is undone.
     lengths = TRUNCATION_FACTOR * np.sqrt([12.0 * (trail.major_px**2 - trail.minor_px**2) for trail in candidates])
     phasors = np.exp(2j * np.array([trail.angle_rad for trail in candidates]))
-    is_cut = np.array([trail.is_cut for trail in candidates])
+    is_truncated = np.array([trail.is_truncated for trail in candidates])
     is_alike = np.abs(np.angle(phasors[:, None] / phasors)) < 2.0 * MAX_ANGLE_DIFFERENCE_RAD
     log_ratio = np.log(lengths / lengths[:, None])
-    is_alike &= (log_ratio < math.log(MAX_LENGTH_RATIO)) & (is_cut | (log_ratio > -math.log(MAX_LENGTH_RATIO)))
-    group = is_alike[np.argmax(is_alike.sum(axis=1))]
-    n = int(group.sum())
+    is_alike &= (log_ratio < math.log(MAX_LENGTH_RATIO)) & (is_truncated | (log_ratio > -math.log(MAX_LENGTH_RATIO)))
+    is_in_group = is_alike[np.argmax(is_alike.sum(axis=1))]
+    n = int(is_in_group.sum())
     # Other sources that are at least as long are overlapping trails or galaxies, which are no evidence against trails.
-    shortest = min(trail.major_px for trail, is_member in zip(candidates, group, strict=True) if is_member)
-    n_counted = n + sum(footprint.major_px < shortest for footprint in footprints)
+    shortest_trail_px = min(
+        trail.major_px for trail, is_member in zip(candidates, is_in_group, strict=True) if is_member
+    )
+    n_counted = n + sum(footprint.major_px < shortest_trail_px for footprint in footprints)
     if n < max(MIN_TRAILS, MIN_FRACTION * len(footprints)):
         return Trails(fraction=0.0)
-    uncut_lengths = lengths[group & ~is_cut]
-    width_px = median(np.array([trail.minor_px for trail in candidates])[group])
+    complete_lengths = lengths[is_in_group & ~is_truncated]
+    width_px = median(np.array([trail.minor_px for trail in candidates])[is_in_group])
     return Trails(
         n=n,
         fraction=n / n_counted,
-        length_px=median(uncut_lengths) if len(uncut_lengths) else float(lengths[group].max()),
+        length_px=median(complete_lengths) if len(complete_lengths) else float(lengths[is_in_group].max()),
         width_px=width_px,
-        angle_rad=0.5 * float(np.angle(phasors[group].sum())) % math.pi,
+        angle_rad=0.5 * float(np.angle(phasors[is_in_group].sum())) % math.pi,
     )

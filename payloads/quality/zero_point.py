@@ -1,8 +1,8 @@
 """Measure the zero point and the transparency.
 
 The zero point is the magnitude of a star that gives one electron per second in this image. The transparency is the
-measured light relative to that under a clear sky at the same airmass. The clear-sky values are data with a date
-(`zero_points.yaml`, or a site's own file of the same form).
+measured light relative to that under a clear sky at the same airmass. The clear-sky values, each valid from a date, are
+read from `zero_points.yaml` or from a site's own file of the same form.
 """
 
 import math
@@ -23,7 +23,7 @@ from rapid.definitions.exposure.site_fields import ONE_OR_MANY, BandName, Camera
 from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError
 
-PACKAGED = Path(__file__).parent / "data" / "zero_points.yaml"
+PACKAGED_VALUES_PATH = Path(__file__).parent / "data" / "zero_points.yaml"
 MIN_STARS = 3
 """Minimum number of matched stars for a zero point."""
 MIN_SCATTER_MAG = 0.01
@@ -35,15 +35,15 @@ class BandValues(FrozenModel):
     """Values of one band under a clear sky."""
 
     zero_point_mag: float = Field(gt=0, lt=40, description="Magnitude of one electron per second at airmass 1.")
-    extinction_mag: float = Field(ge=0, lt=5, description="Magnitudes lost per further airmass.")
+    extinction_mag: float = Field(ge=0, lt=5, description="Extinction coefficient [mag per airmass].")
 
 
 class InstrumentValues(FrozenModel):
-    """Values of some cameras, valid from a date."""
+    """Clear-sky values of some cameras, valid from a date."""
 
     cameras: Annotated[tuple[CameraName, ...], ONE_OR_MANY] = Field(min_length=1)
     valid_from: Day
-    source: str = Field(min_length=1)
+    source: str = Field(min_length=1, description="Where the values come from.")
     bands: dict[BandName, BandValues] = Field(min_length=1)
 
 
@@ -52,7 +52,7 @@ class ReferenceValues(FrozenModel):
 
     entries: tuple[InstrumentValues, ...]
 
-    def of(self, camera: str, band: str | None, day_obs: int) -> BandValues | None:
+    def lookup(self, camera: str, band: str | None, day_obs: int) -> BandValues | None:
         """Return the values valid on an observing day; None if there are none."""
         day = date(day_obs // 10000, day_obs // 100 % 100, day_obs % 100)
         valid_entries = [
@@ -64,7 +64,7 @@ class ReferenceValues(FrozenModel):
 
 
 @lru_cache(maxsize=8)
-def load_reference_values(path: Path = PACKAGED) -> ReferenceValues:
+def load_reference_values(path: Path = PACKAGED_VALUES_PATH) -> ReferenceValues:
     """Read clear-sky values.
 
     Raises
@@ -119,8 +119,8 @@ def fit_zero_point(
     keep = np.ones(len(difference), dtype=bool)
     for _ in range(5):
         # Clip at each star's formal error or at the scatter of all stars, whichever is larger.
-        spread = MAD_TO_SIGMA * float(np.median(np.abs(difference[keep] - centre)))
-        is_within_limits = np.abs(difference - centre) <= CLIP_SIGMA * np.maximum(error, spread)
+        robust_scatter = MAD_TO_SIGMA * float(np.median(np.abs(difference[keep] - centre)))
+        is_within_limits = np.abs(difference - centre) <= CLIP_SIGMA * np.maximum(error, robust_scatter)
         if np.count_nonzero(is_within_limits) < MIN_STARS:
             return None
         weight = 1.0 / error[is_within_limits] ** 2
@@ -128,10 +128,10 @@ def fit_zero_point(
         if (is_within_limits == keep).all():
             break
         keep = is_within_limits
-    kept, weight = difference[keep], 1.0 / error[keep] ** 2
-    n = len(kept)
-    scatter = float(np.sqrt(np.sum((kept - centre) ** 2) / max(n - 1, 1)))
-    chi2 = float(np.sum(weight * (kept - centre) ** 2)) / max(n - 1, 1)
+    kept_differences, weight = difference[keep], 1.0 / error[keep] ** 2
+    n = len(kept_differences)
+    scatter = float(np.sqrt(np.sum((kept_differences - centre) ** 2) / max(n - 1, 1)))
+    chi2 = float(np.sum(weight * (kept_differences - centre) ** 2)) / max(n - 1, 1)
     mean_error = math.sqrt(max(chi2, 1.0) / float(weight.sum()))
     return ZeroPoint(centre, mean_error, scatter, n)
 

@@ -78,7 +78,7 @@ def learn(
     is enough; overlapping exposures produce duplicate stars.
     """
     from payloads.astrometry.catalogue import write_catalogue
-    from payloads.quality.calibrate import learn_stars
+    from payloads.quality.calibrate import collect_reference_stars
     from rapid.cli.process import open_calibs, read_file
     from rapid.definitions.pipeline.store import load_pipeline
     from rapid.worker.run import PipelineRunner, RawInput
@@ -86,7 +86,7 @@ def learn(
     runner = PipelineRunner(calibs_for=open_calibs(calibs) if calibs else None, needs_all_rows=True)
     pipeline = load_pipeline("quicklook")
     frames = (runner.run(RawInput(uri=str(path), data=read_file(path)), pipeline=pipeline).frame for path in files)
-    ra, dec, magnitudes, n_frames, parity = learn_stars(frames)
+    ra, dec, magnitudes, n_frames, parity = collect_reference_stars(frames)
     if len(ra) == 0:
         raise ConfigurationError("files", "no raw has stars with a position, a filter and an exposure time")
     n_tiles = write_catalogue(

@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.quality.area_grid import N_AREAS, N_SIDE, NEIGHBOURS, Array
+from payloads.quality.area_grid import AREAS_PER_SIDE, N_AREAS, NEIGHBOURS, Array
 from payloads.verdict.features.inputs import DetectorLike, read_column
 from rapid.definitions.camera.geometry import detector_to_focal_plane, focal_plane_to_field_angle
 from rapid.definitions.camera.models import Camera
@@ -118,7 +118,7 @@ def read_areas(rows: Sequence[DetectorLike], camera: Camera, *, is_broken: Mask)
         return np.where(np.isfinite(table), table, otherwise)
 
     detector_ids = np.array([row.detector for row in rows], dtype=np.int64)
-    up, across = ((index + 0.5) / N_SIDE for index in np.divmod(np.arange(N_AREAS), N_SIDE))
+    up, across = ((index + 0.5) / AREAS_PER_SIDE for index in np.divmod(np.arange(N_AREAS), AREAS_PER_SIDE))
     detectors = [camera.by_id[row.detector] for row in rows]
     centres_mm = np.reshape(
         [detector_to_focal_plane(d, across * d.width, up * d.height) for d in detectors], (-1, 2, N_AREAS)

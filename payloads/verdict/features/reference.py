@@ -312,7 +312,7 @@ class StarComparison:
         )
         must_be_detectable &= area_grid.is_isolated(self.expected_positions[expected_indices], width=fwhm)
         core = np.where(is_found, 10.0 ** (0.4 * (expected_mag - current_stars.core_mag[partner])), 0.0)
-        areas = area_grid.tally_known_stars(
+        areas = area_grid.count_expected_stars(
             area_grid.find_area(pixels[:, 0], pixels[:, 1], (detector.height, detector.width)),
             light=10.0 ** (0.4 * (brightening_mag - median_brightening_mag)),
             core=np.where(must_be_detectable, core, np.nan),

@@ -6,7 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.measured import number_of
-from payloads.quality.area_grid import N_AREAS, N_SIDE, find_area, median_by_area, squared_distances, to_column
+from payloads.quality.area_grid import AREAS_PER_SIDE, N_AREAS, find_area, median_by_area, squared_distances, to_column
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.display.api.evidence.decide import to_focal_plane
 from rapid.display.api.evidence.models import MapCell
@@ -25,7 +25,7 @@ NOT_MEASURED: Values = (None,) * N_AREAS
 
 def make_cells(camera: Camera, values_by_detector: Mapping[int, Values]) -> list[MapCell]:
     """Return the cells of a map, from the values of each CCD's regions (row by row from the lower left)."""
-    n_side = N_SIDE if len(values_by_detector) <= MAX_DIVIDED_DETECTORS else 1
+    n_side = AREAS_PER_SIDE if len(values_by_detector) <= MAX_DIVIDED_DETECTORS else 1
     cells = []
     for number, values in sorted(values_by_detector.items()):
         detector = camera.by_id[number]

@@ -35,7 +35,9 @@ def find_causes(n_ccds, air=Turbulence.KOLMOGOROV, *, has_hexapod=True, auxiliar
     detectors = [camera.by_id[number] for number in sorted(camera.science_ids)]
     stars = [true_star(exposure, camera, detector) for detector in detectors]
     x, y = focal_plane_to_field_angle(camera, [d.x_mm for d in detectors], [d.y_mm for d in detectors])
-    columns = {column: [star.named_higher()[moment][0] for star in stars] for column, moment in HIGHER.items()} | {
+    columns = {
+        column: [star.named_higher_moments()[moment][0] for star in stars] for column, moment in HIGHER.items()
+    } | {
         "x_deg": x,
         "y_deg": y,
         "fwhm_arcsec": [SIGMA_TO_FWHM * camera.pixel_scale_arcsec * star.sigma_px[0] for star in stars],

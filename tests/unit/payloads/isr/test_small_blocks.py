@@ -9,7 +9,7 @@ from payloads.isr.payload import Isr, IsrConfig
 from payloads.mask import CR, SAT
 from payloads.plugin import CalibPlane
 from payloads.quality.binning import bin_image
-from payloads.quality.sky import NOT_DETECTABLE, measure_sky
+from payloads.quality.sky import UNDETECTABLE_PLANES, measure_sky
 from payloads.small_blocks import SIDE
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.worker.run import PipelineRunner, RawInput
@@ -48,9 +48,9 @@ def test_blocks_of_the_pass_are_those_of_the_finished_image(detector_id, dead):
     assert ((frame.mask & SAT) != 0).any()
     shape = det.height // SIDE, det.width // SIDE
     expected, quality = np.empty(shape, np.float32), np.empty(shape, np.uint8)
-    counts = bin_image(frame.image, frame.mask, NOT_DETECTABLE, SAT, SIDE, expected, quality)
+    counts = bin_image(frame.image, frame.mask, UNDETECTABLE_PLANES, SAT, SIDE, expected, quality)
     means, flagged = frame.blocks.means.copy(), frame.blocks.flagged.copy()
-    found = bin_image(frame.image, frame.mask, NOT_DETECTABLE, SAT, SIDE, means, flagged, is_known=True)
+    found = bin_image(frame.image, frame.mask, UNDETECTABLE_PLANES, SAT, SIDE, means, flagged, is_prebinned=True)
     assert found == counts
     np.testing.assert_array_equal(flagged, quality)
     np.testing.assert_allclose(means, expected, rtol=1e-5)

@@ -4,7 +4,7 @@ import galsim
 import numpy as np
 import pytest
 
-from payloads.quality.adaptive import fit_weight
+from payloads.quality.adaptive import fit_adaptive_moments
 from payloads.quality.kernels import cut_stamp
 
 PROFILES = [
@@ -39,7 +39,7 @@ def by_galsim(stamp, guess):
 @pytest.mark.parametrize("profile", PROFILES)
 def test_moments_are_those_of_galsim(profile, noise):
     stamp = stamp_of(profile, noise=noise)
-    found, x, y, ixx, iyy, ixy = fit_weight(stamp, 16.0, 16.0, 2.0)
+    found, x, y, ixx, iyy, ixy = fit_adaptive_moments(stamp, 16.0, 16.0, 2.0)
     assert found
     sigma = (ixx * iyy - ixy**2) ** 0.25
     shape = (ixx - iyy) / (ixx + iyy), 2 * ixy / (ixx + iyy)
@@ -49,14 +49,14 @@ def test_moments_are_those_of_galsim(profile, noise):
 def test_a_source_narrower_than_a_pixel_has_no_moments():
     stamp = stamp_of(galsim.Gaussian(sigma=0.5))
     assert by_galsim(stamp, 2.0) is None
-    assert not fit_weight(stamp, 16.0, 16.0, 2.0)[0]
+    assert not fit_adaptive_moments(stamp, 16.0, 16.0, 2.0)[0]
 
 
 @pytest.mark.parametrize("guess", [0.8, 2.0, 5.0])
 def test_the_result_is_independent_of_the_initial_guess(guess):
     stamp = stamp_of(galsim.Moffat(beta=3.0, fwhm=4.0))
-    _, *moments = fit_weight(stamp, 16.0, 16.0, guess)
-    np.testing.assert_allclose(moments, fit_weight(stamp, 16.0, 16.0, 1.5)[1:], rtol=1e-5, atol=1e-5)
+    _, *moments = fit_adaptive_moments(stamp, 16.0, 16.0, guess)
+    np.testing.assert_allclose(moments, fit_adaptive_moments(stamp, 16.0, 16.0, 1.5)[1:], rtol=1e-5, atol=1e-5)
 
 
 @pytest.mark.parametrize(
@@ -72,7 +72,7 @@ def test_the_result_is_independent_of_the_initial_guess(guess):
     ids=["nothing", "less than nothing", "NaN", "infinity", "flat", "noise"],
 )
 def test_the_iteration_terminates_without_a_star(stamp):
-    found, *moments = fit_weight(stamp, 16.0, 16.0, 2.0)
+    found, *moments = fit_adaptive_moments(stamp, 16.0, 16.0, 2.0)
     assert not found or np.isfinite(moments).all()
 
 
@@ -84,7 +84,7 @@ def test_galaxies_of_any_shape_converge_where_galsim_does():
         profile = profile.shear(e1=e * np.cos(2 * angle), e2=e * np.sin(2 * angle))
         stamp = stamp_of(profile, offset=rng.uniform(-0.5, 0.5, 2), noise=rng.uniform(0, 10), seed=rng.integers(1000))
         theirs = by_galsim(stamp, 2.0)
-        found, x, y, ixx, iyy, ixy = fit_weight(stamp, 16.0, 16.0, 2.0)
+        found, x, y, ixx, iyy, ixy = fit_adaptive_moments(stamp, 16.0, 16.0, 2.0)
         assert found == (theirs is not None)
         if found:
             sigma = (ixx * iyy - ixy**2) ** 0.25

@@ -78,13 +78,13 @@ def test_zero_point_and_pointing_error_are_recovered(tmp_path, field):
 def test_transparency_is_measured_with_an_instrumental_catalogue(tmp_path, field, transparency):
     light, _, _, mag = field
     # Airmass 1.5 takes its extinction; the rest is cloud.
-    extinction = load_reference_values().of("LSSTCam", "r", 20251115).extinction_mag
+    extinction = load_reference_values().lookup("LSSTCam", "r", 20251115).extinction_mag
     arrived = transparency * 10 ** (-0.4 * extinction * 0.5)
     write(tmp_path / "c", field, system="instrument", mags=mag - 28.0)
     frame = run(make_sky(stars=light * arrived), config={"reference_catalogue": tmp_path / "c"}, airmass=1.5)
     assert frame.metrics["transparency"] == pytest.approx(transparency, rel=0.015)
     assert frame.metrics["zero_point_system"] == "instrument"
-    clear = load_reference_values().of("LSSTCam", "r", 20251115).zero_point_mag
+    clear = load_reference_values().lookup("LSSTCam", "r", 20251115).zero_point_mag
     assert frame.metrics["zero_point_mag"] == pytest.approx(clear + 2.5 * np.log10(arrived), abs=0.015)
 
 
@@ -183,11 +183,11 @@ def test_clear_sky_values_have_dates(tmp_path):
     entry = "  - {{cameras: [LSSTCam], valid_from: {}, source: here, bands: {{r: {{zero_point_mag: {}, extinction_mag: 0.1}}}}}}\n"
     path.write_text("entries:\n" + entry.format("2026-01-01", 28.0) + entry.format("2026-06-01", 27.5))
     values = load_reference_values(path)
-    assert values.of("LSSTCam", "r", 20260531).zero_point_mag == 28.0
-    assert values.of("lsstcam", "r", 20260601).zero_point_mag == 27.5
-    assert values.of("LSSTCam", "r", 20251231) is None
-    assert values.of("LSSTCam", "g", 20260601) is None
-    assert values.of("LATISS", "r", 20260601) is None
+    assert values.lookup("LSSTCam", "r", 20260531).zero_point_mag == 28.0
+    assert values.lookup("lsstcam", "r", 20260601).zero_point_mag == 27.5
+    assert values.lookup("LSSTCam", "r", 20251231) is None
+    assert values.lookup("LSSTCam", "g", 20260601) is None
+    assert values.lookup("LATISS", "r", 20260601) is None
 
 
 @pytest.mark.parametrize(
@@ -243,5 +243,5 @@ def test_the_light_in_an_aperture_is_that_of_the_drawn_profile(beta):
     r = np.arange(0.005, 16.0, 0.01)
     ring = np.array([profile.xValue(x, 0.0) for x in r]) * 2 * np.pi * r * 0.01
     for radius in (3.0, 8.0, 15.0):
-        assert StackedProfile(4.0, beta).enclosed(radius) == pytest.approx(ring[r < radius].sum(), abs=1e-4)
-    assert StackedProfile(4.0, 1.0).enclosed(3.0) == 1.0
+        assert StackedProfile(4.0, beta).enclosed_fraction(radius) == pytest.approx(ring[r < radius].sum(), abs=1e-4)
+    assert StackedProfile(4.0, 1.0).enclosed_fraction(3.0) == 1.0

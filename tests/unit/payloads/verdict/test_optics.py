@@ -59,7 +59,7 @@ def test_moments_are_those_of_a_drawn_star(focus_um: float, outer_scale: float) 
         blur=np.array([[SCALE**2 / 12], [SCALE**2 / 12], [0.0]]),
         whitening=whitening_matrix(width2, star.e1, star.e2),
     )
-    higher = star.named_higher()
+    higher = star.named_higher_moments()
     assert found.size == pytest.approx(1.0, abs=0.03)
     assert math.hypot(found.e1[0], found.e2[0]) < 0.01
     assert found.kurtosis == pytest.approx(higher["kurtosis"], abs=0.015)

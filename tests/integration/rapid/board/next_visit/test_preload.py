@@ -171,12 +171,14 @@ def test_payloads_release_a_field_with_the_last_of_its_visits(calibs, method) ->
 def test_the_tiles_of_an_announced_field_are_read_before_they_are_needed(tmp_path) -> None:
     from payloads.astrometry.catalogue import write_catalogue
     from payloads.quality.calibrate import StarCalibrator
-    from payloads.quality.payload import PACKAGED, load_reference_values
+    from payloads.quality.payload import PACKAGED_VALUES_PATH, load_reference_values
 
     ra = np.linspace(9.5, 10.5, 20)
     stars = {"name": "x", "system": "AB", "made_on": date(2026, 11, 1)}
     write_catalogue(tmp_path / "stars", ra, np.full(20, -20.0), {"r": np.full(20, 18.0)}, **stars)
-    calibrator = StarCalibrator(tmp_path / "stars", load_reference_values(PACKAGED), max_pointing_error_arcsec=60.0)
+    calibrator = StarCalibrator(
+        tmp_path / "stars", load_reference_values(PACKAGED_VALUES_PATH), max_pointing_error_arcsec=60.0
+    )
     calibrator.preload((10.0, -20.0), frozenset({"r", "q"}))
     for tile in (tmp_path / "stars/tiles").iterdir():
         tile.unlink()
