@@ -15,7 +15,7 @@ from payloads.difference.detector_wcs import fit_detector_wcs
 from payloads.keep.calibrated import read_calibrated
 from payloads.mask import MASK_PLANES
 from payloads.measured import MeasuredDetector, Products
-from payloads.quality.standard import find_band
+from payloads.quality.bands import find_band
 from rapid.definitions.camera.models import Camera
 from rapid.errors import PayloadError, RapidError
 

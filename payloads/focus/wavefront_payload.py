@@ -13,7 +13,7 @@ from payloads.focus.model_errors import add_model_errors
 from payloads.focus.stamps import DonutFile, FittedDonut, to_fits
 from payloads.focus.wavefront import DonutStamp, WavefrontFit, bin_stamp, fit_wavefront
 from payloads.plugin import Frame, Metric, PayloadConfig, ProductFile
-from payloads.quality.standard import find_band
+from payloads.quality.bands import find_band
 from rapid.definitions.camera.geometry import detector_to_focal_plane, focal_plane_to_field_angle, rotate_to_focal_plane
 from rapid.definitions.camera.models import Camera, Detector, Purpose
 from rapid.definitions.exposure.models import ExposureInfo, ImageType

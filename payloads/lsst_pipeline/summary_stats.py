@@ -4,8 +4,8 @@ import math
 from typing import Any
 
 from payloads.plugin import Frame, Metric
+from payloads.quality.bands import find_band, standardise_fwhm
 from payloads.quality.measure import SIGMA_TO_FWHM
-from payloads.quality.standard import find_band, standardise_fwhm
 from payloads.quality.zero_point import compute_transparency, load_reference_values
 
 

@@ -32,9 +32,9 @@ from payloads.astrometry.matching import (
 from payloads.astrometry.mirrored_tables import PLACED_BY_WCS_COLUMN
 from payloads.astrometry.plate_solving import PlateSolver, StarsAround
 from payloads.plugin import Frame, Metric
+from payloads.quality.bands import find_wavelength_nm, photometric_band
 from payloads.quality.measure import QualityResult
 from payloads.quality.photometry import MAG_PER_LN
-from payloads.quality.standard import find_wavelength_nm, photometric_band
 from payloads.quality.zero_point import (
     BandValues,
     ReferenceValues,

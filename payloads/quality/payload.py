@@ -12,17 +12,17 @@ from payloads import quantiles
 from payloads.focus.donut import DonutSettings, donut_columns, donut_metrics, measure_donuts
 from payloads.plugin import Frame, Metric, PayloadConfig
 from payloads.quality.areas import MeasuredImage, measure_areas
+from payloads.quality.bands import find_band, standardise_fwhm
 from payloads.quality.calibrate import CALIBRATION_METRICS, StarCalibrator
 from payloads.quality.kernels import MAD_TO_SIGMA
 from payloads.quality.measure import SIGMA_TO_FWHM, QualityResult, QualitySettings, measure_quality
 from payloads.quality.mode import Mode, choose_mode
-from payloads.quality.moves import measure_telescope_motion
 from payloads.quality.overview import make_overview, measure_extended_fraction
 from payloads.quality.photometry import MAG_PER_LN, measure_half_flux_radius
 from payloads.quality.sky import Sky, Workspace, choose_bin_factor, measure_sky
-from payloads.quality.standard import find_band, standardise_fwhm
 from payloads.quality.streaks import find_streaks
 from payloads.quality.strips import full_frame_reason
+from payloads.quality.telescope_motion import measure_telescope_motion
 from payloads.quality.zero_point import PACKAGED_VALUES_PATH, load_reference_values
 
 PSF_METRICS = (

@@ -9,7 +9,7 @@ from typing import Any
 
 import numpy as np
 
-from payloads.quality.standard import find_band, standardise_fwhm
+from payloads.quality.bands import find_band, standardise_fwhm
 from payloads.verdict.decide import SEVERITY
 from payloads.verdict.judge import judge
 from payloads.verdict.limits import make_check, measure_miss_factor

@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 
 from payloads.measured import number_of
-from payloads.quality.standard import find_band, find_wavelength_nm, standardise_fwhm
+from payloads.quality.bands import find_band, find_wavelength_nm, standardise_fwhm
 from payloads.verdict.features.areas import compare_areas, read_areas
 from payloads.verdict.features.background import measure_background
 from payloads.verdict.features.detectors import measure_electronics, measure_faulty_fractions, measure_saturation

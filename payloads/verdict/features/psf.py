@@ -29,7 +29,7 @@ MIN_HALO_STARS = 8
 """With fewer stars, the brightest are too faint for a measurement of their halos."""
 TRAILED_AXIS_RATIO = 2.5
 N_SOURCES_FOR_DOUBLES, MAX_CHANCE_PAIRS = 100, 6.5
-"""Number of sources that `payloads.quality.moves` searches for doubles, and the maximum number of chance pairs."""
+"""Number of sources that `payloads.quality.telescope_motion` searches for doubles, and the maximum number of chance pairs."""
 
 
 def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup: Setup) -> Psf | None:

@@ -7,10 +7,10 @@ import numpy as np
 import pytest
 
 from payloads.mask import BAD, EDGE, NO_DATA, SAT
+from payloads.quality.bands import find_band, standardise_fwhm
 from payloads.quality.mode import Mode, choose_mode
 from payloads.quality.payload import PSF_METRICS, ImageQuality, QualityConfig
 from payloads.quality.sky import clipped_scatter, detect_sources, measure_sky
-from payloads.quality.standard import find_band, standardise_fwhm
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import PayloadError
 from tests.unit.payloads.quality.quality_images import make_field, make_frame, make_sky

@@ -3,8 +3,8 @@
 import numpy as np
 import pytest
 
-from payloads.quality.moves import measure_telescope_motion
 from payloads.quality.sky import Sources
+from payloads.quality.telescope_motion import measure_telescope_motion
 
 
 @pytest.mark.parametrize("jump_px", [(9.0, -5.0), (0.0, 7.0), (-31.3, 12.6)])
