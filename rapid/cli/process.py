@@ -16,7 +16,7 @@ from rapid.errors import RapidError, WrongCameraError
 if TYPE_CHECKING:
     from rapid.definitions.camera.models import Camera
     from rapid.definitions.exposure.models import ExposureInfo
-    from rapid.outside.arrival.exposure_numbers import ExposureNumbers
+    from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner
 
 
 def process(
@@ -53,7 +53,7 @@ def process(
     failed = False
     seen_ids: dict[tuple[str, int, int], tuple[str, Any, str]] = {}
     reported_cameras: set[str] = set()
-    numbers: dict[str, ExposureNumbers] = {}
+    numbers: dict[str, SequenceNumberAssigner] = {}
     for uri, read, raw_camera in (
         raw for path in files for raw in _split_raws(path, expected_camera, reported_cameras)
     ):
@@ -106,15 +106,15 @@ def _split_raws(
 
 
 def _assign_sequence_number(
-    uri: str, camera: "Camera | None", data: bytes, numbers: "dict[str, ExposureNumbers]"
+    uri: str, camera: "Camera | None", data: bytes, numbers: "dict[str, SequenceNumberAssigner]"
 ) -> str:
     """Return a raw's URI, with a separate sequence number if an earlier exposure began in the same second."""
     from rapid.definitions.camera.store import load_camera
     from rapid.definitions.exposure.formats import choose_format
-    from rapid.outside.arrival.exposure_numbers import ExposureNumbers
+    from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner
 
     camera = camera or load_camera(choose_format(uri).read(data, uri=uri, camera=None).info.camera)
-    return numbers.setdefault(camera.name, ExposureNumbers(camera)).resolve_uri(uri)
+    return numbers.setdefault(camera.name, SequenceNumberAssigner(camera)).resolve_uri(uri)
 
 
 def _load_preset_camera(path: Path, reported_cameras: set[str]) -> "Camera | None":

@@ -13,7 +13,7 @@ from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.read_out import describe_measured_rows
 from rapid.errors import NotFoundError
 from rapid.outside.arrival.decide import FileKind, classify_file
-from rapid.outside.arrival.exposure_numbers import ExposureNumbers, make_enqueued_raws_reader
+from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner, make_enqueued_raws_reader
 from rapid.outside.arrival.inspect_file import inspect_file
 from rapid.stores.results.models import DetectorState, DetectorStatus
 
@@ -42,7 +42,7 @@ def describe_progress(subject: str, stores: Stores) -> list[str]:
         reason = state.problem.message if state and state.problem else "it has just been removed"
         return [f"{path.name} cannot be read: {reason}", "A good file under the same name is processed at once."]
     info = (
-        ExposureNumbers(stores.camera, make_enqueued_raws_reader(stores.results, stores.camera))
+        SequenceNumberAssigner(stores.camera, make_enqueued_raws_reader(stores.results, stores.camera))
         .assign(state.header)
         .info
     )

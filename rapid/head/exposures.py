@@ -23,7 +23,7 @@ from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.times import chronological_key
 from rapid.errors import RapidError
 from rapid.head.decide import ProcessingChoice
-from rapid.outside.arrival.arrival_filter import Novelty, compare_raws
+from rapid.outside.arrival.arrival_filter import RawRelation, compare_raws
 from rapid.outside.arrival.compressed_copies import compressed_uris, uncompressed_uri
 from rapid.outside.arrival.fingerprint import hash_uri
 from rapid.outside.arrival.listing import find_detector_id
@@ -57,11 +57,11 @@ class EnqueuedRawsRecord:
     def __init__(self, enqueued_raws: EnqueuedRaws) -> None:
         self.enqueued_raws = enqueued_raws
 
-    def compare(self, raw_key: RawKey, version: RawVersion) -> Novelty:
+    def compare(self, raw_key: RawKey, version: RawVersion) -> RawRelation:
         """Return how a raw relates to the one enqueued for its detector: new, a duplicate, a replacement and so on."""
         stored = self.enqueued_raws.contents.get(_format_raw_key(raw_key))
         if stored is None:
-            return Novelty.NEW
+            return RawRelation.NEW
         uncompressed = uncompressed_uri(version.uri)
         uri = next(
             (
@@ -75,13 +75,13 @@ class EnqueuedRawsRecord:
 
     def is_replaced_by(self, raw_key: RawKey, version: RawVersion) -> bool:
         """Whether a raw has other pixels than the one that was enqueued for its detector."""
-        return self.compare(raw_key, version) is Novelty.REPLACEMENT
+        return self.compare(raw_key, version) is RawRelation.REPLACEMENT
 
     def add(self, pipelines: Collection[str], versions: Mapping[RawKey, RawVersion]) -> bool:
         """Add enqueued raws; return whether anything is new."""
         added = {
             _format_raw_key(raw_key): StoredRawVersion(
-                version.size_bytes, version.mark, version.ends, hash_uri(version.uri)
+                version.size_bytes, version.mtime_or_etag, version.fingerprint_text, hash_uri(version.uri)
             )
             for raw_key, version in versions.items()
         }
@@ -242,7 +242,7 @@ class EnqueuedRawsStore:
             if detector is None
             else [completed_contents.get(_format_raw_key((detector, parsed_name.is_guider)))]
         )
-        return (version.size_bytes, version.mark) in {
+        return (version.size_bytes, version.mtime_or_etag) in {
             (stored.size_bytes, stored.version_tag) for stored in enqueued_raws if stored is not None
         }
 
@@ -282,9 +282,12 @@ class EnqueuedRawsStore:
         record = exposure.enqueued_record = exposure.enqueued_record or await self.read(exposure.exposure_id)
         for raw_key, version in list(exposure.unrecorded_versions.items()):
             relation = record.compare(raw_key, version)
-            if relation is Novelty.PROCESSED_COPY:
+            if relation is RawRelation.PROCESSED_COPY:
                 del exposure.unrecorded_versions[raw_key]  # keep the record of the original raw
-            elif relation in {Novelty.HEADER_UPDATE, Novelty.ORIGINAL} and version.uri not in exposure.replacement_uris:
+            elif (
+                relation in {RawRelation.HEADER_UPDATE, RawRelation.ORIGINAL}
+                and version.uri not in exposure.replacement_uris
+            ):
                 exposure.replacement_uris.add(version.uri)
                 exposure.non_retake_uris.add(version.uri)
                 exposure.first_raw = exposure.raws.get(raw_key, exposure.first_raw)

@@ -58,7 +58,7 @@ class Quarantine:
         code = self.errors_by_uri[uri][0]
         if code in {SharedBeginError.code, SmallerCopyError.code} and has_id_from_time(raw.info, self._camera):
             return False
-        if code == ProcessedCopyError.code and raw.fingerprint is not None and raw.fingerprint.n_processing_signs:
+        if code == ProcessedCopyError.code and raw.fingerprint is not None and raw.fingerprint.n_processing_indications:
             return False
         del self.errors_by_uri[uri]
         await asyncio.to_thread(self._results.release_quarantine, self._camera.name, uri)

@@ -98,9 +98,9 @@ class NotificationEndpoint:
 
     def _is_watched(self, created: ObjectCreated) -> bool:
         source = self._source
-        if source is None or created.bucket != source.place.bucket or self._has_rule(created.key):
+        if source is None or created.bucket != source.location.bucket or self._has_rule(created.key):
             return False
-        prefix = f"{source.place.path}/" if source.place.path else ""
+        prefix = f"{source.location.path}/" if source.location.path else ""
         return created.key.startswith(prefix) and classify_file(created.key, self._camera) is not FileKind.OTHER
 
     def _has_rule(self, key: str) -> bool:
@@ -108,13 +108,13 @@ class NotificationEndpoint:
 
     def _make_uri(self, created: ObjectCreated) -> str | None:
         """Return the URI of an object to ingest; None if its bucket is not accepted, or it is no raw and matches no rule."""
-        watched_bucket = self._source.place.bucket if self._source is not None else None
+        watched_bucket = self._source.location.bucket if self._source is not None else None
         if created.bucket not in self._settings.buckets and created.bucket != watched_bucket:
             return None
         is_raw = classify_file(created.key, self._camera) is FileKind.RAW
         if "\n" in created.key or not (is_raw or self._has_rule(created.key)):
             return None
-        endpoint = self._source.place.endpoint_url if self._source is not None else self._settings.endpoint_url
+        endpoint = self._source.location.endpoint_url if self._source is not None else self._settings.endpoint_url
         return S3Location(created.bucket, endpoint_url=endpoint).uri(created.key)
 
     async def accept_batch(self, body: bytes, *, given: str = "") -> NotificationReceipt:

@@ -104,7 +104,7 @@ async def run_ingest(settings: RoleSettings, stop: asyncio.Event | None = None) 
     from rapid.ingest.store import embargo_butler_queue
     from rapid.outside.arrival.bucket import BucketSource
     from rapid.outside.arrival.source import open_source
-    from rapid.outside.butler.uris import adopt_endpoint
+    from rapid.outside.butler.uris import set_butler_s3_endpoint
 
     stop = stop or stop_on_signals()
     buckets = _split_commas(settings.ingest_buckets)
@@ -114,7 +114,7 @@ async def run_ingest(settings: RoleSettings, stop: asyncio.Event | None = None) 
     camera = adopt_camera(settings.camera)
     rules = load_rules(settings.ingest_rules)
     for url in (raws, settings.ingest_files):
-        adopt_endpoint(url)
+        set_butler_s3_endpoint(url)
     secret = settings.ingest_secret.get_secret_value() if settings.ingest_secret is not None else None
     writer = make_writer(settings, camera, rules)
     name = settings.process_name("ingest")
@@ -125,7 +125,9 @@ async def run_ingest(settings: RoleSettings, stop: asyncio.Event | None = None) 
         )
         n_days, own_folders = settings.ingest_days or None, settings.own_folders
         source = (
-            open_source(raws, camera=camera, n_days=n_days, is_done=ingested_files.contains, own=own_folders)
+            open_source(
+                raws, camera=camera, n_days=n_days, is_done=ingested_files.contains, excluded_folders=own_folders
+            )
             if raws
             else None
         )

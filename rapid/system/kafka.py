@@ -11,12 +11,12 @@ if TYPE_CHECKING:
     from rapid.board.next_visit.announcements import VisitAnnouncements
     from rapid.definitions.camera.models import Camera
     from rapid.ingest.http import NotificationEndpoint
-    from rapid.outside.kafka.relay import Relay
+    from rapid.outside.kafka.relay import RecordRelay
 
 
 def make_notification_relay(
     settings: RoleSettings, camera: "Camera", endpoint: "NotificationEndpoint"
-) -> "Relay | None":
+) -> "RecordRelay | None":
     """Return the relay that passes bucket notifications to the ingest role; None if no such topic is configured.
 
     Raises
@@ -28,32 +28,32 @@ def make_notification_relay(
     if config is None or not config.notifications:
         return None
     from rapid.ingest.topics import NotificationTopics
-    from rapid.outside.kafka.relay import Relay
+    from rapid.outside.kafka.relay import RecordRelay
     from rapid.outside.kafka.subscription import Subscription, confluent_kafka
 
     confluent_kafka()
     group = f"{config.group}.{camera.name}.ingest"
     # A new consumer group reads all stored messages. Files that are already in the repository count as success.
-    return Relay(
+    return RecordRelay(
         lambda: Subscription(config, config.notifications, group=group),
         NotificationTopics(endpoint).take,
         role="ingest",
     )
 
 
-def make_visit_relay(settings: RoleSettings, announcements: "VisitAnnouncements") -> "Relay | None":
+def make_visit_relay(settings: RoleSettings, announcements: "VisitAnnouncements") -> "RecordRelay | None":
     """Return the relay that passes announced visits to the head; None if no such topic is configured."""
     config = parse_kafka(settings.kafka)
     if config is None or not (config.visits or config.canceled):
         return None
     from rapid.board.next_visit.topics import VisitTopics
-    from rapid.outside.kafka.relay import Relay
+    from rapid.outside.kafka.relay import RecordRelay
     from rapid.outside.kafka.subscription import Subscription, confluent_kafka
 
     confluent_kafka()
     group = f"{config.group}.{announcements.camera}.visits"
     # A new consumer group reads all stored records, because an announced visit may still come. Past visits are skipped.
-    return Relay(
+    return RecordRelay(
         lambda: Subscription(config, (*config.visits, *config.canceled), group=group),
         VisitTopics(announcements, config).take,
         role="head",

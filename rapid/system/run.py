@@ -35,8 +35,8 @@ if TYPE_CHECKING:
 
     from rapid.base.http.access import Access
     from rapid.definitions.camera.models import Camera
-    from rapid.outside.arrival.exposure_numbers import PostedNight
-    from rapid.outside.arrival.models import IsDone
+    from rapid.outside.arrival.exposure_numbers import EnqueuedRawsReader
+    from rapid.outside.arrival.models import IsProcessedCheck
     from rapid.outside.arrival.source import RawSource
     from rapid.outside.gaia.cache import GaiaCache
     from rapid.stores.results.store import ResultsStore
@@ -128,7 +128,9 @@ def check_requirements(settings: RoleSettings) -> "Path | None":
     return settings.requirements.absolute() if settings.requirements else None
 
 
-def _open_source(settings: RoleSettings, camera: "Camera", is_done: "IsDone", posted: "PostedNight") -> "RawSource":
+def _open_source(
+    settings: RoleSettings, camera: "Camera", is_done: "IsProcessedCheck", posted: "EnqueuedRawsReader"
+) -> "RawSource":
     """Return the source of raws: a directory, a bucket, or a Butler repository into which they are ingested."""
     from rapid.outside.arrival.recent_nights import skip_older
     from rapid.outside.arrival.source import open_source
@@ -136,7 +138,13 @@ def _open_source(settings: RoleSettings, camera: "Camera", is_done: "IsDone", po
     if settings.oldest_night:
         is_done = skip_older(is_done, camera, settings.oldest_night)
     if not settings.raws.startswith("butler:"):
-        return open_source(settings.raws, camera=camera, is_done=is_done, own=settings.own_folders, posted=posted)
+        return open_source(
+            settings.raws,
+            camera=camera,
+            is_done=is_done,
+            excluded_folders=settings.own_folders,
+            read_enqueued_raws=posted,
+        )
     from rapid.ingest.butler_source import ButlerSource
 
     # Use a separate connection to Redis, because this source blocks on it. It is closed when the process ends.
@@ -187,7 +195,7 @@ async def run_head(
     from rapid.head.role import Head
     from rapid.head.services.protocol import ServiceSettings
     from rapid.outside.arrival.bucket import BucketSource
-    from rapid.outside.arrival.recent_nights import RecentNights
+    from rapid.outside.arrival.recent_nights import RecentNightsSource
     from rapid.stores.results.control_log import ControlLog
     from rapid.system.alerts import make_alert_settings
     from rapid.system.camera_definitions import store_definition
@@ -207,7 +215,7 @@ async def run_head(
 
         routers = (notify_router(source),)
     if settings.oldest_night:
-        source = RecentNights(source, settings.oldest_night)
+        source = RecentNightsSource(source, settings.oldest_night)
     async with open_async_board(settings, stop) as board:
         await board.connection.run(store_definition(camera.name))
         announcements = VisitAnnouncements(camera.name, board)

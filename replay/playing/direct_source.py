@@ -72,10 +72,11 @@ class DirectSource:
 
     def _arrival(self, path: str, snapshot: FileSnapshot) -> Arrival | None:
         if snapshot.problem is not None:
-            return make_quarantine(path, snapshot.problem, snapshot.stamp.size_bytes)
+            return make_quarantine(path, snapshot.problem, snapshot.stat_signature.size_bytes)
         if snapshot.header is not None:
             return self._filter.admit(
-                snapshot.header, RawVersion(path, snapshot.stamp.size_bytes, str(snapshot.stamp.modified_ns))
+                snapshot.header,
+                RawVersion(path, snapshot.stat_signature.size_bytes, str(snapshot.stat_signature.modified_ns)),
             )
         return make_expected_sensors(path, snapshot.sensors or frozenset(), self._camera)
 

@@ -82,7 +82,7 @@ def list_raw_store(url: str, *, camera: Camera, day_obs: int | None = None) -> I
             snapshot = inspect_file(str(path), kind=kind, camera=camera)
             if snapshot is None:
                 continue
-            at_s = snapshot.stamp.modified_ns / 1e9
+            at_s = snapshot.stat_signature.modified_ns / 1e9
             if kind is FileKind.EXPECTED_SENSORS:
                 yield from _sensors(str(path), snapshot.sensors or frozenset(), at_s)
             elif snapshot.header is not None:
@@ -94,7 +94,7 @@ def list_raw_store(url: str, *, camera: Camera, day_obs: int | None = None) -> I
 def _list_bucket(url: str, camera: Camera, day_obs: int | None) -> Iterator[Seen]:
     location = parse_store_url(url)
     source = BucketSource(location, camera=camera)
-    for listed in source.sweep():
+    for listed in source.list_all():
         if not _is_of_day(listed.key, day_obs):
             continue
         seen = source.inspect(listed)

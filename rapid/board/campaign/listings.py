@@ -6,11 +6,11 @@ from rapid.board.campaign.plan import Listing
 from rapid.definitions.camera.models import Camera
 from rapid.errors import ConfigurationError
 from rapid.outside.arrival.exposure_numbers import make_enqueued_raws_reader
-from rapid.outside.arrival.listing import ExposureRaws, RawListing, day_and_number
+from rapid.outside.arrival.listing import ExposureRaws, RawListing, split_exposure_id
 from rapid.outside.arrival.models import RawHeader
 from rapid.outside.arrival.source import open_source
 from rapid.outside.butler.middleware import daf_butler
-from rapid.outside.butler.raws import GUIDER, RAW, find_raws, read_uris
+from rapid.outside.butler.raws import GUIDER_DATASET_TYPE, RAW_DATASET_TYPE, find_raws, read_uris
 from rapid.outside.butler.repository import convert_transient_errors, open_reader
 from rapid.stores.results.store import ResultsStore
 
@@ -80,17 +80,17 @@ class ButlerListing:
             # Open it for each call: a Butler belongs to one thread, and listings are rare.
             butler = open_reader(self._root)
             try:
-                for kind in (RAW, GUIDER):
+                for kind in (RAW_DATASET_TYPE, GUIDER_DATASET_TYPE):
                     for exposure_id, detector, uri in self._list_raws(butler, kind, day_obs):
                         raws = by_exposure.setdefault(exposure_id, ExposureRaws())
-                        (raws.guiders if kind == GUIDER else raws.raws)[detector] = uri
+                        (raws.guiders if kind == GUIDER_DATASET_TYPE else raws.raws)[detector] = uri
             finally:
                 butler.close()
         return by_exposure
 
     def exposure(self, exposure_id: int) -> ExposureRaws:
         """Return the raws of one exposure; raises the errors of `night`."""
-        day_obs, _ = day_and_number(exposure_id)
+        day_obs, _ = split_exposure_id(exposure_id)
         return self.night(day_obs).get(exposure_id, ExposureRaws())
 
     def _list_raws(self, butler: Any, kind: str, day_obs: int) -> list[tuple[int, int, str]]:

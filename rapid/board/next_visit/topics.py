@@ -11,7 +11,7 @@ from rapid.board.next_visit.announcements import VisitAnnouncements
 from rapid.board.next_visit.models import NextVisit, NextVisitCanceled, extract_messages, is_for_camera
 from rapid.errors import PayloadError
 from rapid.outside.kafka.models import KafkaConfig, Record, RecordOutcome
-from rapid.outside.kafka.values import Decoder
+from rapid.outside.kafka.values import ValueDecoder
 
 
 class VisitTopics:
@@ -20,7 +20,7 @@ class VisitTopics:
     def __init__(self, announcements: VisitAnnouncements, config: KafkaConfig) -> None:
         self._announcements = announcements
         self._canceled = frozenset(config.canceled)
-        self._decoder = Decoder(config.schemas)
+        self._decoder = ValueDecoder(config.schemas)
 
     async def take(self, record: Record) -> RecordOutcome:
         """Decode a record and store it in Redis.

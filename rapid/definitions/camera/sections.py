@@ -61,7 +61,7 @@ class AmpSections(FrozenModel):
 
     @property
     def place_section(self) -> Section:
-        """The parsed ``place``: the amplifier's section of the assembled CCD. A descending range means a flipped readout."""
+        """The parsed ``place``: the section of the assembled CCD. A descending range means a flipped readout."""
         return parse_section(self.place) or self.data_section
 
     @property

@@ -23,7 +23,7 @@ from rapid.display.live.archive import NightArchive
 from rapid.display.live.reader import EventReader
 from rapid.display.models import ExposureView
 from rapid.errors import NotFoundError, RapidError, StoreError
-from rapid.outside.arrival.inspect_file import read_stamp
+from rapid.outside.arrival.inspect_file import read_stat_signature
 from rapid.outside.arrival.source import open_source
 from rapid.stores.products.s3 import is_s3_uri
 from rapid.stores.products.store import url_to_path
@@ -247,7 +247,7 @@ def _get_raw_version(uri: str) -> str | None:
     file = split_uri(uri)[0]
     if is_s3_uri(file):
         return _digest(uri)
-    stamp = read_stamp(str(url_to_path(file) if "://" in file else Path(file)))
+    stamp = read_stat_signature(str(url_to_path(file) if "://" in file else Path(file)))
     return _digest(uri, stamp.size_bytes, stamp.modified_ns) if stamp else None
 
 

@@ -15,9 +15,9 @@ from rapid.definitions.pipeline.models import is_met
 from rapid.definitions.telemetry import SeriesStatistic, describe_mixed_sensors
 from rapid.errors import ConfigurationError, RapidError
 from rapid.outside.kafka.models import KafkaConfig, Record, RecordOutcome
-from rapid.outside.kafka.relay import Relay
+from rapid.outside.kafka.relay import RecordRelay
 from rapid.outside.kafka.subscription import Subscription
-from rapid.outside.kafka.values import Decoder
+from rapid.outside.kafka.values import ValueDecoder
 from rapid.stores.alerts.models import Reading
 from rapid.stores.alerts.rules import AlertRule
 from rapid.stores.results.models import Scalar
@@ -53,7 +53,7 @@ class ExternalValueReader:
         self._on_value = on_value
         self._telemetry_config = telemetry
         self._kafka_config = kafka
-        self._relay: Relay | None = None
+        self._relay: RecordRelay | None = None
         self._errors_by_rule: dict[str, str] = {}
         self._mixed_sensors_by_rule: dict[str, dict[str, list[str]]] = {}
 
@@ -113,14 +113,16 @@ class ExternalValueReader:
             topics = sorted({kafka_field.topic for _, kafka_field in self._kafka_rules})
             subscribe = partial(Subscription, config, topics, group=f"{config.group}.{self._camera}.alerts")
             try:
-                self._relay = Relay(subscribe, partial(self._read_record, Decoder(config.schemas)), role="alerts")
+                self._relay = RecordRelay(
+                    subscribe, partial(self._read_record, ValueDecoder(config.schemas)), role="alerts"
+                )
                 await self._relay.run(asyncio.Event())
             except ConfigurationError as error:
                 reason = error.message
         self._errors_by_rule |= {rule.name: reason for rule, _ in self._kafka_rules}
         await asyncio.Event().wait()
 
-    async def _read_record(self, decoder: Decoder, record: Record) -> RecordOutcome:
+    async def _read_record(self, decoder: ValueDecoder, record: Record) -> RecordOutcome:
         if record.at_ms is not None and datetime.now(UTC).timestamp() - record.at_ms / 1000 > MAX_RECORD_AGE_S:
             return RecordOutcome.IGNORED
         topic_rules = [

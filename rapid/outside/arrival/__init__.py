@@ -1,1 +1,1 @@
-"""Arrival of raws: find complete, readable raws in a watched directory or a bucket."""
+"""Detect the arrival of raw files: find complete, readable raws in a watched directory or an S3 bucket."""

@@ -35,7 +35,7 @@ from rapid.outside.arrival.models import Arrival, ExpectedSensors, RawArrived, R
 log = structlog.get_logger()
 
 MAX_REMEMBERED = 40_000
-"""Number of raws that are remembered, about 200 exposures of 205 detectors. A replacement follows its raw sooner."""
+"""Number of raws that are remembered: about 200 exposures of 205 detectors. Replacements usually arrive within that."""
 
 MAX_URI_LENGTH = 2000
 """Maximum length of a URI that is shown and stored. A path may have 4096 characters."""
@@ -51,7 +51,7 @@ class RawIdentity:
     is_guider: bool = False
 
 
-class Novelty(StrEnum):
+class RawRelation(StrEnum):
     """How a raw relates to the previous raw of the same exposure and detector."""
 
     NEW = "new"
@@ -72,78 +72,78 @@ class Deduplicator:
     """Classifies raws by comparing them with the most recent ones."""
 
     def __init__(self, remembered: int = MAX_REMEMBERED) -> None:
-        self._seen: LruCache[RawIdentity, RawVersion] = LruCache(remembered)
+        self._last_version: LruCache[RawIdentity, RawVersion] = LruCache(remembered)
 
-    def classify(self, identity: RawIdentity, content: RawVersion) -> tuple[Novelty, RawVersion | None]:
+    def classify(self, identity: RawIdentity, version: RawVersion) -> tuple[RawRelation, RawVersion | None]:
         """Record a raw. Return its relation to the previous raw with the same identity, and that previous raw."""
-        previous = self._seen.get(identity)
-        novelty = compare_raws(content, previous)
+        previous = self._last_version.get(identity)
+        novelty = compare_raws(version, previous)
         # Keep the record of the first raw when a copy arrives, unless the first raw is the compressed form of the copy.
-        is_copy = novelty in {Novelty.DUPLICATE, Novelty.PROCESSED_COPY}
-        if previous is not None and is_copy and not _is_compressed_copy(previous, content):
-            content = previous
-        self._seen[identity] = content
+        is_copy = novelty in {RawRelation.DUPLICATE, RawRelation.PROCESSED_COPY}
+        if previous is not None and is_copy and not _is_compressed_copy(previous, version):
+            version = previous
+        self._last_version[identity] = version
         return novelty, previous
 
 
-def compare_raws(current: RawVersion, previous: RawVersion | None) -> Novelty:
+def compare_raws(current: RawVersion, previous: RawVersion | None) -> RawRelation:
     """Return the relation of a raw to the one before it with the same exposure and detector.
 
-    This is used both for the raws that this process remembers and for those that earlier heads have enqueued. The same
+    This is used both for the raws that this process remembers and for those that earlier processes have enqueued. The same
     path with a different size, modification time or ETag means that the file was rewritten. A different path means a
     copy (such as a hard link) or a replacement.
     """
     if previous is None:
-        return Novelty.NEW
+        return RawRelation.NEW
     if _is_compressed_copy(current, previous) or _is_compressed_copy(previous, current):
-        return Novelty.DUPLICATE
+        return RawRelation.DUPLICATE
     is_same_uri = current.uri == previous.uri
     if novelty := _compare_fingerprints(current, previous):
         return novelty
     if _is_replacement(current, previous, is_same_uri=is_same_uri):
-        return Novelty.REPLACEMENT
-    is_unchanged = (current.size_bytes, current.mark) == (previous.size_bytes, previous.mark)
-    return Novelty.TOUCHED if is_same_uri and not is_unchanged else Novelty.DUPLICATE
+        return RawRelation.REPLACEMENT
+    is_unchanged = (current.size_bytes, current.mtime_or_etag) == (previous.size_bytes, previous.mtime_or_etag)
+    return RawRelation.TOUCHED if is_same_uri and not is_unchanged else RawRelation.DUPLICATE
 
 
-def _compare_fingerprints(current: RawVersion, previous: RawVersion) -> Novelty | None:
+def _compare_fingerprints(current: RawVersion, previous: RawVersion) -> RawRelation | None:
     """Classify a raw by the fingerprints, as a copy or a header update. Return None if they do not decide it."""
     current_fingerprint, previous_fingerprint = (
-        Fingerprint.from_text(current.ends),
-        Fingerprint.from_text(previous.ends),
+        Fingerprint.from_text(current.fingerprint_text),
+        Fingerprint.from_text(previous.fingerprint_text),
     )
     if current_fingerprint is None or previous_fingerprint is None or current_fingerprint == previous_fingerprint:
         return None
     is_same_uri = current.uri == previous.uri
-    if current_fingerprint.pixels == previous_fingerprint.pixels:
+    if current_fingerprint.pixel_digest == previous_fingerprint.pixel_digest:
         return (
-            Novelty.HEADER_UPDATE
-            if is_same_uri and current_fingerprint.header != previous_fingerprint.header
-            else Novelty.DUPLICATE
+            RawRelation.HEADER_UPDATE
+            if is_same_uri and current_fingerprint.header_digest != previous_fingerprint.header_digest
+            else RawRelation.DUPLICATE
         )
     if is_same_uri:
         is_processed_in_place = (
             current_fingerprint.begin == previous_fingerprint.begin
-            and current_fingerprint.n_processing_signs > previous_fingerprint.n_processing_signs
+            and current_fingerprint.n_processing_indications > previous_fingerprint.n_processing_indications
         )
-        return Novelty.DUPLICATE if is_processed_in_place else None
+        return RawRelation.DUPLICATE if is_processed_in_place else None
     if current_fingerprint.is_smaller_copy_of(previous_fingerprint):
-        return Novelty.PROCESSED_COPY
+        return RawRelation.PROCESSED_COPY
     if previous_fingerprint.is_smaller_copy_of(current_fingerprint):
-        return Novelty.ORIGINAL
-    if current_fingerprint.n_processing_signs == previous_fingerprint.n_processing_signs:
+        return RawRelation.ORIGINAL
+    if current_fingerprint.n_processing_indications == previous_fingerprint.n_processing_indications:
         return None
     return (
-        Novelty.PROCESSED_COPY
-        if current_fingerprint.n_processing_signs > previous_fingerprint.n_processing_signs
-        else Novelty.ORIGINAL
+        RawRelation.PROCESSED_COPY
+        if current_fingerprint.n_processing_indications > previous_fingerprint.n_processing_indications
+        else RawRelation.ORIGINAL
     )
 
 
 def _is_compressed_copy(compressed: RawVersion, uncompressed: RawVersion) -> bool:
-    """Whether one file is the compressed form of another. If the uncompressed one is newer, it is a new exposure."""
+    """Whether one file is a compressed copy of another. It is not if the uncompressed file was written later."""
     return compressed.uri != uncompressed.uri == uncompressed_uri(compressed.uri) and not _is_older(
-        compressed.mark, uncompressed.mark
+        compressed.mtime_or_etag, uncompressed.mtime_or_etag
     )
 
 
@@ -154,85 +154,94 @@ def _is_replacement(current: RawVersion, previous: RawVersion, *, is_same_uri: b
     first. An archive keeps superseded versions of a raw, and finding one of those must not undo the replacement.
     """
     has_same_size = current.size_bytes == previous.size_bytes
-    if is_same_content(current.ends, previous.ends) or (has_same_size and current.mark == previous.mark):
+    if is_same_content(current.fingerprint_text, previous.fingerprint_text) or (
+        has_same_size and current.mtime_or_etag == previous.mtime_or_etag
+    ):
         return False  # the sizes may differ for the same content, because one of the files may be compressed
     if is_same_uri:
         return True
-    if has_same_size and not (current.ends and previous.ends):
+    if has_same_size and not (current.fingerprint_text and previous.fingerprint_text):
         return False  # probably a copy: another upload of the same content has another ETag
-    return not _is_older(current.mark, previous.mark)
+    return not _is_older(current.mtime_or_etag, previous.mtime_or_etag)
 
 
-def _is_older(mark: str, other: str) -> bool:
-    # A mark is a modification time in nanoseconds (19 digits) or an ETag (32 characters or more). ETags have no order.
-    return max(len(mark), len(other)) < 30 and mark.isdecimal() and other.isdecimal() and int(mark) < int(other)
+def _is_older(mtime_or_etag: str, other_mtime_or_etag: str) -> bool:
+    # Each is a modification time in nanoseconds (19 digits) or an ETag (32 characters or more). ETags have no order.
+    return (
+        max(len(mtime_or_etag), len(other_mtime_or_etag)) < 30
+        and mtime_or_etag.isdecimal()
+        and other_mtime_or_etag.isdecimal()
+        and int(mtime_or_etag) < int(other_mtime_or_etag)
+    )
 
 
 def parse_sidecar_name(uri: str) -> RawName | None:
-    """Parse the name of a side-car, the ``_expectedSensors.json`` file that lists the detectors of an exposure."""
+    """Parse the name of a sidecar: the ``_expectedSensors.json`` file that lists the detectors of an exposure."""
     return parse_raw_name(uri.removesuffix("_expectedSensors.json") + ".fits")
 
 
 class ArrivalFilter:
-    """Turns inspected files into arrival messages, and drops the raws that were already reported."""
+    """Turns inspected files into arrival messages, drops raws that were already reported, and quarantines copies."""
 
     def __init__(self) -> None:
-        self._deduper = Deduplicator()
+        self._deduplicator = Deduplicator()
 
-    def admit_all(self, header: RawHeader, content: RawVersion) -> list[Arrival]:
+    def admit_all(self, header: RawHeader, version: RawVersion) -> list[Arrival]:
         """Return the arrival messages for a file: one for each new raw in it, and one for each raw to quarantine."""
         arrivals: list[Arrival] = []
         for raw in header.parts or (header,):
-            current = replace(content, uri=raw.uri if header.parts else content.uri)
+            current = replace(version, uri=raw.uri if header.parts else version.uri)
             arrival, novelty, previous = self._admit(raw, current)
             if arrival is not None:
                 arrivals.append(arrival)
             if previous is None:
                 continue
             dropped_raw, kept_raw = (current, previous) if arrival is None else (previous, current)
-            if novelty in {Novelty.PROCESSED_COPY, Novelty.ORIGINAL}:
+            if novelty in {RawRelation.PROCESSED_COPY, RawRelation.ORIGINAL}:
                 arrivals.append(
                     make_quarantine(dropped_raw.uri, _describe_copy(dropped_raw, kept_raw), dropped_raw.size_bytes)
                 )
-            elif _have_same_start(raw.info, current, previous):
+            elif _is_id_collision(raw.info, current, previous):
                 arrivals.append(_quarantine_collision(dropped_raw, kept_raw, raw.info))
         return arrivals
 
-    def admit(self, header: RawHeader, content: RawVersion) -> RawArrived | None:
+    def admit(self, header: RawHeader, version: RawVersion) -> RawArrived | None:
         """Return the arrival message for a raw; None if it is a duplicate or a processed copy of an earlier raw."""
-        return self._admit(header, content)[0]
+        return self._admit(header, version)[0]
 
-    def _admit(self, header: RawHeader, content: RawVersion) -> tuple[RawArrived | None, Novelty, RawVersion | None]:
+    def _admit(
+        self, header: RawHeader, version: RawVersion
+    ) -> tuple[RawArrived | None, RawRelation, RawVersion | None]:
         """Return the result of `admit`, the relation to the previous raw with the same identity, and that previous raw."""
         info = header.info
-        novelty, previous = self._deduper.classify(
-            RawIdentity(info.camera, info.exposure_id, info.detector, info.is_guider), content
+        novelty, previous = self._deduplicator.classify(
+            RawIdentity(info.camera, info.exposure_id, info.detector, info.is_guider), version
         )
-        if novelty in {Novelty.DUPLICATE, Novelty.PROCESSED_COPY}:
-            log.debug("duplicate raw is ignored", uri=content.uri, first=previous.uri if previous else None)
+        if novelty in {RawRelation.DUPLICATE, RawRelation.PROCESSED_COPY}:
+            log.debug("duplicate raw is ignored", uri=version.uri, first=previous.uri if previous else None)
             return None, novelty, previous
-        replaced = previous.uri if previous and novelty is Novelty.REPLACEMENT else None
-        if replaced is not None:
+        replaced_uri = previous.uri if previous and novelty is RawRelation.REPLACEMENT else None
+        if replaced_uri is not None:
             log.warning(
                 "raw replaces an earlier one",
-                uri=content.uri,
-                replaces=replaced,
+                uri=version.uri,
+                replaces=replaced_uri,
                 exposure_id=info.exposure_id,
                 detector=info.detector,
             )
         arrival = RawArrived(
-            uri=content.uri,
+            uri=version.uri,
             camera=info.camera,
             exposure_id=info.exposure_id,
             detector=info.detector,
             is_guider=info.is_guider,
-            name=parse_name(content.uri),
-            size_bytes=content.size_bytes,
-            replaces=replaced,
+            name=parse_name(version.uri),
+            size_bytes=version.size_bytes,
+            replaces=replaced_uri,
             arrived_at=datetime.now(UTC),
             arrived_monotonic_s=time.monotonic(),
             header=header,
-            content=content,
+            content=version,
         )
         return arrival, novelty, previous
 
@@ -240,7 +249,10 @@ class ArrivalFilter:
 def _describe_copy(copy: RawVersion, raw: RawVersion) -> ProcessedCopyError:
     """Return the reason why a copy is quarantined."""
     name = format_uri(split_uri(raw.uri)[0])
-    copy_fingerprint, raw_fingerprint = Fingerprint.from_text(copy.ends), Fingerprint.from_text(raw.ends)
+    copy_fingerprint, raw_fingerprint = (
+        Fingerprint.from_text(copy.fingerprint_text),
+        Fingerprint.from_text(raw.fingerprint_text),
+    )
     if (
         copy_fingerprint is not None
         and raw_fingerprint is not None
@@ -250,11 +262,11 @@ def _describe_copy(copy: RawVersion, raw: RawVersion) -> ProcessedCopyError:
     return ProcessedCopyError(f"it is a processed copy of {name}")
 
 
-def _have_same_start(info: ExposureInfo, current: RawVersion, previous: RawVersion) -> bool:
+def _is_id_collision(info: ExposureInfo, current: RawVersion, previous: RawVersion) -> bool:
     """Whether two different exposures got the same id because they started in the same second."""
     if uncompressed_uri(current.uri) == uncompressed_uri(previous.uri):
         return False  # written again, or compressed
-    if _compare_fingerprints(current, previous) is Novelty.DUPLICATE:
+    if _compare_fingerprints(current, previous) is RawRelation.DUPLICATE:
         return False
     try:
         return _is_replacement(current, previous, is_same_uri=True) and has_id_from_time(info, load_camera(info.camera))
@@ -263,16 +275,16 @@ def _have_same_start(info: ExposureInfo, current: RawVersion, previous: RawVersi
 
 
 def _quarantine_collision(raw: RawVersion, kept_raw: RawVersion, info: ExposureInfo) -> RawQuarantined:
-    """Quarantine one of two files with the same start time, so that the user is notified."""
-    problem = SharedBeginError(
+    """Quarantine one of two files that got the same id from their start time, so that the user is notified."""
+    error = SharedBeginError(
         f"exposure {info.exposure_id} is also {format_uri(kept_raw.uri)}, which began in the same second and is kept: name "
         f"the key that numbers exposures, `headers: {{seq_num: KEY}}` in {info.camera}'s definition"
     )
-    return make_quarantine(raw.uri, problem, raw.size_bytes)
+    return make_quarantine(raw.uri, error, raw.size_bytes)
 
 
 def format_uri(uri: str) -> str:
-    """Return a URI that can be stored: bytes that are not UTF-8 are escaped, and a very long URI is cut."""
+    """Return a URI that can be stored: bytes that are not UTF-8 are escaped, and a very long URI is truncated."""
     text = uri.encode(errors="backslashreplace").decode()
     if len(text) <= MAX_URI_LENGTH:
         return text
@@ -280,14 +292,14 @@ def format_uri(uri: str) -> str:
     return f"{text[: MAX_URI_LENGTH - 16]}... {digest}"
 
 
-def make_quarantine(uri: str, problem: RawError, size_bytes: int | None) -> RawQuarantined:
+def make_quarantine(uri: str, error: RawError, size_bytes: int | None) -> RawQuarantined:
     """Return the quarantine message of a raw, with the exposure and detector from its name."""
     # Copies and stacked images get no exposure or detector: quarantining them does not mean that a detector is missing.
-    name = None if isinstance(problem, ProcessedCopyError | StackedImageError) else parse_name(uri)
+    name = None if isinstance(error, ProcessedCopyError | StackedImageError) else parse_name(uri)
     return RawQuarantined(
         uri=format_uri(uri),
-        code=problem.code,
-        reason=problem.message,
+        code=error.code,
+        reason=error.message,
         size_bytes=size_bytes,
         exposure_id=name.exposure_id if name else None,
         detector_name=name.detector_name if name else None,
@@ -296,7 +308,7 @@ def make_quarantine(uri: str, problem: RawError, size_bytes: int | None) -> RawQ
 
 
 def make_expected_sensors(uri: str, detector_names: frozenset[str], camera: Camera | None) -> ExpectedSensors | None:
-    """Return the message for a side-car; None if it belongs to another camera or its name has no exposure id."""
+    """Return the message for a sidecar file; None if it belongs to another camera or its name has no exposure id."""
     name = parse_sidecar_name(uri)
     if name is None or name.exposure_id is None:
         log.warning("side-car without an exposure in its name", uri=uri)

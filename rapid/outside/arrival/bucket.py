@@ -1,7 +1,8 @@
-"""Raws in a bucket: notifications announce them, and listings find any that were missed.
+"""Watch an S3 bucket for raws: event notifications announce them, and listings find any that were missed.
 
 S3 shows an object only after its upload has ended, so every visible object is complete. Notifications may be lost,
-repeated or late. Listings find the missed objects; without any notifications they run every few seconds.
+repeated or late. Listings find the missed objects; without any notifications they run every few seconds. A *sidecar* is
+the file ``*_expectedSensors.json``, which lists the detectors of an exposure.
 """
 
 import asyncio
@@ -24,9 +25,9 @@ from rapid.errors import NotFoundError, RawError, StoreError
 from rapid.outside.arrival.arrival_filter import ArrivalFilter, make_expected_sensors, make_quarantine
 from rapid.outside.arrival.bucket_listing import ListedObject, list_all_objects, list_newest_objects
 from rapid.outside.arrival.decide import FileKind, classify_file
-from rapid.outside.arrival.listing_cost import ListingCost
-from rapid.outside.arrival.models import Arrival, IsDone, RawHeader, RawVersion
-from rapid.outside.arrival.notification import NotificationReceipt, ObjectCreated, Sequencers, parse_notification
+from rapid.outside.arrival.listing_cost import ListingDurationEstimator
+from rapid.outside.arrival.models import Arrival, IsProcessedCheck, RawHeader, RawVersion
+from rapid.outside.arrival.notification import EventOrderFilter, NotificationReceipt, ObjectCreated, parse_notification
 from rapid.outside.arrival.ranged import RangedBytes, read_raw_header, read_sidecar
 from rapid.stores.products.s3 import (
     S3_ERRORS,
@@ -53,9 +54,9 @@ MAX_REMEMBERED = 1_500_000
 """Maximum number of object keys remembered as inspected, which listings skip (130 bytes each; a season of LSSTCam)."""
 
 MAX_WAIT_S = 3600.0
-"""Maximum time for which the watch sleeps when no listing or retry is due [s]."""
+"""Maximum time for which the bucket watcher sleeps when no listing or retry is due [s]."""
 
-MAX_ANNOUNCED = 20_000
+MAX_NOTIFIED_OBJECTS = 20_000
 """Maximum number of objects from notifications that wait to be read, which is a hundred exposures of LSSTCam."""
 
 CHUNK_SIZE = 500
@@ -64,7 +65,7 @@ CHUNK_SIZE = 500
 
 @dataclass(frozen=True)
 class _InspectedObject:
-    """The result of reading an object: a raw's header, a side-car's detector names, an error, or "already processed"."""
+    """The result of reading an object: a raw's header, a sidecar's detector names, an error, or "already processed"."""
 
     entry: ListedObject
     header: RawHeader | None = None
@@ -78,64 +79,64 @@ class BucketSource:
 
     Parameters
     ----------
-    place
+    location
         The server, bucket and key prefix to watch.
     camera
         The camera that the raws must be from; by default, any known camera.
-    sweep_s
+    full_listing_interval_s
         Time between two full listings of the bucket while notifications are arriving [s].
     n_days
         If given, only this number of the newest ``YYYYMMDD/`` folders is listed.
     n_threads
         Number of objects read in parallel. Reading the headers of one object takes about twenty short requests.
     secret
-        Required value of ``opaqueData`` in notifications.
+        Required value of ``opaqueData``, the field in which Ceph sends a shared secret with each notification.
     is_done
         Whether a listed object has been processed; see `rapid.outside.arrival.source.open_source`.
     """
 
     def __init__(
         self,
-        place: S3Location,
+        location: S3Location,
         *,
         camera: Camera | None = None,
-        sweep_s: float = 60.0,
+        full_listing_interval_s: float = 60.0,
         n_days: int | None = None,
         n_threads: int = 16,
         secret: str | None = None,
-        is_done: IsDone | None = None,
+        is_done: IsProcessedCheck | None = None,
     ) -> None:
-        self.place = place
+        self.location = location
         self._camera = camera
-        self._sweep_s = sweep_s
+        self._full_listing_interval_s = full_listing_interval_s
         self._n_days = n_days
         self._n_threads = n_threads
         self._secret = secret
         self._is_done = is_done
         self._filter = ArrivalFilter()
-        self._watch: _BucketWatch | None = None
+        self._watcher: _BucketWatcher | None = None
         self._lock = threading.Lock()
         self.has_notifications = False
 
     async def arrivals(self) -> AsyncIterator[Arrival]:
         """Yield arrivals: first the existing raws, newest exposure first, then new ones.
 
-        Every call starts from the beginning. If the bucket is unavailable, the watch retries and loses nothing.
+        Every call starts from the beginning. If the bucket is unavailable, the watcher retries and loses nothing.
         """
         self._filter = ArrivalFilter()
-        watch = _BucketWatch(self, asyncio.get_running_loop())
+        watcher = _BucketWatcher(self, asyncio.get_running_loop())
         with self._lock:
-            self._watch = watch
+            self._watcher = watcher
         try:
             while True:
-                for inspected_object in await watch.next_inspected():
+                for inspected_object in await watcher.next_inspected():
                     for arrival in self._make_arrivals(inspected_object):
                         yield arrival
         finally:
             with self._lock:
-                if self._watch is watch:
-                    self._watch = None
-            await watch.stop()
+                if self._watcher is watcher:
+                    self._watcher = None
+            await watcher.stop()
 
     def notify(self, body: bytes | str, *, given: str = "") -> NotificationReceipt:
         """Receive an S3 event notification. It may be called from any thread, and does not wait for objects to be read.
@@ -151,16 +152,16 @@ class BucketSource:
         if receipt.n_bad or receipt.n_refused:
             log.warning("bad notification records", n_bad=receipt.n_bad, n_refused=receipt.n_refused)
         watched_events = [
-            event for event in created if event.bucket == self.place.bucket and self._is_watched_key(event.key)
+            event for event in created if event.bucket == self.location.bucket and self._is_watched_key(event.key)
         ]
         with self._lock:
-            if watched_events and self._watch is not None:
+            if watched_events and self._watcher is not None:
                 self.has_notifications = True
-                self._watch.add_from_thread(watched_events)
+                self._watcher.add_from_thread(watched_events)
         return receipt
 
     def _is_watched_key(self, key: str) -> bool:
-        prefix = f"{self.place.path}/" if self.place.path else ""
+        prefix = f"{self.location.path}/" if self.location.path else ""
         return key.startswith(prefix) and classify_file(key, self._camera) is not FileKind.OTHER
 
     def read(self, uri: str) -> bytes:
@@ -173,10 +174,10 @@ class BucketSource:
         inspected_object = self.inspect(ListedObject(location.path))
         if inspected_object.header is None:
             raise inspected_object.problem or NotFoundError("raw", uri)
-        return inspected_object.header.of(uri)
+        return inspected_object.header.select_by_uri(uri)
 
     def inspect(self, entry: ListedObject) -> _InspectedObject:
-        """Read the headers of a raw, or the content of a side-car. A listed raw that is already processed is not read.
+        """Read the headers of a raw, or the content of a sidecar. A listed raw that is already processed is not read.
 
         Raises
         ------
@@ -185,10 +186,10 @@ class BucketSource:
         StoreError
             Raised if the server is unavailable.
         """
-        uri = self.place.uri(entry.key)
+        uri = self.location.uri(entry.key)
         kind = classify_file(entry.key, self._camera)
-        is_old = entry.is_listed and kind is FileKind.RAW
-        if is_old and self._is_done and self._is_done(RawVersion(uri, entry.size_bytes or 0, entry.etag)):
+        is_listed_raw = entry.is_listed and kind is FileKind.RAW
+        if is_listed_raw and self._is_done and self._is_done(RawVersion(uri, entry.size_bytes or 0, entry.etag)):
             return _InspectedObject(entry, is_done=True)
         try:
             if entry.size_bytes is None or not entry.etag:
@@ -196,22 +197,22 @@ class BucketSource:
             inspected_object = self._read(entry, kind, uri)
             if inspected_object.problem is not None and not entry.is_listed:
                 # Some servers notify a wrong size (0, or that of one upload part): get the real size before quarantining.
-                current = self._head_object(entry.key)
-                inspected_object = inspected_object if current == entry else self._read(current, kind, uri)
+                current_entry = self._head_object(entry.key)
+                inspected_object = inspected_object if current_entry == entry else self._read(current_entry, kind, uri)
         except S3_ERRORS as error:
             raise as_rapid_error(error, kind="raw", key=entry.key) from error
         return inspected_object
 
     def _head_object(self, key: str) -> ListedObject:
         """Return the current size and ETag of an object."""
-        response = client_for(self.place).head_object(Bucket=self.place.bucket, Key=key)
+        response = client_for(self.location).head_object(Bucket=self.location.bucket, Key=key)
         size_bytes = int(response.get("ContentLength", -1))
         if size_bytes < 0:
             raise NotS3Error(reason="no size")
         return ListedObject(key, size_bytes, str(response.get("ETag", "")).strip('"'))
 
     def _read(self, entry: ListedObject, kind: FileKind, uri: str) -> _InspectedObject:
-        header, sensors, problem = None, None, None
+        header, sensors, read_error = None, None, None
         data = RangedBytes(entry.size_bytes or 0, functools.partial(self._fetch, entry.key), ahead=64 * 1024)
         try:
             if kind is FileKind.RAW:
@@ -219,14 +220,14 @@ class BucketSource:
             else:
                 sensors = read_sidecar(data)
         except RawError as error:
-            problem = error
-        return _InspectedObject(entry, header, sensors, problem)
+            read_error = error
+        return _InspectedObject(entry, header, sensors, read_error)
 
     def _fetch(self, key: str, offset: int, length: int) -> bytes:
-        return fetch_object(self.place, key, offset=offset, length=length)
+        return fetch_object(self.location, key, offset=offset, length=length)
 
     def _make_arrivals(self, inspected_object: _InspectedObject) -> list[Arrival]:
-        uri, size = self.place.uri(inspected_object.entry.key), inspected_object.entry.size_bytes or 0
+        uri, size = self.location.uri(inspected_object.entry.key), inspected_object.entry.size_bytes or 0
         if inspected_object.is_done:
             return []
         if inspected_object.problem is not None:
@@ -236,30 +237,30 @@ class BucketSource:
         sensors = make_expected_sensors(uri, inspected_object.sensors or frozenset(), self._camera)
         return [] if sensors is None else [sensors]
 
-    def sweep(self) -> Iterator[ListedObject]:
-        """List the whole bucket lazily, and yield its raws and side-cars, newest exposures first."""
+    def list_all(self) -> Iterator[ListedObject]:
+        """List the whole bucket lazily, and yield its raws and sidecars, newest exposures first."""
         try:
-            for listed in list_all_objects(self.place, n_days=self._n_days):
-                if classify_file(listed.key, self._camera) is not FileKind.OTHER:
-                    yield listed
+            for listed_object in list_all_objects(self.location, n_days=self._n_days):
+                if classify_file(listed_object.key, self._camera) is not FileKind.OTHER:
+                    yield listed_object
         except S3_ERRORS as error:
-            raise as_rapid_error(error, kind="bucket", key=self.place.bucket) from error
+            raise as_rapid_error(error, kind="bucket", key=self.location.bucket) from error
 
     def list_newest(self) -> list[ListedObject]:
-        """Return the raws and side-cars of the newest exposures, with a few requests even in a large bucket."""
+        """Return the raws and sidecars of the newest exposures, with a few requests even in a large bucket."""
         try:
             return [
-                listed
-                for listed in list_newest_objects(self.place)
-                if classify_file(listed.key, self._camera) is not FileKind.OTHER
+                listed_object
+                for listed_object in list_newest_objects(self.location)
+                if classify_file(listed_object.key, self._camera) is not FileKind.OTHER
             ]
         except S3_ERRORS as error:
-            raise as_rapid_error(error, kind="bucket", key=self.place.bucket) from error
+            raise as_rapid_error(error, kind="bucket", key=self.location.bucket) from error
 
     @property
-    def sweep_s(self) -> float:
+    def full_listing_interval_s(self) -> float:
         """Time between two listings [s]. It is at most `POLL_S` as long as no notifications arrive."""
-        return self._sweep_s if self.has_notifications else min(POLL_S, self._sweep_s)
+        return self._full_listing_interval_s if self.has_notifications else min(POLL_S, self._full_listing_interval_s)
 
     @property
     def n_threads(self) -> int:
@@ -267,26 +268,26 @@ class BucketSource:
         return self._n_threads
 
 
-class _BucketWatch:
+class _BucketWatcher:
     """The state of one call of `BucketSource.arrivals`: queued objects, listings and retries. Bound to one event loop."""
 
     def __init__(self, source: BucketSource, loop: asyncio.AbstractEventLoop) -> None:
         self._source = source
         self._loop = loop
         self._pool = ThreadPoolExecutor(source.n_threads, thread_name_prefix="look")
-        self._sequencers = Sequencers()
-        self._announced: OrderedDict[str, ListedObject] = OrderedDict()
-        self._listed: deque[ListedObject] = deque()
-        self._retry_s: dict[str, float] = {}
-        self._done_etags: dict[int, int] = {}
+        self._sequencers = EventOrderFilter()
+        self._notified_objects: OrderedDict[str, ListedObject] = OrderedDict()
+        self._listed_objects: deque[ListedObject] = deque()
+        self._retry_due_s: dict[str, float] = {}
+        self._inspected_etag_hashes: dict[int, int] = {}
         self._inspections: dict[asyncio.Future[_InspectedObject | None], str] = {}
-        self._listing: Iterator[ListedObject] | None = None
-        self._chunk: asyncio.Future[list[ListedObject]] | None = None
+        self._full_listing: Iterator[ListedObject] | None = None
+        self._listing_chunk: asyncio.Future[list[ListedObject]] | None = None
         self._newest_listing: asyncio.Future[list[ListedObject]] | None = None
-        self._listed_s = 0.0
-        self._listing_cost = ListingCost()
-        self._next_sweep_s = 0.0
-        self._next_newest_listing_s = time.monotonic() + source.sweep_s
+        self._listing_duration_s = 0.0
+        self._listing_cost = ListingDurationEstimator()
+        self._next_full_listing_s = 0.0
+        self._next_newest_listing_s = time.monotonic() + source.full_listing_interval_s
         self._wake = asyncio.Event()
 
     def add_from_thread(self, created: list[ObjectCreated]) -> None:
@@ -295,37 +296,43 @@ class _BucketWatch:
             self._loop.call_soon_threadsafe(self._add_created, created)
 
     def _add_created(self, created: list[ObjectCreated]) -> None:
-        n_free = max(MAX_ANNOUNCED - len(self._announced) - len(self._retry_s), 0)
+        n_free = max(MAX_NOTIFIED_OBJECTS - len(self._notified_objects) - len(self._retry_due_s), 0)
         if len(created) > n_free:
-            log.warning("too many announced objects are waiting; listings will find the others", limit=MAX_ANNOUNCED)
+            log.warning(
+                "too many announced objects are waiting; listings will find the others", limit=MAX_NOTIFIED_OBJECTS
+            )
             self._source.has_notifications = False
             self._next_newest_listing_s = min(self._next_newest_listing_s, time.monotonic() + POLL_S)
         for event in created[:n_free]:
             if self._sequencers.admit(event):
-                self._announced[event.key] = ListedObject(event.key, event.size_bytes, event.etag)
+                self._notified_objects[event.key] = ListedObject(event.key, event.size_bytes, event.etag)
         self._wake.set()
 
     async def next_inspected(self) -> list[_InspectedObject]:
         """Wait until a read or listing ends or is due, and return the newly inspected objects. The list may be empty."""
         now_s = time.monotonic()
-        if self._chunk is None and not self._listed and (self._listing is not None or now_s >= self._next_sweep_s):
-            self._chunk = self._loop.run_in_executor(self._pool, self._list_next_chunk)
+        if (
+            self._listing_chunk is None
+            and not self._listed_objects
+            and (self._full_listing is not None or now_s >= self._next_full_listing_s)
+        ):
+            self._listing_chunk = self._loop.run_in_executor(self._pool, self._list_next_chunk)
         if self._newest_listing is None and now_s >= self._next_newest_listing_s:
-            self._next_newest_listing_s = now_s + self._source.sweep_s
+            self._next_newest_listing_s = now_s + self._source.full_listing_interval_s
             self._newest_listing = self._loop.run_in_executor(self._pool, self._source.list_newest)
-        for key in [key for key, due_s in self._retry_s.items() if due_s <= now_s]:
-            del self._retry_s[key]
-            self._announced.setdefault(key, ListedObject(key))
+        for key in [key for key, due_s in self._retry_due_s.items() if due_s <= now_s]:
+            del self._retry_due_s[key]
+            self._notified_objects.setdefault(key, ListedObject(key))
         self._start_inspections()
         wake = asyncio.ensure_future(self._wake.wait())
         futures: set[asyncio.Future[Any]] = {wake, *self._inspections}
-        futures |= {listing for listing in (self._chunk, self._newest_listing) if listing is not None}
+        futures |= {listing for listing in (self._listing_chunk, self._newest_listing) if listing is not None}
         due_s = min(
             [
-                self._next_sweep_s if self._chunk is None and self._listing is None else math.inf,
+                self._next_full_listing_s if self._listing_chunk is None and self._full_listing is None else math.inf,
                 self._next_newest_listing_s if self._newest_listing is None else math.inf,
                 now_s + MAX_WAIT_S,
-                *self._retry_s.values(),
+                *self._retry_due_s.values(),
             ]
         )
         try:
@@ -339,47 +346,55 @@ class _BucketWatch:
     def _list_next_chunk(self) -> list[ListedObject]:
         """Return the next `CHUNK_SIZE` new objects of the full listing, or fewer at its end. This runs in a thread."""
         begin_s = time.monotonic()
-        if self._listing is None:
-            self._listing, self._listed_s = self._source.sweep(), 0.0
+        if self._full_listing is None:
+            self._full_listing, self._listing_duration_s = self._source.list_all(), 0.0
         new_objects: list[ListedObject] = []
         try:
-            for listed in self._listing:
-                if self._is_new(listed):
-                    new_objects.append(listed)
+            for listed_object in self._full_listing:
+                if self._is_new(listed_object):
+                    new_objects.append(listed_object)
                     if len(new_objects) >= CHUNK_SIZE:
                         return new_objects
-            self._listing = None
+            self._full_listing = None
             return new_objects
         except BaseException:
-            self._listing = None
+            self._full_listing = None
             raise
         finally:
-            self._listed_s += time.monotonic() - begin_s
+            self._listing_duration_s += time.monotonic() - begin_s
 
     def _is_new(self, entry: ListedObject) -> bool:
-        return self._done_etags.get(hash(entry.key)) != hash(entry.etag) and entry.key not in self._retry_s
+        return (
+            self._inspected_etag_hashes.get(hash(entry.key)) != hash(entry.etag) and entry.key not in self._retry_due_s
+        )
 
     def _start_inspections(self) -> None:
         active_keys = set(self._inspections.values())
         while len(self._inspections) < self._source.n_threads - 2:  # two threads are reserved for listings
-            listed = self._next_object(active_keys)
-            if listed is None:
+            listed_object = self._next_object(active_keys)
+            if listed_object is None:
                 return
-            active_keys.add(listed.key)
-            self._inspections[self._loop.run_in_executor(self._pool, self._read_state, listed)] = listed.key
+            active_keys.add(listed_object.key)
+            self._inspections[self._loop.run_in_executor(self._pool, self._inspect_if_present, listed_object)] = (
+                listed_object.key
+            )
 
     def _next_object(self, active_keys: set[str]) -> ListedObject | None:
         # After a burst of notifications, read the newest object first, so that a new exposure does not wait for the backlog.
-        announced = reversed(self._announced) if len(self._announced) > CHUNK_SIZE else iter(self._announced)
+        announced = (
+            reversed(self._notified_objects)
+            if len(self._notified_objects) > CHUNK_SIZE
+            else iter(self._notified_objects)
+        )
         if (key := next((key for key in announced if key not in active_keys), None)) is not None:
-            return self._announced.pop(key)
-        while self._listed:
-            listed = self._listed.popleft()
-            if listed.key not in active_keys and self._is_new(listed):
-                return listed
+            return self._notified_objects.pop(key)
+        while self._listed_objects:
+            listed_object = self._listed_objects.popleft()
+            if listed_object.key not in active_keys and self._is_new(listed_object):
+                return listed_object
         return None
 
-    def _read_state(self, entry: ListedObject) -> _InspectedObject | None:
+    def _inspect_if_present(self, entry: ListedObject) -> _InspectedObject | None:
         try:
             return self._source.inspect(entry)
         except NotFoundError:
@@ -393,15 +408,15 @@ class _BucketWatch:
                 inspected = future.result()
             except StoreError as error:
                 log.warning("object cannot be read, will try again", key=key, error=error.message)
-                self._retry_s[key] = time.monotonic() + RETRY_S
+                self._retry_due_s[key] = time.monotonic() + RETRY_S
                 # During an outage, notifications may have been lost too.
-                self._next_sweep_s = min(self._next_sweep_s, time.monotonic() + RETRY_S)
+                self._next_full_listing_s = min(self._next_full_listing_s, time.monotonic() + RETRY_S)
                 continue
             if inspected is None or (inspected.entry.etag and not self._is_new(inspected.entry)):
                 continue
-            self._done_etags[hash(key)] = hash(inspected.entry.etag)
-            while len(self._done_etags) > MAX_REMEMBERED:
-                del self._done_etags[next(iter(self._done_etags))]
+            self._inspected_etag_hashes[hash(key)] = hash(inspected.entry.etag)
+            while len(self._inspected_etag_hashes) > MAX_REMEMBERED:
+                del self._inspected_etag_hashes[next(iter(self._inspected_etag_hashes))]
             inspected_objects.append(inspected)
         return inspected_objects
 
@@ -410,29 +425,31 @@ class _BucketWatch:
         if self._newest_listing is not None and self._newest_listing.done():
             newest_listing, self._newest_listing = self._newest_listing, None
             with contextlib.suppress(StoreError, NotFoundError):  # the full listing reports the problem
-                queued_keys = {listed.key for listed in self._listed}
-                self._listed.extendleft(
-                    listed
-                    for listed in reversed(newest_listing.result())
-                    if self._is_new(listed) and listed.key not in queued_keys
+                queued_keys = {listed_object.key for listed_object in self._listed_objects}
+                self._listed_objects.extendleft(
+                    listed_object
+                    for listed_object in reversed(newest_listing.result())
+                    if self._is_new(listed_object) and listed_object.key not in queued_keys
                 )
-        if self._chunk is not None and self._chunk.done():
-            chunk, self._chunk = self._chunk, None
+        if self._listing_chunk is not None and self._listing_chunk.done():
+            chunk, self._listing_chunk = self._listing_chunk, None
             try:
-                self._listed.extend(chunk.result())
+                self._listed_objects.extend(chunk.result())
             except (StoreError, NotFoundError) as error:
                 log.error("bucket cannot be listed, will try again", error=error.message)
-                self._next_sweep_s = now_s + RETRY_S
+                self._next_full_listing_s = now_s + RETRY_S
                 return
-            if self._listing is None:
-                cost_s = self._listing_cost.usual_s(after_s=self._listed_s)
-                self._next_sweep_s = now_s + max(self._source.sweep_s, LISTING_PAUSE_FACTOR * cost_s)
+            if self._full_listing is None:
+                cost_s = self._listing_cost.record_and_estimate_s(duration_s=self._listing_duration_s)
+                self._next_full_listing_s = now_s + max(
+                    self._source.full_listing_interval_s, LISTING_PAUSE_FACTOR * cost_s
+                )
 
     async def stop(self) -> None:
-        """End the watch; unfinished reads are dropped."""
+        """Stop the watcher; unfinished reads are dropped."""
         for future in self._inspections:
             future.cancel()
-        for listing in (self._chunk, self._newest_listing):
+        for listing in (self._listing_chunk, self._newest_listing):
             if listing is not None:
                 listing.cancel()
         self._pool.shutdown(wait=False, cancel_futures=True)

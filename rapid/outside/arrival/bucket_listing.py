@@ -13,7 +13,7 @@ from typing import Any
 from rapid.outside.arrival.newest_first import newest_first, parse_time_key
 from rapid.stores.products.s3 import S3Location, client_for
 
-MAX_LEVELS = 3
+MAX_FOLDER_DEPTH = 3
 """Maximum number of folder levels above the day folders. LSSTCam/20261120/... has one."""
 
 N_NEWEST_EXPOSURES = 5
@@ -22,7 +22,7 @@ N_NEWEST_EXPOSURES = 5
 UNDATED_SORT_KEY = 10**15
 """Sort key of a folder without a date in its name. It is listed first, because it may contain the newest raws."""
 
-_DAY = re.compile(r"(?:19|20)\d{6}/$")
+_DAY_FOLDER = re.compile(r"(?:19|20)\d{6}/$")
 
 
 @dataclass(frozen=True)
@@ -47,7 +47,7 @@ def list_all_objects(location: S3Location, *, n_days: int | None = None) -> Iter
     yield from _list_newest_exposures(location, prefixes)
     n_days_left = n_days
     for listing_prefix in prefixes:
-        if _DAY.search(listing_prefix.prefix) and n_days_left is not None:
+        if _DAY_FOLDER.search(listing_prefix.prefix) and n_days_left is not None:
             n_days_left -= 1
             if n_days_left < 0:
                 continue
@@ -60,41 +60,45 @@ def list_newest_objects(location: S3Location) -> Iterator[ListedObject]:
 
 
 @dataclass(frozen=True)
-class _Prefix:
+class _ListingPrefix:
     """A prefix to list, with or without the folders below it."""
 
     prefix: str
     is_recursive: bool = True
 
 
-def _list_newest_exposures(location: S3Location, prefixes: list[_Prefix]) -> Iterator[ListedObject]:
-    day = next((listing_prefix.prefix for listing_prefix in prefixes if _DAY.search(listing_prefix.prefix)), None)
-    if day is not None:
-        exposures = sorted(
-            _list_folders(location, day)[0], key=lambda folder: parse_time_key(_basename(folder)), reverse=True
+def _list_newest_exposures(location: S3Location, prefixes: list[_ListingPrefix]) -> Iterator[ListedObject]:
+    newest_day_prefix = next(
+        (listing_prefix.prefix for listing_prefix in prefixes if _DAY_FOLDER.search(listing_prefix.prefix)), None
+    )
+    if newest_day_prefix is not None:
+        exposure_folders = sorted(
+            _list_folders(location, newest_day_prefix)[0],
+            key=lambda folder: parse_time_key(_basename(folder)),
+            reverse=True,
         )
-        for exposure in exposures[:N_NEWEST_EXPOSURES]:
-            yield from _list_objects(location, _Prefix(exposure))
+        for exposure_folder in exposure_folders[:N_NEWEST_EXPOSURES]:
+            yield from _list_objects(location, _ListingPrefix(exposure_folder))
 
 
-def _find_raw_prefixes(location: S3Location) -> list[_Prefix]:
+def _find_raw_prefixes(location: S3Location) -> list[_ListingPrefix]:
     """Return the prefixes to list: first those without a day, then the day folders, newest first."""
-    prefixes: list[_Prefix] = []
+    prefixes: list[_ListingPrefix] = []
     parents = [f"{location.path}/" if location.path else ""]
-    for _ in range(MAX_LEVELS):
+    for _ in range(MAX_FOLDER_DEPTH):
         children: list[str] = []
         for prefix in parents:
             folders, has_objects = _list_folders(location, prefix)
-            days = [candidate for candidate in folders if _DAY.search(candidate)]
-            if not folders or (not days and any(parse_time_key(_basename(candidate)) for candidate in folders)):
-                prefixes.append(_Prefix(prefix))  # this level has raws or folders of exposures
+            day_folders = [candidate for candidate in folders if _DAY_FOLDER.search(candidate)]
+            if not folders or (not day_folders and any(parse_time_key(_basename(candidate)) for candidate in folders)):
+                prefixes.append(_ListingPrefix(prefix))  # this level has raws or folders of exposures
                 continue
             if has_objects:
-                prefixes.append(_Prefix(prefix, is_recursive=False))
-            prefixes += map(_Prefix, days)
-            children += [candidate for candidate in folders if candidate not in days]
+                prefixes.append(_ListingPrefix(prefix, is_recursive=False))
+            prefixes += map(_ListingPrefix, day_folders)
+            children += [candidate for candidate in folders if candidate not in day_folders]
         parents = children
-    prefixes += map(_Prefix, parents)
+    prefixes += map(_ListingPrefix, parents)
     return sorted(
         prefixes,
         key=lambda candidate: (parse_time_key(_basename(candidate.prefix)) or UNDATED_SORT_KEY, candidate.prefix),
@@ -114,7 +118,7 @@ def _list_folders(location: S3Location, prefix: str) -> tuple[list[str], bool]:
     return folders, has_objects
 
 
-def _list_objects(location: S3Location, listing_prefix: _Prefix) -> Iterator[ListedObject]:
+def _list_objects(location: S3Location, listing_prefix: _ListingPrefix) -> Iterator[ListedObject]:
     """Yield the objects below a prefix, starting with the last page of the listing; newest first within a page."""
     pages = [
         [

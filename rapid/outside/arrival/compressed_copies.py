@@ -1,10 +1,10 @@
-"""Recognise a raw that was compressed later, by its name: ``fpack`` changes all of its bytes."""
+"""Match a raw with its compressed copy by their names, because compression (as by ``fpack``) changes all bytes."""
 
 import re
 
 COMPRESSION_SUFFIXES = (".fz", ".gz", ".bz2", ".xz")
 
-_NAME = re.compile(
+_FITS_URI = re.compile(
     r"(?P<plain>.*\.(?:fits?|fts))(?P<ending>\.(?:fz|gz|bz2|xz))?(?P<rest>(?:[?#]\w+=.*)?)", re.IGNORECASE
 )
 
@@ -17,11 +17,11 @@ def compressed_uris(uri: str) -> list[str]:
     >>> compressed_uris("s3://raws/42.fits?endpoint_url=http://s3")[0], compressed_uris("42.fit#detector=3&hdu=5")[0]
     ('s3://raws/42.fits.fz?endpoint_url=http://s3', '42.fit.fz#detector=3&hdu=5')
     """
-    name = _NAME.fullmatch(uri)
+    match = _FITS_URI.fullmatch(uri)
     return (
         []
-        if name is None or name["ending"]
-        else [f"{name['plain']}{suffix}{name['rest']}" for suffix in COMPRESSION_SUFFIXES]
+        if match is None or match["ending"]
+        else [f"{match['plain']}{suffix}{match['rest']}" for suffix in COMPRESSION_SUFFIXES]
     )
 
 
@@ -33,5 +33,5 @@ def uncompressed_uri(uri: str) -> str:
     >>> uncompressed_uri("s3://raws/42.fits.fz?endpoint_url=http://s3"), uncompressed_uri("42.fits")
     ('s3://raws/42.fits?endpoint_url=http://s3', '42.fits')
     """
-    name = _NAME.fullmatch(uri)
-    return uri if name is None else name["plain"] + name["rest"]
+    match = _FITS_URI.fullmatch(uri)
+    return uri if match is None else match["plain"] + match["rest"]

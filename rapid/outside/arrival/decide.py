@@ -17,7 +17,7 @@ class FileKind(StrEnum):
     """The kind of a file, from its name."""
 
     RAW = "raw"
-    EXPECTED_SENSORS = "expected_sensors"
+    EXPECTED_SENSORS = "expected_sensors"  # the JSON file that lists the detectors of an exposure
     OTHER = "other"
 
 
@@ -50,7 +50,7 @@ class WriterState(StrEnum):
 
 @dataclass(frozen=True)
 class SettleTimes:
-    """The times for which a file must be unchanged before it is delivered or quarantined.
+    """The times for which a file must be unchanged before it is delivered (as valid) or quarantined (as invalid).
 
     Attributes
     ----------
@@ -106,8 +106,8 @@ def decide_file(state: FileState, settle_times: SettleTimes) -> tuple[FileAction
     required_s = _required_unchanged_s(state, settle_times)
     if state.unchanged_s >= required_s:
         return (FileAction.DELIVER if state.problem is None else FileAction.QUARANTINE), 0.0
-    # Poll, because no event may follow: writers that reserve space mostly use network shares, which send none, and an
-    # open file may be closed before the watch has started.
+    # Poll, because no file system event may follow: writers that reserve space mostly use network shares, which send
+    # none, and an open file may be closed before the file watcher has started.
     if state.has_unwritten_pixels or state.writer is WriterState.PRESENT:
         return FileAction.WAIT, min(required_s - state.unchanged_s, settle_times.settle_s)
     return FileAction.WAIT, required_s - state.unchanged_s

@@ -1,4 +1,4 @@
-"""Raws in a watched directory.
+"""Watch a directory for raws.
 
 File system events (inotify) announce new files. Listings (`rapid.outside.arrival.finder`) find older files and those
 without an event. An event only starts a check: `rapid.outside.arrival.inspect_file` reads the state of the file, and
@@ -37,10 +37,16 @@ from rapid.definitions.exposure.naming import parse_raw_name
 from rapid.errors import ConfigurationError, NotFoundError, Retry, SharedBeginError, StoreError
 from rapid.outside.arrival.arrival_filter import ArrivalFilter, make_expected_sensors, make_quarantine
 from rapid.outside.arrival.decide import FileAction, FileKind, FileState, SettleTimes, classify_file, decide_file
-from rapid.outside.arrival.exposure_numbers import ExposureNumbers, PostedNight
-from rapid.outside.arrival.finder import Finder, ListingIntervals
-from rapid.outside.arrival.inspect_file import FileSnapshot, FileStamp, inspect_file, make_raw_version, read_stamp
-from rapid.outside.arrival.models import Arrival, IsDone, RawHeader
+from rapid.outside.arrival.exposure_numbers import EnqueuedRawsReader, SequenceNumberAssigner
+from rapid.outside.arrival.finder import ListingIntervals, RawFileFinder
+from rapid.outside.arrival.inspect_file import (
+    FileSnapshot,
+    FileStatSignature,
+    inspect_file,
+    make_raw_version,
+    read_stat_signature,
+)
+from rapid.outside.arrival.models import Arrival, IsProcessedCheck, RawHeader
 
 log = structlog.get_logger()
 
@@ -50,7 +56,7 @@ MAX_BATCH_SIZE = 16
 # A folder created while its parent is being listed is watched twice. Watchdog logs that; it is harmless.
 warnings.filterwarnings("ignore", message="Callback with id", category=RuntimeWarning)
 
-UNWATCHED_SWEEP_S = 2.0
+CHANGED_FOLDERS_INTERVAL_S = 2.0
 """Time between listings of changed folders [s]. These find the raws for which no file system event is sent."""
 
 INITIAL_BACKOFF_S, MAX_BACKOFF_S = 1.0, 30.0
@@ -63,16 +69,16 @@ class _PendingFile:
 
     Attributes
     ----------
-    stamp
+    stat_signature
         Its size, modification time and inode at the last check.
-    since_s, due_s
-        Monotonic times at which that stamp was first seen, and at which the next check is due [s].
+    unchanged_since_s, due_s
+        Monotonic times at which that signature was first seen, and at which the next check is due [s].
     n_failures
         Number of attempts to read it that failed with a transient error.
     """
 
-    stamp: FileStamp
-    since_s: float
+    stat_signature: FileStatSignature
+    unchanged_since_s: float
     due_s: float
     n_failures: int = 0
 
@@ -80,16 +86,18 @@ class _PendingFile:
 class _EventHandler(FileSystemEventHandler):
     """Passes paths from watchdog's thread to the event loop."""
 
-    def __init__(self, watch: "_Watch", loop: asyncio.AbstractEventLoop) -> None:
-        self._watch = watch
+    def __init__(self, watcher: "_DirectoryWatcher", loop: asyncio.AbstractEventLoop) -> None:
+        self._watcher = watcher
         self._loop = loop
 
     def on_any_event(self, event: FileSystemEvent) -> None:
         path = str(event.dest_path if isinstance(event, FileMovedEvent | DirMovedEvent) else event.src_path)
-        if self._watch.ignores(path) or (not event.is_directory and self._watch.classify_file(path) is FileKind.OTHER):
+        if self._watcher.ignores(path) or (
+            not event.is_directory and self._watcher.classify_file(path) is FileKind.OTHER
+        ):
             return
         with contextlib.suppress(RuntimeError):  # the loop has ended
-            self._loop.call_soon_threadsafe(self._watch.notice, path, event.is_directory)
+            self._loop.call_soon_threadsafe(self._watcher.handle_event, path, event.is_directory)
 
 
 class DirectorySource:
@@ -103,13 +111,13 @@ class DirectorySource:
         The camera that the raws must be from; by default, any known camera.
     settle_times
         Times to wait for files to become complete.
-    sweep_s
+    full_listing_interval_s
         Time between two full listings of the tree, which find any file that events and partial listings missed [s].
     is_done
-        Whether a raw from before the start of the watch has been processed; see `rapid.outside.arrival.source.open_source`.
-    own
+        Whether a raw that predates the watcher has been processed; see `rapid.outside.arrival.source.open_source`.
+    excluded_folders
         Output folders of Rapid Analysis itself. They are not searched for raws.
-    posted
+    read_enqueued_raws
         Returns the raws of a night that are already enqueued, so that exposures keep the sequence numbers they were given.
     """
 
@@ -119,25 +127,25 @@ class DirectorySource:
         *,
         camera: Camera | None = None,
         settle_times: SettleTimes | None = None,
-        sweep_s: float = 30.0,
-        is_done: IsDone | None = None,
-        own: Iterable[Path] = (),
-        posted: PostedNight | None = None,
+        full_listing_interval_s: float = 30.0,
+        is_done: IsProcessedCheck | None = None,
+        excluded_folders: Iterable[Path] = (),
+        read_enqueued_raws: EnqueuedRawsReader | None = None,
     ) -> None:
         self.root = root.absolute()
         self.camera = camera
         self.settle_times = settle_times or SettleTimes()
-        self.sweep_s = sweep_s
+        self.full_listing_interval_s = full_listing_interval_s
         self.is_done = is_done
-        self.posted = posted
+        self.read_enqueued_raws = read_enqueued_raws
         self.filter = ArrivalFilter()
-        resolved_root, output_folders = (
+        resolved_root, resolved_folders = (
             root.resolve(),
-            [folder.resolve() for folder in own],
-        )  # a link may lead to either
-        self.excluded = tuple(
+            [folder.resolve() for folder in excluded_folders],
+        )  # resolved, because either path may contain a symbolic link
+        self.excluded_prefixes = tuple(
             f"{self.root / path.relative_to(resolved_root)}/"
-            for path in output_folders
+            for path in resolved_folders
             if resolved_root in path.parents
         )
 
@@ -152,14 +160,14 @@ class DirectorySource:
             Raised if the directory cannot be created.
         """
         self.filter = ArrivalFilter()
-        watch = _Watch(self)
+        watcher = _DirectoryWatcher(self)
         try:
-            await watch.start()
+            await watcher.start()
             while True:
-                for arrival in await watch.next_arrivals():
+                for arrival in await watcher.next_arrivals():
                     yield arrival
         finally:
-            await watch.stop()
+            await watcher.stop()
 
     def read(self, uri: str) -> bytes:
         """Return a raw's bytes."""
@@ -183,52 +191,57 @@ class DirectorySource:
         name = parse_raw_name(uri)
         if name is not None and name.seq_num is not None and uri == numbered_uri(snapshot.header.uri, name.seq_num):
             return replace(snapshot.header, uri=uri, info=with_seq_num(snapshot.header.info, name.seq_num))
-        return snapshot.header.of(uri)
+        return snapshot.header.select_by_uri(uri)
 
 
-class _Watch:
+class _DirectoryWatcher:
     """The state of one call of `DirectorySource.arrivals`: events, listings and pending files. Bound to one event loop."""
 
     def __init__(self, source: DirectorySource) -> None:
         self._source = source
         self._root = source.root
         self._loop = asyncio.get_running_loop()
-        self._notified: OrderedDict[str, None] = OrderedDict()
+        self._notified_paths: OrderedDict[str, None] = OrderedDict()
         self._pending: dict[str, _PendingFile] = {}
-        self._due: list[tuple[float, str]] = []
-        self._finder = Finder(
+        self._due_checks: list[tuple[float, str]] = []
+        self._finder = RawFileFinder(
             str(source.root),
             source.camera,
-            ListingIntervals(changed_s=min(UNWATCHED_SWEEP_S, source.sweep_s), full_s=source.sweep_s),
-            own=source.excluded,
+            ListingIntervals(
+                changed_s=min(CHANGED_FOLDERS_INTERVAL_S, source.full_listing_interval_s),
+                full_s=source.full_listing_interval_s,
+            ),
+            excluded_folders=source.excluded_prefixes,
             pending=self._pending,
             is_done=source.is_done,
             on_found=self._wake_after_listing,
         )
-        self._numbers = ExposureNumbers(source.camera, source.posted) if source.camera else None
+        self._exposure_numbers = (
+            SequenceNumberAssigner(source.camera, source.read_enqueued_raws) if source.camera else None
+        )
         self._batch_size = 1
         """Number of files to check next. It starts at one and doubles, so that the newest raw is delivered without delay."""
         self._wake = asyncio.Event()
         self._has_listed = asyncio.Event()
         self._observer_task: asyncio.Task[None] | None = None
         self._observer: BaseObserver | None = None
-        self._has_watch: bool | None = None
+        self._is_subscribed: bool | None = None
         """Whether the last attempt to subscribe to file system events succeeded; None before the first attempt."""
 
     def classify_file(self, path: str) -> FileKind:
-        """Return the kind of a file from its name, for the camera of this watch."""
+        """Return the kind of a file from its name, for the watched camera."""
         return classify_file(path, self._source.camera)
 
     def ignores(self, path: str) -> bool:
         """Whether a path is hidden, is below a hidden folder, or is below an output folder of Rapid Analysis."""
-        return "/." in path.removeprefix(str(self._root)) or f"{path}/".startswith(self._source.excluded)
+        return "/." in path.removeprefix(str(self._root)) or f"{path}/".startswith(self._source.excluded_prefixes)
 
-    def notice(self, path: str, is_folder: bool) -> None:
+    def handle_event(self, path: str, is_folder: bool) -> None:
         """Handle a file system event: queue a file for a check, or a folder for a listing."""
         if is_folder:
             self._finder.list_now(path)
         else:
-            self._notified[path] = None
+            self._notified_paths[path] = None
         self._wake.set()
 
     def _wake_after_listing(self) -> None:
@@ -254,15 +267,15 @@ class _Watch:
             with contextlib.suppress(OSError):  # temporarily unavailable
                 current_inode = (await asyncio.to_thread(self._root.stat)).st_ino
                 if current_inode != inode:
-                    await self._end_observer()
+                    await self._stop_observer()
                     inode = current_inode
-                    self._observer = await self._begin_observer()
+                    self._observer = await self._start_observer()
                     if self._observer is None:
                         inode = 0  # try again: the directory may have been unavailable
                     self._finder.set_watched(is_watched=self._observer is not None)
-            await asyncio.sleep(self._source.sweep_s)
+            await asyncio.sleep(self._source.full_listing_interval_s)
 
-    async def _begin_observer(self) -> BaseObserver | None:
+    async def _start_observer(self) -> BaseObserver | None:
         observer = Observer()
         event_types: list[type[FileSystemEvent]] = [
             # FileModifiedEvent is left out, because writing one raw causes hundreds of them.
@@ -276,48 +289,48 @@ class _Watch:
         try:
             await asyncio.to_thread(observer.start)
         except OSError as error:
-            if self._has_watch is not False:
+            if self._is_subscribed is not False:
                 log.warning(
                     "file system events are unavailable, so raws are found by listing",
                     folder=str(self._root),
                     error=str(error),
                 )
-            self._has_watch = False
+            self._is_subscribed = False
             return None
-        self._has_watch = True
+        self._is_subscribed = True
         return observer
 
-    async def _end_observer(self) -> None:
+    async def _stop_observer(self) -> None:
         observer, self._observer = self._observer, None
         if observer is not None:
             observer.stop()
             await asyncio.to_thread(observer.join, 5.0)
 
     async def stop(self) -> None:
-        """End the watch and its threads."""
+        """Stop the watcher and its threads."""
         self._finder.stop()
         await cancel(self._observer_task)
-        await self._end_observer()
+        await self._stop_observer()
 
     async def next_arrivals(self) -> list[Arrival]:
-        """Return the new arrivals after at most one wait; may be empty."""
+        """Return the new arrivals, or wait for the next event or due check and return an empty list."""
         self._wake.clear()
         paths = self._next_paths(time.monotonic())
         if paths:
             self._batch_size = min(2 * self._batch_size, MAX_BATCH_SIZE)
             snapshots = await asyncio.to_thread(self._inspect_all, paths)
             return [arrival for path, snapshot in snapshots for arrival in self._decide(path, snapshot)]
-        wait_s = max(0.0, self._due[0][0] - time.monotonic()) if self._due else None
+        wait_s = max(0.0, self._due_checks[0][0] - time.monotonic()) if self._due_checks else None
         await wait_for_event(self._wake, wait_s)
         return []
 
     def _next_paths(self, now_s: float) -> list[str]:
         """Return the next files to check: those with new events, then those due, then those found by listing."""
         paths: list[str] = []
-        while self._notified and len(paths) < self._batch_size:
-            paths.append(self._notified.popitem(last=False)[0])
-        while self._due and self._due[0][0] <= now_s and len(paths) < self._batch_size:
-            path = heappop(self._due)[1]
+        while self._notified_paths and len(paths) < self._batch_size:
+            paths.append(self._notified_paths.popitem(last=False)[0])
+        while self._due_checks and self._due_checks[0][0] <= now_s and len(paths) < self._batch_size:
+            path = heappop(self._due_checks)[1]
             pending = self._pending.get(path)
             if pending is not None and pending.due_s <= now_s:
                 paths.append(path)
@@ -329,52 +342,58 @@ class _Watch:
         return [(path, self._inspect(path)) for path in paths]
 
     def _inspect(self, path: str) -> FileSnapshot | None:
-        stamp = read_stamp(path)
-        if stamp is not None and self._finder.decided.holds(path, stamp):
+        stat_signature = read_stat_signature(path)
+        if stat_signature is not None and self._finder.decided.is_unchanged(path, stat_signature):
             return None  # already handled: an event and a listing both reported this file
         snapshot = inspect_file(path, kind=self.classify_file(path), camera=self._source.camera)
-        if self._numbers is not None and snapshot is not None and snapshot.header is not None:
-            self._numbers.prepare(snapshot.header)
+        if self._exposure_numbers is not None and snapshot is not None and snapshot.header is not None:
+            self._exposure_numbers.prepare(snapshot.header)
         return snapshot
 
     def _decide(self, path: str, snapshot: FileSnapshot | None) -> list[Arrival]:
-        if snapshot is None or self._finder.decided.holds(path, snapshot.stamp):
+        if snapshot is None or self._finder.decided.is_unchanged(path, snapshot.stat_signature):
             self._pending.pop(path, None)
             return []
         now_s = time.monotonic()
         previous = self._pending.get(path)
-        since_s = previous.since_s if previous and previous.stamp == snapshot.stamp else now_s
+        unchanged_since_s = (
+            previous.unchanged_since_s if previous and previous.stat_signature == snapshot.stat_signature else now_s
+        )
         # Our clock may differ from the file server's. Use the longer of the time we observed and the file's own age.
-        unchanged_s = max(now_s - since_s, snapshot.idle_s)
+        unchanged_s = max(now_s - unchanged_since_s, snapshot.idle_s)
         is_unwritten = snapshot.header is not None and snapshot.header.has_unwritten_pixels
         state = FileState(snapshot.writer, snapshot.problem, unchanged_s, has_unwritten_pixels=is_unwritten)
         action, wait_s = decide_file(state, self._source.settle_times)
         if action is FileAction.WAIT:
-            self._check_later(path, _PendingFile(snapshot.stamp, since_s, now_s + wait_s))
+            self._check_later(path, _PendingFile(snapshot.stat_signature, unchanged_since_s, now_s + wait_s))
             return []
         if snapshot.problem is not None and snapshot.problem.retry is Retry.LATER:
             # A transient read error, not a fault of the content: report it once, and deliver the file when it is readable.
-            n_failures = previous.n_failures if previous and previous.stamp == snapshot.stamp else 0
+            n_failures = previous.n_failures if previous and previous.stat_signature == snapshot.stat_signature else 0
             backoff_s = min(INITIAL_BACKOFF_S * 2**n_failures, MAX_BACKOFF_S)
-            self._check_later(path, _PendingFile(snapshot.stamp, since_s, now_s + backoff_s, n_failures + 1))
-            return [] if n_failures else [make_quarantine(path, snapshot.problem, snapshot.stamp.size_bytes)]
+            self._check_later(
+                path, _PendingFile(snapshot.stat_signature, unchanged_since_s, now_s + backoff_s, n_failures + 1)
+            )
+            return [] if n_failures else [make_quarantine(path, snapshot.problem, snapshot.stat_signature.size_bytes)]
         self._pending.pop(path, None)
-        self._finder.decided.add(path, snapshot.stamp)
+        self._finder.decided.add(path, snapshot.stat_signature)
         return self._make_arrivals(path, snapshot)
 
     def _check_later(self, path: str, pending: _PendingFile) -> None:
         self._pending[path] = pending
-        heappush(self._due, (pending.due_s, path))
+        heappush(self._due_checks, (pending.due_s, path))
 
     def _make_arrivals(self, path: str, snapshot: FileSnapshot) -> list[Arrival]:
         if snapshot.problem is not None:
-            return [make_quarantine(path, snapshot.problem, snapshot.stamp.size_bytes)]
+            return [make_quarantine(path, snapshot.problem, snapshot.stat_signature.size_bytes)]
         if snapshot.header is not None:
             try:
-                raw = self._numbers.assign(snapshot.header) if self._numbers else snapshot.header
+                raw = self._exposure_numbers.assign(snapshot.header) if self._exposure_numbers else snapshot.header
             except SharedBeginError as problem:
-                return [make_quarantine(path, problem, snapshot.stamp.size_bytes)]
-            return self._source.filter.admit_all(raw, make_raw_version(raw.uri, snapshot.stamp, snapshot.ends))
+                return [make_quarantine(path, problem, snapshot.stat_signature.size_bytes)]
+            return self._source.filter.admit_all(
+                raw, make_raw_version(raw.uri, snapshot.stat_signature, snapshot.fingerprint_text)
+            )
         sensors = make_expected_sensors(path, snapshot.sensors or frozenset(), self._source.camera)
         return [] if sensors is None else [sensors]
 

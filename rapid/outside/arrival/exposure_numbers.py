@@ -22,28 +22,28 @@ from rapid.outside.arrival.models import RawHeader
 from rapid.stores.results.raw_contents import EnqueuedRaws, EnqueuedRawStore
 from rapid.stores.results.store import ResultsStore
 
-PostedNight = Callable[[int], Mapping[int, EnqueuedRaws]]
+EnqueuedRawsReader = Callable[[int], Mapping[int, EnqueuedRaws]]
 """Function that returns the enqueued raws of an observing day by exposure id. It may raise `StoreError`."""
 
-N_NUMBERS = 100_000
+N_SEQ_NUMS = 100_000
 """Number of possible sequence numbers in a night."""
-N_NIGHTS = 8
-"""Number of nights in memory. Others are read from the results store again."""
+N_CACHED_NIGHTS = 8
+"""Number of nights that are cached in memory. Others are read from the results store again."""
 
 
 @dataclass(frozen=True, slots=True)
-class TimedFrame:
-    """A raw without an exposure counter. Its default sequence number is ``second``, its start within the observing day."""
+class TimeNumberedRaw:
+    """A raw without an exposure counter. Its default sequence number is its start, in seconds of the observing day."""
 
     uri: str
     day_obs: int
-    second: int
+    start_second: int
     fingerprint: Fingerprint
     exposure_time_s: float
 
     def uri_for_seq_num(self, seq_num: int) -> str:
         """Return the URI that identifies this raw under the given sequence number."""
-        return self.uri if seq_num == self.second else numbered_uri(self.uri, seq_num)
+        return self.uri if seq_num == self.start_second else numbered_uri(self.uri, seq_num)
 
 
 @dataclass(frozen=True)
@@ -56,37 +56,37 @@ class _NumberedRaw:
 
 
 @dataclass
-class _Night:
-    """The sequence numbers in use in one night (``taken``), and the raws that have them, by start time."""
+class _NightNumbers:
+    """The sequence numbers in use in one night, and the raws that have them, by start time."""
 
-    taken: set[int] = field(default_factory=set)
-    by_begin: dict[str, list[_NumberedRaw]] = field(default_factory=dict)
-    without_begin: set[int] = field(default_factory=set)
+    used_seq_nums: set[int] = field(default_factory=set)
+    raws_by_start: dict[str, list[_NumberedRaw]] = field(default_factory=dict)
+    seq_nums_without_start: set[int] = field(default_factory=set)
     """Numbers assigned by an earlier release, which stored no start time. Any raw of that second is assumed to match."""
 
     def add(self, numbered: _NumberedRaw) -> None:
-        self.taken.add(numbered.seq_num)
-        self.by_begin.setdefault(numbered.fingerprint.begin, []).append(numbered)
+        self.used_seq_nums.add(numbered.seq_num)
+        self.raws_by_start.setdefault(numbered.fingerprint.begin, []).append(numbered)
 
 
-def make_enqueued_raws_reader(results: ResultsStore, camera: Camera) -> PostedNight:
+def make_enqueued_raws_reader(results: ResultsStore, camera: Camera) -> EnqueuedRawsReader:
     """Return a function that reads the enqueued raws of a camera's night from the results store."""
     return partial(EnqueuedRawStore(results.engine).of_night, camera.name)
 
 
-class ExposureNumbers:
+class SequenceNumberAssigner:
     """The sequence numbers in use for a camera.
 
     Parameters
     ----------
-    posted
+    read_enqueued_raws
         Returns the enqueued raws of a night, with the numbers that earlier processes assigned. If None, none are assumed.
     """
 
-    def __init__(self, camera: Camera, posted: PostedNight | None = None) -> None:
+    def __init__(self, camera: Camera, read_enqueued_raws: EnqueuedRawsReader | None = None) -> None:
         self._camera = camera
-        self._posted = posted
-        self._nights: LruCache[int, _Night] = LruCache(N_NIGHTS if posted else N_NUMBERS)
+        self._read_enqueued_raws = read_enqueued_raws
+        self._nights: LruCache[int, _NightNumbers] = LruCache(N_CACHED_NIGHTS if read_enqueued_raws else N_SEQ_NUMS)
 
     def prepare(self, raw: RawHeader) -> None:
         """Load the numbers in use in a raw's night from the results store, so that a later `assign` does not block."""
@@ -101,29 +101,33 @@ class ExposureNumbers:
         SharedBeginError
             Raised if the night has no free number.
         """
-        frame = self.make_timed_frame(raw)
-        if frame is None or (seq_num := self.number(frame)) == frame.second:
+        timed_raw = self.make_time_numbered_raw(raw)
+        if timed_raw is None or (seq_num := self.assign_seq_num(timed_raw)) == timed_raw.start_second:
             return raw
-        return replace(raw, uri=frame.uri_for_seq_num(seq_num), info=with_seq_num(raw.info, seq_num))
+        return replace(raw, uri=timed_raw.uri_for_seq_num(seq_num), info=with_seq_num(raw.info, seq_num))
 
-    def make_timed_frame(self, raw: RawHeader) -> TimedFrame | None:
-        """Return the argument of `number` for a raw; None if its sequence number is not derived from its start time."""
+    def make_time_numbered_raw(self, raw: RawHeader) -> TimeNumberedRaw | None:
+        """Return the identity of a raw for `assign_seq_num`; None if its sequence number is not derived from its start."""
         if raw.fingerprint is None or not self._needs_assigned_number(raw):
             return None
-        return TimedFrame(raw.uri, raw.info.day_obs, raw.info.seq_num, raw.fingerprint, raw.info.exposure_time_s or 0.0)
+        return TimeNumberedRaw(
+            raw.uri, raw.info.day_obs, raw.info.seq_num, raw.fingerprint, raw.info.exposure_time_s or 0.0
+        )
 
-    def number(self, frame: TimedFrame) -> int:
-        """Return the sequence number of a frame, and assign one if it is a new exposure. Raises as `assign` does."""
-        night, second = self._night(frame.day_obs), frame.second
-        seq_num = _find_seq_num(night.by_begin.get(frame.fingerprint.begin, []), frame)
+    def assign_seq_num(self, timed_raw: TimeNumberedRaw) -> int:
+        """Return the sequence number of a raw, and assign one if it is a new exposure. Raises as `assign` does."""
+        night, start_second = self._night(timed_raw.day_obs), timed_raw.start_second
+        seq_num = _find_seq_num(night.raws_by_start.get(timed_raw.fingerprint.begin, []), timed_raw)
         if seq_num is None:
-            candidates = (number % N_NUMBERS for number in range(second, second + N_NUMBERS))
+            candidates = (number % N_SEQ_NUMS for number in range(start_second, start_second + N_SEQ_NUMS))
             seq_num = (
-                second if second in night.without_begin else next((n for n in candidates if n not in night.taken), None)
+                start_second
+                if start_second in night.seq_nums_without_start
+                else next((n for n in candidates if n not in night.used_seq_nums), None)
             )
             if seq_num is None:
-                raise SharedBeginError(f"all {N_NUMBERS} sequence numbers of the night are in use")
-            night.add(_NumberedRaw(seq_num, frame.fingerprint, hash_uri(frame.uri_for_seq_num(seq_num))))
+                raise SharedBeginError(f"all {N_SEQ_NUMS} sequence numbers of the night are in use")
+            night.add(_NumberedRaw(seq_num, timed_raw.fingerprint, hash_uri(timed_raw.uri_for_seq_num(seq_num))))
         return seq_num
 
     def resolve_uri(self, path: str) -> str:
@@ -134,33 +138,36 @@ class ExposureNumbers:
     def _needs_assigned_number(self, raw: RawHeader) -> bool:
         return len(self._camera.detectors) == 1 and has_id_from_time(raw.info, self._camera)
 
-    def _night(self, day_obs: int) -> _Night:
+    def _night(self, day_obs: int) -> _NightNumbers:
         return self._nights.fetch(day_obs, lambda: self._read_night(day_obs))
 
-    def _read_night(self, day_obs: int) -> _Night:
-        night = _Night()
-        for exposure_id, enqueued_raws in (self._posted(day_obs) if self._posted else {}).items():
-            seq_num = exposure_id % N_NUMBERS
-            night.taken.add(seq_num)
-            for content in enqueued_raws.contents.values():
-                if (fingerprint := Fingerprint.from_text(content.fingerprint)) is None:
-                    night.without_begin.add(seq_num)
+    def _read_night(self, day_obs: int) -> _NightNumbers:
+        night = _NightNumbers()
+        for exposure_id, enqueued_raws in (
+            self._read_enqueued_raws(day_obs) if self._read_enqueued_raws else {}
+        ).items():
+            seq_num = exposure_id % N_SEQ_NUMS
+            night.used_seq_nums.add(seq_num)
+            for stored_raw in enqueued_raws.contents.values():
+                # In the stored record, `ends` is the fingerprint as text and `place` is the digest of the URI.
+                if (fingerprint := Fingerprint.from_text(stored_raw.fingerprint)) is None:
+                    night.seq_nums_without_start.add(seq_num)
                 else:
-                    night.add(_NumberedRaw(seq_num, fingerprint, content.uri_digest))
+                    night.add(_NumberedRaw(seq_num, fingerprint, uri_digest=stored_raw.uri_digest))
         return night
 
 
-def _find_seq_num(raws_with_same_start: list[_NumberedRaw], frame: TimedFrame) -> int | None:
+def _find_seq_num(raws_with_same_start: list[_NumberedRaw], timed_raw: TimeNumberedRaw) -> int | None:
     """Return the sequence number of a frame's exposure among raws with the same start time; None if it is new."""
-    fingerprint = frame.fingerprint
+    fingerprint = timed_raw.fingerprint
     for other in raws_with_same_start:
-        uncompressed = uncompressed_uri(frame.uri_for_seq_num(other.seq_num))
+        uncompressed = uncompressed_uri(timed_raw.uri_for_seq_num(other.seq_num))
         is_same_file = other.uri_digest in map(hash_uri, (uncompressed, *compressed_uris(uncompressed)))
-        if is_same_file or other.fingerprint.pixels == fingerprint.pixels:
+        if is_same_file or other.fingerprint.pixel_digest == fingerprint.pixel_digest:
             return other.seq_num
     # If the camera records only whole seconds, different exposures shorter than a second can have the same start time.
-    may_share_start = "." not in fingerprint.begin and frame.exposure_time_s < 1.0
+    may_share_start = "." not in fingerprint.begin and timed_raw.exposure_time_s < 1.0
     for other in raws_with_same_start:
-        if not may_share_start or other.fingerprint.n_processing_signs != fingerprint.n_processing_signs:
+        if not may_share_start or other.fingerprint.n_processing_indications != fingerprint.n_processing_indications:
             return other.seq_num
     return None

@@ -17,20 +17,20 @@ import structlog
 from rapid.definitions.camera.models import Camera
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.decided_files import DecidedFiles
-from rapid.outside.arrival.inspect_file import make_raw_version, make_stamp
-from rapid.outside.arrival.listing_cost import ListingCost
-from rapid.outside.arrival.models import IsDone
-from rapid.outside.arrival.newest_first import NewestFirst
+from rapid.outside.arrival.inspect_file import make_raw_version, make_stat_signature
+from rapid.outside.arrival.listing_cost import ListingDurationEstimator
+from rapid.outside.arrival.models import IsProcessedCheck
+from rapid.outside.arrival.newest_first import NewestFirstFileIterator
 
 log = structlog.get_logger()
 
 MAX_QUEUED_FILES = 64
-"""Maximum number of files queued for a check. Checking them takes 0.2 s, which is the longest that a newer file waits."""
+"""Maximum number of files queued for a check. Checking them takes 0.2 s, so a newer file waits no longer than that."""
 
-LISTING_FRACTION = 0.02
+MAX_LISTING_TIME_FRACTION = 0.02
 """Maximum fraction of the time spent on listing while file system events report every new raw."""
 
-POLLING_FRACTION = 0.2
+MAX_POLLING_TIME_FRACTION = 0.2
 """Maximum fraction of the time spent on listing if file system events are missing for some or all raws."""
 
 POLLING_DURATION_S = 3600.0
@@ -59,12 +59,12 @@ class ListingIntervals:
     full_s: float
 
 
-class Finder:
-    """Finds files, newest exposure first.
+class RawFileFinder:
+    """Lists a directory tree in a background thread and queues the files that need a check, newest exposure first.
 
     Parameters
     ----------
-    own
+    excluded_folders
         Output folders of Rapid Analysis itself, each with a trailing slash. They are not searched.
     pending
         Files that the caller is handling already.
@@ -85,33 +85,35 @@ class Finder:
         camera: Camera | None,
         intervals: ListingIntervals,
         *,
-        own: tuple[str, ...] = (),
+        excluded_folders: tuple[str, ...] = (),
         pending: Container[str] = (),
-        is_done: IsDone | None = None,
+        is_done: IsProcessedCheck | None = None,
         on_found: Callable[[], None],
     ) -> None:
-        self.decided: DecidedFiles = DecidedFiles(lambda folder: self._tree.close(folder))
-        self._tree = NewestFirst(root, lambda folder, name: self.decided.has(folder, name) or f"{folder}/{name}" in own)
+        self.decided: DecidedFiles = DecidedFiles(lambda folder: self._tree.skip_until_changed(folder))
+        self._tree = NewestFirstFileIterator(
+            root, lambda folder, name: self.decided.has(folder, name) or f"{folder}/{name}" in excluded_folders
+        )
         self._root = root
         self._camera = camera
         self._intervals = intervals
         self._pending = pending
         self._is_done = is_done
         self._on_found = on_found
-        self._ready: deque[str] = deque()
+        self._files_to_check: deque[str] = deque()
         self._notified_folders: deque[str] = deque()
-        self._changed = threading.Condition()
+        self._condition = threading.Condition()
         self._is_stopped = False
         self._error: BaseException | None = None
         self._inaccessible: dict[str, None] = {}
         """Paths that are inaccessible for now: links to a disk that is not mounted yet, or folders without permission."""
-        self._began_ns = time.time_ns()
+        self._start_ns = time.time_ns()
         self._watched_since_ns: int | None = None
         self._polling_until_s = 0.0
-        self._next_s = time.monotonic() + intervals.changed_s
-        self._full_began_s = time.monotonic()
-        self._next_full_s = float("inf")
-        self._refresh_cost, self._full_cost = ListingCost(), ListingCost()
+        self._next_listing_s = time.monotonic() + intervals.changed_s
+        self._full_listing_start_s = time.monotonic()
+        self._next_full_listing_s = float("inf")
+        self._refresh_cost, self._full_cost = ListingDurationEstimator(), ListingDurationEstimator()
         self._thread = threading.Thread(target=self._run, name="find-raws", daemon=True)
 
     def start(self) -> None:
@@ -120,31 +122,31 @@ class Finder:
 
     def stop(self) -> None:
         """End the thread without waiting for a file server that does not respond."""
-        with self._changed:
+        with self._condition:
             self._is_stopped = True
-            self._changed.notify()
+            self._condition.notify()
 
     def set_watched(self, *, is_watched: bool) -> None:
         """Record whether file system events are now being received, and list at once to find files that came earlier."""
-        with self._changed:
+        with self._condition:
             self._watched_since_ns = time.time_ns() if is_watched else None
-            self._next_s = 0.0
-            self._changed.notify()
+            self._next_listing_s = 0.0
+            self._condition.notify()
 
     def list_now(self, folder: str) -> None:
         """List a folder at once, because it had an event."""
-        with self._changed:
+        with self._condition:
             self._notified_folders.append(folder)
-            self._changed.notify()
+            self._condition.notify()
 
     def take(self, limit: int) -> list[str]:
         """Return the next files to check, without waiting. Raises the error that ended the thread, if any."""
-        with self._changed:
+        with self._condition:
             if self._error is not None:
                 raise self._error
-            paths = [self._ready.popleft() for _ in range(min(limit, len(self._ready)))]
+            paths = [self._files_to_check.popleft() for _ in range(min(limit, len(self._files_to_check)))]
             if paths:
-                self._changed.notify()
+                self._condition.notify()
         return paths
 
     def _run(self) -> None:
@@ -158,32 +160,32 @@ class Finder:
     def _step(self) -> None:
         while self._notified_folders:
             self._tree.list_now(self._notified_folders.popleft())
-        if time.monotonic() >= self._next_s:
+        if time.monotonic() >= self._next_listing_s:
             self._refresh()
         path = next(self._tree, None)
         if path is None:
-            if self._next_full_s == float("inf"):  # the full listing has ended
+            if self._next_full_listing_s == float("inf"):  # the full listing has ended
                 now_s = time.monotonic()
-                cost_s = self._full_cost.usual_s(after_s=now_s - self._full_began_s)
-                self._next_full_s = now_s + max(self._full_interval_s, cost_s / POLLING_FRACTION)
+                cost_s = self._full_cost.record_and_estimate_s(duration_s=now_s - self._full_listing_start_s)
+                self._next_full_listing_s = now_s + max(self._full_interval_s, cost_s / MAX_POLLING_TIME_FRACTION)
                 self._on_found()
             self._wait_while(lambda: True)
         elif self._needs_check(path):
-            self._wait_while(lambda: len(self._ready) >= MAX_QUEUED_FILES)
-            with self._changed:
-                self._ready.append(path)
-                is_first = len(self._ready) == 1
+            self._wait_while(lambda: len(self._files_to_check) >= MAX_QUEUED_FILES)
+            with self._condition:
+                self._files_to_check.append(path)
+                is_first = len(self._files_to_check) == 1
             if is_first:
                 self._on_found()
 
     def _wait_while(self, should_wait: Callable[[], bool]) -> None:
         """Wait for new work, at most until the next listing is due."""
-        with self._changed:
+        with self._condition:
             while should_wait() and not self._notified_folders and not self._is_stopped:
-                remaining_s = self._next_s - time.monotonic()
+                remaining_s = self._next_listing_s - time.monotonic()
                 if remaining_s <= 0:
                     return
-                self._changed.wait(remaining_s)
+                self._condition.wait(remaining_s)
 
     @property
     def _is_polling(self) -> bool:
@@ -198,22 +200,22 @@ class Finder:
 
     def _refresh(self) -> None:
         begin_s = time.monotonic()
-        is_full = begin_s >= self._next_full_s
+        is_full = begin_s >= self._next_full_listing_s
         if is_full:
-            self._full_began_s, self._next_full_s = begin_s, float("inf")
-        self._tree.refresh(is_thorough=is_full)
+            self._full_listing_start_s, self._next_full_listing_s = begin_s, float("inf")
+        self._tree.refresh(include_known_files=is_full)
         self._relist_inaccessible()
         end_s = time.monotonic()
-        fraction = POLLING_FRACTION if self._is_polling else LISTING_FRACTION
-        self._next_s = end_s + max(
-            self._intervals.changed_s, self._refresh_cost.usual_s(after_s=end_s - begin_s) / fraction
+        fraction = MAX_POLLING_TIME_FRACTION if self._is_polling else MAX_LISTING_TIME_FRACTION
+        self._next_listing_s = end_s + max(
+            self._intervals.changed_s, self._refresh_cost.record_and_estimate_s(duration_s=end_s - begin_s) / fraction
         )
 
     def _relist_inaccessible(self) -> None:
         """List again the folders of paths that have become accessible."""
         folders = set()
         for path in list(self._inaccessible):
-            exists = os.path.exists(path)  # noqa: PTH110 - for thousands of links
+            exists = os.path.exists(path)  # noqa: PTH110 - faster than pathlib, and there may be thousands of links
             if exists or not _is_inaccessible(path):
                 del self._inaccessible[path]
             if exists:
@@ -226,7 +228,7 @@ class Finder:
         if path in self._pending:
             return False
         try:
-            status = os.stat(path)  # noqa: PTH116 - for each file of a season
+            status = os.stat(path)  # noqa: PTH116 - os.stat is faster than pathlib, and this runs for every file
         except OSError:
             if len(self._inaccessible) < MAX_INACCESSIBLE and _is_inaccessible(path):
                 self._inaccessible[path] = None
@@ -235,16 +237,16 @@ class Finder:
             # It was listed as a broken link whose folder has appeared since, so its parent must be listed again.
             self._notified_folders.append(path.rpartition("/")[0])
             return False
-        stamp = make_stamp(status)
-        if not stat.S_ISREG(status.st_mode) or self.decided.holds(path, stamp):
+        stat_signature = make_stat_signature(status)
+        if not stat.S_ISREG(status.st_mode) or self.decided.is_unchanged(path, stat_signature):
             return False
         kind = classify_file(path, self._camera)
         if kind is FileKind.OTHER:
             return False
         # Only files older than the finder can be skipped as processed: a later one is new or was rewritten.
-        predates_start = kind is FileKind.RAW and stamp.modified_ns < self._began_ns
-        if predates_start and self._is_done and self._is_done(make_raw_version(path, stamp)):
-            self.decided.add(path, stamp)
+        predates_start = kind is FileKind.RAW and stat_signature.modified_ns < self._start_ns
+        if predates_start and self._is_done and self._is_done(make_raw_version(path, stat_signature)):
+            self.decided.add(path, stat_signature)
             return False
         self._poll_if_event_missed(path, status.st_ctime_ns)
         return True

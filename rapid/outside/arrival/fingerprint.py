@@ -1,4 +1,4 @@
-"""Tell apart new pixels, a header update and a processed copy, from samples of a file."""
+"""Fingerprint a raw file from samples of its bytes, to distinguish new pixels, a header update and a processed copy."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import astuple, dataclass, field
@@ -7,11 +7,11 @@ from hashlib import blake2b
 from rapid.definitions.exposure.fits_header import Hdu
 from rapid.definitions.exposure.models import ExposureInfo
 
-N_SAMPLES = 16
+N_PIXEL_SAMPLES = 16
 SAMPLE_BYTES = 8 * 1024
 """Size of one sample [bytes]. Whole files take too long to read, and noise makes every sample differ between exposures."""
 
-_PROCESSING_FIELDS = {
+_RESULT_AFFECTING_FIELDS = {
     "image_type", "physical_filter", "exposure_time_s", "object_name", "program", "begin", "readout_mode", "requirements",
 }  # fmt: skip
 """The fields of `ExposureInfo` on which results depend. If a header update changes one, the results are out of date."""
@@ -23,40 +23,46 @@ class Fingerprint:
 
     Attributes
     ----------
-    pixels
+    pixel_digest
         Digest of samples of the pixels. Editing the header does not change it.
-    n_processing_signs
+    n_processing_indications
         Number of indications that another program has processed the file; see
         `rapid.definitions.exposure.processing_signs.count_processing_indications`.
     begin
         Start of the exposure in ISO format; empty if it is unknown.
-    header
+    header_digest
         Digest of the header values on which the results depend.
-    ends
+    end_bytes_digest
         Digest of the file's first and last bytes. Earlier releases stored only this digest, so it is needed to recognise
         the raws that they processed.
     n_pixels
         Number of pixels in the file's images; 0 if it is unknown.
     """
 
-    pixels: str
-    n_processing_signs: int
+    pixel_digest: str
+    n_processing_indications: int
     begin: str
-    header: str
-    ends: str = field(default="", compare=False)
+    header_digest: str
+    end_bytes_digest: str = field(default="", compare=False)
     n_pixels: int = field(default=0, compare=False)
 
     @classmethod
-    def of(
-        cls, samples: Sequence[bytes], info: ExposureInfo, n_processing_signs: int, *, ends: bytes, n_pixels: int
+    def from_samples(
+        cls,
+        samples: Sequence[bytes],
+        info: ExposureInfo,
+        n_processing_indications: int,
+        *,
+        end_bytes: bytes,
+        n_pixels: int,
     ) -> "Fingerprint":
         """Return the fingerprint of a raw."""
         return cls(
             blake2b(b"".join(samples), digest_size=12).hexdigest(),
-            n_processing_signs,
+            n_processing_indications,
             info.begin.isoformat() if info.begin else "",
-            blake2b(info.model_dump_json(include=_PROCESSING_FIELDS).encode(), digest_size=4).hexdigest(),
-            blake2b(ends, digest_size=16).hexdigest(),
+            blake2b(info.model_dump_json(include=_RESULT_AFFECTING_FIELDS).encode(), digest_size=4).hexdigest(),
+            blake2b(end_bytes, digest_size=16).hexdigest(),
             n_pixels,
         )
 
@@ -66,14 +72,14 @@ class Fingerprint:
         parts = text.split("|")
         if len(parts) not in {4, 5, 6}:
             return None
-        pixels, n_signs, begin, header, ends, n_pixels = [*parts, "", ""][:6]
-        return cls(pixels, int(n_signs), begin, header, ends, int(n_pixels or 0))
+        pixel_digest, n_indications, begin, header_digest, end_bytes_digest, n_pixels = [*parts, "", ""][:6]
+        return cls(pixel_digest, int(n_indications), begin, header_digest, end_bytes_digest, int(n_pixels or 0))
 
     def is_smaller_copy_of(self, other: "Fingerprint") -> bool:
-        """Return whether this is a binned or cropped copy: the same start time and processing signs, but fewer pixels."""
-        is_same_exposure = bool(self.begin) and (self.begin, self.n_processing_signs) == (
+        """Return whether this is a binned or cropped copy: same start time, equally processed, but with fewer pixels."""
+        is_same_exposure = bool(self.begin) and (self.begin, self.n_processing_indications) == (
             other.begin,
-            other.n_processing_signs,
+            other.n_processing_indications,
         )
         return is_same_exposure and 0 < self.n_pixels < other.n_pixels
 
@@ -87,15 +93,21 @@ def is_same_content(fingerprint_text: str, other_text: str) -> bool:
     first, second = Fingerprint.from_text(fingerprint_text), Fingerprint.from_text(other_text)
     if first is not None and second is not None:
         return first == second
-    return "" != (first.ends if first else fingerprint_text) == (second.ends if second else other_text)
+    return (
+        ""
+        != (first.end_bytes_digest if first else fingerprint_text)
+        == (second.end_bytes_digest if second else other_text)
+    )
 
 
 def sample_pixels(read: Callable[[slice], bytes], images: Sequence[Hdu]) -> list[bytes]:
     """Return evenly spaced samples of the stored pixels of a file's images, from the first byte to the last."""
     samples = []
-    sampled_images = images if len(images) <= N_SAMPLES else [*images[: -1 : len(images) // N_SAMPLES + 1], images[-1]]
+    sampled_images = (
+        images if len(images) <= N_PIXEL_SAMPLES else [*images[: -1 : len(images) // N_PIXEL_SAMPLES + 1], images[-1]]
+    )
     for image in sampled_images:
-        n_samples, length = N_SAMPLES // len(sampled_images) or 1, min(SAMPLE_BYTES, image.data_length)
+        n_samples, length = N_PIXEL_SAMPLES // len(sampled_images) or 1, min(SAMPLE_BYTES, image.data_length)
         for number in range(n_samples):
             fraction = number / (n_samples - 1) if n_samples > 1 else 1.0
             start = image.data_offset + round(fraction * (image.data_length - length))

@@ -16,7 +16,7 @@ from rapid.outside.arrival.ranged import RangedBytes, read_raw_header, read_side
 
 
 @dataclass(frozen=True, slots=True)
-class FileStamp:
+class FileStatSignature:
     """The size, modification time and inode of a file, which together change whenever its content does."""
 
     size_bytes: int
@@ -33,37 +33,39 @@ class FileSnapshot:
     idle_s
         Time since the last change in the file system: content, name, link or mode.
     header, sensors
-        Content of a raw or a side-car, respectively; None if there is a problem.
-    ends
+        The header of a raw, or the detector names in an ``_expectedSensors.json`` file; None if there is a problem.
+    problem
+        The error in the file's content, if there is one.
+    fingerprint_text
         A raw's `Fingerprint`, as text.
     """
 
-    stamp: FileStamp
+    stat_signature: FileStatSignature
     writer: WriterState
     idle_s: float
     header: RawHeader | None = None
     sensors: frozenset[str] | None = None
     problem: RawError | None = None
-    ends: str = ""
+    fingerprint_text: str = ""
 
 
-def make_raw_version(path: str, stamp: FileStamp, ends: str = "") -> RawVersion:
-    """Return the record by which one version of a file is compared with another. ``ends`` is its fingerprint as text."""
-    return RawVersion(path, stamp.size_bytes, str(stamp.modified_ns), ends)
+def make_raw_version(path: str, stat_signature: FileStatSignature, fingerprint_text: str = "") -> RawVersion:
+    """Return the record by which one version of a file is compared with another."""
+    return RawVersion(path, stat_signature.size_bytes, str(stat_signature.modified_ns), fingerprint_text)
 
 
-def make_stamp(status: os.stat_result) -> FileStamp:
-    """Return the stamp for the result of `os.stat`."""
-    return FileStamp(status.st_size, status.st_mtime_ns, status.st_ino)
+def make_stat_signature(status: os.stat_result) -> FileStatSignature:
+    """Return the signature for the result of `os.stat`."""
+    return FileStatSignature(status.st_size, status.st_mtime_ns, status.st_ino)
 
 
-def read_stamp(path: str) -> FileStamp | None:
-    """Return the stamp of a file without opening it; None if it does not exist or is not a file."""
+def read_stat_signature(path: str) -> FileStatSignature | None:
+    """Return the size, modification time and inode of a file; None if it does not exist or is not a regular file."""
     try:
-        status = os.stat(path)  # noqa: PTH116 - for each file of a season
+        status = os.stat(path)  # noqa: PTH116 - faster than pathlib, and this runs for every file
     except OSError:
         return None
-    return make_stamp(status) if stat.S_ISREG(status.st_mode) else None
+    return make_stat_signature(status) if stat.S_ISREG(status.st_mode) else None
 
 
 def find_writer(descriptor: int) -> WriterState:
@@ -78,8 +80,8 @@ def find_writer(descriptor: int) -> WriterState:
     -----
     Linux grants a read lease only on a file without a writer. The function requests such a lease and returns it at
     once. A writer that opens the file in between is blocked only for that moment. The kernel then signals this process,
-    so the signal is set to SIGURG, which is ignored by default. Network
-    file systems and files of other users do not support this: the result is then `UNKNOWN`. Source: fcntl(2), "Leases".
+    so the signal is set to SIGURG, which is ignored by default. Network file systems and files of other users do not
+    support this: the result is then `UNKNOWN`. See fcntl(2), "Leases".
     """
     try:
         fcntl.fcntl(descriptor, fcntl.F_SETSIG, signal.SIGURG)
@@ -105,11 +107,11 @@ def inspect_file(path: str, *, kind: FileKind, camera: Camera | None) -> FileSna
             return None
         writer = find_writer(descriptor)
         data = RangedBytes(status.st_size, lambda offset, length: os.pread(descriptor, length, offset))
-        header, sensors, problem, ends = None, None, None, ""
+        header, sensors, problem, fingerprint_text = None, None, None, ""
         try:
             if kind is FileKind.RAW:
                 header = read_raw_header(data, uri=path, camera=camera, with_fingerprint=True)
-                ends = header.fingerprint.to_text() if header.fingerprint else ""
+                fingerprint_text = header.fingerprint.to_text() if header.fingerprint else ""
             else:
                 sensors = read_sidecar(data)
         except RawError as error:
@@ -117,11 +119,13 @@ def inspect_file(path: str, *, kind: FileKind, camera: Camera | None) -> FileSna
         except OSError as error:
             problem = UnreadableRawError(f"the file cannot be read: {error.strerror}", errno=error.errno)
         status_after = os.fstat(descriptor)
-        if make_stamp(status_after) != make_stamp(status):
+        if make_stat_signature(status_after) != make_stat_signature(status):
             # The file changed while it was read, so the content may be a mixture.
             problem = TruncatedRawError("the file is being written", got_bytes=status_after.st_size)
-            return FileSnapshot(make_stamp(status_after), WriterState.PRESENT, 0.0, problem=problem)
-        return FileSnapshot(make_stamp(status), writer, _idle_s(status), header, sensors, problem, ends)
+            return FileSnapshot(make_stat_signature(status_after), WriterState.PRESENT, 0.0, problem=problem)
+        return FileSnapshot(
+            make_stat_signature(status), writer, _idle_s(status), header, sensors, problem, fingerprint_text
+        )
     finally:
         os.close(descriptor)
 
@@ -135,7 +139,7 @@ def _inspect_unreadable(path: str, error: OSError) -> FileSnapshot | None:
     if not stat.S_ISREG(status.st_mode):
         return None
     problem = UnreadableRawError(f"the file cannot be opened: {error.strerror}", errno=error.errno)
-    return FileSnapshot(make_stamp(status), WriterState.UNKNOWN, _idle_s(status), problem=problem)
+    return FileSnapshot(make_stat_signature(status), WriterState.UNKNOWN, _idle_s(status), problem=problem)
 
 
 def _idle_s(status: os.stat_result) -> float:

@@ -1,6 +1,7 @@
 """List all raws of one night, processed or not.
 
-A watch (`rapid.outside.arrival.source`) reports new raws. Campaigns and reports of missing results need this list of all raws.
+The file watcher (`rapid.outside.arrival.source`) reports only new raws. Reprocessing and reports of missing results need
+the complete list.
 """
 
 import os
@@ -17,21 +18,21 @@ from rapid.definitions.exposure.formats import parse_name
 from rapid.definitions.exposure.naming import RawName
 from rapid.errors import NotFoundError, RawError, StoreError
 from rapid.outside.arrival.decide import FileKind, classify_file
-from rapid.outside.arrival.exposure_numbers import ExposureNumbers, PostedNight, TimedFrame
+from rapid.outside.arrival.exposure_numbers import EnqueuedRawsReader, SequenceNumberAssigner, TimeNumberedRaw
 from rapid.outside.arrival.models import RawHeader
-from rapid.outside.arrival.newest_first import END_OF_DAY_SEQ_NUM, UNDATED, NewestFirst, parse_time_key
+from rapid.outside.arrival.newest_first import END_OF_DAY_SEQ_NUM, UNDATED, NewestFirstFileIterator, parse_time_key
 from rapid.outside.arrival.source import open_source
 from rapid.stores.products.s3 import S3_ERRORS, as_rapid_error, client_for, is_s3_uri, parse_store_url
 from rapid.stores.products.store import url_to_path
 
-MAX_LEVELS = 3
+MAX_FOLDER_DEPTH = 3
 """Maximum number of folder levels between the store's root and the day folders. LSSTCam/20261120/... has one."""
 
 MAX_DAY_STEP = 100 - 28
 """Maximum difference between the YYYYMMDD numbers of successive days, which occurs at the end of February."""
 
 HEADER_CACHE_SIZE = 200_000
-"""Number of files whose identity is remembered after their header was read: a season of a small camera."""
+"""Number of files whose identity is cached after their header was read: months of images from a small camera."""
 
 _DAY = re.compile(r"^\d{8}$")
 _DAY_FOLDER = re.compile(r"/(\d{4}-?\d\d-?\d\d)(?=/)")
@@ -45,9 +46,9 @@ class ListedRaw(NamedTuple):
     exposure_id: int
     detector: int
     is_guider: bool
-    n_processing_signs: int = 0
-    frame: TimedFrame | None = None
-    """Set for a raw without an exposure counter, whose sequence number `ExposureNumbers` must assign."""
+    n_processing_indications: int = 0
+    timed_raw: TimeNumberedRaw | None = None
+    """Set for a raw without an exposure counter, whose sequence number `SequenceNumberAssigner` must assign."""
 
 
 @dataclass
@@ -65,16 +66,16 @@ class RawListing:
     ----------
     url
         As for `open_source`.
-    posted
-        Returns the enqueued raws of a night, with the sequence numbers that the head assigned (see `ExposureNumbers`).
+    read_enqueued_raws
+        Returns the enqueued raws of a night, with the sequence numbers that they were assigned (see `SequenceNumberAssigner`).
     """
 
-    def __init__(self, url: str, camera: Camera, posted: PostedNight | None = None) -> None:
-        self._posted = posted
+    def __init__(self, url: str, camera: Camera, read_enqueued_raws: EnqueuedRawsReader | None = None) -> None:
+        self._read_enqueued_raws = read_enqueued_raws
         self._url = url
         self._camera = camera
         self._source = open_source(url, camera=camera)
-        self._by_header = lru_cache(maxsize=HEADER_CACHE_SIZE)(self._read_identity)
+        self._read_identity_cached = lru_cache(maxsize=HEADER_CACHE_SIZE)(self._read_identity)
 
     def read_header(self, uri: str) -> RawHeader:
         """Return the identity and header values of a raw; raises as `RawSource.read_header`."""
@@ -95,14 +96,14 @@ class RawListing:
         )
 
     def exposure(self, exposure_id: int) -> ExposureRaws:
-        """Return the current URIs of one exposure's raws. With the summit's file names, this does not list the whole night.
+        """Return the current URIs of one exposure's raws. With Rubin's file names, this does not list the whole night.
 
         Raises
         ------
         StoreError, NotFoundError
             As for `night`.
         """
-        day_obs, _ = day_and_number(exposure_id)
+        day_obs, _ = split_exposure_id(exposure_id)
         found_by_name = (
             {}
             if is_s3_uri(self._url)
@@ -113,19 +114,22 @@ class RawListing:
     def _group_by_exposure(self, files: Mapping[str, float | None], day_obs: int) -> dict[int, ExposureRaws]:
         """Group the raws of a night by exposure id. ``files`` maps URIs to modification times, or to None if unknown."""
         by_exposure: dict[int, ExposureRaws] = {}
-        listed = [
+        listed_raws = [
             raw
             for uri, modified_s in files.items()
             for raw in self._identify(uri, modified_s, day_obs)
-            if day_obs in {raw.day_obs, day_and_number(raw.exposure_id)[0]}
+            if day_obs in {raw.day_obs, split_exposure_id(raw.exposure_id)[0]}
         ]
-        numbers = ExposureNumbers(self._camera, self._posted)
+        exposure_numbers = SequenceNumberAssigner(self._camera, self._read_enqueued_raws)
         # Of several files of one exposure and detector, the least processed is sorted last and overwrites the others.
-        for raw in sorted(listed, key=lambda raw: -raw.n_processing_signs):
+        for raw in sorted(listed_raws, key=lambda raw: -raw.n_processing_indications):
             uri, exposure_id = raw.uri, raw.exposure_id
-            if raw.frame is not None:
-                seq_num = numbers.number(raw.frame)
-                uri, exposure_id = raw.frame.uri_for_seq_num(seq_num), exposure_id - raw.frame.second + seq_num
+            if raw.timed_raw is not None:
+                seq_num = exposure_numbers.assign_seq_num(raw.timed_raw)
+                uri, exposure_id = (
+                    raw.timed_raw.uri_for_seq_num(seq_num),
+                    exposure_id - raw.timed_raw.start_second + seq_num,
+                )
             raws = by_exposure.setdefault(exposure_id, ExposureRaws())
             (raws.guiders if raw.is_guider else raws.raws)[raw.detector] = uri
         return by_exposure
@@ -142,33 +146,33 @@ class RawListing:
         if has_other_date(uri.removeprefix(self._url.rstrip("/")), day_obs):
             return ()
         try:
-            return self._by_header(uri, Path(uri).stat().st_mtime if modified_s is None else modified_s)
+            return self._read_identity_cached(uri, Path(uri).stat().st_mtime if modified_s is None else modified_s)
         except (RawError, NotFoundError, OSError):
-            return ()  # the head quarantines such a file, with the reason
+            return ()  # the file watcher quarantines such a file and reports the reason
 
     def _read_identity(self, uri: str, _modified_s: float) -> tuple[ListedRaw, ...]:
         """Identify the raws in a file from its header. The time is only a cache key, so that a replaced file is reread."""
         header = self.read_header(uri)
-        n_signs = header.fingerprint.n_processing_signs if header.fingerprint else 0
-        frame = ExposureNumbers(self._camera).make_timed_frame(header)
+        n_indications = header.fingerprint.n_processing_indications if header.fingerprint else 0
+        timed_raw = SequenceNumberAssigner(self._camera).make_time_numbered_raw(header)
         return tuple(
             ListedRaw(
-                part.uri,
-                part.info.day_obs,
-                part.info.exposure_id,
-                part.info.detector,
-                part.info.is_guider,
-                n_signs,
-                frame,
+                detector_raw.uri,
+                detector_raw.info.day_obs,
+                detector_raw.info.exposure_id,
+                detector_raw.info.detector,
+                detector_raw.info.is_guider,
+                n_indications,
+                timed_raw,
             )
-            for part in header.parts or (header,)
+            for detector_raw in header.parts or (header,)
         )
 
     def _list_exposure_files(self, exposure_id: int) -> Iterator[str]:
         root = url_to_path(self._url)
         if not root.is_dir():
             raise StoreError(f"raws cannot be listed: {root} is not a folder")
-        day, number = day_and_number(exposure_id)
+        day, number = split_exposure_id(exposure_id)
 
         def may_contain(folder: str) -> bool:
             # A day folder may contain the first exposures of the next day, or the last ones of the previous day.
@@ -189,11 +193,11 @@ class RawListing:
         if not root.is_dir():
             raise StoreError(f"raws cannot be listed: {root} is not a folder")
         paths: list[str] = []
-        for folder in self._select_folders(root, _folder_days(day_obs), MAX_LEVELS):
-            paths += NewestFirst(str(folder), lambda _folder, _name: False)
+        for folder in self._select_folders(root, _folder_days(day_obs), MAX_FOLDER_DEPTH):
+            paths += NewestFirstFileIterator(str(folder), lambda _folder, _name: False)
         return dict.fromkeys(sorted(paths))
 
-    def _select_folders(self, root: Path, days: frozenset[str], levels: int) -> list[Path]:
+    def _select_folders(self, root: Path, days: frozenset[str], remaining_depth: int) -> list[Path]:
         """Return the folders to search: those named after one of ``days``, and those not named after any day."""
         try:
             entries = [Path(entry.path) for entry in os.scandir(root) if entry.is_dir() or entry.is_file()]
@@ -204,26 +208,28 @@ class RawListing:
             return [root]
         if any(_DAY.match(entry.name) for entry in folders):
             return [entry for entry in folders if entry.name in days or not _DAY.match(entry.name)]
-        if levels and folders and len(folders) == len(entries):
-            return [subfolder for entry in folders for subfolder in self._select_folders(entry, days, levels - 1)]
+        if remaining_depth and folders and len(folders) == len(entries):
+            return [
+                subfolder for entry in folders for subfolder in self._select_folders(entry, days, remaining_depth - 1)
+            ]
         return [root]
 
     def _list_night_objects(self, day_obs: int) -> dict[str, float]:
         location = parse_store_url(self._url)
-        base = f"{location.path}/" if location.path else ""
+        root_prefix = f"{location.path}/" if location.path else ""
         pages = client_for(location).get_paginator("list_objects_v2")
-        # Try the summit's layout first; a bucket with another layout is listed completely.
-        by_day = [f"{base}{self._camera.name}/{day}/" for day in sorted(_folder_days(day_obs))]
+        # Try the Rubin Observatory's layout, CAMERA/DAY/, first; a bucket with another layout is listed completely.
+        day_prefixes = [f"{root_prefix}{self._camera.name}/{day}/" for day in sorted(_folder_days(day_obs))]
         try:
-            for prefixes in (by_day, [base]):
-                modified = {
+            for prefixes in (day_prefixes, [root_prefix]):
+                modified_by_uri = {
                     location.uri(entry["Key"]): entry["LastModified"].timestamp()
                     for prefix in prefixes
                     for page in pages.paginate(Bucket=location.bucket, Prefix=prefix)
                     for entry in page.get("Contents", ())
                 }
-                if modified:
-                    return modified
+                if modified_by_uri:
+                    return modified_by_uri
         except S3_ERRORS as error:
             raise as_rapid_error(error, kind="bucket", key=location.bucket) from error
         return {}
@@ -260,12 +266,12 @@ def _folder_days(day_obs: int) -> frozenset[str]:
     return frozenset(f"{day + timedelta(days=n):%Y%m%d}" for n in (-1, 0, 1))
 
 
-def day_and_number(exposure_id: int) -> tuple[int, int]:
+def split_exposure_id(exposure_id: int) -> tuple[int, int]:
     """Return the date (YYYYMMDD) in the names of an exposure's files, and the exposure's sequence number.
 
     Examples
     --------
-    >>> day_and_number(7024032100720)  # a controller that adds thousands of years
+    >>> split_exposure_id(7024032100720)  # the id of a simulated exposure has 5000 years added
     (20240321, 720)
     """
     day, number = divmod(exposure_id, 100_000)

@@ -1,12 +1,12 @@
-"""Estimate what a listing costs, so that the pauses between listings can grow with the archive."""
+"""Estimate how long listing the raws takes, so that the pauses between listings can grow with the number of files."""
 
 from collections import deque
 
-N_LISTINGS = 4
+N_RECENT_LISTINGS = 4
 """Number of consecutive listings that must be slow before the pauses grow."""
 
 
-class ListingCost:
+class ListingDurationEstimator:
     """Estimates the usual duration of a listing as the minimum of the last few.
 
     The pause between listings is a multiple of this estimate. Using the minimum ensures that one listing that waited for
@@ -14,16 +14,16 @@ class ListingCost:
     """
 
     def __init__(self) -> None:
-        self._last_s = deque([0.0], maxlen=N_LISTINGS)
+        self._recent_durations_s = deque([0.0], maxlen=N_RECENT_LISTINGS)
 
-    def usual_s(self, *, after_s: float) -> float:
-        """Record a listing that took ``after_s``, and return the minimum duration of the recent ones.
+    def record_and_estimate_s(self, *, duration_s: float) -> float:
+        """Record a listing that took ``duration_s``, and return the minimum duration of the recent ones.
 
         Examples
         --------
-        >>> cost = ListingCost()
-        >>> [cost.usual_s(after_s=seconds) for seconds in (600.0, 3.0, 2.0, 3.0, 600.0)]
+        >>> cost = ListingDurationEstimator()
+        >>> [cost.record_and_estimate_s(duration_s=seconds) for seconds in (600.0, 3.0, 2.0, 3.0, 600.0)]
         [0.0, 0.0, 0.0, 2.0, 2.0]
         """
-        self._last_s.append(after_s)
-        return min(self._last_s)
+        self._recent_durations_s.append(duration_s)
+        return min(self._recent_durations_s)

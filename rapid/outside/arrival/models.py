@@ -1,6 +1,6 @@
-"""Messages of the arrival service: a raw arrived, the sensors of an exposure are known, a raw cannot be read.
+"""Messages of the file watcher: a raw arrived, the sensors of an exposure are known, or a raw cannot be read.
 
-Every new raw gives a `RawArrived` or a `RawQuarantined` (invariant I1).
+No raw is dropped silently: every new one gives a `RawArrived` or a `RawQuarantined`.
 """
 
 from collections.abc import Callable
@@ -39,7 +39,7 @@ class RawHeader:
     fingerprint: Fingerprint | None = None
     has_unwritten_pixels: bool = False
 
-    def of(self, uri: str) -> "RawHeader":
+    def select_by_uri(self, uri: str) -> "RawHeader":
         """Return the entry of ``parts`` that has this URI, or this header itself if there is none."""
         return next((part for part in self.parts if part.uri == uri), self)
 
@@ -50,17 +50,17 @@ class RawVersion:
 
     Attributes
     ----------
-    mark
+    mtime_or_etag
         The modification time of a file, or the ETag of an object. It changes with the content.
-    ends
-        The file's `Fingerprint` as text; empty for an object in a bucket. Unlike ``mark``, it stays the same if
+    fingerprint_text
+        The file's `Fingerprint` as text; empty for an object in a bucket. Unlike ``mtime_or_etag``, it stays the same if
         identical content is written again.
     """
 
     uri: str
     size_bytes: int
-    mark: str
-    ends: str = ""
+    mtime_or_etag: str
+    fingerprint_text: str = ""
 
 
 class _ArrivalMessage(FrozenModel):
@@ -99,7 +99,7 @@ class ExpectedSensors(_ArrivalMessage):
 
 
 class RawQuarantined(_ArrivalMessage):
-    """A raw cannot be read, with the reason."""
+    """A raw cannot be used and is left out of processing, with the reason. The file stays where it is."""
 
     code: str = Field(description="Stable code of the error, e.g. raw_truncated.")
     reason: str
@@ -111,5 +111,5 @@ class RawQuarantined(_ArrivalMessage):
 
 Arrival = RawArrived | ExpectedSensors | RawQuarantined
 
-IsDone = Callable[[RawVersion], bool]
-"""Whether a raw has been processed with this content, so that it can be skipped. Thread-safe; never raises."""
+IsProcessedCheck = Callable[[RawVersion], bool]
+"""Function that says whether this version of a raw has been processed and can be skipped. Thread-safe; never raises."""

@@ -22,12 +22,12 @@ CHUNK_SIZE = 10_000
 MAX_PREFIXES, PREFIX_LENGTH = 4, 3
 """Maximum number of name prefixes (MC_O_, MC_C_, ...) to distinguish, and the prefix length of names without a date."""
 
-SETTLING_NS = 60 * 1_000_000_000
+RECENT_CHANGE_NS = 60 * 1_000_000_000
 """A folder that changed less than a minute ago is listed again. Clocks of file servers are coarse and may be wrong, so
 a file that arrived right after the listing may not have changed the folder's modification time."""
 
 REWRITE_WINDOW_NS = 3600 * 1_000_000_000
-"""Time after a folder's last change from which its files are assumed not to be rewritten any more [ns]."""
+"""Time since a folder's last change after which its files are assumed not to be rewritten any more [ns]."""
 
 UNDATED = 0
 """Time key of a name without a date."""
@@ -55,7 +55,7 @@ def parse_time_key(name: str) -> int:
 
 
 def newest_first(paths: list[str]) -> list[str]:
-    """Return paths ordered for dispatch: newest exposure first, its side-car before its raws.
+    """Return paths in processing order: newest exposure first, and its ``_expectedSensors.json`` before its raws.
 
     Examples
     --------
@@ -75,11 +75,11 @@ def _find_newest(names: list[str]) -> list[str]:
     for _ in range(MAX_PREFIXES):
         if not names:
             break
-        last = max(names)
-        match = _DATE_AND_NUMBER.search(last)
-        if match is not None and parse_time_key(last) > (parse_time_key(newest[0]) if newest else UNDATED):
-            newest = [name for name in names if name.startswith(last[: match.end()])]
-        prefix = last[: match.start()] if match is not None else last[:PREFIX_LENGTH]
+        last_name = max(names)
+        match = _DATE_AND_NUMBER.search(last_name)
+        if match is not None and parse_time_key(last_name) > (parse_time_key(newest[0]) if newest else UNDATED):
+            newest = [name for name in names if name.startswith(last_name[: match.end()])]
+        prefix = last_name[: match.start()] if match is not None else last_name[:PREFIX_LENGTH]
         names = [name for name in names if not name.startswith(prefix)]
     return newest
 
@@ -98,12 +98,12 @@ def _newest_first(names: list[str], folder_time_key: int) -> Iterator[tuple[int,
 def _sort_in_chunks(names: list[str], folder_time_key: int) -> Iterator[tuple[int, str]]:
 
     def sort_key(name: str) -> tuple[int, bool, str]:
-        # The side-car (.json), which lists the expected detectors, comes before the raws of its exposure.
+        # The .json file, which lists the expected detectors, comes before the raws of its exposure.
         return parse_time_key(name) or folder_time_key, name.endswith(".json"), name
 
     chunks = [
-        sorted(map(sort_key, names[time_key : time_key + CHUNK_SIZE]), reverse=True)
-        for time_key in range(0, len(names), CHUNK_SIZE)
+        sorted(map(sort_key, names[start : start + CHUNK_SIZE]), reverse=True)
+        for start in range(0, len(names), CHUNK_SIZE)
     ]
     for time_key, _, name in merge(*chunks, reverse=True):
         yield time_key, name
@@ -119,15 +119,15 @@ class _Folder:
     """Modification time of the folder at the last listing; -1 before the first."""
     inode: tuple[int, int] = (0, 0)
     """Device and inode at the last listing. They change after a mount."""
-    is_settling: bool = True
-    """Whether the folder must be listed again even if its modification time is unchanged; see `SETTLING_NS`."""
+    is_recently_changed: bool = True
+    """Whether the folder must be listed again even if its modification time is unchanged; see `RECENT_CHANGE_NS`."""
     has_folders: bool = False
     names: Iterator[tuple[int, str]] = field(default_factory=lambda: iter(()))
-    ticket: int = 0
+    queue_serial: int = 0
     """Serial number of the folder's current entry in the priority queue. Its entries with other numbers are stale."""
 
 
-class NewestFirst:
+class NewestFirstFileIterator:
     """Iterator over the files below a folder, newest exposure first. `refresh` finds new files. Not thread-safe.
 
     Parameters
@@ -144,32 +144,32 @@ class NewestFirst:
         self._folders: dict[str, _Folder] = {}
         self._paths_by_inode: dict[tuple[int, int], str] = {}
         self._queue: list[tuple[int, int, _Folder, str]] = []
-        self._n_tickets = 0
-        self._closed: set[str] = set()
-        self.is_root_there = True
+        self._last_queue_serial = 0
+        self._skipped_folders: set[str] = set()
+        self.root_exists = True
         self._add(root, UNDATED)
 
-    def close(self, path: str) -> bool:
+    def skip_until_changed(self, path: str) -> bool:
         """Leave a folder out of listings until it changes. Return False if it changed too recently or is not listed yet."""
         folder = self._folders.get(path)
         if folder is None:
             return not os.path.isdir(path)  # noqa: PTH112 - paths are strings here, for speed
-        if folder.is_settling:
+        if folder.is_recently_changed:
             return False
-        self._closed.add(path)
+        self._skipped_folders.add(path)
         return True
 
     def list_now(self, path: str) -> None:
         """List a folder immediately, because a file system event reported it."""
         folder = self._folders.get(path) or self._add(path, parse_time_key(path.rpartition("/")[2]))
-        self._list(folder, is_thorough=False)
+        self._list(folder, include_known_files=False)
 
-    def refresh(self, *, is_thorough: bool) -> None:
+    def refresh(self, *, include_known_files: bool) -> None:
         """Search for names added since the last listing.
 
         Parameters
         ----------
-        is_thorough
+        include_known_files
             Also return the files of folders that changed within the last hour again, because they may have been
             rewritten.
         """
@@ -177,46 +177,46 @@ class NewestFirst:
         for folder in list(self._folders.values()):
             if folder.changed_ns < 0:
                 continue  # it is queued for its first listing
-            is_active = folder.has_folders or folder.is_settling or folder.changed_ns > oldest_ns
-            if is_thorough or is_active:
-                self._relist(folder, is_thorough=is_thorough and folder.changed_ns > oldest_ns)
+            is_active = folder.has_folders or folder.is_recently_changed or folder.changed_ns > oldest_ns
+            if include_known_files or is_active:
+                self._relist(folder, include_known_files=include_known_files and folder.changed_ns > oldest_ns)
 
-    def _relist(self, folder: _Folder, *, is_thorough: bool) -> None:
+    def _relist(self, folder: _Folder, *, include_known_files: bool) -> None:
         try:
-            status = os.stat(folder.path)  # noqa: PTH116 - for each folder of a season
+            status = os.stat(folder.path)  # noqa: PTH116 - faster than pathlib, and this runs for every folder
         except FileNotFoundError:
             if folder.path != self._root:
                 self._forget(folder)
             else:
-                self._log_root(is_there=False)
+                self._log_root_availability(exists=False)
             return
         except OSError:
             return  # temporarily unavailable
         current_state = status.st_mtime_ns, (status.st_dev, status.st_ino)
-        has_changed = folder.is_settling or current_state != (folder.changed_ns, folder.inode)
-        if has_changed or (is_thorough and folder.path not in self._closed):
-            self._list(folder, is_thorough=is_thorough)
+        has_changed = folder.is_recently_changed or current_state != (folder.changed_ns, folder.inode)
+        if has_changed or (include_known_files and folder.path not in self._skipped_folders):
+            self._list(folder, include_known_files=include_known_files)
 
     def _forget(self, folder: _Folder) -> None:
-        folder.ticket = 0
+        folder.queue_serial = 0
         self._folders.pop(folder.path, None)
-        self._closed.discard(folder.path)
+        self._skipped_folders.discard(folder.path)
 
-    def _log_root(self, *, is_there: bool, reason: str = "it does not exist") -> None:
-        if not is_there and self.is_root_there:
+    def _log_root_availability(self, *, exists: bool, reason: str = "it does not exist") -> None:
+        if not exists and self.root_exists:
             log.error("folder of raws cannot be listed, will try again", folder=self._root, error=reason)
-        if is_there and not self.is_root_there:
+        if exists and not self.root_exists:
             log.info("folder of raws can be listed again", folder=self._root)
-        self.is_root_there = is_there
+        self.root_exists = exists
 
     def __next__(self) -> str:
         """Return the path of the newest file that was not returned yet."""
         while self._queue:
-            _, ticket, folder, name = heappop(self._queue)
-            if ticket != folder.ticket:
+            _, queue_serial, folder, name = heappop(self._queue)
+            if queue_serial != folder.queue_serial:
                 continue  # listed again since, or deleted
             if not name:
-                self._list(folder, is_thorough=False)
+                self._list(folder, include_known_files=False)
                 continue
             self._enqueue_next(folder)
             return f"{folder.path}/{name}"
@@ -232,38 +232,38 @@ class NewestFirst:
         return folder
 
     def _enqueue(self, folder: _Folder, time_key: int, name: str) -> None:
-        self._n_tickets += 1
-        folder.ticket = self._n_tickets
-        heappush(self._queue, (-time_key, folder.ticket, folder, name))
+        self._last_queue_serial += 1
+        folder.queue_serial = self._last_queue_serial
+        heappush(self._queue, (-time_key, folder.queue_serial, folder, name))
 
     def _enqueue_next(self, folder: _Folder) -> None:
         next_name = next(folder.names, None)
         if next_name is not None:
             self._enqueue(folder, *next_name)
 
-    def _list(self, folder: _Folder, *, is_thorough: bool) -> None:
+    def _list(self, folder: _Folder, *, include_known_files: bool) -> None:
         """Read the names in a folder, and queue the folder with the time key of its newest file."""
         directory = folder.path
         try:
-            status = os.stat(directory)  # noqa: PTH116 - as above
+            status = os.stat(directory)  # noqa: PTH116 - faster than pathlib
             folder.inode = status.st_dev, status.st_ino
             if not self._is_first_path_to(directory, status):
-                folder.changed_ns, folder.is_settling = status.st_mtime_ns, False
+                folder.changed_ns, folder.is_recently_changed = status.st_mtime_ns, False
                 return
-            names, folders = self._scan(directory, is_thorough=is_thorough)
+            names, folders = self._scan(directory, include_known_files=include_known_files)
         except OSError as error:
             if directory == self._root:
-                self._log_root(is_there=False, reason=error.strerror or str(error))
+                self._log_root_availability(exists=False, reason=error.strerror or str(error))
                 folder.changed_ns = max(folder.changed_ns, 0)
             else:
                 self._forget(folder)  # the listing of its parent finds it again
                 self._relist_parent(directory)
             return
         if directory == self._root:
-            self._log_root(is_there=True)
-        self._closed.discard(directory)
+            self._log_root_availability(exists=True)
+        self._skipped_folders.discard(directory)
         folder.changed_ns = status.st_mtime_ns
-        folder.is_settling = status.st_mtime_ns > time.time_ns() - SETTLING_NS
+        folder.is_recently_changed = status.st_mtime_ns > time.time_ns() - RECENT_CHANGE_NS
         folder.has_folders = bool(folders)
         for name in folders:
             path = f"{directory}/{name}"
@@ -276,24 +276,24 @@ class NewestFirst:
         """List the parent of an unreadable folder again, because the folder may become readable or come back."""
         parent = self._folders.get(path.rpartition("/")[0])
         if parent is not None:
-            parent.is_settling = True
+            parent.is_recently_changed = True
 
     def _is_first_path_to(self, path: str, status: os.stat_result) -> bool:
         """Whether this is the first path to a folder. A link may lead back to one that is already listed."""
         inode = (status.st_dev, status.st_ino)
-        first = self._paths_by_inode.setdefault(inode, path)
-        if first == path:
+        first_path = self._paths_by_inode.setdefault(inode, path)
+        if first_path == path:
             return True
         try:
-            other = os.stat(first)  # noqa: PTH116 - as above
+            first_path_status = os.stat(first_path)  # noqa: PTH116 - faster than pathlib
         except OSError:
-            other = None
-        if other is not None and (other.st_dev, other.st_ino) == inode:
+            first_path_status = None
+        if first_path_status is not None and (first_path_status.st_dev, first_path_status.st_ino) == inode:
             return False
         self._paths_by_inode[inode] = path  # it was moved
         return True
 
-    def _scan(self, directory: str, *, is_thorough: bool) -> tuple[list[str], list[str]]:
+    def _scan(self, directory: str, *, include_known_files: bool) -> tuple[list[str], list[str]]:
         names: list[str] = []
         folders: list[str] = []
         with os.scandir(directory) as entries:
@@ -305,6 +305,8 @@ class NewestFirst:
                     is_folder = entry.is_dir()
                 except OSError:
                     continue  # a broken link
-                if (is_thorough and not is_folder) or not self._is_known(directory, f"{name}/" if is_folder else name):
+                if (include_known_files and not is_folder) or not self._is_known(
+                    directory, f"{name}/" if is_folder else name
+                ):
                     (folders if is_folder else names).append(name)
         return names, folders

@@ -1,10 +1,10 @@
-"""Read S3 event notifications and skip invalid records.
+"""Parse S3 event notifications, which announce new objects in a bucket, and skip invalid records.
 
 The supported formats are those of AWS (directly, through SNS or through EventBridge), MinIO and Ceph. Notifications may
 be repeated and out of order. Test events and invalid records are skipped; the valid records of the same body are used.
 
-Ceph differs in two fields: its keys are not URL-encoded, and its sequencer is a clock value with the lowest byte first,
-which cannot be used for ordering.
+Ceph differs in two fields: its keys are not URL-encoded, and its ``sequencer`` (the number that orders the events of a
+key) is a clock value with the lowest byte first, which cannot be used for ordering.
 """
 
 import hmac
@@ -32,10 +32,10 @@ MAX_KEY_BYTES = 1024
 """Maximum length of a key in S3."""
 
 
-CEPH = "ceph:s3"
+CEPH_EVENT_SOURCE = "ceph:s3"
 """The ``eventSource`` of Ceph's object gateway."""
 
-EVENT_BRIDGE = "aws.s3"
+EVENT_BRIDGE_SOURCE = "aws.s3"
 """The ``source`` of an event that AWS sends through EventBridge. Its keys are not URL-encoded."""
 
 
@@ -66,7 +66,7 @@ class NotificationReceipt:
     n_refused: int = 0
 
 
-def is_newer(sequencer: str, than: str) -> bool:
+def is_newer(sequencer: str, other_sequencer: str) -> bool:
     """Whether one event of a key came after another; if unknown, it counts as newer.
 
     Sequencers are hex numbers of different lengths. AWS's documents disagree on whether the shorter one is padded on the
@@ -77,10 +77,12 @@ def is_newer(sequencer: str, than: str) -> bool:
     >>> is_newer("0055AED6DCD90281E6", "0055AED6DCD90281E5"), is_newer("0055", "005501"), is_newer("", "01")
     (True, False, True)
     """
-    if not sequencer or not than:
+    if not sequencer or not other_sequencer:
         return True
-    width = max(len(sequencer), len(than))
-    return any(pad(sequencer.upper(), width, "0") > pad(than.upper(), width, "0") for pad in (str.ljust, str.rjust))
+    width = max(len(sequencer), len(other_sequencer))
+    return any(
+        pad(sequencer.upper(), width, "0") > pad(other_sequencer.upper(), width, "0") for pad in (str.ljust, str.rjust)
+    )
 
 
 def parse_notification(
@@ -93,8 +95,8 @@ def parse_notification(
     body
         The request's or queue message's body.
     secret
-        Required value of ``opaqueData`` in every record; None for no check. Compared in constant time, and never part
-        of a message.
+        Required value of ``opaqueData`` (Ceph's field for a secret) in every record; None for no check. It is compared in
+        constant time, and never appears in an error message.
     given
         The secret in the request's HTTP header, where MinIO sends it. If it is correct, the records need no ``opaqueData``.
 
@@ -148,13 +150,13 @@ def _extract_records(document: Any) -> Any:
         address = str(document.get("SubscribeURL"))[:2000]
         log.warning("SNS sends notifications once its subscription is confirmed: open the address", address=address)
         return None
-    if document.get("source") == EVENT_BRIDGE and isinstance(detail := document.get("detail"), dict):
+    if document.get("source") == EVENT_BRIDGE_SOURCE and isinstance(detail := document.get("detail"), dict):
         s3_object = detail.get("object")
-        entity = {"bucket": detail.get("bucket"), "object": s3_object}
+        s3_entity = {"bucket": detail.get("bucket"), "object": s3_object}
         if isinstance(s3_object, dict):
-            entity["object"] = {**s3_object, "eTag": s3_object.get("etag")}
-        name = str(document.get("detail-type")).replace(" ", "") + ":"  # "Object Created"
-        return [{"eventSource": EVENT_BRIDGE, "eventName": name, "s3": entity}]
+            s3_entity["object"] = {**s3_object, "eTag": s3_object.get("etag")}
+        event_name = str(document.get("detail-type")).replace(" ", "") + ":"  # "Object Created"
+        return [{"eventSource": EVENT_BRIDGE_SOURCE, "eventName": event_name, "s3": s3_entity}]
     return document.get("Records")
 
 
@@ -175,16 +177,16 @@ def _parse_record(record: Mapping[str, Any]) -> ObjectCreated | None:
     s3_object = s3.get("object") if isinstance(s3, dict) else None
     if not isinstance(bucket, dict) or not isinstance(s3_object, dict):
         return None
-    name, key, size = bucket.get("name"), s3_object.get("key"), s3_object.get("size")
-    if not isinstance(name, str) or not isinstance(key, str) or not name or not key:
+    bucket_name, key, size = bucket.get("name"), s3_object.get("key"), s3_object.get("size")
+    if not isinstance(bucket_name, str) or not isinstance(key, str) or not bucket_name or not key:
         return None
-    is_ceph = record.get("eventSource") == CEPH
-    if not is_ceph and record.get("eventSource") != EVENT_BRIDGE:
+    is_ceph = record.get("eventSource") == CEPH_EVENT_SOURCE
+    if not is_ceph and record.get("eventSource") != EVENT_BRIDGE_SOURCE:
         key = unquote_plus(key)
-    if not (_is_valid_name(name) and _is_valid_name(key)):
+    if not (_is_valid_name(bucket_name) and _is_valid_name(key)):
         return None
     return ObjectCreated(
-        bucket=name,
+        bucket=bucket_name,
         key=key,
         size_bytes=size if isinstance(size, int) and not isinstance(size, bool) and size >= 0 else None,
         etag=str(s3_object.get("eTag") or "").strip('"')[:MAX_TAG_LENGTH],
@@ -200,11 +202,13 @@ def _is_valid_name(text: str) -> bool:
         return False
 
 
-class Sequencers:
+class EventOrderFilter:
     """Remembers the newest sequencer (S3's event order number) of each object key, to skip late and repeated events."""
 
-    def __init__(self, remembered: int = 250_000) -> None:
-        self._newest: LruCache[int, str] = LruCache(remembered)  # keyed by hash, because an object key can be 1 KB long
+    def __init__(self, max_remembered: int = 250_000) -> None:
+        self._newest: LruCache[int, str] = LruCache(
+            max_remembered
+        )  # keyed by hash, because an object key can be 1 KB long
 
     def admit(self, created: ObjectCreated) -> bool:
         """Whether an event is the newest of its key; if so, remember it."""

@@ -1,4 +1,4 @@
-"""Read the headers of a raw without its pixels, from ranges of a file or object.
+"""Read the headers of a raw without its pixels, from byte ranges of a file or S3 object.
 
 A memory map is unsafe here: if a writer shortens a mapped file, SIGBUS kills the reader.
 """
@@ -27,13 +27,13 @@ END_BYTES = 32 * 1024
 """Number of bytes at each end of a file that make the fingerprint of a format other than FITS."""
 
 MAX_SIDECAR_BYTES = 1 << 20
-"""Maximum size of a side-car. The names of 205 detectors need 4 KB."""
+"""Maximum size of a side-car, the JSON file that lists an exposure's detectors. The names of 205 need 4 KB."""
 
 MAX_RAW_BYTES = 1 << 32
 """Maximum size of a raw. One detector has about 100 MB, and a file of all detectors up to 2 GB."""
 
 MAX_KEPT_CARDS = 2500
-"""Maximum number of header cards kept per raw for matching rules. A thousand raws may wait in memory; LSSTCam has 150 cards."""
+"""Maximum number of header cards kept per raw for choosing its pipeline. It limits memory; LSSTCam has 150 cards."""
 
 
 class RangedBytes:
@@ -52,8 +52,8 @@ class RangedBytes:
     def __init__(self, size: int, fetch: Callable[[int, int], bytes], *, ahead: int = 32 * 1024) -> None:
         self._size = size
         self._fetch = fetch
-        self._ahead = ahead
-        self._start = 0
+        self._read_ahead_bytes = ahead
+        self._chunk_offset = 0
         self._chunk = b""
 
     def __len__(self) -> int:
@@ -65,24 +65,24 @@ class RangedBytes:
             raise ValueError("a slice with a step cannot be read")
         if stop <= start:
             return b""
-        if start < self._start or stop > self._start + len(self._chunk):
-            length = min(max(stop - start, self._ahead), self._size - start)
-            self._chunk, self._start = self._fetch(start, length), start
+        if start < self._chunk_offset or stop > self._chunk_offset + len(self._chunk):
+            length = min(max(stop - start, self._read_ahead_bytes), self._size - start)
+            self._chunk, self._chunk_offset = self._fetch(start, length), start
             if len(self._chunk) < stop - start:
                 raise TruncatedRawError(
                     "the file became shorter while it was read", wanted_bytes=stop, got_bytes=start + len(self._chunk)
                 )
-        return self._chunk[start - self._start : stop - self._start]
+        return self._chunk[start - self._chunk_offset : stop - self._chunk_offset]
 
-    def whole(self) -> bytes:
+    def read_all(self) -> bytes:
         """Return the entire content."""
         return self._fetch(0, self._size)
 
-    def expand(self) -> None:
+    def switch_to_decompressed(self) -> None:
         """Switch to the decompressed content of a file that was compressed as a whole."""
         fetch, size = self._fetch, self._size
         decompressed = DecompressedRanges(lambda offset, length: fetch(offset, min(length, size - offset)))
-        self._size, self._fetch, self._start, self._chunk = decompressed.size, decompressed.fetch, 0, b""
+        self._size, self._fetch, self._chunk_offset, self._chunk = decompressed.size, decompressed.fetch, 0, b""
 
 
 def read_raw_header(data: RangedBytes, *, uri: str, camera: Camera | None, with_fingerprint: bool = False) -> RawHeader:
@@ -114,18 +114,20 @@ def _read_header(data: RangedBytes, uri: str, camera: Camera | None, *, with_fin
     if raw_format.reads_whole or is_compressed(data):
         _check_size(len(data), MAX_DECOMPRESSED_BYTES)
     if raw_format.reads_whole:
-        content = data.whole()
+        content = data.read_all()
     elif is_compressed(data):
-        data.expand()
+        data.switch_to_decompressed()
     metadata = raw_format.read(content, uri=uri, camera=camera)
-    definition, values = camera or load_camera(metadata.info.camera), HeaderValues(metadata.header)
-    if definition.headers.skip_stacks and is_stack(values):
+    raw_camera, values = camera or load_camera(metadata.info.camera), HeaderValues(metadata.header)
+    if raw_camera.headers.skip_stacks and is_stack(values):
         raise StackedImageError("it is a stack or a master calibration, not an exposure")
     if metadata.n_segments is not None and not metadata.parts:
         _check_segments(metadata.info, metadata.n_segments, camera)
-    header = _first_cards(metadata.header)
-    parts = tuple(RawHeader(uri=part, info=info, header=header) for part, info in metadata.parts.items())
-    raw = RawHeader(uri=uri, info=metadata.info, header=header, parts=parts)
+    header = _truncate_header(metadata.header)
+    detector_raws = tuple(
+        RawHeader(uri=detector_uri, info=info, header=header) for detector_uri, info in metadata.parts.items()
+    )
+    raw = RawHeader(uri=uri, info=metadata.info, header=header, parts=detector_raws)
     if not with_fingerprint:
         return raw
     end_bytes = data[:END_BYTES] + data[-END_BYTES:]
@@ -134,16 +136,16 @@ def _read_header(data: RangedBytes, uri: str, camera: Camera | None, *, with_fin
     n_pixels = sum(math.prod(image.axis_lengths) for image in metadata.images)
     return replace(
         raw,
-        fingerprint=Fingerprint.of(
-            samples, metadata.info, count_processing_indications(values, uri), ends=end_bytes, n_pixels=n_pixels
+        fingerprint=Fingerprint.from_samples(
+            samples, metadata.info, count_processing_indications(values, uri), end_bytes=end_bytes, n_pixels=n_pixels
         ),
         has_unwritten_pixels=bool(metadata.images)
-        and not has_rubin_headers(definition)
+        and not has_rubin_headers(raw_camera)
         and has_unwritten_pixels(samples, metadata.images[-1]),
     )
 
 
-def _first_cards(header: Mapping[str, Any]) -> dict[str, Any]:
+def _truncate_header(header: Mapping[str, Any]) -> dict[str, Any]:
     """Return as much of a header as `MAX_KEPT_CARDS` allows; a long text counts as several cards."""
     cards, n_cards = {}, 0
     for key, value in header.items():
@@ -196,7 +198,7 @@ def read_sidecar(data: RangedBytes) -> frozenset[str]:
         raise EmptyRawError("the side-car is empty")
     if len(data) > MAX_SIDECAR_BYTES:
         raise CorruptRawError(f"a side-car has at most {MAX_SIDECAR_BYTES} bytes, this one {len(data)}")
-    text = data.whole()
+    text = data.read_all()
     try:
         document = load_json(text)
     except ValueError as error:

@@ -1,26 +1,26 @@
-"""Skip the raws of nights before a given one, for a head that watches an archive."""
+"""Skip the raws of nights before a given one, for a watched folder or bucket that also holds old data."""
 
 from collections.abc import AsyncGenerator, AsyncIterator
 
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.formats import parse_name
 from rapid.definitions.exposure.times import exposure_id_to_day_obs
-from rapid.outside.arrival.models import Arrival, IsDone, RawHeader, RawVersion
+from rapid.outside.arrival.models import Arrival, IsProcessedCheck, RawHeader, RawVersion
 from rapid.outside.arrival.source import RawSource
 
 
-def skip_older(is_done: IsDone, camera: Camera, oldest_night: int) -> IsDone:
-    """Return ``is_done``, extended so that a source does not even open files whose names show an older night."""
+def skip_older(is_done: IsProcessedCheck, camera: Camera, oldest_night: int) -> IsProcessedCheck:
+    """Return ``is_done``, extended so that the file watcher does not even open files whose names show an older night."""
 
-    def is_skipped(content: RawVersion) -> bool:
-        name = parse_name(content.uri, camera)
-        return _is_older(name.exposure_id if name else None, oldest_night) or is_done(content)
+    def is_skipped(version: RawVersion) -> bool:
+        name = parse_name(version.uri, camera)
+        return _is_older(name.exposure_id if name else None, oldest_night) or is_done(version)
 
     return is_skipped
 
 
-class RecentNights:
-    """Wraps a raw source, and drops the arrivals of nights before ``oldest_night``."""
+class RecentNightsSource:
+    """Wraps a `RawSource` (a watched folder or bucket), and drops the arrivals of nights before ``oldest_night``."""
 
     def __init__(self, source: RawSource, oldest_night: int) -> None:
         self._source = source

@@ -1,4 +1,4 @@
-"""The interface to raws in any kind of store, and the function with which workers read them."""
+"""The common interface to the directories and buckets in which raws arrive, and the function that reads a raw."""
 
 import contextlib
 import functools
@@ -13,8 +13,8 @@ from rapid.outside.arrival.bucket import BucketSource, read_object
 from rapid.outside.arrival.compressed_copies import compressed_uris
 from rapid.outside.arrival.decide import SettleTimes
 from rapid.outside.arrival.directory import DirectorySource, read_file
-from rapid.outside.arrival.exposure_numbers import PostedNight
-from rapid.outside.arrival.models import Arrival, IsDone, RawArrived, RawHeader
+from rapid.outside.arrival.exposure_numbers import EnqueuedRawsReader
+from rapid.outside.arrival.models import Arrival, IsProcessedCheck, RawArrived, RawHeader
 from rapid.stores.products.s3 import is_s3_uri, parse_store_url
 from rapid.stores.products.store import url_to_path
 
@@ -25,7 +25,7 @@ class RawSource(Protocol):
     def arrivals(self) -> AsyncIterator[Arrival]:
         """Yield arrivals: first the existing raws, newest exposure first, then new ones.
 
-        Every call starts from the beginning, which a newly elected head needs. Close the iterator to end the watch.
+        Every call starts from the beginning, as a process that takes over from another needs. Close the iterator to stop.
         """
         ...
 
@@ -49,7 +49,7 @@ class RawSource(Protocol):
 
 
 def get_raw_header(arrival: RawArrived, source: object) -> RawHeader:
-    """Return the header of an arrived raw. If the message lacks it, as one from a plugin may, read it from the source.
+    """Return the header of an arrived raw. If the message lacks it, as one from a plugin may, read it from ``source``.
 
     Raises
     ------
@@ -71,13 +71,13 @@ def open_source(
     *,
     camera: Camera | None = None,
     settle_times: SettleTimes | None = None,
-    sweep_s: float | None = None,
+    full_listing_interval_s: float | None = None,
     n_days: int | None = None,
-    is_done: IsDone | None = None,
-    own: Iterable[Path] = (),
-    posted: PostedNight | None = None,
+    is_done: IsProcessedCheck | None = None,
+    excluded_folders: Iterable[Path] = (),
+    read_enqueued_raws: EnqueuedRawsReader | None = None,
 ) -> RawSource:
-    """Open a raw source.
+    """Open the directory or bucket in which raws arrive.
 
     Parameters
     ----------
@@ -88,15 +88,15 @@ def open_source(
         The camera that the raws must be from; by default, any known camera.
     settle_times
         Times to wait for a file to become complete; visible objects are always complete.
-    sweep_s
+    full_listing_interval_s
         Time between two full listings, which find any raw that events missed [s]. Default: 30 for a directory, 60 for a bucket.
     n_days
         List only this number of the newest ``YYYYMMDD/`` folders of a bucket; by default, all.
     is_done
-        Called in a thread for each raw that existed before the watch started. If it returns True, the raw is skipped.
-    own
+        Called in a thread for each raw that existed before watching started. If it returns True, the raw is skipped.
+    excluded_folders
         Output folders of Rapid Analysis itself. They are not searched for raws.
-    posted
+    read_enqueued_raws
         Returns the raws of a night that are already enqueued, so that exposures keep the sequence numbers they were given.
 
     Raises
@@ -107,17 +107,19 @@ def open_source(
     if is_s3_uri(url):
         location = parse_store_url(url)
         bucket = functools.partial(BucketSource, location, camera=camera, n_days=n_days, is_done=is_done)
-        return bucket() if sweep_s is None else bucket(sweep_s=sweep_s)
+        return bucket() if full_listing_interval_s is None else bucket(full_listing_interval_s=full_listing_interval_s)
     directory = functools.partial(
         DirectorySource,
         url_to_path(url),
         camera=camera,
         settle_times=settle_times,
         is_done=is_done,
-        own=own,
-        posted=posted,
+        excluded_folders=excluded_folders,
+        read_enqueued_raws=read_enqueued_raws,
     )
-    return directory() if sweep_s is None else directory(sweep_s=sweep_s)
+    return (
+        directory() if full_listing_interval_s is None else directory(full_listing_interval_s=full_listing_interval_s)
+    )
 
 
 def read_raw(uri: str) -> bytes:

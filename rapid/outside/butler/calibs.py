@@ -1,4 +1,6 @@
-"""Store our certified calibs as Butler datasets, and certify each in a calibration collection for its validity range.
+"""Store our certified calibration products ("calibs") in the Butler, the Rubin Observatory's data repository.
+
+Each is certified in the Butler's sense: added to a calibration collection with its validity range.
 
 ``CAMERA/calib/rapid`` mirrors our calib registry: a withdrawn calib is removed from it, a later calib ends the validity of
 an earlier one, and a recertified calib is added again. The datasets always stay in their RUN collection, because existing
@@ -35,7 +37,7 @@ class CalibDatasets:
     """
 
     def __init__(self, stored_datasets: ResultDatasets, load: Callable[[CalibRecord], bytes]) -> None:
-        self._stored_datasets = stored_datasets
+        self._result_datasets = stored_datasets
         self._repository = stored_datasets.repository
         self._butler = stored_datasets.repository.butler
         self._load = load
@@ -50,7 +52,7 @@ class CalibDatasets:
         Exception
             Raised by the Butler if it refuses the dataset.
         """
-        lsst = daf_butler()
+        butler_package = daf_butler()
         with convert_transient_errors():
             ref = self._make_ref(record)
             storage = self._get_storage(record)
@@ -64,7 +66,7 @@ class CalibDatasets:
             with tempfile.TemporaryDirectory(prefix="rapid-butler-") as folder:
                 path = Path(folder) / f"calib{storage.extension or '.fits'}"
                 path.write_bytes(storage.convert(data))
-                dataset = lsst.FileDataset(path=str(path), refs=[ref], formatter=storage.formatter)
+                dataset = butler_package.FileDataset(path=str(path), refs=[ref], formatter=storage.formatter)
                 self._butler.ingest(dataset, transfer="move")
         return ref
 
@@ -78,22 +80,22 @@ class CalibDatasets:
         run = f"{record.camera}/calib/rapid/{record.valid_from:%Y%m%dT%H%M%S}/v{record.version}"
         self._repository.register_run(run)
         storage_class = self._get_storage(record).storage_class
-        return self._stored_datasets.make_ref(
+        return self._result_datasets.make_ref(
             f"rapid_{record.kind}", dimensions, storage_class, data_id, run, is_calib=True
         )
 
     def _get_storage(self, record: CalibRecord) -> Storage:
         return self._repository.choose_storage(f"rapid_{record.kind}", "RapidImage")
 
-    def certify(self, records: Sequence[CalibRecord], example: CalibRecord) -> bool:
+    def certify(self, records: Sequence[CalibRecord], series_member: CalibRecord) -> bool:
         """Update the calibration collection to match our registry, for one kind, detector and filter.
 
         Parameters
         ----------
         records
             All certified calibs, in any order; if empty, all calibs leave the collection.
-        example
-            A calib of that kind, detector and filter, in any state.
+        series_member
+            Any calib of that kind, detector and filter, in any state. It is needed because ``records`` may be empty.
 
         Returns
         -------
@@ -107,39 +109,41 @@ class CalibDatasets:
         Exception
             Raised by the Butler if it refuses the dataset.
         """
-        lsst = daf_butler()
+        butler_package = daf_butler()
         by_id = {record.calib_id: record for record in records}
-        collection = f"{example.camera}/calib/rapid"
-        expected = []
+        collection = f"{series_member.camera}/calib/rapid"
+        expected_certifications = []
         for span in choose_spans(records):
             ref = self.put(by_id[span.calib_id])
             if ref is not None:
-                expected.append(
-                    (ref, lsst.Timespan(_to_tai(span.begin), None if span.end is None else _to_tai(span.end)))
+                expected_certifications.append(
+                    (ref, butler_package.Timespan(_to_tai(span.begin), None if span.end is None else _to_tai(span.end)))
                 )
         with convert_transient_errors():
-            example_ref = self._make_ref(example)
-            self._butler.collections.register(collection, lsst.CollectionType.CALIBRATION)
+            series_ref = self._make_ref(series_member)
+            self._butler.collections.register(collection, butler_package.CollectionType.CALIBRATION)
             registry = self._butler.registry
-            # This interface cannot select by detector, so we do it here; a year has some thousands of calibs.
-            existing = {
+            # This query cannot select by detector, so filter here; a year has only some thousands of calibs.
+            existing_certifications = {
                 (association.ref.id, association.timespan)
                 for association in registry.queryDatasetAssociations(
-                    example_ref.datasetType, collections=collection, collectionTypes={lsst.CollectionType.CALIBRATION}
+                    series_ref.datasetType,
+                    collections=collection,
+                    collectionTypes={butler_package.CollectionType.CALIBRATION},
                 )
-                if association.ref.dataId == example_ref.dataId
+                if association.ref.dataId == series_ref.dataId
             }
-            is_changed = existing != {(ref.id, span) for ref, span in expected}
+            is_changed = existing_certifications != {(ref.id, span) for ref, span in expected_certifications}
             if is_changed:
                 with self._butler.transaction():
-                    if existing:
-                        always = lsst.Timespan(None, None)
+                    if existing_certifications:
+                        all_time = butler_package.Timespan(None, None)
                         registry.decertify(
-                            collection, example_ref.datasetType.name, always, dataIds=[example_ref.dataId]
+                            collection, series_ref.datasetType.name, all_time, dataIds=[series_ref.dataId]
                         )
-                    for ref, span in expected:
+                    for ref, span in expected_certifications:
                         registry.certify(collection, [ref], span)
-            self._stored_datasets.chain(f"{example.camera}/rapid/defaults", collection, last=True)
+            self._result_datasets.chain(f"{series_member.camera}/rapid/defaults", collection, last=True)
         return is_changed
 
 

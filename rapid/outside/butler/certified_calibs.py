@@ -1,7 +1,7 @@
 """Read the biases, darks and flats that the observatory has certified in a Butler repository.
 
-The files are those of ``cp_pipe``: an ``ExposureF`` in FITS, which astropy reads without the Science Pipelines. The header
-keys are those that ``IsrTask`` and ``IsrTaskLSST`` of lsst/ip_isr write.
+The files are those of ``cp_pipe``, the calibration package of the LSST Science Pipelines: an ``ExposureF`` in FITS, which
+astropy can read. The header keys are those that ``IsrTask`` and ``IsrTaskLSST`` of lsst/ip_isr write.
 """
 
 import io
@@ -22,7 +22,7 @@ from rapid.outside.butler.middleware import daf_butler
 KINDS = ("bias", "dark", "flat")
 """The dataset types that can be imported; the kinds of our calibs have the same names."""
 
-EARLIEST = datetime(1970, 1, 1)  # noqa: DTZ001 - TAI has no zone
+DEFAULT_VALID_FROM = datetime(1970, 1, 1)  # noqa: DTZ001 - TAI has no zone
 """The start time used for a validity range that has none."""
 
 
@@ -51,18 +51,24 @@ def find_certified(
     butler: Any, collection: str, camera: Camera, *, kinds: Collection[str], at: datetime
 ) -> list[CertifiedCalib]:
     """Return the calibs valid at a time [TAI]. In a chained collection the first match is used, as in a pipeline."""
-    lsst, moment = daf_butler(), Time(at, scale="tai")
-    types = {lsst.CollectionType.CALIBRATION}
-    registered = {dataset_type.name for dataset_type in butler.registry.queryDatasetTypes()}
+    butler_package, moment = daf_butler(), Time(at, scale="tai")
+    collection_types = {butler_package.CollectionType.CALIBRATION}
+    registered_types = {dataset_type.name for dataset_type in butler.registry.queryDatasetTypes()}
     calibs: dict[tuple[str, Any], CertifiedCalib] = {}
-    for child in butler.collections.query(collection, collection_types=types, flatten_chains=True):
-        for kind in sorted(registered.intersection(kinds)):
-            for entry in butler.registry.queryDatasetAssociations(kind, collections=[child], collectionTypes=types):
-                data_id, span = entry.ref.dataId, entry.timespan
+    for child_collection in butler.collections.query(
+        collection, collection_types=collection_types, flatten_chains=True
+    ):
+        for kind in sorted(registered_types.intersection(kinds)):
+            for association in butler.registry.queryDatasetAssociations(
+                kind, collections=[child_collection], collectionTypes=collection_types
+            ):
+                data_id, span = association.ref.dataId, association.timespan
                 detector = camera.by_id.get(data_id["detector"])
                 if data_id["instrument"] == camera.name and detector is not None and span.contains(moment):
                     begin, end = (bound and bound.tai.to_datetime() for bound in (span.begin, span.end))
-                    calibs.setdefault((kind, data_id), CertifiedCalib(entry.ref, detector, begin or EARLIEST, end))
+                    calibs.setdefault(
+                        (kind, data_id), CertifiedCalib(association.ref, detector, begin or DEFAULT_VALID_FROM, end)
+                    )
     return sorted(calibs.values(), key=lambda calib: (calib.kind, calib.detector.id, calib.physical_filter or ""))
 
 

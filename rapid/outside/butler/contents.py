@@ -1,4 +1,4 @@
-"""Convert our products to astropy tables, so that they can be read from a Butler without this package.
+"""Convert our products to astropy tables, so that they can be read from a Butler repository without this package.
 
 An image is a column whose cells are the rows of pixels.
 """
@@ -20,20 +20,20 @@ from payloads.keep.calibrated import PLANES, read_calibrated
 def _read_image(data: bytes) -> Table:
     with fits.open(io.BytesIO(data), memmap=False) as hdus:
         image = next(hdu for hdu in hdus if hdu.data is not None)
-        return Table({"image": _in_native_order(image.data)}, meta=_header_to_meta(image.header))
+        return Table({"image": _to_native_byte_order(image.data)}, meta=_header_to_meta(image.header))
 
 
 def _read_calibrated(data: bytes) -> Table:
     image = read_calibrated(data)
     meta = {**_header_to_meta(image.header), "mask_planes": dict(image.mask_planes)}
-    return Table({name: _in_native_order(getattr(image, name)) for name in PLANES}, meta=meta)
+    return Table({name: _to_native_byte_order(getattr(image, name)) for name in PLANES}, meta=meta)
 
 
-def _read_file(data: bytes) -> Table:
+def _read_as_byte_column(data: bytes) -> Table:
     return Table({"content": np.frombuffer(data, np.uint8)})
 
 
-def _in_native_order(pixels: NDArray[Any]) -> NDArray[Any]:
+def _to_native_byte_order(pixels: NDArray[Any]) -> NDArray[Any]:
     return pixels.astype(pixels.dtype.newbyteorder("="), copy=False)
 
 
@@ -92,8 +92,9 @@ READERS: dict[str, Callable[[bytes], Table]] = {
     "table": _read_plain_table,
     "image": _read_image,
     "calibrated": _read_calibrated,
-    "file": _read_file,
+    "file": _read_as_byte_column,
 }
+"""Functions that convert the bytes of a product to a table, by the kind of product."""
 
 
 def to_parquet(table: Table) -> bytes:

@@ -1,4 +1,4 @@
-"""Files of any kind as datasets of a repository, by observing day and group."""
+"""Ingest files of any kind into a Butler repository (the Rubin Observatory's data store), by observing day and group."""
 
 from dataclasses import dataclass
 
@@ -16,7 +16,9 @@ class PlainFile:
     Attributes
     ----------
     group
-        Distinguishes files of the same type and day.
+        The value of the Butler dimension ``group``, which distinguishes files of the same type and day.
+        run
+            Name of the Butler's RUN collection.
     """
 
     uri: str

@@ -1,4 +1,4 @@
-"""Read and write the files of our storage classes.
+"""Butler formatters: the classes with which the Rubin Observatory's data repository reads and writes our file types.
 
 A repository's datastore records these classes by name, so this package must be installed to read such datasets.
 """
@@ -72,7 +72,7 @@ class FileFormatter(FormatterV2):  # type: ignore[misc] # the Butler has no type
 
 
 class TableFormatter(FormatterV2):  # type: ignore[misc] # the Butler has no types here
-    """Reads one of our tables (JSON by column) as an astropy table; cells without a value are masked."""
+    """Reads one of our tables (a JSON object with a list per column) as an astropy table; nulls become masked cells."""
 
     default_extension = ".json"
     can_read_from_uri = True

@@ -1,4 +1,4 @@
-"""Import the Butler at its first use: the import takes seconds, and not every site has the package."""
+"""Import the Butler (``lsst.daf.butler``) at its first use: the import takes seconds, and not every site has it."""
 
 from typing import Any
 
@@ -30,10 +30,10 @@ def daf_butler() -> Any:
             "butler",
             f"the installed lsst-daf-butler is too old: the Science Pipelines {MIN_WEEKLY} or newer are needed",
         )
-    limit_postgresql_waits()  # a Butler makes its own engine
+    limit_postgresql_waits()  # set timeouts globally, because a Butler creates its own SQLAlchemy engine
     return lsst.daf.butler
 
 
 def close_butler(butler: Any) -> None:
-    """Close the connections of a Butler. In 2025 it had no such method, and closed them when it was deleted."""
+    """Close the connections of a Butler. Versions of 2025 have no ``close``; they close them on garbage collection."""
     getattr(butler, "close", lambda: None)()

@@ -1,4 +1,4 @@
-"""Write the dimension records of Rubin instruments with the Science Pipelines (``obs_lsst``), if they are installed.
+"""Write the Butler's dimension records (its metadata tables) for Rubin instruments with ``obs_lsst``, if installed.
 
 ``butler ingest-raws`` compares every field of an existing exposure record with the raw, and refuses the raw if one differs.
 Only the observatory's header translators produce identical records, so we never write these records ourselves.
@@ -16,7 +16,7 @@ from rapid.outside.butler.uris import to_butler
 log = structlog.get_logger()
 
 MAX_REMEMBERED_EXPOSURES = 1000
-"""Number of exposures remembered as having a visit defined. Fewer than this arrive between two raws of one exposure."""
+"""Number of exposures for which we remember that their visit is defined, so that it is not defined for every raw."""
 
 
 class MissingRecordError(RapidError):
@@ -44,14 +44,14 @@ def find_instrument(camera: str, class_name: str = "") -> Any:
     except (ImportError, TypeError):
         return None
     classes: list[Any] = [candidate for candidate in vars(lsst.obs.lsst).values() if inspect.isclass(candidate)]
-    cameras = [
+    instrument_classes = [
         candidate for candidate in classes if issubclass(candidate, Instrument) and not inspect.isabstract(candidate)
     ]
-    return next((candidate for candidate in cameras if candidate.getName() == camera), None)
+    return next((candidate for candidate in instrument_classes if candidate.getName() == camera), None)
 
 
 class ObservatorySoftware:
-    """Writes into one repository as the commands ``butler register-instrument`` and ``butler ingest-raws`` do.
+    """Writes into one repository with ``obs_lsst``, as ``butler register-instrument`` and ``butler ingest-raws`` do.
 
     Parameters
     ----------
@@ -62,8 +62,8 @@ class ObservatorySoftware:
     def __init__(self, butler: Any, instrument: Any) -> None:
         self._butler = butler
         self._instrument = instrument
-        self._tasks: dict[str, Any] = {}
-        self._has_visit: set[int] = set()
+        self._ingest_tasks: dict[str, Any] = {}
+        self._exposures_with_visit: set[int] = set()
 
     def register_instrument(self) -> None:
         """Register the instrument with its detectors and filters."""
@@ -80,9 +80,14 @@ class ObservatorySoftware:
         refs = self._get_ingest_task(transfer).ingestFiles(
             self._to_resource_paths(uris), run=run, skip_existing_exposures=True
         )[0]
-        if new := {ref.dataId["exposure"]: ref.dataId for ref in refs if ref.dataId["exposure"] not in self._has_visit}:
-            self._define_visits(list(new.values()))
-            self._has_visit = {*list(self._has_visit)[-MAX_REMEMBERED_EXPOSURES:], *new}
+        new_data_ids = {
+            ref.dataId["exposure"]: ref.dataId
+            for ref in refs
+            if ref.dataId["exposure"] not in self._exposures_with_visit
+        }
+        if new_data_ids:
+            self._define_visits(list(new_data_ids.values()))
+            self._exposures_with_visit = {*list(self._exposures_with_visit)[-MAX_REMEMBERED_EXPOSURES:], *new_data_ids}
 
     def _define_visits(self, data_ids: Sequence[Any]) -> None:
         from lsst.obs.base import DefineVisitsConfig, DefineVisitsTask
@@ -98,15 +103,15 @@ class ObservatorySoftware:
         """Ingest guider files of known exposures; raises like `ingest`, and `MissingRecordError` for unknown ones."""
         from lsst.obs.lsst import ingest_guider
 
-        unknown: list[str] = []
+        unknown_obs_ids: list[str] = []
         try:
             ingest_guider(
                 self._butler, self._to_resource_paths(uris), run=run, transfer=transfer, register_dataset_type=True,
-                on_undefined_exposure=lambda _path, obs_id: unknown.append(obs_id), fail_fast=True,
+                on_undefined_exposure=lambda _path, obs_id: unknown_obs_ids.append(obs_id), fail_fast=True,
             )  # fmt: skip
         except RuntimeError as error:
-            if unknown:
-                raise MissingRecordError(f"the exposure {unknown[0]} has no other raw yet") from error
+            if unknown_obs_ids:
+                raise MissingRecordError(f"the exposure {unknown_obs_ids[0]} has no other raw yet") from error
             raise
 
     def register_exposure(self, uri: str) -> None:
@@ -117,14 +122,14 @@ class ObservatorySoftware:
                 registry.syncDimensionData(name, record)
 
     def _get_ingest_task(self, transfer: str) -> Any:
-        if transfer not in self._tasks:
+        if transfer not in self._ingest_tasks:
             from lsst.obs.base import RawIngestConfig, RawIngestTask
 
             config = RawIngestConfig()
             config.transfer = transfer
             config.failFast = True
-            self._tasks[transfer] = RawIngestTask(config, butler=self._butler)
-        return self._tasks[transfer]
+            self._ingest_tasks[transfer] = RawIngestTask(config, butler=self._butler)
+        return self._ingest_tasks[transfer]
 
     def _to_resource_paths(self, uris: Sequence[str]) -> list[Any]:
         from lsst.resources import ResourcePath

@@ -1,8 +1,8 @@
-"""Store results as datasets: calibrated images, tables, pictures, metrics and the calibs used for them.
+"""Store results in a Butler repository: calibrated images, tables, plots, metrics and the calibs used for them.
 
-RUN collections per night, ``CAMERA/rapid/RUN/DAY``, chained newest first as ``CAMERA/rapid/RUN``; certified calibs in the
-calibration collection ``CAMERA/calib/rapid``. ``CAMERA/rapid/defaults`` chains results, calibs and raws. A dataset type
-is named after pipeline and product: ``rapid_quicklook_binned``.
+Each night has a RUN collection, ``CAMERA/rapid/RUN/DAY``; they are chained, newest first, as ``CAMERA/rapid/RUN``.
+Certified calibs are in the calibration collection ``CAMERA/calib/rapid``. ``CAMERA/rapid/defaults`` chains results,
+calibs and raws. A dataset type is named after its pipeline and product, such as ``rapid_quicklook_binned``.
 """
 
 import json
@@ -26,8 +26,9 @@ log = structlog.get_logger()
 
 STORAGE_CLASS_BY_EXTENSION = {"fits": "RapidImage", "fits.fz": "RapidImage"}
 """Storage class by a product's extension; JSON is a table or a document, all other files are bytes."""
-PROMPT = "prompt"
-CALIBRATED = "calibrated"
+PROMPT_RUN = "prompt"
+"""Name of the run of the night's live processing, as opposed to later reprocessing."""
+CALIBRATED_PRODUCT = "calibrated"
 """Name of the product with the full-size calibrated image, mask and variance."""
 MAX_PENDING_BYTES = 128 * 1024 * 1024
 """Maximum size of one ingest, which copies its images to a temporary folder. A large exposure has gigabytes."""
@@ -70,7 +71,7 @@ def make_collection_name(camera: str, run: str, day_obs: int | None = None) -> s
 def list_output_datasets(
     summary: ExposureSummary, results: Sequence[DetectorResult], load: Callable[[str], bytes]
 ) -> list[OutputDataset]:
-    """Return the datasets of a summary and its detectors.
+    """Return the datasets of an exposure: its summary, and the results of its detectors.
 
     Parameters
     ----------
@@ -109,7 +110,7 @@ def _product_dataset(
     extension = name.partition(".")[2].removeprefix(f"{kind}.") if "." in name else ""
     extension = "fits.fz" if extension.endswith("fits.fz") else extension.rpartition(".")[2]
     storage_class = STORAGE_CLASS_BY_EXTENSION.get(extension, "RapidFile")
-    if kind == CALIBRATED and storage_class == "RapidImage":
+    if kind == CALIBRATED_PRODUCT and storage_class == "RapidImage":
         storage_class = "RapidCalibrated"
     if extension == "json":
         storage_class = "StructuredDataDict" if kind.endswith("provenance") else "RapidTable"
@@ -133,7 +134,7 @@ class ResultDatasets:
     def __init__(self, repository: Repository) -> None:
         self.repository = self._repository = repository
         self._butler = repository.butler
-        self._chained: set[str] = set()
+        self._chain_links: set[str] = set()
 
     def put_exposure(self, summary: ExposureSummary, outputs: Sequence[OutputDataset]) -> int:
         """Store an exposure's datasets and return how many are new. Existing datasets with the same content are kept.
@@ -152,14 +153,14 @@ class ResultDatasets:
             n_new = sum(self._put_group(summary, group, run) for group in self._group_by_size(outputs))
             self.chain(make_collection_name(summary.camera, summary.run), run)
             defaults = f"{summary.camera}/rapid/defaults"
-            # Only the prompt run is in the default chain. To read a campaign's results, name its collection.
-            for child in (make_collection_name(summary.camera, PROMPT), f"{summary.camera}/raw/all"):
-                if ("run", child) in self._repository.known or self._exists(child):
+            # Only live processing is in the default chain. To read reprocessed results, name their collection.
+            for child in (make_collection_name(summary.camera, PROMPT_RUN), f"{summary.camera}/raw/all"):
+                if ("run", child) in self._repository.known_records or self._exists(child):
                     self.chain(defaults, child, last=True)
         return n_new
 
     def register(self, summary: ExposureSummary, raws: Sequence[str]) -> None:
-        """Register an exposure whose raws are known; see `Repository.register_result`."""
+        """Register an exposure's dimension record, given the URIs of its raws; see `Repository.register_result`."""
         with convert_transient_errors():
             self._repository.register_result(make_exposure_info(summary), raws)
 
@@ -193,14 +194,14 @@ class ResultDatasets:
                 storage = self._repository.choose_storage(output.dataset_type, output.storage_class)
                 ref = self.make_ref(output.dataset_type, output.dimensions, storage.storage_class, data_id, run)
                 try:
-                    stored = storage.convert(data)
+                    stored_bytes = storage.convert(data)
                 except Exception as error:  # noqa: BLE001 - one invalid product must not stop the others of the exposure
                     log.warning("a product cannot be converted", dataset_type=output.dataset_type, error=repr(error))
                     continue
-                if self._keep_if_unchanged(ref, stored):
+                if self._keep_if_unchanged(ref, stored_bytes):
                     continue
                 path = Path(folder) / f"{number}{output.extension if storage.extension is None else storage.extension}"
-                path.write_bytes(stored)
+                path.write_bytes(stored_bytes)
                 datasets.append(daf_butler().FileDataset(path=str(path), refs=[ref], formatter=storage.formatter))
             if datasets:
                 self._butler.ingest(*datasets, transfer="move")
@@ -240,7 +241,7 @@ class ResultDatasets:
 
     def chain(self, name: str, child: str, *, last: bool = False) -> None:
         """Add a collection to a CHAINED collection: at the end if ``last``, otherwise sorted with the newest night first."""
-        if f"{name}>{child}" in self._chained:
+        if f"{name}>{child}" in self._chain_links:
             return
         collections = self._butler.collections
         collections.register(name, daf_butler().CollectionType.CHAINED)
@@ -248,13 +249,13 @@ class ResultDatasets:
         if child not in children:
             children = [*children, child] if last else sorted([child, *children], reverse=True)
             collections.redefine_chain(name, children)
-        self._chained.add(f"{name}>{child}")
+        self._chain_links.add(f"{name}>{child}")
 
 
 def make_exposure_info(summary: ExposureSummary) -> ExposureInfo:
     """Return the header values of a summary's exposure."""
     no_detector = {"detector": 0, "detector_name": "", "is_guider": False}
-    # A summary's info has other values too, such as the time from its first raw to its batch.
+    # A summary's `info` also has values that are not fields of `ExposureInfo`, such as processing latencies.
     fields = {name: value for name, value in summary.info.items() if name in ExposureInfo.model_fields}
     try:
         return ExposureInfo.model_validate({**fields, **no_detector})

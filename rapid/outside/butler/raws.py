@@ -1,4 +1,4 @@
-"""Raws in a repository: find them, ingest new ones, replace those that were rewritten.
+"""Raws in a Butler repository: find them, ingest new ones, and replace those that were rewritten.
 
 A raw's dataset id depends only on its type, data id and run (`DATAID_TYPE_RUN`), so that a second ingest adds no second
 dataset. Files stay where they are by default.
@@ -21,8 +21,8 @@ from rapid.outside.butler.uris import from_butler, to_butler
 
 log = structlog.get_logger()
 
-RAW = "raw"
-GUIDER = "guider_raw"
+RAW_DATASET_TYPE = "raw"
+GUIDER_DATASET_TYPE = "guider_raw"
 
 
 class Transfer(StrEnum):
@@ -56,9 +56,9 @@ class RawFile:
     Attributes
     ----------
     uri
-        Our URI of the file.
+        The file's URI in our notation; see `rapid.outside.butler.uris`.
     replaces
-        Whether the raw source reported this file as the replacement of an earlier raw.
+        Whether the file watcher reported this file as the replacement of an earlier raw.
     """
 
     uri: str
@@ -92,17 +92,17 @@ class RawDatasets:
         self._transfer = transfer
         self._formatter = formatter or None
         storage_classes = (
-            {RAW: "RapidRaw", GUIDER: "RapidRaw"}
+            {RAW_DATASET_TYPE: "RapidRaw", GUIDER_DATASET_TYPE: "RapidRaw"}
             if repository.storage is RAPID_STORAGE
-            else {RAW: "Exposure", GUIDER: "Stamps"}
+            else {RAW_DATASET_TYPE: "Exposure", GUIDER_DATASET_TYPE: "Stamps"}
         )
-        self._types = {
+        self._dataset_type_by_is_guider = {
             is_guider: repository.dataset_type(name, sorted(RAW_DIMENSIONS), storage_classes[name])
-            for is_guider, name in ((False, RAW), (True, GUIDER))
+            for is_guider, name in ((False, RAW_DATASET_TYPE), (True, GUIDER_DATASET_TYPE))
         }
-        has_rapid_storage_class = self._types[False].storageClass_name in RAPID_STORAGE_CLASSES
-        self._software = None if has_rapid_storage_class else repository.software
-        if not (has_rapid_storage_class or self._software or formatter):
+        has_rapid_storage_class = self._dataset_type_by_is_guider[False].storageClass_name in RAPID_STORAGE_CLASSES
+        self._observatory_software = None if has_rapid_storage_class else repository.software
+        if not (has_rapid_storage_class or self._observatory_software or formatter):
             raise ConfigurationError(
                 "ingest_formatter",
                 f"the observatory's class that reads the raws of {repository.camera.name} is not installed here. Run "
@@ -119,7 +119,7 @@ class RawDatasets:
     def ref(self, info: ExposureInfo) -> Any:
         """Return the reference of a raw, even if the repository does not have the raw."""
         data_id = {"instrument": info.camera, "exposure": info.exposure_id, "detector": info.detector}
-        return self._repository.ref(self._types[info.is_guider], data_id, self._run)
+        return self._repository.ref(self._dataset_type_by_is_guider[info.is_guider], data_id, self._run)
 
     def ingest(self, raws: Sequence[RawFile]) -> list[IngestResult]:
         """Ingest raws of different detectors or exposures in one transaction: all or none.
@@ -151,16 +151,16 @@ class RawDatasets:
             if stale_refs:
                 # This removes the entries only; the files do not belong to the repository and stay.
                 butler.pruneDatasets(stale_refs, disassociate=True, unstore=True, purge=True)
-            if self._software is not None:
+            if self._observatory_software is not None:
                 pending = [
                     raw for raw, outcome in zip(raws, outcomes, strict=True) if outcome is not IngestResult.ALREADY
                 ]
-                self._ingest_as_observatory(self._software, pending)
+                self._ingest_as_observatory(self._observatory_software, pending)
                 return outcomes
             with butler.transaction():
                 new_records = self._repository.register_exposures(raw.info for raw in raws)
                 butler.ingest(*datasets, transfer=self._transfer.value, skip_existing=True)
-            self._repository.add_known(new_records)
+            self._repository.remember_records(new_records)
         return outcomes
 
     def _ingest_as_observatory(self, software: ObservatorySoftware, raws: Sequence[RawFile]) -> None:
@@ -174,20 +174,20 @@ class RawDatasets:
     def _compare(self, raws: Sequence[RawFile], refs: Sequence[Any]) -> tuple[list[IngestResult], list[Any]]:
         """Compare raws with the repository; return their outcomes and the references to remove."""
         butler = self._repository.butler
-        is_known = butler._datastore.knows_these(refs)  # the public equivalent would access every file
+        is_stored = butler._datastore.knows_these(refs)  # the public equivalent would access every file
         outcomes: list[IngestResult] = []
         stale_refs: list[Any] = []
         for raw, ref in zip(raws, refs, strict=True):
-            if not is_known[ref]:
+            if not is_stored[ref]:
                 outcomes.append(IngestResult.NEW)
                 continue
-            stored = butler._datastore.getStoredItemsInfo(ref)[0]
-            is_same_file = _is_same_file(stored.path, raw.uri)
-            is_changed = stored.file_size >= 0 and stored.file_size != raw.size_bytes
+            stored_file = butler._datastore.getStoredItemsInfo(ref)[0]
+            is_same_file = _is_same_file(stored_file.path, raw.uri)
+            is_changed = stored_file.file_size >= 0 and stored_file.file_size != raw.size_bytes
             if is_changed and (is_same_file or raw.replaces):
                 outcomes.append(IngestResult.REPLACED)
                 stale_refs.append(ref)
-                log.warning("raw in the repository is replaced", uri=raw.uri, was=stored.path)
+                log.warning("raw in the repository is replaced", uri=raw.uri, was=stored_file.path)
             else:
                 outcomes.append(IngestResult.ALREADY)
         return outcomes, stale_refs
@@ -206,10 +206,14 @@ def find_raws(butler: Any, kind: str, *, run: str, data_id: dict[str, Any], **op
     **options
         Further arguments of `lsst.daf.butler.Butler.query_datasets`.
     """
-    lsst = daf_butler()
+    butler_package = daf_butler()
     try:
         return list(butler.query_datasets(kind, collections=run, data_id=data_id, limit=None, explain=False, **options))
-    except (lsst.MissingDatasetTypeError, lsst.MissingCollectionError, lsst.DimensionValueError):
+    except (
+        butler_package.MissingDatasetTypeError,
+        butler_package.MissingCollectionError,
+        butler_package.DimensionValueError,
+    ):
         return []
 
 

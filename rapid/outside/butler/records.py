@@ -1,4 +1,4 @@
-"""Make the Butler's dimension records of instruments, detectors and exposures from our definitions and headers.
+"""Make the Butler's dimension records (its metadata rows) for instruments, detectors and exposures.
 
 These are pure functions. An unknown number becomes NULL in the record, never 0.
 """
@@ -17,7 +17,7 @@ MAX_REASON_LENGTH = 68
 MAX_TYPE_LENGTH = 16
 MAX_FILTER_LENGTH = 32
 """Maximum lengths of the text fields in the Butler's records."""
-ONE_TO_ONE = 0
+ONE_TO_ONE_VISIT_SYSTEM = 0
 """Visit system in which each exposure is a visit."""
 
 
@@ -38,7 +38,7 @@ def instrument_records(camera: Camera, class_name: str) -> list[tuple[str, list[
                     "name": camera.name,
                     "visit_max": MAX_EXPOSURE_ID,
                     "exposure_max": MAX_EXPOSURE_ID,
-                    "visit_system": ONE_TO_ONE,
+                    "visit_system": ONE_TO_ONE_VISIT_SYSTEM,
                     "detector_max": max(detector.id for detector in camera.detectors) + 1,
                     "class_name": class_name,
                 }
@@ -61,7 +61,7 @@ def instrument_records(camera: Camera, class_name: str) -> list[tuple[str, list[
     ]
 
 
-def is_own(instrument: Any) -> bool:
+def is_registered_by_rapid(instrument: Any) -> bool:
     """Whether Rapid Analysis (`instrument_records`) made an instrument's record, and not the observatory's software."""
     return not instrument.class_name or instrument.exposure_max == MAX_EXPOSURE_ID
 
@@ -72,12 +72,12 @@ def filter_record(info: ExposureInfo) -> dict[str, Any]:
 
 
 def filter_name(info: ExposureInfo) -> str:
-    """Return the name of an exposure's filter, cut to the Butler's length limit."""
+    """Return the name of an exposure's filter, truncated to the Butler's length limit."""
     return (info.physical_filter or UNKNOWN_FILTER)[:MAX_FILTER_LENGTH]
 
 
 def group_name(info: ExposureInfo) -> str:
-    """Return the observatory's group of an exposure; without one, the exposure is its own group."""
+    """Return the name of an exposure's group (GROUPID); an exposure without one is its own group."""
     return (info.group_id or str(info.exposure_id))[:MAX_NAME_LENGTH]
 
 
@@ -94,7 +94,7 @@ def group_record(info: ExposureInfo) -> dict[str, Any]:
 def exposure_record(info: ExposureInfo) -> dict[str, Any]:
     """Return the record of an exposure, in the conventions of the Science Pipelines.
 
-    The exposure time is the requested one. ``seq_start`` and ``seq_end`` span the snaps of the exposure's group. Azimuths
+    The exposure time is the requested one. ``seq_start`` and ``seq_end`` span the exposures (snaps) of its group. Azimuths
     are 0 to 360 degrees, and the sky angle is NULL unless the rotator followed the sky. Missing texts become "unknown".
     """
     first_seq_num = info.seq_num - ((info.group_index or 1) - 1)

@@ -1,4 +1,4 @@
-"""Open or create a Butler repository and register a camera in it.
+"""Open or create a repository of the Butler, the Rubin Observatory's data store, and register a camera in it.
 
 An instrument is *observatory-owned* if the observatory's software (``obs_lsst``) registered it. All its dimension records
 must then be written by that software (`rapid.outside.butler.observatory`); Rapid Analysis only reads them.
@@ -68,8 +68,8 @@ class Repository:
         Whether the camera's records belong to the observatory's software.
     software
         That software, if it is installed here.
-    known
-        Dimension records that certainly exist, as (element, key); they are not inserted again.
+    known_records
+        Dimension records that certainly exist, as (dimension name, key); they are not inserted again.
     """
 
     butler: Any
@@ -79,7 +79,7 @@ class Repository:
     storage: Mapping[str, Storage] = field(default_factory=lambda: RAPID_STORAGE)
     is_observatory_owned: bool = False
     software: ObservatorySoftware | None = None
-    known: set[tuple[str, Any]] = field(default_factory=set)
+    known_records: set[tuple[str, Any]] = field(default_factory=set)
     dataset_types: dict[str, Any] = field(default_factory=dict)
 
     def close(self) -> None:
@@ -96,14 +96,14 @@ class Repository:
         """
         if name in self.dataset_types:
             return self.dataset_types[name]
-        lsst = daf_butler()
-        requested = lsst.DatasetType(
+        butler_package = daf_butler()
+        requested = butler_package.DatasetType(
             name, tuple(dimensions), storage_class, universe=self.butler.dimensions, isCalibration=is_calib
         )
         with convert_transient_errors():
             try:
                 registered = self.butler.get_dataset_type(name)
-            except lsst.MissingDatasetTypeError:
+            except butler_package.MissingDatasetTypeError:
                 self.butler.registry.registerDatasetType(requested)
                 registered = requested
         if registered.dimensions != requested.dimensions:
@@ -117,27 +117,27 @@ class Repository:
 
     def choose_storage(self, dataset_type: str, storage_class: str) -> Storage:
         """Return how to store data of one of our storage classes in a dataset type, which may already be registered."""
-        lsst = daf_butler()
+        butler_package = daf_butler()
         with convert_transient_errors():
             try:
                 existing = self.dataset_types.get(dataset_type) or self.butler.get_dataset_type(dataset_type)
-            except lsst.MissingDatasetTypeError:
+            except butler_package.MissingDatasetTypeError:
                 return self.storage[storage_class]
         return (RAPID_STORAGE if existing.storageClass_name in RAPID_STORAGE_CLASSES else self.storage)[storage_class]
 
     def ref(self, dataset_type: Any, data_id: dict[str, Any], run: str) -> Any:
         """Return the reference of a dataset, always the same for the same type, data id and run."""
-        lsst = daf_butler()
-        coordinate = lsst.DataCoordinate.standardize(data_id, dimensions=dataset_type.dimensions)
-        return lsst.DatasetRef(
-            dataset_type, coordinate, run=run, id_generation_mode=lsst.DatasetIdGenEnum.DATAID_TYPE_RUN
+        butler_package = daf_butler()
+        coordinate = butler_package.DataCoordinate.standardize(data_id, dimensions=dataset_type.dimensions)
+        return butler_package.DatasetRef(
+            dataset_type, coordinate, run=run, id_generation_mode=butler_package.DatasetIdGenEnum.DATAID_TYPE_RUN
         )
 
     def register_run(self, run: str) -> None:
         """Create a RUN collection if it does not exist."""
-        if ("run", run) not in self.known:
+        if ("run", run) not in self.known_records:
             self.butler.collections.register(run)
-            self.known.add(("run", run))
+            self.known_records.add(("run", run))
 
     def register_camera(self) -> None:
         """Register the camera if the repository does not have it, and find out whether the observatory owns its records."""
@@ -145,7 +145,7 @@ class Repository:
         instrument = find_instrument(
             self.camera.name, instruments[0].class_name if instruments else self.settings.class_name
         )
-        self.is_observatory_owned = bool(instruments and not records.is_own(instruments[0])) or bool(
+        self.is_observatory_owned = bool(instruments and not records.is_registered_by_rapid(instruments[0])) or bool(
             not instruments and instrument
         )
         if self.is_observatory_owned and instrument is not None:
@@ -172,11 +172,11 @@ class Repository:
         MissingRecordError
             Raised if it is missing, and belongs to the observatory's software.
         """
-        if ("physical_filter", physical_filter) not in self.known:
+        if ("physical_filter", physical_filter) not in self.known_records:
             if self.is_observatory_owned:
                 if not self._query_records("physical_filter", physical_filter=physical_filter):
                     raise MissingRecordError(f"{self.settings.root} has no filter {physical_filter}")
-                self.known.add(("physical_filter", physical_filter))
+                self.known_records.add(("physical_filter", physical_filter))
                 return
             row = {
                 "instrument": self.camera.name,
@@ -184,7 +184,7 @@ class Repository:
                 "band": filter_to_band(physical_filter) or records.UNKNOWN_FILTER,
             }
             self.butler.registry.insertDimensionData("physical_filter", row, skip_existing=True)
-            self.known.add(("physical_filter", physical_filter))
+            self.known_records.add(("physical_filter", physical_filter))
 
     def register_exposures(self, infos: Iterable[ExposureInfo]) -> list[tuple[str, Any]]:
         """Register exposures; call this within a transaction.
@@ -192,11 +192,11 @@ class Repository:
         Returns
         -------
         new_records : list of (element, key)
-            The inserted records; pass them to `add_known` after the commit.
+            The inserted records; pass them to `remember_records` after the commit.
         """
         rows: dict[str, dict[Any, dict[str, Any]]] = {"physical_filter": {}, "day_obs": {}, "group": {}, "exposure": {}}
         for info in infos:
-            if ("exposure", info.exposure_id) in self.known or info.exposure_id in rows["exposure"]:
+            if ("exposure", info.exposure_id) in self.known_records or info.exposure_id in rows["exposure"]:
                 continue
             rows["physical_filter"][records.filter_name(info)] = records.filter_record(info)
             rows["day_obs"][info.day_obs] = records.day_record(info) | {"timespan": day_span(info.day_obs)}
@@ -204,7 +204,7 @@ class Repository:
             rows["exposure"][info.exposure_id] = records.exposure_record(info) | {"timespan": exposure_span(info)}
         new_records: list[tuple[str, Any]] = []
         for element, by_key in rows.items():
-            new_rows = {key: row for key, row in by_key.items() if (element, key) not in self.known}
+            new_rows = {key: row for key, row in by_key.items() if (element, key) not in self.known_records}
             if new_rows:
                 self.butler.registry.insertDimensionData(element, *new_rows.values(), skip_existing=True)
                 new_records += [(element, key) for key in new_rows]
@@ -225,20 +225,20 @@ class Repository:
         """
         key = ("exposure", info.exposure_id)
         if not self.is_observatory_owned:
-            self.add_known(self.register_exposures([info]))
-        elif key not in self.known:
+            self.remember_records(self.register_exposures([info]))
+        elif key not in self.known_records:
             if not self._query_records("exposure", exposure=info.exposure_id):
                 uri = next(iter(raws), None)
                 if self.software is None or uri is None:
                     raise MissingRecordError(f"the exposure {info.obs_id} has not been ingested yet")
                 self.software.register_exposure(uri)
-            self.add_known([key])
+            self.remember_records([key])
 
-    def add_known(self, new_records: Iterable[tuple[str, Any]]) -> None:
+    def remember_records(self, new_records: Iterable[tuple[str, Any]]) -> None:
         """Remember that records exist."""
-        if len(self.known) > 200_000:
-            self.known.clear()  # bounds the memory; inserting a forgotten record again is harmless
-        self.known.update(new_records)
+        if len(self.known_records) > 200_000:
+            self.known_records.clear()  # bounds the memory; inserting a forgotten record again is harmless
+        self.known_records.update(new_records)
 
 
 def open_repository(settings: RepositorySettings, camera: Camera) -> Repository:
@@ -251,7 +251,7 @@ def open_repository(settings: RepositorySettings, camera: Camera) -> Repository:
     StoreError
         Raised if its database or storage is unavailable.
     """
-    lsst = daf_butler()
+    butler_package = daf_butler()
     if urlsplit(settings.database).password:
         # The repository's configuration would show the password to all its readers.
         raise ConfigurationError(
@@ -259,13 +259,19 @@ def open_repository(settings: RepositorySettings, camera: Camera) -> Repository:
         )
     root = str(url_to_path(settings.root).absolute()) if _is_local(settings.root) else settings.root
     with convert_transient_errors():
-        is_new = not _exists(root) and _create(lsst, root, settings, camera)
-        butler = _open(lsst, root)
-        # Earlier versions registered dataset types with our storage classes in the repositories of others, too.
-        butler.storageClasses.addFromConfig(lsst.StorageClassConfig({"storageClasses": RAPID_STORAGE_CLASSES}))
-        has_own_classes = "RapidImage" in lsst.ButlerConfig(root)["storageClasses"]
+        is_new = not _exists(root) and _create(butler_package, root, settings, camera)
+        butler = _open(butler_package, root)
+        # Earlier versions of Rapid Analysis used our storage classes also in repositories that they had not created.
+        butler.storageClasses.addFromConfig(
+            butler_package.StorageClassConfig({"storageClasses": RAPID_STORAGE_CLASSES})
+        )
+        has_rapid_storage_classes = "RapidImage" in butler_package.ButlerConfig(root)["storageClasses"]
         repository = Repository(
-            butler, camera, settings, is_new=is_new, storage=RAPID_STORAGE if has_own_classes else PORTABLE_STORAGE
+            butler,
+            camera,
+            settings,
+            is_new=is_new,
+            storage=RAPID_STORAGE if has_rapid_storage_classes else PORTABLE_STORAGE,
         )
         repository.register_camera()
     return repository
@@ -281,9 +287,9 @@ def open_reader(root: str) -> Any:
     StoreError
         Raised if it is unavailable.
     """
-    lsst = daf_butler()
+    butler_package = daf_butler()
     with convert_transient_errors():
-        return _open(lsst, str(url_to_path(root).absolute()) if _is_local(root) else root, writeable=False)
+        return _open(butler_package, str(url_to_path(root).absolute()) if _is_local(root) else root, writeable=False)
 
 
 def _is_local(root: str) -> bool:
@@ -296,16 +302,16 @@ def _exists(root: str) -> bool:
     return bool(ResourcePath(root, forceDirectory=True).join("butler.yaml").exists())
 
 
-def _open(lsst: Any, root: str, *, writeable: bool = True) -> Any:
+def _open(butler_package: Any, root: str, *, writeable: bool = True) -> Any:
     try:
-        return lsst.Butler.from_config(root, writeable=writeable)
+        return butler_package.Butler.from_config(root, writeable=writeable)
     except (FileNotFoundError, ValueError, KeyError) as error:
         raise ConfigurationError("butler_repo", f"{root} is not a Butler repository: {error}") from error
 
 
-def _create(lsst: Any, root: str, settings: RepositorySettings, camera: Camera) -> bool:
+def _create(butler_package: Any, root: str, settings: RepositorySettings, camera: Camera) -> bool:
     """Create a repository, for the observatory's software if that is installed; return False if another process did."""
-    config = lsst.Config()
+    config = butler_package.Config()
     if find_instrument(camera.name, settings.class_name) is None:
         config["storageClasses"] = RAPID_STORAGE_CLASSES
         for name, formatter in FORMATTERS.items():
@@ -319,7 +325,7 @@ def _create(lsst: Any, root: str, settings: RepositorySettings, camera: Camera) 
         if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
             raise ConfigurationError("butler_repo", f"{root} is neither a Butler repository nor empty")
     try:
-        lsst.Butler.makeRepo(root, config=config, forceConfigRoot=not settings.database)
+        butler_package.Butler.makeRepo(root, config=config, forceConfigRoot=not settings.database)
     except FileExistsError:
         log.info("another process made the repository", root=root)
         return False
@@ -361,7 +367,7 @@ def _first_line(error: Exception) -> str:
 def day_span(day_obs: int) -> Any:
     """Return the ``Timespan`` of an observing day: 24 hours from 12:00 TAI on that date."""
     begin = datetime.strptime(str(day_obs), "%Y%m%d").replace(tzinfo=UTC) + timedelta(hours=12)
-    return _span(begin, begin + timedelta(days=1))
+    return _make_tai_timespan(begin, begin + timedelta(days=1))
 
 
 def exposure_span(info: ExposureInfo) -> Any:
@@ -372,10 +378,10 @@ def exposure_span(info: ExposureInfo) -> Any:
     end = info.end.replace(tzinfo=UTC) if info.end is not None else None
     if end is None or end < begin:
         end = begin + timedelta(seconds=max(info.exposure_time_s or 0.0, 0.001))
-    return _span(begin, max(end, begin + timedelta(milliseconds=1)))
+    return _make_tai_timespan(begin, max(end, begin + timedelta(milliseconds=1)))
 
 
-def _span(begin: datetime, end: datetime) -> Any:
+def _make_tai_timespan(begin: datetime, end: datetime) -> Any:
     from astropy.time import Time
 
     # Both are TAI, whatever time zone they carry: `datetime` has no zone for TAI.

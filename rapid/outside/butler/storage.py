@@ -1,4 +1,4 @@
-"""How results are stored as datasets: with our own storage classes, or so that every reader of the Butler can read them.
+"""How results are stored as Butler datasets: with our own storage classes, or in a form that any Butler can read.
 
 Repositories that Rapid Analysis creates have our storage classes in their configuration. The readers of any other
 repository have neither these classes nor this package, so there only the Butler's standard types and formatters are used.
@@ -59,30 +59,33 @@ class Storage:
     convert: Callable[[bytes], bytes] = bytes
 
 
-def _in_parquet(kind: str) -> Storage:
+def _parquet_storage(kind: str) -> Storage:
     """Return a storage that converts a product to a Parquet table. ``kind`` is a key of ``contents.READERS``."""
 
     def convert(data: bytes) -> bytes:
-        from rapid.outside.butler.contents import READERS, to_parquet  # heavy, and not every role needs it
+        from rapid.outside.butler.contents import READERS, to_parquet  # slow to import, and not every process needs it
 
         return to_parquet(READERS[kind](data))
 
     return Storage("ArrowAstropy", "lsst.daf.butler.formatters.parquet.ParquetFormatter", ".parq", convert)
 
 
-_DOCUMENT = Storage("StructuredDataDict", "lsst.daf.butler.formatters.json.JsonFormatter")
+_JSON_STORAGE = Storage("StructuredDataDict", "lsst.daf.butler.formatters.json.JsonFormatter")
 RAPID_STORAGE: Mapping[str, Storage] = {
     **{name: Storage(name, formatter) for name, formatter in FORMATTERS.items()},
-    "StructuredDataDict": _DOCUMENT,
+    "StructuredDataDict": _JSON_STORAGE,
 }
 """How each of our storage classes is stored in the repositories that we create."""
 
 PORTABLE_STORAGE: Mapping[str, Storage] = {
-    "StructuredDataDict": _DOCUMENT,
-    "RapidTable": _in_parquet("table"),
-    "RapidImage": _in_parquet("image"),
-    "RapidCalibrated": _in_parquet("calibrated"),
-    # The Butler has no type for the bytes of a picture, and cannot read back its plots.
-    "RapidFile": _in_parquet("file"),
+    "StructuredDataDict": _JSON_STORAGE,
+    "RapidTable": _parquet_storage("table"),
+    "RapidImage": _parquet_storage("image"),
+    "RapidCalibrated": _parquet_storage("calibrated"),
+    # The Butler has no storage class for an image file such as a PNG, and cannot read its own plot datasets back.
+    "RapidFile": _parquet_storage("file"),
 }
-"""How each is stored in other repositories. Images become tables, because writing ``Exposure`` needs the Science Pipelines."""
+"""How each of our storage classes is stored in other repositories.
+
+Images become tables, because writing the Butler's ``Exposure`` class needs the LSST Science Pipelines.
+"""

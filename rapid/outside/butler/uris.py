@@ -1,4 +1,4 @@
-"""Translate locations of files between our URIs and the Butler's.
+"""Convert between our URIs of files and those of the Butler, the Rubin Observatory's data repository.
 
 We write an object on a given server as ``s3+http://host:9000/bucket/key``. The Butler writes ``s3://bucket/key``
 and takes the server from `S3_ENDPOINT_URL`. Our keys are verbatim, the Butler's are percent-encoded.
@@ -14,7 +14,7 @@ from rapid.stores.products.s3 import S3Location, is_s3_uri, parse_object_uri
 ENDPOINT_VARIABLE = "S3_ENDPOINT_URL"
 
 
-def adopt_endpoint(url: str) -> None:
+def set_butler_s3_endpoint(url: str) -> None:
     """Let the Butler use the S3 server of one of our URLs, in this process and its child processes.
 
     Raises

@@ -27,7 +27,7 @@ class ValiditySpan:
 
 
 def choose_spans(records: Iterable[CalibRecord]) -> list[ValiditySpan]:
-    """Return the spans in order of time. A calib has several if a later one is valid during only part of its range.
+    """Return the spans in order of time. A calib has several if a later calib interrupts its validity range.
 
     Parameters
     ----------
@@ -37,12 +37,14 @@ def choose_spans(records: Iterable[CalibRecord]) -> list[ValiditySpan]:
     calibs = list(records)
     boundaries = sorted({moment for calib in calibs for moment in _get_validity(calib) if moment is not None})
     spans: list[ValiditySpan] = []
-    ends: list[datetime | None] = [*boundaries[1:], None]
-    for begin, end in zip(boundaries, ends, strict=False):  # without calibs, there is one end and no moment
-        valid = [calib for calib in calibs if _is_valid_at(calib, begin)]
-        if not valid:
+    span_ends: list[datetime | None] = [*boundaries[1:], None]
+    for begin, end in zip(
+        boundaries, span_ends, strict=False
+    ):  # not strict: without calibs, `boundaries` is empty but `span_ends` is not
+        valid_calibs = [calib for calib in calibs if _is_valid_at(calib, begin)]
+        if not valid_calibs:
             continue
-        calib_id = max(valid, key=lambda calib: (_without_zone(calib.valid_from), calib.version)).calib_id
+        calib_id = max(valid_calibs, key=lambda calib: (_without_zone(calib.valid_from), calib.version)).calib_id
         if spans and spans[-1].calib_id == calib_id and spans[-1].end == begin:
             begin = spans.pop().begin
         spans.append(ValiditySpan(calib_id, begin, end))

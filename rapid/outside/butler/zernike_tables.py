@@ -1,7 +1,7 @@
 """Store wavefronts as the ``zernikes`` tables that the observatory's active optics (MTAOS) polls for.
 
-The layout is that of ``CalcZernikesTask`` in lsst-ts/ts_wep, ad6b3cf1. The readers are ``Model._poll_butler_outputs`` and
-``WavefrontCollection.pop`` in lsst-ts/ts_mtaos, a41ea6f.
+The layout is that of ``CalcZernikesTask`` in lsst-ts/ts_wep (commit ad6b3cf1). The readers are
+``Model._poll_butler_outputs`` and ``WavefrontCollection.pop`` in lsst-ts/ts_mtaos (commit a41ea6f).
 """
 
 import tempfile
@@ -22,9 +22,9 @@ from rapid.outside.butler.middleware import daf_butler
 from rapid.outside.butler.storage import FORMATTERS
 
 DIMENSIONS = ("instrument", "visit", "detector")
-TABLES = "zernikes"
-STAMPS = "donutStamps"
-"""MTAOS fails without a stamps dataset, from which it reads the donuts' radii. With this empty one, it skips the radii."""
+ZERNIKES_DATASET_TYPE = "zernikes"
+STAMPS_DATASET_TYPE = "donutStamps"
+"""The dataset type of donut cut-outs. MTAOS fails without it, so an empty one is written; MTAOS then skips the radii."""
 
 EMPTY_STAMPS_HEADER = {
     "STAMPCLS": "lsst.meas.algorithms.stamps.Stamps",
@@ -37,8 +37,8 @@ EMPTY_STAMPS_HEADER = {
 """The cards that ``readFits`` of ``lsst.meas.algorithms.StampsBase`` needs."""
 
 STORAGE_CLASSES = {
-    TABLES: "AstropyQTable",
-    **dict.fromkeys((STAMPS, "donutStampsIntra", "donutStampsExtra"), "StampsBase"),
+    ZERNIKES_DATASET_TYPE: "AstropyQTable",
+    **dict.fromkeys((STAMPS_DATASET_TYPE, "donutStampsIntra", "donutStampsExtra"), "StampsBase"),
 }
 """The dataset types that MTAOS asks for, as ``ts_wep`` defines them."""
 
@@ -53,13 +53,13 @@ def zernike_table(report: JointReport, site: SiteWavefront) -> QTable:
         "estimatorInfo": {"fwhm": [site.blur_arcsec], "chi_square": [site.chi2_per_dof]},
         "n_pairs": site.n_pairs,
     }
-    parts = {
+    column_groups = {
         "opd": ("", deviation_um + nominal_um),
         "intrinsic": ("_intrinsic", nominal_um),
         "deviation": ("_deviation", deviation_um),
     }
-    for part, (suffix, values_um) in parts.items():
-        names = table.meta[f"{part}_columns"] = [f"Z{j}{suffix}" for j in report.noll]
+    for group_name, (suffix, values_um) in column_groups.items():
+        names = table.meta[f"{group_name}_columns"] = [f"Z{j}{suffix}" for j in report.noll]
         for name, value_um in zip(names, values_um, strict=True):
             table[name] = np.array([1000.0 * value_um], np.float32) * units.nm
     return table
@@ -70,7 +70,9 @@ class ZernikeTables:
 
     def __init__(self, root: str, chain: str) -> None:
         lsst = daf_butler()
-        self.butler = lsst.Butler.from_config(root, run=make_run_name(chain, TABLES), inferDefaults=False)
+        self.butler = lsst.Butler.from_config(
+            root, run=make_run_name(chain, ZERNIKES_DATASET_TYPE), inferDefaults=False
+        )
         self._run = OutputRun(self.butler)
         self._types = {
             name: lsst.DatasetType(name, DIMENSIONS, storage_class, universe=self.butler.dimensions)
@@ -83,9 +85,9 @@ class ZernikeTables:
 
     def has_visit(self, instrument: str, visit: int) -> bool:
         """Whether the observatory's ingest has defined a visit yet."""
-        where = {"instrument": instrument, "visit": visit}
+        data_id = {"instrument": instrument, "visit": visit}
         try:
-            return bool(self.butler.query_dimension_records("visit", data_id=where, explain=False))
+            return bool(self.butler.query_dimension_records("visit", data_id=data_id, explain=False))
         except daf_butler().DataIdValueError:
             return False
 
@@ -95,9 +97,12 @@ class ZernikeTables:
             detector: self.butler.registry.expandDataId(instrument=instrument, visit=visit, detector=detector)
             for detector in tables
         }
-        self._put_empty_stamps([self._run.ref_for(self._types[STAMPS], data_id) for data_id in data_ids.values()])
+        self._put_empty_stamps(
+            [self._run.ref_for(self._types[STAMPS_DATASET_TYPE], data_id) for data_id in data_ids.values()]
+        )
         datasets = [
-            Dataset(self._run.ref_for(self._types[TABLES], data_ids[key]), table) for key, table in tables.items()
+            Dataset(self._run.ref_for(self._types[ZERNIKES_DATASET_TYPE], data_ids[key]), table)
+            for key, table in tables.items()
         ]
         self._run.write(datasets, keep_existing=keep_existing)
 
@@ -110,6 +115,6 @@ class ZernikeTables:
         with tempfile.TemporaryDirectory(prefix="rapid-butler-") as folder:
             path = Path(folder, "stamps.fits")
             primary.writeto(path)
-            missing = [ref for ref, is_stored in self.butler.stored_many(refs).items() if not is_stored]
-            files = [daf_butler().FileDataset(str(path), [ref], formatter=formatter) for ref in missing]
+            missing_refs = [ref for ref, is_stored in self.butler.stored_many(refs).items() if not is_stored]
+            files = [daf_butler().FileDataset(str(path), [ref], formatter=formatter) for ref in missing_refs]
             self.butler.ingest(*files, transfer="copy")

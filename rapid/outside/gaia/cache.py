@@ -1,7 +1,8 @@
 """Fetch the Gaia DR3 stars of a field from a TAP service, and keep them as tiles of a reference catalogue.
 
-It is used only if a site configures the service. The protocol is the synchronous query of IVOA TAP, as the Gaia archive
-documents it at https://gea.esac.esa.int/archive-help/commandline/.
+A *zone* is a band of one degree in declination, divided in right ascension into *tiles*. This module is used only if a
+site configures the service. The protocol is the synchronous query of IVOA TAP, as the Gaia archive documents it at
+https://gea.esac.esa.int/archive-help/commandline/.
 """
 
 import csv
@@ -32,7 +33,7 @@ from rapid.errors import StoreError
 FAINTEST_G_MAG = 18.0
 MAX_STARS = 20_000
 """Maximum number of stars per query, brightest first."""
-EPOCH_YEAR = 2016.0
+GAIA_EPOCH_YEAR = 2016.0
 READ_TIMEOUT_S = 90.0
 
 AB_MINUS_VEGA_MAG = {"phot_g_mean_mag": 0.1137, "phot_bp_mean_mag": 0.0154, "phot_rp_mean_mag": 0.3561}
@@ -75,12 +76,14 @@ class GaiaCache:
             f"AND phot_g_mean_mag < {FAINTEST_G_MAG} ORDER BY phot_g_mean_mag"
         )
         zones, tiles = find_tile(stars[:, 0], stars[:, 1]) if len(stars) else (np.zeros(0), np.zeros(0))
-        ra, dec, pm_ra, pm_dec, *vega = stars[(zones == zone) & (tiles == tile)].T
-        years = today.year + today.timetuple().tm_yday / 365.25 - EPOCH_YEAR
-        ra = ra + np.nan_to_num(pm_ra) * years / 3.6e6 / np.cos(np.radians(dec))  # pmra includes cos(dec)
-        dec = np.clip(dec + np.nan_to_num(pm_dec) * years / 3.6e6, -90.0, 90.0)
-        offsets = AB_MINUS_VEGA_MAG.values()
-        magnitudes = {band: mag + offset for band, mag, offset in zip(GAIA_BANDS, vega, offsets, strict=True)}
+        ra, dec, pm_ra, pm_dec, *vega_magnitudes = stars[(zones == zone) & (tiles == tile)].T
+        years_since_epoch = today.year + today.timetuple().tm_yday / 365.25 - GAIA_EPOCH_YEAR
+        ra = ra + np.nan_to_num(pm_ra) * years_since_epoch / 3.6e6 / np.cos(np.radians(dec))  # pmra includes cos(dec)
+        dec = np.clip(dec + np.nan_to_num(pm_dec) * years_since_epoch / 3.6e6, -90.0, 90.0)
+        ab_offsets = AB_MINUS_VEGA_MAG.values()
+        magnitudes = {
+            band: mag + offset for band, mag, offset in zip(GAIA_BANDS, vega_magnitudes, ab_offsets, strict=True)
+        }
         metadata = CatalogueMetadata(
             name="Gaia DR3", system="AB", bands=GAIA_BANDS, made_on=today, source="ESA/Gaia/DPAC"
         )
@@ -105,6 +108,6 @@ class GaiaCache:
                 table = table.reshape(-1, len(COLUMNS))
                 return np.asarray(table[np.isfinite(table[:, :2]).all(axis=1)])
         except (TypeError, ValueError, csv.Error):
-            pass  # a table that was cut off
+            pass  # a truncated table; reported below
         reason = one_line(response.text[:200])
         raise StoreError(f"{strip_credentials(self._url)} gave no table of stars (status {response.status}): {reason}")

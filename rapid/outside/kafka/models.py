@@ -10,8 +10,10 @@ from pydantic_core import PydanticCustomError
 from rapid.config import read_table
 from rapid.documents import FrozenModel
 
-VISITS = "lsst.sal.ScriptQueue.logevent_nextVisit"
-CANCELED = "lsst.sal.ScriptQueue.logevent_nextVisitCanceled"
+NEXT_VISIT_TOPIC = "lsst.sal.ScriptQueue.logevent_nextVisit"
+"""The Rubin Observatory's topic that announces the next visit (one or more exposures of a field)."""
+CANCELED_VISIT_TOPIC = "lsst.sal.ScriptQueue.logevent_nextVisitCanceled"
+"""Its topic that cancels an announced visit."""
 
 RESERVED_OPTIONS = frozenset({"bootstrap.servers", "group.id", "enable.auto.commit", "auto.offset.reset", "error_cb"})
 """Options of librdkafka that a site cannot set, because committing at the wrong time would lose records."""
@@ -24,8 +26,10 @@ class KafkaConfig(FrozenModel):
     notifications: tuple[str, ...] = Field(
         default=(), description="Topics of bucket notifications, read by the ingest role."
     )
-    visits: tuple[str, ...] = Field(default=(), description=f"Topics of announced visits, read by heads: {VISITS}.")
-    canceled: tuple[str, ...] = Field(default=(), description=f"Topics of canceled visits: {CANCELED}.")
+    visits: tuple[str, ...] = Field(
+        default=(), description=f"Topics of announced visits, read by heads: {NEXT_VISIT_TOPIC}."
+    )
+    canceled: tuple[str, ...] = Field(default=(), description=f"Topics of canceled visits: {CANCELED_VISIT_TOPIC}.")
     group: str = Field(
         default="rapid", min_length=1, description="Prefix of the consumer groups' names: GROUP.CAMERA.ROLE."
     )
@@ -44,12 +48,12 @@ class KafkaConfig(FrozenModel):
 
 
 def parse_kafka(setting: dict[str, Any]) -> KafkaConfig | None:
-    """Return the setting ``kafka``, checked; None if there is none.
+    """Validate the setting ``kafka``; return None if it is empty.
 
     Raises
     ------
     ConfigurationError
-        Raised, naming the field.
+        Raised for an invalid setting; the message names the field.
     """
     return read_table(KafkaConfig, setting, field="kafka") if setting else None
 

@@ -1,4 +1,4 @@
-"""Deliver each record at least once, and commit it after it is safely stored. Invalid records are skipped."""
+"""Pass each Kafka record to a handler at least once, and commit it after it is stored. Invalid records are skipped."""
 
 import asyncio
 import contextlib
@@ -26,14 +26,14 @@ INITIAL_BACKOFF_S = 0.5
 MAX_BACKOFF_S = 30.0
 """Maximum backoff. It is well below the five minutes after which the broker removes a silent member from its group."""
 
-RECORDS = Counter("rapid_kafka_records", "Records of topics, by outcome", ["topic", "outcome"])
-IS_UP = Gauge("rapid_kafka_up", "Whether topics are read and their records are stored", ["role"])
+RECORD_COUNTER = Counter("rapid_kafka_records", "Records of topics, by outcome", ["topic", "outcome"])
+IS_CONSUMING_GAUGE = Gauge("rapid_kafka_up", "Whether topics are read and their records are stored", ["role"])
 
 RecordHandler = Callable[[Record], Awaitable[RecordOutcome]]
 """A function that stores a record safely. It raises `StoreError` for a transient error, `PayloadError` for others."""
 
 
-class Relay:
+class RecordRelay:
     """Passes the records of a subscription to a handler until it is stopped.
 
     Parameters
@@ -41,19 +41,24 @@ class Relay:
     open_subscription
         Called in the thread that reads.
     role
-        The role that reads, for metrics and logs.
+        The name of the process type that reads, such as ``ingest``, for metrics and logs.
     """
 
     def __init__(self, open_subscription: Callable[[], Subscription], handle: RecordHandler, *, role: str) -> None:
         self._open = open_subscription
         self._handle = handle
         self._role = role
-        self._error: tuple[float, str] | None = None
+        self._last_error_time_and_message: tuple[float, str] | None = None
 
     @property
     def recent_error(self) -> str | None:
         """The message of the last error; None once records are delivered again, or if it has not recurred for a while."""
-        return self._error[1] if self._error and time.monotonic() - self._error[0] < 3 * MAX_BACKOFF_S else None
+        return (
+            self._last_error_time_and_message[1]
+            if self._last_error_time_and_message
+            and time.monotonic() - self._last_error_time_and_message[0] < 3 * MAX_BACKOFF_S
+            else None
+        )
 
     async def run(self, stop: asyncio.Event) -> None:
         """Pass records on until ``stop`` is set.
@@ -64,7 +69,12 @@ class Relay:
             Raised if the subscription fails.
         """
         loop = asyncio.get_running_loop()
-        outage = Outage("topics wait for a store", stop=stop, first_s=INITIAL_BACKOFF_S, longest_s=MAX_BACKOFF_S)
+        outage = Outage(
+            "Kafka consumption paused: a store is unavailable",
+            stop=stop,
+            first_s=INITIAL_BACKOFF_S,
+            longest_s=MAX_BACKOFF_S,
+        )
         thread = ThreadPoolExecutor(1, thread_name_prefix="kafka")
         subscription = await loop.run_in_executor(thread, self._open)
         try:
@@ -80,17 +90,17 @@ class Relay:
                         delivered.append(record)
                     if delivered:
                         await loop.run_in_executor(thread, subscription.commit, delivered)
-                        self._error = None
+                        self._last_error_time_and_message = None
                     outage.record_success()
-                    IS_UP.labels(role=self._role).set(1)
+                    IS_CONSUMING_GAUGE.labels(role=self._role).set(1)
                 except StoreError as error:
-                    self._error = time.monotonic(), error.message
+                    self._last_error_time_and_message = time.monotonic(), error.message
                     remaining = records[len(delivered) :]
                     await loop.run_in_executor(thread, subscription.put_back, remaining)
                     with contextlib.suppress(StoreError):  # the records are then read again, which does no harm
                         if remaining and delivered:
                             await loop.run_in_executor(thread, subscription.commit, delivered)
-                    IS_UP.labels(role=self._role).set(0)
+                    IS_CONSUMING_GAUGE.labels(role=self._role).set(0)
                     await outage.back_off(error)
         finally:
             await loop.run_in_executor(thread, subscription.close)
@@ -110,4 +120,4 @@ class Relay:
                 offset=record.offset,
                 reason=error.message if isinstance(error, RapidError) else f"{type(error).__name__}: {error}",
             )
-        RECORDS.labels(topic=record.topic, outcome=outcome.value).inc()
+        RECORD_COUNTER.labels(topic=record.topic, outcome=outcome.value).inc()

@@ -45,22 +45,22 @@ class Subscription:
     """
 
     def __init__(self, config: KafkaConfig, topics: Sequence[str], *, group: str) -> None:
-        self._lib = confluent_kafka()
+        self._confluent_kafka = confluent_kafka()
         self._last_error: str | None = None
         self._lock = threading.Lock()
         options = {
             **config.options,
             "bootstrap.servers": config.servers,
             "group.id": group,
-            # We commit an offset only when the record's reader has stored the record safely (invariant I1).
+            # Commit an offset only after the record is stored safely, so that a crash cannot lose a record.
             "enable.auto.commit": False,
             "auto.offset.reset": "earliest",
             "error_cb": self._record_error,
         }
         try:
-            self._consumer = self._lib.Consumer(options, logger=_NullLogger())
+            self._consumer = self._confluent_kafka.Consumer(options, logger=_NullLogger())
             self._consumer.subscribe(list(topics))
-        except (self._lib.KafkaException, ValueError, TypeError) as error:
+        except (self._confluent_kafka.KafkaException, ValueError, TypeError) as error:
             raise ConfigurationError("kafka.options", _describe_error(error)) from None
 
     def _record_error(self, error: Any) -> None:
@@ -116,16 +116,16 @@ class Subscription:
             Raised if the broker does not accept the commit; the records are then read again.
         """
         offsets = [
-            self._lib.TopicPartition(topic, partition, offset + 1)
+            self._confluent_kafka.TopicPartition(topic, partition, offset + 1)
             for (topic, partition), offset in _find_last_offsets(records).items()
         ]
         try:
             committed = self._consumer.commit(offsets=offsets, asynchronous=False)
-        except self._lib.KafkaException as error:
+        except self._confluent_kafka.KafkaException as error:
             raise StoreError(f"kafka: {_describe_error(error)}") from None
-        refused = [entry.error for entry in committed or () if entry.error is not None]
-        if refused:
-            raise StoreError(f"kafka: {refused[0].str()}")
+        commit_errors = [entry.error for entry in committed or () if entry.error is not None]
+        if commit_errors:
+            raise StoreError(f"kafka: {commit_errors[0].str()}")
 
     def put_back(self, records: Iterable[Record]) -> None:
         """Seek back, so that these records and all later ones are read again."""
@@ -135,8 +135,8 @@ class Subscription:
             first_offsets[key] = min(record.offset, first_offsets.get(key, record.offset))
         for (topic, partition), offset in first_offsets.items():
             try:
-                self._consumer.seek(self._lib.TopicPartition(topic, partition, offset))
-            except self._lib.KafkaException as error:
+                self._consumer.seek(self._confluent_kafka.TopicPartition(topic, partition, offset))
+            except self._confluent_kafka.KafkaException as error:
                 # Another member has the partition now; it starts at the last commit.
                 log.info(
                     "partition was assigned to another consumer",
@@ -166,5 +166,5 @@ def _find_last_offsets(records: Iterable[Record]) -> dict[tuple[str, int], int]:
 
 
 def _describe_error(error: Exception) -> str:
-    first = error.args[0] if error.args else error
-    return str(first.str() if hasattr(first, "str") else first)
+    cause = error.args[0] if error.args else error
+    return str(cause.str() if hasattr(cause, "str") else cause)

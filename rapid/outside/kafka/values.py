@@ -1,4 +1,4 @@
-"""Values of records: JSON, or Avro in the format of Confluent's serializers, with schemas from a registry."""
+"""Decode the values of Kafka records: JSON, or Avro in Confluent's wire format, with schemas from a schema registry."""
 
 import io
 import struct
@@ -27,7 +27,7 @@ def parse_json_value(value: bytes) -> Any:
         raise PayloadError(f"the value is not JSON: {error}") from None
 
 
-class Decoder:
+class ValueDecoder:
     """Decodes values. Blocks while it reads a schema from the registry, once for each schema.
 
     Parameters
@@ -47,7 +47,7 @@ class Decoder:
             raise ConfigurationError("kafka.schemas", "must be http://host:port or https://host:port")
         self._http = HttpClient(connect_s=timeout_s, read_s=timeout_s)
         self._schemas: dict[int, Any] = {}
-        self._avro: Any = None
+        self._fastavro: Any = None
         if self._url:
             try:
                 import fastavro
@@ -55,7 +55,7 @@ class Decoder:
                 raise ConfigurationError(
                     "kafka.schemas", f"needs the package fastavro ({INSTALL_COMMAND}): {error}"
                 ) from error
-            self._avro = fastavro
+            self._fastavro = fastavro
 
     def decode(self, value: bytes) -> Any:
         """Return the decoded value.
@@ -69,18 +69,18 @@ class Decoder:
         """
         if len(value) < 5 or value[0] != AVRO_MAGIC_BYTE:
             return parse_json_value(value)
-        if self._avro is None:
+        if self._fastavro is None:
             raise PayloadError("the value is Avro, and no schema registry is configured (kafka.schemas)")
         schema_id = struct.unpack(">I", value[1:5])[0]
         schema = self._schemas.get(schema_id)
         if schema is None:
-            schema = self._schemas[schema_id] = self._fetch(schema_id)
+            schema = self._schemas[schema_id] = self._fetch_schema(schema_id)
         try:
-            return self._avro.schemaless_reader(io.BytesIO(value[5:]), schema, None)
+            return self._fastavro.schemaless_reader(io.BytesIO(value[5:]), schema, None)
         except Exception as error:  # noqa: BLE001 - invalid Avro raises many kinds of errors
             raise PayloadError(f"the value does not match schema {schema_id}: {error}") from None
 
-    def _fetch(self, schema_id: int) -> Any:
+    def _fetch_schema(self, schema_id: int) -> Any:
         response = self._http.request("GET", f"{self._url}/schemas/ids/{schema_id}")
         if response.status == 404:
             raise PayloadError(f"the registry knows no schema {schema_id}")
@@ -89,6 +89,6 @@ class Decoder:
         if not response.is_ok:
             raise StoreError(f"the schema registry: HTTP {response.status}")
         try:
-            return self._avro.parse_schema(load_json(response.json()["schema"]))
+            return self._fastavro.parse_schema(load_json(response.json()["schema"]))
         except Exception as error:  # noqa: BLE001 - an invalid response raises many kinds of errors
             raise StoreError(f"the schema registry answers with no schema: {error}") from None

@@ -1,4 +1,4 @@
-"""Convert telemetry rows of a mount axis to samples of the actual and the demanded position at the same times."""
+"""Convert telemetry rows of a mount axis to samples of the actual and the demanded (commanded) position."""
 
 from collections.abc import Mapping
 
@@ -11,8 +11,13 @@ from rapid.outside.telemetry.models import AxisSeries
 
 
 def axis_fields(axis: AxisSeries) -> list[str]:
-    """Return the fields to query for an axis; the first is a position."""
-    names = [*_numbered(axis, axis.actual), *_numbered(axis, axis.demand), axis.actual_time, axis.demand_time]
+    """Return the fields to query for an axis. The first is an actual position, which every usable row has."""
+    names = [
+        *_array_field_names(axis, axis.actual),
+        *_array_field_names(axis, axis.demand),
+        axis.actual_time,
+        axis.demand_time,
+    ]
     return [name for name in dict.fromkeys(names) if name]
 
 
@@ -30,33 +35,35 @@ def axis_samples(
     """
     if not len(row_time_s):
         return AxisSamples(row_time_s, row_time_s, None)
-    within_row_s = np.arange(axis.samples_per_row) / axis.rate_hz
-    start_s = demand_start_s = row_time_s - within_row_s[-1]
+    sample_offsets_s = np.arange(axis.samples_per_row) / axis.rate_hz
+    start_s = demand_start_s = row_time_s - sample_offsets_s[-1]
     timestamps = columns.get(axis.actual_time)
     if timestamps is not None and np.isfinite(timestamps).any():
-        # The timestamps come from the controller's clock, whose time scale is unknown. Only their differences are used.
+        # The timestamps come from the mount controller's clock, whose time scale is unknown. Only differences are used.
         clock_offset_s = np.nanmedian(timestamps - start_s)
         start_s = demand_start_s = timestamps - clock_offset_s
         demand_timestamps = columns.get(axis.demand_time)
         if demand_timestamps is not None and np.isfinite(demand_timestamps).any():
             demand_start_s = demand_timestamps - clock_offset_s
 
-    def unpack(field: str, first_s: NDArray[np.float64]) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
-        values = np.column_stack([columns[name] for name in _numbered(axis, field)]).ravel()
-        times_s = (first_s[:, None] + within_row_s).ravel()
+    def flatten_samples(
+        field: str, row_start_s: NDArray[np.float64]
+    ) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
+        values = np.column_stack([columns[name] for name in _array_field_names(axis, field)]).ravel()
+        times_s = (row_start_s[:, None] + sample_offsets_s).ravel()
         is_valid = np.isfinite(values) & np.isfinite(times_s)
         times_s, first_indices = np.unique(times_s[is_valid], return_index=True)
         return times_s, values[is_valid][first_indices]
 
-    time_s, actual_deg = unpack(axis.actual, start_s)
-    if not axis.demand or not all(np.isfinite(columns[name]).all() for name in _numbered(axis, axis.demand)):
+    time_s, actual_deg = flatten_samples(axis.actual, start_s)
+    if not axis.demand or not all(np.isfinite(columns[name]).all() for name in _array_field_names(axis, axis.demand)):
         return AxisSamples(time_s, actual_deg, None)
-    demand_deg = interpolate_demand(time_s, *unpack(axis.demand, demand_start_s))
+    demand_deg = interpolate_demand(time_s, *flatten_samples(axis.demand, demand_start_s))
     has_demand = np.isfinite(demand_deg)
     return AxisSamples(time_s[has_demand], actual_deg[has_demand], demand_deg[has_demand])
 
 
-def _numbered(axis: AxisSeries, field: str) -> list[str]:
+def _array_field_names(axis: AxisSeries, field: str) -> list[str]:
     """Return the names under which the archive stores the elements of an array field."""
     if not field or axis.samples_per_row == 1:
         return [field]

@@ -1,4 +1,4 @@
-"""Read telemetry from InfluxDB, with the query interface of version 1, which version 2 also has."""
+"""Read telemetry from InfluxDB through the InfluxQL query API of version 1, which version 2 also offers."""
 
 import operator
 from collections.abc import Mapping, Sequence
@@ -29,10 +29,10 @@ MAX_SAMPLES = 2_000_000
 """Maximum number of samples of one series, which is a night at 50 Hz."""
 
 MARGIN_S = 0.5
-"""Time that is read before and after a span, so that the demand can be interpolated at its ends [s]."""
+"""Extra time that is read before and after an interval, so that the demanded position can be interpolated there [s]."""
 
 SENSOR_FIELDS = ("salIndex", "sensorName")
-"""The fields that identify a sensor in the Rubin Observatory's archive, which has no tags."""
+"""The fields that identify a sensor in the Rubin Observatory's telemetry database, which has no InfluxDB tags."""
 
 MAX_STATEMENTS = 200
 """Maximum number of statements in one query."""
@@ -49,7 +49,7 @@ class _Series(BaseModel):
     values: list[Annotated[list[Scalar], Field(min_length=2)]] = []
     tags: dict[str, str] = {}
     partial: bool = False
-    """Whether the server's ``max-row-limit`` may have cut the rows."""
+    """Whether the server's ``max-row-limit`` may have truncated the rows."""
 
 
 class _Result(BaseModel):
@@ -64,7 +64,7 @@ class _QueryResponse(BaseModel):
     error: str = ""
 
 
-def stored_ns(moment: datetime, scale: TimeScale) -> int:
+def to_database_timestamp_ns(moment: datetime, scale: TimeScale) -> int:
     """Convert a time to the archive's timestamps: nanoseconds since 1970 on its time scale. A naive datetime is TAI."""
     is_tai = moment.tzinfo is None
     since_epoch = (moment.replace(tzinfo=UTC) if is_tai else moment) - datetime(1970, 1, 1, tzinfo=UTC)
@@ -90,7 +90,7 @@ class TelemetryReader:
         where: SampleFilter | None = None,
     ) -> NDArray[np.float64]:
         """Return the samples in which the first field is set. Row 0 has the times since ``begin`` [s]; then one row per field."""
-        first_ns, last_ns = (stored_ns(moment, self.config.time_scale) for moment in (begin, end))
+        first_ns, last_ns = (to_database_timestamp_ns(moment, self.config.time_scale) for moment in (begin, end))
         columns, page_start_ns, pages = ", ".join(map(_quote, fields)), first_ns, []
         n_rows = 0
         while n_rows < MAX_SAMPLES:
@@ -119,34 +119,39 @@ class TelemetryReader:
     def statistics(self, series: SeriesStatistic, moments: Sequence[datetime]) -> list[Scalar]:
         """Return a statistic over the time window that ends at each of ``moments``; None where the window has no samples."""
         column, window_ns = f"{series.take}({_quote(series.field)})", round(series.last_s * 1e9)
-        ends = [stored_ns(moment, self.config.time_scale) for moment in moments]
-        statements = [_select(column, series.measurement, end - window_ns, end, series.where) for end in ends]
+        window_ends_ns = [to_database_timestamp_ns(moment, self.config.time_scale) for moment in moments]
+        statements = [_select(column, series.measurement, end - window_ns, end, series.where) for end in window_ends_ns]
         return [
             result.values[0][1] if result.values else None
-            for first in range(0, len(statements), MAX_STATEMENTS)
-            for result in self._query(statements[first : first + MAX_STATEMENTS])
+            for first_index in range(0, len(statements), MAX_STATEMENTS)
+            for result in self._query(statements[first_index : first_index + MAX_STATEMENTS])
         ]
 
     def list_sensors(self, series: SeriesName, begin: datetime, end: datetime) -> dict[str, list[str]]:
         """Return the tags and `SENSOR_FIELDS` that have several values among the samples of a series, with these values."""
-        first_ns, last_ns = (stored_ns(moment, self.config.time_scale) for moment in (begin, end))
+        first_ns, last_ns = (to_database_timestamp_ns(moment, self.config.time_scale) for moment in (begin, end))
         columns = [f"count({_quote(series.field)})", *(f"distinct({_quote(name)})" for name in SENSOR_FIELDS)]
         count_query, *field_queries = (
             _select(column, series.measurement, first_ns, last_ns, series.where) for column in columns
         )
-        by_tags, *by_fields = self._query_all_series([f"{count_query} GROUP BY *", *field_queries])
-        pairs = {pair for part in by_tags for pair in part.tags.items() if pair[1]}
-        for name, parts in zip(SENSOR_FIELDS, by_fields, strict=True):
-            pairs |= {(name, str(row[1])) for part in parts for row in part.values}
-        values = {name: sorted(value for other, value in pairs if other == name) for name, _ in sorted(pairs)}
-        return {name: listed for name, listed in values.items() if len(listed) > 1}
+        series_by_tags, *series_by_field = self._query_all_series([f"{count_query} GROUP BY *", *field_queries])
+        tag_value_pairs = {pair for result_series in series_by_tags for pair in result_series.tags.items() if pair[1]}
+        for name, field_series in zip(SENSOR_FIELDS, series_by_field, strict=True):
+            tag_value_pairs |= {(name, str(row[1])) for result_series in field_series for row in result_series.values}
+        values = {
+            name: sorted(value for other, value in tag_value_pairs if other == name)
+            for name, _ in sorted(tag_value_pairs)
+        }
+        return {name: distinct_values for name, distinct_values in values.items() if len(distinct_values) > 1}
 
     def positions(self, axis: AxisSeries, begin: datetime, end: datetime) -> AxisSamples:
         """Return the samples of an axis of the mount."""
         # A row with several samples has the timestamp of its last one, so read further past the end.
-        before, after = (timedelta(seconds=MARGIN_S + n / axis.rate_hz) for n in (0, axis.samples_per_row - 1))
+        margin_before, margin_after = (
+            timedelta(seconds=MARGIN_S + n / axis.rate_hz) for n in (0, axis.samples_per_row - 1)
+        )
         fields = axis_fields(axis)
-        row_time_s, *columns = self.samples(axis.measurement, fields, begin - before, end + after)
+        row_time_s, *columns = self.samples(axis.measurement, fields, begin - margin_before, end + margin_after)
         samples = axis_samples(axis, row_time_s - MARGIN_S, dict(zip(fields, columns, strict=True)))
         return samples.between(0.0, (end - begin).total_seconds())
 
@@ -172,7 +177,7 @@ class TelemetryReader:
 
     def _query(self, statements: Sequence[str]) -> list[_Series]:
         """Return the rows of each statement."""
-        return [parts[0] if parts else _Series() for parts in self._query_all_series(statements)]
+        return [all_series[0] if all_series else _Series() for all_series in self._query_all_series(statements)]
 
     def _query_all_series(self, statements: Sequence[str]) -> list[list[_Series]]:
         config, server = self.config, strip_credentials(self.config.url)
@@ -189,8 +194,10 @@ class TelemetryReader:
             parsed = _QueryResponse.model_validate(document)
         except ValidationError as error:
             first_error = error.errors(include_url=False, include_input=False)[0]
-            where = ".".join(map(str, first_error["loc"])) or "the response"
-            raise TelemetryError(f"{server} does not answer like an InfluxDB: {where}: {first_error['msg']}") from None
+            error_location = ".".join(map(str, first_error["loc"])) or "the response"
+            raise TelemetryError(
+                f"{server} does not answer like an InfluxDB: {error_location}: {first_error['msg']}"
+            ) from None
         problem = parsed.error or next((result.error for result in parsed.results if result.error), "")
         if response.status >= 400 or problem:
             raise TelemetryError(f"{server}: {response.status}: {(problem or 'refused')[:200]}")
@@ -206,7 +213,7 @@ def open_telemetry(setting: Mapping[str, Any], *, read_s: float | None = None) -
     return TelemetryReader(read_table(TelemetryConfig, setting, field="telemetry"), read_s=read_s)
 
 
-class MountRecord(NamedTuple):
+class MountTelemetry(NamedTuple):
     """The telemetry of the mount during an exposure, and the metrics measured from it."""
 
     axes: dict[str, AxisSamples]
@@ -221,7 +228,7 @@ def measure_mount(
     return read_mount(reader, config, begin, end).metrics
 
 
-def read_mount(reader: TelemetryReader, config: TelemetryConfig, begin: datetime, end: datetime) -> MountRecord:
+def read_mount(reader: TelemetryReader, config: TelemetryConfig, begin: datetime, end: datetime) -> MountTelemetry:
     """Read and measure the mount during an exposure.
 
     Raises
@@ -235,7 +242,7 @@ def read_mount(reader: TelemetryReader, config: TelemetryConfig, begin: datetime
         metrics = mount_metrics(series, field_radius_deg=config.field_radius_deg, hexapods=hexapods)
     except ValueError as error:
         raise TelemetryError(f"the mount's motion cannot be measured: {error}") from error
-    return MountRecord(series, hexapods, metrics)
+    return MountTelemetry(series, hexapods, metrics)
 
 
 def _select(columns: str, measurement: str, first_ns: int, last_ns: int, where: SampleFilter) -> str:

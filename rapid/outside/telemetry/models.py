@@ -1,4 +1,4 @@
-"""Settings of the telemetry archive: its address, and the series of each camera's telescope."""
+"""Settings of the telemetry database: its address, and the time series that describe each camera's telescope."""
 
 from enum import StrEnum
 from typing import Any
@@ -20,7 +20,7 @@ class TimeScale(StrEnum):
 
 
 class AxisSeries(FrozenModel):
-    """The series of one axis. Where the archive lacks a time stamp field, the time of the row is used."""
+    """The time series of one mount axis. If the database lacks a time stamp field, the time of the row is used."""
 
     measurement: str = Field(min_length=1, max_length=200)
     actual: str = Field(
@@ -58,7 +58,7 @@ def _auxtel_axis(topic: str, field: str) -> AxisSeries:
     return AxisSeries(**names, demand="", demand_time="", samples_per_row=100, rate_hz=100.0)
 
 
-_AUXTEL: dict[str, Any] = {
+_AUXTEL_DEFAULTS: dict[str, Any] = {
     "azimuth": _auxtel_axis("mount_AzEl_Encoders", "azimuthCalculatedAngle"),
     "elevation": _auxtel_axis("mount_AzEl_Encoders", "elevationCalculatedAngle"),
     "rotator": _auxtel_axis("mount_Nasmyth_Encoders", "nasmyth2CalculatedAngle"),
@@ -67,7 +67,7 @@ _AUXTEL: dict[str, Any] = {
     "field_radius_deg": 280.0 / 3600.0,
     "bad_motion_arcsec": 0.4,
 }
-"""The defaults of the Auxiliary Telescope. Sources: ts_xml, and the mount analysis of rubintv_production."""
+"""The defaults for Rubin's Auxiliary Telescope, from the packages ts_xml and rubintv_production (mount analysis)."""
 
 
 def _defaults_for(name: str) -> dict[str, Any] | None:
@@ -81,8 +81,8 @@ def _defaults_for(name: str) -> dict[str, Any] | None:
         return None
     if not has_rubin_headers(camera):
         return None
-    simonyi = {"field_radius_deg": 0.5} if camera.code == "CC" else {}  # ComCam
-    return {"lsst": simonyi, "latiss": _AUXTEL}.get(camera.translator)
+    main_telescope_defaults = {"field_radius_deg": 0.5} if camera.code == "CC" else {}  # ComCam
+    return {"lsst": main_telescope_defaults, "latiss": _AUXTEL_DEFAULTS}.get(camera.translator)
 
 
 class TelemetryConfig(FrozenModel):
@@ -95,7 +95,7 @@ class TelemetryConfig(FrozenModel):
     azimuth: AxisSeries = AxisSeries(measurement="lsst.sal.MTMount.azimuth")
     elevation: AxisSeries = AxisSeries(measurement="lsst.sal.MTMount.elevation")
     rotator: AxisSeries | None = AxisSeries(measurement="lsst.sal.MTRotator.rotation")
-    # The sensitivities are those of summit_utils, at 0.02 arcsec per micrometre in the focal plane.
+    # The sensitivities are those of Rubin's package summit_utils, at 0.02 arcsec per micrometre in the focal plane.
     camera_hexapod: HexapodSeries | None = HexapodSeries(
         where={"salIndex": 1}, arcsec_per_um=1.00 * 0.02, arcsec_per_deg=4.92 * 0.02 * 3600.0
     )

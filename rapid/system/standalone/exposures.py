@@ -20,7 +20,7 @@ from rapid.errors import (
 )
 from rapid.outside.arrival.arrival_filter import ArrivalFilter, make_expected_sensors, make_quarantine
 from rapid.outside.arrival.decide import FileKind, classify_file
-from rapid.outside.arrival.exposure_numbers import ExposureNumbers
+from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner
 from rapid.outside.arrival.inspect_file import FileSnapshot, inspect_file, make_raw_version
 from rapid.outside.arrival.models import RawArrived, RawHeader, RawQuarantined
 
@@ -98,7 +98,7 @@ def read_exposures(paths: Iterable[Path], camera: Camera) -> tuple[list[FileExpo
     exposures: dict[int, FileExposure] = {}
     identities: dict[str, ExposureInfo] = {}
     quarantined_files: dict[str, RawQuarantined] = {}
-    exposure_numbers, arrival_filter = ExposureNumbers(camera), ArrivalFilter()
+    exposure_numbers, arrival_filter = SequenceNumberAssigner(camera), ArrivalFilter()
     # Sort by time, because exposures that start in the same second get their sequence numbers in order of arrival.
     for uri, file in sorted(
         ((uri, file) for uri, file in files.items() if file), key=lambda item: _get_start_time(item[1])
@@ -106,10 +106,12 @@ def read_exposures(paths: Iterable[Path], camera: Camera) -> tuple[list[FileExpo
         try:
             header = exposure_numbers.assign(_require_header(file, camera))
         except RawError as error:
-            quarantined_files[uri] = make_quarantine(uri, error, file.stamp.size_bytes)
+            quarantined_files[uri] = make_quarantine(uri, error, file.stat_signature.size_bytes)
             continue
         identities[uri] = header.info
-        for arrival in arrival_filter.admit_all(header, make_raw_version(header.uri, file.stamp, file.ends)):
+        for arrival in arrival_filter.admit_all(
+            header, make_raw_version(header.uri, file.stat_signature, file.fingerprint_text)
+        ):
             if isinstance(arrival, RawQuarantined):
                 quarantined_files[split_uri(arrival.uri)[0]] = arrival
             elif isinstance(arrival, RawArrived) and (raw := arrival.header) is not None:

@@ -39,7 +39,7 @@ async def test_the_head_is_notified_of_every_object_put_into_a_bucket(s3, mini_c
 
     url = s3.make_bucket("night")
     # The next listing is an hour away, so every arrival comes from a notification.
-    source = open_source(url, camera=mini_camera, sweep_s=3600.0)
+    source = open_source(url, camera=mini_camera, full_listing_interval_s=3600.0)
     arrivals = source.arrivals()
     first = asyncio.ensure_future(anext(arrivals))
     app = FastAPI()

@@ -96,7 +96,9 @@ class Stage:
     processes: list[Process] = field(default_factory=list)
 
     async def start(self, name: str = "ingest.test", *, writer: ButlerWriter | None = None, **options: Any) -> Process:
-        source = DirectorySource(self.raws, camera=CAMERA, settle_times=SettleTimes(0.1, 0.3, 1.0), sweep_s=1.0)
+        source = DirectorySource(
+            self.raws, camera=CAMERA, settle_times=SettleTimes(0.1, 0.3, 1.0), full_listing_interval_s=1.0
+        )
         options.setdefault("sources", (source,))
         ingester = Ingester(
             name,

@@ -16,7 +16,7 @@ from rapid.ingest.decide import Failure, RetryPolicy, RetryStep, decide_retry
 from rapid.ingest.http import NotificationEndpoint, NotificationSettings, ingest_router
 from rapid.ingest.models import IngestStatus
 from rapid.outside.arrival.bucket import BucketSource
-from rapid.outside.butler.uris import ENDPOINT_VARIABLE, adopt_endpoint, from_butler, to_butler
+from rapid.outside.butler.uris import ENDPOINT_VARIABLE, from_butler, set_butler_s3_endpoint, to_butler
 from rapid.stores.products.s3 import parse_store_url
 from tests.integration.rapid.ingest.conftest import CAMERA, NAMES, RUN, exposure_id, raws_in, write_raw
 from tests.support.raws import make_raw, raw_name
@@ -246,7 +246,7 @@ async def test_a_file_whose_server_does_not_respond_does_not_delay_others(stage,
 
 async def test_a_watched_bucket_is_ingested_by_listing_and_by_notification(stage, s3, bucket) -> None:
     before = put(s3, bucket, 9, NAMES[0])
-    source = BucketSource(bucket, camera=CAMERA, sweep_s=600.0)
+    source = BucketSource(bucket, camera=CAMERA, full_listing_interval_s=600.0)
     await stage.start(sources=(source,))
     await stage.wait_for_announced(9, 1)
     source.has_notifications = True  # from now on listing takes ten minutes: only a notification can be in time
@@ -272,10 +272,10 @@ def test_a_files_name_survives_the_round_trip_through_the_butler(uri, monkeypatc
 
 def test_the_butler_reaches_one_s3_server_only(monkeypatch) -> None:
     monkeypatch.setenv(ENDPOINT_VARIABLE, "http://one:9000")
-    adopt_endpoint("s3://raws?endpoint_url=http://one:9000/")
-    adopt_endpoint("/data/raws")
+    set_butler_s3_endpoint("s3://raws?endpoint_url=http://one:9000/")
+    set_butler_s3_endpoint("/data/raws")
     with pytest.raises(ConfigurationError, match="the Butler can use only one"):
-        adopt_endpoint("s3://raws?endpoint_url=http://two:9000")
+        set_butler_s3_endpoint("s3://raws?endpoint_url=http://two:9000")
 
 
 async def test_the_role_needs_only_the_permissions_of_its_redis_user(stage, s3, bucket) -> None:

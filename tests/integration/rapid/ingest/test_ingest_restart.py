@@ -51,7 +51,11 @@ def make_archive(stage: Stage):
 
 def make_sources(stage: Stage, archive: IngestedFiles) -> tuple[DirectorySource]:
     source = DirectorySource(
-        stage.raws, camera=CAMERA, settle_times=SettleTimes(0.1, 0.3, 1.0), sweep_s=1.0, is_done=archive.contains
+        stage.raws,
+        camera=CAMERA,
+        settle_times=SettleTimes(0.1, 0.3, 1.0),
+        full_listing_interval_s=1.0,
+        is_done=archive.contains,
     )
     return (source,)
 

@@ -44,16 +44,16 @@ def post(
 
 def test_a_raw_of_an_exposure_with_all_its_results_is_not_read_again(results):
     results.put_summary(make_summary())
-    assert post(results).is_processed(RawVersion(RAW.uri, RAW.size_bytes, RAW.mark))
+    assert post(results).is_processed(RawVersion(RAW.uri, RAW.size_bytes, RAW.mtime_or_etag))
 
 
 @pytest.mark.parametrize(
     ("now", "pipelines"),
     [
         pytest.param(RawVersion(RAW.uri, 100, "1700000000000000002"), ("quicklook",), id="written since"),
-        pytest.param(RawVersion(f"/raws/{raw_name(2)}", 100, RAW.mark), ("quicklook",), id="another exposure"),
+        pytest.param(RawVersion(f"/raws/{raw_name(2)}", 100, RAW.mtime_or_etag), ("quicklook",), id="another exposure"),
         pytest.param(
-            RawVersion(f"/raws/{raw_name(1, 'R22_S12')}", 100, RAW.mark), ("quicklook",), id="another detector"
+            RawVersion(f"/raws/{raw_name(1, 'R22_S12')}", 100, RAW.mtime_or_etag), ("quicklook",), id="another detector"
         ),
         pytest.param(RAW, ("quicklook", "guider"), id="a pipeline without its summary"),
     ],
@@ -80,8 +80,8 @@ def test_nothing_is_done_without_a_complete_summary(results):
         pytest.param(
             RawVersion("/archive/a.fits", 100, "1800000000000000001", "other"), True, id="a newer take elsewhere"
         ),
-        pytest.param(RawVersion("/archive/a.fits", 100, RAW.mark, "ends"), False, id="moved"),
-        pytest.param(RawVersion("/raws/a.fits.gz", 60, RAW.mark, "ends"), False, id="compressed"),
+        pytest.param(RawVersion("/archive/a.fits", 100, RAW.mtime_or_etag, "ends"), False, id="moved"),
+        pytest.param(RawVersion("/raws/a.fits.gz", 60, RAW.mtime_or_etag, "ends"), False, id="compressed"),
     ],
 )
 def test_the_next_head_knows_a_raw_that_was_replaced_meanwhile(results, now, is_replaced):

@@ -67,7 +67,7 @@ def bucket(s3_server):
 async def notified_watch(bucket, watch, lsstcam):
     """A watch that lists only at its start, so that later raws arrive by notifications."""
     bucket.put_raw(99_999)
-    watched = watch(BucketSource(parse_store_url(bucket.url), camera=lsstcam, sweep_s=600.0))
+    watched = watch(BucketSource(parse_store_url(bucket.url), camera=lsstcam, full_listing_interval_s=600.0))
     watched.source.has_notifications = True
     await watched.count(1)
     watched.messages.clear()
@@ -163,7 +163,7 @@ async def test_an_upload_that_replaces_another_is_marked_as_a_replacement(bucket
 
 
 async def test_a_notification_without_size_and_etag_is_enough_and_the_next_listing_adds_nothing(bucket, watch, lsstcam):
-    watched = watch(BucketSource(parse_store_url(bucket.url), camera=lsstcam, sweep_s=1.0))
+    watched = watch(BucketSource(parse_store_url(bucket.url), camera=lsstcam, full_listing_interval_s=1.0))
     key = bucket.put_raw(1)
     record = bucket.record(key)
     del record["s3"]["object"]["size"]
@@ -245,7 +245,7 @@ async def test_an_outage_of_the_server_loses_nothing(watch, lsstcam, monkeypatch
         bucket.put_raw(1)
         source = BucketSource(parse_store_url(bucket.url), camera=lsstcam)
         is_away = threading.Event()
-        fetch, sweep = source._fetch, source.sweep
+        fetch, list_all = source._fetch, source.list_all
 
         def away(*arguments):
             if is_away.is_set():
@@ -255,10 +255,10 @@ async def test_an_outage_of_the_server_loses_nothing(watch, lsstcam, monkeypatch
         def away_too():
             if is_away.is_set():
                 raise StoreError("the server is away")
-            return sweep()
+            return list_all()
 
         monkeypatch.setattr(source, "_fetch", away)
-        monkeypatch.setattr(source, "sweep", away_too)
+        monkeypatch.setattr(source, "list_all", away_too)
         watched = watch(source)
         await watched.count(1)
         is_away.set()
@@ -343,7 +343,7 @@ def test_a_response_that_is_not_from_an_s3_server_is_a_store_error(s3_server, ls
         with pytest.raises(StoreError):
             read_raw(place.uri(raw_name(1)))
         with pytest.raises(StoreError):
-            list(BucketSource(place, camera=lsstcam).sweep())
+            list(BucketSource(place, camera=lsstcam).list_all())
     finally:
         server.shutdown()
         server.server_close()
@@ -386,7 +386,7 @@ async def test_the_webhook_refuses_records_without_the_secret(bucket):
 
 def test_reading_a_missing_object_raises_not_found(bucket):
     source = BucketSource(parse_store_url(bucket.url))
-    uri = source.place.uri(bucket.key(1))
+    uri = source.location.uri(bucket.key(1))
     for read in (read_raw, source.read, source.read_header):
         with pytest.raises(NotFoundError):
             read(uri)

@@ -78,7 +78,7 @@ async def test_the_header_comes_with_the_arrival_and_can_be_read_again_from_the_
 async def test_a_raw_arrives_without_waiting_for_a_timer(root, watch, lsstcam):
     never = SettleTimes(settle_s=600.0, closed_s=600.0, open_s=600.0)
     (root / raw_name(1)).write_bytes(make_raw(1))
-    watcher = watch(DirectorySource(root, camera=lsstcam, settle_times=never, sweep_s=600.0))
+    watcher = watch(DirectorySource(root, camera=lsstcam, settle_times=never, full_listing_interval_s=600.0))
     await watcher.count(1)
     (root / raw_name(2)).write_bytes(make_raw(2))
     assert [raw.exposure_id for raw in await watcher.count(2)] == [DAY + 1, DAY + 2]
@@ -308,7 +308,9 @@ async def test_hidden_folders_and_the_systems_own_are_not_searched(root, watch, 
     folder = root / "20261120" / name
     folder.mkdir(parents=True)
     (folder / raw_name(1)).write_bytes(make_raw(1))
-    item = watch(DirectorySource(root, camera=lsstcam, settle_times=QUICK, own=[root / "20261120/products"]))
+    item = watch(
+        DirectorySource(root, camera=lsstcam, settle_times=QUICK, excluded_folders=[root / "20261120/products"])
+    )
     (root / raw_name(2)).write_bytes(make_raw(2))
     await item.count(1)
     for number in (3, 4):
@@ -370,7 +372,7 @@ async def test_a_listing_finds_raws_without_an_event(root, watch, lsstcam, monke
         raise OSError(28, "inotify watch limit reached")
 
     monkeypatch.setattr("rapid.outside.arrival.directory.Observer.start", no_watch)
-    monkeypatch.setattr("rapid.outside.arrival.directory.UNWATCHED_SWEEP_S", 0.2)
+    monkeypatch.setattr("rapid.outside.arrival.directory.CHANGED_FOLDERS_INTERVAL_S", 0.2)
     item = watch(DirectorySource(root, camera=lsstcam, settle_times=QUICK))
     for seq_num in (1, 2):
         (root / raw_name(seq_num)).write_bytes(make_raw(seq_num))
@@ -388,7 +390,7 @@ def is_watched(folder: Path) -> bool:
 
 
 async def test_a_directory_that_is_replaced_is_watched_again(root, watch, lsstcam, tmp_path):
-    item = watch(DirectorySource(root, camera=lsstcam, settle_times=QUICK, sweep_s=0.3))
+    item = watch(DirectorySource(root, camera=lsstcam, settle_times=QUICK, full_listing_interval_s=0.3))
     (root / raw_name(1)).write_bytes(make_raw(1))
     await item.count(1)
     root.rename(tmp_path / "old")
@@ -412,17 +414,17 @@ async def test_a_directory_that_was_missing_at_the_start_is_watched_later(root, 
         loop.call_soon_threadsafe(begun.set)
 
     monkeypatch.setattr("rapid.outside.arrival.directory.Observer.start", start)
-    item = watch(DirectorySource(root, camera=lsstcam, settle_times=QUICK, sweep_s=0.2))
+    item = watch(DirectorySource(root, camera=lsstcam, settle_times=QUICK, full_listing_interval_s=0.2))
     await asyncio.wait_for(begun.wait(), 20)
     (root / raw_name(1)).write_bytes(make_raw(1))
     await item.count(1)
 
 
 async def test_raws_in_a_folder_behind_a_link_are_found_by_listing(root, watch, lsstcam, tmp_path, monkeypatch):
-    monkeypatch.setattr("rapid.outside.arrival.directory.UNWATCHED_SWEEP_S", 0.2)
+    monkeypatch.setattr("rapid.outside.arrival.directory.CHANGED_FOLDERS_INTERVAL_S", 0.2)
     (tmp_path / "elsewhere").mkdir()
     (root / "link").symlink_to(tmp_path / "elsewhere")
-    item = watch(DirectorySource(root, camera=lsstcam, settle_times=QUICK, sweep_s=1.0))
+    item = watch(DirectorySource(root, camera=lsstcam, settle_times=QUICK, full_listing_interval_s=1.0))
     (root / raw_name(1)).write_bytes(make_raw(1))
     await item.count(1)
     for seq_num in (2, 3):
@@ -434,7 +436,7 @@ async def test_raws_in_a_folder_behind_a_link_are_found_by_listing(root, watch, 
 async def test_a_disk_that_links_lead_to_may_be_mounted_long_after_they_were_made(
     root, watch, lsstcam, tmp_path, monkeypatch, linked
 ):
-    monkeypatch.setattr("rapid.outside.arrival.directory.UNWATCHED_SWEEP_S", 0.2)
+    monkeypatch.setattr("rapid.outside.arrival.directory.CHANGED_FOLDERS_INTERVAL_S", 0.2)
     disk, night = tmp_path / "disk", root / "night"
     night.mkdir()
     if linked == "the raw":
@@ -451,7 +453,7 @@ async def test_a_disk_that_links_lead_to_may_be_mounted_long_after_they_were_mad
 
 
 async def test_a_disk_that_is_mounted_while_its_link_is_checked_is_noticed(root, watch, lsstcam, tmp_path, monkeypatch):
-    monkeypatch.setattr("rapid.outside.arrival.directory.UNWATCHED_SWEEP_S", 0.2)
+    monkeypatch.setattr("rapid.outside.arrival.directory.CHANGED_FOLDERS_INTERVAL_S", 0.2)
     disk, night, is_hidden = tmp_path / "disk", root / "night", finder._is_inaccessible
 
     def mount_and_look(path):

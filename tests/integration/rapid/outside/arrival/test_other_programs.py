@@ -12,10 +12,10 @@ from rapid.definitions.exposure.reader import read_info
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.errors import TruncatedRawError
 from rapid.head.exposures import EnqueuedRawsRecord
-from rapid.outside.arrival.arrival_filter import ArrivalFilter, Novelty, compare_raws
+from rapid.outside.arrival.arrival_filter import ArrivalFilter, RawRelation, compare_raws
 from rapid.outside.arrival.decide import FileKind, SettleTimes
 from rapid.outside.arrival.directory import DirectorySource
-from rapid.outside.arrival.exposure_numbers import ExposureNumbers
+from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner
 from rapid.outside.arrival.inspect_file import inspect_file, make_raw_version
 from rapid.outside.arrival.listing import RawListing
 from rapid.outside.arrival.models import RawArrived, RawQuarantined
@@ -52,16 +52,16 @@ def inspect_raw_file(path, camera):
 
 def content(path, camera):
     look = inspect_raw_file(path, camera)
-    return make_raw_version(str(path), look.stamp, look.ends)
+    return make_raw_version(str(path), look.stat_signature, look.fingerprint_text)
 
 
 @pytest.mark.parametrize(
     ("pixels", "keys", "novelty"),
     [
-        pytest.param(None, {f"SOLVED{n}": n for n in range(60)}, Novelty.TOUCHED, id="a solver adds keys"),
-        pytest.param(None, {"FILTER": "V"}, Novelty.HEADER_UPDATE, id="the filter is corrected"),
-        pytest.param(make_pixels() / 65535.0, {"CALSTAT": "BD"}, Novelty.DUPLICATE, id="calibrated in place"),
-        pytest.param(make_pixels(1), {}, Novelty.REPLACEMENT, id="taken again"),
+        pytest.param(None, {f"SOLVED{n}": n for n in range(60)}, RawRelation.TOUCHED, id="a solver adds keys"),
+        pytest.param(None, {"FILTER": "V"}, RawRelation.HEADER_UPDATE, id="the filter is corrected"),
+        pytest.param(make_pixels() / 65535.0, {"CALSTAT": "BD"}, RawRelation.DUPLICATE, id="calibrated in place"),
+        pytest.param(make_pixels(1), {}, RawRelation.REPLACEMENT, id="taken again"),
     ],
 )
 def test_only_new_pixels_count_as_a_retaken_exposure(tmp_path, camera, pixels, keys, novelty):
@@ -115,16 +115,16 @@ def test_ten_frames_a_second_get_ids_that_survive_a_restart(tmp_path, camera, ti
     for number in range(30):
         begin = (BEGIN + timedelta(seconds=number / 10)).isoformat(timespec=timespec)
         paths.append(write(tmp_path / f"fast_{number}.fits", make_pixels(number), EXPTIME=0.05, **{"DATE-OBS": begin}))
-    numbers, posted = ExposureNumbers(camera), {}
+    numbers, posted = SequenceNumberAssigner(camera), {}
     raws = [numbers.assign(inspect_raw_file(path, camera).header) for path in paths]
     first = read_info(paths[0].read_bytes(), uri=str(paths[0]), camera=camera)[0].exposure_id
     assert [raw.info.exposure_id for raw in raws] == list(range(first, first + 30))
     for raw, path in zip(raws, paths, strict=True):
         assert read_info(read_raw(raw.uri), uri=raw.uri, camera=camera)[0] == raw.info
         look, exposure = inspect_raw_file(path, camera), EnqueuedRawsRecord(EnqueuedRaws())
-        exposure.add([], {(0, False): make_raw_version(raw.uri, look.stamp, look.ends)})
+        exposure.add([], {(0, False): make_raw_version(raw.uri, look.stat_signature, look.fingerprint_text)})
         posted[raw.info.exposure_id] = exposure.enqueued_raws
-    restarted = ExposureNumbers(camera, lambda _day_obs: posted)
+    restarted = SequenceNumberAssigner(camera, lambda _day_obs: posted)
     assert [restarted.resolve_uri(str(path)) for path in reversed(paths)] == [raw.uri for raw in reversed(raws)]
 
 
@@ -146,7 +146,7 @@ def test_an_xisf_file_gives_the_pixels_and_header_of_its_fits_twin(tmp_path, cam
 
 
 def test_a_listing_has_the_raws_of_a_fast_series_under_their_posted_numbers_and_no_copy(tmp_path, camera):
-    root, numbers, posted = tmp_path / "night", ExposureNumbers(camera), {}
+    root, numbers, posted = tmp_path / "night", SequenceNumberAssigner(camera), {}
     for number in (2, 0, 1):  # not in the order of their names
         path = write(
             root / f"fast_{number}.fits", make_pixels(number), **{"DATE-OBS": f"2026-11-21T03:00:00.{number}5"}
@@ -156,7 +156,7 @@ def test_a_listing_has_the_raws_of_a_fast_series_under_their_posted_numbers_and_
         )
         look, exposure = inspect_raw_file(path, camera), EnqueuedRawsRecord(EnqueuedRaws())
         raw = numbers.assign(look.header)
-        exposure.add([], {(0, False): make_raw_version(raw.uri, look.stamp, look.ends)})
+        exposure.add([], {(0, False): make_raw_version(raw.uri, look.stat_signature, look.fingerprint_text)})
         posted[raw.info.exposure_id] = exposure.enqueued_raws, raw.uri
     listing = RawListing(str(root), camera, lambda _day_obs: {key: raws for key, (raws, _) in posted.items()})
     listed = {exposure_id: raws.raws[0] for exposure_id, raws in listing.night(20261120).items()}

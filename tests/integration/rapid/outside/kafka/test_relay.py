@@ -22,7 +22,7 @@ from rapid.ingest import store
 from rapid.ingest.http import NotificationEndpoint, NotificationSettings
 from rapid.ingest.topics import NotificationTopics
 from rapid.outside.kafka.models import Record, RecordOutcome
-from rapid.outside.kafka.relay import RecordHandler, Relay
+from rapid.outside.kafka.relay import RecordHandler, RecordRelay
 from rapid.outside.kafka.subscription import Subscription
 from tests.support.valkey import serve_valkey
 
@@ -48,7 +48,7 @@ async def board(valkey, request):
 async def relaying(broker, topics: list[str], take: RecordHandler, *, group: str):
     """Run a relay, and stop it at the end."""
     stop = asyncio.Event()
-    relay = Relay(lambda: Subscription(broker.config(), topics, group=group), take, role="test")
+    relay = RecordRelay(lambda: Subscription(broker.config(), topics, group=group), take, role="test")
     task = asyncio.create_task(relay.run(stop))
     try:
         yield task

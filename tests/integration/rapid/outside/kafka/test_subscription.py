@@ -8,7 +8,7 @@ import pytest
 from rapid.errors import ConfigurationError, PayloadError, StoreError
 from rapid.outside.kafka.models import KafkaConfig, Record, parse_kafka
 from rapid.outside.kafka.subscription import Subscription
-from rapid.outside.kafka.values import Decoder
+from rapid.outside.kafka.values import ValueDecoder
 
 
 def taken(subscription: Subscription, n: int) -> list[Record]:
@@ -90,4 +90,4 @@ def test_without_the_library_the_error_says_what_to_install(monkeypatch: pytest.
 @pytest.mark.parametrize("value", [b"", b"{", b"\x00\x00\x00\x00\x01x", b"\xff\xfe"])
 def test_a_value_that_cannot_be_decoded_is_invalid(value) -> None:
     with pytest.raises(PayloadError):
-        Decoder().decode(value)
+        ValueDecoder().decode(value)

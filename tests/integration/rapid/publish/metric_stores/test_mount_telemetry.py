@@ -12,7 +12,7 @@ from astropy.time import Time
 
 from payloads.mount.metrics import IMAGE_MOTION
 from rapid.errors import ConfigurationError
-from rapid.outside.telemetry.influx import TelemetryError, TelemetryReader, measure_mount, stored_ns
+from rapid.outside.telemetry.influx import TelemetryError, TelemetryReader, measure_mount, to_database_timestamp_ns
 from rapid.outside.telemetry.models import TelemetryConfig, TimeScale
 from rapid.publish.delivery import Delivery
 from rapid.publish.mount_motion import MountMotionDestination
@@ -293,8 +293,11 @@ async def test_exposures_without_a_tracking_mount_are_skipped(influx, serving, c
 
 
 def test_times_of_the_archive_are_utc_or_tai():
-    assert stored_ns(BEGIN, TimeScale.TAI) - stored_ns(BEGIN, TimeScale.UTC) == 37_000_000_000
-    assert stored_ns(BEGIN, TimeScale.UTC) == round(Time(BEGIN, scale="tai").unix * 1e3) * 1_000_000
+    assert (
+        to_database_timestamp_ns(BEGIN, TimeScale.TAI) - to_database_timestamp_ns(BEGIN, TimeScale.UTC)
+        == 37_000_000_000
+    )
+    assert to_database_timestamp_ns(BEGIN, TimeScale.UTC) == round(Time(BEGIN, scale="tai").unix * 1e3) * 1_000_000
 
 
 def test_an_invalid_telemetry_setting_is_reported_by_name():

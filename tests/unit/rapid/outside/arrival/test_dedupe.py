@@ -9,7 +9,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.identity import identify_exposure
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.head.exposures import EnqueuedRawsRecord
-from rapid.outside.arrival.arrival_filter import ArrivalFilter, Deduplicator, Novelty, RawIdentity, format_uri
+from rapid.outside.arrival.arrival_filter import ArrivalFilter, Deduplicator, RawIdentity, RawRelation, format_uri
 from rapid.outside.arrival.models import RawArrived, RawHeader, RawQuarantined, RawVersion
 from rapid.stores.results.raw_contents import EnqueuedRaws
 
@@ -26,15 +26,15 @@ def test_each_detector_exposure_and_guider_is_new():
         RawIdentity("LATISS", 2026112000001, 94),
         RawIdentity("LSSTCam", 2026112000001, 94, is_guider=True),
     ]
-    assert [deduper.classify(item, FIRST)[0] for item in others] == [Novelty.NEW] * 5
+    assert [deduper.classify(item, FIRST)[0] for item in others] == [RawRelation.NEW] * 5
 
 
 def test_the_same_content_is_a_duplicate_from_wherever_it_comes():
     deduper = Deduplicator()
     deduper.classify(RAW, FIRST)
-    assert deduper.classify(RAW, FIRST) == (Novelty.DUPLICATE, FIRST)
-    assert deduper.classify(RAW, RawVersion("/b.fits", 100, "2")) == (Novelty.DUPLICATE, FIRST)
-    assert deduper.classify(RAW, FIRST) == (Novelty.DUPLICATE, FIRST), "a copy does not take its place"
+    assert deduper.classify(RAW, FIRST) == (RawRelation.DUPLICATE, FIRST)
+    assert deduper.classify(RAW, RawVersion("/b.fits", 100, "2")) == (RawRelation.DUPLICATE, FIRST)
+    assert deduper.classify(RAW, FIRST) == (RawRelation.DUPLICATE, FIRST), "a copy does not take its place"
 
 
 def test_other_content_replaces_and_the_newer_wins():
@@ -42,17 +42,17 @@ def test_other_content_replaces_and_the_newer_wins():
     deduper.classify(RAW, FIRST)
     longer = RawVersion("/b.fits", 101, "2")
     touched = RawVersion("/b.fits", 101, "3")
-    assert deduper.classify(RAW, longer) == (Novelty.REPLACEMENT, FIRST)
-    assert deduper.classify(RAW, touched) == (Novelty.REPLACEMENT, longer)
-    assert deduper.classify(RAW, touched) == (Novelty.DUPLICATE, touched)
+    assert deduper.classify(RAW, longer) == (RawRelation.REPLACEMENT, FIRST)
+    assert deduper.classify(RAW, touched) == (RawRelation.REPLACEMENT, longer)
+    assert deduper.classify(RAW, touched) == (RawRelation.DUPLICATE, touched)
 
 
 def test_memory_is_bounded_and_the_oldest_is_forgotten():
     deduper = Deduplicator(remembered=2)
     for detector in range(3):
         deduper.classify(RawIdentity("LSSTCam", 1, detector), FIRST)
-    assert deduper.classify(RawIdentity("LSSTCam", 1, 2), FIRST)[0] is Novelty.DUPLICATE
-    assert deduper.classify(RawIdentity("LSSTCam", 1, 0), FIRST)[0] is Novelty.NEW
+    assert deduper.classify(RawIdentity("LSSTCam", 1, 2), FIRST)[0] is RawRelation.DUPLICATE
+    assert deduper.classify(RawIdentity("LSSTCam", 1, 0), FIRST)[0] is RawRelation.NEW
 
 
 def test_a_uri_is_formatted_for_storage_and_two_long_ones_stay_distinct():
@@ -127,8 +127,8 @@ def test_a_copied_or_rewritten_raw_is_not_quarantined(monkeypatch):
 def test_a_raw_that_is_compressed_later_is_not_new():
     deduper, packed = Deduplicator(), RawVersion("/a.fits.fz", 40, "9", "other bytes")
     deduper.classify(RAW, FIRST)
-    assert deduper.classify(RAW, packed) == (Novelty.DUPLICATE, FIRST)
-    assert deduper.classify(RAW, RawVersion("/a.fits", 100, "10"))[0] is Novelty.REPLACEMENT, "taken again"
+    assert deduper.classify(RAW, packed) == (RawRelation.DUPLICATE, FIRST)
+    assert deduper.classify(RAW, RawVersion("/a.fits", 100, "10"))[0] is RawRelation.REPLACEMENT, "taken again"
 
 
 @pytest.mark.parametrize("order", [(0, 1), (1, 0)], ids=["the plain one first", "the compressed one first"])

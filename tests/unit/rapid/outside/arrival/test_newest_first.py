@@ -6,7 +6,7 @@ import time
 import pytest
 
 from rapid.outside.arrival import newest_first as newest_first_module
-from rapid.outside.arrival.newest_first import NewestFirst, parse_time_key
+from rapid.outside.arrival.newest_first import NewestFirstFileIterator, parse_time_key
 
 HOUR_NS = 3600 * 1_000_000_000
 
@@ -34,7 +34,7 @@ def test_exposures_come_newest_first_whatever_the_folders_are_called(tmp_path):
         put(tmp_path / "archive" / str(day) / f"MC_O_{day}_{seq_num:06d}", seq_num)
     put(tmp_path / "incoming", 5)
     put(tmp_path, 2)
-    listed = names_of(NewestFirst(str(tmp_path), never))
+    listed = names_of(NewestFirstFileIterator(str(tmp_path), never))
     assert [name[5:20] for name in listed] == [
         "20261120_000005",
         "20261120_000004",
@@ -51,14 +51,14 @@ def test_the_newest_file_is_found_without_listing_older_nights(tmp_path, monkeyp
     listed = []
     scandir = os.scandir
     monkeypatch.setattr(os, "scandir", lambda path: listed.append(path) or scandir(path))
-    assert next(NewestFirst(str(tmp_path), never)).endswith("MC_O_20261130_000003_R22_S11.fits")
+    assert next(NewestFirstFileIterator(str(tmp_path), never)).endswith("MC_O_20261130_000003_R22_S11.fits")
     assert len(listed) == 3
 
 
 def test_the_list_of_its_sensors_comes_before_the_raws_of_an_exposure(tmp_path):
     put(tmp_path, 7, "R22_S11.fits", "expectedSensors.json", "R01_S00.fits")
     put(tmp_path, 8, "R22_S11.fits", "expectedSensors.json")
-    assert [name[15:] for name in names_of(NewestFirst(str(tmp_path), never))][:3] == [
+    assert [name[15:] for name in names_of(NewestFirstFileIterator(str(tmp_path), never))][:3] == [
         "00008_expectedSensors.json",
         "00008_R22_S11.fits",
         "00007_expectedSensors.json",
@@ -69,7 +69,7 @@ def test_new_files_come_before_the_remaining_old_ones_and_none_comes_twice(tmp_p
     for seq_num in range(1, 4):
         put(tmp_path / "20261120" / f"MC_O_20261120_{seq_num:06d}", seq_num)
     seen: set[tuple[str, str]] = set()
-    tree = NewestFirst(str(tmp_path), lambda folder, name: (folder, name) in seen)
+    tree = NewestFirstFileIterator(str(tmp_path), lambda folder, name: (folder, name) in seen)
 
     def take() -> str:
         path = next(tree)
@@ -79,55 +79,55 @@ def test_new_files_come_before_the_remaining_old_ones_and_none_comes_twice(tmp_p
     assert take() == "3"
     put(tmp_path / "20261120" / "MC_O_20261120_000004", 4)
     put(tmp_path / "20261120" / "MC_O_20261120_000003", 3, "R22_S12.fits")
-    tree.refresh(is_thorough=False)
+    tree.refresh(include_known_files=False)
     assert [take() for _ in range(4)] == ["4", "3", "2", "1"]
-    tree.refresh(is_thorough=False)
+    tree.refresh(include_known_files=False)
     assert list(tree) == []
-    tree.refresh(is_thorough=True)
+    tree.refresh(include_known_files=True)
     assert len(list(tree)) == 5, "one may have been written anew"
 
 
 def test_a_closed_folder_is_not_listed_again_until_its_names_change(tmp_path):
     folder = tmp_path / "20261120"
     put(folder, 1)
-    tree = NewestFirst(str(tmp_path), never)
-    assert not tree.close(str(folder)), "not listed yet: who knows what is in it"
+    tree = NewestFirstFileIterator(str(tmp_path), never)
+    assert not tree.skip_until_changed(str(folder)), "not listed yet: who knows what is in it"
     assert len(list(tree)) == 1
-    assert not tree.close(str(folder)), "it has just changed"
+    assert not tree.skip_until_changed(str(folder)), "it has just changed"
     before_ns = time.time_ns() - 120 * 1_000_000_000
     os.utime(folder, ns=(before_ns, before_ns))
-    tree.refresh(is_thorough=False)
+    tree.refresh(include_known_files=False)
     assert len(list(tree)) == 1
-    assert tree.close(str(folder))
-    tree.refresh(is_thorough=True)
+    assert tree.skip_until_changed(str(folder))
+    tree.refresh(include_known_files=True)
     assert list(tree) == []
     put(folder, 2)
-    tree.refresh(is_thorough=False)
+    tree.refresh(include_known_files=False)
     assert len(list(tree)) == 2
-    assert tree.close(str(tmp_path / "gone"))
+    assert tree.skip_until_changed(str(tmp_path / "gone"))
 
 
 def test_a_folder_with_two_paths_is_listed_once_and_found_after_a_move(tmp_path):
     put(tmp_path / "20261120", 1)
     (tmp_path / "today").symlink_to(tmp_path / "20261120")
     (tmp_path / "20261120" / "back").symlink_to(tmp_path)
-    tree = NewestFirst(str(tmp_path), never)
+    tree = NewestFirstFileIterator(str(tmp_path), never)
     assert len(list(tree)) == 1
     (tmp_path / "today").unlink()
     (tmp_path / "20261120").rename(tmp_path / "moved")
-    tree.refresh(is_thorough=False)
+    tree.refresh(include_known_files=False)
     assert [path.rsplit("/", 2)[1] for path in tree] == ["moved"]
 
 
 def test_a_missing_root_is_listed_when_it_returns(tmp_path):
     root = tmp_path / "raws"
-    tree = NewestFirst(str(root), never)
+    tree = NewestFirstFileIterator(str(root), never)
     assert list(tree) == []
-    assert not tree.is_root_there
+    assert not tree.root_exists
     put(root, 1)
-    tree.refresh(is_thorough=False)
+    tree.refresh(include_known_files=False)
     assert len(list(tree)) == 1
-    assert tree.is_root_there
+    assert tree.root_exists
 
 
 @pytest.mark.parametrize(

@@ -9,9 +9,9 @@ from hypothesis import strategies as st
 from structlog.testing import capture_logs
 
 from rapid.outside.arrival.notification import (
+    EventOrderFilter,
     NotificationReceipt,
     ObjectCreated,
-    Sequencers,
     is_newer,
     parse_notification,
 )
@@ -134,12 +134,12 @@ def test_ceph_keys_are_not_decoded_and_every_event_counts_as_new():
     created, receipt = parse_notification(body(*records))
     assert receipt == NotificationReceipt(n_taken=3)
     assert {event.key for event in created} == {key}
-    sequencers = Sequencers()
+    sequencers = EventOrderFilter()
     assert [sequencers.admit(event) for event in created] == [True, True, True]
 
 
 def test_sequencers_order_the_events_of_one_key_only():
-    sequencers = Sequencers()
+    sequencers = EventOrderFilter()
     events = [("a", "0B"), ("b", "0A"), ("a", "0A"), ("a", "0B"), ("a", "0B1"), ("a", ""), ("a", "01")]
     taken = [sequencers.admit(ObjectCreated("raws", key, sequencer=s)) for key, s in events]
     assert taken == [True, True, False, False, True, True, True]
