@@ -29,7 +29,7 @@ The values were measured on 6144 rows of Gaussian noise of 2.5, 3.7, 5 and 8 ADU
 """
 
 
-def _n_used_pixels(size: int) -> int:
+def n_used_pixels(size: int) -> int:
     """Return the number of pixels that are used of an overscan row (or column) of this size."""
     first, last = overscan_range(0, size)
     return max(last - first, 1)
@@ -37,7 +37,7 @@ def _n_used_pixels(size: int) -> int:
 
 def noise_bias_factor(amp: Amp) -> float:
     """Return the ratio of the measured noise of an amp's serial overscan to the true one."""
-    n = _n_used_pixels(amp.serial_overscan.width) if amp.serial_overscan is not None else MIN_UNBIASED_PIXELS
+    n = n_used_pixels(amp.serial_overscan.width) if amp.serial_overscan is not None else MIN_UNBIASED_PIXELS
     if n >= MIN_UNBIASED_PIXELS:
         return 1.0
     return float(np.interp(n, list(_NOISE_BIAS), list(_NOISE_BIAS.values())))
@@ -76,4 +76,4 @@ def overscan_variance_factor(amp: Amp) -> float:
         amp.serial_overscan.width if amp.serial_overscan is not None else 0,
         amp.parallel_overscan.height if amp.parallel_overscan is not None else 0,
     )
-    return 1.0 + sum(median_variance_ratio(_n_used_pixels(size)) for size in sizes if size)
+    return 1.0 + sum(median_variance_ratio(n_used_pixels(size)) for size in sizes if size)

@@ -118,7 +118,7 @@ def _overscans(amp: Amp) -> list[tuple[Box, int, int]]:
         overscans.append((amp.serial_overscan, amp.serial_overscan.width, amp.trimmed.height))
     if amp.parallel_overscan is not None:
         overscans.append((amp.parallel_overscan, amp.parallel_overscan.height, amp.trimmed.width))
-    return [(box, overscan_noise.n_used(size), lines) for box, size, lines in overscans]
+    return [(box, overscan_noise.n_used_pixels(size), lines) for box, size, lines in overscans]
 
 
 def mean_error(amp: Amp, stdev: float, n_px: float) -> float:
@@ -130,9 +130,9 @@ def mean_error(amp: Amp, stdev: float, n_px: float) -> float:
     """
     overscans = _overscans(amp)
     variance = 1.0 / max(n_px, 1.0)
-    variance += sum(overscan_noise.median_variance(pixels) / lines for _, pixels, lines in overscans)
+    variance += sum(overscan_noise.median_variance_ratio(pixels) / lines for _, pixels, lines in overscans)
     if amp.serial_overscan is not None and amp.parallel_overscan is not None:
-        variance += math.prod(overscan_noise.median_variance(pixels) for _, pixels, _ in overscans)
+        variance += math.prod(overscan_noise.median_variance_ratio(pixels) for _, pixels, _ in overscans)
     return stdev * math.sqrt(variance)
 
 
