@@ -49,22 +49,22 @@ from replay.simulated.night import NightSimulator, directory_sink
 from replay.simulated.plan import NightPlan, PlannedExposure, load_plan
 
 NIGHTS = Path(__file__).parent / "nights"
-MARKER = ".rapid-demo"
+MARKER_FILE = ".rapid-demo"
 """Marks the folder of a demo; the next demo empties only a folder with this file."""
 
-WAVEFRONT = "wavefront"
+WAVEFRONT_PREFIX = "wavefront"
 """Prefix of the pipelines whose results are printed at the end."""
 
 MAX_EXPOSURES_IN_PROGRESS = 3
 """The camera waits while this many exposures are being processed, so that the demo does not overload a slow machine."""
 
-STALL_S = 180.0
+STALL_TIMEOUT_S = 180.0
 """A demo in which nothing finishes for this long has failed."""
 
-STORY_INTERVAL_S = 4.5
-"""Minimum time between two exposures of the story, so that each verdict can be read."""
+MIN_EXPOSURE_INTERVAL_S = 4.5
+"""Minimum time between two exposures of the built-in demo night, so that each verdict can be read."""
 
-BINNED_CAMERA = "# LSSTComCam with its CCDs binned 2 x 2.\nname: LSSTComCam\nbase: LSSTComCam\nscale_down: 2\n"
+BINNED_CAMERA_YAML = "# LSSTComCam with its CCDs binned 2 x 2.\nname: LSSTComCam\nbase: LSSTComCam\nscale_down: 2\n"
 
 GRADE_STYLES = {
     Judgement.GOOD: "bold green",
@@ -83,11 +83,11 @@ def prepare_folder(folder: Path) -> None:
         Raised for a folder with other files than those of a demo.
     """
     if folder.exists() and any(folder.iterdir()):
-        if not (folder / MARKER).exists():
+        if not (folder / MARKER_FILE).exists():
             raise ConfigurationError("folder", f"{folder} holds files that no demo made")
         shutil.rmtree(folder)
     folder.mkdir(parents=True, exist_ok=True)
-    (folder / MARKER).touch()
+    (folder / MARKER_FILE).touch()
 
 
 def progress_table(progress: NightProgress, preparing: str = "") -> Table:
@@ -113,7 +113,7 @@ def progress_table(progress: NightProgress, preparing: str = "") -> Table:
     return table
 
 
-def _number(value: object, digits: int = 2) -> str:
+def _format_number(value: object, digits: int = 2) -> str:
     return f"{value:.{digits}f}" if isinstance(value, int | float) and not isinstance(value, bool) else "—"
 
 
@@ -136,19 +136,19 @@ def verdict_lines(summary: ExposureSummary) -> Table:
     return lines
 
 
-def may_expose(progress: NightProgress, *, needs_calibs: int, max_open: int = MAX_EXPOSURES_IN_PROGRESS) -> bool:
+def may_expose(progress: NightProgress, *, n_required_builds: int, max_open: int = MAX_EXPOSURES_IN_PROGRESS) -> bool:
     """Whether the camera may take the next exposure.
 
     Parameters
     ----------
-    needs_calibs
+    n_required_builds
         Number of calib builds that must have ended first: one for each calibration sequence taken so far.
     max_open
         Maximum number of exposures in processing.
     """
     if not progress.n_complete:
         return not progress.n_open  # wait for the first exposure to complete, so that the display shows it first
-    return progress.n_built >= needs_calibs and progress.n_open < max_open
+    return progress.n_built >= n_required_builds and progress.n_open < max_open
 
 
 class Demo:
@@ -156,27 +156,34 @@ class Demo:
 
     Parameters
     ----------
-    is_story
+    is_builtin_night
         Whether the plan is the built-in demo night. Then the camera waits for each verdict, and a simulated observer
         corrects the focus.
     """
 
     def __init__(
-        self, plan: NightPlan, folder: Path, *, n_workers: int, port: int, console: Console, is_story: bool = False
+        self,
+        plan: NightPlan,
+        folder: Path,
+        *,
+        n_workers: int,
+        port: int,
+        console: Console,
+        is_builtin_night: bool = False,
     ) -> None:
         self.plan = plan
         camera = adopt_camera(plan.camera)
         self.folder = folder
         self.console = console
-        self.is_story = is_story
+        self.is_builtin_night = is_builtin_night
         settings = make_settings(
             camera=camera.name, raws=str((folder / "raws").absolute()), data=folder / "data", port=port
         )
         self._token = "" if settings.token else secrets.token_urlsafe(12)
         changes = {"token": settings.token or SecretStr(self._token)}
-        # The story has no donuts, so it saves the memory of a wavefront worker.
-        self.settings = settings.model_copy(update=changes | ({"pools": "science,build"} if is_story else {}))
-        self.supervisor = Supervisor(self.settings, n_workers=n_workers, pool_workers={} if is_story else None)
+        # The built-in night has no donuts, so no wavefront worker is started, which saves memory.
+        self.settings = settings.model_copy(update=changes | ({"pools": "science,build"} if is_builtin_night else {}))
+        self.supervisor = Supervisor(self.settings, n_workers=n_workers, pool_workers={} if is_builtin_night else None)
         self.simulator = NightSimulator(
             plan,
             directory_sink(folder / "raws"),
@@ -196,7 +203,7 @@ class Demo:
         self.preparation = Preparation(sum(name.startswith("worker-") for name in self.supervisor.role_names))
         self._url = ""
         self._summaries: dict[int, ExposureSummary] = {}
-        self._preparing = "start"
+        self._startup_status = "start"
         self._changed = threading.Condition()
         self._stop = threading.Event()
         self._is_interrupted = False
@@ -205,20 +212,20 @@ class Demo:
         self._is_interrupted = True
         self._stop.set()
 
-    def _feed(self) -> None:
+    def _deliver_raws(self) -> None:
         """Act as the camera: deliver raws, at most a few exposures ahead of the processing."""
-        sequences: set[str] = set()
+        calibration_sequences: set[str] = set()
         previous: PlannedExposure | None = None
-        drift_um = move_um = next_s = 0.0
+        drift_um = move_um = next_exposure_s = 0.0
         for exposure in self.simulator.exposures:
-            needs_calibs = len(sequences) if exposure.sees_sky else 0
-            max_open = 1 if self.is_story else MAX_EXPOSURES_IN_PROGRESS
-            self._wait_until(partial(may_expose, self.progress, needs_calibs=needs_calibs, max_open=max_open))
+            n_required_builds = len(calibration_sequences) if exposure.sees_sky else 0
+            max_open = 1 if self.is_builtin_night else MAX_EXPOSURES_IN_PROGRESS
+            self._wait_until(partial(may_expose, self.progress, n_required_builds=n_required_builds, max_open=max_open))
             if exposure.image_type.is_calibration and exposure.group_size >= MIN_SEQUENCE_LENGTH:
-                sequences.add(exposure.group_id)
-            if self.is_story and exposure.sees_sky:
-                self._stop.wait(max(next_s - time.monotonic(), 0.0))
-                next_s = time.monotonic() + STORY_INTERVAL_S
+                calibration_sequences.add(exposure.group_id)
+            if self.is_builtin_night and exposure.sees_sky:
+                self._stop.wait(max(next_exposure_s - time.monotonic(), 0.0))
+                next_exposure_s = time.monotonic() + MIN_EXPOSURE_INTERVAL_S
                 if previous is not None and previous.causes.focus_offset_um and not exposure.causes.focus_offset_um:
                     drift_um += previous.causes.focus_offset_um
                     move_um += self._move_hexapod(previous)
@@ -243,9 +250,9 @@ class Demo:
 
     def _wait_until(self, condition: Callable[[], bool]) -> None:
         with self._changed:
-            self._changed.wait_for(lambda: self._stop.is_set() or condition(), timeout=STALL_S)
+            self._changed.wait_for(lambda: self._stop.is_set() or condition(), timeout=STALL_TIMEOUT_S)
 
-    async def _follow(self, board: AsyncBoard, results: ResultsStore, live: Live | None) -> bool:
+    async def _follow_events(self, board: AsyncBoard, results: ResultsStore, live: Live | None) -> bool:
         """Follow the job queue's events until every exposure is complete; return False if progress stalls."""
         last_event_id = "0"
         loop = asyncio.get_running_loop()
@@ -260,22 +267,22 @@ class Demo:
                         self.progress.add_event(event)
                     self._print_new_verdicts(results)
                     self._changed.notify_all()
-                self._show_preparation(await board.status(), is_shown=live is not None)
+                self._show_preparation(await board.status(), has_live_view=live is not None)
             if live is not None:
-                live.update(progress_table(self.progress, self._preparing), refresh=True)
+                live.update(progress_table(self.progress, self._startup_status), refresh=True)
             if self.progress.n_complete == len(self.progress.exposures) and self.progress.builds_ended:
                 return self.progress.builds_complete
-            if self._stop.is_set() or loop.time() - last_event_time > STALL_S:
+            if self._stop.is_set() or loop.time() - last_event_time > STALL_TIMEOUT_S:
                 return False
 
-    def _show_preparation(self, status: BoardStatus, *, is_shown: bool) -> None:
-        """Follow the preparation of the workers; print it, unless the live view shows it."""
-        if is_shown:
-            self._preparing = self._preparing and self.preparation.describe(status)
-        elif news := self.preparation.next_line(status):
-            self.console.print(f"Workers: {news}")
+    def _show_preparation(self, status: BoardStatus, *, has_live_view: bool) -> None:
+        """Report the start-up progress of the workers: in the live view if there is one, otherwise as printed lines."""
+        if has_live_view:
+            self._startup_status = self._startup_status and self.preparation.describe(status)
+        elif status_line := self.preparation.next_line(status):
+            self.console.print(f"Workers: {status_line}")
 
-    def _link(self, path: str = "") -> str:
+    def _page_url(self, path: str = "") -> str:
         """Return the URL of a page. The demo's own token is in the fragment, which browsers do not send."""
         return f"{self._url}{path}{f'#token={self._token}' if self._token else ''}"
 
@@ -283,12 +290,12 @@ class Demo:
         """Wait until the display listens, and print its URL."""
         self._url = self.supervisor.wait_for_display(self._stop)
         if self._url:
-            self.console.print(f"\nOpen the display: {self._link()}\n", style="bold", soft_wrap=True)
+            self.console.print(f"\nOpen the display: {self._page_url()}\n", style="bold", soft_wrap=True)
 
     def _print_new_verdicts(self, results: ResultsStore) -> None:
         for exposure in self.progress.exposures.values():
             if exposure.is_complete and exposure.exposure_id not in self._summaries:
-                pipeline = min(exposure.batches, key=lambda name: name.startswith(WAVEFRONT))
+                pipeline = min(exposure.batches, key=lambda name: name.startswith(WAVEFRONT_PREFIX))
                 summary = results.latest_summary(self.simulator.camera.name, exposure.exposure_id, pipeline=pipeline)
                 if summary is not None:
                     self._summaries[exposure.exposure_id] = summary
@@ -307,38 +314,38 @@ class Demo:
         # The simulated camera waits for the system, so turn off load shedding, which would skip CCDs.
         control = AsyncControlStore(board.connection, self.simulator.camera, default_pipeline_registry())
         await control.change({"shedding": {"enabled": False}}, by="demo", door="cli", reason="The camera waits.")
-        feeder = threading.Thread(target=self._feed, name="camera", daemon=True)
-        feeder.start()
+        camera_thread = threading.Thread(target=self._deliver_raws, name="camera", daemon=True)
+        camera_thread.start()
         loop = asyncio.get_running_loop()
-        for number in (signal.SIGINT, signal.SIGTERM):
-            loop.add_signal_handler(number, self._interrupt)
-        is_shown = self.console.is_terminal
-        display = asyncio.create_task(asyncio.to_thread(self._wait_for_url))
+        for signal_number in (signal.SIGINT, signal.SIGTERM):
+            loop.add_signal_handler(signal_number, self._interrupt)
+        has_live_view = self.console.is_terminal
+        display_task = asyncio.create_task(asyncio.to_thread(self._wait_for_url))
         # A display that does not start ends the demonstration, with the reason.
-        display.add_done_callback(lambda done: self._stop.set() if done.exception() else None)
-        progress = Live(console=self.console, auto_refresh=False, transient=True)
+        display_task.add_done_callback(lambda done: self._stop.set() if done.exception() else None)
+        live_view = Live(console=self.console, auto_refresh=False, transient=True)
         try:
-            with progress if is_shown else contextlib.nullcontext() as live:
-                is_complete = await self._follow(board, results, live)
+            with live_view if has_live_view else contextlib.nullcontext() as live:
+                is_complete = await self._follow_events(board, results, live)
             await self._end_night(board, results)
             return is_complete
         finally:
             self._stop.set()
-            await display
+            await display_task
             with self._changed:
                 self._changed.notify_all()
-            feeder.join(timeout=30)
+            camera_thread.join(timeout=30)
             await board.close()
             results.close()
-            for number in (signal.SIGINT, signal.SIGTERM):
-                loop.remove_signal_handler(number)
+            for signal_number in (signal.SIGINT, signal.SIGTERM):
+                loop.remove_signal_handler(signal_number)
 
-    def run(self, *, leave: bool) -> bool:
+    def run(self, *, exit_after_night: bool) -> bool:
         """Play the night; return whether every exposure is complete and every verdict matches the truth.
 
         Parameters
         ----------
-        leave
+        exit_after_night
             Return after the night; otherwise keep the display running until Ctrl-C.
         """
         try:
@@ -352,13 +359,13 @@ class Demo:
             is_complete = asyncio.run(self._play())
             verdicts = self._print_final_results()
             matches_truth = self._is_interrupted or self._check_truth(verdicts)
-            if not leave and not self._is_interrupted:
+            if not exit_after_night and not self._is_interrupted:
                 report = f"{self._url}night/{self.plan.day_obs}/report"
                 self.console.print(f"\nThe night is over. Its report: {report}", style="bold", soft_wrap=True)
-                self.console.print(f"The display stays at {self._link()} until you press Ctrl-C.", soft_wrap=True)
+                self.console.print(f"The display stays at {self._page_url()} until you press Ctrl-C.", soft_wrap=True)
                 ended = threading.Event()
-                for number in (signal.SIGINT, signal.SIGTERM):
-                    signal.signal(number, lambda *_: ended.set())
+                for signal_number in (signal.SIGINT, signal.SIGTERM):
+                    signal.signal(signal_number, lambda *_: ended.set())
                 ended.wait()
             return is_complete and matches_truth
         finally:
@@ -366,7 +373,7 @@ class Demo:
             self.supervisor.stop()
 
     def _check_truth(self, verdicts: dict[int, Verdict | None]) -> bool:
-        expected = expect_verdicts(self.simulator.exposures, include_clear=self.is_story)
+        expected = expect_verdicts(self.simulator.exposures, include_clear=self.is_builtin_night)
         mismatches = find_mismatches(expected, verdicts)
         for mismatch in mismatches:
             self.console.print(mismatch, style="red")
@@ -384,30 +391,30 @@ class Demo:
         (self.folder / "report.html").write_text(report, encoding="utf-8")
         results.close()
         by_exposure = {
-            s.exposure: s
-            for s in summaries
-            if not is_calib_build_pipeline(s.pipeline) and not s.pipeline.startswith(WAVEFRONT)
+            candidate.exposure: candidate
+            for candidate in summaries
+            if not is_calib_build_pipeline(candidate.pipeline) and not candidate.pipeline.startswith(WAVEFRONT_PREFIX)
         }
         self.console.print()
-        sweeps = [s for s in by_exposure.values() if s.metrics.get("best_focus_mm") is not None]
+        sweeps = [candidate for candidate in by_exposure.values() if candidate.metrics.get("best_focus_mm") is not None]
         if sweeps:
-            newest = max(sweeps, key=lambda s: s.exposure)
+            newest = max(sweeps, key=lambda candidate: candidate.exposure)
             self.console.print(
-                f"Best focus: {_number(newest.metrics['best_focus_mm'], 4)} ± "
-                f"{_number(newest.metrics.get('best_focus_error_mm'), 4)} mm (truth {self.plan.best_focus_mm:.4f} mm)"
+                f"Best focus: {_format_number(newest.metrics['best_focus_mm'], 4)} ± "
+                f"{_format_number(newest.metrics.get('best_focus_error_mm'), 4)} mm (truth {self.plan.best_focus_mm:.4f} mm)"
             )
         for summary in summaries:
-            if summary.pipeline.startswith(WAVEFRONT) and "wavefront_z4_um" in summary.metrics:
+            if summary.pipeline.startswith(WAVEFRONT_PREFIX) and "wavefront_z4_um" in summary.metrics:
                 self.console.print(
                     f"Wavefront of {summary.metrics['wavefront_n_pairs']} pairs of donuts: aberrations "
-                    f"{_number(summary.metrics['wavefront_field_fwhm_arcsec'])}″, focus "
-                    f"{_number(summary.metrics['wavefront_focus_offset_um'], 1)} ± "
-                    f"{_number(summary.metrics['wavefront_focus_offset_error_um'], 1)} µm"
+                    f"{_format_number(summary.metrics['wavefront_field_fwhm_arcsec'])}″, focus "
+                    f"{_format_number(summary.metrics['wavefront_focus_offset_um'], 1)} ± "
+                    f"{_format_number(summary.metrics['wavefront_focus_offset_error_um'], 1)} µm"
                 )
         latencies = [
-            e.complete_s - e.delivered_s
-            for e in self.progress.exposures.values()
-            if e.complete_s is not None and e.delivered_s is not None
+            exposure.complete_s - exposure.delivered_s
+            for exposure in self.progress.exposures.values()
+            if exposure.complete_s is not None and exposure.delivered_s is not None
         ]
         self.console.print(
             f"{self.progress.n_complete} of {len(self.progress.exposures)} exposures were processed in "
@@ -421,22 +428,22 @@ class Demo:
 
 
 def write_binned_camera(folder: Path) -> Path:
-    """Write the definition of the story's camera into a folder, and return its path."""
+    """Write the definition of the built-in night's camera into a folder, and return its path."""
     path = folder / "cameras" / "LSSTComCam.yaml"
     path.parent.mkdir(exist_ok=True)
-    path.write_text(BINNED_CAMERA, encoding="utf-8")
+    path.write_text(BINNED_CAMERA_YAML, encoding="utf-8")
     return path
 
 
 def run_demo(
-    *, plan_path: Path | None, folder: Path, workers: int, port: int, leave: bool, full_size: bool = False
+    *, plan_path: Path | None, folder: Path, workers: int, port: int, exit_after_night: bool, full_size: bool = False
 ) -> bool:
     """Run the demo; return whether every exposure is complete and every verdict matches the truth."""
     plan = load_plan(plan_path or NIGHTS / "demo.yaml")
     prepare_folder(folder)
     if plan_path is None and not full_size:
         plan = plan.model_copy(update={"camera": str(write_binned_camera(folder))})
-    # Logs have long lines; a terminal has its own width.
+    # Use a fixed width if the output goes to a log file; a terminal reports its own width.
     console = Console(file=get_raw_stdout(), width=None if sys.stdout.isatty() else 120, highlight=False)
-    demo = Demo(plan, folder, n_workers=workers, port=port, console=console, is_story=plan_path is None)
-    return demo.run(leave=leave)
+    demo = Demo(plan, folder, n_workers=workers, port=port, console=console, is_builtin_night=plan_path is None)
+    return demo.run(exit_after_night=exit_after_night)

@@ -54,7 +54,7 @@ def expect_verdicts(exposures: Sequence[PlannedExposure], *, include_clear: bool
     ----------
     include_clear
         Whether exposures without a fault must be good. That depends on the seeing and the camera, so it is known only
-        for the packaged story.
+        for the built-in demo night.
     """
     expected: dict[int, Expectation] = {}
     n_clear: dict[int, int] = {}

@@ -28,9 +28,9 @@ base: TestCam205
 only: R22
 code: MN
 """
-"""Nine CCDs of 250 x 248 pixels: an exposure takes a second on two cores."""
+"""A small test camera with nine CCDs of 250 x 248 pixels, whose exposures take a second to process on two cores."""
 
-OPTIONS: dict[str, Any] = {
+MARKER_DEFAULTS: dict[str, Any] = {
     "plan": None,
     "recording": None,
     "camera": None,
@@ -124,12 +124,12 @@ def rapid_night(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pyt
     """Play the night that the test's marker ``rapid_night`` describes, and return its results."""
     marker = request.node.get_closest_marker(MARKER)
     keywords = dict(marker.kwargs) if marker else {}
-    unknown = sorted(set(keywords) - set(OPTIONS))
+    unknown = sorted(set(keywords) - set(MARKER_DEFAULTS))
     if unknown or (marker and marker.args):
         pytest.fail(
-            f"marker {MARKER}: takes keywords {', '.join(OPTIONS)}; got {unknown or marker.args}", pytrace=False
+            f"marker {MARKER}: takes keywords {', '.join(MARKER_DEFAULTS)}; got {unknown or marker.args}", pytrace=False
         )
-    return play_night(tmp_path / "night", monkeypatch, **(OPTIONS | keywords))
+    return play_night(tmp_path / "night", monkeypatch, **(MARKER_DEFAULTS | keywords))
 
 
 def play_night(folder: Path, monkeypatch: pytest.MonkeyPatch, **options: Any) -> PlayedNight:
@@ -244,5 +244,5 @@ def _register_payload(
 
 
 def _prepend(monkeypatch: pytest.MonkeyPatch, variable: str, folder: str) -> None:
-    before = os.environ.get(variable)
-    monkeypatch.setenv(variable, f"{folder}{os.pathsep}{before}" if before else folder)
+    previous_value = os.environ.get(variable)
+    monkeypatch.setenv(variable, f"{folder}{os.pathsep}{previous_value}" if previous_value else folder)

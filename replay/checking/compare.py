@@ -22,7 +22,7 @@ from rapid.definitions.exposure.site_fields import MetricPattern
 from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError
 from rapid.stores.results.models import Scalar
-from replay.checking.same_requests import RequestPair, Runs, comparable_runs, pair_requests
+from replay.checking.same_requests import ComparableRuns, RequestPair, comparable_runs, pair_requests
 from replay.recording.dead_letters import find_unreproduced_errors
 from replay.recording.models import RecordedSummary, Recording, ResultTable
 
@@ -45,7 +45,7 @@ class Tolerance(FrozenModel):
 
 
 class LatencyBudget(FrozenModel):
-    """Allowed latencies of summaries, as multiples of the expected ones, both in units of the calibration loop."""
+    """Allowed latencies of summaries as multiples of the recorded ones, after scaling for the speed of the machine."""
 
     median: float = Field(default=3.0, gt=0, description="For the median of the night.")
     worst: float = Field(default=5.0, gt=0, description="For the slowest exposure.")
@@ -53,7 +53,7 @@ class LatencyBudget(FrozenModel):
 
 
 class Tolerances(FrozenModel):
-    """The tolerances of a comparison. Keys of metrics may have a ``*``; the longest matching key counts."""
+    """The tolerances of a comparison. Keys of ``metrics`` may contain ``*``; the longest matching key applies."""
 
     default: Tolerance = Tolerance(rel=1e-3, abs=1e-6)
     metrics: dict[MetricPattern, Tolerance] = Field(default_factory=dict)
@@ -66,7 +66,7 @@ class Tolerances(FrozenModel):
     versions: bool = Field(default=False, description="Whether exposures must have the same number of summaries.")
     extra: bool = Field(default=False, description="Whether additional exposures and detectors are allowed.")
 
-    def of(self, metric: str) -> Tolerance | None:
+    def for_metric(self, metric: str) -> Tolerance | None:
         """Return the tolerance of a metric; None if it is not compared."""
         if any(fnmatch.fnmatchcase(metric, pattern) for pattern in self.ignore):
             return None
@@ -90,7 +90,7 @@ def load_tolerances(path: Path) -> Tolerances:
 
 
 class FindingKind(StrEnum):
-    """The kind of a finding."""
+    """The kind of a difference between the recording and its replay."""
 
     MISSING_EXPOSURE = "missing exposure"
     EXTRA_EXPOSURE = "extra exposure"
@@ -151,10 +151,10 @@ class CheckReport:
 
     findings: list[Finding] = field(default_factory=list)
     differences: dict[str, MetricDifferences] = field(default_factory=dict)
-    runs: Runs = field(default_factory=lambda: comparable_runs(()))
+    runs: ComparableRuns = field(default_factory=lambda: comparable_runs(()))
     n_values: int = 0
     latencies: list[tuple[str, float, float]] = field(default_factory=list)
-    """By exposure, seconds from the last raw to the summary in both nights."""
+    """For each exposure: its name, and the seconds from the last raw to the summary in the recording and the replay."""
     invariants: dict[str, list[str]] = field(default_factory=dict)
 
     @property
@@ -195,19 +195,21 @@ def check(expected: Recording, actual: Recording, tolerances: Tolerances | None 
         )
     if not expected.summaries and not expected.results:
         raise ConfigurationError("results.jsonl", "the expected recording has no results to compare with")
-    limits = tolerances or Tolerances()
-    _check_names(expected, limits)
+    effective_tolerances = tolerances or Tolerances()
+    _validate_tolerance_names(expected, effective_tolerances)
     # If the replay's pixels differ from the recorded ones, metrics differ too: compare them only with explicit tolerances.
-    is_numeric = tolerances is not None or expected.manifest.is_exact
-    report = CheckReport(expected, actual, has_numbers=is_numeric, unused=_find_unused_tolerances(expected, limits))
+    compares_metrics = tolerances is not None or expected.manifest.is_exact
+    report = CheckReport(
+        expected, actual, has_numbers=compares_metrics, unused=_find_unused_tolerances(expected, effective_tolerances)
+    )
     pairs = pair_requests(expected.events, actual.events)
     report.runs = comparable_runs(pairs)
-    report.findings += _compare_exposures(report, limits)
-    _compare_summaries(report, limits)
-    _compare_results(report, limits)
+    report.findings += _compare_exposures(report, effective_tolerances)
+    _compare_summaries(report, effective_tolerances)
+    _compare_results(report, effective_tolerances)
     report.findings += _compare_requests(pairs)
     report.findings += _compare_incidents(expected, actual)
-    _compare_latencies(report, limits)
+    _compare_latencies(report, effective_tolerances)
     report.invariants = dict(actual.manifest.invariants)
     report.findings += [
         Finding(FindingKind.INVARIANT, name, problem)
@@ -217,48 +219,50 @@ def check(expected: Recording, actual: Recording, tolerances: Tolerances | None 
     return report
 
 
-def _check_names(expected: Recording, limits: Tolerances) -> None:
+def _validate_tolerance_names(expected: Recording, tolerances: Tolerances) -> None:
     """Refuse tolerances for unknown pipelines or control fields: nothing would be compared, so the night would pass."""
     pipelines = {record.pipeline for record in expected.summaries} | {record.pipeline for record in expected.results}
-    for name in limits.pipelines:
+    for name in tolerances.pipelines:
         if name not in pipelines:
             raise ConfigurationError(
                 "pipelines", f"no results of {name} are expected, only of {', '.join(sorted(pipelines))}"
             )
     control_fields = {name for summary in expected.summaries for name in summary.control}
-    for name in limits.control:
+    for name in tolerances.control:
         if name not in control_fields:
             raise ConfigurationError(
                 "control", f"no summary records {name}; they record {', '.join(sorted(control_fields)) or 'nothing'}"
             )
 
 
-def _find_unused_tolerances(expected: Recording, limits: Tolerances) -> tuple[str, ...]:
+def _find_unused_tolerances(expected: Recording, tolerances: Tolerances) -> tuple[str, ...]:
     """Return the names in the tolerances that match no metric, perhaps because of a spelling mistake."""
     metrics = {metric for record in expected.summaries for metric in record.metrics}
     metrics |= {metric for record in expected.results for metric in record.metrics}
-    return tuple(key for key in limits.metrics if not fnmatch.filter(metrics, key))
+    return tuple(key for key in tolerances.metrics if not fnmatch.filter(metrics, key))
 
 
-def _summaries(
-    report: CheckReport, limits: Tolerances
+def _select_summaries(
+    report: CheckReport, tolerances: Tolerances
 ) -> tuple[dict[Batch, RecordedSummary], dict[Batch, RecordedSummary]]:
     """Return the summaries to compare, of both nights."""
-    recorded = _by_batch(report.expected.summaries, report.runs.then, limits)
-    return recorded, _by_batch(report.actual.summaries, report.runs.now, limits)
+    recorded = _index_by_batch(report.expected.summaries, report.runs.recorded, tolerances)
+    return recorded, _index_by_batch(report.actual.summaries, report.runs.replayed, tolerances)
 
 
-def _tables(report: CheckReport, limits: Tolerances) -> tuple[dict[Batch, ResultTable], dict[Batch, ResultTable]]:
+def _select_result_tables(
+    report: CheckReport, tolerances: Tolerances
+) -> tuple[dict[Batch, ResultTable], dict[Batch, ResultTable]]:
     """Return the tables of results to compare, of both nights."""
-    recorded = _by_batch(report.expected.results, report.runs.then, limits)
-    return recorded, _by_batch(report.actual.results, report.runs.now, limits)
+    recorded = _index_by_batch(report.expected.results, report.runs.recorded, tolerances)
+    return recorded, _index_by_batch(report.actual.results, report.runs.replayed, tolerances)
 
 
-def _by_batch(records: Iterable[T], runs: Mapping[str, str], limits: Tolerances) -> dict[Batch, T]:
+def _index_by_batch(records: Iterable[T], runs: Mapping[str, str], tolerances: Tolerances) -> dict[Batch, T]:
     return {
         (record.exposure, runs[record.run], record.pipeline): record
         for record in records
-        if record.run in runs and (not limits.pipelines or record.pipeline in limits.pipelines)
+        if record.run in runs and (not tolerances.pipelines or record.pipeline in tolerances.pipelines)
     }
 
 
@@ -267,43 +271,52 @@ def _format_batch(batch: Batch) -> str:
     return f"{exposure} {pipeline}" if run == PROMPT else f"{exposure} {pipeline} of {run}"
 
 
-def _compare_exposures(report: CheckReport, limits: Tolerances) -> Iterator[Finding]:
-    recorded, replayed = _summaries(report, limits)
+def _compare_exposures(report: CheckReport, tolerances: Tolerances) -> Iterator[Finding]:
+    recorded, replayed = _select_summaries(report, tolerances)
     for batch in sorted(recorded.keys() - replayed.keys()):
         yield Finding(FindingKind.MISSING_EXPOSURE, _format_batch(batch), "has no summary")
-    # The recording of an incident has only the results of its subject.
-    if not limits.extra and report.expected.manifest.incident is None:
+    # The recording of an incident has only the results of the job or exposure that it is about.
+    if not tolerances.extra and report.expected.manifest.incident is None:
         for batch in sorted(replayed.keys() - recorded.keys()):
             yield Finding(FindingKind.EXTRA_EXPOSURE, _format_batch(batch), "had no summary in the recording")
 
 
-def _compare_summaries(report: CheckReport, limits: Tolerances) -> None:
-    recorded, replayed = _summaries(report, limits)
+def _compare_summaries(report: CheckReport, tolerances: Tolerances) -> None:
+    recorded, replayed = _select_summaries(report, tolerances)
     for batch in sorted(recorded.keys() & replayed.keys()):
-        old, new = recorded[batch], replayed[batch]
+        recorded_summary, replayed_summary = recorded[batch], replayed[batch]
         location = _format_batch(batch)
-        if old.is_complete and not new.is_complete:
+        if recorded_summary.is_complete and not replayed_summary.is_complete:
             report.findings.append(
-                Finding(FindingKind.INCOMPLETE, location, f"{new.n_finished} of {new.n_expected} detectors")
+                Finding(
+                    FindingKind.INCOMPLETE,
+                    location,
+                    f"{replayed_summary.n_finished} of {replayed_summary.n_expected} detectors",
+                )
             )
-        for state in sorted({*old.not_finished, *new.not_finished}):
-            before, after = set(old.not_finished.get(state, ())), set(new.not_finished.get(state, ()))
-            if before != after:
+        for state in sorted({*recorded_summary.not_finished, *replayed_summary.not_finished}):
+            recorded_detectors, replayed_detectors = (
+                set(recorded_summary.not_finished.get(state, ())),
+                set(replayed_summary.not_finished.get(state, ())),
+            )
+            if recorded_detectors != replayed_detectors:
                 report.findings.append(
                     Finding(
                         FindingKind.STATE,
                         location,
-                        f"{state}: {_format_detectors(after)} instead of {_format_detectors(before)}",
+                        f"{state}: {_format_detectors(replayed_detectors)} instead of {_format_detectors(recorded_detectors)}",
                     )
                 )
-        for name in limits.control:
-            if old.control.get(name) != new.control.get(name):
-                message = f"{name}: {new.control.get(name)!r} instead of {old.control.get(name)!r}"
+        for name in tolerances.control:
+            if recorded_summary.control.get(name) != replayed_summary.control.get(name):
+                message = (
+                    f"{name}: {replayed_summary.control.get(name)!r} instead of {recorded_summary.control.get(name)!r}"
+                )
                 report.findings.append(Finding(FindingKind.CONTROL, location, message))
-        if limits.versions and old.n_versions != new.n_versions:
-            message = f"{new.n_versions} summaries instead of {old.n_versions}"
+        if tolerances.versions and recorded_summary.n_versions != replayed_summary.n_versions:
+            message = f"{replayed_summary.n_versions} summaries instead of {recorded_summary.n_versions}"
             report.findings.append(Finding(FindingKind.VERSIONS, location, message))
-        _compare_values(report, limits, location, old.metrics, new.metrics)
+        _compare_values(report, tolerances, location, recorded_summary.metrics, replayed_summary.metrics)
 
 
 def _format_detectors(detectors: Iterable[int]) -> str:
@@ -312,26 +325,28 @@ def _format_detectors(detectors: Iterable[int]) -> str:
     return (f"{text} and {len(numbers) - 12} more" if len(numbers) > 12 else text) or "none"
 
 
-def _compare_results(report: CheckReport, limits: Tolerances) -> None:
-    recorded, replayed = _tables(report, limits)
+def _compare_results(report: CheckReport, tolerances: Tolerances) -> None:
+    recorded, replayed = _select_result_tables(report, tolerances)
     for batch in sorted(recorded):
-        old, new = recorded[batch], replayed.get(batch)
+        recorded_table, replayed_table = recorded[batch], replayed.get(batch)
         location = _format_batch(batch)
-        present = set(new.detectors) if new is not None else set()
-        if missing := set(old.detectors) - present:
+        present = set(replayed_table.detectors) if replayed_table is not None else set()
+        if missing := set(recorded_table.detectors) - present:
             report.findings.append(
                 Finding(FindingKind.MISSING_DETECTOR, location, f"no result of {_format_detectors(missing)}")
             )
-        if new is None:
+        if replayed_table is None:
             continue
-        if not limits.extra and (extra := present - set(old.detectors)):
+        if not tolerances.extra and (extra := present - set(recorded_table.detectors)):
             report.findings.append(
                 Finding(FindingKind.EXTRA_DETECTOR, location, f"results of {_format_detectors(extra)}")
             )
-        rows = {detector: _row(new, index) for index, detector in enumerate(new.detectors)}
-        for index, detector in enumerate(old.detectors):
+        rows = {detector: _row(replayed_table, index) for index, detector in enumerate(replayed_table.detectors)}
+        for index, detector in enumerate(recorded_table.detectors):
             if detector in rows:
-                _compare_values(report, limits, f"{location} detector {detector}", _row(old, index), rows[detector])
+                _compare_values(
+                    report, tolerances, f"{location} detector {detector}", _row(recorded_table, index), rows[detector]
+                )
 
 
 def _row(table: ResultTable, index: int) -> dict[str, Scalar]:
@@ -339,14 +354,18 @@ def _row(table: ResultTable, index: int) -> dict[str, Scalar]:
 
 
 def _compare_values(
-    report: CheckReport, limits: Tolerances, location: str, old: Mapping[str, Scalar], new: Mapping[str, Scalar]
+    report: CheckReport,
+    tolerances: Tolerances,
+    location: str,
+    recorded_metrics: Mapping[str, Scalar],
+    replayed_metrics: Mapping[str, Scalar],
 ) -> None:
-    for metric, expected in old.items() if report.has_numbers else ():
-        tolerance = limits.of(metric)
+    for metric, expected in recorded_metrics.items() if report.has_numbers else ():
+        tolerance = tolerances.for_metric(metric)
         if tolerance is None:
             continue
         report.n_values += 1
-        actual = new.get(metric)
+        actual = replayed_metrics.get(metric)
         if expected is None and actual is None:
             continue
         if not _is_number(expected) or not _is_number(actual):
@@ -356,15 +375,15 @@ def _compare_values(
                     Finding(kind, location, f"{metric}: {actual!r} instead of {expected!r}", math.inf)
                 )
             continue
-        before, after = float(expected or 0), float(actual or 0)
+        recorded_value, replayed_value = float(expected or 0), float(actual or 0)
         differences = report.differences.setdefault(metric, MetricDifferences(metric, tolerance))
-        differences.expected.append(before)
-        differences.actual.append(after)
+        differences.expected.append(recorded_value)
+        differences.actual.append(replayed_value)
         differences.where.append(location)
-        if not tolerance.covers(before, after):
+        if not tolerance.covers(recorded_value, replayed_value):
             differences.n_outside += 1
-            excess = tolerance.excess(before, after)
-            message = f"{metric}: {after:.6g} instead of {before:.6g}, {_format_excess(excess)} what is allowed"
+            excess = tolerance.excess(recorded_value, replayed_value)
+            message = f"{metric}: {replayed_value:.6g} instead of {recorded_value:.6g}, {_format_excess(excess)} what is allowed"
             report.findings.append(Finding(FindingKind.METRIC, location, message, excess))
 
 
@@ -378,9 +397,9 @@ def _is_number(value: Any) -> bool:
 
 def _compare_requests(pairs: Iterable[RequestPair]) -> Iterator[Finding]:
     for recorded, replayed in pairs:
-        after = replayed.ended if replayed is not None else ""
-        if recorded.ended and after != recorded.ended:
-            message = f"ended as {after or 'nothing'} instead of {recorded.ended}"
+        replayed_outcome = replayed.ended if replayed is not None else ""
+        if recorded.ended and replayed_outcome != recorded.ended:
+            message = f"ended as {replayed_outcome or 'nothing'} instead of {recorded.ended}"
             yield Finding(FindingKind.REQUEST, recorded.request_id, message)
 
 
@@ -391,30 +410,33 @@ def _compare_incidents(expected: Recording, actual: Recording) -> Iterator[Findi
             yield Finding(FindingKind.FAILURE, job, problem)
 
 
-def _compare_latencies(report: CheckReport, limits: Tolerances) -> None:
-    recorded, replayed = _summaries(report, limits)
+def _compare_latencies(report: CheckReport, tolerances: Tolerances) -> None:
+    recorded, replayed = _select_summaries(report, tolerances)
     pairs = [
-        (_format_batch(batch), old, new)
+        (_format_batch(batch), recorded_s, replayed_s)
         for batch in sorted(recorded.keys() & replayed.keys())
         # Results of requests may come long after the raws.
         if batch[1] == PROMPT
-        and (old := recorded[batch].latency_s) is not None
-        and (new := replayed[batch].latency_s) is not None
+        and (recorded_s := recorded[batch].latency_s) is not None
+        and (replayed_s := replayed[batch].latency_s) is not None
     ]
     report.latencies = pairs
     recorded_loop_s, replayed_loop_s = report.expected.manifest.loop_s, report.actual.manifest.loop_s
-    if limits.latency is None or not pairs or recorded_loop_s is None or replayed_loop_s is None:
+    if tolerances.latency is None or not pairs or recorded_loop_s is None or replayed_loop_s is None:
         return
-    speed = replayed_loop_s / recorded_loop_s
+    slowdown = replayed_loop_s / recorded_loop_s
     for name, statistic, factor in (
-        ("the median", statistics.median, limits.latency.median),
-        ("the slowest", max, limits.latency.worst),
+        ("the median", statistics.median, tolerances.latency.median),
+        ("the slowest", max, tolerances.latency.worst),
     ):
-        before, after = statistic([old for _, old, _ in pairs]), statistic([new for _, _, new in pairs])
-        budget_s = before * speed * factor + limits.latency.slack_s * max(speed, 1.0)
-        if after > budget_s:
+        recorded_latency_s, replayed_latency_s = (
+            statistic([recorded_s for _, recorded_s, _ in pairs]),
+            statistic([replayed_s for _, _, replayed_s in pairs]),
+        )
+        budget_s = recorded_latency_s * slowdown * factor + tolerances.latency.slack_s * max(slowdown, 1.0)
+        if replayed_latency_s > budget_s:
             message = (
-                f"{after:.2f} s, {after / replayed_loop_s:.0f} loops; then {before:.2f} s, {before / recorded_loop_s:.0f} loops; "
+                f"{replayed_latency_s:.2f} s, {replayed_latency_s / replayed_loop_s:.0f} loops; then {recorded_latency_s:.2f} s, {recorded_latency_s / recorded_loop_s:.0f} loops; "
                 f"the budget is {budget_s:.2f} s"
             )
-            report.findings.append(Finding(FindingKind.LATENCY, name, message, after / budget_s))
+            report.findings.append(Finding(FindingKind.LATENCY, name, message, replayed_latency_s / budget_s))

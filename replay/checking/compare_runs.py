@@ -1,4 +1,4 @@
-"""Compare two runs of the same exposures, such as a campaign and the night's own run.
+"""Compare two processing runs of the same exposures, such as a reprocessing campaign and the night's prompt run.
 
 Both are read from the results store as recordings, and compared like a night and its replay.
 """
@@ -14,7 +14,7 @@ from replay.checking.compare import CheckReport, Tolerances, check
 from replay.recording.models import Manifest, RecordedSummary, Recording, ResultTable
 from replay.recording.outcome import read_outcome
 
-AS_PROMPT = "prompt"
+COMMON_RUN_NAME = "prompt"
 """Run name that both runs get in the comparison, so that their batches are paired with each other."""
 
 
@@ -27,7 +27,7 @@ def compare_runs(
     nights: Iterable[int],
     tolerances: Tolerances | None = None,
 ) -> CheckReport:
-    """Compare the exposures of the later run with those of the earlier one.
+    """Compare the results of the run named ``after`` with those of the run named ``before``.
 
     Raises
     ------
@@ -35,8 +35,8 @@ def compare_runs(
         Raised if one of the runs has no results in these nights, or no exposure in common with the other.
     """
     sorted_nights = sorted(set(nights))
-    before_exposures = _exposures(results, camera, before, sorted_nights)
-    after_exposures = _exposures(results, camera, after, sorted_nights)
+    before_exposures = _list_exposures_of_run(results, camera, before, sorted_nights)
+    after_exposures = _list_exposures_of_run(results, camera, after, sorted_nights)
     for run, exposures in ((before, before_exposures), (after, after_exposures)):
         if not exposures:
             raise ConfigurationError(
@@ -49,17 +49,17 @@ def compare_runs(
     # Compare only the pipelines of the later run, so that those it did not run are not reported as missing.
     pipelines = {(table.exposure, table.pipeline) for table in tables if table.run == after}
     pipelines |= {(summary.exposure, summary.pipeline) for summary in summaries if summary.run == after}
-    rules = tolerances or Tolerances()
+    effective_tolerances = tolerances or Tolerances()
     return check(
         _as_recording(camera, before, tables, summaries, pipelines),
         _as_recording(camera, after, tables, summaries, pipelines),
-        rules.model_copy(update={"latency": None}),
+        effective_tolerances.model_copy(update={"latency": None}),
     )
 
 
 @dataclass(frozen=True)
 class VerdictPair:
-    """The verdicts of two runs on one exposure."""
+    """The verdict texts of two runs on one exposure. ``is_same_word`` says whether their grades are equal."""
 
     exposure_id: int
     before: str
@@ -73,7 +73,7 @@ def compare_verdicts(
     """Return the verdicts on the exposures that both runs have judged."""
     pairs = []
     for day_obs in sorted(set(nights)):
-        old, new = (
+        verdicts_before, verdicts_after = (
             {
                 item.exposure: item.verdict
                 for item in iter_summaries(results, camera, day_obs=day_obs, run=run)
@@ -82,13 +82,18 @@ def compare_verdicts(
             for run in (before, after)
         )
         pairs += [
-            VerdictPair(item, old[item].text, new[item].text, old[item].judgement is new[item].judgement)
-            for item in sorted(old.keys() & new.keys())
+            VerdictPair(
+                item,
+                verdicts_before[item].text,
+                verdicts_after[item].text,
+                verdicts_before[item].judgement is verdicts_after[item].judgement,
+            )
+            for item in sorted(verdicts_before.keys() & verdicts_after.keys())
         ]
     return pairs
 
 
-def _exposures(results: ResultsStore, camera: str, run: str, nights: list[int]) -> set[int]:
+def _list_exposures_of_run(results: ResultsStore, camera: str, run: str, nights: list[int]) -> set[int]:
     return {
         summary.exposure
         for day_obs in nights
@@ -103,12 +108,12 @@ def _as_recording(
         Manifest(camera=camera, title=run, began_at=datetime(2000, 1, 1, tzinfo=UTC), duration_s=0.0),
         [],
         results=[
-            table.model_copy(update={"run": AS_PROMPT})
+            table.model_copy(update={"run": COMMON_RUN_NAME})
             for table in tables
             if table.run == run and (table.exposure, table.pipeline) in pipelines
         ],
         summaries=[
-            summary.model_copy(update={"run": AS_PROMPT})
+            summary.model_copy(update={"run": COMMON_RUN_NAME})
             for summary in summaries
             if summary.run == run and (summary.exposure, summary.pipeline) in pipelines
         ],

@@ -1,11 +1,11 @@
-"""The test nights: for each a story in YAML, its recording, and the expected results.
+"""The regression test nights. Each has a scenario in YAML (its "story"), a recording, and the expected results.
 
 ``replay/nights/stories/NAME.yaml`` is the story. ``replay/nights/NAME/`` has the recording without pixels, the
 expected results, and ``tolerances.yaml``. After an intended change of a story or of the results, run::
 
     python -m replay.checking.golden_nights clean bad_flat
 
-This plays the nights and writes both again. Read the difference before you commit it.
+This plays the nights and rewrites their recordings and results. Review the diff before you commit it.
 """
 
 import argparse
@@ -31,8 +31,8 @@ from replay.simulated.plan import NightPlan
 from replay.simulated.recording_of_plan import recording_of_plan
 
 NIGHTS = Path(__file__).parents[1] / "nights"
-STORIES = NIGHTS / "stories"
-TOLERANCES = "tolerances.yaml"
+STORIES_DIR = NIGHTS / "stories"
+TOLERANCES_FILE = "tolerances.yaml"
 
 LIGHT_PIPELINES = """\
 pipelines:
@@ -43,10 +43,10 @@ pipelines:
 
 
 class Story(NoExtraFieldsModel):
-    """The YAML description of a test night: its plan, system, extra events and tolerances."""
+    """The YAML scenario of a test night: its simulation plan, system settings, extra events and tolerances."""
 
     title: str
-    story: str
+    story: str = Field(description="What happens in the night, in prose.")
     camera_yaml: str = ""
     plan: dict[str, Any]
     light: bool = Field(default=False, description="Use pipelines that only assemble sky images.")
@@ -115,7 +115,7 @@ def _parse_event(fields: dict[str, Any]) -> NightEvent:
 
 def remake(name: str) -> Recording:
     """Play the current story of a night, and write the recording and its results."""
-    story = read_story(STORIES / f"{name}.yaml")
+    story = read_story(STORIES_DIR / f"{name}.yaml")
     tolerances = Tolerances.model_validate(story.tolerances)
     with tempfile.TemporaryDirectory(prefix="rapid-night-") as scratch:
         folder = Path(scratch)
@@ -126,18 +126,18 @@ def remake(name: str) -> Recording:
     night.events = replayed.events
     night = night.with_manifest(invariants=replayed.manifest.invariants, loop_s=replayed.manifest.loop_s)
     write_recording(night, NIGHTS / name, overwrite=True)
-    (NIGHTS / name / TOLERANCES).write_text(
+    (NIGHTS / name / TOLERANCES_FILE).write_text(
         yaml.safe_dump(tolerances.model_dump(mode="json", exclude_unset=True), sort_keys=False), encoding="utf-8"
     )
     return read_recording(NIGHTS / name)
 
 
 def main() -> int:
-    """Play and write nights again; status 1 if one of them breaks an invariant."""
+    """Replay test nights and rewrite their recordings; exit with status 1 if one of them violates an invariant."""
     parser = argparse.ArgumentParser(
         prog="python -m replay.checking.golden_nights", description=__doc__.splitlines()[0] if __doc__ else None
     )
-    names = sorted(path.stem for path in STORIES.glob("*.yaml"))
+    names = sorted(path.stem for path in STORIES_DIR.glob("*.yaml"))
     parser.add_argument("names", nargs="*", default=names, help=", ".join(names))
     status = 0
     for name in parser.parse_args().names:

@@ -1,4 +1,4 @@
-"""Check the numbered invariants of a system after a night.
+"""Check the system's invariants after a night. They are numbered I1 to I10 in docs/explanation/architecture.md.
 
 `replay.checking.invariants` checks the stores and the job queue; this module checks events and summaries. I5 (newest
 first) and I8 (one head is the leader) follow from the order in which jobs started and exposures were enqueued.
@@ -15,16 +15,16 @@ from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
-from replay.checking.invariants import RUN, RawStateChecker, truncate_problems
+from replay.checking.invariants import PROMPT_RUN, RawStateChecker, truncate_problems
 from replay.recording.delivered import Delivered
 
-SLACK_MS = 15_000
-"""Time on the queue's clock for which an older exposure's job may still start after a newer exposure was queued.
+MAX_START_DELAY_MS = 15_000
+"""Time for which an older exposure's job may still start after a newer exposure was enqueued [ms, broker's clock].
 
 The delay arises because a job waits up to 1.5 s for the worker that has its calibs, and short jobs are claimed together.
 """
 
-FOREIGN_KEYS = ("RUBINTV_", "LSSTCam-FROM-OCS", "-FROM-OCS_")
+FOREIGN_KEY_FRAGMENTS = ("RUBINTV_", "LSSTCam-FROM-OCS", "-FROM-OCS_")
 """Fragments of the keys that belong to other programs in the same Redis, such as RubinTV and the OCS."""
 
 
@@ -42,6 +42,7 @@ class JobHistory:
     """Jobs that were started again after their end, with the time in between [ms]."""
 
     lost: list[str] = field(default_factory=list)
+    """Workers that were declared lost because their heartbeats stopped."""
 
     def add_event(self, event: Event) -> None:
         """Record an event."""
@@ -71,7 +72,7 @@ def check_invariants(
     history: JobHistory,
     redis_url: str,
     has_faults: bool = False,
-    forgot_ms: int = 0,
+    data_loss_window_ms: int = 0,
     plots_until_s: float = math.inf,
 ) -> dict[str, list[str]]:
     """Return the problems by invariant; an empty list means that it was checked and holds.
@@ -80,7 +81,7 @@ def check_invariants(
     ----------
     has_faults
         The night has faults, so workers may be lost.
-    forgot_ms
+    data_loss_window_ms
         Period whose writes the broker may have lost in a power cut [ms]. Jobs that ended in this period may start
         again before the head has restored the job queue, and batches may be enqueued again.
     plots_until_s
@@ -90,14 +91,23 @@ def check_invariants(
     violations: dict[str, Iterable[str]] = {
         "I1": [*state_checker.unsettled(), *state_checker.unaccounted()],
         "I2": (
-            f"{job} was started again after it had finished" for job, after_ms in history.redone if after_ms > forgot_ms
+            f"{job} was started again after it had finished"
+            for job, after_ms in history.redone
+            if after_ms > data_loss_window_ms
         ),
-        "I3": state_checker.wrong_products(until_s=plots_until_s),
-        "I4": [*state_checker.wrong_batches(may_forget=forgot_ms > 0), *state_checker.wrong_summaries()],
-        "I5": late_starts(history),
+        "I3": state_checker.find_product_problems(until_s=plots_until_s),
+        "I4": [
+            *state_checker.find_batch_problems(may_have_lost_writes=data_loss_window_ms > 0),
+            *state_checker.find_summary_problems(),
+        ],
+        "I5": find_late_starts(history),
         "I6": unknown_keys(redis_url, camera),
-        "I8": (f"{batch} was posted as new once more" for batch, after_ms in history.reposted if after_ms > forgot_ms),
-        "I9": changed_controls(versions),
+        "I8": (
+            f"{batch} was posted as new once more"
+            for batch, after_ms in history.reposted
+            if after_ms > data_loss_window_ms
+        ),
+        "I9": find_changed_control_states(versions),
         "I10": find_inconsistent_summaries(versions),
     }
     if not has_faults:
@@ -110,12 +120,12 @@ def check_invariants(
     }
 
 
-def late_starts(history: JobHistory) -> Iterator[str]:
-    """I5: no job of an older exposure starts while one of a newer exposure waits, for the same pipeline."""
+def find_late_starts(history: JobHistory) -> Iterator[str]:
+    """Yield violations of I5: no job of an older exposure starts while one of a newer exposure waits in that pipeline."""
     by_pipeline: dict[str, list[tuple[int, int, str, int]]] = {}
     for (batch, detector), starts in history.starts.items():
         key = BatchKey.parse(batch)
-        if key.run == RUN and batch in history.posted_ms and not is_calib_build_pipeline(key.pipeline):
+        if key.run == PROMPT_RUN and batch in history.posted_ms and not is_calib_build_pipeline(key.pipeline):
             by_pipeline.setdefault(key.pipeline, []).append((starts[0], key.exposure_id, batch, detector))
     for started in by_pipeline.values():
         started.sort()
@@ -126,7 +136,7 @@ def late_starts(history: JobHistory) -> Iterator[str]:
                 # A newer exposure counts only if one of its jobs had already started; otherwise its raws may just be late.
                 if (
                     newer > exposure
-                    and waited_ms > SLACK_MS
+                    and waited_ms > MAX_START_DELAY_MS
                     and later_ms > at_ms
                     and _has_started_before(started, newer, at_ms)
                 ):
@@ -142,34 +152,34 @@ def _has_started_before(started: list[tuple[int, int, str, int]], exposure: int,
 
 
 def unknown_keys(url: str, camera: str) -> Iterator[str]:
-    """I6: every key in the broker is listed in the table of keys, with its expiry."""
+    """Yield violations of I6: every Redis key is declared, with its expiry, in `rapid.board.dispatch.keys`."""
     prefix = keys.prefix(camera)
     with redis.Redis.from_url(url) as client:
-        for raw in client.scan_iter(count=1000):
-            name = raw.decode(errors="replace")
+        for key_bytes in client.scan_iter(count=1000):
+            name = key_bytes.decode(errors="replace")
             if not name.startswith(prefix):
-                if not any(fragment in name for fragment in FOREIGN_KEYS):
+                if not any(fragment in name for fragment in FOREIGN_KEY_FRAGMENTS):
                     yield f"key {name} does not belong to this instrument"
             elif keys.find_key(name.removeprefix(prefix)) is None:
                 yield f"key {name} is in no table"
 
 
-def changed_controls(versions: Iterable[ExposureSummary]) -> Iterator[str]:
-    """I9: an exposure records its control state, and never changes it."""
-    first: dict[tuple[int, str], object] = {}
+def find_changed_control_states(versions: Iterable[ExposureSummary]) -> Iterator[str]:
+    """Yield violations of I9: an exposure records the processing settings (control state), and they never change."""
+    first_controls: dict[tuple[int, str], object] = {}
     for summary in sorted(versions, key=lambda entry: (entry.exposure, entry.pipeline, entry.version)):
-        if summary.run != RUN or is_calib_build_pipeline(summary.pipeline):
+        if summary.run != PROMPT_RUN or is_calib_build_pipeline(summary.pipeline):
             continue
         if "version" not in summary.control:
             yield f"{summary.exposure} {summary.pipeline}: its summary records no control state"
             continue
-        first_control = first.setdefault((summary.exposure, summary.pipeline), summary.control)
+        first_control = first_controls.setdefault((summary.exposure, summary.pipeline), summary.control)
         if first_control != summary.control:
             yield f"{summary.exposure} {summary.pipeline}: its control state changed with version {summary.version}"
 
 
 def find_inconsistent_summaries(versions: Iterable[ExposureSummary]) -> Iterator[str]:
-    """I10: the counts of a summary match its lists, and missing detectors have a reason."""
+    """Yield violations of I10: the counts of a summary match its lists, and missing detectors have a reason."""
     for summary in versions:
         name = f"{summary.exposure} {summary.pipeline} version {summary.version}"
         finished = [n for n, status in summary.detectors.items() if status.state is DetectorState.FINISHED]

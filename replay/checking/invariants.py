@@ -26,7 +26,7 @@ from rapid.stores.results.models import DetectorResult, DetectorState, ExposureS
 from rapid.stores.results.store import ResultsStore
 from replay.recording.delivered import Delivered
 
-SETTLED = frozenset(
+FINAL_DETECTOR_STATES = frozenset(
     {
         DetectorState.FINISHED,
         DetectorState.FAILED,
@@ -40,7 +40,7 @@ SETTLED = frozenset(
 INTACT_RAW_FINAL_STATES = frozenset({"finished", "failed", "superseded", "excluded"})
 """Possible final states of a raw that was delivered undamaged."""
 
-RUN = "prompt"
+PROMPT_RUN = "prompt"
 MAX_BATCHES = 5000
 """Maximum number of recent batches that are read from the job queue."""
 
@@ -120,7 +120,7 @@ class RawStateChecker:
     interruptions
         Interruptions of gathers, which can leave plots that no summary refers to. Read again at each check.
     memory_s
-        How long the job queue keeps an exposure; older ones are checked in the results store only.
+        How long the job queue keeps an exposure [s]; older ones are checked in the results store only.
     """
 
     def __init__(
@@ -142,12 +142,12 @@ class RawStateChecker:
         self._interruptions = interruptions
         self._memory_s = memory_s
 
-    def _possibly_expired(self) -> frozenset[int]:
+    def _find_possibly_expired(self) -> frozenset[int]:
         """Return the exposures that are old enough to have expired from the job queue."""
         since_s = datetime.now(UTC).timestamp() - self._memory_s
         return frozenset(exposure for exposure, last_s in self._delivered.last_raw_s.items() if last_s < since_s)
 
-    def _batches(self) -> dict[int, list[BatchState]]:
+    def _read_batches(self) -> dict[int, list[BatchState]]:
         """Return the job queue's batches by exposure, without calib builds, which have several exposures."""
         states = [self._board.state(key) for key in self._board.recent(MAX_BATCHES)]
         batches: dict[int, list[BatchState]] = {}
@@ -171,13 +171,17 @@ class RawStateChecker:
         for record in self._results.quarantined(self._camera, limit=QUERY_LIMIT):
             if record.exposure in final_states and record.detector is not None:
                 final_states[record.exposure].quarantined.add(record.detector)
-        for exposure_id, states in self._batches().items():
+        for exposure_id, states in self._read_batches().items():
             for state in states:
                 exposure_states = final_states.setdefault(exposure_id, ExposureStates())
                 pipeline = state.key.pipeline
                 for detector, status in state.detectors.items():
                     is_skipped = status.state in {DetectorState.SUPERSEDED, DetectorState.EXCLUDED}
-                    if is_skipped and state.key.run == RUN and not exposure_states.has(pipeline, "finished", detector):
+                    if (
+                        is_skipped
+                        and state.key.run == PROMPT_RUN
+                        and not exposure_states.has(pipeline, "finished", detector)
+                    ):
                         exposure_states.add(pipeline, status.state.value, [detector])
         return final_states
 
@@ -188,14 +192,14 @@ class RawStateChecker:
             missing = sorted(detector for detector in raws if not final_states[exposure_id].list_states(detector))
             if missing:
                 yield f"exposure {exposure_id}: no final state for detectors {missing}"
-        batches = self._batches()
-        for exposure_id in self._delivered.raws.keys() - self._possibly_expired():
+        batches = self._read_batches()
+        for exposure_id in self._delivered.raws.keys() - self._find_possibly_expired():
             is_readable = any(delivery.is_whole for delivery in self._delivered.raws[exposure_id].values())
             if exposure_id not in batches and is_readable:
                 yield f"exposure {exposure_id} is not in the job queue"
         for exposure_id, states in batches.items():
             for state in states:
-                yield from unsettled_batch(state, self._delivered.raws.get(exposure_id, {}))
+                yield from find_unfinished_work(state, self._delivered.raws.get(exposure_id, {}))
         status = self._board.status()
         for name in ("running", "delayed", "gathers_due", "gathers_running"):
             if getattr(status, name):
@@ -205,7 +209,7 @@ class RawStateChecker:
                 yield f"pool {queue.pool} has {queue.current} + {queue.backlog} queued"
 
     def unaccounted(self) -> Iterator[str]:
-        """I1 and I3: every raw has exactly one final state, and the right one."""
+        """Yield violations of the rule that every raw has exactly one final state, and the right one (I1, I3)."""
         final_states = self.read_states()
         n_failed = 0
         for exposure_id, raws in self._delivered.raws.items():
@@ -226,12 +230,12 @@ class RawStateChecker:
         if len(failed_jobs) != len(self._results.failures(self._camera, limit=QUERY_LIMIT)):
             yield f"{len(failed_jobs)} dead letters, but not as many failures in the results store"
 
-    def wrong_batches(self, *, may_forget: bool = False) -> Iterator[str]:
-        """I4: the job queue's sets match the results store, and each completion counts once.
+    def find_batch_problems(self, *, may_have_lost_writes: bool = False) -> Iterator[str]:
+        """Yield violations of I4: the job queue's finished detectors match the results store, and each is counted once.
 
         Parameters
         ----------
-        may_forget
+        may_have_lost_writes
             Whether the broker may have lost its last writes in a power cut. The counter of completions may then be too
             low, because the finished detectors are restored from the results store but the counter is not.
         """
@@ -242,10 +246,10 @@ class RawStateChecker:
                 continue
             queued.add((key.exposure_id, key.pipeline))
             n_finished += len(state.finished)
-            mismatched = sorted(state.finished ^ self._stored(key))
+            mismatched = sorted(state.finished ^ self._read_stored_detectors(key))
             if mismatched:
                 yield f"{key.id}: job queue and results store differ about detectors {mismatched}"
-        for exposure_id in sorted(self._possibly_expired()):
+        for exposure_id in sorted(self._find_possibly_expired()):
             for pipeline, stored_detectors in self._results.finished_detectors(self._camera, exposure_id).items():
                 n_finished += len(stored_detectors) if (exposure_id, pipeline) not in queued else 0
                 summary = self._results.latest_summary(self._camera, exposure_id, pipeline=pipeline)
@@ -253,10 +257,10 @@ class RawStateChecker:
                     n_finished += summary.n_afterburned
         counters = self._board.status().counters
         counted = counters.get("finished", 0) - counters.get("results_replaced", 0)
-        if counted > n_finished or (counted < n_finished and not may_forget):
+        if counted > n_finished or (counted < n_finished and not may_have_lost_writes):
             yield f"{counted} completions were counted, {n_finished} detectors are finished"
 
-    def _stored(self, key: BatchKey) -> frozenset[int]:
+    def _read_stored_detectors(self, key: BatchKey) -> frozenset[int]:
         """Return the detectors of a batch with a result; for an afterburner, those whose results it has extended."""
         base = base_pipeline_name(key.pipeline)
         if base is None:
@@ -265,12 +269,12 @@ class RawStateChecker:
         results = self._results.results(key.exposure_id, camera=self._camera, run=key.run, pipeline=base)
         return frozenset(result.detector for result in results if result.provenance.afterburner is not None)
 
-    def wrong_summaries(self) -> Iterator[str]:
-        """I4, I10: each batch has summaries with versions 1 to n, the last of which shows everything.
+    def find_summary_problems(self) -> Iterator[str]:
+        """Yield violations of I4 and I10: each batch has summary versions 1 to n, the last with all finished detectors.
 
-        The batch of an afterburner has none: its numbers join the summary of the pipeline that it follows.
+        The batch of an afterburner has no summary: its metrics are added to the summary of the pipeline that it follows.
         """
-        for states in self._batches().values():
+        for states in self._read_batches().values():
             for state in states:
                 if (base := base_pipeline_name(state.key.pipeline)) is not None:
                     yield from self._find_afterburner_problems(state, base)
@@ -319,8 +323,8 @@ class RawStateChecker:
             if path.name.startswith(LATE_PRODUCT_PREFIXES) and path.is_file()
         ]
 
-    def wrong_products(self, *, until_s: float = math.inf) -> Iterator[str]:
-        """I3: every product is complete and belongs to the delivered raw, and there are no partial files.
+    def find_product_problems(self, *, until_s: float = math.inf) -> Iterator[str]:
+        """Yield violations of I3: every product is complete and belongs to the delivered raw, with no partial files.
 
         Parameters
         ----------
@@ -375,7 +379,7 @@ class RawStateChecker:
             with (
                 warnings.catch_warnings(action="error"),
                 fits.open(data) as hdus,
-            ):  # it only warns about a truncated file
+            ):  # Astropy only warns about a truncated file
                 if hdus[0].header["RAWSHA"] != result.provenance.raw_sha256 or not hdus[0].data.size:
                     yield f"{key} is not the image of its result"
         except (NotFoundError, OSError, TypeError, ValueError, Warning) as error:
@@ -392,19 +396,19 @@ def find_pending_afterburners(
     afterburners = {pipeline.name: pipeline.after for pipeline in pipelines if pipeline.after is not None}
     plans = RunLookup(camera, results)
     for key in board.recent(MAX_BATCHES) if afterburners else ():
-        after = afterburners.get(key.pipeline)
+        afterburner = afterburners.get(key.pipeline)
         state = board.state(key)
-        if after is None or state is None or not state.finished:
+        if afterburner is None or state is None or not state.finished:
             continue
-        if key.run != RUN:
-            plan = plans.find_by_run(key.run) if after.after_runs == "every" else None
+        if key.run != PROMPT_RUN:
+            plan = plans.find_by_run(key.run) if afterburner.after_runs == "every" else None
             if plan is None or plan.is_cancelled:
                 continue
-        if board.state(key.model_copy(update={"pipeline": after.name})) is None:
+        if board.state(key.model_copy(update={"pipeline": afterburner.name})) is None:
             yield f"{key.id}: its afterburner is not in the job queue"
 
 
-def unsettled_batch(state: BatchState, delivered: Container[int]) -> Iterator[str]:
+def find_unfinished_work(state: BatchState, delivered: Container[int]) -> Iterator[str]:
     """Yield what is still unfinished in a batch.
 
     Parameters
@@ -417,7 +421,7 @@ def unsettled_batch(state: BatchState, delivered: Container[int]) -> Iterator[st
     waiting = sorted(
         number
         for number, status in state.detectors.items()
-        if status.state not in SETTLED
+        if status.state not in FINAL_DETECTOR_STATES
         and not (was_gathered and status.state is DetectorState.WAITING and number not in delivered)
     )
     if waiting:
@@ -434,12 +438,12 @@ def _find_version_problems(state: BatchState, summaries: list[ExposureSummary]) 
     last = summaries[-1]
     if last.version != state.version:
         yield f"{state.key.id}: the job queue has version {state.version}, the results store {last.version}"
-    sizes = [summary.n_finished for summary in summaries]
-    if sizes != sorted(sizes):
-        yield f"{state.key.id}: detectors vanished between versions: {sizes}"
-    shown = frozenset(n for n, status in last.detectors.items() if status.state is DetectorState.FINISHED)
-    if shown != state.finished:
-        yield f"{state.key.id}: the last summary lacks detectors {sorted(state.finished - shown)}"
+    finished_counts = [summary.n_finished for summary in summaries]
+    if finished_counts != sorted(finished_counts):
+        yield f"{state.key.id}: detectors vanished between versions: {finished_counts}"
+    listed_detectors = frozenset(n for n, status in last.detectors.items() if status.state is DetectorState.FINISHED)
+    if listed_detectors != state.finished:
+        yield f"{state.key.id}: the last summary lacks detectors {sorted(state.finished - listed_detectors)}"
 
 
 def _is_json(path: Path) -> bool:

@@ -12,8 +12,8 @@ from replay.recording.models import PixelKind
 MAX_LEADING_FINDINGS = 12
 """Maximum number of findings shown above the plots. Missing results are listed before differing values."""
 
-MAX_FINDINGS = 200
-MAX_LISTED = 1000
+MAX_HTML_FINDINGS = 200
+MAX_JSON_FINDINGS = 1000
 """Maximum number of findings in the JSON report."""
 
 MAX_PLOTS = 24
@@ -37,10 +37,10 @@ svg .dot { fill: var(--dot); fill-opacity: .6; } svg .out { fill: var(--bad); }
 """.strip()
 
 
-_WHY_PIXELS_DIFFER = {
+_PIXEL_DIFFERENCE_REASONS = {
     PixelKind.SEED: "a replay simulates its pixels anew, which are not the recorded ones",
-    PixelKind.BINNED: "of its pixels only means over squares were kept",
-    PixelKind.STAMPS: "of its pixels only the brightest sources were kept",
+    PixelKind.BINNED: "only binned pixels were recorded",
+    PixelKind.STAMPS: "only cutouts of the brightest sources were recorded",
     PixelKind.RICE: "a replay has other pixels than were recorded",
 }
 
@@ -53,7 +53,7 @@ def render_text(report: CheckReport, *, limit: int = 40) -> str:
     limit
         Maximum number of findings to list.
     """
-    lines = [_headline(report), _scope(report)]
+    lines = [_format_result_line(report), _describe_scope(report)]
     if report.invariants:
         lines.append(
             "invariants  "
@@ -69,13 +69,13 @@ def render_text(report: CheckReport, *, limit: int = 40) -> str:
             for difference in _worst_first(report.differences.values())[:12]
         ]
     if report.findings:
-        lines += ["", *(_finding_line(finding) for finding in _sorted(report.findings)[:limit])]
+        lines += ["", *(_finding_line(finding) for finding in _sort_findings(report.findings)[:limit])]
         if len(report.findings) > limit:
             lines.append(f"and {len(report.findings) - limit} more")
     return "\n".join(lines)
 
 
-def _headline(report: CheckReport) -> str:
+def _format_result_line(report: CheckReport) -> str:
     if report.is_good:
         return "the replay is as it should be"
     counts = ", ".join(f"{n} {name}" for name, n in report.count().items())
@@ -83,13 +83,13 @@ def _headline(report: CheckReport) -> str:
     return f"{n} {'finding' if n == 1 else 'findings'}: {counts}"
 
 
-def _scope(report: CheckReport) -> str:
+def _describe_scope(report: CheckReport) -> str:
     manifest = report.expected.manifest
     exposures = {summary.exposure for summary in report.expected.summaries}
     title = f"{manifest.title}: " if manifest.title else ""
     values = f"{report.n_values} values compared"
     if not report.has_numbers:
-        values = f"no values compared: {_WHY_PIXELS_DIFFER[manifest.pixels]} (with -t tolerances they are)"
+        values = f"no values compared: {_PIXEL_DIFFERENCE_REASONS[manifest.pixels]} (with -t tolerances they are)"
     if report.latencies and not report.has_budget:
         values += "; latencies not compared: no loop was measured beside them"
     if report.unused:
@@ -105,7 +105,7 @@ def _format_excess(value: float) -> str:
     return f"{value:.3g}" if math.isfinite(value) else "nothing allowed"
 
 
-def _sorted(findings: Iterable[Finding]) -> list[Finding]:
+def _sort_findings(findings: Iterable[Finding]) -> list[Finding]:
     # Missing results first, then values, the worst first.
     return sorted(
         findings, key=lambda finding: (finding.excess > 0, -finding.excess, finding.kind.value, finding.where)
@@ -118,31 +118,32 @@ def _worst_first(differences: Iterable[MetricDifferences]) -> list[MetricDiffere
 
 def serialize_report(report: CheckReport) -> dict[str, Any]:
     """Return a comparison as JSON data: the findings, largest first, and a row for every metric."""
-    changes = [item for item in report.differences.values() if item.expected]
-    changes.sort(key=lambda item: (-item.n_outside, -item.worst, item.metric))
-    findings = sorted(report.findings, key=lambda item: (item.excess > 0, -item.excess, item.where))
+    differences = [entry for entry in report.differences.values() if entry.expected]
+    differences.sort(key=lambda entry: (-entry.n_outside, -entry.worst, entry.metric))
+    findings = sorted(report.findings, key=lambda entry: (entry.excess > 0, -entry.excess, entry.where))
     return {
         "is_good": report.is_good,
-        "n_exposures": len({item.exposure for item in report.actual.summaries}),
+        "n_exposures": len({entry.exposure for entry in report.actual.summaries}),
         "n_values": report.n_values,
         "counts": report.count(),
         "metrics": [
             {
-                "metric": item.metric,
-                "n": len(item.expected),
-                "n_outside": item.n_outside,
+                "metric": entry.metric,
+                "n": len(entry.expected),
+                "n_outside": entry.n_outside,
                 # None if no difference was allowed.
-                "worst": item.worst if math.isfinite(item.worst) else None,
-                "median_before": statistics.median(item.expected),
-                "median_after": statistics.median(item.actual),
+                "worst": entry.worst if math.isfinite(entry.worst) else None,
+                "median_before": statistics.median(entry.expected),
+                "median_after": statistics.median(entry.actual),
                 "median_change": statistics.median(
-                    after - before for before, after in zip(item.expected, item.actual, strict=True)
+                    after - before for before, after in zip(entry.expected, entry.actual, strict=True)
                 ),
             }
-            for item in changes
+            for entry in differences
         ],
         "findings": [
-            {"kind": item.kind.value, "where": item.where, "message": item.message} for item in findings[:MAX_LISTED]
+            {"kind": entry.kind.value, "where": entry.where, "message": entry.message}
+            for entry in findings[:MAX_JSON_FINDINGS]
         ],
     }
 
@@ -169,13 +170,13 @@ def render_html(report: CheckReport, *, title: str = "") -> str:
 
 
 def _body(report: CheckReport, title: str) -> Iterator[str]:
-    mark = "good" if report.is_good else "bad"
+    css_class = "good" if report.is_good else "bad"
     yield f"<h1>{html.escape(title)}</h1>"
-    yield f'<p class="{mark}"><strong>{html.escape(_headline(report))}</strong></p>'
-    yield f"<p>{html.escape(_scope(report))}</p>"
+    yield f'<p class="{css_class}"><strong>{html.escape(_format_result_line(report))}</strong></p>'
+    yield f"<p>{html.escape(_describe_scope(report))}</p>"
     if report.expected.manifest.story:
         yield f"<p>{html.escape(report.expected.manifest.story)}</p>"
-    findings = _sorted(report.findings)
+    findings = _sort_findings(report.findings)
     if findings:
         yield "<h2>Findings</h2>"
         yield from _finding_table(findings[:MAX_LEADING_FINDINGS])
@@ -184,7 +185,7 @@ def _body(report: CheckReport, title: str) -> Iterator[str]:
         yield from _table(
             ("invariant", "", "first problem"),
             (
-                [name, _problems(len(problems)), problems[0] if problems else ""]
+                [name, _format_problem_count(len(problems)), problems[0] if problems else ""]
                 for name, problems in report.invariants.items()
             ),
         )
@@ -199,9 +200,9 @@ def _body(report: CheckReport, title: str) -> Iterator[str]:
         yield from _metric_table(report)
     if len(findings) > MAX_LEADING_FINDINGS:
         yield "<h2>More findings</h2>"
-        yield from _finding_table(findings[MAX_LEADING_FINDINGS:MAX_FINDINGS])
-    if len(findings) > MAX_FINDINGS:
-        yield f"<p>and {len(findings) - MAX_FINDINGS} more</p>"
+        yield from _finding_table(findings[MAX_LEADING_FINDINGS:MAX_HTML_FINDINGS])
+    if len(findings) > MAX_HTML_FINDINGS:
+        yield f"<p>and {len(findings) - MAX_HTML_FINDINGS} more</p>"
 
 
 def _finding_table(findings: Iterable[Finding]) -> Iterator[str]:
@@ -210,14 +211,16 @@ def _finding_table(findings: Iterable[Finding]) -> Iterator[str]:
     )
 
 
-def _problems(n: int) -> str:
+def _format_problem_count(n: int) -> str:
     return f"{n} {'problem' if n == 1 else 'problems'}" if n else "holds"
 
 
-def _table(headings: Iterable[str], rows: Iterable[list[str]], n_from: int | None = None) -> Iterator[str]:
+def _table(
+    headings: Iterable[str], rows: Iterable[list[str]], first_numeric_column: int | None = None
+) -> Iterator[str]:
     def cells(tag: str, texts: Iterable[str]) -> str:
         return "".join(
-            f"<{tag}{' class=n' if n_from is not None and index >= n_from else ''}>{html.escape(text)}</{tag}>"
+            f"<{tag}{' class=n' if first_numeric_column is not None and index >= first_numeric_column else ''}>{html.escape(text)}</{tag}>"
             for index, text in enumerate(texts)
         )
 
@@ -240,7 +243,7 @@ def _metric_table(report: CheckReport) -> Iterator[str]:
             ]
             for difference in _worst_first(report.differences.values())
         ),
-        n_from=1,
+        first_numeric_column=1,
     )
 
 
@@ -284,7 +287,7 @@ def _metric_plot(difference: MetricDifferences) -> str:
 
 
 def _axis_labels(top: float, middle: float, scale: float) -> str:
-    """Return the numbers beside a plot: the tolerance, or the largest difference if the plot has no room for it."""
+    """Return the y-axis labels: the tolerance, or the largest difference if the plot has no room for it."""
     worst = top / 1.1
     mark = 1.0 if scale >= TEXT_PX else worst
     label = "1" if scale >= TEXT_PX else f"{worst:.2g}"
@@ -295,7 +298,7 @@ def _axis_labels(top: float, middle: float, scale: float) -> str:
 
 
 def _latency_plot(report: CheckReport) -> str:
-    """Return the latencies of both nights by exposure, in calibration loops if both were measured."""
+    """Plot the latencies of both nights by exposure, in units of the machine-speed benchmark if both timed it."""
     recorded_loop_s, replayed_loop_s = report.expected.manifest.loop_s, report.actual.manifest.loop_s
     in_loops = recorded_loop_s is not None and replayed_loop_s is not None
     unit = "calibration loops" if in_loops else "s"

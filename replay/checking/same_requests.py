@@ -1,4 +1,4 @@
-"""Match the requests of two nights, with the runs of their results.
+"""Pair the processing requests of a recording with those of its replay, and the runs that hold their results.
 
 A request has a new id and a new run in every night, so requests are matched by their content and order.
 """
@@ -20,10 +20,10 @@ DETECTOR_FIELDS = {"detectors", "guaranteed"}
 
 
 class RequestPair(NamedTuple):
-    """A request of the expected night (``then``) and its match in the replay (``now``), which may be None."""
+    """A request of the recorded night and its match in the replay, which may be None."""
 
-    then: RequestEvent
-    now: RequestEvent | None
+    recorded: RequestEvent
+    replayed: RequestEvent | None
 
 
 def pair_requests(expected: Iterable[NightEvent], actual: Iterable[NightEvent]) -> list[RequestPair]:
@@ -63,7 +63,7 @@ def narrow_request(record: RequestRecord, exposure: int, detector: str, *, at_s:
     Raises
     ------
     ConfigurationError
-        Raised for a request without a run of its own, because its results replaced others.
+        Raised for a request without a run of its own, because its results have replaced earlier ones.
     """
     spec = record.spec
     if spec is None or "run" not in spec.select.kind.allows:
@@ -84,19 +84,19 @@ def narrow_request(record: RequestRecord, exposure: int, detector: str, *, at_s:
     )
 
 
-class Runs(NamedTuple):
-    """For the expected night (``then``) and the replay (``now``): the name under which each run is compared."""
+class ComparableRuns(NamedTuple):
+    """For the recording and for the replay: a map from each run's name to the name under which it is compared."""
 
-    then: dict[str, str]
-    now: dict[str, str]
+    recorded: dict[str, str]
+    replayed: dict[str, str]
 
 
-def comparable_runs(pairs: Iterable[RequestPair]) -> Runs:
-    """Return the night's own run, and those of requests that were completed in both nights.
+def comparable_runs(pairs: Iterable[RequestPair]) -> ComparableRuns:
+    """Return the prompt run, and the runs of the requests that were completed in both nights.
 
     Cancelled and expired requests are skipped, because how far they got differs from replay to replay.
     """
-    runs = Runs({PROMPT: PROMPT}, {PROMPT: PROMPT})
+    runs = ComparableRuns({PROMPT: PROMPT}, {PROMPT: PROMPT})
     for recorded, replayed in pairs:
         if (
             replayed is None
@@ -105,6 +105,6 @@ def comparable_runs(pairs: Iterable[RequestPair]) -> Runs:
         ):
             continue
         name = recorded.run if recorded.run == replayed.run else f"request {recorded.request_id}"
-        runs.then.setdefault(recorded.run, name)
-        runs.now.setdefault(replayed.run, name)
+        runs.recorded.setdefault(recorded.run, name)
+        runs.replayed.setdefault(replayed.run, name)
     return runs

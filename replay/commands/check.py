@@ -17,15 +17,17 @@ EXIT_DIFFERENT = 1
 EXIT_UNUSABLE = 2
 """Exit status if nothing could be compared: a file is not a recording, or the tolerances are not valid."""
 
-Expected = Annotated[Path, typer.Argument(help="The expected night: a recording with results.")]
-Actual = Annotated[Path, typer.Argument(metavar="ACTUAL", help="The night to check: the recording of a replay.")]
-TolerancesFile = Annotated[Path | None, typer.Option("--tolerances", "-t", help="Tolerances, YAML.")]
+ExpectedArgument = Annotated[Path, typer.Argument(help="The expected night: a recording with results.")]
+ActualArgument = Annotated[
+    Path, typer.Argument(metavar="ACTUAL", help="The night to check: the recording of a replay.")
+]
+TolerancesOption = Annotated[Path | None, typer.Option("--tolerances", "-t", help="Tolerances, YAML.")]
 
 
 def check(
-    expected: Expected,
-    found: Actual,
-    tolerances: TolerancesFile = None,
+    expected: ExpectedArgument,
+    found: ActualArgument,
+    tolerances: TolerancesOption = None,
     report: Annotated[Path | None, typer.Option(help="Write a report with plots, one HTML file.")] = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print as JSON.")] = False,
 ) -> None:
@@ -35,21 +37,21 @@ def check(
     """
     from replay.checking.report import render_html, render_text
 
-    compared = _compare(expected, found, tolerances)
+    comparison = _compare(expected, found, tolerances)
     if report is not None:
-        _write(report, render_html(compared))
-    print(json.dumps(_serialize(compared)) if as_json else render_text(compared))
+        _write(report, render_html(comparison))
+    print(json.dumps(_serialize(comparison)) if as_json else render_text(comparison))
     if report is not None and not as_json:
         print(f"report    {report}")
-    if not compared.is_good:
+    if not comparison.is_good:
         raise typer.Exit(EXIT_DIFFERENT)
 
 
 def report(
-    expected: Expected,
-    found: Actual,
+    expected: ExpectedArgument,
+    found: ActualArgument,
     out: Annotated[Path, typer.Option(help="HTML file to write.")] = Path("replay-report.html"),
-    tolerances: TolerancesFile = None,
+    tolerances: TolerancesOption = None,
 ) -> None:
     """Write a comparison as one HTML file.
 
@@ -70,8 +72,8 @@ def _compare(expected: Path, actual: Path, tolerances: Path | None) -> "CheckRep
         # The test nights have tolerances beside their results.
         bundled = expected / "tolerances.yaml"
         path = tolerances or (bundled if bundled.is_file() else None)
-        rules = load_tolerances(path) if path is not None else None
-        return compare(read_recording(expected), read_recording(actual), rules)
+        loaded_tolerances = load_tolerances(path) if path is not None else None
+        return compare(read_recording(expected), read_recording(actual), loaded_tolerances)
     except RapidError as error:
         print(f"rapid: {error.message}", file=sys.stderr)
         raise typer.Exit(EXIT_UNUSABLE) from error

@@ -28,5 +28,7 @@ def demo(
     print("Starting the simulated camera and all processes of an installation.", flush=True)
     from replay.demo import run_demo
 
-    if not run_demo(plan_path=plan, folder=folder, workers=workers, port=port, leave=leave, full_size=full_size):
+    if not run_demo(
+        plan_path=plan, folder=folder, workers=workers, port=port, exit_after_night=leave, full_size=full_size
+    ):
         raise typer.Exit(1)

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 DEFAULT_SOCKET = Path("rapid-replay.sock")
 
-MAX_DELAY_S = 2.0
+LATE_WARNING_S = 2.0
 """Maximum delay of a raw before a warning is printed [s]."""
 
 
@@ -98,7 +98,7 @@ def play(
             raise ConfigurationError(
                 "loops", "--system plays a night only once, because the system does not process an exposure again"
             )
-        options = SystemOptions(n_workers=workers, straight=straight, raws=_bucket(to, notify, redis))
+        options = SystemOptions(n_workers=workers, straight=straight, raws=_validate_bucket_option(to, notify, redis))
         _play_in_system(night, system, clock, options, out=out, seed=seed, max_gap_s=max_gap, control=control)
         return
     for name, value in (("direct", straight), ("out", out), ("workers", workers)):
@@ -121,7 +121,7 @@ def play(
             n_threads=threads,
             compress=not plain,
         )
-        _run(player, clock, control)
+        _play_with_controls(player, clock, control)
     for problem in player.progress.problems:
         print(f"rapid: {problem}", file=sys.stderr)
     if player.progress.problems:
@@ -157,7 +157,7 @@ def _apply_faults(night: "Recording") -> "Recording":
     return faulty
 
 
-def _bucket(to: str, notify: str, redis: str | None) -> str:
+def _validate_bucket_option(to: str, notify: str, redis: str | None) -> str:
     """Check the options that go with ``--system``, and return the bucket for the raws; empty to use a folder."""
     from rapid.stores.products.s3 import is_s3_uri
 
@@ -215,7 +215,7 @@ def _connect_system(night: "Recording", redis: str | None, data: Path | None) ->
     )
 
 
-def _run(player: "Player", clock: "NightClock", control: Path) -> None:
+def _play_with_controls(player: "Player", clock: "NightClock", control: Path) -> None:
     from replay.playing.control import KEY_HELP, ControlSocket, read_terminal_keys
 
     def status() -> dict[str, Any]:
@@ -239,7 +239,7 @@ def _run(player: "Player", clock: "NightClock", control: Path) -> None:
     progress = player.progress
     rounds = f" in {progress.n_loops} rounds" if progress.n_loops > 1 else ""
     print(f"{progress.n_raws} raws delivered{rounds}, {progress.n_done} of {progress.n_steps} steps")
-    if player.progress.late_s > MAX_DELAY_S:
+    if player.progress.late_s > LATE_WARNING_S:
         print(
             f"rapid: up to {player.progress.late_s:.0f} s late, because raws are rendered or taken too slowly; "
             "use a lower --speed, or --threads",
@@ -273,7 +273,7 @@ class _ProgressLine:
             print(
                 f"\r\033[K{self._clock.position_s:8.1f} of {progress.duration_s:.0f} s  {speed}  "
                 f"{self._clock.state.value}  {progress.n_raws} raws  {progress.last}",
-                end="",
+                stop_night="",
                 flush=True,
                 file=get_raw_stdout(),
             )
@@ -320,48 +320,48 @@ def _play_in_system(
     n_complete = sum(summary.is_complete for summary in replayed.summaries)
     print(f"{n_complete} of {len(replayed.summaries)} summaries complete")
     _print_incident(night, replayed)
-    broken = {name: problems for name, problems in replayed.manifest.invariants.items() if problems}
-    for name, problems in broken.items():
+    violations = {name: problems for name, problems in replayed.manifest.invariants.items() if problems}
+    for name, problems in violations.items():
         for problem in problems:
             print(f"rapid: {name}: {problem}", file=sys.stderr)
     if clock.state is ClockState.STOPPED:
         print(f"rapid: the night was ended after {state.get('steps', 0)} of its steps", file=sys.stderr)
-    if broken:
+    if violations:
         raise typer.Exit(1)
 
 
 @contextlib.contextmanager
 def _stop_night_on_ctrl_c(clock: "NightClock") -> Iterator[None]:
     """Let Ctrl-C end the night and keep its results; a second Ctrl-C ends everything at once."""
-    before = signal.getsignal(signal.SIGINT)
+    previous_handler = signal.getsignal(signal.SIGINT)
 
-    def end(*_: object) -> None:
-        signal.signal(signal.SIGINT, before)
+    def stop_night(*_: object) -> None:
+        signal.signal(signal.SIGINT, previous_handler)
         print(
             "rapid: the night ends; raws that have arrived are finished. Press Ctrl-C again to stop at once",
             file=sys.stderr,
         )
         clock.stop()
 
-    signal.signal(signal.SIGINT, end)
+    signal.signal(signal.SIGINT, stop_night)
     try:
         yield
     finally:
-        signal.signal(signal.SIGINT, before)
+        signal.signal(signal.SIGINT, previous_handler)
 
 
 def _print_incident(night: "Recording", replayed: "Recording") -> None:
     """Print the times of a slow exposure in the recording and in the replay."""
-    before, after = night.manifest.incident, replayed.manifest.incident
-    if before is None or after is None:
+    recorded_incident, replayed_incident = night.manifest.incident, replayed.manifest.incident
+    if recorded_incident is None or replayed_incident is None:
         return
-    if before.wait is not None and after.wait is not None:
+    if recorded_incident.wait is not None and replayed_incident.wait is not None:
         print(
-            f"{before.subject} took {before.wait.took_s:g} s from its last raw then, its own jobs {before.wait.alone_s:g} s; now "
-            f"{after.wait.took_s:g} s, its own jobs {after.wait.alone_s:g} s"
+            f"{recorded_incident.subject} took {recorded_incident.wait.took_s:g} s from its last raw then, its own jobs {recorded_incident.wait.alone_s:g} s; now "
+            f"{replayed_incident.wait.took_s:g} s, its own jobs {replayed_incident.wait.alone_s:g} s"
         )
-    jobs = {(job.pipeline, job.detector): job for job in after.slowest}
-    for job in before.slowest[:1]:
+    jobs = {(job.pipeline, job.detector): job for job in replayed_incident.slowest}
+    for job in recorded_incident.slowest[:1]:
         replayed_job = jobs.get((job.pipeline, job.detector))
         comparison = (
             f"{replayed_job.total_s:g} s, {replayed_job.step} {replayed_job.step_s:g} s"

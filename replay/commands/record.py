@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from rapid.definitions.camera.models import Camera
     from rapid.system.settings import RoleSettings
     from replay.recording.models import Recording
-    from replay.recording.recorder import NightNotes
+    from replay.recording.recorder import CollectedNight
 
 
 def record(
@@ -70,9 +70,9 @@ def record(
     if from_results is not None:
         notes = read_stored_arrivals(settings.raws, camera=camera_definition, day_obs=from_results)
         if redis is not None:
-            _read_board_events(redis, camera_definition.name, notes)
+            _read_job_queue_events(redis, camera_definition.name, notes)
     else:
-        notes = asyncio.run(_follow(settings, camera_definition, day_obs=day_obs, idle_s=until_idle))
+        notes = asyncio.run(_record_live(settings, camera_definition, day_obs=day_obs, idle_s=until_idle))
     store = open_results(settings.results)
     try:
         recorder = Recorder(camera_definition, store)
@@ -90,7 +90,7 @@ def record(
         f"{out}: {len(recording.exposures)} exposures, {recording.n_raws} raws, {len(recording.results)} tables of results, "
         f"{recording.manifest.duration_s:.0f} s, {size / 1000:.0f} kB"
     )
-    if not no_results and (unfinished := _unfinished(recording)):
+    if not no_results and (unfinished := _find_unfinished_exposures(recording)):
         print(
             f"rapid: {len(unfinished)} of them had no complete summary: {', '.join(map(str, unfinished[:5]))}"
             f"{' ...' if len(unfinished) > 5 else ''}. If the night continues, record it again later",
@@ -98,21 +98,21 @@ def record(
         )
 
 
-def _unfinished(recording: "Recording") -> list[int]:
+def _find_unfinished_exposures(recording: "Recording") -> list[int]:
     """Return the exposures that have raws but no complete summary."""
     complete = {summary.exposure for summary in recording.summaries if summary.is_complete}
     return sorted(recording.exposures.keys() - complete)
 
 
 def find_truth_folder(raws: str) -> Path | None:
-    """Return the truth that a simulator left beside its raws."""
+    """Return the folder with the true input values that the simulator wrote beside its raws; None if there is none."""
     if "://" in raws:
         return None
     folder = Path(raws).parent / "truth"
     return folder if folder.is_dir() else None
 
 
-def _read_board_events(url: str, camera: str, notes: "NightNotes") -> None:
+def _read_job_queue_events(url: str, camera: str, notes: "CollectedNight") -> None:
     """Read the events that the job queue still holds."""
     from datetime import UTC, datetime
 
@@ -132,15 +132,17 @@ def _read_board_events(url: str, camera: str, notes: "NightNotes") -> None:
         notes.times.add(datetime.now(UTC).timestamp() * 1000, board.now_ms())
 
 
-async def _follow(settings: "RoleSettings", camera: "Camera", *, day_obs: int | None, idle_s: float) -> "NightNotes":
+async def _record_live(
+    settings: "RoleSettings", camera: "Camera", *, day_obs: int | None, idle_s: float
+) -> "CollectedNight":
     from rapid.board.dispatch.board import AsyncBoard
     from replay.recording.live import LiveRecorder
 
     stop = asyncio.Event()
-    for number in (signal.SIGINT, signal.SIGTERM):
-        asyncio.get_running_loop().add_signal_handler(number, stop.set)
+    for signal_number in (signal.SIGINT, signal.SIGTERM):
+        asyncio.get_running_loop().add_signal_handler(signal_number, stop.set)
 
-    def report_progress(notes: "NightNotes") -> None:
+    def report_progress(notes: "CollectedNight") -> None:
         if not sys.stdout.isatty():
             return  # a log needs no line for every raw
         print(
@@ -153,7 +155,9 @@ async def _follow(settings: "RoleSettings", camera: "Camera", *, day_obs: int | 
     async with AsyncBoard(settings.redis_url, camera.name, outage_s=5.0) as board:
         await board.time()  # reports an unreachable broker before the wait begins
         print(f"following {settings.raws}; Ctrl-C ends the recording")
-        recorder = LiveRecorder(camera, settings.raws, board, day_obs=day_obs, idle_s=idle_s, on_news=report_progress)
+        recorder = LiveRecorder(
+            camera, settings.raws, board, day_obs=day_obs, idle_s=idle_s, on_arrival=report_progress
+        )
         notes = await recorder.run(stop)
     if sys.stdout.isatty():
         print()

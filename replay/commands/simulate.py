@@ -73,7 +73,7 @@ def simulate(
 
 def _make_simple_plan(
     camera: str,
-    n: int,
+    n_exposures: int,
     physical_filter: str | None,
     seeing: float,
     calibs: int,
@@ -93,7 +93,7 @@ def _make_simple_plan(
             {"kind": "dark", "n": calibs, "exposure_time_s": 30},
             {"kind": "flat", "n": calibs, "physical_filter": physical_filter},
         ]
-    blocks.append({"kind": "science", "n": n, "physical_filter": physical_filter, "seeing_arcsec": seeing})
+    blocks.append({"kind": "science", "n": n_exposures, "physical_filter": physical_filter, "seeing_arcsec": seeing})
     fields: dict[str, Any] = {
         "camera": camera_definition.name,
         "day_obs": day_obs,
@@ -129,7 +129,7 @@ def _write_raws(night: Any, out: Path, *, s3: str, cadence: float, threads: int,
         for index, exposure in enumerate(simulator.exposures):
             if index and cadence:
                 sleep_event.wait(cadence)
-            n = sum(1 for _ in simulator.take(exposure))
-            print(f"{exposure.obs_id}  {exposure.image_type.value:8} {n} raws", flush=True)
+            n_raws = sum(1 for _ in simulator.take(exposure))
+            print(f"{exposure.obs_id}  {exposure.image_type.value:8} {n_raws} raws", flush=True)
     finally:
         simulator.close()

@@ -14,17 +14,20 @@ from rapid.errors import StoreError
 
 
 class Milestone(NamedTuple):
-    """A stage that an exposure has reached: posted (enqueued), result, summary, complete, or quarantined (a raw).
+    """A stage that an exposure has reached.
 
     Attributes
     ----------
-    of
-        The pipeline, or for `quarantined` the detector; any if empty.
+    name
+        ``posted`` (its jobs are enqueued), ``result`` (a job has finished), ``summary``, ``complete`` (its summary covers
+        all detectors) or ``quarantined`` (one of its raws).
+    scope
+        The pipeline, or for ``quarantined`` the detector; empty for any.
     """
 
     name: str
     exposure: int
-    of: str = ""
+    scope: str = ""
 
 
 @dataclass
@@ -33,7 +36,7 @@ class BoardHistory:
 
     kinds: Counter[str] = field(default_factory=Counter)
     starts: dict[tuple[str, int], list[tuple[int, str]]] = field(default_factory=dict)
-    """By batch and detector, the time of the job's start and its worker."""
+    """By batch and detector, the time [ms] and the worker of each start of the job."""
     ends: dict[tuple[str, int], int] = field(default_factory=dict)
     settled: set[tuple[int, int]] = field(default_factory=set)
     """Exposure and detector of finished and failed jobs."""
@@ -42,7 +45,7 @@ class BoardHistory:
     """By exposure, the detectors that need no more processing."""
 
     milestones: set[Milestone] = field(default_factory=set)
-    """Progress of the exposures, for each pipeline and for any; quarantined raws."""
+    """The stages that exposures have reached."""
 
     @property
     def n_redone(self) -> int:
@@ -95,18 +98,18 @@ class BoardFollower:
     ----------
     url, instrument
         Address of the job queue; outages of any length are allowed.
-    also
+    on_event
         Called with every event, in the follower's thread.
     """
 
-    def __init__(self, url: str, instrument: str, *, also: Callable[[Event], None] = lambda _event: None) -> None:
+    def __init__(self, url: str, instrument: str, *, on_event: Callable[[Event], None] = lambda _event: None) -> None:
         self.history = BoardHistory()
-        self._on_event = also
+        self._on_event = on_event
         self._board = Board(url, instrument, outage_s=600.0)
         self._last_event_id = "0"
         self._stopped = threading.Event()
         self._changed = threading.Condition()
-        self._thread = threading.Thread(target=self._follow, name="witness", daemon=True)
+        self._thread = threading.Thread(target=self._follow, name="job queue events", daemon=True)
 
     def start(self) -> None:
         """Start to listen."""

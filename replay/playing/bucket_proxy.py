@@ -1,4 +1,4 @@
-"""A proxy in front of a bucket's server that can be closed, to simulate an outage of the bucket of raws.
+"""A TCP proxy in front of an S3 server. Closing it simulates an outage of the bucket of raws.
 
 The system uses the address of the proxy, the camera writes to the server directly. While the proxy is closed, it ends
 open connections and refuses new ones.
@@ -44,7 +44,7 @@ class BucketProxy:
             )
         self._host, self._port = server.hostname, server.port or 80
         self._loop = asyncio.new_event_loop()
-        self._thread = threading.Thread(target=self._run, name="S3 gate", daemon=True)
+        self._thread = threading.Thread(target=self._run, name="S3 proxy", daemon=True)
         self._ready = threading.Event()
         self._open = threading.Event()
         self._open.set()
@@ -82,10 +82,10 @@ class BucketProxy:
         self._loop.call_soon_threadsafe(self._begin_outage, for_s)
 
     def wait_until_open(self, timeout_s: float) -> bool:
-        """Wait until it is open; return whether it is."""
+        """Wait until the proxy accepts connections again; return False after the timeout."""
         return self._open.wait(timeout_s)
 
-    # -- in its own thread ---------------------------------------------------------------------------
+    # The methods below run in the proxy's thread.
 
     def _run(self) -> None:
         asyncio.set_event_loop(self._loop)
@@ -107,14 +107,14 @@ class BucketProxy:
         self._open.clear()
         self.n_refused += len(self._writers) // 2
         self._abort_connections()
-        self._loop.call_later(for_s, self._open_if_over)
+        self._loop.call_later(for_s, self._reopen_if_outage_ended)
 
-    def _open_if_over(self) -> None:
+    def _reopen_if_outage_ended(self) -> None:
         remaining_s = self._closed_until_s - time.monotonic()
         if remaining_s <= 0:
             self._open.set()
         elif not self._open.is_set():
-            self._loop.call_later(remaining_s, self._open_if_over)
+            self._loop.call_later(remaining_s, self._reopen_if_outage_ended)
 
     def _abort_connections(self) -> None:
         for writer in self._writers:
@@ -157,14 +157,14 @@ def make_bucket_proxy(url: str) -> BucketProxy | None:
     ConfigurationError
         Raised if the bucket has raws already, because the system would process them too.
     StoreError
-        Raised if it does not answer.
+        Raised if the bucket's server does not respond.
     """
     if not url:
         return None
     if not is_s3_uri(url):
         raise ConfigurationError("raws", f"{url} is not a bucket, s3://bucket/prefix?endpoint_url=...")
-    first = next(iter(open_products(url).list()), None)
-    if first is not None:
-        raise ConfigurationError("raws", f"{url} is not empty: {first} is there; use an empty prefix")
+    existing_key = next(iter(open_products(url).list()), None)
+    if existing_key is not None:
+        raise ConfigurationError("raws", f"{url} is not empty: {existing_key} is there; use an empty prefix")
     has_plain_http = urlsplit(parse_store_url(url).endpoint_url or "").scheme == "http"
     return BucketProxy(url) if has_plain_http else None

@@ -35,7 +35,7 @@ class WaitResult:
     Attributes
     ----------
     sought_s
-        The night time to which the clock has jumped [s], after which the player must look up its next event again.
+        The target of a seek [s of the night], if one has happened. The player must then look up its next event again.
     """
 
     stopped: bool = False
@@ -65,17 +65,17 @@ class NightClock:
     ) -> None:
         self._now_s = now_s
         self._changed = threading.Condition()
-        self._at_s = 0.0
-        self._since_s = now_s()
+        self._anchor_night_s = 0.0
+        self._anchor_real_s = now_s()
         self._rate = _validate_rate(rate)
         self._state = ClockState.STEPPING if stepping else ClockState.RUNNING
-        self._steps = 0
-        self._sought_s: float | None = None
+        self._n_pending_steps = 0
+        self._seek_target_s: float | None = None
         self._is_held = False
         self.ends_at_s = math.inf
         """End of the night; jumps beyond it are refused."""
         self.on_rate: Callable[[float], None] = lambda _rate: None
-        """Called with the speed after each change; 0 while the clock is paused."""
+        """Called with the speed after each change; the speed is 0 while the clock is paused."""
 
     @property
     def state(self) -> ClockState:
@@ -88,7 +88,7 @@ class NightClock:
         return self._rate
 
     @property
-    def board_rate(self) -> float:
+    def queue_clock_rate(self) -> float:
         """Speed for the job queue's clock: that of the night, or 1 if the night is played as fast as possible."""
         if self._state in {ClockState.PAUSED, ClockState.STEPPING}:
             return 0.0
@@ -101,7 +101,7 @@ class NightClock:
             return self._position()
 
     def late_s(self, at_s: float) -> float:
-        """Return the real time since a time of the night [s]; 0 while paused, or without a fixed speed."""
+        """Return the real time that has passed since night time ``at_s`` [s]; 0 while paused or at unlimited speed."""
         with self._changed:
             if self._state is not ClockState.RUNNING or not math.isfinite(self._rate):
                 return 0.0
@@ -109,68 +109,68 @@ class NightClock:
 
     def _position(self) -> float:
         if self._state is ClockState.RUNNING and math.isfinite(self._rate) and not self._is_held:
-            return self._at_s + (self._now_s() - self._since_s) * self._rate
-        return self._at_s
+            return self._anchor_night_s + (self._now_s() - self._anchor_real_s) * self._rate
+        return self._anchor_night_s
 
     def hold(self) -> None:
         """Keep the night's time from advancing until `begin` is called, so that preparation does not count."""
         with self._changed:
-            self._set_position(self._at_s)
+            self._set_position(self._anchor_night_s)
             self._is_held = True
 
     def begin(self) -> None:
         """Start the night; the time of the preparation does not count."""
         with self._changed:
             self._is_held = False
-            self._since_s = self._now_s()
+            self._anchor_real_s = self._now_s()
 
     def _set_position(self, at_s: float) -> None:
-        self._at_s, self._since_s = at_s, self._now_s()
+        self._anchor_night_s, self._anchor_real_s = at_s, self._now_s()
 
     def wait_until(self, at_s: float) -> WaitResult:
-        """Wait for a time of the night, a step or a jump."""
+        """Block until a time of the night is reached, or until a step, a seek or a stop."""
         with self._changed:
             while True:
                 if self._state is ClockState.STOPPED:
                     return WaitResult(stopped=True)
-                if self._sought_s is not None:
-                    sought_s, self._sought_s = self._sought_s, None
+                if self._seek_target_s is not None:
+                    sought_s, self._seek_target_s = self._seek_target_s, None
                     return WaitResult(sought_s=sought_s)
-                if self._state is ClockState.STEPPING and self._steps > 0:
-                    self._steps -= 1
-                    self._set_position(max(at_s, self._at_s))
+                if self._state is ClockState.STEPPING and self._n_pending_steps > 0:
+                    self._n_pending_steps -= 1
+                    self._set_position(max(at_s, self._anchor_night_s))
                     return WaitResult()
-                wait_s = self._wait_s(at_s)
+                wait_s = self._real_seconds_until(at_s)
                 if wait_s is not None and wait_s <= 0:
                     if not math.isfinite(self._rate):
-                        self._set_position(max(at_s, self._at_s))
+                        self._set_position(max(at_s, self._anchor_night_s))
                     return WaitResult()
                 self._changed.wait(wait_s)
 
-    def _wait_s(self, at_s: float) -> float | None:
-        """Return how long to wait for a time; None for no limit."""
+    def _real_seconds_until(self, at_s: float) -> float | None:
+        """Return the real time until night time ``at_s`` [s]; None if the clock is not running."""
         if self._state is not ClockState.RUNNING:
             return None
         if not math.isfinite(self._rate):
             return 0.0
         return (at_s - self._position()) / self._rate
 
-    def _change(self, apply: Callable[[], None]) -> None:
+    def _apply_change(self, apply: Callable[[], None]) -> None:
         with self._changed:
             if self._state is ClockState.STOPPED:
                 return
             self._set_position(self._position())
             apply()
             self._changed.notify_all()
-        self.on_rate(self.board_rate)
+        self.on_rate(self.queue_clock_rate)
 
     def pause(self) -> None:
         """Pause the clock."""
-        self._change(lambda: self._set_state(ClockState.PAUSED))
+        self._apply_change(lambda: self._set_state(ClockState.PAUSED))
 
     def resume(self) -> None:
         """Continue at the same speed."""
-        self._change(lambda: self._set_state(ClockState.RUNNING))
+        self._apply_change(lambda: self._set_state(ClockState.RUNNING))
 
     def step(self, n: int = 1) -> None:
         """Play the next events, and stop.
@@ -178,16 +178,16 @@ class NightClock:
         Raises
         ------
         ConfigurationError
-            Raised for less than one.
+            Raised if ``n`` is less than one.
         """
         if n < 1:
             raise ConfigurationError("steps", f"{n} is less than one")
 
-        def take() -> None:
+        def add_steps() -> None:
             self._set_state(ClockState.STEPPING)
-            self._steps += n
+            self._n_pending_steps += n
 
-        self._change(take)
+        self._apply_change(add_steps)
 
     def set_rate(self, rate: float) -> None:
         """Change the speed."""
@@ -196,7 +196,7 @@ class NightClock:
         def change() -> None:
             self._rate = checked
 
-        self._change(change)
+        self._apply_change(change)
 
     def seek(self, at_s: float) -> None:
         """Jump to a time of the night. Events in between are skipped; after a jump back they are played again.
@@ -210,15 +210,15 @@ class NightClock:
             end = f", which ends at {self.ends_at_s:g} s" if math.isfinite(self.ends_at_s) else ""
             raise ConfigurationError("seek", f"{at_s:g} s is not in the night{end}")
 
-        def go() -> None:
-            self._at_s = self._sought_s = at_s
+        def jump() -> None:
+            self._anchor_night_s = self._seek_target_s = at_s
 
-        self._change(go)
+        self._apply_change(jump)
 
     def skip_to(self, at_s: float) -> None:
         """Skip idle time up to a later time of the night."""
         with self._changed:
-            if self._state is ClockState.RUNNING and self._sought_s is None and at_s > self._position():
+            if self._state is ClockState.RUNNING and self._seek_target_s is None and at_s > self._position():
                 self._set_position(at_s)
                 self._changed.notify_all()
 
@@ -232,7 +232,7 @@ class NightClock:
     def _set_state(self, state: ClockState) -> None:
         self._state = state
         if state is not ClockState.STEPPING:
-            self._steps = 0
+            self._n_pending_steps = 0
 
 
 def _validate_rate(rate: float) -> float:

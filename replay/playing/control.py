@@ -32,16 +32,16 @@ def run_command(clock: NightClock, line: str) -> None:
         Raised for an unknown command; the message names the mistake.
     """
     command, _, argument = line.strip().partition(" ")
-    simple: dict[str, Callable[[], None]] = {
+    commands_without_argument: dict[str, Callable[[], None]] = {
         "pause": clock.pause,
         "resume": clock.resume,
         "stop": clock.stop,
         "status": lambda: None,
     }
-    if command in simple:
+    if command in commands_without_argument:
         if argument:
             raise ConfigurationError("command", f"{command} takes nothing; got {argument!r}")
-        simple[command]()
+        commands_without_argument[command]()
     elif command == "step":
         clock.step(_parse_int(argument or "1"))
     elif command == "seek":
@@ -84,7 +84,7 @@ class ControlSocket:
         self._clock = clock
         self._status = status
         self._server = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
-        self._wake, self._woken = socket.socketpair()
+        self._wake_writer, self._wake_reader = socket.socketpair()
         self._thread = threading.Thread(target=self._serve, name="replay control", daemon=True)
 
     def __enter__(self) -> "ControlSocket":
@@ -101,19 +101,19 @@ class ControlSocket:
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._wake.send(b"x")
+        self._wake_writer.send(b"x")
         self._thread.join(RESPONSE_TIMEOUT_S)
-        for endpoint in (self._server, self._wake, self._woken):
+        for endpoint in (self._server, self._wake_writer, self._wake_reader):
             endpoint.close()
         self._path.unlink(missing_ok=True)
 
     def _serve(self) -> None:
         with selectors.DefaultSelector() as selector:
             selector.register(self._server, selectors.EVENT_READ)
-            selector.register(self._woken, selectors.EVENT_READ)
+            selector.register(self._wake_reader, selectors.EVENT_READ)
             while True:
                 for key, _ in selector.select():
-                    if key.fileobj is self._woken:
+                    if key.fileobj is self._wake_reader:
                         return
                     client, _ = self._server.accept()
                     with client, contextlib.suppress(OSError):
@@ -142,7 +142,7 @@ def send_command(path: Path, line: str) -> dict[str, object]:
     Raises
     ------
     StoreError
-        Raised if no night is played there.
+        Raised if no replay listens on that socket.
     ConfigurationError
         Raised if the command is unknown.
     """

@@ -1,4 +1,4 @@
-"""A head in this process that gets raws directly, without a watched folder or a bucket.
+"""Run a head (the role that finds raws and enqueues jobs) in this process, and pass raws to it directly.
 
 Raws are checked and compared with earlier ones as in the other sources (`rapid.outside.arrival.arrival_filter`). Workers read them
 from a folder.
@@ -24,7 +24,7 @@ STOP_TIMEOUT_S = 60.0
 
 
 class DirectSource:
-    """A source that gets its raws by a method call, from any thread; it is also a target of the player.
+    """A `RawSource` for the head that receives raws by a method call from any thread. It is also a `RawTarget`.
 
     Parameters
     ----------
@@ -38,7 +38,7 @@ class DirectSource:
         self._filter = ArrivalFilter()
         self._lock = threading.Lock()
         self._paths: list[str] = []
-        self._waiting: tuple[asyncio.AbstractEventLoop, asyncio.Queue[str]] | None = None
+        self._consumer: tuple[asyncio.AbstractEventLoop, asyncio.Queue[str]] | None = None
 
     def put(self, key: str, data: bytes) -> None:
         """Deliver a file."""
@@ -46,8 +46,8 @@ class DirectSource:
         write_atomically(path, data)
         with self._lock:
             self._paths.append(str(path))
-            if self._waiting is not None:
-                loop, queue = self._waiting
+            if self._consumer is not None:
+                loop, queue = self._consumer
                 with contextlib.suppress(
                     RuntimeError
                 ):  # this loop has ended; the next one starts with all stored files
@@ -60,7 +60,7 @@ class DirectSource:
         with self._lock:
             for path in self._paths:
                 queue.put_nowait(path)
-            self._waiting = (asyncio.get_running_loop(), queue)
+            self._consumer = (asyncio.get_running_loop(), queue)
         while True:
             arrival = await asyncio.to_thread(self._inspect, await queue.get())
             if arrival is not None:
@@ -68,9 +68,9 @@ class DirectSource:
 
     def _inspect(self, path: str) -> Arrival | None:
         snapshot = inspect_file(path, kind=classify_file(path, self._camera), camera=self._camera)
-        return None if snapshot is None else self._arrival(path, snapshot)
+        return None if snapshot is None else self._make_arrival(path, snapshot)
 
-    def _arrival(self, path: str, snapshot: FileSnapshot) -> Arrival | None:
+    def _make_arrival(self, path: str, snapshot: FileSnapshot) -> Arrival | None:
         if snapshot.problem is not None:
             return make_quarantine(path, snapshot.problem, snapshot.stat_signature.size_bytes)
         if snapshot.header is not None:
@@ -85,7 +85,7 @@ class DirectSource:
         return read_raw(uri)
 
     def read_header(self, uri: str) -> RawHeader:
-        """Return the identity of a raw; see `rapid.outside.arrival.source.RawSource`."""
+        """Return the header values that identify a raw; see `rapid.outside.arrival.source.RawSource`."""
         snapshot = inspect_file(uri, kind=FileKind.RAW, camera=self._camera)
         if snapshot is None or snapshot.header is None:
             raise (snapshot.problem if snapshot is not None and snapshot.problem else NotFoundError("raw", uri))
@@ -103,7 +103,7 @@ class HeadThread:
     Attributes
     ----------
     error
-        Error that ended the head too early.
+        The exception that ended the head prematurely, if any.
     """
 
     def __init__(self, run: Callable[[asyncio.Event], Awaitable[None]]) -> None:

@@ -9,20 +9,22 @@ from replay.recording.models import Recording
 
 
 class ExposureLimit:
-    """Blocks the camera while too many exposures are in progress.
+    """Blocks the delivery of raws while too many exposures are being processed.
 
     Parameters
     ----------
     max_open
         Maximum number of exposures that have started but not finished.
+    stall_s
+        Timeout of one wait [s]. After it, the limit is no longer enforced.
     """
 
     def __init__(self, follower: BoardFollower, recording: Recording, *, max_open: int, stall_s: float) -> None:
         self._follower = follower
-        self._expected = _count_on_time_raws(recording)
+        self._n_expected_raws = _count_on_time_raws(recording)
         self._max_open = max_open
         self._stall_s = stall_s
-        self._begun: list[int] = []
+        self._begun_exposures: list[int] = []
         self.stalled = threading.Event()
 
     def __call__(self, exposure: int) -> None:
@@ -31,13 +33,15 @@ class ExposureLimit:
 
         def has_room() -> bool:
             settled = follower.history.settled_detectors
-            in_progress = [e for e in self._begun if len(settled.get(e, ())) < self._expected.get(e, 1)]
-            self._begun = in_progress
+            in_progress = [
+                e for e in self._begun_exposures if len(settled.get(e, ())) < self._n_expected_raws.get(e, 1)
+            ]
+            self._begun_exposures = in_progress
             return len(in_progress) < self._max_open
 
         if not self.stalled.is_set() and not follower.wait_until(has_room, timeout_s=self._stall_s):
             self.stalled.set()  # the remaining raws are still delivered; the report shows the problem
-        self._begun.append(exposure)
+        self._begun_exposures.append(exposure)
 
 
 def _count_on_time_raws(recording: Recording) -> dict[int, int]:

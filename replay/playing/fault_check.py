@@ -1,4 +1,4 @@
-"""Refuse impossible faults before the night starts, such as an unknown name, which would otherwise have no effect."""
+"""Validate faults before the night starts. A fault with a misspelt name would otherwise silently have no effect."""
 
 from collections.abc import Collection, Iterator
 
@@ -31,13 +31,13 @@ def check_exposures(night: Recording) -> None:
         Raised, naming the fault's field.
     """
     exposure_ids = {event.exposure for event in night.events if isinstance(event, RawsEvent)}
-    for field, exposure in _named_exposures(night):
+    for field, exposure in _list_exposures_in_faults(night):
         if exposure not in exposure_ids and exposure not in {number % 100_000 for number in exposure_ids}:
             raise ConfigurationError(field, f"no raw of {exposure} arrives in this night")
     arrivals = [event for event in night.events if isinstance(event, RawsEvent)]
     for from_s, fault in list_faults(night):
         if isinstance(fault, RawFault | PayloadFault) and not any(
-            _affects(fault, from_s, event, by_raw=isinstance(fault, RawFault)) for event in arrivals
+            _affects(fault, from_s, event, uses_raw_delays=isinstance(fault, RawFault)) for event in arrivals
         ):
             until = "" if fault.until_s is None else f" to {fault.until_s:g} s"
             raise ConfigurationError(
@@ -45,7 +45,7 @@ def check_exposures(night: Recording) -> None:
             )
 
 
-def _named_exposures(night: Recording) -> Iterator[tuple[str, int]]:
+def _list_exposures_in_faults(night: Recording) -> Iterator[tuple[str, int]]:
     """Yield the exposures that faults name, each with its field."""
     for _, fault in list_faults(night):
         if isinstance(fault, RawFault | PayloadFault):
@@ -57,16 +57,16 @@ def _named_exposures(night: Recording) -> Iterator[tuple[str, int]]:
             yield f"{AWAIT}: exposure", Await.model_validate(event.fault).exposure
 
 
-def _affects(fault: RawFault | PayloadFault, from_s: float, event: RawsEvent, *, by_raw: bool) -> bool:
+def _affects(fault: RawFault | PayloadFault, from_s: float, event: RawsEvent, *, uses_raw_delays: bool) -> bool:
     last_s = float("inf") if fault.until_s is None else fault.until_s
     return any(
-        from_s <= event.at_s + (after_ms / 1000 if by_raw else 0.0) <= last_s
+        from_s <= event.at_s + (after_ms / 1000 if uses_raw_delays else 0.0) <= last_s
         and fault.touches(event.exposure, detector)
         for detector, after_ms in zip(event.detectors, event.after_ms, strict=True)
     )
 
 
-def check_targets(night: Recording, roles: Collection[str], *, has_bucket: bool) -> None:
+def validate_fault_targets(night: Recording, roles: Collection[str], *, has_bucket: bool) -> None:
     """Refuse a fault of a process or a bucket that the system does not have.
 
     Parameters

@@ -1,10 +1,10 @@
-"""Faults of a night, as data with a time.
+"""The faults that can be injected into a replayed night, each as a data model.
 
 Each is a `FaultEvent` of a recording, or a line of a YAML file beside it (`replay.playing.fault_files`). There are three
 kinds:
 
 * Faults of raws (drop, delay, duplicate, truncate, corrupt) change the night before it is played (`apply_raw_faults`). They
-  work with every target, and the checks know which raws were delivered.
+  work with every destination of the raws, and the invariant checks know which raws were delivered.
 * Faults of processes and servers (kill, freeze, slow, outages, power cut, full disk, clock skew) need a system that the
   replay has started itself (`replay.playing.inject_faults`).
 * Faults of payloads (crash, die, hang, leak, slow) come from a payload that is added to the night's pipelines
@@ -43,20 +43,20 @@ class _Fault(FrozenModel):
     )
 
 
-class _BusyFault(_Fault):
-    """A fault of a process, optionally during a job."""
+class _JobTimedFault(_Fault):
+    """A fault of a process that can be timed to happen while the process runs a job."""
 
     target: str = Field(pattern=TARGET_PATTERN, description="Name of a role's process, `worker-0`, or valkey.")
-    busy: bool = Field(default=False, description="Wait until it has a job.")
+    busy: bool = Field(default=False, description="Wait until the process runs a job.")
 
     @model_validator(mode="after")
-    def _has_jobs(self) -> Self:
+    def _validate_busy(self) -> Self:
         if self.busy and not self.target.startswith("worker"):
             raise ValueError(f"busy: only a worker has jobs, {self.target} has none")
         return self
 
 
-class Kill(_BusyFault):
+class Kill(_JobTimedFault):
     """A process is killed with SIGKILL."""
 
     kind: Literal["kill"] = "kill"
@@ -67,13 +67,13 @@ class Kill(_BusyFault):
     )
 
     @model_validator(mode="after")
-    def _has_payload(self) -> "Kill":
+    def _validate_payload_target(self) -> "Kill":
         if self.what == "payload" and not self.target.startswith("worker"):
             raise ValueError(f"what: only a worker has payloads, {self.target} has none")
         return self
 
 
-class Freeze(_BusyFault):
+class Freeze(_JobTimedFault):
     """SIGSTOP to a role and its child processes, SIGCONT later."""
 
     kind: Literal["freeze"] = "freeze"
@@ -90,7 +90,7 @@ class Freeze(_BusyFault):
     )
 
     @model_validator(mode="after")
-    def _is_worker(self) -> "Freeze":
+    def _validate_worker_target(self) -> "Freeze":
         if self.until_reassigned and not self.target.startswith("worker"):
             raise ValueError(f"until_reassigned: only a worker has jobs, {self.target} has none")
         return self
@@ -126,10 +126,10 @@ class PowerCut(_Fault):
     kind: Literal["power_cut"] = "power_cut"
     for_s: float = Field(default=0.5, gt=0, le=MAX_DURATION_S, description="Duration in real time [s].")
     lost_bytes: int = Field(default=0, ge=0, description="Bytes removed from the end of the append-only file.")
-    lost_since: int = Field(default=0, ge=0, description="An exposure id: all writes since its post are lost.")
+    lost_since: int = Field(default=0, ge=0, description="An exposure id: all writes since it was enqueued are lost.")
 
     @model_validator(mode="after")
-    def _loses_something(self) -> "PowerCut":
+    def _validate_loss(self) -> "PowerCut":
         if bool(self.lost_bytes) == bool(self.lost_since):
             raise ValueError("lost_bytes: give either lost_bytes or lost_since")
         return self
@@ -203,7 +203,7 @@ class Truncate(_RawFault):
     )
 
     @model_validator(mode="after")
-    def _has_replacement(self) -> "Truncate":
+    def _validate_replacement(self) -> "Truncate":
         if self.after_quarantine and self.replaced_after_s is None:
             raise ValueError("after_quarantine: needs replaced_after_s")
         return self
@@ -254,7 +254,7 @@ Fault = Annotated[
     | PayloadFault,
     Field(discriminator="kind"),
 ]
-_FAULT: TypeAdapter[Fault] = TypeAdapter(Fault)
+_FAULT_ADAPTER: TypeAdapter[Fault] = TypeAdapter(Fault)
 KINDS = tuple(kind.model_fields["kind"].default for kind in get_args(ProcessFault | RawFault | PayloadFault))
 
 
@@ -265,7 +265,7 @@ class Await(FrozenModel):
     exposure: int = Field(gt=0)
     until: Literal["posted", "result", "summary", "complete", "quarantined"] = Field(
         default="summary",
-        description="Its first batch is posted; it has a result, a summary, or a complete summary; a raw "
+        description="Its first batch is enqueued (posted); it has a result, a summary, or a complete summary; a raw "
         "of it was quarantined.",
     )
     pipeline: str = Field(
@@ -274,7 +274,7 @@ class Await(FrozenModel):
     detector: str = Field(default="", description="Detector of the quarantined raw; any if empty.")
 
     @property
-    def of(self) -> str:
+    def scope(self) -> str:
         """The detector name if the awaited state is ``quarantined``, otherwise the pipeline name."""
         return self.detector if self.until == "quarantined" else self.pipeline
 
@@ -288,7 +288,7 @@ def parse_fault(fields: Mapping[str, Any]) -> Fault:
         Raised, naming the field, if it is not a valid fault.
     """
     try:
-        return _FAULT.validate_python(dict(fields))
+        return _FAULT_ADAPTER.validate_python(dict(fields))
     except ValidationError as error:
         first = error.errors(include_url=False)[0]
         # The error's location starts with the kind, but the message should name the field.
@@ -350,18 +350,18 @@ def apply_raw_faults(recording: Recording) -> Recording:
     """
     timed_faults = list_faults(recording)
     seed = recording.manifest.seed
-    raws = [(at_s, fault) for at_s, fault in timed_faults if isinstance(fault, RawFault)]
+    raw_faults = [(at_s, fault) for at_s, fault in timed_faults if isinstance(fault, RawFault)]
     events: list[NightEvent] = []
     index = 0
     for event in recording.events:
         if isinstance(event, FaultEvent) and event.fault.get("kind") != AWAIT:
             fault = timed_faults[index][1]
-            is_drawn = isinstance(fault, ProcessFault) and draw_random(seed, index, 0, "") < fault.probability
+            is_selected = isinstance(fault, ProcessFault) and draw_random(seed, index, 0, "") < fault.probability
             index += 1
-            if is_drawn:
+            if is_selected:
                 events.append(event)
         elif isinstance(event, RawsEvent):
-            events += _apply_to_arrival(event, raws, seed)
+            events += _apply_to_arrival(event, raw_faults, seed)
         else:
             events.append(event)
     changed = recording.with_manifest()
@@ -377,7 +377,7 @@ def draw_random(seed: int, index: int, exposure: int, detector: str) -> float:
 def _apply_to_arrival(event: RawsEvent, faults: list[tuple[float, RawFault]], seed: int) -> list[NightEvent]:
     on_time: list[tuple[str, int]] = []
     quarantined = dict(event.quarantined)
-    later: list[NightEvent] = []
+    later_events: list[NightEvent] = []
     for detector, after_ms in zip(event.detectors, event.after_ms, strict=True):
         at_s = round(event.at_s + after_ms / 1000, 3)
         fault = next(
@@ -399,24 +399,24 @@ def _apply_to_arrival(event: RawsEvent, faults: list[tuple[float, RawFault]], se
             case Delay():
                 quarantined.pop(detector, None)
                 late = _single_raw_event(event.exposure, detector, at_s + fault.by_s, problem)
-                later += [fault_event(late.at_s, Await(exposure=event.exposure))] if fault.after_summary else []
-                later.append(late)
+                later_events += [fault_event(late.at_s, Await(exposure=event.exposure))] if fault.after_summary else []
+                later_events.append(late)
                 continue
             case Duplicate():
-                later.append(_single_raw_event(event.exposure, detector, at_s + fault.by_s, problem))
+                later_events.append(_single_raw_event(event.exposure, detector, at_s + fault.by_s, problem))
             case Truncate():
                 quarantined[detector] = TRUNCATED
                 if fault.replaced_after_s is not None:
                     replacement = _single_raw_event(event.exposure, detector, at_s + fault.replaced_after_s, problem)
                     if fault.after_quarantine:
                         quarantine = Await(exposure=event.exposure, until="quarantined", detector=detector)
-                        later.append(fault_event(replacement.at_s, quarantine))
-                    later.append(replacement)
+                        later_events.append(fault_event(replacement.at_s, quarantine))
+                    later_events.append(replacement)
             case Corrupt():
                 quarantined[detector] = BAD_HEADER if fault.what == "header" else NOT_FITS
         on_time.append((detector, after_ms))
     if not on_time:
-        return later
+        return later_events
     arrived = event.model_copy(
         update={
             "detectors": tuple(name for name, _ in on_time),
@@ -424,7 +424,7 @@ def _apply_to_arrival(event: RawsEvent, faults: list[tuple[float, RawFault]], se
             "quarantined": quarantined,
         }
     )
-    return [arrived, *later]
+    return [arrived, *later_events]
 
 
 def _single_raw_event(exposure: int, detector: str, at_s: float, problem: str) -> RawsEvent:

@@ -61,10 +61,10 @@ class FaultInjector:
         The bucket of raws, if it can be made unreachable.
     timeout_s, condition_timeout_s
         Timeouts for the start of a process and for the condition of a fault [s].
-    Faults that could not be injected.
-    committed
+    injected
         The faults that were injected, with their times.
-        Faults that could not be injected.
+    problems
+        Descriptions of the faults that could not be injected.
     """
 
     supervisor: Supervisor
@@ -73,14 +73,14 @@ class FaultInjector:
     bucket: Bucket | None = None
     timeout_s: float = START_TIMEOUT_S
     condition_timeout_s: float = WAIT_TIMEOUT_S
-    committed: list[tuple[datetime, ProcessFault]] = field(default_factory=list)
+    injected: list[tuple[datetime, ProcessFault]] = field(default_factory=list)
     problems: list[str] = field(default_factory=list)
-    _ends: list[Callable[[], object]] = field(default_factory=list)
+    _fault_end_waiters: list[Callable[[], object]] = field(default_factory=list)
 
     def __call__(self, event: FaultEvent) -> None:
         """Inject the fault of an event. A failure is recorded as a problem, and the night continues."""
         if event.fault.get("kind") == AWAIT:
-            self._await(Await.model_validate(event.fault))
+            self._await_milestone(Await.model_validate(event.fault))
             return
         fault = parse_fault(event.fault)
         if not isinstance(fault, ProcessFault):
@@ -106,13 +106,13 @@ class FaultInjector:
             self._start_bucket_outage(fault)
         else:
             self._inject_into_process(fault)
-        self.committed.append((datetime.now(UTC), fault))
+        self.injected.append((datetime.now(UTC), fault))
 
     def finish(self) -> None:
         """Wait until all temporary faults have ended."""
-        for end in self._ends:
+        for end in self._fault_end_waiters:
             end()
-        self._ends.clear()
+        self._fault_end_waiters.clear()
 
     def _inject_into_process(self, fault: Kill | Freeze | Slow | Outage | PowerCut | FullDisk) -> None:
         name = VALKEY if isinstance(fault, PowerCut) else fault.target
@@ -130,20 +130,20 @@ class FaultInjector:
                 send(pid, signal.SIGKILL)
                 self.supervisor.wait_for_end(name, pid, timeout_s=self.timeout_s)
             case Freeze(for_s=for_s, what=what):
-                self._join(processes.freeze(pid, for_s, alone=what == "role"))
+                self._join_at_finish(processes.freeze(pid, for_s, alone=what == "role"))
             case Slow(for_s=for_s, share=share):
-                self._join(processes.slow_down(pid, share, for_s))
+                self._join_at_finish(processes.slow_down(pid, share, for_s))
             case FullDisk(for_s=for_s):
-                self._join(processes.fill_disk(pid, for_s))
+                self._join_at_finish(processes.fill_disk(pid, for_s))
             case Outage(for_s=for_s) | PowerCut(for_s=for_s):
                 self.supervisor.delay_restart(name, for_s)
                 processes.signal_process(pid, signal.SIGKILL)
                 self.supervisor.wait_for_end(name, pid, timeout_s=self.timeout_s)
                 if isinstance(fault, PowerCut):
-                    # the server stays down long enough to cut its log
+                    # The server stays down long enough for its append-only file to be truncated.
                     since = f".{fault.lost_since}.".encode() if fault.lost_since else b""
-                    log = self.supervisor.data / VALKEY / "appendonlydir"
-                    processes.truncate_append_only_file(log, lost_bytes=fault.lost_bytes, since=since)
+                    aof_folder = self.supervisor.data / VALKEY / "appendonlydir"
+                    processes.truncate_append_only_file(aof_folder, lost_bytes=fault.lost_bytes, since=since)
 
     def _start_bucket_outage(self, fault: S3Outage) -> None:
         bucket = self.bucket
@@ -152,7 +152,7 @@ class FaultInjector:
                 "s3_outage", "the raws of this system are not in a bucket that can be made unreachable"
             )
         bucket.cut(fault.for_s)
-        self._ends.append(lambda: bucket.wait_until_open(fault.for_s + self.timeout_s))
+        self._fault_end_waiters.append(lambda: bucket.wait_until_open(fault.for_s + self.timeout_s))
 
     def _freeze_until_reassigned(self, fault: Freeze) -> None:
         """Freeze a worker during a job until another worker has the job, so that its report comes late."""
@@ -182,8 +182,8 @@ class FaultInjector:
             raise StoreError(f"no other worker got the job of {fault.target} in {fault.for_s:g} s")
         return is_reassigned()
 
-    def _join(self, thread: threading.Thread) -> None:
-        self._ends.append(lambda: thread.join(self.timeout_s))
+    def _join_at_finish(self, thread: threading.Thread) -> None:
+        self._fault_end_waiters.append(lambda: thread.join(self.timeout_s))
 
     def _await_job(self, worker: str) -> None:
         if not self.follower.wait_until(
@@ -191,12 +191,12 @@ class FaultInjector:
         ):
             self.problems.append(f"{worker} took no job in {self.condition_timeout_s:.0f} s")
 
-    def _await(self, awaited: Await) -> None:
-        milestone = Milestone(awaited.until, awaited.exposure, awaited.of)
+    def _await_milestone(self, awaited: Await) -> None:
+        milestone = Milestone(awaited.until, awaited.exposure, awaited.scope)
         if not self.follower.wait_until(
             lambda: milestone in self.follower.history.milestones, timeout_s=self.condition_timeout_s
         ):
-            what = f"{awaited.exposure} {awaited.of}".strip()
+            what = f"{awaited.exposure} {awaited.scope}".strip()
             self.problems.append(f"exposure {what} was not {awaited.until} in {self.condition_timeout_s:.0f} s")
 
 

@@ -1,4 +1,4 @@
-"""Measure the speed of this machine with a fixed loop, to compare latencies between machines and days."""
+"""Measure the speed of this machine with a fixed benchmark loop, so that latencies can be compared between machines."""
 
 import time
 
@@ -8,10 +8,10 @@ N_ROUNDS = 5
 ARRAY_SIZE = 200_000
 
 
-def measure_loop_s(rounds: int = N_ROUNDS) -> float:
+def measure_benchmark_s(rounds: int = N_ROUNDS) -> float:
     """Return the median time of a loop with typical work of payloads: arithmetic on arrays, a sort, some Python [s].
 
-    About 30 ms on a core of 2024.
+    It takes about 30 ms on one core of a typical CPU from 2024.
     """
     values = np.random.default_rng(1).standard_normal(ARRAY_SIZE)
     durations = []

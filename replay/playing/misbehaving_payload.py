@@ -1,7 +1,7 @@
 """A payload that misbehaves on some raws, for nights with faults.
 
 It is the first step of the pipelines that a fault names; `replay.recording.settings_of_night` adds it for one night. It
-imitates accidents of science code: it raises an error, dies of a signal, never returns, keeps memory, or is slow.
+imitates failures of science code: it raises an error, dies of a signal, never returns, leaks memory, or is slow.
 """
 
 import os
@@ -27,7 +27,7 @@ _leaked: list[NDArray[np.uint8]] = []
 
 
 class PlannedFault(PayloadConfig):
-    """A payload fault, with its index in the night (``place``), which seeds its random draws."""
+    """A payload fault. ``place`` is its index among the night's faults, which seeds its random draws."""
 
     place: int
     fault: PayloadFault
@@ -58,12 +58,12 @@ class Misbehave:
                 continue
             if draw_random(self.config.seed, planned.place, exposure, detector) >= fault.probability:
                 continue
-            if fault.times and self._attempt(planned.place, exposure, detector) > fault.times:
+            if fault.times and self._count_attempt(planned.place, exposure, detector) > fault.times:
                 continue
             self._inject(fault, exposure, detector)
             return
 
-    def _attempt(self, index: int, exposure: int, detector: str) -> int:
+    def _count_attempt(self, index: int, exposure: int, detector: str) -> int:
         """Count an attempt, and return its number."""
         folder = Path(self.config.folder)
         folder.mkdir(parents=True, exist_ok=True)

@@ -1,4 +1,4 @@
-"""Convert between real time and night time, because the job queue's clock may run faster or be paused.
+"""Convert real time to the time of the job queue's clock, which runs faster or is paused during a replay.
 
 Arrivals of raws are stamped with real time; control changes and decisions are stamped with the job queue's clock. Every
 queue event has both times, in its id and in ``at_ms``. Between two events the clock is assumed to run at a constant rate.
@@ -21,70 +21,70 @@ CLOCK_TOLERANCE_S = 2.0
 
 
 class NightTime:
-    """Converts times between both clocks."""
+    """Converts real time to the job queue's time, by interpolation between samples of both clocks."""
 
     def __init__(self) -> None:
         self._real_ms: list[float] = []
-        self._board_ms: list[float] = []
+        self._queue_ms: list[float] = []
 
-    def add(self, real_ms: float, board_ms: float) -> None:
+    def add(self, real_ms: float, queue_ms: float) -> None:
         """Record the job queue's time at a real time [ms since the epoch], in any order."""
-        real, board = self._real_ms, self._board_ms
-        if real and real_ms < real[-1]:
-            index = bisect_right(real, real_ms)
-            real.insert(index, real_ms)
-            board.insert(index, board_ms)
+        real_samples, queue_samples = self._real_ms, self._queue_ms
+        if real_samples and real_ms < real_samples[-1]:
+            index = bisect_right(real_samples, real_ms)
+            real_samples.insert(index, real_ms)
+            queue_samples.insert(index, queue_ms)
             return
-        if len(real) > 1 and self._is_redundant(real_ms, board_ms):
-            real.pop()
-            board.pop()
-        real.append(real_ms)
-        board.append(board_ms)
+        if len(real_samples) > 1 and self._is_redundant(real_ms, queue_ms):
+            real_samples.pop()
+            queue_samples.pop()
+        real_samples.append(real_ms)
+        queue_samples.append(queue_ms)
 
-    def _is_redundant(self, real_ms: float, board_ms: float) -> bool:
+    def _is_redundant(self, real_ms: float, queue_ms: float) -> bool:
         """Return whether the newest sample can be interpolated from its neighbours."""
-        (a, b), (a_board, b_board) = self._real_ms[-2:], self._board_ms[-2:]
-        if real_ms - a < MIN_SAMPLE_SPACING_MS:
+        (older_real, newer_real), (older_queue, newer_queue) = self._real_ms[-2:], self._queue_ms[-2:]
+        if real_ms - older_real < MIN_SAMPLE_SPACING_MS:
             return True
         offsets = {
-            round((board - real) / OFFSET_TOLERANCE_MS)
-            for real, board in ((a, a_board), (b, b_board), (real_ms, board_ms))
+            round((queue_time - real) / OFFSET_TOLERANCE_MS)
+            for real, queue_time in ((older_real, older_queue), (newer_real, newer_queue), (real_ms, queue_ms))
         }
         return len(offsets) == 1
 
     @property
-    def is_moved(self) -> bool:
+    def differs_from_real_time(self) -> bool:
         """Whether the job queue's clock ever differed from real time."""
-        pairs = zip(self._real_ms, self._board_ms, strict=True)
-        return any(abs(board - real) > CLOCK_TOLERANCE_S * 1000 for real, board in pairs)
+        pairs = zip(self._real_ms, self._queue_ms, strict=True)
+        return any(abs(queue_time - real) > CLOCK_TOLERANCE_S * 1000 for real, queue_time in pairs)
 
     @property
-    def begins_s(self) -> float:
+    def first_sample_s(self) -> float:
         """Real time of the first sample [s since the epoch]; minus infinity without samples."""
         return self._real_ms[0] / 1000 if self._real_ms else -math.inf
 
-    def board_s(self, real_s: float) -> float:
+    def to_queue_time_s(self, real_s: float) -> float:
         """Return the job queue's time at a real time [s since the epoch]; the same time if there are no samples."""
-        real, board = self._real_ms, self._board_ms
-        if not real:
+        real_samples, queue_samples = self._real_ms, self._queue_ms
+        if not real_samples:
             return real_s
-        at = real_s * 1000
-        index = bisect_right(real, at)
+        real_ms = real_s * 1000
+        index = bisect_right(real_samples, real_ms)
         if index == 0:
-            return (board[0] - (real[0] - at) * self._slope(first=True)) / 1000
-        if index == len(real):
-            return (board[-1] + (at - real[-1]) * self._slope(first=False)) / 1000
-        before, after = real[index - 1], real[index]
-        fraction = (at - before) / (after - before) if after > before else 1.0
-        return (board[index - 1] + fraction * (board[index] - board[index - 1])) / 1000
+            return (queue_samples[0] - (real_samples[0] - real_ms) * self._slope(at_start=True)) / 1000
+        if index == len(real_samples):
+            return (queue_samples[-1] + (real_ms - real_samples[-1]) * self._slope(at_start=False)) / 1000
+        before, after = real_samples[index - 1], real_samples[index]
+        fraction = (real_ms - before) / (after - before) if after > before else 1.0
+        return (queue_samples[index - 1] + fraction * (queue_samples[index] - queue_samples[index - 1])) / 1000
 
-    def _slope(self, *, first: bool) -> float:
+    def _slope(self, *, at_start: bool) -> float:
         """Return the rate for extrapolation: that at the start or end of the samples, or 1 if their span is short."""
-        real, board = self._real_ms, self._board_ms
-        indices = range(1, len(real)) if first else range(len(real) - 2, -1, -1)
-        end = 0 if first else -1
+        real_samples, queue_samples = self._real_ms, self._queue_ms
+        indices = range(1, len(real_samples)) if at_start else range(len(real_samples) - 2, -1, -1)
+        end = 0 if at_start else -1
         for index in indices:
-            span_ms = abs(real[index] - real[end])
+            span_ms = abs(real_samples[index] - real_samples[end])
             if span_ms >= MIN_SLOPE_SPAN_MS:
-                return max((board[index] - board[end]) / (real[index] - real[end]), 0.0)
+                return max((queue_samples[index] - queue_samples[end]) / (real_samples[index] - real_samples[end]), 0.0)
         return 1.0

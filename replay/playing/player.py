@@ -44,7 +44,7 @@ class Step:
     Attributes
     ----------
     detector
-        The detector of a raw; empty for any other event.
+        detector
     problem
         Code of the error that the recorded raw was quarantined with.
     """
@@ -106,7 +106,7 @@ class PlayProgress:
 
     n_steps: int = 0
     n_done: int = 0
-    """Steps of this round."""
+    """Steps done in this round. A round is one pass through the night."""
 
     n_raws: int = 0
     """Number of raws delivered in all rounds."""
@@ -120,6 +120,7 @@ class PlayProgress:
 
     duration_s: float = 0.0
     last: str = ""
+    """Label of the most recent step."""
     problems: list[str] = field(default_factory=list)
 
 
@@ -137,12 +138,12 @@ class Player:
     seed
         See `make_steps`.
     loops
-        How often the night is played; 0 for ever. Raws of a later round are the same files again.
+        Number of times that the night is played; 0 to repeat forever. Each round delivers the same files.
     max_gap_s
         Skip longer pauses between two events [s of the night]; None for no limit.
     n_threads
         Number of raws rendered in parallel.
-    may_begin
+    before_exposure
         Called with the exposure id before its first raw. It may block, so that the system is not overloaded.
     on_fault
         Called with each fault that is part of the night.
@@ -164,7 +165,7 @@ class Player:
         max_gap_s: float | None = None,
         n_threads: int = 1,
         compress: bool = True,
-        may_begin: Callable[[int], None] = lambda _exposure: None,
+        before_exposure: Callable[[int], None] = lambda _exposure: None,
         on_fault: Callable[[FaultEvent], None] = lambda _fault: None,
         on_step: Callable[[PlayProgress], None] = lambda _progress: None,
         restore_rate: bool = True,
@@ -178,15 +179,15 @@ class Player:
         self._loops = loops
         self._max_gap_s = max_gap_s
         self._n_threads = n_threads
-        self._local = threading.local()
+        self._thread_local = threading.local()
         self._compress = compress
-        self._by_name = recording.camera().by_name
-        self._may_begin = may_begin
+        self._detectors_by_name = recording.camera().by_name
+        self._may_begin = before_exposure
         self._on_fault = on_fault
         self._on_step = on_step
         self._restore_rate = restore_rate
-        self._sidecars = Regenerator(recording, compress=compress)
-        self._begun: set[int] = set()
+        self._sidecar_regenerator = Regenerator(recording, compress=compress)
+        self._begun_exposures: set[int] = set()
         self.progress = PlayProgress(n_steps=len(self._steps), duration_s=find_end_time(recording))
         self.clock.ends_at_s = self.progress.duration_s
 
@@ -204,21 +205,21 @@ class Player:
             self.clock.on_rate = self._system.set_rate
         try:
             with ThreadPoolExecutor(self._n_threads, thread_name_prefix="raws") as pool:
-                n = 0
-                while self.clock.state is not ClockState.STOPPED and (self._loops == 0 or n < self._loops):
-                    if n:
+                n_rounds = 0
+                while self.clock.state is not ClockState.STOPPED and (self._loops == 0 or n_rounds < self._loops):
+                    if n_rounds:
                         self.clock.seek(0.0)
-                        self._begun.clear()
-                    n += 1
-                    self.progress.n_loops = n
+                        self._begun_exposures.clear()
+                    n_rounds += 1
+                    self.progress.n_loops = n_rounds
                     self.progress.n_done = 0
-                    if n == 1:
+                    if n_rounds == 1:
                         self.clock.hold()
                         self._warm_up(pool)
                         self.clock.begin()
                         if self._system is not None:
-                            self._system.set_rate(self.clock.board_rate)
-                    if not self._play(pool):
+                            self._system.set_rate(self.clock.queue_clock_rate)
+                    if not self._play_round(pool):
                         break
         finally:
             if self._system is not None:
@@ -228,7 +229,7 @@ class Player:
                 self._system.set_rate(1.0 if self._restore_rate else final_rate)
         return self.delivered
 
-    def _play(self, pool: ThreadPoolExecutor) -> bool:
+    def _play_round(self, pool: ThreadPoolExecutor) -> bool:
         """Play once; False if the clock was stopped."""
         index = 0
         pending: deque[tuple[int, Future[Raw]]] = deque()
@@ -239,11 +240,11 @@ class Player:
                 if self._max_gap_s is not None and index:
                     # skip_to only moves the clock forwards, so this cannot undo a seek.
                     self.clock.skip_to(step.at_s - self._max_gap_s)
-                due = self.clock.wait_until(step.at_s)
-                if due.stopped:
+                wait_result = self.clock.wait_until(step.at_s)
+                if wait_result.stopped:
                     return False
-                if due.sought_s is not None:
-                    index = self._first_after(due.sought_s)
+                if wait_result.sought_s is not None:
+                    index = self._find_first_step_from(wait_result.sought_s)
                     _cancel_pending(pending)
                     continue
                 self._play_step(step, pending)
@@ -263,7 +264,7 @@ class Player:
         if first is not None and math.isfinite(self.clock.rate):
             pool.submit(self._render, first).result()
 
-    def _first_after(self, at_s: float) -> int:
+    def _find_first_step_from(self, at_s: float) -> int:
         return next((index for index, step in enumerate(self._steps) if step.at_s >= at_s), len(self._steps))
 
     def _prefetch(self, pool: ThreadPoolExecutor, pending: deque[tuple[int, Future[Raw]]], index: int) -> None:
@@ -275,9 +276,9 @@ class Player:
             next_index += 1
 
     def _render(self, step: Step) -> Raw:
-        if not hasattr(self._local, "regenerator"):
-            self._local.regenerator = Regenerator(self._recording, compress=self._compress)
-        raw: Raw = self._local.regenerator.raw(step.exposure, step.detector, problem=step.problem)
+        if not hasattr(self._thread_local, "regenerator"):
+            self._thread_local.regenerator = Regenerator(self._recording, compress=self._compress)
+        raw: Raw = self._thread_local.regenerator.raw(step.exposure, step.detector, problem=step.problem)
         return raw
 
     def _play_step(self, step: Step, pending: deque[tuple[int, Future[Raw]]]) -> None:
@@ -285,19 +286,19 @@ class Player:
         if step.detector:
             self._deliver(step, pending.popleft()[1].result())
         elif isinstance(event, SidecarEvent):
-            self._begin(event.exposure)
-            sidecar = self._sidecars.sidecar(event.exposure, event.detectors)
+            self._begin_exposure(event.exposure)
+            sidecar = self._sidecar_regenerator.sidecar(event.exposure, event.detectors)
             self._target.put(sidecar.key, sidecar.data)
         elif isinstance(event, FaultEvent):
             self._on_fault(event)
         elif self._system is not None:
             try:
-                self._ask(event, self._system)
+                self._send_to_system(event, self._system)
             except (RapidError, ValidationError) as error:
                 # The recorded system accepted this event, so a refusal is reported as a problem.
                 self.progress.problems.append(f"{event.kind} at {event.at_s:g} s: {error}")
 
-    def _ask(self, event: NightEvent, system: SystemTarget) -> None:
+    def _send_to_system(self, event: NightEvent, system: SystemTarget) -> None:
         if isinstance(event, ControlEvent):
             system.change_control(event)
         elif isinstance(event, RequestEvent):
@@ -311,17 +312,17 @@ class Player:
         elif isinstance(event, ExclusionEvent):
             system.exclude(event)
 
-    def _begin(self, exposure: int) -> None:
-        if exposure not in self._begun:
-            self._begun.add(exposure)
+    def _begin_exposure(self, exposure: int) -> None:
+        if exposure not in self._begun_exposures:
+            self._begun_exposures.add(exposure)
             self._may_begin(exposure)
 
     def _deliver(self, step: Step, raw: Raw) -> None:
         exposure = step.exposure or 0
-        self._begin(exposure)
+        self._begin_exposure(exposure)
         # Record the delivery before it happens, so that the checks know of every raw that the system can have seen.
         delivery = Delivery.of(raw.key, raw.data, is_whole=raw.is_whole)
-        self.delivered.add(exposure, self._by_name[step.detector].id, delivery)
+        self.delivered.add(exposure, self._detectors_by_name[step.detector].id, delivery)
         self._target.put(raw.key, raw.data)
         self.progress.n_raws += 1
 

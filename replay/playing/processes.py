@@ -11,20 +11,20 @@ from pathlib import Path
 
 import psutil
 
-SLICE_S = 0.1
+CYCLE_S = 0.1
 """Duration of one stop-and-run cycle of a slowed process [s]."""
 
 
-def signal_process(pid: int, number: signal.Signals) -> None:
+def signal_process(pid: int, signal_number: signal.Signals) -> None:
     """Send a signal to a process; no effect if it has ended."""
     with contextlib.suppress(ProcessLookupError):
-        os.kill(pid, number)
+        os.kill(pid, signal_number)
 
 
-def signal_group(pid: int, number: signal.Signals) -> None:
+def signal_group(pid: int, signal_number: signal.Signals) -> None:
     """Send a signal to a role and its child processes, which are one process group."""
     with contextlib.suppress(ProcessLookupError):
-        os.killpg(pid, number)
+        os.killpg(pid, signal_number)
 
 
 def list_children(pid: int) -> list[int]:
@@ -50,7 +50,7 @@ def freeze(pid: int, for_s: float, *, alone: bool = False) -> threading.Timer:
     return thaw
 
 
-def slow_down(pid: int, share: float, for_s: float) -> threading.Thread:
+def slow_down(pid: int, running_fraction: float, for_s: float) -> threading.Thread:
     """Let a role run for only a fraction of the time, for a while. Return the running thread."""
     sleep_event = threading.Event()
 
@@ -59,9 +59,9 @@ def slow_down(pid: int, share: float, for_s: float) -> threading.Thread:
         try:
             while time.monotonic() < end_s and psutil.pid_exists(pid):
                 signal_group(pid, signal.SIGSTOP)
-                sleep_event.wait(SLICE_S * (1 - share))
+                sleep_event.wait(CYCLE_S * (1 - running_fraction))
                 signal_group(pid, signal.SIGCONT)
-                sleep_event.wait(SLICE_S * share)
+                sleep_event.wait(CYCLE_S * running_fraction)
         finally:
             signal_group(pid, signal.SIGCONT)
 
@@ -86,15 +86,15 @@ def fill_disk(pid: int, for_s: float) -> threading.Timer:
             saved_limits[process.pid] = limits
             resource.prlimit(process.pid, resource.RLIMIT_FSIZE, (0, limits[1]))
 
-    def make_room() -> None:
+    def restore_limits() -> None:
         # Processes started in the meantime have inherited the limit.
         for process in _process_tree(pid):
             with contextlib.suppress(psutil.Error, OSError, ProcessLookupError):
-                hard = resource.prlimit(process.pid, resource.RLIMIT_FSIZE)[1]
-                soft = saved_limits.get(process.pid, (hard, hard))[0]
-                resource.prlimit(process.pid, resource.RLIMIT_FSIZE, (soft, hard))
+                hard_limit = resource.prlimit(process.pid, resource.RLIMIT_FSIZE)[1]
+                soft_limit = saved_limits.get(process.pid, (hard_limit, hard_limit))[0]
+                resource.prlimit(process.pid, resource.RLIMIT_FSIZE, (soft_limit, hard_limit))
 
-    timer = threading.Timer(for_s, make_room)
+    timer = threading.Timer(for_s, restore_limits)
     timer.daemon = True
     timer.start()
     return timer

@@ -9,7 +9,7 @@ from rapid.definitions.pipeline.models import is_calib_build_pipeline
 
 @dataclass
 class ExposureProgress:
-    """One planned exposure."""
+    """The progress of one planned exposure, from the delivery of its raws to its complete summaries."""
 
     exposure_id: int
     label: str
@@ -44,7 +44,7 @@ class NightProgress:
 
     exposures: dict[int, ExposureProgress]
     builds: dict[str, bool | None] = field(default_factory=dict)
-    """By batch: whether its calibs are complete; None while it runs."""
+    """For each batch that builds master calibs: whether it has built all of them; None while it runs."""
 
     quarantined: list[str] = field(default_factory=list)
     begin_s: float = field(default_factory=time.monotonic)
@@ -98,7 +98,7 @@ class NightProgress:
     @property
     def n_open(self) -> int:
         """Exposures with delivered raws and without a complete summary."""
-        return sum(e.n_delivered > 0 and e.complete_s is None for e in self.exposures.values())
+        return sum(exposure.n_delivered > 0 and exposure.complete_s is None for exposure in self.exposures.values())
 
     @property
     def n_delivered(self) -> int:
@@ -107,7 +107,7 @@ class NightProgress:
 
     @property
     def n_finished(self) -> int:
-        """Detectors done."""
+        """Number of detectors with a result, over all exposures."""
         return sum(exposure.n_finished for exposure in self.exposures.values())
 
     @property

@@ -37,10 +37,10 @@ from replay.playing.bucket_proxy import make_bucket_proxy
 from replay.playing.clock import NightClock
 from replay.playing.direct_source import DirectSource, HeadThread
 from replay.playing.exposure_limit import ExposureLimit
-from replay.playing.fault_check import check_exposures, check_targets
+from replay.playing.fault_check import check_exposures, validate_fault_targets
 from replay.playing.faults import FullDisk, Kill, ProcessFault, apply_raw_faults, is_power_cut
 from replay.playing.inject_faults import FaultInjector
-from replay.playing.machine_speed import measure_loop_s
+from replay.playing.machine_speed import measure_benchmark_s
 from replay.playing.player import Player, PlayProgress
 from replay.playing.targets import BucketTarget, DirectoryTarget, RawTarget, SystemTarget
 from replay.recording.delivered import Delivered
@@ -49,7 +49,7 @@ from replay.recording.files import MANIFEST
 from replay.recording.incident import describe_replayed_incident
 from replay.recording.models import NightSystem, Recording
 from replay.recording.outcome import read_outcome
-from replay.recording.settings_of_night import surroundings
+from replay.recording.settings_of_night import use_night_pipelines
 
 MAX_EXPOSURES_IN_PROGRESS = 3
 """Maximum number of exposures in progress when a night is played as fast as possible."""
@@ -57,14 +57,14 @@ MAX_EXPOSURES_IN_PROGRESS = 3
 STALL_S = 180.0
 """A night without progress for this time has failed."""
 
-GATHER = "gather"
+GATHER_ROLE = "gather"
 IDLE_WORKER_STATE = "parked"
 """The state that the job queue reports for an idle worker."""
 
 START_TIMEOUT_S = 300.0
-"""A worker needs minutes to start on a busy machine that compiles the kernels."""
+"""Timeout for the start of the system [s]. On a busy machine, a worker needs minutes to compile its Numba kernels."""
 
-OUTAGE_S = 60.0
+MAX_BROKER_OUTAGE_S = 60.0
 
 DATA_LOSS_WINDOW_MS = 10_000
 """Period for which the broker may have lost data in a power cut, including its downtime."""
@@ -106,7 +106,7 @@ class SystemOptions:
                 "straight", "raws for the head of this process cannot be in a bucket: use one of the options"
             )
 
-    def under(self, system: NightSystem) -> "SystemOptions":
+    def with_defaults_from(self, system: NightSystem) -> "SystemOptions":
         """Return these options, with missing values taken from a night's system."""
         return replace(
             self,
@@ -138,7 +138,7 @@ class ReplaySystem:
         self.raws = self.folder / "raws"
         self.raws.mkdir(parents=True, exist_ok=True)
         self.camera: Camera = adopt_camera(camera)
-        self.options = (options or SystemOptions()).under(NightSystem())
+        self.options = (options or SystemOptions()).with_defaults_from(NightSystem())
         self.bucket_proxy = make_bucket_proxy(self.options.raws)
         """The proxy for the bucket of raws, if outages of it can be simulated."""
         raws = self.bucket_proxy.url if self.bucket_proxy is not None else self.options.raws or str(self.raws)
@@ -166,17 +166,17 @@ class ReplaySystem:
         self._loop_times_s: list[float] = []
 
     def __enter__(self) -> Self:
-        self._loop_times_s.append(measure_loop_s())
+        self._loop_times_s.append(measure_benchmark_s())
         if self.bucket_proxy is not None:
             self.bucket_proxy.__enter__()
         self.supervisor.start()
         try:
             self.results = open_results(self.settings.results)
             self.products = DirectoryStore(Path(self.settings.products))
-            self.board = Board(self.supervisor.redis_url, self.camera.name, outage_s=OUTAGE_S)
+            self.board = Board(self.supervisor.redis_url, self.camera.name, outage_s=MAX_BROKER_OUTAGE_S)
             self.board.load()
             self.control = ControlStore(self.board.connection, self.camera, default_pipeline_registry())
-            self.follower = BoardFollower(self.supervisor.redis_url, self.camera.name, also=self.history.add_event)
+            self.follower = BoardFollower(self.supervisor.redis_url, self.camera.name, on_event=self.history.add_event)
             self.follower.start()
             if self._direct_source is not None:
                 self._head = self._start_head(self._direct_source)
@@ -202,7 +202,7 @@ class ReplaySystem:
             self.bucket_proxy.__exit__(None, None, None)
 
     def _start_head(self, source: DirectSource) -> HeadThread:
-        # Only one head of a Redis database may listen to RubinTV's page, and this one has no page.
+        # Only one head per Redis database may take commands from RubinTV, and a replay needs none.
         settings = self.settings.model_copy(update={"redis_url": self.supervisor.redis_url, "rubintv": False})
         return HeadThread(lambda stop: run_head(settings, stop, source=source)).__enter__()
 
@@ -245,13 +245,13 @@ class ReplaySystem:
         return "\n".join(f"{path.name}: {path.read_text(errors='replace')[-n_chars:]}" for path in logs)
 
     def _record_restart(self, name: str, _status: int) -> None:
-        if name.startswith(GATHER):
+        if name.startswith(GATHER_ROLE):
             self.interruptions.append(Interruption(now_s := datetime.now(UTC).timestamp(), now_s))
 
     def record_faults(self, injected: Iterable[tuple[datetime, ProcessFault]]) -> None:
         """Record injected kills and full disks of gathers as interruptions. Restarts are recorded separately."""
         for at, fault in injected:
-            if isinstance(fault, Kill | FullDisk) and fault.target.startswith(GATHER):
+            if isinstance(fault, Kill | FullDisk) and fault.target.startswith(GATHER_ROLE):
                 begin_s = at.timestamp()
                 for_s = fault.for_s if isinstance(fault, FullDisk) else 0.0
                 self.interruptions.append(Interruption(begin_s, begin_s + for_s))
@@ -313,7 +313,7 @@ class ReplaySystem:
         self, recording: Recording, delivered: Delivered, *, system_target: SystemTarget | None = None
     ) -> Recording:
         """Return the recording with the results of this system."""
-        self._loop_times_s.append(measure_loop_s())
+        self._loop_times_s.append(measure_benchmark_s())
         tables, summaries = read_outcome(
             self.results, self.camera.name, delivered.raws, last_raw_s=delivered.last_raw_s
         )
@@ -326,7 +326,7 @@ class ReplaySystem:
             history=self.history,
             redis_url=self.supervisor.redis_url,
             has_faults=any(isinstance(event, FaultEvent) for event in recording.events),
-            forgot_ms=DATA_LOSS_WINDOW_MS if any(is_power_cut(event) for event in recording.events) else 0,
+            data_loss_window_ms=DATA_LOSS_WINDOW_MS if any(is_power_cut(event) for event in recording.events) else 0,
             plots_until_s=self._wait_for_plots(state_checker),
         )
         requests = system_target.asked() if system_target is not None else {}
@@ -404,11 +404,11 @@ def replay_night(
     adopt_camera(camera)
     check_exposures(recording)
     night = apply_raw_faults(recording)
-    options = (options or SystemOptions()).under(recording.manifest.system)
+    options = (options or SystemOptions()).with_defaults_from(recording.manifest.system)
     with contextlib.ExitStack() as stack:
-        stack.enter_context(surroundings(recording, folder))
+        stack.enter_context(use_night_pipelines(recording, folder))
         system = ReplaySystem(folder, camera, options)
-        check_targets(night, system.supervisor.role_names, has_bucket=system.bucket_proxy is not None)
+        validate_fault_targets(night, system.supervisor.role_names, has_bucket=system.bucket_proxy is not None)
         stack.enter_context(system)
         system.wait_until_up()
         system_target = system.system_target
@@ -427,7 +427,7 @@ def replay_night(
             max_gap_s=max_gap_s,
             n_threads=max((os.cpu_count() or 2) // 2, 1),
             compress=False,
-            may_begin=exposure_limit if not math.isfinite(night_clock.rate) else lambda _exposure: None,
+            before_exposure=exposure_limit if not math.isfinite(night_clock.rate) else lambda _exposure: None,
             on_fault=injector,
             on_step=on_step,
             # Keep the night's speed, so that the timeouts of the last exposures also expire at that speed.
@@ -437,7 +437,7 @@ def replay_night(
             delivered = player.run()
         finally:
             injector.finish()
-        system.record_faults(injector.committed)
+        system.record_faults(injector.injected)
         unfinished = system.wait_until_settled(delivered, system_target, stall_s=stall_s)
         result = system.outcome(recording, delivered, system_target=system_target)
         problems = [*player.progress.problems, *injector.problems, *unfinished]
@@ -460,9 +460,9 @@ def camera_file(recording: Recording, folder: Path) -> str:
     path = folder / f"{name}.yaml"
     path.write_text(recording.manifest.camera_yaml, encoding="utf-8")
     try:
-        defined = load_camera(str(path)).name
+        defined_name = load_camera(str(path)).name
     except ConfigurationError as error:
         raise ConfigurationError(f"{MANIFEST}: camera_yaml", error.message) from error
-    if defined != name:
-        raise ConfigurationError(f"{MANIFEST}: camera_yaml", f"defines {defined}, and the recording is of {name}")
+    if defined_name != name:
+        raise ConfigurationError(f"{MANIFEST}: camera_yaml", f"defines {defined_name}, and the recording is of {name}")
     return str(path)

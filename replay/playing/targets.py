@@ -1,4 +1,4 @@
-"""The targets of a replay: a directory, a bucket or a head for the raws, and the job queue for other events.
+"""The destinations of a replay: a directory, a bucket or a head for the raws, and the job queue for other events.
 
 A target receives keys and bytes. Targets that damage, delay or lose raws wrap another target.
 """
@@ -38,7 +38,7 @@ NOTIFY_TIMEOUT_S = 10.0
 
 
 class RawTarget(Protocol):
-    """Receives raws and lists of sensors."""
+    """Receives raws, and the sidecar files that list an exposure's expected sensors."""
 
     def put(self, key: str, data: bytes) -> None:
         """Deliver a file under its key below the raw store's root."""
@@ -66,7 +66,7 @@ class DirectoryTarget:
 
 
 class BucketTarget:
-    """A bucket, with a notification to the head for every object, as a bucket's server sends it.
+    """An S3 bucket. It can notify the head of every new object, as a bucket's server would.
 
     Parameters
     ----------
@@ -169,15 +169,15 @@ class SystemTarget:
     def ask(self, event: RequestEvent) -> str:
         """Submit a request and return its new id."""
         spec = RequestSpec.model_validate_json(json.dumps(event.spec))
-        ticket = self._requests.post(spec, by=event.by, door=event.door or "redis")
-        self.tickets[event.request_id] = ticket
-        return ticket
+        replayed_id = self._requests.post(spec, by=event.by, door=event.door or "redis")
+        self.tickets[event.request_id] = replayed_id
+        return replayed_id
 
     def cancel(self, event: CancelEvent) -> None:
         """Cancel a request that was played."""
-        ticket = self.tickets.get(event.request_id)
-        if ticket is not None:
-            self._requests.cancel(ticket, by=event.by)
+        replayed_id = self.tickets.get(event.request_id)
+        if replayed_id is not None:
+            self._requests.cancel(replayed_id, by=event.by)
 
     def announce(self, event: VisitEvent) -> None:
         """Announce an upcoming visit, with the lifetime that the recorded announcement had."""
@@ -211,14 +211,14 @@ class SystemTarget:
 
     def unsettled(self) -> Iterator[str]:
         """Yield the requests that have not ended, except those that wait for exposures and may never end."""
-        for recorded, record in self.asked().items():
+        for recorded_id, record in self.asked().items():
             if not (record.state.is_final or record.state is RequestState.WAITING):
-                yield f"request {recorded} is {record.state.value}"
+                yield f"request {recorded_id} is {record.state.value}"
 
     def asked(self) -> Mapping[str, RequestRecord]:
         """Return the replayed requests by their recorded ids, without those that have expired from the job queue."""
         records: dict[str, RequestRecord] = {}
-        for recorded, ticket in self.tickets.items():
+        for recorded_id, replayed_id in self.tickets.items():
             with contextlib.suppress(NotFoundError):
-                records[recorded] = self._requests.read(ticket)
+                records[recorded_id] = self._requests.read(replayed_id)
         return records

@@ -1,6 +1,6 @@
-"""Read the announced visits of a night from the broker, and convert them to events of a recording.
+"""Read the night's announcements of upcoming visits (nextVisit events) from Redis, and convert them for a recording.
 
-A fan-out service announces each detector separately; announcements of one visit within a short time become one event.
+The observatory's fan-out service announces each detector separately. Those of one visit are merged into one event.
 """
 
 from collections.abc import Iterable, Iterator
@@ -18,7 +18,7 @@ MERGE_WINDOW_S = 10.0
 """Time within which a fan-out service announces all detectors of a visit."""
 
 
-class SeenVisit(NamedTuple):
+class RecordedAnnouncement(NamedTuple):
     """An announcement of a visit, or its cancellation if ``visit`` is None.
 
     Attributes
@@ -37,38 +37,42 @@ class SeenVisit(NamedTuple):
         return self.at_s + (self.visit.life_s(now_s=self.at_s) if self.visit is not None else 0.0)
 
 
-def read_announcements(entries: Iterable[VisitUpdate]) -> Iterator[SeenVisit]:
+def read_announcements(entries: Iterable[VisitUpdate]) -> Iterator[RecordedAnnouncement]:
     """Yield the announcements on the broker's stream. The id of an entry contains its time."""
     for entry in entries:
         written_ms = entry.entry_id.partition("-")[0]
         if written_ms.isdecimal():
-            yield SeenVisit(int(written_ms) / 1000, entry.group_id, entry.visit)
+            yield RecordedAnnouncement(int(written_ms) / 1000, entry.group_id, entry.visit)
 
 
-def select_night_visits(seen: Iterable[SeenVisit], first_s: float, last_s: float) -> list[SeenVisit]:
+def select_night_visits(
+    announcements: Iterable[RecordedAnnouncement], first_s: float, last_s: float
+) -> list[RecordedAnnouncement]:
     """Return the announcements that were valid during a night.
 
     Examples
     --------
     >>> visit = NextVisit(groupId="g", instrument="LSSTCam")
-    >>> [v.at_s for v in select_night_visits([SeenVisit(t, "g", visit) for t in (0.0, 900.0, 2000.0)], 1000.0, 1500.0)]
+    >>> [v.at_s for v in select_night_visits([RecordedAnnouncement(t, "g", visit) for t in (0.0, 900.0, 2000.0)], 1000.0, 1500.0)]
     [900.0]
     """
-    kept: list[SeenVisit] = []
-    for announcement in sorted(seen, key=lambda announcement: announcement.at_s):
+    selected: list[RecordedAnnouncement] = []
+    for announcement in sorted(announcements, key=lambda announcement: announcement.at_s):
         if announcement.at_s > last_s:
             continue
         if announcement.visit is not None:
             if announcement.until_s >= first_s:
-                kept.append(announcement)
+                selected.append(announcement)
         elif announcement.at_s < first_s:
-            kept = [other for other in kept if other.group != announcement.group]
-        elif any(other.group == announcement.group for other in kept):
-            kept.append(announcement)
-    return kept
+            selected = [other for other in selected if other.group != announcement.group]
+        elif any(other.group == announcement.group for other in selected):
+            selected.append(announcement)
+    return selected
 
 
-def visit_events(seen: Iterable[SeenVisit], times: NightTime, begin_s: float) -> list[VisitEvent | VisitCanceledEvent]:
+def visit_events(
+    announcements: Iterable[RecordedAnnouncement], times: NightTime, begin_s: float
+) -> list[VisitEvent | VisitCanceledEvent]:
     """Return the events of announcements, in order of time.
 
     Parameters
@@ -77,19 +81,26 @@ def visit_events(seen: Iterable[SeenVisit], times: NightTime, begin_s: float) ->
         The night's start by the job queue's clock [s since the epoch].
     """
     events: list[VisitEvent | VisitCanceledEvent] = []
-    latest: dict[str, tuple[int, float]] = {}
-    for announcement in seen:
-        at_s = round(max(times.board_s(announcement.at_s) - begin_s, 0.0), 3)
+    latest_by_group: dict[str, tuple[int, float]] = {}
+    for announcement in announcements:
+        at_s = round(max(times.to_queue_time_s(announcement.at_s) - begin_s, 0.0), 3)
         if announcement.visit is None:
-            latest.pop(announcement.group, None)
+            latest_by_group.pop(announcement.group, None)
             events.append(VisitCanceledEvent(at_s=at_s, group=announcement.group))
             continue
-        index, begun_s = latest.get(announcement.group, (-1, 0.0))
-        before = events[index] if index >= 0 and announcement.at_s - begun_s <= MERGE_WINDOW_S else None
-        if isinstance(before, VisitEvent) and before.visit.identity_json == announcement.visit.identity_json:
-            events[index] = before.model_copy(update={"visit": announcement.visit.merge_detectors(before.visit)})
+        index, first_announced_s = latest_by_group.get(announcement.group, (-1, 0.0))
+        previous_event = (
+            events[index] if index >= 0 and announcement.at_s - first_announced_s <= MERGE_WINDOW_S else None
+        )
+        if (
+            isinstance(previous_event, VisitEvent)
+            and previous_event.visit.identity_json == announcement.visit.identity_json
+        ):
+            events[index] = previous_event.model_copy(
+                update={"visit": announcement.visit.merge_detectors(previous_event.visit)}
+            )
             continue
-        latest[announcement.group] = (len(events), announcement.at_s)
+        latest_by_group[announcement.group] = (len(events), announcement.at_s)
         events.append(
             VisitEvent(at_s=at_s, visit=announcement.visit, life_s=round(announcement.until_s - announcement.at_s, 3))
         )

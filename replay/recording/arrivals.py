@@ -1,4 +1,4 @@
-"""The arrivals of a night: live from the source of raws, or afterwards from the raw store."""
+"""List the files that arrived in a night: live as the head sees them, or afterwards from the directory or bucket."""
 
 import os
 from collections.abc import AsyncIterator, Iterator
@@ -21,7 +21,7 @@ from rapid.stores.products.store import url_to_path
 
 
 @dataclass(frozen=True)
-class SeenRaw:
+class RecordedRaw:
     """A raw that arrived.
 
     Attributes
@@ -44,7 +44,7 @@ class SeenRaw:
 
 
 @dataclass(frozen=True)
-class SeenSensors:
+class RecordedSidecar:
     """The arrival of a sidecar file, which lists the detectors that are read out for an exposure."""
 
     exposure: int
@@ -52,7 +52,7 @@ class SeenSensors:
     at_s: float
 
 
-Seen = SeenRaw | SeenSensors
+RecordedArrival = RecordedRaw | RecordedSidecar
 
 
 def extract_day_obs(exposure: int) -> int:
@@ -60,7 +60,7 @@ def extract_day_obs(exposure: int) -> int:
     return exposure // 100_000
 
 
-def list_raw_store(url: str, *, camera: Camera, day_obs: int | None = None) -> Iterator[Seen]:
+def list_raw_store(url: str, *, camera: Camera, day_obs: int | None = None) -> Iterator[RecordedArrival]:
     """Yield the files of a raw store with their modification times.
 
     Raises
@@ -84,58 +84,58 @@ def list_raw_store(url: str, *, camera: Camera, day_obs: int | None = None) -> I
                 continue
             at_s = snapshot.stat_signature.modified_ns / 1e9
             if kind is FileKind.EXPECTED_SENSORS:
-                yield from _sensors(str(path), snapshot.sensors or frozenset(), at_s)
+                yield from _make_recorded_sidecar(str(path), snapshot.sensors or frozenset(), at_s)
             elif snapshot.header is not None:
-                yield _raw(str(path), snapshot.header.info, snapshot.header.header, at_s)
+                yield _make_recorded_raw(str(path), snapshot.header.info, snapshot.header.header, at_s)
             elif snapshot.problem is not None:
-                yield from _damaged_raw(str(path), snapshot.problem.code, at_s)
+                yield from _make_damaged_raw(str(path), snapshot.problem.code, at_s)
 
 
-def _list_bucket(url: str, camera: Camera, day_obs: int | None) -> Iterator[Seen]:
+def _list_bucket(url: str, camera: Camera, day_obs: int | None) -> Iterator[RecordedArrival]:
     location = parse_store_url(url)
     source = BucketSource(location, camera=camera)
-    for listed in source.list_all():
-        if not _is_of_day(listed.key, day_obs):
+    for listed_object in source.list_all():
+        if not _is_of_day(listed_object.key, day_obs):
             continue
-        seen = source.inspect(listed)
-        object_metadata = client_for(location).head_object(Bucket=location.bucket, Key=listed.key)
-        at_s, uri = object_metadata["LastModified"].timestamp(), location.uri(listed.key)
-        if seen.sensors is not None:
-            yield from _sensors(uri, seen.sensors, at_s)
-        elif seen.header is not None:
-            yield _raw(uri, seen.header.info, seen.header.header, at_s)
-        elif seen.problem is not None:
-            yield from _damaged_raw(uri, seen.problem.code, at_s)
+        inspection = source.inspect(listed_object)
+        object_metadata = client_for(location).head_object(Bucket=location.bucket, Key=listed_object.key)
+        at_s, uri = object_metadata["LastModified"].timestamp(), location.uri(listed_object.key)
+        if inspection.sensors is not None:
+            yield from _make_recorded_sidecar(uri, inspection.sensors, at_s)
+        elif inspection.header is not None:
+            yield _make_recorded_raw(uri, inspection.header.info, inspection.header.header, at_s)
+        elif inspection.problem is not None:
+            yield from _make_damaged_raw(uri, inspection.problem.code, at_s)
 
 
-async def follow(url: str, *, camera: Camera, day_obs: int | None = None) -> AsyncIterator[Seen]:
+async def follow(url: str, *, camera: Camera, day_obs: int | None = None) -> AsyncIterator[RecordedArrival]:
     """Yield the files of a raw store and then new arrivals, from the same source as the head."""
     source = open_source(url, camera=camera)
     arrivals: Any = source.arrivals()
     try:
         async for arrival in arrivals:
-            for seen in describe_arrival(arrival, source):
-                if day_obs is None or extract_day_obs(seen.exposure) == day_obs:
-                    yield seen
+            for recorded_arrival in describe_arrival(arrival, source):
+                if day_obs is None or extract_day_obs(recorded_arrival.exposure) == day_obs:
+                    yield recorded_arrival
     finally:
         await arrivals.aclose()
 
 
-def describe_arrival(arrival: Arrival, source: RawSource) -> Iterator[Seen]:
+def describe_arrival(arrival: Arrival, source: RawSource) -> Iterator[RecordedArrival]:
     """Yield the recorder's entry for an arrival, or nothing if it names no exposure."""
     written_s = _read_modified_s(arrival.uri)
     if isinstance(arrival, ExpectedSensors):
         if written_s is not None:
-            yield SeenSensors(arrival.exposure_id, tuple(sorted(arrival.detector_names)), written_s)
+            yield RecordedSidecar(arrival.exposure_id, tuple(sorted(arrival.detector_names)), written_s)
         return
     if not isinstance(arrival, RawArrived):
-        yield from _damaged_raw(arrival.uri, arrival.code, written_s or arrival.quarantined_at.timestamp())
+        yield from _make_damaged_raw(arrival.uri, arrival.code, written_s or arrival.quarantined_at.timestamp())
         return
     try:
         header = get_raw_header(arrival, source)
     except RapidError:
         return  # the file has been removed
-    yield _raw(arrival.uri, header.info, header.header, written_s or arrival.arrived_at.timestamp())
+    yield _make_recorded_raw(arrival.uri, header.info, header.header, written_s or arrival.arrived_at.timestamp())
 
 
 def _read_modified_s(uri: str) -> float | None:
@@ -159,17 +159,17 @@ def _is_of_day(name: str, day_obs: int | None) -> bool:
     return parsed is None or parsed.exposure_id is None or extract_day_obs(parsed.exposure_id) == day_obs
 
 
-def _raw(uri: str, info: ExposureInfo, header: dict[str, Any], at_s: float) -> SeenRaw:
-    return SeenRaw(uri, info.exposure_id, info.detector_name, at_s, info, header)
+def _make_recorded_raw(uri: str, info: ExposureInfo, header: dict[str, Any], at_s: float) -> RecordedRaw:
+    return RecordedRaw(uri, info.exposure_id, info.detector_name, at_s, info, header)
 
 
-def _sensors(uri: str, names: frozenset[str], at_s: float) -> Iterator[SeenSensors]:
+def _make_recorded_sidecar(uri: str, names: frozenset[str], at_s: float) -> Iterator[RecordedSidecar]:
     parsed = parse_sidecar_name(uri)
     if parsed is not None and parsed.exposure_id is not None:
-        yield SeenSensors(parsed.exposure_id, tuple(sorted(names)), at_s)
+        yield RecordedSidecar(parsed.exposure_id, tuple(sorted(names)), at_s)
 
 
-def _damaged_raw(uri: str, code: str, at_s: float) -> Iterator[SeenRaw]:
+def _make_damaged_raw(uri: str, code: str, at_s: float) -> Iterator[RecordedRaw]:
     parsed = parse_name(uri)
     if parsed is not None and parsed.exposure_id is not None and parsed.detector_name is not None:
-        yield SeenRaw(uri, parsed.exposure_id, parsed.detector_name, at_s, problem=code)
+        yield RecordedRaw(uri, parsed.exposure_id, parsed.detector_name, at_s, problem=code)

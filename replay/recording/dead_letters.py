@@ -20,7 +20,7 @@ def dead_letters(
     Parameters
     ----------
     run
-        The run of a replay, if it differs from the subject's run.
+        The name of the run in a replay, if it differs from the run of the incident.
     """
     rows = [
         row

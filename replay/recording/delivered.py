@@ -1,4 +1,4 @@
-"""The raws that were delivered to a system."""
+"""A log of the raws that a replay has delivered to the system, against which its results are checked."""
 
 import hashlib
 from dataclasses import dataclass, field
@@ -13,6 +13,8 @@ class Delivery:
     ----------
     key
         The raw's path relative to the root of the raw store.
+    is_whole
+        False if the raw was damaged on purpose.
     at_s
         Delivery time [s since the epoch].
     """
@@ -30,7 +32,7 @@ class Delivery:
 
 @dataclass
 class Delivered:
-    """All deliveries so far, by exposure and detector."""
+    """All deliveries so far, by exposure and detector. The counters count the irregular deliveries of each kind."""
 
     raws: dict[int, dict[int, Delivery]] = field(default_factory=dict)
     n_duplicates: int = 0

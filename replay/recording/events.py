@@ -45,23 +45,23 @@ class SidecarEvent(_Event):
 
 
 class ControlEvent(_Event):
-    """The control state was changed."""
+    """The control state (the processing settings that operators can change at run time) was changed."""
 
     kind: Literal["control"] = "control"
     change: dict[str, Any] = Field(description="Fields and their new values, nested as the document is.")
     by: str = ""
-    door: str = ""
+    door: str = Field(default="", description="The interface through which the change was made, such as cli.")
     reason: str = ""
 
 
 class RequestEvent(_Event):
-    """A request was submitted."""
+    """A processing request was submitted."""
 
     kind: Literal["request"] = "request"
     request_id: str = Field(description="Id in the recorded night; a replay has another one.")
     spec: dict[str, Any]
     by: str = ""
-    door: str = ""
+    door: str = Field(default="", description="The interface through which the request was submitted.")
     ended: str = Field(default="", description="Final state of the request, which a replay is compared with.")
     run: str = Field(default="", description="Run of its results; each replay has another one.")
 
@@ -75,7 +75,7 @@ class CancelEvent(_Event):
 
 
 class VisitEvent(_Event):
-    """Exposures were announced."""
+    """An upcoming visit was announced (a nextVisit event)."""
 
     kind: Literal["visit"] = "visit"
     visit: NextVisit = Field(description="The announcement; its start_time is that of the recorded night.")
@@ -102,7 +102,7 @@ class ExclusionEvent(_Event):
 
 
 class NoteEvent(_Event):
-    """An event of the job queue. It is not replayed, because the system causes it again by itself."""
+    """An event of the job queue, recorded for information only. It is not replayed, because the system emits it again."""
 
     kind: Literal["note"] = "note"
     name: str

@@ -1,6 +1,6 @@
 """The files of a recorded night: its events and its results.
 
-A folder, or the same files in a ``.zip``, all text but the pixels:
+A recording is a folder, or a ``.zip`` with the same files. All of them except the pixels are text:
 
 =====================  =============================================================================
 ``recording.json``     format, version, camera, seed, how pixels are kept: `Manifest`
@@ -36,14 +36,22 @@ from replay.simulated.plan import PlannedExposure
 
 MANIFEST = "recording.json"
 NIGHTS = Path(__file__).parents[1] / "nights"
-PIXELS = "pixels"
-FILES = {MANIFEST, "events.jsonl", "headers.txt", "exposures.jsonl", "results.jsonl", "summaries.jsonl", PIXELS}
+PIXELS_FOLDER = "pixels"
+RECORDING_FILES = {
+    MANIFEST,
+    "events.jsonl",
+    "headers.txt",
+    "exposures.jsonl",
+    "results.jsonl",
+    "summaries.jsonl",
+    PIXELS_FOLDER,
+}
 """Files of a recording in its folder."""
 
 MAX_FILE_BYTES = 1 << 30
 """Maximum unpacked size of a file in a recording. The longest night needs less."""
 
-MAX_EXPANSION, SMALL_BYTES = 100, 1 << 24
+MAX_EXPANSION, ALWAYS_ALLOWED_BYTES = 100, 1 << 24
 """Maximum ratio of an unpacked file to the whole zip file, and the size below which this limit does not apply."""
 
 MAX_LINES, MAX_LINE_BYTES = 2_000_000, 1 << 24
@@ -55,13 +63,13 @@ def _check_size(name: str, size_bytes: int, limit: int = MAX_FILE_BYTES, advice:
         raise ConfigurationError("recording", f"{name} is larger than {limit} bytes{advice}")
 
 
-class _Files(Protocol):
+class _FileReader(Protocol):
     def read(self, name: str) -> bytes | None: ...
 
     def close(self) -> None: ...
 
 
-class _FolderFiles:
+class _FolderReader:
     def __init__(self, root: Path) -> None:
         self._root = root
 
@@ -76,10 +84,10 @@ class _FolderFiles:
         """Do nothing, because no file is kept open."""
 
 
-class _ZipFiles:
+class _ZipReader:
     def __init__(self, path: Path) -> None:
         self._zip = zipfile.ZipFile(path)
-        self._max_bytes = max(MAX_EXPANSION * path.stat().st_size, SMALL_BYTES)
+        self._max_bytes = max(MAX_EXPANSION * path.stat().st_size, ALWAYS_ALLOWED_BYTES)
 
     def read(self, name: str) -> bytes | None:
         try:
@@ -108,23 +116,23 @@ class _ZipFiles:
 def _resolve_packaged(path: Path) -> Path:
     """Resolve the name or checkout path of a packaged night. Any other path is returned unchanged."""
     packaged = NIGHTS / path.name
-    is_named = path.parts[:-1] in {(), ("replay", "nights")}
-    return packaged if is_named and not path.exists() and (packaged / MANIFEST).is_file() else path
+    is_packaged_name = path.parts[:-1] in {(), ("replay", "nights")}
+    return packaged if is_packaged_name and not path.exists() and (packaged / MANIFEST).is_file() else path
 
 
-def _open(path: Path) -> _Files:
+def _open(path: Path) -> _FileReader:
     path = _resolve_packaged(path)
     if path.is_dir():
-        return _FolderFiles(path)
+        return _FolderReader(path)
     try:
-        return _ZipFiles(path)
+        return _ZipReader(path)
     except FileNotFoundError as error:
         raise ConfigurationError("recording", f"{path} does not exist") from error
     except (OSError, zipfile.BadZipFile) as error:
         raise ConfigurationError("recording", f"{path} is neither a folder nor a zip file: {error}") from error
 
 
-def _read_manifest(files: _Files, path: Path) -> Manifest:
+def _read_manifest(files: _FileReader, path: Path) -> Manifest:
     data = files.read(MANIFEST)
     if data is None:
         raise ConfigurationError("recording", f"{path} contains no {MANIFEST}")
@@ -145,14 +153,14 @@ def _read_manifest(files: _Files, path: Path) -> Manifest:
         raise ConfigurationError(MANIFEST, format_first_error(error)) from error
 
 
-def _read_text(files: _Files, name: str) -> bytes:
+def _read_text(files: _FileReader, name: str) -> bytes:
     data = files.read(name) or b""
     if max(data.count(b"\n"), data.count(b"\r")) > MAX_LINES:
         raise ConfigurationError(name, f"has more than {MAX_LINES} lines")
     return data
 
 
-def _parse_lines(files: _Files, name: str, read: Callable[[str], Any]) -> Iterator[Any]:
+def _parse_lines(files: _FileReader, name: str, read: Callable[[str], Any]) -> Iterator[Any]:
     for number, line in enumerate(
         io.TextIOWrapper(io.BytesIO(_read_text(files, name)), "utf-8-sig", "replace"), start=1
     ):
@@ -197,7 +205,7 @@ def read_pixels(recording: Recording, key: str) -> bytes | None:
         return None
     files = _open(recording.source)
     try:
-        return files.read(f"{PIXELS}/{key}")
+        return files.read(f"{PIXELS_FOLDER}/{key}")
     finally:
         files.close()
 
@@ -265,31 +273,31 @@ def _write(recording: Recording, path: Path, pixels: Iterable[tuple[str, bytes]]
     if path.suffix == ".zip":
         _write_zip(recording, temporary, pixels)
     else:
-        for name, data in _contents(recording, pixels):
+        for name, data in _iter_file_contents(recording, pixels):
             target = temporary / name
             target.parent.mkdir(parents=True, exist_ok=True)
             target.write_bytes(data)
         for other in path.iterdir() if path.is_dir() else ():
             # Other files, such as the tolerances of a test night, stay.
-            if other.name not in FILES:
+            if other.name not in RECORDING_FILES:
                 other.replace(temporary / other.name)
         if path.is_dir():
             shutil.rmtree(path)
     temporary.replace(path)
 
 
-def _contents(recording: Recording, pixels: Iterable[tuple[str, bytes]]) -> Iterator[tuple[str, bytes]]:
+def _iter_file_contents(recording: Recording, pixels: Iterable[tuple[str, bytes]]) -> Iterator[tuple[str, bytes]]:
     for name, text in _serialize(recording):
         yield name, text.encode()
     for key, data in pixels:
-        yield f"{PIXELS}/{key}", data
+        yield f"{PIXELS_FOLDER}/{key}", data
 
 
 def _write_zip(recording: Recording, path: Path, pixels: Iterable[tuple[str, bytes]]) -> None:
     with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED, compresslevel=9) as archive:
-        for name, data in _contents(recording, pixels):
+        for name, data in _iter_file_contents(recording, pixels):
             # A fixed date, so that the same night always gives the same file.
             member = zipfile.ZipInfo(name, date_time=(1980, 1, 1, 0, 0, 0))
             # Store pixels without deflating, because they are compressed already.
-            member.compress_type = zipfile.ZIP_STORED if name.startswith(f"{PIXELS}/") else zipfile.ZIP_DEFLATED
+            member.compress_type = zipfile.ZIP_STORED if name.startswith(f"{PIXELS_FOLDER}/") else zipfile.ZIP_DEFLATED
             archive.writestr(member, data)

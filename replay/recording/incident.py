@@ -22,7 +22,7 @@ from rapid.stores.results.control_log import ControlLog
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 from replay.checking.same_requests import narrow_request
-from replay.recording.arrivals import Seen, SeenRaw, SeenSensors, extract_day_obs, list_raw_store
+from replay.recording.arrivals import RecordedArrival, RecordedRaw, RecordedSidecar, extract_day_obs, list_raw_store
 from replay.recording.dead_letters import dead_letters, serialize_errors
 from replay.recording.delivered import Delivered
 from replay.recording.events import ControlEvent, NightEvent, RawsEvent, SidecarEvent
@@ -38,14 +38,14 @@ from replay.recording.models import (
     Wait,
 )
 from replay.recording.queueing import (
-    JobRun,
+    JobInterval,
     Span,
     count_workers,
     estimate_unqueued_s,
     find_busy_period_exposures,
     was_delayed,
 )
-from replay.recording.recorder import NightNotes, Recorder, make_control_patch
+from replay.recording.recorder import CollectedNight, Recorder, make_control_patch
 
 QUERY_LIMIT = 100_000
 
@@ -63,17 +63,17 @@ def record_incident(
     raws: str,
     truth: Path | None = None,
     alone: bool = False,
-) -> tuple[Recording, NightNotes]:
+) -> tuple[Recording, CollectedNight]:
     """Return the recording of an incident, and its arrivals.
 
     Parameters
     ----------
     text
-        See `parse_subject`.
+        The id of the failed job, its batch or the exposure; see `parse_subject`.
     raws
         The raw store.
     truth
-        Folder in which a simulator left the truth of its images.
+        Folder in which the simulator wrote the true parameters of its images.
     alone
         Omit the other exposures that delayed the incident's exposure.
 
@@ -94,21 +94,29 @@ def record_incident(
         if subject.includes(result.pipeline)
     ]
     # Campaigns and requests may have added later results of the same exposure.
-    versions = [item for item in results.summary_versions(camera.name, subject.exposure) if item.run == subject.run]
-    if not failures and not job_results and not versions:
+    summary_versions = [
+        item for item in results.summary_versions(camera.name, subject.exposure) if item.run == subject.run
+    ]
+    if not failures and not job_results and not summary_versions:
         raise NotFoundError("incident", text, f"the results store of {camera.name} has no record of it")
     request = _find_request(subject, camera, results) if subject.is_from_request else None
-    combined = request.members if request is not None and request.spec is not None and request.spec.combine else ()
-    days = sorted({extract_day_obs(exposure) for exposure in (subject.exposure, *combined)})
+    combined_exposures = (
+        request.members if request is not None and request.spec is not None and request.spec.combine else ()
+    )
+    days = sorted({extract_day_obs(exposure) for exposure in (subject.exposure, *combined_exposures)})
     arrivals = [item for day_obs in days for item in list_raw_store(raws, camera=camera, day_obs=day_obs)]
     # Do not measure a queueing delay for a request, because it may have been submitted days after the raws arrived.
-    is_alone = alone or subject.detector is not None or request is not None
-    wait = None if is_alone else _measure_wait(subject.exposure, camera, results, arrivals)
-    others = combined if wait is None else wait.others
-    seen = _select_arrivals(subject, camera, raws, arrivals, others)
+    omits_other_exposures = alone or subject.detector is not None or request is not None
+    wait = None if omits_other_exposures else _measure_wait(subject.exposure, camera, results, arrivals)
+    other_exposures = combined_exposures if wait is None else wait.others
+    incident_arrivals = _select_arrivals(subject, camera, raws, arrivals, other_exposures)
     # Take the control state from the exposure's summary, not by time: the queue's clock may differ from real time.
-    night = Recorder(camera, results).record(seen, truth=truth, title=f"incident {text}", is_timed=False)
-    night.events = list(_select_events(night.events, _find_control_event(camera, results, versions, seen)))
+    night = Recorder(camera, results).record(
+        incident_arrivals, truth=truth, title=f"incident {text}", validates_times=False
+    )
+    night.events = list(
+        _select_events(night.events, _find_control_event(camera, results, summary_versions, incident_arrivals))
+    )
     if request is not None:
         name = camera.by_id[subject.detector].name if subject.detector is not None else ""
         night.events.append(narrow_request(request, subject.exposure, name, at_s=night.manifest.duration_s))
@@ -117,18 +125,20 @@ def record_incident(
         pipeline=subject.pipeline
         or (failures[0]["pipeline"] if failures else job_results[0].pipeline if job_results else ""),
         errors=serialize_errors(failures),
-        calibs=_find_calibs(subject, job_results, camera, results, seen),
-        seconds=_measure_durations(versions, subject, job_results),
+        calibs=_find_calibs(subject, job_results, camera, results, incident_arrivals),
+        seconds=_measure_durations(summary_versions, subject, job_results),
         slowest=slowest_jobs(job_results),
         wait=wait,
     )
-    system = NightSystem(pipelines=_definitions(incident.pipeline, seen, is_chosen=request is None))
+    system = NightSystem(
+        pipelines=_serialize_custom_pipeline(incident.pipeline, incident_arrivals, needs_selection_rule=request is None)
+    )
     if wait is not None:
         # Allow all exposures in progress at once, so that the backlog forms again when played at unlimited speed.
-        system = system.model_copy(update={"n_workers": wait.n_workers, "max_open": len(others) + 1})
+        system = system.model_copy(update={"n_workers": wait.n_workers, "max_open": len(other_exposures) + 1})
     recording = night.with_manifest(
         incident=incident.model_dump(),
-        story=_describe(text, incident),
+        story=_describe_incident(text, incident),
         system=system.model_dump(),
         software_version=next((result.provenance.software_version for result in job_results), ""),
     )
@@ -139,11 +149,11 @@ def record_incident(
     recording.summaries = [
         item for item in (_restrict_summary(summary, subject) for summary in night.summaries) if item is not None
     ]
-    return recording, seen
+    return recording, incident_arrivals
 
 
 def _find_request(subject: IncidentSubject, camera: Camera, results: ResultsStore) -> RequestRecord:
-    """Return the request that caused a run."""
+    """Return the processing request that created the incident's run."""
     record = RequestArchive(results.engine).by_run(camera.name, subject.run)
     if record is None or record.spec is None:
         raise NotFoundError("request", subject.run, f"the results store of {camera.name} no longer has the request")
@@ -151,8 +161,12 @@ def _find_request(subject: IncidentSubject, camera: Camera, results: ResultsStor
 
 
 def _select_arrivals(
-    subject: IncidentSubject, camera: Camera, raws: str, arrivals: Sequence[Seen], other_exposures: Sequence[int]
-) -> NightNotes:
+    subject: IncidentSubject,
+    camera: Camera,
+    raws: str,
+    arrivals: Sequence[RecordedArrival],
+    other_exposures: Sequence[int],
+) -> CollectedNight:
     """Return the raws of the incident (one raw, or those of an exposure or a build) and of the other exposures."""
     exposure_ids = {subject.exposure, *other_exposures}
     name = None if subject.detector is None else camera.by_id[subject.detector].name
@@ -160,18 +174,18 @@ def _select_arrivals(
         groups = {
             arrival.exposure: arrival.info.group_id
             for arrival in arrivals
-            if isinstance(arrival, SeenRaw) and arrival.info is not None
+            if isinstance(arrival, RecordedRaw) and arrival.info is not None
         }
         group = groups.get(subject.exposure)
         exposure_ids |= {exposure for exposure, other in groups.items() if group is not None and other == group}
-    notes = NightNotes()
+    notes = CollectedNight()
     for arrival in arrivals:
         if arrival.exposure not in exposure_ids:
             continue
-        if isinstance(arrival, SeenSensors):
+        if isinstance(arrival, RecordedSidecar):
             # The other detectors are not part of the incident.
             notes.add_arrival(
-                SeenSensors(arrival.exposure, arrival.detectors if name is None else (name,), arrival.at_s)
+                RecordedSidecar(arrival.exposure, arrival.detectors if name is None else (name,), arrival.at_s)
             )
         elif name in {None, arrival.detector}:
             notes.add_arrival(arrival)
@@ -180,14 +194,16 @@ def _select_arrivals(
     return notes
 
 
-def _measure_wait(exposure: int, camera: Camera, results: ResultsStore, arrivals: Iterable[Seen]) -> Wait | None:
+def _measure_wait(
+    exposure: int, camera: Camera, results: ResultsStore, arrivals: Iterable[RecordedArrival]
+) -> Wait | None:
     """Return the duration of an exposure and the exposures that delayed it; None without a delay."""
-    times: dict[int, list[float]] = {}
+    arrival_times_s: dict[int, list[float]] = {}
     for arrival in arrivals:
-        if isinstance(arrival, SeenRaw):
-            times.setdefault(arrival.exposure, []).append(arrival.at_s)
-    jobs = {exposure: _runs(results.results(exposure, camera=camera.name, run=PROMPT))}
-    if exposure not in times or not jobs[exposure]:
+        if isinstance(arrival, RecordedRaw):
+            arrival_times_s.setdefault(arrival.exposure, []).append(arrival.at_s)
+    jobs = {exposure: _list_job_intervals(results.results(exposure, camera=camera.name, run=PROMPT))}
+    if exposure not in arrival_times_s or not jobs[exposure]:
         return None
     ends_s = {
         summary.exposure: summary.gathered_at.timestamp()
@@ -195,29 +211,33 @@ def _measure_wait(exposure: int, camera: Camera, results: ResultsStore, arrivals
         if summary.gathered_at is not None
     }
     ends_s[exposure] = max(job.end_s for job in jobs[exposure])
-    spans = {number: Span(min(at), max(at), ends_s[number]) for number, at in times.items() if number in ends_s}
-    others = find_busy_period_exposures(exposure, spans)
-    for other in others:
-        jobs[other] = _runs(results.results(other, camera=camera.name, run=PROMPT))
+    spans = {
+        exposure_id: Span(min(raw_times_s), max(raw_times_s), ends_s[exposure_id])
+        for exposure_id, raw_times_s in arrival_times_s.items()
+        if exposure_id in ends_s
+    }
+    delaying_exposures = find_busy_period_exposures(exposure, spans)
+    for other in delaying_exposures:
+        jobs[other] = _list_job_intervals(results.results(other, camera=camera.name, run=PROMPT))
     n_workers = min(count_workers(run for runs in jobs.values() for run in runs), MAX_WORKERS)
     took_s, alone_s = spans[exposure].took_s, estimate_unqueued_s(jobs[exposure], n_workers)
-    if not others or not was_delayed(took_s, alone_s):
+    if not delaying_exposures or not was_delayed(took_s, alone_s):
         return None
-    return Wait(took_s=round(took_s, 3), alone_s=round(alone_s, 3), n_workers=n_workers, others=others)
+    return Wait(took_s=round(took_s, 3), alone_s=round(alone_s, 3), n_workers=n_workers, others=delaying_exposures)
 
 
-def _runs(job_results: Iterable[DetectorResult]) -> list[JobRun]:
+def _list_job_intervals(job_results: Iterable[DetectorResult]) -> list[JobInterval]:
     runs = []
     for result in job_results:
         if result.finished_at is not None:
             end_s = result.finished_at.timestamp()
-            runs.append(JobRun(end_s - result.timings.get("total_s", 0.0), end_s))
+            runs.append(JobInterval(end_s - result.timings.get("total_s", 0.0), end_s))
     return runs
 
 
 def measure_replayed_wait(recorded: Wait, job_results: Iterable[DetectorResult], last_raw_s: float) -> Wait:
     """Return the recorded wait, updated with the exposure's duration in a replay."""
-    runs = _runs(job_results)
+    runs = _list_job_intervals(job_results)
     took_s = max((run.end_s for run in runs), default=last_raw_s) - last_raw_s
     alone_s = estimate_unqueued_s(runs, recorded.n_workers)
     return recorded.model_copy(update={"took_s": round(max(took_s, 0.0), 3), "alone_s": round(alone_s, 3)})
@@ -249,11 +269,11 @@ def describe_replayed_incident(
 
 
 def _find_control_event(
-    camera: Camera, results: ResultsStore, versions: Iterable[ExposureSummary], seen: NightNotes
+    camera: Camera, results: ResultsStore, summary_versions: Iterable[ExposureSummary], arrivals: CollectedNight
 ) -> ControlEvent | None:
     """Return the change that sets the control state of the exposure."""
-    control_versions = {summary.control.get("version") for summary in versions if summary.control}
-    first_ms = min(raw.at_s for raw in seen.raws) * 1000
+    control_versions = {summary.control.get("version") for summary in summary_versions if summary.control}
+    first_ms = min(raw.at_s for raw in arrivals.raws) * 1000
     for record in ControlLog(results.engine).changes(camera.name, limit=QUERY_LIMIT):  # newest first
         # Without a summary that names the control version, use the last change before the first raw.
         if record.version in control_versions or (not control_versions and record.changed_ms <= first_ms):
@@ -277,7 +297,7 @@ def _find_calibs(
     job_results: list[DetectorResult],
     camera: Camera,
     results: ResultsStore,
-    seen: NightNotes,
+    arrivals: CollectedNight,
 ) -> dict[str, list[str]]:
     """Return ids of calibs by kind: those of the results, otherwise those that were valid."""
     calibs: dict[str, set[str]] = {}
@@ -285,7 +305,7 @@ def _find_calibs(
         for kind, calib_id in result.provenance.calibs.items():
             calibs.setdefault(kind, set()).add(calib_id)
     if not calibs:
-        begins = [raw.info.begin for raw in seen.raws if raw.exposure == subject.exposure and raw.info is not None]
+        begins = [raw.info.begin for raw in arrivals.raws if raw.exposure == subject.exposure and raw.info is not None]
         at = next((begin for begin in begins if begin is not None), None)
         for record in (
             results.calibs(camera.name, detector=subject.detector, at=at, limit=QUERY_LIMIT) if at is not None else []
@@ -328,7 +348,7 @@ def _measure_durations(
     return durations | ({"median_job_s": round(statistics.median(job_durations), 3)} if job_durations else {})
 
 
-def _describe(text: str, incident: Incident) -> str:
+def _describe_incident(text: str, incident: Incident) -> str:
     if incident.errors:
         first = incident.errors[0]
         story = f"{text} failed with {first['code']} after {first['attempts']} attempts: {first['message']}"
@@ -350,15 +370,15 @@ def _describe(text: str, incident: Incident) -> str:
     )
 
 
-def _definitions(name: str, seen: NightNotes, *, is_chosen: bool) -> str:
+def _serialize_custom_pipeline(name: str, arrivals: CollectedNight, *, needs_selection_rule: bool) -> str:
     """Return the definition of the pipeline that ran, if it is not the packaged one, and the rule that chooses it."""
     name = base_pipeline_name(name) or name  # an afterburner is defined within its base pipeline
     pipeline: Pipeline | None = default_pipeline_registry().get(name) if name else None
     if pipeline is None or pipeline == packaged_pipeline_registry().get(name):
         return ""
     document: dict[str, Any] = {"pipelines": [pipeline.model_dump(mode="json")]}
-    types = sorted({raw.info.image_type.value for raw in seen.raws if raw.info is not None})
-    if is_chosen and pipeline.builds is None and types:
+    types = sorted({raw.info.image_type.value for raw in arrivals.raws if raw.info is not None})
+    if needs_selection_rule and pipeline.builds is None and types:
         document["rules"] = [{"pipeline": name, "image_types": types}]
     return yaml.safe_dump(document, sort_keys=False)
 

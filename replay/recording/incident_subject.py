@@ -1,4 +1,4 @@
-"""The subject of an incident: a failed job, its batch, or an exposure."""
+"""Identify what an incident is about (its subject): a failed job, its batch, or an exposure."""
 
 import re
 from dataclasses import dataclass
@@ -14,7 +14,7 @@ BUILD_PREFIX = "build_"
 
 @dataclass(frozen=True)
 class IncidentSubject:
-    """The subject of an incident.
+    """The job, batch or exposure that an incident is about.
 
     Attributes
     ----------
@@ -30,7 +30,7 @@ class IncidentSubject:
 
     @property
     def is_build(self) -> bool:
-        """Whether a calib was being built."""
+        """Whether the pipeline builds a master calib."""
         return self.pipeline is not None and self.pipeline.startswith(BUILD_PREFIX)
 
     @property
@@ -53,9 +53,9 @@ def parse_subject(text: str) -> IncidentSubject:
     """
     if EXPOSURE_ID_PATTERN.fullmatch(text):
         return IncidentSubject(text, int(text))
-    batch, last = text, ""
+    batch, suffix = text, ""
     if text.count(".") == 3:
-        batch, _, last = text.rpartition(".")
+        batch, _, suffix = text.rpartition(".")
     try:
         key = BatchKey.parse(batch)
     except ValueError as error:
@@ -63,6 +63,6 @@ def parse_subject(text: str) -> IncidentSubject:
             "incident",
             f"{text!r} is neither an exposure, 2026112000017, nor a job, prompt.2026112000017.quicklook.094, nor its batch",
         ) from error
-    if last and last != "gather" and not last.isdecimal():
-        raise ConfigurationError("incident", f"{text!r}: {last!r} is not a detector number")
-    return IncidentSubject(text, key.exposure_id, key.run, key.pipeline, int(last) if last.isdecimal() else None)
+    if suffix and suffix != "gather" and not suffix.isdecimal():
+        raise ConfigurationError("incident", f"{text!r}: {suffix!r} is not a detector number")
+    return IncidentSubject(text, key.exposure_id, key.run, key.pipeline, int(suffix) if suffix.isdecimal() else None)

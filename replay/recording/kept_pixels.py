@@ -1,4 +1,4 @@
-"""Keep the pixels of a raw in a recording: all of them, binned, or stamps of the brightest sources.
+"""Store the pixels of a raw in a recording: all of them, binned, or only cutouts (stamps) of the brightest sources.
 
 A replay fills the missing pixels with noise that has the amplifier's level and standard deviation. It therefore runs
 the same steps of instrument signature removal and measures nearly the same values.
@@ -23,8 +23,8 @@ ADC_MAX = (1 << 18) - 1
 """Maximum count of an 18-bit converter."""
 
 
-def keep_rice(structure: FitsStructure, data: bytes, detector: Detector) -> bytes:
-    """Return a raw with lossless compression; unchanged if it is compressed already."""
+def encode_rice(structure: FitsStructure, data: bytes, detector: Detector) -> bytes:
+    """Return a raw with lossless Rice compression; unchanged if it is compressed already."""
     if any(hdu.is_compressed_image for hdu in structure.hdus):
         return data
     segments = SegmentReader().read(structure, detector)
@@ -37,41 +37,43 @@ def keep_rice(structure: FitsStructure, data: bytes, detector: Detector) -> byte
     return raw_bytes(primary, _to_standard_layout(segments, detector), detector)
 
 
-def keep_binned(structure: FitsStructure, detector: Detector, n: int) -> bytes:
-    """Return the means of ``n`` by ``n`` blocks, with the level and noise of each amplifier."""
-    segments = _read(structure, detector)
+def encode_binned(structure: FitsStructure, detector: Detector, binning: int) -> bytes:
+    """Return the binned pixels (in units of 0.25 ADU), with the level and noise of each amplifier."""
+    segments = _read_segments(structure, detector)
     blocks, levels = [], []
     for pixels, amp in zip(segments.pixels, segments.amps, strict=True):
         data = np.asarray(pixels[amp.data.slices], dtype=np.float32)
-        padded = np.pad(data, ((0, -data.shape[0] % n), (0, -data.shape[1] % n)), mode="edge")
-        means = padded.reshape(padded.shape[0] // n, n, padded.shape[1] // n, n).mean(axis=(1, 3))
+        padded = np.pad(data, ((0, -data.shape[0] % binning), (0, -data.shape[1] % binning)), mode="edge")
+        means = padded.reshape(padded.shape[0] // binning, binning, padded.shape[1] // binning, binning).mean(
+            axis=(1, 3)
+        )
         blocks.append(np.rint(means * 4).astype(np.int32))
-        expanded = np.repeat(np.repeat(means, n, axis=0), n, axis=1)[: data.shape[0], : data.shape[1]]
+        expanded = np.repeat(np.repeat(means, binning, axis=0), binning, axis=1)[: data.shape[0], : data.shape[1]]
         levels.append((*_measure_bias(pixels, amp), _robust_sigma(data - expanded)))
-    return _pack(n=np.int32(n), blocks=np.stack(blocks), levels=np.array(levels, dtype=np.float32))
+    return _pack(n=np.int32(binning), blocks=np.stack(blocks), levels=np.array(levels, dtype=np.float32))
 
 
 def read_binned(data: bytes, detector: Detector, rng: np.random.Generator) -> NDArray[np.int32]:
-    """Return counts whose block means are the stored ones.
+    """Return simulated counts: the stored binned pixels, expanded to full size, plus noise.
 
     Returns
     -------
     stack : ndarray of shape (n_amps, raw_height, raw_width), int32, ADU
     """
-    kept = _unpack(data, detector, "blocks", "levels", "n")
-    n = int(kept["n"])
-    stack = _simulate_bias(kept["levels"][:, :2], detector, rng)
+    stored_arrays = _unpack(data, detector, "blocks", "levels", "n")
+    n = int(stored_arrays["n"])
+    stack = _simulate_bias(stored_arrays["levels"][:, :2], detector, rng)
     for amp_index, amp in enumerate(detector.amps):
-        means = kept["blocks"][amp_index].astype(np.float32) / 4
+        means = stored_arrays["blocks"][amp_index].astype(np.float32) / 4
         expanded = np.repeat(np.repeat(means, n, axis=0), n, axis=1)[: amp.data.height, : amp.data.width]
-        noise = rng.standard_normal(expanded.shape, dtype=np.float32) * kept["levels"][amp_index, 2]
+        noise = rng.standard_normal(expanded.shape, dtype=np.float32) * stored_arrays["levels"][amp_index, 2]
         stack[amp_index][amp.data.slices] = expanded + noise
     return _to_counts(stack)
 
 
-def keep_stamps(structure: FitsStructure, detector: Detector) -> bytes:
+def encode_stamps(structure: FitsStructure, detector: Detector) -> bytes:
     """Return stamps of the brightest sources, with level and noise of each amp."""
-    segments = _read(structure, detector)
+    segments = _read_segments(structure, detector)
     levels, candidates = [], []
     for amp_index, (pixels, amp) in enumerate(zip(segments.pixels, segments.amps, strict=True)):
         data = np.asarray(pixels[amp.data.slices], dtype=np.float32)
@@ -106,13 +108,13 @@ def read_stamps(data: bytes, detector: Detector, rng: np.random.Generator) -> ND
     -------
     stack : ndarray of shape (n_amps, raw_height, raw_width), int32, ADU
     """
-    kept = _unpack(data, detector, "places", "stamps", "levels")
-    stack = _simulate_bias(kept["levels"][:, :2], detector, rng)
+    stored_arrays = _unpack(data, detector, "places", "stamps", "levels")
+    stack = _simulate_bias(stored_arrays["levels"][:, :2], detector, rng)
     for amp_index, amp in enumerate(detector.amps):
         shape = (amp.data.height, amp.data.width)
-        sky, sigma = kept["levels"][amp_index, 2:]
+        sky, sigma = stored_arrays["levels"][amp_index, 2:]
         stack[amp_index][amp.data.slices] = sky + sigma * rng.standard_normal(shape, dtype=np.float32)
-    for (amp_index, row, column), stamp in zip(kept["places"], kept["stamps"], strict=True):
+    for (amp_index, row, column), stamp in zip(stored_arrays["places"], stored_arrays["stamps"], strict=True):
         target = stack[amp_index][detector.amps[amp_index].data.slices][
             row : row + STAMP_PX, column : column + STAMP_PX
         ]
@@ -120,17 +122,17 @@ def read_stamps(data: bytes, detector: Detector, rng: np.random.Generator) -> ND
     return _to_counts(stack)
 
 
-def _read(structure: FitsStructure, detector: Detector) -> Segments:
+def _read_segments(structure: FitsStructure, detector: Detector) -> Segments:
     segments = SegmentReader().read(structure, detector)
     return Segments(_to_standard_layout(segments, detector), detector.amps)
 
 
 def _to_standard_layout(segments: Segments, detector: Detector) -> NDArray[np.int32]:
     """Return the counts in the layout of the camera's definition; the raw may have another overscan."""
-    first = detector.amps[0]
-    if segments.pixels.shape[1:] == (first.raw_height, first.raw_width):
+    first_amp = detector.amps[0]
+    if segments.pixels.shape[1:] == (first_amp.raw_height, first_amp.raw_width):
         return np.asarray(segments.pixels, dtype=np.int32)
-    stack = np.empty((len(detector.amps), first.raw_height, first.raw_width), dtype=np.int32)
+    stack = np.empty((len(detector.amps), first_amp.raw_height, first_amp.raw_width), dtype=np.int32)
     for amp_index, (pixels, amp) in enumerate(zip(segments.pixels, segments.amps, strict=True)):
         stack[amp_index] = round(_measure_bias(pixels, amp)[0])
         stack[amp_index][detector.amps[amp_index].data.slices] = pixels[amp.data.slices]
@@ -150,8 +152,8 @@ def _robust_sigma(values: NDArray[np.floating]) -> float:
 
 
 def _simulate_bias(levels: NDArray[np.float32], detector: Detector, rng: np.random.Generator) -> NDArray[np.float32]:
-    first = detector.amps[0]
-    shape = (len(detector.amps), first.raw_height, first.raw_width)
+    first_amp = detector.amps[0]
+    shape = (len(detector.amps), first_amp.raw_height, first_amp.raw_width)
     return rng.standard_normal(shape, dtype=np.float32) * levels[:, 1, None, None] + levels[:, 0, None, None]
 
 
@@ -180,5 +182,5 @@ def keep(kind: str, data: bytes, detector: Detector, *, binning: int) -> bytes:
     """Return the pixel data to store for a raw. ``kind`` is a `replay.recording.models.PixelKind` other than ``seed``."""
     structure = scan(data)
     if kind == "rice":
-        return keep_rice(structure, bytes(structure.data), detector)
-    return keep_binned(structure, detector, binning) if kind == "binned" else keep_stamps(structure, detector)
+        return encode_rice(structure, bytes(structure.data), detector)
+    return encode_binned(structure, detector, binning) if kind == "binned" else encode_stamps(structure, detector)

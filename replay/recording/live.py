@@ -12,7 +12,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.errors import StoreError
 from replay.recording.announced_visits import read_announcements
 from replay.recording.arrivals import follow
-from replay.recording.recorder import NightNotes
+from replay.recording.recorder import CollectedNight
 
 EVENTS_TIMEOUT_S = 5.0
 
@@ -30,8 +30,8 @@ class LiveRecorder:
         Record only this night; all if None.
     idle_s
         The night is over when nothing has arrived for so long [s]; 0 for never.
-    on_news
-        Called after every new entry.
+    on_arrival
+        Called after every new raw or sidecar file.
     """
 
     def __init__(
@@ -42,26 +42,28 @@ class LiveRecorder:
         *,
         day_obs: int | None = None,
         idle_s: float = 0.0,
-        on_news: Callable[[NightNotes], None] = lambda _notes: None,
+        on_arrival: Callable[[CollectedNight], None] = lambda _notes: None,
     ) -> None:
-        self.notes = NightNotes()
+        self.notes = CollectedNight()
         self._camera = camera
         self._raws = raws
         self._board = board
         self._day_obs = day_obs
         self._idle_s = idle_s
-        self._on_news = on_news
+        self._on_arrival = on_arrival
         self._arrived = asyncio.Event()
 
-    async def run(self, stop: asyncio.Event) -> NightNotes:
-        """Follow until ``stop`` is set or the night is over; return the notes.
+    async def run(self, stop: asyncio.Event) -> CollectedNight:
+        """Record until ``stop`` is set or the night is over; return what was collected.
 
         Raises
         ------
         StoreError
             Raised if the raws cannot be followed.
         """
-        followers = [] if self._board is None else [self._follow_board(self._board), self._follow_visits(self._board)]
+        followers = (
+            [] if self._board is None else [self._follow_job_queue(self._board), self._follow_visits(self._board)]
+        )
         async with background_tasks(*followers):
             await run_until_first_ends(
                 self._follow_raws(), stop.wait(), *([self._wait_until_idle()] if self._idle_s else [])
@@ -69,10 +71,10 @@ class LiveRecorder:
         return self.notes
 
     async def _follow_raws(self) -> None:
-        async for seen in follow(self._raws, camera=self._camera, day_obs=self._day_obs):
-            self.notes.add_arrival(seen)
+        async for arrival in follow(self._raws, camera=self._camera, day_obs=self._day_obs):
+            self.notes.add_arrival(arrival)
             self._arrived.set()
-            self._on_news(self.notes)
+            self._on_arrival(self.notes)
 
     async def _wait_until_idle(self) -> None:
         await self._arrived.wait()
@@ -93,7 +95,7 @@ class LiveRecorder:
                     last_id = entries[-1].entry_id
                     self.notes.visits += read_announcements(entries)
 
-    async def _follow_board(self, board: AsyncBoard) -> None:
+    async def _follow_job_queue(self, board: AsyncBoard) -> None:
         last_id = "0"
         while True:
             with contextlib.suppress(StoreError):  # the broker may return after an outage, and it keeps its events

@@ -30,14 +30,14 @@ class PixelKind(StrEnum):
     """All pixels, with lossless compression."""
 
     BINNED = "binned"
-    """Block means. A replay adds noise."""
+    """Binned pixels. A replay expands them and adds noise."""
 
     STAMPS = "stamps"
-    """The brightest sources; a replay fills the rest with level and noise of each amp."""
+    """Cutouts of the brightest sources. A replay fills the rest with the level and noise of each amplifier."""
 
 
-SETTINGS = frozenset({"build_calibs", "wavefront_pairs"})
-"""Role settings that are recorded besides the times (``*_s``, ``*_ms``). They contain no paths or addresses."""
+ALLOWED_SETTINGS = frozenset({"build_calibs", "wavefront_pairs"})
+"""Role settings that a recording may set besides durations (``*_s``, ``*_ms``). None is a path or an address."""
 
 
 class NightSystem(FrozenModel):
@@ -54,8 +54,10 @@ class NightSystem(FrozenModel):
     @classmethod
     def _check_settings(cls, settings: dict[str, Any]) -> dict[str, Any]:
         for name in settings:
-            if name not in SETTINGS and not name.endswith(("_s", "_ms")):
-                raise ValueError(f"{name} cannot be set by a night; allowed are times, {', '.join(sorted(SETTINGS))}")
+            if name not in ALLOWED_SETTINGS and not name.endswith(("_s", "_ms")):
+                raise ValueError(
+                    f"{name} cannot be set by a night; allowed are times, {', '.join(sorted(ALLOWED_SETTINGS))}"
+                )
         return settings
 
 
@@ -119,7 +121,7 @@ class Manifest(FrozenModel):
     settings: dict[str, Any] = Field(default_factory=dict, description="Role settings of the recorded system.")
     header_order: tuple[str, ...] = ()
     loop_s: float | None = Field(
-        default=None, gt=0, description="Time of the calibration loop on the machine of the results [s]."
+        default=None, gt=0, description="Duration of the speed benchmark on the machine that made the results [s]."
     )
     invariants: dict[str, list[str]] = Field(
         default_factory=dict, description="Problems by checked invariant; an empty list if it holds."

@@ -27,8 +27,8 @@ def result_tables(results: Iterable[DetectorResult]) -> Iterator[ResultTable]:
     by_batch: dict[tuple[str, str], list[DetectorResult]] = {}
     for result in results:
         by_batch.setdefault((result.run, result.pipeline), []).append(result)
-    for (run, pipeline), members in sorted(by_batch.items()):
-        rows = sorted(members, key=lambda result: result.detector)
+    for (run, pipeline), batch_results in sorted(by_batch.items()):
+        rows = sorted(batch_results, key=lambda result: result.detector)
         names = sorted({name for row in rows for name in row.metrics})
         yield ResultTable(
             exposure=rows[0].exposure,
@@ -59,14 +59,18 @@ def condense_summaries(
     by_batch: dict[tuple[str, str], list[ExposureSummary]] = {}
     for summary in versions:
         by_batch.setdefault((summary.run, summary.pipeline), []).append(summary)
-    for _, members in sorted(by_batch.items()):
-        newest = max(members, key=lambda summary: summary.version)
+    for _, batch_versions in sorted(by_batch.items()):
+        newest = max(batch_versions, key=lambda summary: summary.version)
         # The first version with as many detectors as the newest one; later versions do not count for the latency.
-        complete = [s for s in members if s.n_finished == newest.n_finished and s.gathered_at is not None]
-        first = min(complete, key=lambda summary: summary.version, default=None)
+        equally_complete = [
+            candidate
+            for candidate in batch_versions
+            if candidate.n_finished == newest.n_finished and candidate.gathered_at is not None
+        ]
+        first_complete = min(equally_complete, key=lambda summary: summary.version, default=None)
         latency_s = None
-        if first is not None and first.gathered_at is not None and last_raw_s is not None:
-            latency_s = round(first.gathered_at.timestamp() - last_raw_s, 3)
+        if first_complete is not None and first_complete.gathered_at is not None and last_raw_s is not None:
+            latency_s = round(first_complete.gathered_at.timestamp() - last_raw_s, 3)
         yield RecordedSummary(
             exposure=newest.exposure,
             pipeline=newest.pipeline,
@@ -76,14 +80,16 @@ def condense_summaries(
             n_finished=newest.n_finished,
             n_expected=newest.n_expected,
             is_complete=newest.is_complete,
-            not_finished=_not_finished(newest, failed),
+            not_finished=_group_unfinished_by_state(newest, failed),
             metrics={name: rounded(value) for name, value in sorted(newest.metrics.items())},
             control=dict(newest.control),
             latency_s=latency_s,
         )
 
 
-def _not_finished(summary: ExposureSummary, failed: Collection[tuple[str, str, int]]) -> dict[str, tuple[int, ...]]:
+def _group_unfinished_by_state(
+    summary: ExposureSummary, failed: Collection[tuple[str, str, int]]
+) -> dict[str, tuple[int, ...]]:
     by_state: dict[str, list[int]] = {}
     for detector, status in sorted(summary.detectors.items()):
         state = status.state

@@ -1,4 +1,4 @@
-"""Find the exposures that delayed another one: all since the workers were last idle.
+"""Find the exposures that delayed a given exposure: all that were processed since the workers were last idle.
 
 These are pure functions. If an exposure was slow because of its own jobs, a replay needs only this exposure. If it took
 much longer than its own jobs, a replay also needs the exposures that delayed it.
@@ -10,8 +10,8 @@ from dataclasses import dataclass
 MAX_OTHER_EXPOSURES = 40
 """Maximum number of other exposures in an incident's recording. A backlog may reach back to the night's start."""
 
-DELAY_FACTOR, SLACK_S = 1.5, 2.0
-"""An exposure was delayed if it took longer than its own jobs times this factor, plus this slack [s]."""
+DELAY_FACTOR, DELAY_MARGIN_S = 1.5, 2.0
+"""An exposure was delayed if it took longer than its own jobs times this factor, plus this margin [s]."""
 
 
 @dataclass(frozen=True)
@@ -35,14 +35,14 @@ class Span:
 
 
 @dataclass(frozen=True)
-class JobRun:
+class JobInterval:
     """The time of a job on a worker [s since the epoch]."""
 
     begin_s: float
     end_s: float
 
 
-def count_workers(jobs: Iterable[JobRun]) -> int:
+def count_workers(jobs: Iterable[JobInterval]) -> int:
     """Return the maximum number of simultaneous jobs, which is the number of workers; 1 without jobs."""
     edges = sorted(edge for job in jobs for edge in ((job.begin_s, 1), (job.end_s, -1)))
     busy = max_busy = 0
@@ -52,7 +52,7 @@ def count_workers(jobs: Iterable[JobRun]) -> int:
     return max(max_busy, 1)
 
 
-def estimate_unqueued_s(jobs: Iterable[JobRun], n_workers: int) -> float:
+def estimate_unqueued_s(jobs: Iterable[JobInterval], n_workers: int) -> float:
     """Return the duration of an exposure's jobs on idle workers [s]."""
     durations = [max(job.end_s - job.begin_s, 0.0) for job in jobs]
     return max(sum(durations) / n_workers, max(durations, default=0.0))
@@ -60,11 +60,11 @@ def estimate_unqueued_s(jobs: Iterable[JobRun], n_workers: int) -> float:
 
 def was_delayed(took_s: float, alone_s: float) -> bool:
     """Whether an exposure took much longer than its own jobs."""
-    return took_s > DELAY_FACTOR * alone_s + SLACK_S
+    return took_s > DELAY_FACTOR * alone_s + DELAY_MARGIN_S
 
 
 def find_busy_period_exposures(
-    subject: int, spans: Mapping[int, Span], *, max_exposures: int = MAX_OTHER_EXPOSURES
+    exposure_id: int, spans: Mapping[int, Span], *, max_exposures: int = MAX_OTHER_EXPOSURES
 ) -> tuple[int, ...]:
     """Return the other exposures of the busy period that contains an exposure.
 
@@ -77,17 +77,20 @@ def find_busy_period_exposures(
     max_exposures
         Maximum number of exposures; the latest ones are returned.
     """
-    begin_s, end_s = spans[subject].first_raw_s, spans[subject].end_s
+    begin_s, end_s = spans[exposure_id].first_raw_s, spans[exposure_id].end_s
     overlapping: set[int] = set()
     while True:
         newly_overlapping = {
             exposure
             for exposure, span in spans.items()
-            if exposure not in overlapping and exposure != subject and span.first_raw_s < end_s and span.end_s > begin_s
+            if exposure not in overlapping
+            and exposure != exposure_id
+            and span.first_raw_s < end_s
+            and span.end_s > begin_s
         }
         if not newly_overlapping:
             break
         overlapping |= newly_overlapping
         begin_s = min(begin_s, *(spans[exposure].first_raw_s for exposure in newly_overlapping))
-    nearest = sorted(overlapping, key=lambda exposure: spans[exposure].first_raw_s)[-max_exposures:]
-    return tuple(sorted(nearest))
+    latest = sorted(overlapping, key=lambda exposure: spans[exposure].first_raw_s)[-max_exposures:]
+    return tuple(sorted(latest))

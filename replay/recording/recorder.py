@@ -24,8 +24,8 @@ from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.results.control_log import ControlLog
 from rapid.stores.results.store import ResultsStore
 from replay.playing.night_time import CLOCK_TOLERANCE_S, NightTime
-from replay.recording.announced_visits import MAX_LEAD_TIME_S, SeenVisit, select_night_visits, visit_events
-from replay.recording.arrivals import Seen, SeenRaw, SeenSensors, extract_day_obs, list_raw_store
+from replay.recording.announced_visits import MAX_LEAD_TIME_S, RecordedAnnouncement, select_night_visits, visit_events
+from replay.recording.arrivals import RecordedArrival, RecordedRaw, RecordedSidecar, extract_day_obs, list_raw_store
 from replay.recording.events import (
     CancelEvent,
     ControlEvent,
@@ -60,27 +60,27 @@ RECORDED_EVENT_KINDS = frozenset(
 
 QUERY_LIMIT = 100_000
 
-MAX_UNREPORTED_S = 60.0
+MAX_FIRST_EVENT_DELAY_S = 60.0
 """Maximum time between a night's first raw and the job queue's first event."""
 
 
 @dataclass
-class NightNotes:
+class CollectedNight:
     """The arrivals, announcements and queue events collected during a night."""
 
-    raws: list[SeenRaw] = field(default_factory=list)
-    sensors: list[SeenSensors] = field(default_factory=list)
+    raws: list[RecordedRaw] = field(default_factory=list)
+    sensors: list[RecordedSidecar] = field(default_factory=list)
     notes: list[Event] = field(default_factory=list)
-    visits: list[SeenVisit] = field(default_factory=list)
+    visits: list[RecordedAnnouncement] = field(default_factory=list)
     times: NightTime = field(default_factory=NightTime)
     """The relation between the job queue's clock and real time, if it is known."""
 
-    def add_arrival(self, seen: Seen) -> None:
+    def add_arrival(self, arrival: RecordedArrival) -> None:
         """Record an arrival."""
-        if isinstance(seen, SeenRaw):
-            self.raws.append(seen)
+        if isinstance(arrival, RecordedRaw):
+            self.raws.append(arrival)
         else:
-            self.sensors.append(seen)
+            self.sensors.append(arrival)
 
     def add_events(self, events: Iterable[Event]) -> None:
         """Record events of the job queue with the times of both clocks."""
@@ -115,20 +115,20 @@ class Recorder:
 
     def record(
         self,
-        seen: NightNotes,
+        collected: CollectedNight,
         *,
         truth: Path | None = None,
         title: str = "",
         settings: Mapping[str, Any] | None = None,
-        is_timed: bool = True,
+        validates_times: bool = True,
     ) -> Recording:
-        """Return the recording of the notes, with the results and changes of the same time.
+        """Return a recording of the collected arrivals, with the results, requests and changes of the same period.
 
         Parameters
         ----------
         truth
             Folder with the simulator's truth, so that a replay has exactly the same pixels.
-        is_timed
+        validates_times
             Whether to check that the times of control changes and requests can be reconstructed.
 
         Raises
@@ -136,31 +136,33 @@ class Recorder:
         ConfigurationError
             Raised if there is no raw.
         """
-        if not any(raw.info for raw in seen.raws):
+        if not any(raw.info for raw in collected.raws):
             raise ConfigurationError("raws", "there is no readable raw to record")
-        times = seen.times
-        times_s = [raw.at_s for raw in seen.raws] + [sensors.at_s for sensors in seen.sensors]
+        times = collected.times
+        times_s = [raw.at_s for raw in collected.raws] + [sensors.at_s for sensors in collected.sensors]
         first_s, last_s = min(times_s), max(times_s)
-        if is_timed:
-            self._check_times(times, first_s, {raw.exposure for raw in seen.raws})
-        visits = select_night_visits(seen.visits, first_s, last_s)
+        if validates_times:
+            self._check_times(times, first_s, {raw.exposure for raw in collected.raws})
+        visits = select_night_visits(collected.visits, first_s, last_s)
         first_s = min([first_s, *(visit.at_s for visit in visits if visit.at_s >= first_s - MAX_LEAD_TIME_S)])
-        begin_s = times.board_s(first_s)
-        ids = {raw.exposure for raw in seen.raws}
-        tables, summaries = read_outcome(self._results, self._camera.name, ids, last_raw_s=seen.last_raw_s)
+        begin_s = times.to_queue_time_s(first_s)
+        exposure_ids = {raw.exposure for raw in collected.raws}
+        tables, summaries = read_outcome(
+            self._results, self._camera.name, exposure_ids, last_raw_s=collected.last_raw_s
+        )
         events = [
-            *self._arrivals(seen, begin_s),
-            *self._controls(begin_s),
-            *self._requests(begin_s, {extract_day_obs(exposure) for exposure in ids}, times),
-            *self._exclusions(first_s, last_s, times),
+            *self._make_arrival_events(collected, begin_s),
+            *self._make_control_events(begin_s),
+            *self._make_request_events(begin_s, {extract_day_obs(exposure) for exposure in exposure_ids}, times),
+            *self._make_exclusion_events(first_s, last_s, times),
             *visit_events(visits, times, begin_s),
-            *self._notes(seen.notes, begin_s),
+            *self._make_note_events(collected.notes, begin_s),
         ]
         events.sort(key=lambda event: event.at_s)
         truths, seed = read_truth(truth) if truth is not None else ({}, None)
         headers = NightHeaders.from_raws(
-            RawMetadata(raw.exposure, raw.info.obs_id, raw.detector, _values(raw.header))
-            for raw in seen.raws
+            RawMetadata(raw.exposure, raw.info.obs_id, raw.detector, _select_scalar_values(raw.header))
+            for raw in collected.raws
             if raw.info
         )
         return Recording(
@@ -170,12 +172,12 @@ class Recorder:
                 began_at=datetime.fromtimestamp(first_s, UTC),
                 duration_s=round(max(event.at_s for event in events), 3),
                 seed=1 if seed is None else seed,
-                is_exact=ids <= truths.keys(),
+                is_exact=exposure_ids <= truths.keys(),
                 settings=dict(settings or {}),
             ),
             events=events,
             headers=headers,
-            exposures=self._exposures(seen, truths),
+            exposures=self._plan_exposures(collected, truths),
             results=tables,
             summaries=summaries,
         )
@@ -188,9 +190,9 @@ class Recorder:
         ConfigurationError
             Raised if the job queue's clock differed from real time, and its times during the night are not known.
         """
-        if times.is_moved:
-            if times.begins_s > first_s + MAX_UNREPORTED_S:
-                since = datetime.fromtimestamp(times.begins_s, UTC)
+        if times.differs_from_real_time:
+            if times.first_sample_s > first_s + MAX_FIRST_EVENT_DELAY_S:
+                since = datetime.fromtimestamp(times.first_sample_s, UTC)
                 raise ConfigurationError(
                     "redis",
                     f"the job queue's clock was moved, and its events go back to {since:%Y-%m-%d %H:%M:%S} only, after the "
@@ -224,63 +226,63 @@ class Recorder:
                 if at_s is not None and summary.gathered_at is not None:
                     yield at_s, summary.gathered_at.timestamp()
 
-    def _at(self, board_ms: float, begin_s: float) -> float:
+    def _to_night_seconds(self, board_ms: float, begin_s: float) -> float:
         """Convert a time of the queue's clock to seconds since the night's first event, at least 0."""
         return round(max(board_ms / 1000 - begin_s, 0.0), 3)
 
-    def _arrivals(self, seen: NightNotes, begin_s: float) -> Iterator[NightEvent]:
-        board_s = seen.times.board_s
-        for sensors in seen.sensors:
-            at_s = round(max(board_s(sensors.at_s) - begin_s, 0.0), 3)
+    def _make_arrival_events(self, collected: CollectedNight, begin_s: float) -> Iterator[NightEvent]:
+        to_queue_time_s = collected.times.to_queue_time_s
+        for sensors in collected.sensors:
+            at_s = round(max(to_queue_time_s(sensors.at_s) - begin_s, 0.0), 3)
             yield SidecarEvent(at_s=at_s, exposure=sensors.exposure, detectors=sensors.detectors)
-        by_exposure: dict[int, list[SeenRaw]] = {}
-        for raw in sorted(seen.raws, key=lambda raw: (raw.at_s, raw.detector)):
+        by_exposure: dict[int, list[RecordedRaw]] = {}
+        for raw in sorted(collected.raws, key=lambda raw: (raw.at_s, raw.detector)):
             by_exposure.setdefault(raw.exposure, []).append(raw)
         for exposure, raws in by_exposure.items():
-            first_s = board_s(raws[0].at_s)
+            first_s = to_queue_time_s(raws[0].at_s)
             yield RawsEvent(
                 at_s=round(max(first_s - begin_s, 0.0), 3),
                 exposure=exposure,
                 detectors=tuple(raw.detector for raw in raws),
-                after_ms=tuple(round((board_s(raw.at_s) - first_s) * 1000) for raw in raws),
+                after_ms=tuple(round((to_queue_time_s(raw.at_s) - first_s) * 1000) for raw in raws),
                 quarantined={raw.detector: raw.problem for raw in raws if raw.problem},
             )
 
-    def _controls(self, begin_s: float) -> Iterator[NightEvent]:
-        """Yield the changes of the night, after a first one with the initial state."""
-        last: Mapping[str, Any] = {}
-        before: ControlEvent | None = None
+    def _make_control_events(self, begin_s: float) -> Iterator[NightEvent]:
+        """Yield the changes of the control state during the night, preceded by one that sets its initial state."""
+        previous_state: Mapping[str, Any] = {}
+        initial_event: ControlEvent | None = None
         for record in ControlLog(self._results.engine).changes(self._camera.name, limit=QUERY_LIMIT)[::-1]:
-            is_before = record.changed_ms / 1000 < begin_s
-            change = make_control_patch({} if is_before else last, record.state)
-            last = record.state
+            is_before_night = record.changed_ms / 1000 < begin_s
+            change = make_control_patch({} if is_before_night else previous_state, record.state)
+            previous_state = record.state
             event = ControlEvent(
-                at_s=self._at(record.changed_ms, begin_s),
+                at_s=self._to_night_seconds(record.changed_ms, begin_s),
                 change=change,
                 by=record.changed_by,
                 door=record.door,
                 reason=record.reason,
             )
-            if is_before:
-                before = event
+            if is_before_night:
+                initial_event = event
                 continue
-            if before is not None:
-                yield before
-                before = None
+            if initial_event is not None:
+                yield initial_event
+                initial_event = None
             if change:
                 yield event
-        if before is not None and before.change:
-            yield before
+        if initial_event is not None and initial_event.change:
+            yield initial_event
 
-    def _requests(self, begin_s: float, days: set[int], times: NightTime) -> Iterator[NightEvent]:
+    def _make_request_events(self, begin_s: float, days: set[int], times: NightTime) -> Iterator[NightEvent]:
         for record in RequestArchive(self._results.engine).recent(self._camera.name, QUERY_LIMIT):
             belongs_to_night = any(extract_day_obs(member) in days for member in record.members)
             # A request's id has the server's real time, whatever the speed of the night.
-            created_s = times.board_s(record.created_ms / 1000)
+            created_s = times.to_queue_time_s(record.created_ms / 1000)
             if record.spec is None or not (belongs_to_night or created_s >= begin_s):
                 continue
             yield RequestEvent(
-                at_s=self._at(created_s * 1000, begin_s),
+                at_s=self._to_night_seconds(created_s * 1000, begin_s),
                 request_id=record.request_id,
                 spec=record.spec.model_dump(mode="json", exclude_defaults=True),
                 by=record.asked_by,
@@ -289,17 +291,17 @@ class Recorder:
                 run=record.run,
             )
             if record.state is RequestState.CANCELLED and record.finished_ms is not None:
-                at_s = self._at(record.finished_ms, begin_s)
+                at_s = self._to_night_seconds(record.finished_ms, begin_s)
                 yield CancelEvent(at_s=at_s, request_id=record.request_id, by=record.asked_by)
 
-    def _exclusions(self, first_s: float, last_s: float, times: NightTime) -> Iterator[NightEvent]:
+    def _make_exclusion_events(self, first_s: float, last_s: float, times: NightTime) -> Iterator[NightEvent]:
         for exclusion in ExclusionStore(self._results.engine).history(self._camera.name):
             is_over = exclusion.valid_to is not None and exclusion.valid_to.timestamp() <= first_s
             created_s = exclusion.created_at.timestamp()
             if exclusion.is_undone or is_over or created_s > last_s:
                 continue
             yield ExclusionEvent(
-                at_s=self._at(times.board_s(created_s) * 1000, times.board_s(first_s)),
+                at_s=self._to_night_seconds(times.to_queue_time_s(created_s) * 1000, times.to_queue_time_s(first_s)),
                 detector=exclusion.detector_name,
                 amp=exclusion.amp or "",
                 reason=exclusion.reason,
@@ -308,21 +310,28 @@ class Recorder:
                 valid_to=exclusion.valid_to,
             )
 
-    def _notes(self, notes: Iterable[Event], begin_s: float) -> Iterator[NightEvent]:
-        for note in notes:
-            data = {name: value for name, value in note.data.items() if isinstance(value, str | int | float | bool)}
-            if note.detector is not None:
-                data["detector"] = note.detector
+    def _make_note_events(self, queue_events: Iterable[Event], begin_s: float) -> Iterator[NightEvent]:
+        for queue_event in queue_events:
+            data = {
+                name: value for name, value in queue_event.data.items() if isinstance(value, str | int | float | bool)
+            }
+            if queue_event.detector is not None:
+                data["detector"] = queue_event.detector
             yield NoteEvent(
-                at_s=self._at(note.at_ms, begin_s), name=note.kind.value, exposure=note.exposure_id, data=data
+                at_s=self._to_night_seconds(queue_event.at_ms, begin_s),
+                name=queue_event.kind.value,
+                exposure=queue_event.exposure_id,
+                data=data,
             )
 
-    def _exposures(self, seen: NightNotes, truths: Mapping[int, PlannedExposure]) -> dict[int, PlannedExposure]:
-        read_out: dict[int, set[str]] = {sensors.exposure: set(sensors.detectors) for sensors in seen.sensors}
-        for raw in seen.raws:
+    def _plan_exposures(
+        self, collected: CollectedNight, truths: Mapping[int, PlannedExposure]
+    ) -> dict[int, PlannedExposure]:
+        read_out: dict[int, set[str]] = {sensors.exposure: set(sensors.detectors) for sensors in collected.sensors}
+        for raw in collected.raws:
             read_out.setdefault(raw.exposure, set()).add(raw.detector)
         exposures: dict[int, PlannedExposure] = {}
-        for raw in seen.raws:
+        for raw in collected.raws:
             if raw.exposure in exposures:
                 continue
             if raw.exposure in truths:
@@ -341,26 +350,26 @@ def make_control_patch(before: Mapping[str, Any], after: Mapping[str, Any]) -> d
         new = ControlState.model_validate(dict(after)).model_dump(mode="json")
     except ValidationError:
         return {}
-    return _patch(old, new)
+    return _diff_documents(old, new)
 
 
-def _patch(old: Mapping[str, Any], new: Mapping[str, Any]) -> dict[str, Any]:
+def _diff_documents(old: Mapping[str, Any], new: Mapping[str, Any]) -> dict[str, Any]:
     patch: dict[str, Any] = {}
     for name in sorted({*old, *new}):
         before, after = old.get(name), new.get(name)
         if isinstance(before, Mapping) and isinstance(after, Mapping):
-            if inner := _patch(before, after):
+            if inner := _diff_documents(before, after):
                 patch[name] = inner
         elif before != after:
             patch[name] = after
     return patch
 
 
-def _values(header: Mapping[str, Any]) -> dict[str, str | int | float | bool | None]:
+def _select_scalar_values(header: Mapping[str, Any]) -> dict[str, str | int | float | bool | None]:
     return {key: value for key, value in header.items() if isinstance(value, str | int | float | bool | None)}
 
 
-def read_stored_arrivals(url: str, *, camera: Camera, day_obs: int) -> NightNotes:
+def read_stored_arrivals(url: str, *, camera: Camera, day_obs: int) -> CollectedNight:
     """Return the arrivals of one day in a raw store.
 
     Raises
@@ -368,18 +377,20 @@ def read_stored_arrivals(url: str, *, camera: Camera, day_obs: int) -> NightNote
     ConfigurationError
         Raised if there are none.
     """
-    notes = NightNotes()
-    for seen in list_raw_store(url, camera=camera, day_obs=day_obs):
-        if extract_day_obs(seen.exposure) == day_obs:
-            notes.add_arrival(seen)
+    notes = CollectedNight()
+    for arrival in list_raw_store(url, camera=camera, day_obs=day_obs):
+        if extract_day_obs(arrival.exposure) == day_obs:
+            notes.add_arrival(arrival)
     if not notes.raws:
         raise ConfigurationError("raws", f"no raws of {day_obs} are in {url}")
     return notes
 
 
-def kept_pixels(seen: NightNotes, camera: Camera, kind: PixelKind, *, binning: int) -> Iterator[tuple[str, bytes]]:
+def kept_pixels(
+    collected: CollectedNight, camera: Camera, kind: PixelKind, *, binning: int
+) -> Iterator[tuple[str, bytes]]:
     """Yield key and content of every raw with kept pixels."""
-    for raw in seen.raws:
+    for raw in collected.raws:
         if raw.info is None or raw.problem or raw.detector not in camera.by_name or raw.info.is_guider:
             continue
         try:
@@ -391,7 +402,7 @@ def kept_pixels(seen: NightNotes, camera: Camera, kind: PixelKind, *, binning: i
 
 def save(
     recording: Recording,
-    seen: NightNotes,
+    collected: CollectedNight,
     camera: Camera,
     out: Path,
     *,
@@ -403,6 +414,6 @@ def save(
     # A replay has identical pixels if they were stored losslessly, or can be simulated from the known truth.
     is_exact = pixels is PixelKind.RICE or (pixels is PixelKind.SEED and recording.manifest.is_exact)
     recording = recording.with_manifest(pixels=pixels, binning=binning, is_exact=is_exact)
-    content = () if pixels is PixelKind.SEED else kept_pixels(seen, camera, pixels, binning=binning)
+    content = () if pixels is PixelKind.SEED else kept_pixels(collected, camera, pixels, binning=binning)
     write_recording(recording, out, pixels=content, overwrite=overwrite)
     return recording

@@ -23,8 +23,8 @@ from replay.simulated.truth import make_rng
 TRUNCATION_FRACTION = 0.6
 """Fraction of a truncated raw that is delivered: more than its header, less than all pixels."""
 
-SKY_E_S = 30.0
-FLAT_E = 20_000.0
+DEFAULT_SKY_E_S = 30.0
+DEFAULT_FLAT_E = 20_000.0
 """Sky and flat levels for exposures of which only the header is known [electron/px/s, electron/px]."""
 
 STARS_PER_MM2 = 0.08
@@ -52,7 +52,7 @@ def plan_exposure_from_header(info: ExposureInfo, detectors: tuple[int, ...], ca
         raise ConfigurationError("exposures", f"{info.obs_id}: its header has no time")
     sees_sky = not info.image_type.is_calibration and info.can_see_sky is not False
     time_s = info.exposure_time_s or 0.0
-    level_e = SKY_E_S * time_s if sees_sky else FLAT_E if info.image_type is ImageType.FLAT else 0.0
+    level_e = DEFAULT_SKY_E_S * time_s if sees_sky else DEFAULT_FLAT_E if info.image_type is ImageType.FLAT else 0.0
     area_mm2 = float(np.median([np.prod(detector.focal_plane_size_mm) for detector in camera.detectors]))
     is_donut = info.image_type is ImageType.CWFS
     return PlannedExposure(
@@ -142,7 +142,7 @@ class Regenerator:
         key = raw_key(self.camera.name, exposure.obs_id, detector_name)
         if not problem and not self.recording.headers.has(exposure_id, detector_name):
             raise ConfigurationError("headers.txt", f"there is no header for exposure {exposure_id}")
-        data = self._bytes(exposure, detector, key, is_kept=not problem)
+        data = self._make_fits_bytes(exposure, detector, key, must_be_stored=not problem)
         return Raw(key, damage_raw(data, problem), is_whole=False) if problem else Raw(key, data)
 
     def _detector(self, name: str) -> Detector:
@@ -151,20 +151,27 @@ class Regenerator:
             raise ConfigurationError("events.jsonl", f"{self.camera.name} has no detector {name}")
         return detector
 
-    def _bytes(self, exposure: PlannedExposure, detector: Detector, key: str, *, is_kept: bool) -> bytes:
+    def _make_fits_bytes(
+        self, exposure: PlannedExposure, detector: Detector, key: str, *, must_be_stored: bool
+    ) -> bytes:
         kind = self.recording.manifest.pixels
-        kept = None if kind is PixelKind.SEED else read_pixels(self.recording, key)
-        if kept is None and kind is not PixelKind.SEED and is_kept and detector.purpose is not Purpose.GUIDER:
+        stored_pixels = None if kind is PixelKind.SEED else read_pixels(self.recording, key)
+        if (
+            stored_pixels is None
+            and kind is not PixelKind.SEED
+            and must_be_stored
+            and detector.purpose is not Purpose.GUIDER
+        ):
             # Do not silently fall back to simulated pixels when the recording should have stored ones.
             raise ConfigurationError(f"pixels/{key}", f"is missing: the recording says that pixels are kept as {kind}")
-        if kept is not None and kind is PixelKind.RICE:
-            return kept
-        if kept is None:
+        if stored_pixels is not None and kind is PixelKind.RICE:
+            return stored_pixels
+        if stored_pixels is None:
             stack, _ = self._renderer.render(exposure, detector)
         else:
             rng = make_rng(self._seed, exposure.exposure_id, detector.id, 5)
             read = read_binned if kind is PixelKind.BINNED else read_stamps
-            stack = read(kept, detector, rng)
+            stack = read(stored_pixels, detector, rng)
         return raw_bytes(self._header(exposure, detector), stack, detector, compress=self._compress)
 
     def _header(self, exposure: PlannedExposure, detector: Detector) -> dict[str, str | int | float | bool | None]:

@@ -1,7 +1,7 @@
-"""The settings, workers and pipelines of a recorded night, with its misbehaving payloads.
+"""Install the pipelines that a recorded night defines, including the payload that injects faults, for one replay.
 
-They are in the manifest, so that a test night runs everywhere in the same way. Definitions are written below the
-night's folder, and only the processes of the night use them.
+They are in the recording's manifest, so that a test night runs in the same way everywhere. Their definitions are written
+below the replay's folder, and only the processes of that replay use them.
 """
 
 import contextlib
@@ -26,7 +26,7 @@ DEFINITIONS_FOLDER = "definitions"
 
 
 @contextlib.contextmanager
-def surroundings(recording: Recording, folder: Path) -> Iterator[None]:
+def use_night_pipelines(recording: Recording, folder: Path) -> Iterator[None]:
     """Make the night's pipelines available to this process and its child processes, within a `with` block.
 
     The night's camera must be known already.
@@ -38,20 +38,20 @@ def surroundings(recording: Recording, folder: Path) -> Iterator[None]:
     """
     root = folder / DEFINITIONS_FOLDER
     root.mkdir(parents=True, exist_ok=True)
-    before = {name: os.environ.get(name) for name in ("RAPID_PIPELINE_PATH", "PYTHONPATH")}
+    saved_environment = {name: os.environ.get(name) for name in ("RAPID_PIPELINE_PATH", "PYTHONPATH")}
     try:
         if recording.manifest.system.pipelines:
             _write_pipelines(root / "night", recording.manifest.system.pipelines)
-        faults = _payload_faults(recording)
+        faults = _plan_payload_faults(recording)
         if faults:
-            _register(root)
+            _register_fault_payload(root)
             _write_pipelines(
                 root / "faulty", _make_faulty_pipelines(faults, recording.manifest.seed, root / "attempts")
             )
         default_pipeline_registry()  # reports mistakes before the system starts
         yield
     finally:
-        for name, value in before.items():
+        for name, value in saved_environment.items():
             if value is None:
                 os.environ.pop(name, None)
             else:
@@ -68,11 +68,11 @@ def _write_pipelines(folder: Path, text: str) -> None:
 
 
 def _prepend(variable: str, folder: str) -> None:
-    before = os.environ.get(variable)
-    os.environ[variable] = f"{folder}{os.pathsep}{before}" if before else folder
+    previous_value = os.environ.get(variable)
+    os.environ[variable] = f"{folder}{os.pathsep}{previous_value}" if previous_value else folder
 
 
-def _register(root: Path) -> None:
+def _register_fault_payload(root: Path) -> None:
     """Register the misbehaving payload like that of an installed package, only for this night."""
     dist_info = root / "rapid_night_faults-0.dist-info"
     dist_info.mkdir(exist_ok=True)
@@ -88,7 +88,7 @@ def _register(root: Path) -> None:
     list_entry_points.cache_clear()
 
 
-def _payload_faults(recording: Recording) -> list[misbehaving_payload.PlannedFault]:
+def _plan_payload_faults(recording: Recording) -> list[misbehaving_payload.PlannedFault]:
     """Return the faults of payloads, each with the exposures that it concerns."""
     arrivals = [event for event in recording.events if isinstance(event, RawsEvent)]
     planned = []

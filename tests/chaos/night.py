@@ -128,7 +128,7 @@ class ChaosNight:
         """Play the night and return its report."""
         start = time.monotonic()
         run_without_root_access(self._start)
-        follower = BoardFollower(self.supervisor.redis_url, self.camera_name, also=self._note_post)
+        follower = BoardFollower(self.supervisor.redis_url, self.camera_name, on_event=self._note_post)
         follower.start()
         results = open_results(self.settings.results)
         products = DirectoryStore(Path(self.settings.products))
@@ -142,15 +142,17 @@ class ChaosNight:
             self._play_scenes(follower)
             self._wait_until_settled(state_checker, follower, results)
             self._problems += truncate_problems(state_checker.unaccounted())
-            may_forget = any(event.fault.kind is FaultKind.POWER_CUT for event in self.injector.committed)
-            self._problems += truncate_problems(state_checker.wrong_batches(may_forget=may_forget))
+            may_have_lost_writes = any(event.fault.kind is FaultKind.POWER_CUT for event in self.injector.committed)
             self._problems += truncate_problems(
-                p for p in state_checker.wrong_summaries() if not self._was_taken_again(p)
+                state_checker.find_batch_problems(may_have_lost_writes=may_have_lost_writes)
+            )
+            self._problems += truncate_problems(
+                p for p in state_checker.find_summary_problems() if not self._was_taken_again(p)
             )
             self._problems += self._check_quarantine(results)
             self._problems += [f"two heads led at once, under token {token}" for token in self.life.shared_leads()]
             until_s = self._wait_for_plots(state_checker, follower)
-            self._problems += truncate_problems(state_checker.wrong_products(until_s=until_s))
+            self._problems += truncate_problems(state_checker.find_product_problems(until_s=until_s))
             report = self._report(follower, board, results, state_checker, time.monotonic() - start)
             board.close()
         finally:

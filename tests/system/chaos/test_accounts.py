@@ -75,9 +75,9 @@ class SmallNight:
         return [
             *books.unsettled(),
             *books.unaccounted(),
-            *books.wrong_batches(),
-            *books.wrong_summaries(),
-            *books.wrong_products(),
+            *books.find_batch_problems(),
+            *books.find_summary_problems(),
+            *books.find_product_problems(),
         ]
 
 
@@ -200,30 +200,32 @@ def test_a_plot_without_a_row_is_excused_by_the_end_of_its_gather_alone(night, s
 
 
 def test_what_a_power_cut_took_from_the_count_is_excused_and_what_is_counted_twice_is_not(night):
-    assert list(night.state_checker.wrong_batches(may_forget=True)) == []
+    assert list(night.state_checker.find_batch_problems(may_have_lost_writes=True)) == []
     with redis.Redis.from_url(night.url) as client:
         client.hincrby(f"{prefix('LSSTCam')}counters", "finished", -1)
-        assert list(night.state_checker.wrong_batches(may_forget=True)) == []
-        assert list(night.state_checker.wrong_batches()) == ["1 completions were counted, 2 detectors are finished"]
+        assert list(night.state_checker.find_batch_problems(may_have_lost_writes=True)) == []
+        assert list(night.state_checker.find_batch_problems()) == [
+            "1 completions were counted, 2 detectors are finished"
+        ]
         client.hincrby(f"{prefix('LSSTCam')}counters", "finished", 2)
-    assert list(night.state_checker.wrong_batches(may_forget=True)) == [
+    assert list(night.state_checker.find_batch_problems(may_have_lost_writes=True)) == [
         "3 completions were counted, 2 detectors are finished"
     ]
 
 
 def test_what_the_board_has_forgotten_is_asked_of_the_results_store(night):
     forgetful = RawStateChecker("LSSTCam", night.delivered, night.results, night.products, night.board, memory_s=60.0)
-    assert list(forgetful.wrong_batches()) == []
+    assert list(forgetful.find_batch_problems()) == []
     night.board.advance_clock(7 * 86_400_000)
     night.board.tick()
     assert night.board.recent(9) == []
     assert f"exposure {EXPOSURE} is not in the job queue" in list(night.state_checker.unsettled())
-    assert list(night.state_checker.wrong_batches()) == ["2 completions were counted, 0 detectors are finished"]
+    assert list(night.state_checker.find_batch_problems()) == ["2 completions were counted, 0 detectors are finished"]
     assert list(forgetful.unsettled()) == []
-    assert list(forgetful.wrong_batches()) == []
+    assert list(forgetful.find_batch_problems()) == []
     with redis.Redis.from_url(night.url) as client:
         client.hincrby(f"{prefix('LSSTCam')}counters", "finished", 1)
-    assert list(forgetful.wrong_batches()) == ["3 completions were counted, 2 detectors are finished"]
+    assert list(forgetful.find_batch_problems()) == ["3 completions were counted, 2 detectors are finished"]
 
 
 def test_what_is_being_drawn_is_not_asked_for_its_row_yet(night):
@@ -231,7 +233,7 @@ def test_what_is_being_drawn_is_not_asked_for_its_row_yet(night):
     written_s = (night.products.root / "psf_map.v1.json").stat().st_mtime
     assert night.state_checker.find_unreferenced_plots(until_s=written_s) == []
     assert night.state_checker.find_unreferenced_plots(until_s=written_s + 1) == ["psf_map.v1.json"]
-    assert list(night.state_checker.wrong_products(until_s=written_s)) == []
+    assert list(night.state_checker.find_product_problems(until_s=written_s)) == []
 
 
 def test_an_afterburner_is_to_come_until_the_head_has_posted_it(night):

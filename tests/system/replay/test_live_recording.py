@@ -40,7 +40,7 @@ async def test_arrivals_and_queue_events_are_recorded_until_stopped(valkey, mini
 
     async with AsyncBoard(valkey.url, mini_camera.name) as board:
         await board.load()
-        recorder = LiveRecorder(mini_camera, str(tmp_path / "raws"), board, on_news=on_news)
+        recorder = LiveRecorder(mini_camera, str(tmp_path / "raws"), board, on_arrival=on_news)
         with Board(valkey.url, mini_camera.name) as other:
             other.publish(EventKind.WORKER_JOINED, data={"worker": "w0"})
         running = asyncio.create_task(recorder.run(stop))
@@ -97,7 +97,7 @@ async def test_announced_visits_are_recorded_and_played(mini_camera, tmp_path):
                     asyncio.run_coroutine_threadsafe(canceled, loop).result(30)
 
             target = DirectoryTarget(tmp_path / "raws")
-            await asyncio.to_thread(Player(night, target, NightClock(math.inf), may_begin=cancel_between).run)
+            await asyncio.to_thread(Player(night, target, NightClock(math.inf), before_exposure=cancel_between).run)
             notes = await asyncio.wait_for(running, 120)
     results = open_results(str(tmp_path / "results.sqlite"))
     recording = Recorder(mini_camera, results).record(notes)

@@ -3,7 +3,7 @@
 import pytest
 
 from replay.checking.compare import check, load_tolerances
-from replay.checking.golden_nights import NIGHTS, STORIES, TOLERANCES, read_story, record_story, story_names
+from replay.checking.golden_nights import NIGHTS, STORIES_DIR, TOLERANCES_FILE, read_story, record_story, story_names
 from replay.checking.report import render_text
 from replay.playing.system import replay_night
 from replay.recording.events import FaultEvent
@@ -14,14 +14,14 @@ NAMES = ["bad_flat", "clean", "cloudy", "late_detectors", "ocs_session", "redis_
 
 def test_the_nights_are_all_there_and_each_has_its_story():
     assert story_names() == NAMES
-    assert sorted(path.stem for path in STORIES.glob("*.yaml")) == NAMES
+    assert sorted(path.stem for path in STORIES_DIR.glob("*.yaml")) == NAMES
 
 
 @pytest.mark.parametrize("name", NAMES)
 def test_a_night_matches_its_story(name, tmp_path, monkeypatch):
     monkeypatch.setenv("RAPID_CAMERA_PATH", "")
     night = read_recording(NIGHTS / name)
-    from_story = record_story(read_story(STORIES / f"{name}.yaml"), tmp_path)
+    from_story = record_story(read_story(STORIES_DIR / f"{name}.yaml"), tmp_path)
     assert len(night.manifest.story) > 100
     assert night.manifest.system == from_story.manifest.system
     assert night.exposures == from_story.exposures
@@ -40,7 +40,7 @@ def test_a_night_comes_out_as_it_did(name, tmp_path, monkeypatch):
         monkeypatch.setenv(variable, "")
     night = read_recording(NIGHTS / name)
     replayed = replay_night(night, tmp_path / "system")
-    report = check(night, replayed, load_tolerances(NIGHTS / name / TOLERANCES))
+    report = check(night, replayed, load_tolerances(NIGHTS / name / TOLERANCES_FILE))
     assert report.is_good, render_text(report)
     assert report.n_values > 0
     # Every invariant was checked, except I7 in nights whose faults may kill workers on purpose.

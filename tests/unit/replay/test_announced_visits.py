@@ -5,7 +5,12 @@ import pytest
 from rapid.board.next_visit.models import NextVisit
 from rapid.board.next_visit.store import VisitUpdate
 from replay.playing.night_time import NightTime
-from replay.recording.announced_visits import SeenVisit, read_announcements, select_night_visits, visit_events
+from replay.recording.announced_visits import (
+    RecordedAnnouncement,
+    read_announcements,
+    select_night_visits,
+    visit_events,
+)
 from replay.recording.events import VisitCanceledEvent, VisitEvent
 
 T_S = 1_790_000_000.0
@@ -17,7 +22,7 @@ def visit(group="g", **fields):
 
 
 def seen(at_s, next_visit=None, *, group="g"):
-    return SeenVisit(T_S + at_s, next_visit.group_id if next_visit is not None else group, next_visit)
+    return RecordedAnnouncement(T_S + at_s, next_visit.group_id if next_visit is not None else group, next_visit)
 
 
 def select_groups(*announcements, first_s=1000.0, last_s=2000.0):

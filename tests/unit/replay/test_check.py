@@ -11,7 +11,7 @@ from rapid.errors import ConfigurationError
 from replay.checking.compare import FindingKind, Tolerance, Tolerances, check, load_tolerances
 from replay.checking.report import render_html, render_text
 from replay.cli import replay_app
-from replay.playing.machine_speed import measure_loop_s
+from replay.playing.machine_speed import measure_benchmark_s
 from replay.recording.events import RequestEvent
 from replay.recording.files import write_recording
 from replay.recording.models import Manifest, RecordedSummary, Recording, ResultTable
@@ -261,7 +261,7 @@ def test_unusable_input_has_a_separate_exit_status(night, tmp_path):
 
 
 def test_the_calibration_loop_has_a_duration():
-    assert 0 < measure_loop_s(rounds=1) < 60
+    assert 0 < measure_benchmark_s(rounds=1) < 60
 
 
 def test_requests_are_paired_regardless_of_number_format(night):

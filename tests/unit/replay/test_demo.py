@@ -21,7 +21,7 @@ def make_progress(*, n_complete: int, n_open: int, n_built: int = 0, n_building:
 
 
 @pytest.mark.parametrize(
-    ("progress", "needs_calibs", "expected"),
+    ("progress", "n_required_builds", "expected"),
     [
         pytest.param({"n_complete": 0, "n_open": 0}, 0, True, id="the first one at once"),
         pytest.param({"n_complete": 0, "n_open": 1}, 0, False, id="the second one when the first image is complete"),
@@ -38,8 +38,8 @@ def make_progress(*, n_complete: int, n_open: int, n_built: int = 0, n_building:
         pytest.param({"n_complete": 9, "n_open": 0, "n_built": 3, "n_building": 1}, 3, True, id="but not for defects"),
     ],
 )
-def test_the_next_exposure_waits_for_processing_and_calibs(progress, needs_calibs, expected):
-    assert may_expose(make_progress(**progress), needs_calibs=needs_calibs) is expected
+def test_the_next_exposure_waits_for_processing_and_calibs(progress, n_required_builds, expected):
+    assert may_expose(make_progress(**progress), n_required_builds=n_required_builds) is expected
 
 
 def make_bad_verdict(kind: CauseKind) -> Verdict:

@@ -3,7 +3,7 @@
 import pytest
 
 from rapid.errors import ConfigurationError
-from replay.playing.fault_check import check_exposures, check_targets
+from replay.playing.fault_check import check_exposures, validate_fault_targets
 from replay.playing.fault_files import load_faults
 from replay.playing.faults import (
     Await,
@@ -201,19 +201,19 @@ def test_a_payload_fault_affects_only_its_exposures():
 
 def test_a_fault_of_an_unknown_worker_is_refused(night):
     faulty = with_faults(night, [fault_event(1.0, Kill(target="worker-2"))])
-    check_targets(faulty, ["head", "worker-2"], has_bucket=False)
+    validate_fault_targets(faulty, ["head", "worker-2"], has_bucket=False)
     with pytest.raises(
         ConfigurationError, match=r"fault kill: target.*worker-2: the system has valkey, head, worker-0"
     ):
-        check_targets(faulty, ["head", "worker-0"], has_bucket=False)
-    check_targets(with_faults(night, [fault_event(1.0, Kill(target="valkey"))]), [], has_bucket=False)
+        validate_fault_targets(faulty, ["head", "worker-0"], has_bucket=False)
+    validate_fault_targets(with_faults(night, [fault_event(1.0, Kill(target="valkey"))]), [], has_bucket=False)
 
 
 def test_an_outage_of_a_bucket_needs_one(night):
     faulty = with_faults(night, [fault_event(1.0, parse_fault({"kind": "s3_outage", "for_s": 1}))])
-    check_targets(faulty, [], has_bucket=True)
+    validate_fault_targets(faulty, [], has_bucket=True)
     with pytest.raises(ConfigurationError, match=r"s3_outage.*not in a bucket"):
-        check_targets(faulty, [], has_bucket=False)
+        validate_fault_targets(faulty, [], has_bucket=False)
 
 
 @pytest.mark.parametrize(

@@ -69,10 +69,10 @@ def test_a_paused_night_resumes_at_the_same_position(manual_clock):
     manual_clock.now_s += 5.0
     clock.pause()
     manual_clock.now_s += 100.0
-    assert (clock.position_s, clock.board_rate) == (5.0, 0.0)
+    assert (clock.position_s, clock.queue_clock_rate) == (5.0, 0.0)
     clock.resume()
     manual_clock.now_s += 1.0
-    assert (clock.position_s, clock.board_rate) == (6.0, 1.0)
+    assert (clock.position_s, clock.queue_clock_rate) == (6.0, 1.0)
 
 
 def test_maximum_speed_never_waits_and_tracks_its_position():
@@ -80,7 +80,7 @@ def test_maximum_speed_never_waits_and_tracks_its_position():
     for at_s in (1.0, 50_000.0):
         assert clock.wait_until(at_s).sought_s is None
         assert clock.position_s == at_s
-    assert clock.board_rate == 1.0
+    assert clock.queue_clock_rate == 1.0
 
 
 def test_a_paused_night_waits_until_it_is_resumed():

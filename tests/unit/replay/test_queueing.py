@@ -3,7 +3,7 @@
 import pytest
 
 from replay.recording.queueing import (
-    JobRun,
+    JobInterval,
     Span,
     count_workers,
     estimate_unqueued_s,
@@ -44,12 +44,12 @@ def test_a_long_queue_is_limited_to_the_nearest_exposures():
     ids=["none", "one after the other", "two at a time", "three at a time"],
 )
 def test_workers_are_counted_from_simultaneous_jobs(runs, workers):
-    assert count_workers(JobRun(*run) for run in runs) == workers
+    assert count_workers(JobInterval(*run) for run in runs) == workers
 
 
 def test_the_unqueued_duration_is_at_least_the_longest_job():
-    assert estimate_unqueued_s([JobRun(0, 4), JobRun(0, 1), JobRun(1, 2)], 2) == 4
-    assert estimate_unqueued_s([JobRun(0, 2), JobRun(2, 4)], 1) == 4
+    assert estimate_unqueued_s([JobInterval(0, 4), JobInterval(0, 1), JobInterval(1, 2)], 2) == 4
+    assert estimate_unqueued_s([JobInterval(0, 2), JobInterval(2, 4)], 1) == 4
     assert estimate_unqueued_s([], 3) == 0
 
 

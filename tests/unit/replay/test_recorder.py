@@ -20,10 +20,10 @@ from rapid.stores.results.models import (
     Provenance,
 )
 from rapid.stores.results.store import open_results
-from replay.recording.arrivals import SeenRaw
+from replay.recording.arrivals import RecordedRaw
 from replay.recording.events import ControlEvent, RawsEvent
 from replay.recording.incident import measure_replayed_wait, record_incident
-from replay.recording.recorder import NightNotes, Recorder
+from replay.recording.recorder import CollectedNight, Recorder
 from replay.simulated.night import NightSimulator, directory_sink
 from replay.simulated.plan import make_plan
 
@@ -39,7 +39,7 @@ def results(tmp_path):
     store.close()
 
 
-def make_seen_raw(number: int, at_s: float) -> SeenRaw:
+def make_seen_raw(number: int, at_s: float) -> RecordedRaw:
     exposure = FIRST + number
     info = ExposureInfo(
         camera="TestCam205",
@@ -53,11 +53,11 @@ def make_seen_raw(number: int, at_s: float) -> SeenRaw:
         image_type=ImageType.SCIENCE,
         begin=datetime(2026, 9, 21, 22, number, tzinfo=UTC),
     )
-    return SeenRaw(f"{exposure}.fits", exposure, "R22_S11", EPOCH_S + at_s, info, {"OBSID": info.obs_id})
+    return RecordedRaw(f"{exposure}.fits", exposure, "R22_S11", EPOCH_S + at_s, info, {"OBSID": info.obs_id})
 
 
-def make_event(real_s: float, board_s: float) -> Event:
-    real_ms, board_ms = round((EPOCH_S + real_s) * 1000), round((EPOCH_S + board_s) * 1000)
+def make_event(real_s: float, to_queue_time_s: float) -> Event:
+    real_ms, board_ms = round((EPOCH_S + real_s) * 1000), round((EPOCH_S + to_queue_time_s) * 1000)
     return Event(event_id=f"{real_ms}-0", kind=EventKind.JOB_FINISHED, at_ms=board_ms)
 
 
@@ -82,14 +82,14 @@ def make_summary(
     )
 
 
-def store_change(results, version: int, board_s: float, **fields) -> None:
+def store_change(results, version: int, to_queue_time_s: float, **fields) -> None:
     state = ControlState.model_validate(fields).model_dump(mode="json")
     ControlLog(results.engine).put(
         [
             ControlChangeRecord(
                 camera="TestCam205",
                 version=version,
-                changed_ms=round((EPOCH_S + board_s) * 1000),
+                changed_ms=round((EPOCH_S + to_queue_time_s) * 1000),
                 changed_by="ann",
                 door="cli",
                 change={},
@@ -99,8 +99,8 @@ def store_change(results, version: int, board_s: float, **fields) -> None:
     )
 
 
-def make_notes(*at_s: float) -> NightNotes:
-    notes = NightNotes()
+def make_notes(*at_s: float) -> CollectedNight:
+    notes = CollectedNight()
     for number, arrival_s in enumerate(at_s):
         notes.add_arrival(make_seen_raw(number, arrival_s))
     return notes

@@ -85,7 +85,7 @@ def test_identical_requests_are_paired_in_order():
     pairs = pair_requests([make_event("1-1"), make_event("1-2")], [make_event("7-1"), make_event("7-2")])
     assert [(then.request_id, now.request_id) for then, now in pairs] == [("1-1", "7-1"), ("1-2", "7-2")]
     runs = comparable_runs(pairs)
-    assert runs.then["request-1-2"] == runs.now["request-7-2"] == "request 1-2"
+    assert runs.recorded["request-1-2"] == runs.replayed["request-7-2"] == "request 1-2"
 
 
 @pytest.mark.parametrize(
@@ -98,9 +98,9 @@ def test_identical_requests_are_paired_in_order():
 )
 def test_only_runs_completed_in_both_nights_are_compared(then, now):
     runs = comparable_runs(pair_requests([make_event("1-1", **then)], [make_event("7-1", **now)]))
-    assert set(runs.then) == set(runs.now) == {"prompt"}
+    assert set(runs.recorded) == set(runs.replayed) == {"prompt"}
 
 
 def test_a_run_that_has_a_name_keeps_it():
     then, now = make_event("1-1", run="deep"), make_event("7-1", run="deep")
-    assert comparable_runs(pair_requests([then], [now])).then["deep"] == "deep"
+    assert comparable_runs(pair_requests([then], [now])).recorded["deep"] == "deep"

@@ -4,7 +4,7 @@ import pytest
 
 from rapid.board.dispatch.models import BatchKey, BatchState, DetectorStatus, Priority
 from rapid.stores.results.models import DetectorState
-from replay.checking.invariants import unsettled_batch
+from replay.checking.invariants import find_unfinished_work
 
 WAITING, QUEUED, FINISHED = DetectorState.WAITING, DetectorState.QUEUED, DetectorState.FINISHED
 
@@ -39,4 +39,4 @@ def make_state(*, version: int = 1, gathering: bool = False, **detectors: Detect
     ],
 )
 def test_a_batch_waits_for_delivered_raws_and_for_its_first_summary(state, arrived, waits):
-    assert bool([text for text in unsettled_batch(state, arrived) if "waits for detectors" in text]) is waits
+    assert bool([text for text in find_unfinished_work(state, arrived) if "waits for detectors" in text]) is waits
