@@ -1,4 +1,4 @@
-"""Compile every kernel by running it once on simulated raws, so that workers later start without delay."""
+"""Compile every Numba kernel by running it once on simulated raws, so that workers later load it from the cache."""
 
 import time
 from collections.abc import Callable
@@ -11,7 +11,7 @@ from rapid.worker.run import PipelineRunner, RawInput
 from replay.simulated.night import NightSimulator
 from replay.simulated.plan import NightPlan
 
-PLAN = {
+WARM_UP_PLAN = {
     "camera": "TestCam205",
     "day_obs": 20260101,
     "seed": 1,
@@ -34,17 +34,17 @@ def compile_all_kernels(report: Callable[[str], None]) -> dict[str, float]:
     Parameters
     ----------
     report
-        Called with the reason for every pipeline that is left out.
+        Called with the reason for every pipeline that is skipped.
     """
-    seconds: dict[str, float] = {}
+    durations_s: dict[str, float] = {}
     begin = time.monotonic()
     for warm_up in _list_warm_ups(report):
         warm_up()
-    seconds["payloads"] = time.monotonic() - begin
+    durations_s["payloads"] = time.monotonic() - begin
     begin = time.monotonic()
     kernels.prepare()
-    seconds["summary"] = time.monotonic() - begin
-    return seconds | run_pipelines_on_raws()
+    durations_s["summary"] = time.monotonic() - begin
+    return durations_s | run_pipelines_on_raws()
 
 
 def compile_in_reverse_order() -> None:
@@ -63,23 +63,23 @@ def _list_warm_ups(report: Callable[[str], None]) -> list[Callable[[], None]]:
             methods |= {
                 type(payload): payload.warm_up for payload in make_payloads(pipeline) if hasattr(payload, "warm_up")
             }
-        except RapidError as error:  # a payload of an extra that is not installed
+        except RapidError as error:  # The payload needs an optional dependency that is not installed.
             report(f"{pipeline.name}: left out, {error.message}")
     return list(methods.values())
 
 
 def run_pipelines_on_raws() -> dict[str, float]:
     """Run the pipeline for each kind of raw, and return the duration of each [s]."""
-    seconds: dict[str, float] = {}
+    durations_s: dict[str, float] = {}
     runner = PipelineRunner()
-    simulator = NightSimulator(NightPlan.model_validate(PLAN), lambda _key, _data: None)
+    simulator = NightSimulator(NightPlan.model_validate(WARM_UP_PLAN), lambda _key, _data: None)
     try:
         for exposure in simulator.exposures:
             begin = time.monotonic()
             key, data = next(raw for raw in simulator.raws(exposure) if not raw[0].endswith(".json"))
             run = runner.run(RawInput(uri=key, data=data))
             name = run.result.pipeline
-            seconds[name] = seconds.get(name, 0.0) + time.monotonic() - begin
+            durations_s[name] = durations_s.get(name, 0.0) + time.monotonic() - begin
     finally:
         simulator.close()
-    return seconds
+    return durations_s

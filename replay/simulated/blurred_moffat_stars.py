@@ -1,7 +1,7 @@
 """Draw defocused or trailed Moffat stars, for recordings that specify no turbulence model.
 
-Recordings keep seeds instead of pixels, so the output must never change. This module therefore shares no code with
-`replay.simulated.traced_stars`, which draws such stars in new nights and may be improved.
+Recordings store random seeds instead of pixels, so the output must never change. This module therefore shares no code
+with `replay.simulated.traced_stars`, which draws such stars in newly planned nights and may be improved.
 """
 
 import contextlib
@@ -25,11 +25,12 @@ OVERSAMPLING = 4
 N_RAYS_ACROSS = 72
 """Number of rays across the pupil. At a blur of two arcseconds they land less than a quarter pixel apart."""
 J_MAX = 11
+"""Highest Noll index of the Zernike terms."""
 R_OUTER_M, R_INNER_M = 4.18, 2.5498
 """Outer and inner radius of the pupil, on which the annular Zernikes are defined [m]."""
 MOFFAT_BETA = 3.5
-ARCSEC = math.degrees(1.0) * 3600.0
-STEP_MM = 0.1
+ARCSEC_PER_RAD = math.degrees(1.0) * 3600.0
+FOCUS_STEP_MM = 0.1
 """Step for the numerical derivative of the aberrations with respect to focus. They are linear far beyond it."""
 STAMP_ARCSEC = 13.0
 MAX_STAMP_PX = 96
@@ -38,15 +39,15 @@ MAX_STAMP_PX = 96
 @lru_cache(maxsize=1)
 def _compute_ray_slopes() -> tuple[NDArray[np.float64], NDArray[np.float64]]:
     """Return each ray's deflection in x and y per micrometre of each Zernike [arcsec], of shape (n_rays, J_MAX + 1)."""
-    line = (np.arange(N_RAYS_ACROSS) + 0.5) / N_RAYS_ACROSS * 2 * R_OUTER_M - R_OUTER_M
-    u, v = np.meshgrid(line, line)
+    pupil_axis = (np.arange(N_RAYS_ACROSS) + 0.5) / N_RAYS_ACROSS * 2 * R_OUTER_M - R_OUTER_M
+    u, v = np.meshgrid(pupil_axis, pupil_axis)
     radius = np.hypot(u, v)
     inside = (radius <= R_OUTER_M) & (radius >= R_INNER_M)
     u, v = u[inside], v[inside]
     x, y = np.zeros((len(u), J_MAX + 1)), np.zeros((len(u), J_MAX + 1))
     for j in range(4, J_MAX + 1):
         slope_x, slope_y = zernike.gradient([0.0] * j + [1e-6], u, v, r_outer=R_OUTER_M, r_inner=R_INNER_M)
-        x[:, j], y[:, j] = slope_x * ARCSEC, slope_y * ARCSEC
+        x[:, j], y[:, j] = slope_x * ARCSEC_PER_RAD, slope_y * ARCSEC_PER_RAD
     return x, y
 
 
@@ -121,14 +122,18 @@ def _radial_terms(camera: str, band: str, radius_deg: float) -> NDArray[np.float
     """
 
     def trace(*, camera_mm: float = 0.0, defocus_mm: float = 0.0) -> NDArray[np.float64]:
-        waves = intrinsic_zernikes_m(
+        zernikes_m = intrinsic_zernikes_m(
             camera, band=band, defocus_mm=defocus_mm, camera_mm=camera_mm, thx_rad=math.radians(radius_deg), thy_rad=0.0
         )
-        return np.array(waves[: J_MAX + 1]) * 1e6
+        return np.array(zernikes_m[: J_MAX + 1]) * 1e6
 
     nominal = trace()
     return np.stack(
-        [nominal, (trace(camera_mm=STEP_MM) - nominal) / STEP_MM, (trace(defocus_mm=STEP_MM) - nominal) / STEP_MM]
+        [
+            nominal,
+            (trace(camera_mm=FOCUS_STEP_MM) - nominal) / FOCUS_STEP_MM,
+            (trace(defocus_mm=FOCUS_STEP_MM) - nominal) / FOCUS_STEP_MM,
+        ]
     )
 
 
@@ -150,17 +155,17 @@ def _compute_wavefront(exposure: PlannedExposure, camera: Camera, detector: Dete
     tilt_mm = (tilt_x * x_deg + tilt_y * y_deg) / 1000.0
     radial = terms[0] + terms[1] * causes.focus_offset_um / 1000.0 + terms[2] * tilt_mm
     phi = math.atan2(y_deg, x_deg)
-    waves = np.zeros(J_MAX + 1)
-    waves[4], waves[11] = radial[4], radial[11]
-    for first, n_fold in ((5, 2), (7, 1), (9, 3)):
+    zernikes_um = np.zeros(J_MAX + 1)
+    zernikes_um[4], zernikes_um[11] = radial[4], radial[11]
+    for sine_index, azimuthal_order in ((5, 2), (7, 1), (9, 3)):
         # Noll's even indices are the cosine terms.
-        waves[first] = radial[first + 1] * math.sin(n_fold * phi)
-        waves[first + 1] = radial[first + 1] * math.cos(n_fold * phi)
+        zernikes_um[sine_index] = radial[sine_index + 1] * math.sin(azimuthal_order * phi)
+        zernikes_um[sine_index + 1] = radial[sine_index + 1] * math.cos(azimuthal_order * phi)
     coma_x, coma_y, astigmatism = (*exposure.zernikes_um, 0.0, 0.0, 0.0)[:3]
-    waves[6] += astigmatism
-    waves[7] += coma_y
-    waves[8] += coma_x
-    return waves
+    zernikes_um[6] += astigmatism
+    zernikes_um[7] += coma_y
+    zernikes_um[8] += coma_x
+    return zernikes_um
 
 
 def add_blurred_moffat_stars(

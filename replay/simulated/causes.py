@@ -1,4 +1,4 @@
-"""Faults that can be injected into a simulated exposure. Each is a field of the night's plan and part of the truth.
+"""Faults that can be injected into a simulated exposure. Each is set in the night's plan and recorded as ground truth.
 
 Directions are those of the focal plane, x to the right and y up.
 """
@@ -11,27 +11,27 @@ from rapid.definitions.camera.models import Camera, Detector
 from rapid.documents import FiniteFrozenModel
 
 Pair = tuple[float, float]
-STILL: Pair = (0.0, 0.0)
+ZERO_PAIR: Pair = (0.0, 0.0)
 STRAY_LIGHT_SCALE_DEG = 1.0
 """Distance from the edge of the field over which stray light falls by a factor e."""
 FIELD_RADIUS_DEG = 1.75
 
 
 class Causes(FiniteFrozenModel):
-    """The faults of an exposure; none by default."""
+    """The injected faults of an exposure, which its verdict should report as causes; none by default."""
 
     focus_offset_um: float = Field(
         default=0.0, ge=-500, le=500, description="Offset of the camera from best focus [um]."
     )
-    focus_tilt_um_per_deg: Pair = Field(default=STILL, description="Gradient of the focus offset over the field.")
+    focus_tilt_um_per_deg: Pair = Field(default=ZERO_PAIR, description="Gradient of the focus offset over the field.")
     mirror_um: dict[int, float] = Field(
         default_factory=dict,
         description="Figure error of the mirror M1M3 [um], by Noll index of Zernikes on a circle of 4.18 m radius.",
     )
     drift_arcsec: Pair = Field(
-        default=STILL, description="Constant motion of the stars during the exposure: a tracking error."
+        default=ZERO_PAIR, description="Constant motion of the stars during the exposure: a tracking error."
     )
-    shake_arcsec: Pair = Field(default=STILL, description="Standard deviation of fast image motion, as from wind.")
+    shake_arcsec: Pair = Field(default=ZERO_PAIR, description="Standard deviation of fast image motion, as from wind.")
     cloud_patchiness: float = Field(
         default=0.0,
         ge=0,
@@ -75,13 +75,15 @@ NO_CAUSES = Causes()
 
 
 def transparency_at(transparency: float, causes: Causes, camera: Camera, detector: Detector, *, seed: int) -> float:
-    """Return the transparency at a detector. For a patchy cloud it varies as a wave that is two fields long."""
+    """Return the transparency at a detector. Patchy cloud varies as a sine wave with a period of two field diameters."""
     if not causes.cloud_patchiness or transparency >= 1.0:
         return transparency
-    scale = camera.plate_scale_arcsec_per_mm / 3600.0
+    deg_per_mm = camera.plate_scale_arcsec_per_mm / 3600.0
     angle = seed % 360 / 180.0 * math.pi
-    along = scale * (detector.x_mm * math.cos(angle) + detector.y_mm * math.sin(angle)) / FIELD_RADIUS_DEG
-    return float(transparency ** (1.0 + causes.cloud_patchiness * math.sin(0.5 * math.pi * along)))
+    position_along_wave = (
+        deg_per_mm * (detector.x_mm * math.cos(angle) + detector.y_mm * math.sin(angle)) / FIELD_RADIUS_DEG
+    )
+    return float(transparency ** (1.0 + causes.cloud_patchiness * math.sin(0.5 * math.pi * position_along_wave)))
 
 
 def stray_light_at(causes: Causes, camera: Camera, detector: Detector) -> float:

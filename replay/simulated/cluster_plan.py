@@ -1,4 +1,4 @@
-"""Compute the pods that a camera needs, by a simulation of the queue with measured costs.
+"""Estimate how many Kubernetes pods and nodes a camera needs, by simulating the job queue with measured job costs.
 
 An exposure's raws arrive over a few seconds, and each is a job for one of the identical workers. As in the real job
 queue, a free worker takes a job of the newest exposure. Service times are log-normal about the measured median. When a
@@ -41,7 +41,7 @@ class JobCosts(FrozenModel):
 
 
 class Demand(FrozenModel):
-    """The load: detectors and cadence."""
+    """The load on the cluster: the number of detectors and the exposure cadence."""
 
     detectors: int = Field(gt=0)
     cadence_s: float = Field(gt=0)
@@ -83,10 +83,10 @@ ROLES = (
     RoleResources(name="valkey", pods=1, cores=0.5, memory_gb=0.134),
     RoleResources(name="elastic", pods=1, cores=0.1, memory_gb=0.268),
 )
-"""The resource requests of the summit's overlay; docs/reference/benchmarks.md has the measurements."""
+"""The resource requests in the Kustomize overlay for the summit; docs/reference/benchmarks.md has the measurements."""
 
 MIN_EXPOSURES = 3
-"""Minimum number of exposures for estimating their common scatter."""
+"""Minimum number of exposures for estimating the scatter of job times from one exposure to the next."""
 
 WORKER_PARENT_GB = 0.2
 """Memory of a worker without its payload processes [GB]."""
@@ -124,7 +124,9 @@ class ClusterPlan:
     pods
         Number of pods, by role.
     lost_workers
-        Number of workers that are lost with one node.
+        Number of workers that are lost if one node fails.
+    sheds
+        Whether the load exceeds the workers, so that load shedding must skip detectors.
     """
 
     workers: int
@@ -164,19 +166,19 @@ def simulate_latency(
     Latency
         Statistics over all exposures except the first.
     """
-    random = np.random.default_rng(seed)
+    rng = np.random.default_rng(seed)
     shape = (n_exposures, demand.detectors)
     begins = np.arange(n_exposures) * demand.cadence_s
-    arrivals = begins[:, None] + random.uniform(0.0, demand.arrival_s, shape)
-    service = costs.core_s * np.exp(costs.spread * random.standard_normal(shape)) + costs.fixed_s
+    arrivals = begins[:, None] + rng.uniform(0.0, demand.arrival_s, shape)
+    service = costs.core_s * np.exp(costs.spread * rng.standard_normal(shape)) + costs.fixed_s
     # Scale by a log-normal factor with a mean of one, because the measured mean job time already includes this scatter.
-    service *= np.exp(costs.common * random.standard_normal((n_exposures, 1)) - costs.common**2 / 2)
-    loss = None
+    service *= np.exp(costs.common * rng.standard_normal((n_exposures, 1)) - costs.common**2 / 2)
+    node_failure = None
     if lost_workers:
         nodes = nodes or Nodes()
         at_s = n_exposures // 2 * demand.cadence_s + demand.arrival_s
-        loss = NodeFailure(lost_workers, at_s, at_s + nodes.lease_s, at_s + nodes.failover_s)
-    latencies = simulate_queue(arrivals, service, workers, loss) - begins + costs.gather_s
+        node_failure = NodeFailure(lost_workers, at_s, at_s + nodes.lease_s, at_s + nodes.failover_s)
+    latencies = simulate_queue(arrivals, service, workers, node_failure) - begins + costs.gather_s
     latencies = latencies[1:] if n_exposures > 1 else latencies
     is_late = latencies - costs.gather_s > demand.cadence_s
     p50, p90, p99 = np.percentile(latencies, [50, 90, 99])
@@ -193,12 +195,15 @@ def simulate_latency(
 
 @dataclass(frozen=True)
 class NodeFailure:
-    """A node failure. Workers 0 to ``n`` - 1 are down from ``at_s`` to ``back_s``; jobs are requeued at ``jobs_s``."""
+    """A node failure. Its workers, those numbered below ``n_workers``, are down from ``at_s`` to ``recovered_s``.
 
-    n: int
+    Their jobs are enqueued again at ``requeued_s``.
+    """
+
+    n_workers: int
     at_s: float
-    jobs_s: float
-    back_s: float
+    requeued_s: float
+    recovered_s: float
 
 
 def simulate_queue(
@@ -209,7 +214,7 @@ def simulate_queue(
     Parameters
     ----------
     arrivals, service
-        Shape (exposures, detectors) [s].
+        Arrival time and service time of each job, of shape (exposures, detectors) [s].
     """
     future_jobs = [
         (float(arrival), exposure, float(seconds))
@@ -229,15 +234,15 @@ def simulate_queue(
         while future_jobs and future_jobs[0][0] <= now:
             _, exposure, seconds = heapq.heappop(future_jobs)
             heapq.heappush(waiting, (-exposure, seconds))
-        will_fail = loss is not None and worker < loss.n and free_at < loss.back_s
+        will_fail = loss is not None and worker < loss.n_workers and free_at < loss.recovered_s
         if loss is not None and will_fail and now >= loss.at_s:
-            heapq.heappush(worker_free_times, (loss.back_s, worker))
+            heapq.heappush(worker_free_times, (loss.recovered_s, worker))
             continue
         newest, seconds = heapq.heappop(waiting)
         end = now + seconds
         if loss is not None and will_fail and end > loss.at_s:
-            heapq.heappush(future_jobs, (loss.jobs_s, -newest, seconds))
-            end = loss.back_s
+            heapq.heappush(future_jobs, (loss.requeued_s, -newest, seconds))
+            end = loss.recovered_s
         else:
             end_times[-newest] = max(end_times[-newest], end)
         heapq.heappush(worker_free_times, (end, worker))
@@ -284,7 +289,7 @@ def plan_cluster(
     cores = workers + sum(role.pods * role.cores for role in ROLES)
     memory_gb = workers * worker_gb + sum(role.pods * role.memory_gb for role in ROLES)
     n_nodes = _count_nodes(nodes, workers, worker_gb, cores=cores, memory_gb=memory_gb)
-    lost = math.ceil(workers / n_nodes)
+    n_lost_workers = math.ceil(workers / n_nodes)
     latency = simulate_latency(demand, costs, workers, seed=seed)
     load = demand.detectors * (costs.core_s * math.exp(costs.spread**2 / 2) + costs.fixed_s) / demand.cadence_s
     advice += _advise_on_overload(demand, latency, load, workers)
@@ -292,10 +297,10 @@ def plan_cluster(
         advice.append(
             "all workers are on one node; if it fails, nothing is processed until its pods have started elsewhere"
         )
-    elif load <= workers and load > workers - lost:
+    elif load <= workers and load > workers - n_lost_workers:
         advice.append(
-            f"with a node lost, {workers - lost} workers do {(workers - lost) / load:.0%} of the work: {_advise_shedding((workers - lost) / load)} "
-            f"until its pods are back, or add {math.ceil(load * 1.1) + lost - workers} more workers"
+            f"with a node lost, {workers - n_lost_workers} workers do {(workers - n_lost_workers) / load:.0%} of the work: {_advise_shedding((workers - n_lost_workers) / load)} "
+            f"until its pods are back, or add {math.ceil(load * 1.1) + n_lost_workers - workers} more workers"
         )
     return ClusterPlan(
         workers=workers,
@@ -305,8 +310,10 @@ def plan_cluster(
         nodes=n_nodes,
         redis_mb=redis_mb(demand),
         latency=latency,
-        lost_workers=lost,
-        after_node_failure=simulate_latency(demand, costs, workers, lost_workers=lost, nodes=nodes, seed=seed),
+        lost_workers=n_lost_workers,
+        after_node_failure=simulate_latency(
+            demand, costs, workers, lost_workers=n_lost_workers, nodes=nodes, seed=seed
+        ),
         sheds=load > workers,
         advice=tuple(advice),
     )
@@ -348,8 +355,8 @@ def _advise_shedding(fraction: float) -> str:
 def redis_mb(demand: Demand) -> float:
     """Return the memory that Redis needs [MB]. 10 MB were measured for 205 detectors, nearly all for the event stream.
 
-    It does not grow with the season (docs/explanation/architecture.md, a hundred thousand exposures), only with detectors; a rewrite of
-    the append-only file may need as much again.
+    It grows with the number of detectors, but not with the number of exposures. The result is doubled, because a rewrite
+    of the append-only file may need as much again.
     """
     return 2 * (5.0 + 5.0 * demand.detectors / 205)
 
@@ -404,7 +411,7 @@ def fit_costs(
     median = float(np.median(cpu))
     spread = min(float(1.4826 * np.median(np.abs(np.log(cpu / median)))), 2.0)
     measured = costs.model_copy(update={"core_s": median, "spread": spread, "source": source})
-    measured = measured.model_copy(update={"common": _common_scatter(jobs, exposures)})
+    measured = measured.model_copy(update={"common": _measure_exposure_scatter(jobs, exposures)})
     service = [job["worker_s"] for job in jobs if job.get("worker_s", 0.0) > 0]
     # Results of older versions only have the pipeline's own time.
     service = service or [job["total_s"] for job in jobs if job.get("total_s", 0.0) > 0]
@@ -416,7 +423,7 @@ def fit_costs(
     return measured
 
 
-def _common_scatter(jobs: Sequence[Mapping[str, float]], exposures: Sequence[int]) -> float:
+def _measure_exposure_scatter(jobs: Sequence[Mapping[str, float]], exposures: Sequence[int]) -> float:
     """Return the exposure-to-exposure scatter of the logarithm of the mean service time."""
     times_by_exposure: dict[int, list[float]] = {}
     for job, exposure in zip(jobs, exposures, strict=False):

@@ -58,7 +58,7 @@ def add_corner_donuts(
 
     coma_x, coma_y, astigmatism = (*exposure.zernikes_um, 0.0, 0.0, 0.0)[:3]
     zernikes_m = np.array([-astigmatism, coma_x, coma_y]) * 1e-6
-    half = math.ceil(1.35 * abs(detector.z_mm) / math.sqrt(4 * camera.f_ratio**2 - 1) / detector.pixel_mm)
+    half_size_px = math.ceil(1.35 * abs(detector.z_mm) / math.sqrt(4 * camera.f_ratio**2 - 1) / detector.pixel_mm)
     for star_x, star_y, star_flux in zip(x, y, flux, strict=True):
         x_deg, y_deg = focal_plane_to_field_angle(camera, *detector_to_focal_plane(detector, star_x, star_y))
         thx, thy = math.radians(float(y_deg)), math.radians(float(x_deg))
@@ -74,11 +74,14 @@ def add_corner_donuts(
             z_terms=NOLL_INDICES,
             thx=thx,
             thy=thy,
-            npix=2 * half + 1,
+            npix=2 * half_size_px + 1,
         )
-        light = model.model(float(star_flux), 0.0, 0.0, fwhm_arcsec, zernikes_m)
+        donut = model.model(float(star_flux), 0.0, 0.0, fwhm_arcsec, zernikes_m)
         _add_stamp(
-            image, np.rot90(light.T, k=detector.n_quarter), round(float(star_x)) - half, round(float(star_y)) - half
+            image,
+            np.rot90(donut.T, k=detector.n_quarter),
+            round(float(star_x)) - half_size_px,
+            round(float(star_y)) - half_size_px,
         )
 
 

@@ -23,9 +23,9 @@ EXPONENTIAL_HALF_LIGHT = 1.678
 MAX_GALAXY_HALF_SIZE_PX = 48
 GRID_SIZE = 512
 """Maximum number of points along a detector's side at which diffuse light is computed; it is interpolated between them."""
-CLUSTER_CORE = 0.3
+CLUSTER_CORE_FRACTION = 0.3
 """Core radius of a globular cluster as a fraction of its radius."""
-CLUSTER_DENSITY = 30.0
+CLUSTER_DENSITY_RATIO = 30.0
 """Central density of a cluster's resolved stars as a multiple of the density of field stars."""
 
 
@@ -34,7 +34,7 @@ def draw_magnitudes(rng: np.random.Generator, n: int, limits: tuple[float, float
     return np.asarray(np.log10(rng.uniform(10 ** (slope * limits[0]), 10 ** (slope * limits[1]), n)) / slope)
 
 
-def _elliptical(x: Array, y: Array, angle: float, axis_ratio: float) -> tuple[Array, Array]:
+def _deproject_disc(x: Array, y: Array, angle: float, axis_ratio: float) -> tuple[Array, Array]:
     """Return coordinates in which an inclined disc is round."""
     cos, sin = math.cos(angle), math.sin(angle)
     return x * cos + y * sin, (y * cos - x * sin) / axis_ratio
@@ -69,7 +69,7 @@ def add_galaxies(
         half_size = min(math.ceil(7 * scale_px), MAX_GALAXY_HALF_SIZE_PX)
         offsets = np.arange(-half_size, half_size + 1, dtype=np.float64)
         radius = np.hypot(
-            *_elliptical(offsets[None, :], offsets[:, None], rng.uniform(0, math.pi), rng.uniform(0.3, 1))
+            *_deproject_disc(offsets[None, :], offsets[:, None], rng.uniform(0, math.pi), rng.uniform(0.3, 1))
         )
         disc = np.exp(-radius / scale_px)
         stamp = np.maximum(fftconvolve(disc * (flux / disc.sum()), psf), 0.0)
@@ -89,7 +89,7 @@ def _nebula(x: Array, y: Array, rng: np.random.Generator) -> Array:
 
 def _spiral_galaxy(x: Array, y: Array, rng: np.random.Generator) -> Array:
     """Return a bulge and an inclined disc with two arms."""
-    major, minor = _elliptical(x, y, rng.uniform(0, math.pi), rng.uniform(0.3, 0.9))
+    major, minor = _deproject_disc(x, y, rng.uniform(0, math.pi), rng.uniform(0.3, 0.9))
     radius = np.hypot(major, minor)
     arms = 1.0 + 0.6 * np.tanh(5 * radius) * np.cos(2 * np.arctan2(minor, major) - 5 * np.log(radius + 0.05))
     return np.asarray(0.6 * np.exp(-np.hypot(x, y) / 0.08) + 0.4 * np.exp(-radius / 0.35) * arms)
@@ -97,7 +97,7 @@ def _spiral_galaxy(x: Array, y: Array, rng: np.random.Generator) -> Array:
 
 def _cluster_glow(x: Array, y: Array, _rng: np.random.Generator) -> Array:
     """Return the light of unresolved stars, with a Plummer profile."""
-    return np.asarray((1.0 + (x * x + y * y) / CLUSTER_CORE**2) ** -2)
+    return np.asarray((1.0 + (x * x + y * y) / CLUSTER_CORE_FRACTION**2) ** -2)
 
 
 PROFILES = {TargetKind.NEBULA: _nebula, TargetKind.GALAXY: _spiral_galaxy, TargetKind.GLOBULAR_CLUSTER: _cluster_glow}
@@ -123,8 +123,10 @@ def cluster_stars(
 ) -> tuple[Array, Array, Array]:
     """Return x, y [px] and magnitude of a target's resolved stars on a detector. Only a globular cluster has any."""
     rng = make_rng(field_seed, 0, 8)
-    core_mm = CLUSTER_CORE * target.radius_mm
-    n_in_core = CLUSTER_DENSITY * stars_per_detector * math.pi * core_mm**2 / math.prod(detector.focal_plane_size_mm)
+    core_mm = CLUSTER_CORE_FRACTION * target.radius_mm
+    n_in_core = (
+        CLUSTER_DENSITY_RATIO * stars_per_detector * math.pi * core_mm**2 / math.prod(detector.focal_plane_size_mm)
+    )
     n = round(n_in_core) if target.kind is TargetKind.GLOBULAR_CLUSTER else 0
     enclosed, angle = rng.uniform(0, 0.99, n), rng.uniform(0, 2 * math.pi, n)
     radius_mm = core_mm * np.sqrt(enclosed / (1.0 - enclosed))

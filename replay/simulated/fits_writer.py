@@ -1,4 +1,4 @@
-"""Write raws as LSSTCam writes them: a primary header, one segment HDU per amp, a small table.
+"""Write raws as LSSTCam does: a primary header, one image extension (segment) per amplifier, and a table of conditions.
 
 Files appear atomically: they are written under a temporary name and then renamed.
 """
@@ -31,7 +31,7 @@ def _format_section(x0: int, x1: int, y0: int, y1: int) -> str:
 
 
 def _segment_cards(amp: Amp, detector: Detector, channel: int) -> list[tuple[str, CardValue, str]]:
-    box, trimmed = amp.data, amp.trimmed
+    data_section, trimmed = amp.data, amp.trimmed
     x0, x1 = trimmed.x0 + 1, trimmed.x1
     y0, y1 = trimmed.y0 + 1, trimmed.y1
     if amp.flip_x:
@@ -40,7 +40,7 @@ def _segment_cards(amp: Amp, detector: Detector, channel: int) -> list[tuple[str
         y0, y1 = y1, y0
     return [
         ("EXTNAME", f"Segment{amp.name[1:]}", "name of this HDU"),
-        ("DATASEC", _format_section(box.x0 + 1, box.x1, box.y0 + 1, box.y1), ""),
+        ("DATASEC", _format_section(data_section.x0 + 1, data_section.x1, data_section.y0 + 1, data_section.y1), ""),
         ("DETSEC", _format_section(x0, x1, y0, y1), ""),
         ("DETSIZE", _format_section(1, detector.width, 1, detector.height), ""),
         ("CCDSUM", "1 1", ""),

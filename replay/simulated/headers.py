@@ -1,8 +1,8 @@
 """Store the primary headers of a night as text, without repetition.
 
 Most keys of a raw are constant for the night, for a detector, or for an exposure. Each key is therefore stored at one
-of four levels, and a night of 200 000 raws takes a few kilobytes per exposure. In string values, the placeholders
-``{obs_id}`` and ``{detector}`` stand for the names of the exposure and the detector.
+of four levels (night, detector, exposure or raw), so that a night of 200 000 raws takes a few kilobytes per exposure. In
+string values, the placeholders ``{obs_id}`` and ``{detector}`` stand for the names of the exposure and the detector.
 """
 
 import re
@@ -13,7 +13,7 @@ from typing import TypeVar
 from rapid.errors import ConfigurationError
 from replay.simulated.fits_writer import CardValue, card_text
 
-OBS_ID, DETECTOR = "{obs_id}", "{detector}"
+OBS_ID_PLACEHOLDER, DETECTOR_PLACEHOLDER = "{obs_id}", "{detector}"
 
 STRUCTURAL_KEYS = frozenset(
     {"SIMPLE", "BITPIX", "NAXIS", "EXTEND", "COMMENT", "HISTORY", "", "CHECKSUM", "DATASUM", "CONTINUE", "END"}
@@ -58,7 +58,7 @@ class NightHeaders:
 
     @classmethod
     def from_raws(cls, raws: Iterable[RawMetadata]) -> "NightHeaders":
-        """Sort the headers of a night into levels."""
+        """Collect the headers of a night, storing each key at the most general level at which it is constant."""
         all_raws = list(raws)
         order: dict[str, None] = {}
         for raw in all_raws:
@@ -111,7 +111,9 @@ class NightHeaders:
         cards: HeaderValues = {key: value for level in levels for key, value in level.items()}
         ordered = {key: cards[key] for key in self.order if key in cards} | cards
         return {
-            key: value.replace(OBS_ID, obs_id).replace(DETECTOR, detector) if isinstance(value, str) else value
+            key: value.replace(OBS_ID_PLACEHOLDER, obs_id).replace(DETECTOR_PLACEHOLDER, detector)
+            if isinstance(value, str)
+            else value
             for key, value in ordered.items()
         }
 
@@ -144,19 +146,19 @@ class NightHeaders:
         """
         headers = cls(order=list(order))
         cards: HeaderValues = headers.night
-        for number, line in enumerate(text.splitlines(), start=1):
+        for line_number, line in enumerate(text.splitlines(), start=1):
             if not line.strip() or line.startswith("#"):
                 continue
             if section := _SECTION.fullmatch(line.strip()):
-                cards = headers._open_section(section[1], section[2].split(), number)
+                cards = headers._open_section(section[1], section[2].split(), line_number)
                 continue
             match = _LINE.fullmatch(line)
             if match is None:
-                raise ConfigurationError("headers.txt", f"line {number} is not a header card: {line[:60]!r}")
-            cards[match["key"].removeprefix("HIERARCH ")] = _read_value(match["value"], number)
+                raise ConfigurationError("headers.txt", f"line {line_number} is not a header card: {line[:60]!r}")
+            cards[match["key"].removeprefix("HIERARCH ")] = _read_value(match["value"], line_number)
         return headers
 
-    def _open_section(self, level: str, names: list[str], number: int) -> HeaderValues:
+    def _open_section(self, level: str, names: list[str], line_number: int) -> HeaderValues:
         try:
             if level == "night" and not names:
                 return self.night
@@ -169,7 +171,7 @@ class NightHeaders:
             exposure, detector = names
             return self.raws.setdefault((int(exposure), detector), {})
         except ValueError as error:
-            raise ConfigurationError("headers.txt", f"line {number}: [{level} {' '.join(names)}]") from error
+            raise ConfigurationError("headers.txt", f"line {line_number}: [{level} {' '.join(names)}]") from error
 
 
 class _Absent:
@@ -203,20 +205,20 @@ def _insert_placeholders(raw: RawMetadata, value: CardValue) -> CardValue:
     if not isinstance(value, str):
         return value
     text = value.encode("ascii", "replace").decode().rstrip()  # FITS ignores blanks at the end
-    return text.replace(raw.obs_id, OBS_ID).replace(raw.detector, DETECTOR)
+    return text.replace(raw.obs_id, OBS_ID_PLACEHOLDER).replace(raw.detector, DETECTOR_PLACEHOLDER)
 
 
 def _format_card(item: tuple[str, CardValue]) -> str:
     return card_text(*item).rstrip()
 
 
-def _read_value(text: str, number: int) -> CardValue:
+def _read_value(text: str, line_number: int) -> CardValue:
     text = text.strip()
     if not text:
         return None
     if text.startswith("'"):
         if len(text) < 2 or not text.endswith("'"):
-            raise ConfigurationError("headers.txt", f"line {number}: a string has no closing quote")
+            raise ConfigurationError("headers.txt", f"line {line_number}: a string has no closing quote")
         return text[1:-1].replace("''", "'").rstrip()
     if text in {"T", "F"}:
         return text == "T"
@@ -225,4 +227,4 @@ def _read_value(text: str, number: int) -> CardValue:
     try:
         return float(text.replace("D", "E"))
     except ValueError as error:
-        raise ConfigurationError("headers.txt", f"line {number}: {text[:40]!r} is not a value") from error
+        raise ConfigurationError("headers.txt", f"line {line_number}: {text[:40]!r} is not a value") from error

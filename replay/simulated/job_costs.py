@@ -1,4 +1,4 @@
-"""Costs of jobs: built-in measurements, or those in a results store."""
+"""Load the CPU time and memory that a pipeline's jobs need, from built-in measurements or from a results store."""
 
 from pathlib import Path
 
@@ -20,6 +20,7 @@ BUILT_IN_COSTS = {
 """Measured on the machine that docs/howto/kubernetes.md names; other machines differ."""
 
 N_EXPOSURES = 20
+"""Number of recent exposures whose jobs are measured."""
 
 
 def load_costs(pipeline: str, results_url: str, camera: Camera) -> JobCosts:
@@ -35,13 +36,13 @@ def load_costs(pipeline: str, results_url: str, camera: Camera) -> JobCosts:
     ConfigurationError
         Raised for a pipeline without measurements.
     """
-    base = BUILT_IN_COSTS.get(pipeline)
+    built_in_costs = BUILT_IN_COSTS.get(pipeline)
     if not results_url:
-        if base is None:
+        if built_in_costs is None:
             raise ConfigurationError(
                 "pipeline", f"there are no built-in costs for {pipeline}; give a results store with --costs-from"
             )
-        return base
+        return built_in_costs
     if not _store_exists(results_url):
         raise ConfigurationError("--costs-from", f"there is no results store at {results_url}")
     results = open_results(results_url)
@@ -50,14 +51,16 @@ def load_costs(pipeline: str, results_url: str, camera: Camera) -> JobCosts:
             -N_EXPOSURES:
         ]
         detector_results = [
-            result for number in exposures for result in results.results(number, camera=camera.name, pipeline=pipeline)
+            result
+            for exposure_id in exposures
+            for result in results.results(exposure_id, camera=camera.name, pipeline=pipeline)
         ]
     finally:
         results.close()
     if not detector_results:
         raise ConfigurationError("--costs-from", f"{results_url} has no result of {pipeline} on {camera.name}")
     return fit_costs(
-        base or JobCosts(core_s=1.0),
+        built_in_costs or JobCosts(core_s=1.0),
         [result.timings for result in detector_results],
         [memory_mb for result in detector_results if (memory_mb := _get_private_memory_mb(result))],
         source=f"{len(detector_results)} jobs in {results_url}",

@@ -1,4 +1,4 @@
-"""Compiled loops of the simulated camera.
+"""The Numba-compiled pixel loops of the simulated camera.
 
 Noise is not drawn per pixel. Each row reads a slice at a random offset from a pool of four million normal deviates.
 Two slices overlap about once in a few hundred rows, which changes neither a mean nor a variance.
@@ -9,7 +9,7 @@ import numpy as np
 from payloads.kernel import kernel
 
 POOL_SIZE = 1 << 22
-"""16 MB of float32."""
+"""Number of normal deviates in the pool: 16 MB of float32."""
 
 
 @kernel
@@ -24,6 +24,8 @@ def expose(sources, sky, dark, x_mm, y_mm, pixel_mm, vig_a, vig_b, response, poo
         Electrons per pixel from the sky (or lamp) at the optical axis, and from dark current.
     x_mm, y_mm, pixel_mm : float
         Position of the first pixel in the focal plane, and pixel pitch.
+    vig_a, vig_b : float
+        Coefficients of the vignetting, ``1 - vig_a r^2 - vig_b r^4``, with r in mm.
     response : float
         Scatter of the pixels' response.
     pool, offsets
@@ -41,8 +43,8 @@ def expose(sources, sky, dark, x_mm, y_mm, pixel_mm, vig_a, vig_b, response, poo
             light = sky
             if has_sources:
                 light += sources[y, x]
-            shade = (1.0 - vig_a * r2 - vig_b * r2 * r2) * (1.0 + response * pool[start + x])
-            out[y, x] = np.float32(light * shade + dark)
+            relative_response = (1.0 - vig_a * r2 - vig_b * r2 * r2) * (1.0 + response * pool[start + x])
+            out[y, x] = np.float32(light * relative_response + dark)
 
 
 @kernel
@@ -77,13 +79,17 @@ def read_out(  # type: ignore[no-untyped-def]
     out : ndarray of shape (raw_height, raw_width), float32
         Receives counts, not yet rounded; its imaging size follows from ``pattern_offsets`` and the flips.
     pattern, pattern_offsets
-        Scatter of the bias' fixed pattern [electron], and where each row reads it; the number of rows is the
-        amp's imaging height, the last entry its imaging width.
+        Scatter of the bias's fixed pattern [electron], and the offset in ``pool`` at which each imaging row reads it.
+        ``pattern_offsets`` has one more entry than there are such rows, which holds the amplifier's imaging width.
     """
     data_height = pattern_offsets.shape[0] - 1
     data_width = pattern_offsets[data_height]
     raw_height, raw_width = out.shape
-    noise2, full, quadratic = np.float32(read_noise * read_noise), np.float32(saturation), np.float32(nonlinearity)
+    read_variance, saturation_e, quadratic = (
+        np.float32(read_noise * read_noise),
+        np.float32(saturation),
+        np.float32(nonlinearity),
+    )
     per_electron, pattern_adu = np.float32(1.0 / gain), np.float32(pattern / gain)
     electrons = np.zeros(raw_width, dtype=np.float32)
     levels = np.empty(raw_width, dtype=np.float32)
@@ -99,15 +105,15 @@ def read_out(  # type: ignore[no-untyped-def]
             else:
                 for column in range(data_width):
                     electrons[data_x0 + column] = source[x0 + column]
-            slope, fixed = np.float32(bias_slope / data_width), pool[pattern_offsets[y] :]
+            slope, fixed_pattern = np.float32(bias_slope / data_width), pool[pattern_offsets[y] :]
             for column in range(data_width):
-                levels[data_x0 + column] = level + slope * np.float32(column) + pattern_adu * fixed[column]
+                levels[data_x0 + column] = level + slope * np.float32(column) + pattern_adu * fixed_pattern[column]
         else:
             electrons[:] = 0.0
         noise, row = pool[offsets[y] :], out[y]
         for x in range(raw_width):
-            read = min(electrons[x] + noise[x] * np.sqrt(electrons[x] + noise2), full)
-            row[x] = levels[x] + (read - quadratic * read * read) * per_electron
+            measured_e = min(electrons[x] + noise[x] * np.sqrt(electrons[x] + read_variance), saturation_e)
+            row[x] = levels[x] + (measured_e - quadratic * measured_e * measured_e) * per_electron
 
 
 @kernel
@@ -119,7 +125,7 @@ def to_counts(values, highest, counts):  # type: ignore[no-untyped-def]
 
 
 @kernel
-def add_stars(image, xs, ys, fluxes, sigma_like, e1, e2, beta, radius):  # type: ignore[no-untyped-def]
+def add_stars(image, xs, ys, fluxes, moffat_alpha, e1, e2, beta, radius):  # type: ignore[no-untyped-def]
     """Add elliptical Moffat stars.
 
     Parameters
@@ -127,7 +133,7 @@ def add_stars(image, xs, ys, fluxes, sigma_like, e1, e2, beta, radius):  # type:
     image : ndarray of shape (height, width), float32, electron
     xs, ys, fluxes : ndarray of shape (n,)
         Centres [px] and total fluxes [electron].
-    sigma_like : ndarray of shape (n,)
+    moffat_alpha : ndarray of shape (n,)
         Moffat alpha [px].
     e1, e2 : ndarray of shape (n,)
         Ellipticity components: ``e = (a^2 - b^2) / (a^2 + b^2)`` along the axes and the diagonal.
@@ -137,7 +143,7 @@ def add_stars(image, xs, ys, fluxes, sigma_like, e1, e2, beta, radius):  # type:
     """
     height, width = image.shape
     for i in range(xs.shape[0]):
-        alpha2 = sigma_like[i] * sigma_like[i]
+        alpha2 = moffat_alpha[i] * moffat_alpha[i]
         norm = fluxes[i] * (beta - 1.0) / (np.pi * alpha2)
         e = np.hypot(e1[i], e2[i])
         area = np.sqrt(1.0 - e * e)

@@ -1,6 +1,6 @@
 """Draw Moffat stars, for telescopes that cannot be ray-traced and for recordings that specify no turbulence model.
 
-Recordings keep seeds instead of pixels, so the output must never change.
+Recordings store random seeds instead of pixels, so the output must never change.
 """
 
 import numpy as np
@@ -10,10 +10,10 @@ from rapid.definitions.camera.models import Camera, Detector
 from replay.simulated import kernels
 from replay.simulated.plan import PlannedExposure
 
-BETA = 3.5
+MOFFAT_BETA = 3.5
 """Moffat index, for wings like those of the atmosphere."""
 FOCUS_BLUR_ARCSEC_PER_UM = 0.0112
-"""Growth of the image with defocus, added in quadrature (LSST, f/1.23, obscured)."""
+"""Growth of the FWHM with defocus, added in quadrature, for LSST's obscured f/1.23 beam."""
 
 
 def compute_psf(exposure: PlannedExposure, detector: Detector, camera: Camera) -> tuple[float, float, float]:
@@ -40,7 +40,7 @@ def add_moffat_stars(
     e2: float,
 ) -> None:
     """Add stars to an image, in place."""
-    alpha = fwhm_px / (2 * np.sqrt(2 ** (1 / BETA) - 1))
+    alpha = fwhm_px / (2 * np.sqrt(2 ** (1 / MOFFAT_BETA) - 1))
     radius = np.clip(fwhm_px * (2.5 + 0.8 * np.log10(np.maximum(flux, 10) / 10)), 4, 60).astype(np.int64)
     n = len(x)
-    kernels.add_stars(image, x, y, flux, np.full(n, alpha), np.full(n, e1), np.full(n, e2), BETA, radius)
+    kernels.add_stars(image, x, y, flux, np.full(n, alpha), np.full(n, e1), np.full(n, e2), MOFFAT_BETA, radius)

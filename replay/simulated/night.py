@@ -17,9 +17,9 @@ from replay.simulated.plan import NightPlan, PlannedExposure
 from replay.simulated.render import Renderer, StarTruth
 
 PLAN_FILE = "plan.json"
-"""Name of the file with the plan, in the folder with the truth of its exposures."""
+"""Name of the file with the night's plan, in the folder that holds the ground truth of its exposures."""
 
-INSTRUMENTS = {"LSSTComCam": "ComCam"}
+HEADER_INSTRUMENT_NAMES = {"LSSTComCam": "ComCam"}
 """Cameras that have another name in the headers of their raws."""
 READ_OUT_S = 2.4
 """Time from the end of an exposure to the writing of its raws."""
@@ -54,7 +54,7 @@ def primary_header(exposure: PlannedExposure, camera: Camera, detector: Detector
         airmass = float(1.0 / np.sin(np.radians(exposure.elevation_deg)))
     monitor_arcsec = exposure.scene.zenith_seeing_arcsec if exposure.scene else exposure.seeing_arcsec
     return {
-        "INSTRUME": INSTRUMENTS.get(camera.name, camera.name),
+        "INSTRUME": HEADER_INSTRUMENT_NAMES.get(camera.name, camera.name),
         "TELESCOP": "Simonyi Survey Telescope",
         "CAMCODE": camera.code,
         "CONTRLLR": exposure.obs_id.split("_")[1],
@@ -149,7 +149,7 @@ class NightSimulator:
     sink
         Receives the raws.
     truth_dir
-        Where truth is written; nowhere if None.
+        Folder for the ground truth of each exposure; None to write none.
     n_threads
         Number of CCDs rendered at a time. The kernels release the GIL.
     """
@@ -178,11 +178,11 @@ class NightSimulator:
         """Stop the threads."""
         self._pool.shutdown(wait=True, cancel_futures=True)
 
-    def _render(self, exposure: PlannedExposure, number: int) -> tuple[int, bytes, StarTruth | None]:
-        detector = self.camera.by_id[number]
+    def _render(self, exposure: PlannedExposure, detector_id: int) -> tuple[int, bytes, StarTruth | None]:
+        detector = self.camera.by_id[detector_id]
         stack, stars = self._renderer.render(exposure, detector)
         header = primary_header(exposure, self.camera, detector) | self.plan.header_cards
-        return number, raw_bytes(header, stack, detector, compress=self._compress), stars
+        return detector_id, raw_bytes(header, stack, detector, compress=self._compress), stars
 
     def raws(self, exposure: PlannedExposure) -> Iterator[tuple[str, bytes]]:
         """Yield the key and bytes of each file of an exposure: the sidecar first, then each raw."""
@@ -190,11 +190,11 @@ class NightSimulator:
         if not self.plan.one_folder:
             yield f"{base}/{exposure.obs_id}_expectedSensors.json", expected_sensors(exposure, self.camera)
         stars: dict[int, StarTruth | None] = {}
-        jobs = [self._pool.submit(self._render, exposure, number) for number in exposure.detectors]
+        jobs = [self._pool.submit(self._render, exposure, detector_id) for detector_id in exposure.detectors]
         for job in jobs:
-            number, data, truth = job.result()
-            stars[number] = truth
-            key = raw_key(self.camera.name, exposure.obs_id, self.camera.by_id[number].name)
+            detector_id, data, truth = job.result()
+            stars[detector_id] = truth
+            key = raw_key(self.camera.name, exposure.obs_id, self.camera.by_id[detector_id].name)
             camera_folder, *_, file_name = key.split("/")
             yield f"{camera_folder}/{file_name}" if self.plan.one_folder else key, data
         if self._truth_dir is not None:
@@ -203,11 +203,11 @@ class NightSimulator:
 
     def take(self, exposure: PlannedExposure) -> Iterator[int]:
         """Take one exposure: yield each detector's number once its raw is delivered."""
-        numbers = iter(exposure.detectors)
+        detector_ids = iter(exposure.detectors)
         for key, data in self.raws(exposure):
             self._sink(key, data)
             if not key.endswith(".json"):
-                yield next(numbers)
+                yield next(detector_ids)
 
 
 def read_truth(folder: Path) -> tuple[dict[int, PlannedExposure], int | None]:

@@ -1,4 +1,4 @@
-"""Simulate the changing conditions of a night on which nothing is wrong.
+"""Simulate the normal variations of seeing, sky background and pointing during a night without faults.
 
 `OrdinarySky` is the ``sky`` of a plan. `SkySimulator` gives each science exposure its field, filter, seeing and sky
 background; `replay.simulated.render` draws them.
@@ -115,18 +115,18 @@ class SkySimulator:
         """Earliest start of a science exposure. The minute covers the difference between TAI and UTC."""
 
         # Each quantity has a separate random stream, so that changing one setting does not change the other quantities.
-        self._seeing = self._make_wander(1, sky.seeing_scatter, sky.seeing_correlation_s)
-        self._airglow = self._make_wander(2, sky.airglow_scatter, AIRGLOW_CORRELATION_S)
-        self._transparency = self._make_wander(3, sky.transparency_scatter, TRANSPARENCY_CORRELATION_S)
-        self._tracking = make_rng(*self._seed, 4)
+        self._seeing = self._make_random_process(1, sky.seeing_scatter, sky.seeing_correlation_s)
+        self._airglow = self._make_random_process(2, sky.airglow_scatter, AIRGLOW_CORRELATION_S)
+        self._transparency = self._make_random_process(3, sky.transparency_scatter, TRANSPARENCY_CORRELATION_S)
+        self._tracking_rng = make_rng(*self._seed, 4)
         self._n_exposures = 0
         self._field: SkyField | None = None
 
-    def _make_wander(self, stream: int, scatter: float, correlation_s: float) -> LogNormalWander:
+    def _make_random_process(self, stream: int, scatter: float, correlation_s: float) -> LogNormalWander:
         return LogNormalWander(make_rng(*self._seed, stream), scatter=scatter, correlation_s=correlation_s)
 
     def observe(self, nominal: dict[str, Any], *, interval_s: float, n_remaining: int) -> dict[str, Any]:
-        """Return the fields of the next `~replay.simulated.plan.PlannedExposure` that the sky changes.
+        """Return the values of the next `~replay.simulated.plan.PlannedExposure` that depend on the sky, by attribute name.
 
         Parameters
         ----------
@@ -150,8 +150,8 @@ class SkySimulator:
             )
         dark_sky_e_s = nominal["level_e"] / nominal["exposure_time_s"]
         if self._field is None or index % sky.exposures_per_field == 0:
-            stay = timedelta(seconds=interval_s * min(sky.exposures_per_field, n_remaining))
-            self._field = self._slew(index // sky.exposures_per_field, time, time + stay, dark_sky_e_s)
+            time_on_field = timedelta(seconds=interval_s * min(sky.exposures_per_field, n_remaining))
+            self._field = self._slew(index // sky.exposures_per_field, time, time + time_on_field, dark_sky_e_s)
         field = self._field
         filters = sky.filters or (nominal["physical_filter"],)
         physical_filter = filters[index // sky.exposures_per_filter % len(filters)]
@@ -160,7 +160,7 @@ class SkySimulator:
         airglow = sky_model.airglow_factor(band, altitude_deg) * self._airglow.sample(time)
         moonlight = self._moonlight(field, band, time, altitude_deg)
         n_stars = round(nominal["stars_per_detector"] * field.star_density)
-        tracking = self._tracking.normal(0.0, TRACKING_FRACTION * sky.pointing_error_arcsec, 2)
+        tracking_error = self._tracking_rng.normal(0.0, TRACKING_FRACTION * sky.pointing_error_arcsec, 2)
         scene = Scene(
             airmass=1.0 / math.sin(math.radians(altitude_deg)),
             zenith_seeing_arcsec=nominal["seeing_arcsec"] * self._seeing.sample(time),
@@ -168,7 +168,7 @@ class SkySimulator:
             band_offset_mag=band.offset_mag,
             extinction_mag_per_airmass=band.extinction_mag_per_airmass,
             throughput=sky.throughput * self._transparency.sample(time),
-            pointing_error_arcsec=tuple(field.pointing_error_arcsec + tracking),
+            pointing_error_arcsec=tuple(field.pointing_error_arcsec + tracking_error),
             galaxies_per_detector=round(nominal["stars_per_detector"] * sky.galaxies_per_star),
             target=field.target,
         )
@@ -186,11 +186,11 @@ class SkySimulator:
             "level_e": nominal["level_e"] * band.dark_sky * (airglow + moonlight) * sky.throughput,
         }
 
-    def _moon(self, ra_deg: float, dec_deg: float, time: datetime) -> dict[str, Any]:
+    def _compute_moon_metrics(self, ra_deg: float, dec_deg: float, time: datetime) -> dict[str, Any]:
         return moon_metrics({"begin": time, "ra_deg": ra_deg, "dec_deg": dec_deg}, self._camera)
 
     def _moonlight(self, field: SkyField, band: sky_model.Band, time: datetime, altitude_deg: float) -> float:
-        moon = self._moon(field.ra_deg, field.dec_deg, time)
+        moon = self._compute_moon_metrics(field.ra_deg, field.dec_deg, time)
         return sky_model.moonlight(
             band,
             altitude_deg=altitude_deg,
@@ -199,13 +199,13 @@ class SkySimulator:
             illuminated_fraction=moon["moon_illuminated_fraction"],
         )
 
-    def _slew(self, number: int, start: datetime, end: datetime, dark_sky_e_s: float) -> SkyField:
+    def _slew(self, field_number: int, start: datetime, end: datetime, dark_sky_e_s: float) -> SkyField:
         """Return a new field that is observable from one time to another."""
-        ra_deg, dec_deg = self._choose_position(make_rng(*self._seed, 5, number), start, end)
-        rng = make_rng(*self._seed, 6, number)
+        ra_deg, dec_deg = self._choose_position(make_rng(*self._seed, 5, field_number), start, end)
+        rng = make_rng(*self._seed, 6, field_number)
         error_x, error_y = rng.normal(0.0, self._sky.pointing_error_arcsec, 2)
         return SkyField(
-            name=f"FIELD_{number:03d}",
+            name=f"FIELD_{field_number:03d}",
             seed=int(rng.integers(1 << 40)),
             ra_deg=ra_deg,
             dec_deg=dec_deg,
@@ -223,7 +223,7 @@ class SkySimulator:
             times = (start + (end - start) * fraction for fraction in (0.25, 0.5, 0.75, 1.0))
             if (
                 all(sky_model.to_horizontal(ra_deg, dec_deg, time, camera)[1] >= min_altitude_deg for time in times)
-                and self._moon(ra_deg, dec_deg, start)["moon_separation_deg"] >= MIN_MOON_SEPARATION_DEG
+                and self._compute_moon_metrics(ra_deg, dec_deg, start)["moon_separation_deg"] >= MIN_MOON_SEPARATION_DEG
             ):
                 return ra_deg, dec_deg
         raise ConfigurationError(
@@ -233,7 +233,7 @@ class SkySimulator:
         )
 
     def _make_target(self, rng: np.random.Generator, dark_sky_e_s: float) -> Target:
-        """Return a target on the central detector that covers a good part of the field."""
+        """Return an extended target, centred on the central detector, that covers a large part of the field."""
         detectors = [self._camera.by_id[number] for number in self._detectors]
         corners = np.concatenate([corners_mm(detector) for detector in detectors])
         centre_mm = corners.mean(axis=0)

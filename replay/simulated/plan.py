@@ -151,6 +151,7 @@ class PlannedExposure(FiniteFrozenModel):
     stars_per_detector: int = 0
     causes: Causes = NO_CAUSES
     air: Turbulence | None = None
+    """The turbulence model of ray-traced stars; None for Moffat stars."""
     # Left out when absent, so that recordings without an ordinary sky keep their format.
     scene: Scene | None = Field(default=None, exclude_if=lambda scene: scene is None)
     detectors: tuple[int, ...]
@@ -217,8 +218,8 @@ class NightPlan(FiniteFrozenModel):
         except NotFoundError as error:
             raise ConfigurationError("camera", error.message) from error
         detectors = _resolve_detectors("detectors", self.detectors, camera) or tuple(sorted(camera.science_ids))
-        total = sum(_count_exposures(block) for block in self.blocks)
-        self._check(camera, detectors, total)
+        n_exposures = sum(_count_exposures(block) for block in self.blocks)
+        self._validate_for_camera(camera, detectors, n_exposures)
         n_sky = sum(
             _count_exposures(block)
             for block in self.blocks
@@ -230,38 +231,38 @@ class NightPlan(FiniteFrozenModel):
         day = datetime.strptime(str(self.day_obs), "%Y%m%d")  # noqa: DTZ007 - TAI has no zone
         begin = sky.start - timedelta(hours=4) if sky else day + timedelta(hours=20)
         planned: list[PlannedExposure] = []
-        fields: dict[tuple[object, ...], int] = {}
-        for number, block in enumerate(self.blocks):
+        seed_by_field: dict[tuple[object, ...], int] = {}
+        for block_index, block in enumerate(self.blocks):
             if isinstance(block, ScienceBlock | SweepBlock | DonutBlock):
                 begin = max(begin, sky.start if sky else day + timedelta(hours=24))  # the night begins
             is_traced = camera.name in OPTICS or (isinstance(block, ScienceBlock) and block.causes.changes_psf)
-            for block_values in _expand(block, number, self.seed):
+            for block_values in _expand_block(block, block_index, self.seed):
                 seq_num = self.first_seq_num + len(planned)
-                progress = len(planned) / max(total - 1, 1)
-                absent: Any = _resolve_detectors("missing", block_values.pop("absent", ()), camera)  # type: ignore[arg-type]  # the value comes from a validated field
-                best = self.best_focus_mm + self.focus_drift_um / 1000 * progress
+                progress = len(planned) / max(n_exposures - 1, 1)
+                missing_detectors: Any = _resolve_detectors("missing", block_values.pop("absent", ()), camera)  # type: ignore[arg-type]  # the value comes from a validated field
+                best_focus_mm = self.best_focus_mm + self.focus_drift_um / 1000 * progress
                 values: dict[str, Any] = {
                     "exposure_id": make_exposure_id(self.day_obs, seq_num),
                     "obs_id": make_obs_id(camera.code, self.controller, self.day_obs, seq_num),
                     "day_obs": self.day_obs,
                     "seq_num": seq_num,
                     "begin": begin,
-                    "group_id": f"{self.day_obs}-{number:03d}",
-                    "best_focus_mm": best,
-                    "focus_z_mm": best,
+                    "group_id": f"{self.day_obs}-{block_index:03d}",
+                    "best_focus_mm": best_focus_mm,
+                    "focus_z_mm": best_focus_mm,
                     "stars_per_detector": self.stars_per_detector,
                     "air": self.air or (Turbulence.VON_KARMAN if is_traced else None),
                     # A small variation, the same in every run.
                     "e1": 0.01 * math.sin(0.9 * seq_num),
                     "e2": 0.01 * math.cos(0.7 * seq_num),
-                    "detectors": tuple(detector for detector in detectors if detector not in absent),
+                    "detectors": tuple(detector for detector in detectors if detector not in missing_detectors),
                     **block_values,
                 }
                 interval_s = max(self.cadence_s, values["exposure_time_s"] + 4)
                 if values.get("sees_sky"):
                     # Reuse the stars of a field. Stars have no colours here, so each filter gets a different set of stars.
                     field_key = values["ra_deg"], values["dec_deg"], values["physical_filter"], values["object_name"]
-                    values["field_seed"] = fields.setdefault(field_key, values["field_seed"])
+                    values["field_seed"] = seed_by_field.setdefault(field_key, values["field_seed"])
                     night_fraction, sky_index = sky_index / max(n_sky - 1, 1), sky_index + 1
                     if self.seeing_history_arcsec:
                         values["seeing_arcsec"] = _interpolate(self.seeing_history_arcsec, night_fraction)
@@ -276,26 +277,26 @@ class NightPlan(FiniteFrozenModel):
                 begin += timedelta(seconds=interval_s)
         return planned
 
-    def _check(self, camera: Camera, detectors: tuple[int, ...], total: int) -> None:
+    def _validate_for_camera(self, camera: Camera, detectors: tuple[int, ...], n_exposures: int) -> None:
         """Reject a plan that this camera cannot carry out."""
-        if self.first_seq_num + total - 1 > MAX_SEQ_NUM:
+        if self.first_seq_num + n_exposures - 1 > MAX_SEQ_NUM:
             raise ConfigurationError(
                 "blocks",
-                f"{total} exposures from {self.first_seq_num} on: a day's sequence numbers end at {MAX_SEQ_NUM}",
+                f"{n_exposures} exposures from {self.first_seq_num} on: a day's sequence numbers end at {MAX_SEQ_NUM}",
             )
         for name in self.sky.filters if self.sky else ():
             _check_filter("sky.filters", name, camera)
-        for number, block in enumerate(self.blocks):
-            field = f"blocks.{number}.{block.kind}"
+        for block_index, block in enumerate(self.blocks):
+            field = f"blocks.{block_index}.{block.kind}"
             _check_filter(f"{field}.physical_filter", getattr(block, "physical_filter", None), camera)
             if not isinstance(block, ScienceBlock):
                 continue
-            for index, absent in block.missing.items():
+            for index, missing_detectors in block.missing.items():
                 if not 0 <= index < block.n:
                     raise ConfigurationError(
                         f"{field}.missing", f"{index} is not an index in a block of {block.n} exposures, counted from 0"
                     )
-                if set(detectors) <= set(_resolve_detectors(f"{field}.missing.{index}", absent, camera)):
+                if set(detectors) <= set(_resolve_detectors(f"{field}.missing.{index}", missing_detectors, camera)):
                     raise ConfigurationError(f"{field}.missing.{index}", "leaves no detector to read out")
 
 
@@ -314,13 +315,13 @@ def choose_default_filter(camera: Camera) -> str:
 def _resolve_detectors(field: str, names: Iterable[int | str], camera: Camera) -> tuple[int, ...]:
     """Return the ids of the detectors that a plan names. Naming one twice is an error."""
     try:
-        numbers = [detector.id for name in names for detector in find_detectors(name, camera)]
+        detector_ids = [detector.id for name in names for detector in find_detectors(name, camera)]
     except ValueError as error:
         raise ConfigurationError(field, str(error)) from None
-    duplicates = [number for index, number in enumerate(numbers) if number in numbers[:index]]
+    duplicates = [detector_id for index, detector_id in enumerate(detector_ids) if detector_id in detector_ids[:index]]
     if duplicates:
         raise ConfigurationError(field, f"detector {duplicates[0]} is listed twice")
-    return tuple(numbers)
+    return tuple(detector_ids)
 
 
 def _interpolate(history: tuple[float, ...], night_fraction: float) -> float:
@@ -337,7 +338,7 @@ def _count_exposures(block: Block) -> int:
     return 2 if isinstance(block, DonutBlock) else block.n
 
 
-def _expand(block: Block, number: int, seed: int) -> Iterator[dict[str, object]]:
+def _expand_block(block: Block, block_index: int, seed: int) -> Iterator[dict[str, object]]:
     """Yield the field values of each exposure of a block."""
     n = _count_exposures(block)
     for index in range(n):
@@ -368,12 +369,12 @@ def _expand(block: Block, number: int, seed: int) -> Iterator[dict[str, object]]
                 "sees_sky": True,
                 "seeing_arcsec": block.seeing_arcsec,
                 "level_e": block.sky_e_s * block.exposure_time_s,
-                "elevation_deg": 62.0 + 2.0 * number + 0.4 * index,
-                "azimuth_deg": 110.0 + 3.0 * number,
+                "elevation_deg": 62.0 + 2.0 * block_index + 0.4 * index,
+                "azimuth_deg": 110.0 + 3.0 * block_index,
                 "ra_deg": 60.0,
                 "dec_deg": -30.0,
-                "field_seed": seed * 1000 + number,
-                "object_name": f"FIELD_{number:02d}",
+                "field_seed": seed * 1000 + block_index,
+                "object_name": f"FIELD_{block_index:02d}",
             }
             values |= _make_sky_values(block, index)
         yield values

@@ -13,9 +13,9 @@ from replay.simulated.night import primary_header
 from replay.simulated.plan import HeaderValue, NightPlan, PlannedExposure
 
 READOUT_S = 2.0
-"""Time from the end of an exposure to its first raw [s]. The others follow within `SPREAD_S`."""
+"""Time from the end of an exposure to its first raw [s]. The others follow within `ARRIVAL_SPREAD_S`."""
 
-SPREAD_S = 1.0
+ARRIVAL_SPREAD_S = 1.0
 """Time between the first and the last raw of an exposure [s]. They are written in parallel."""
 
 
@@ -43,7 +43,7 @@ def recording_of_plan(
             title=title,
             story=story,
             began_at=tai_to_utc(epoch),
-            duration_s=round(events[-1].at_s + SPREAD_S, 3),
+            duration_s=round(events[-1].at_s + ARRIVAL_SPREAD_S, 3),
             seed=plan.seed,
         ),
         events=events,
@@ -55,8 +55,8 @@ def recording_of_plan(
 def arrival_events(exposure: PlannedExposure, camera: Camera, epoch: datetime) -> tuple[SidecarEvent, RawsEvent]:
     """Return the events of an exposure's arrival: the list of its sensors, then its raws."""
     at_s = round((exposure.begin - epoch).total_seconds() + exposure.exposure_time_s + READOUT_S, 3)
-    names = tuple(camera.by_id[number].name for number in exposure.detectors)
-    step_ms = SPREAD_S * 1000 / len(names)
+    names = tuple(camera.by_id[detector_id].name for detector_id in exposure.detectors)
+    step_ms = ARRIVAL_SPREAD_S * 1000 / len(names)
     return (
         SidecarEvent(at_s=at_s, exposure=exposure.exposure_id, detectors=names),
         RawsEvent(
@@ -73,8 +73,8 @@ def make_headers(
 ) -> Iterator[RawMetadata]:
     """Yield the header of every raw of the exposures."""
     for exposure in exposures:
-        for number in exposure.detectors:
-            detector = camera.by_id[number]
+        for detector_id in exposure.detectors:
+            detector = camera.by_id[detector_id]
             yield RawMetadata(
                 exposure.exposure_id,
                 exposure.obs_id,

@@ -1,8 +1,8 @@
 """Render a raw, with the effects of sky, optics, CCD and electronics.
 
-The steps follow the light, so that ISR has to undo them in reverse: sources and sky, vignetting and pixel
-response, dark current and defects, photon and read noise, saturation, non-linearity, bias structure,
-crosstalk, rounding.
+The effects are applied in their physical order, which instrument signature removal has to undo in reverse: sources and
+sky, vignetting and pixel response, dark current and defects, photon and read noise, saturation, non-linearity, bias
+structure, crosstalk, rounding.
 """
 
 import threading
@@ -36,7 +36,7 @@ from replay.simulated.truth import (
 )
 
 ADC_MAX = (1 << 18) - 1
-CROSSTALK_PX = 1000
+CROSSTALK_CHUNK_PX = 1000
 """Number of pixels of each amplifier to which crosstalk is added at a time."""
 ZERO_POINT = 28.2
 """Magnitude that gives one electron per second."""
@@ -46,6 +46,7 @@ WRONG_FIELD_SEED_OFFSET = 1_000_003
 """Added to a field's seed if the telescope points to another field."""
 DEAD_NOISE_ADU = 0.3
 JUMP_ADU, N_JUMPS = 25, 5
+"""Size of the bias jumps of a faulty amplifier, and the number of bands of rows into which they divide it."""
 N_DONUTS = 12
 """Number of donuts on a CCD. They are the brightest stars of the field that do not overlap."""
 PSF_STAMP_PX = 49
@@ -187,9 +188,9 @@ def _shifted_target(scene: Scene, camera: Camera) -> Target | None:
     return scene.target.model_copy(update={"x_mm": scene.target.x_mm + x_mm, "y_mm": scene.target.y_mm + y_mm})
 
 
-def _visible_stars(exposure: PlannedExposure, camera: Camera, detector: Detector, field: int) -> tuple[Array, ...]:
+def _visible_stars(exposure: PlannedExposure, camera: Camera, detector: Detector, field_seed: int) -> tuple[Array, ...]:
     """Return x, y [px] and magnitude of the stars on a detector, with the pointing error and any globular cluster."""
-    x, y, magnitude = catalogue(camera, detector, field, exposure.stars_per_detector)
+    x, y, magnitude = catalogue(camera, detector, field_seed, exposure.stars_per_detector)
     if exposure.scene is None:
         return x, y, magnitude
     # Wrap positions around the detector, because there is no catalogue of the stars that would shift in from outside.
@@ -198,10 +199,10 @@ def _visible_stars(exposure: PlannedExposure, camera: Camera, detector: Detector
     target = _shifted_target(exposure.scene, camera)
     if target is None or exposure.causes.wrong_field:
         return stars
-    members = extended_sources.cluster_stars(
-        target, detector, field_seed=field, stars_per_detector=exposure.stars_per_detector
+    cluster_members = extended_sources.cluster_stars(
+        target, detector, field_seed=field_seed, stars_per_detector=exposure.stars_per_detector
     )
-    return tuple(np.concatenate(pair) for pair in zip(stars, members, strict=True))
+    return tuple(np.concatenate(pair) for pair in zip(stars, cluster_members, strict=True))
 
 
 def _add_extended_sources(
@@ -210,7 +211,7 @@ def _add_extended_sources(
     camera: Camera,
     detector: Detector,
     *,
-    field: int,
+    field_seed: int,
     effective_time_s: float,
     draw_stars: DrawStars,
 ) -> None:
@@ -219,10 +220,10 @@ def _add_extended_sources(
     if scene is None:
         return
     if (target := _shifted_target(scene, camera)) and not exposure.causes.wrong_field:
-        image += np.float32(effective_time_s) * extended_sources.diffuse_light(target, detector, field_seed=field)
+        image += np.float32(effective_time_s) * extended_sources.diffuse_light(target, detector, field_seed=field_seed)
     psf, middle = np.zeros((PSF_STAMP_PX, PSF_STAMP_PX), dtype=np.float32), np.array([float(PSF_STAMP_PX // 2)])
     draw_stars(psf, middle, middle, np.array([1e6]))  # use a high flux, because the stamp radius grows with the flux
-    rng, n = make_rng(field, detector.id, 6), scene.galaxies_per_detector
+    rng, n = make_rng(field_seed, detector.id, 6), scene.galaxies_per_detector
     shift_x, shift_y = _pointing_shift_px(scene, camera, detector)
     magnitude = extended_sources.draw_magnitudes(rng, n, extended_sources.GALAXY_MAGNITUDES, slope=0.45)
     extended_sources.add_galaxies(
@@ -239,16 +240,16 @@ def _add_extended_sources(
 def _add_sources(
     exposure: PlannedExposure, camera: Camera, detector: Detector, image: NDArray[np.float32]
 ) -> StarTruth:
-    scale = camera.plate_scale_arcsec_per_mm * detector.pixel_mm
-    field = exposure.field_seed + (WRONG_FIELD_SEED_OFFSET if exposure.causes.wrong_field else 0)
-    x, y, magnitude = _visible_stars(exposure, camera, detector, field)
+    pixel_arcsec = camera.plate_scale_arcsec_per_mm * detector.pixel_mm
+    field_seed = exposure.field_seed + (WRONG_FIELD_SEED_OFFSET if exposure.causes.wrong_field else 0)
+    x, y, magnitude = _visible_stars(exposure, camera, detector, field_seed)
     transparency = transparency_at(exposure.transparency, exposure.causes, camera, detector, seed=exposure.field_seed)
     effective_time_s = exposure.causes.light_factor * transparency * exposure.exposure_time_s
     if exposure.scene is not None:
         effective_time_s *= exposure.scene.flux_factor
     flux = effective_time_s * 10 ** (0.4 * (ZERO_POINT - magnitude))
     fwhm, e1, e2 = compute_psf(exposure, detector, camera)
-    fwhm_px = max(fwhm / scale, 1.2)
+    fwhm_px = max(fwhm / pixel_arcsec, 1.2)
     if exposure.defocus_mm:
         template = donut_template(
             exposure.defocus_mm,
@@ -270,13 +271,19 @@ def _add_sources(
             image, x, y, flux, exposure=exposure, camera=camera, detector=detector, fwhm_arcsec=exposure.seeing_arcsec
         )
     else:
-        draw_stars, traced = _choose_psf(exposure, camera, detector, fwhm_px=fwhm_px, e1=e1, e2=e2)
+        draw_stars, traced_psf = _choose_psf(exposure, camera, detector, fwhm_px=fwhm_px, e1=e1, e2=e2)
         draw_stars(image, x, y, flux)
         _add_extended_sources(
-            image, exposure, camera, detector, field=field, effective_time_s=effective_time_s, draw_stars=draw_stars
+            image,
+            exposure,
+            camera,
+            detector,
+            field_seed=field_seed,
+            effective_time_s=effective_time_s,
+            draw_stars=draw_stars,
         )
-        if traced is not None:
-            return StarTruth(x, y, flux, *measure_psf(traced), image=traced)
+        if traced_psf is not None:
+            return StarTruth(x, y, flux, *measure_psf(traced_psf), image=traced_psf)
     return StarTruth(x=x, y=y, flux_e=flux, fwhm_px=fwhm_px, e1=e1, e2=e2)
 
 
@@ -363,22 +370,22 @@ class Renderer:
         truth = self.get_truth(detector)
         pool = normal_pool()
         rng = make_rng(self.seed, exposure.exposure_id, detector.id, 3)
-        fixed = make_rng(truth.pattern_seed, detector.id, 4)
+        fixed_pattern_rng = make_rng(truth.pattern_seed, detector.id, 4)
         shape = (detector.height, detector.width)
-        response_offsets = _draw_offsets(fixed, detector.height, detector.width)
+        response_offsets = _draw_offsets(fixed_pattern_rng, detector.height, detector.width)
         stars: StarTruth | None = None
-        light = np.empty((0, 0), dtype=np.float32)
+        source_light = np.empty((0, 0), dtype=np.float32)
         level_e = 0.0 if exposure.causes.cover_closed else exposure.level_e * exposure.causes.light_factor
         if exposure.sees_sky and not exposure.causes.cover_closed:
-            light = self._buffers.get("light", shape)
-            light.fill(0.0)
-            stars = _add_sources(exposure, self.camera, detector, light)
+            source_light = self._buffers.get("light", shape)
+            source_light.fill(0.0)
+            stars = _add_sources(exposure, self.camera, detector, source_light)
             level_e += stray_light_at(exposure.causes, self.camera, detector) * exposure.exposure_time_s
         signal = self._buffers.get("signal", shape)
         vig_a, vig_b = vignetting(self.camera)
         w_mm, h_mm = detector.focal_plane_size_mm
         kernels.expose(
-            light,
+            source_light,
             level_e,
             truth.dark_current_e_s * exposure.dark_time_s,
             detector.x_mm - w_mm / 2,
@@ -398,7 +405,7 @@ class Renderer:
             area_cm2 = shape[0] * shape[1] * (detector.pixel_mm / 10) ** 2
             # A little more than one muon per square centimetre and minute at the site's altitude.
             _add_cosmic_rays(rng, signal, 0.03 * area_cm2 * exposure.dark_time_s)
-        stack = self._read_out(signal, detector, _apply_noisy_amps(truth, exposure, detector), rng, fixed)
+        stack = self._read_out(signal, detector, _apply_noisy_amps(truth, exposure, detector), rng, fixed_pattern_rng)
         for index, amp in enumerate(detector.amps):
             if amp.name in exposure.causes.dead_amps.get(detector.id, ()):
                 stack[index] = np.rint(rng.normal(truth.amps[index].bias_level_adu, DEAD_NOISE_ADU, stack[index].shape))
@@ -412,13 +419,13 @@ class Renderer:
         detector: Detector,
         truth: DetectorTruth,
         rng: np.random.Generator,
-        fixed: np.random.Generator,
+        fixed_pattern_rng: np.random.Generator,
     ) -> NDArray[np.int32]:
         pool = normal_pool()
-        first = detector.amps[0]
-        counts = self._buffers.get("counts", (len(detector.amps), first.raw_height, first.raw_width))
+        first_amp = detector.amps[0]
+        counts = self._buffers.get("counts", (len(detector.amps), first_amp.raw_height, first_amp.raw_width))
         for index, (amp, electronics) in enumerate(zip(detector.amps, truth.amps, strict=True)):
-            pattern = _draw_offsets(fixed, amp.data.height + 1, amp.data.width)
+            pattern = _draw_offsets(fixed_pattern_rng, amp.data.height + 1, amp.data.width)
             pattern[-1] = amp.data.width
             kernels.read_out(
                 signal,
@@ -455,6 +462,6 @@ class Renderer:
         matrix = truth.crosstalk * gains[None, :] / gains[:, None]
         # Small chunks stay in the CPU cache, and BLAS starts no threads for them, which would compete with the system
         # under test.
-        for first in range(0, flat.shape[1], CROSSTALK_PX):
-            chunk = flat[:, first : first + CROSSTALK_PX]
+        for first_pixel in range(0, flat.shape[1], CROSSTALK_CHUNK_PX):
+            chunk = flat[:, first_pixel : first_pixel + CROSSTALK_CHUNK_PX]
             chunk += matrix @ (chunk - levels[:, None])

@@ -11,7 +11,7 @@ from payloads.kernel import kernel
 
 BLOCK_SIZE = 32
 FS_BITS, FS_MAX, RAW_BITS = 5, 25, 32
-"""Parameters of the standard for 4-byte pixels."""
+"""Rice parameters for 4-byte pixels: bits of a block's code, maximum split position (fs), and bits of a raw value."""
 
 
 @kernel

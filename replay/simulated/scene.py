@@ -1,4 +1,4 @@
-"""The true conditions of one exposure under an ordinary sky. None of them is a fault."""
+"""The true observing conditions of one simulated exposure that vary on a normal night and are not faults."""
 
 from enum import StrEnum
 

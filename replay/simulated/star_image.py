@@ -15,7 +15,7 @@ OVERSAMPLING = 4
 """Number of subpixels along the side of a detector pixel."""
 WAVELENGTH_M = 620e-9
 OUTER_SCALE_M = 25.0
-ARCSEC = math.radians(1.0 / 3600.0)
+RAD_PER_ARCSEC = math.radians(1.0 / 3600.0)
 
 
 class Turbulence(StrEnum):
@@ -46,22 +46,22 @@ STILL = Motion()
 
 
 @lru_cache(maxsize=256)
-def _compute_mtf(air: Turbulence, fwhm_arcsec: float) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
+def _compute_mtf(turbulence: Turbulence, fwhm_arcsec: float) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
     """Return spatial frequencies [cycles/arcsec] and the atmosphere's modulation transfer function at them.
 
     The long-exposure transfer function is exp(-D / 2), with the structure function D of the turbulent phase.
     """
     frequencies = np.concatenate(([0.0], np.geomspace(1e-3, 8.0, 600) / fwhm_arcsec))
-    if air is Turbulence.KOLMOGOROV:
+    if turbulence is Turbulence.KOLMOGOROV:
         # The FWHM is 0.976 times the wavelength over the Fried parameter.
         return frequencies, np.exp(-3.44 * (frequencies * fwhm_arcsec / 0.9759) ** (5 / 3))
     from scipy.special import gamma, kv
 
-    fried_m = 0.9759 * WAVELENGTH_M / (fwhm_arcsec * ARCSEC)
+    fried_m = 0.9759 * WAVELENGTH_M / (fwhm_arcsec * RAD_PER_ARCSEC)
     for _ in range(8):  # Tokovinin 2002, equation 19
         outer_scale_factor = math.sqrt(max(1.0 - 2.183 * (fried_m / OUTER_SCALE_M) ** 0.356, 0.05))
-        fried_m = 0.9759 * WAVELENGTH_M / (fwhm_arcsec * ARCSEC) * outer_scale_factor
-    scaled_separation = 2.0 * math.pi * np.maximum(frequencies / ARCSEC * WAVELENGTH_M, 1e-9) / OUTER_SCALE_M
+        fried_m = 0.9759 * WAVELENGTH_M / (fwhm_arcsec * RAD_PER_ARCSEC) * outer_scale_factor
+    scaled_separation = 2.0 * math.pi * np.maximum(frequencies / RAD_PER_ARCSEC * WAVELENGTH_M, 1e-9) / OUTER_SCALE_M
     structure = 1.0 - 2 ** (1 / 6) / gamma(5 / 6) * scaled_separation ** (5 / 6) * kv(5 / 6, scaled_separation)
     return frequencies, np.exp(-0.5 * 0.17253 * (OUTER_SCALE_M / fried_m) ** (5 / 3) * structure)
 

@@ -23,7 +23,7 @@ Rays = NDArray[np.float32]
 N_RAYS_ACROSS = 72
 """Number of rays across the pupil. At a blur of two arcseconds they land less than a quarter pixel apart."""
 R_OUTER_M, R_INNER_M, FOCAL_LENGTH_M = 4.18, 2.5498, 10.31
-WAVE_TO_MIRROR = 0.52
+WAVEFRONT_TO_SURFACE = 0.52
 """Surface height of the primary mirror per unit of wavefront error. Reflection doubles it, at a slight angle."""
 BEST_FOCUS_UM = {"LSSTCam": -1.0, "LSSTComCam": 5.0}
 """Camera position with the sharpest stars over the field, relative to that in the prescription [um]."""
@@ -88,8 +88,8 @@ def trace_rays(state: TelescopeState, x_deg: float, y_deg: float) -> Rays:
         wavelength=WAVELENGTH_M[state.band],
     )
     optic.trace(rays)
-    lit = ~rays.vignetted & ~rays.failed
-    return _centre_rays(rays.y[lit] / FOCAL_LENGTH_M, rays.x[lit] / FOCAL_LENGTH_M)
+    is_transmitted = ~rays.vignetted & ~rays.failed
+    return _centre_rays(rays.y[is_transmitted] / FOCAL_LENGTH_M, rays.x[is_transmitted] / FOCAL_LENGTH_M)
 
 
 def _centre_rays(x_rad: NDArray[Any], y_rad: NDArray[Any]) -> Rays:
@@ -106,11 +106,13 @@ def _build_optic(state: TelescopeState) -> Any | None:
         import batoid
     except ImportError:
         return None
-    file, _, name = OPTICS[state.camera]
+    prescription_file, _, camera_optic_name = OPTICS[state.camera]
     shift_m = (state.focus_um + BEST_FOCUS_UM[state.camera]) * 1e-6
-    optic = _load_prescription(file.format(band=state.band)).withGloballyShiftedOptic(name, [0.0, 0.0, shift_m])
+    optic = _load_prescription(prescription_file.format(band=state.band)).withGloballyShiftedOptic(
+        camera_optic_name, [0.0, 0.0, shift_m]
+    )
     for mirror, terms, r_inner, factor in (
-        ("M1", state.wavefront_um, R_INNER_M, WAVE_TO_MIRROR),
+        ("M1", state.wavefront_um, R_INNER_M, WAVEFRONT_TO_SURFACE),
         ("M1", state.mirror_um, 0.0, 1.0),
         ("M3", state.mirror_um, 0.0, 1.0),
     ):
@@ -153,8 +155,8 @@ def _exchange_axes(terms: tuple[tuple[int, float], ...]) -> tuple[tuple[int, flo
 
 def _ideal_rays(state: TelescopeState) -> Rays:
     """Return the rays of a telescope without intrinsic aberrations."""
-    line = (np.arange(N_RAYS_ACROSS) + 0.5) / N_RAYS_ACROSS * 2 * R_OUTER_M - R_OUTER_M
-    u, v = np.meshgrid(line, line)
+    pupil_axis = (np.arange(N_RAYS_ACROSS) + 0.5) / N_RAYS_ACROSS * 2 * R_OUTER_M - R_OUTER_M
+    u, v = np.meshgrid(pupil_axis, pupil_axis)
     inside = (np.hypot(u, v) <= R_OUTER_M) & (np.hypot(u, v) >= R_INNER_M)
     u, v = u[inside], v[inside]
     # An aplanatic beam: a ray's angle grows with its distance from the axis. The focal length is that of the aperture.

@@ -1,7 +1,7 @@
 """Simulate months of calibration metrics with known truth, and load them quickly into the trend store.
 
 Every amplifier has its own level, noise and slow drift. All share some variation (lamp, temperature), and some values
-are random outliers. Changes that the caller adds are the truth that a search must find.
+are random outliers. The caller adds the changes that the trend analysis is expected to detect.
 """
 
 from collections.abc import Callable, Iterable, Sequence
@@ -109,29 +109,29 @@ def simulate(
         Number of exposures per day. Each has independent noise, but they share the day's slow drift.
     """
     shape = (n_days * per_day, n_channels)
-    white = rng.standard_normal(shape)
+    white_noise = rng.standard_normal(shape)
     correlation = float(np.exp(-0.1))
-    slow = lfilter(
+    slow_drift = lfilter(
         [np.sqrt(1.0 - correlation**2)], [1.0, -correlation], rng.standard_normal((n_days + 50, n_channels)), axis=0
     )
-    x = (
-        white
-        + metric.wander * np.repeat(slow[50:], per_day, axis=0)
-        + metric.shared * rng.standard_normal((len(white), 1))
+    noise_in_sigma = (
+        white_noise
+        + metric.wander * np.repeat(slow_drift[50:], per_day, axis=0)
+        + metric.shared * rng.standard_normal((len(white_noise), 1))
     )
-    n_bad = rng.poisson(metric.bad * x.size)
-    x[rng.integers(0, len(x), n_bad), rng.integers(0, n_channels, n_bad)] += rng.choice(
-        (-1.0, 1.0), n_bad
-    ) * rng.uniform(10.0, 30.0, n_bad)
+    n_outliers = rng.poisson(metric.bad * noise_in_sigma.size)
+    noise_in_sigma[rng.integers(0, len(noise_in_sigma), n_outliers), rng.integers(0, n_channels, n_outliers)] += (
+        rng.choice((-1.0, 1.0), n_outliers) * rng.uniform(10.0, 30.0, n_outliers)
+    )
     amp_factor = 1.0 + metric.spread * rng.standard_normal(n_channels).clip(-3.0, 3.0)
     if metric.scale is Scale.COUNT:
         # Assume that 80 % of the hot pixels are hot every day, so that only the other 20 % have Poisson scatter.
         level = metric.level * amp_factor
         steady = 0.8 * level
-        return np.maximum(np.round(steady + 0.2 * level + np.sqrt(0.2 * level) * x), 0.0)
+        return np.maximum(np.round(steady + 0.2 * level + np.sqrt(0.2 * level) * noise_in_sigma), 0.0)
     if metric.scale is Scale.RATIO:
-        return metric.level * amp_factor * np.exp(metric.noise * x)
-    return metric.level + (amp_factor - 1.0) + metric.noise * x
+        return metric.level * amp_factor * np.exp(metric.noise * noise_in_sigma)
+    return metric.level + (amp_factor - 1.0) + metric.noise * noise_in_sigma
 
 
 def load_arrays(

@@ -1,4 +1,4 @@
-"""The truth of a simulated camera: the numbers that a pipeline should measure.
+"""The ground truth of a simulated camera: the values that a pipeline should measure.
 
 Everything follows from the night's seed and the detector, so it can be reproduced without any state or file.
 """
@@ -83,7 +83,7 @@ def make_rng(*seeds: int) -> np.random.Generator:
 def detector_truth(detector: Detector, seed: int) -> DetectorTruth:
     """Return the truth of one CCD of a simulated camera."""
     rng = make_rng(seed, detector.id, 1)
-    n = len(detector.amps)
+    n_amps = len(detector.amps)
     amps = tuple(
         AmpTruth(
             gain=float(amp.gain * rng.normal(1.0, 0.01)),
@@ -99,7 +99,7 @@ def detector_truth(detector: Detector, seed: int) -> DetectorTruth:
     n_hot = max(int(area * 2e-5), 3)
     hot_x = rng.integers(0, detector.width, n_hot)
     hot_y = rng.integers(0, detector.height, n_hot)
-    distance = np.abs(np.subtract.outer(np.arange(n), np.arange(n)))
+    distance = np.abs(np.subtract.outer(np.arange(n_amps), np.arange(n_amps)))
     with np.errstate(divide="ignore"):
         crosstalk = np.where(distance > 0, CROSSTALK_NEIGHBOUR / np.maximum(distance, 1) ** 2, 0.0)
     crosstalk *= rng.uniform(0.5, 1.0, crosstalk.shape)

@@ -11,7 +11,7 @@ from payloads.quality.stars import Stars, measure_moments
 from payloads.verdict.models import CauseKind
 from payloads.verdict.sky_model import predict_moon_ratio
 from rapid.definitions.camera.models import Camera, Detector
-from replay.simulated.causes import STILL, Causes
+from replay.simulated.causes import ZERO_PAIR, Causes
 from replay.simulated.plan import NightPlan, PlannedExposure
 from replay.simulated.star_image import OVERSAMPLING, Turbulence
 from replay.simulated.traced_stars import render_psf
@@ -265,8 +265,8 @@ def without(exposure: PlannedExposure, kind: CauseKind) -> PlannedExposure:
     still = {"shake_arcsec": (FLOOR_ARCSEC, FLOOR_ARCSEC)}
     changes = {
         CauseKind.FOCUS: {"focus_offset_um": 0.0},
-        CauseKind.TILT: {"focus_tilt_um_per_deg": STILL},
-        CauseKind.TRACKING: {"drift_arcsec": STILL},
+        CauseKind.TILT: {"focus_tilt_um_per_deg": ZERO_PAIR},
+        CauseKind.TRACKING: {"drift_arcsec": ZERO_PAIR},
         CauseKind.WIND_SHAKE: still,
         CauseKind.ABERRATIONS: {"mirror_um": {}},
     }
