@@ -23,7 +23,7 @@ sys.path.insert(0, str(Path(__file__).parent.parent))
 
 from payloads.trend.decompose import Scale
 from payloads.trend.findings import Kind
-from payloads.trend.models import SeriesKey, SeriesNumbers, date_of, day_obs_of_ordinal
+from payloads.trend.models import SeriesKey, SeriesNumbers, day_obs_of_ordinal, day_obs_to_date
 from payloads.trend.policy import site_policy
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.results.store import open_results
@@ -42,7 +42,7 @@ def follow(watch, series, metric, values, channels, per_day=1):
     exposures = days * 100_000 + 1 + np.arange(len(values)) % per_day
     key = SeriesKey(camera="LSSTCam", metric=metric.name, image_type=metric.image_type, condition=metric.condition,
                     pipeline=metric.image_type)  # fmt: skip
-    policy = site_policy().of(metric.name, metric.image_type)
+    policy = site_policy().find_entry(metric.name, metric.image_type)
     raised, elapsed_s = [], 0.0
     for today in range(per_day - 1, len(values), per_day):
         first = max(today + 1 - (WINDOW_DAYS + 1) * per_day, 0)
@@ -165,17 +165,19 @@ def years_with_truth(args, watch, channels):
                     if item.scope.value == scope
                     and (scope != "amp" or (item.detector, item.amp) == (name.detector, name.amp))
                     and (scope != "detector" or item.detector == target)
-                    and abs(date_of(item.onset_day).toordinal() - FIRST_DAY - day) <= 30
+                    and abs(day_obs_to_date(item.onset_day).toordinal() - FIRST_DAY - day) <= 30
                 ]  # fmt: skip
                 best = min(
-                    same, key=lambda item: abs(date_of(item.onset_day).toordinal() - FIRST_DAY - day), default=None
+                    same,
+                    key=lambda item: abs(day_obs_to_date(item.onset_day).toordinal() - FIRST_DAY - day),
+                    default=None,
                 )
                 if best is None:
                     matches[kind, label].append(None)
                     continue
                 unmatched.remove(best)
-                date_error = date_of(best.onset_day).toordinal() - FIRST_DAY - day
-                delay = date_of(best.raised_day).toordinal() - FIRST_DAY - day
+                date_error = day_obs_to_date(best.onset_day).toordinal() - FIRST_DAY - day
+                delay = day_obs_to_date(best.raised_day).toordinal() - FIRST_DAY - day
                 matches[kind, label].append((date_error, delay, best.kind is kind))
             extra += unmatched
     print(f"with truth: {args.years} x {args.metrics} numbers, 200 days of {args.exposures}")

@@ -23,7 +23,7 @@ import numpy as np
 sys.path.insert(0, str(Path(__file__).parent.parent))
 
 from payloads.trend.channels import Channels
-from payloads.trend.models import date_of
+from payloads.trend.models import day_obs_to_date
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.results.store import open_results
 from rapid.stores.trends.search import TrendSearch
@@ -133,7 +133,7 @@ def run(name, opened, args):
         keys = store.keys(camera.name)
         last = FIRST_DAY + timedelta(days=args.days - 1)
         day = last.year * 10_000 + last.month * 100 + last.day
-        first_day = date_of(day) - timedelta(days=180)
+        first_day = day_obs_to_date(day) - timedelta(days=180)
         first = first_day.year * 10_000 + first_day.month * 100 + first_day.day
         names = store.channels(camera.name)
         policy = watch._policy
@@ -141,7 +141,7 @@ def run(name, opened, args):
         def search():
             series, key = next((s, k) for s, k in keys.items() if k.metric == metric and k.image_type == image_type)
             window = store.numbers(series, key, first_day=first, n_channels=len(names))
-            return watch.search_window(window, names, policy.of(metric, image_type), day, datetime.now(UTC))
+            return watch.search_window(window, names, policy.find_entry(metric, image_type), day, datetime.now(UTC))
 
         timed("search of one number's last 180 days after a new exposure", search)
         results.close()

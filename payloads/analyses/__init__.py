@@ -24,6 +24,10 @@ BUILT_IN_ANALYSES = {
     "mount_jitter": "payloads.analyses.mount_jitter:mount_jitter",
     "wind_forecast": "payloads.analyses.wind_forecast:wind_forecast",
 }
+"""The import path of each built-in analysis, by name."""
+
+PACKAGED = BUILT_IN_ANALYSES
+"""The former name of `BUILT_IN_ANALYSES`, kept as an alias."""
 
 
 class Span(Protocol):

@@ -16,7 +16,7 @@ from pydantic import Field
 
 from payloads.analyses import Report, Span
 from payloads.mount.kernels import POLYNOMIAL_DEGREE, tracking_error
-from payloads.mount.metrics import IMAGE_MOTION, AxisSamples, HexapodSamples, mount_metrics
+from payloads.mount.metrics import IMAGE_MOTION_METRIC, AxisSamples, HexapodSamples, mount_metrics
 from rapid.errors import PayloadError
 
 MAX_READ_S = 1200.0
@@ -44,7 +44,7 @@ def mount_jitter(span: Span, *, window_s: Annotated[float, Field(ge=1, le=MAX_RE
     for window in _iter_tracking_windows(span, np.linspace(0.0, duration_s, n_windows + 1)):
         metrics = mount_metrics(window.axes, field_radius_deg=span.field_radius_deg, hexapods=window.hexapods)
         window_rows.append({"time_s": window.start_s, **metrics})
-        if (motion_arcsec := float(metrics[IMAGE_MOTION] or 0.0)) > worst_arcsec:
+        if (motion_arcsec := float(metrics[IMAGE_MOTION_METRIC] or 0.0)) > worst_arcsec:
             worst_window, worst_arcsec = window, motion_arcsec
     if worst_window is None:
         raise PayloadError("the telemetry has no samples of a tracking mount in this time")
@@ -63,8 +63,8 @@ def mount_jitter(span: Span, *, window_s: Annotated[float, Field(ge=1, le=MAX_RE
     }
     worst_axis = max(("azimuth", "elevation"), key=lambda name: tracking_errors[name].std())
     frequency_hz = spectra[worst_axis][0][spectra[worst_axis][1].argmax()]
-    n_bad_windows = int((table[IMAGE_MOTION] >= span.bad_motion_arcsec).sum())
-    text = f"The mount moves the image by {numbers[IMAGE_MOTION]:.3f}″ rms, at worst by {worst_arcsec:.3f}″."
+    n_bad_windows = int((table[IMAGE_MOTION_METRIC] >= span.bad_motion_arcsec).sum())
+    text = f"The mount moves the image by {numbers[IMAGE_MOTION_METRIC]:.3f}″ rms, at worst by {worst_arcsec:.3f}″."
     if n_bad_windows:
         text += f" {n_bad_windows} of {len(window_rows)} windows are bad; in the worst, {worst_axis} shakes at {frequency_hz:.2f} Hz."
     if len(window_rows) < n_windows:
@@ -74,7 +74,7 @@ def mount_jitter(span: Span, *, window_s: Annotated[float, Field(ge=1, le=MAX_RE
     figure = Figure(figsize=(9, 6), layout="constrained")
     panels = figure.subplot_mosaic([["motion", "motion"], ["error", "spectrum"]])
     panels["motion"].plot(
-        (table["time_s"] + duration_s / n_windows / 2) / 60, table[IMAGE_MOTION], "o", color="k", ms=3
+        (table["time_s"] + duration_s / n_windows / 2) / 60, table[IMAGE_MOTION_METRIC], "o", color="k", ms=3
     )
     panels["motion"].axhline(span.bad_motion_arcsec, color="C3", linestyle="--", label="bad")
     panels["motion"].set(xlim=(0, duration_s / 60), ylim=(0, 1.1 * max(worst_arcsec, span.bad_motion_arcsec)))

@@ -1,6 +1,7 @@
 """Combine the guide stars of an exposure into the motion of telescope and rotator, and trends in flux and seeing.
 
-The quantities and their names follow the guider page of RubinTV.
+The quantities and their names follow the guider page of RubinTV, the observatory's web display. A *stamp* is one of the
+small images that a guider reads out during the exposure.
 """
 
 from collections.abc import Sequence
@@ -28,29 +29,29 @@ class GuideStar:
     ----------
     name
         Name of the guider.
-    place_mm
+    position_mm
         Position of the guider in the focal plane.
     time_s : ndarray of shape (n,), float64, s
         Time since the first stamp; NaN if the file has none.
-    moved_arcsec : ndarray of shape (n, 2), float64, arcsec
+    offsets_arcsec : ndarray of shape (n, 2), float64, arcsec
         Offset of the star from its median position, along x and y of the focal plane.
     flux_adu, fwhm_arcsec : ndarray of shape (n,), float64
     """
 
     name: str
-    place_mm: tuple[float, float]
+    position_mm: tuple[float, float]
     time_s: NDArray[np.float64]
-    moved_arcsec: NDArray[np.float64]
+    offsets_arcsec: NDArray[np.float64]
     flux_adu: NDArray[np.float64]
     fwhm_arcsec: NDArray[np.float64]
 
     @property
-    def is_seen(self) -> NDArray[np.bool_]:
+    def is_detected(self) -> NDArray[np.bool_]:
         """Whether the star was detected in each stamp."""
-        return np.asarray(np.isfinite(self.moved_arcsec).all(axis=1))
+        return np.asarray(np.isfinite(self.offsets_arcsec).all(axis=1))
 
     @property
-    def dimmed_mag(self) -> NDArray[np.float64]:
+    def dimming_mag(self) -> NDArray[np.float64]:
         """The loss of flux relative to the median stamp [mag]."""
         flux = np.where(self.flux_adu > 0, self.flux_adu, np.nan)
         median = np.nanmedian(flux) if np.isfinite(flux).any() else np.nan
@@ -95,18 +96,18 @@ def fit_trend(time_s: NDArray[np.float64], values: NDArray[np.float64]) -> Trend
     if len(t) < MIN_POINTS or np.ptp(t) == 0:
         return None
     std = MAD_TO_SIGMA * float(np.median(np.abs(v - np.median(v))))
-    kept = np.ones(len(t), dtype=bool)
+    is_used = np.ones(len(t), dtype=bool)
     for _ in range(N_ITERATIONS):
-        slope, start = np.polyfit(t[kept], v[kept], 1)
+        slope, start = np.polyfit(t[is_used], v[is_used], 1)
         residuals = v - (start + slope * t)
-        scatter = MAD_TO_SIGMA * float(np.median(np.abs(residuals[kept])))
-        inside = np.abs(residuals) <= max(CLIP_SIGMA * scatter, 1e-12)
-        if np.count_nonzero(inside) < MIN_POINTS or np.ptp(t[inside]) == 0 or (inside == kept).all():
+        scatter = MAD_TO_SIGMA * float(np.median(np.abs(residuals[is_used])))
+        is_inlier = np.abs(residuals) <= max(CLIP_SIGMA * scatter, 1e-12)
+        if np.count_nonzero(is_inlier) < MIN_POINTS or np.ptp(t[is_inlier]) == 0 or (is_inlier == is_used).all():
             break
-        kept = inside
-    n = int(np.count_nonzero(kept))
-    rms = float(np.sqrt((residuals[kept] ** 2).sum() / max(n - 2, 1)))
-    error = rms / float(np.sqrt(((t[kept] - t[kept].mean()) ** 2).sum()))
+        is_used = is_inlier
+    n = int(np.count_nonzero(is_used))
+    rms = float(np.sqrt((residuals[is_used] ** 2).sum() / max(n - 2, 1)))
+    error = rms / float(np.sqrt(((t[is_used] - t[is_used].mean()) ** 2).sum()))
     return Trend(float(start), float(slope), abs(float(slope)) / error if error > 0 else 0.0, rms, std)
 
 
@@ -121,13 +122,13 @@ def rotation_arcsec(stars: Sequence[GuideStar]) -> tuple[NDArray[np.float64], ND
     n = min((len(star.time_s) for star in stars), default=0)
     if len(stars) < 2 or n == 0:
         return np.empty(0), np.empty(0)
-    offsets = np.stack([star.moved_arcsec[:n] for star in stars])
+    offsets = np.stack([star.offsets_arcsec[:n] for star in stars])
     detected = np.asarray(np.isfinite(offsets).all(axis=2))
     weight = detected.astype(np.float64)
-    total = np.asarray(np.maximum(weight.sum(axis=0), 1.0))
+    n_detected = np.asarray(np.maximum(weight.sum(axis=0), 1.0))
     offsets = np.where(detected[..., None], offsets, 0.0)
-    positions = np.broadcast_to(np.array([star.place_mm for star in stars])[:, None, :], offsets.shape)
-    positions = (positions - (positions * weight[..., None]).sum(axis=0) / total[:, None]) * weight[..., None]
+    positions = np.broadcast_to(np.array([star.position_mm for star in stars])[:, None, :], offsets.shape)
+    positions = (positions - (positions * weight[..., None]).sum(axis=0) / n_detected[:, None]) * weight[..., None]
     moment = (positions[..., 0] * offsets[..., 1] - positions[..., 1] * offsets[..., 0]).sum(axis=0)
     radius_squared = (positions**2).sum(axis=(0, 2))
     good = (weight.sum(axis=0) >= 2) & (radius_squared > 0)
@@ -149,34 +150,34 @@ def exposure_metrics(
     scale_arcsec_per_mm
         Plate scale.
     """
-    detected_stars = [star for star in stars if star.is_seen.any()]
-    n_measured = sum(int(star.is_seen.sum()) for star in detected_stars)
+    detected_stars = [star for star in stars if star.is_detected.any()]
+    n_measured = sum(int(star.is_detected.sum()) for star in detected_stars)
     n_possible = sum(len(star.time_s) for star in detected_stars)
     time_s = np.concatenate([star.time_s for star in stars]) if stars else np.empty(0)
-    length_s = float(np.nanmax(time_s)) if np.isfinite(time_s).any() else None
+    duration_s = float(np.nanmax(time_s)) if np.isfinite(time_s).any() else None
     metrics: dict[str, Metric] = {
         "guider_n_stars": len(detected_stars),
         "guider_n_measurements": n_measured,
         "guider_measured_fraction": n_measured / n_possible if n_possible else None,
-        "guider_length_s": length_s,
+        "guider_length_s": duration_s,
     }
     if not detected_stars:
         return metrics
     times_s = np.concatenate([star.time_s for star in detected_stars])
     trends: dict[str, tuple[str, Trend | None]] = {}
     if axes is not None:
-        offsets = np.concatenate([star.moved_arcsec for star in detected_stars]) @ axes.T
+        offsets = np.concatenate([star.offsets_arcsec for star in detected_stars]) @ axes.T
         trends["az"] = ("arcsec", fit_trend(times_s, offsets[:, 0]))
         trends["alt"] = ("arcsec", fit_trend(times_s, offsets[:, 1]))
     rotation, rotation_times_s = rotation_arcsec(detected_stars)
     trends["rotator"] = ("arcsec", fit_trend(rotation_times_s, rotation * ARCSEC_PER_RAD / scale_arcsec_per_mm))
-    trends["dimming"] = ("mag", fit_trend(times_s, np.concatenate([star.dimmed_mag for star in detected_stars])))
+    trends["dimming"] = ("mag", fit_trend(times_s, np.concatenate([star.dimming_mag for star in detected_stars])))
     trends["psf"] = ("arcsec", fit_trend(times_s, np.concatenate([star.fwhm_arcsec for star in detected_stars])))
     for name, (unit, trend) in trends.items():
         if trend is None:
             continue
         metrics |= {
-            f"guider_{name}_drift_{unit}": trend.slope * (length_s or 0.0),
+            f"guider_{name}_drift_{unit}": trend.slope * (duration_s or 0.0),
             f"guider_{name}_drift_significance": trend.significance,
             f"guider_{name}_rms_{unit}": trend.rms,
             f"guider_{name}_std_{unit}": trend.std,

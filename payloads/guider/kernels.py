@@ -1,4 +1,4 @@
-"""Track one star through the stamps of a guider."""
+"""Track one star through the stamps of a guider, which are the small images that it reads out during an exposure."""
 
 from dataclasses import dataclass
 
@@ -63,7 +63,7 @@ def find_star(
     The search uses the mean of the stamps, which also shows stars that are too faint in single ones. Cosmic rays are
     removed first, by taking the pixelwise minimum of consecutive stamps.
     """
-    from scipy.ndimage import gaussian_filter  # here, because every worker loads this module, and few have guiders
+    from scipy.ndimage import gaussian_filter  # imported late: every worker loads this module, but few process guiders
 
     without_cosmic_rays = stamps if len(stamps) < 3 else np.minimum(stamps[1:], stamps[:-1])
     mean = np.asarray(without_cosmic_rays.mean(axis=0), dtype=np.float32)
@@ -77,7 +77,11 @@ def find_star(
 
 
 def measure_star(
-    stamp: NDArray[np.float32], near: tuple[float, float], *, sigma_px: float = 2.0, reach_px: float = 12.0
+    stamp: NDArray[np.float32],
+    approximate_position: tuple[float, float],
+    *,
+    sigma_px: float = 2.0,
+    reach_px: float = 12.0,
 ) -> StarPosition | None:
     """Measure the star in one stamp.
 
@@ -85,7 +89,7 @@ def measure_star(
     ----------
     stamp : ndarray of shape (ny, nx), float32, ADU
         Not modified.
-    near
+    approximate_position
         Approximate position, x and y [px].
     reach_px
         Maximum distance from that position.
@@ -103,7 +107,7 @@ def measure_star(
     level, scatter = measure_background(stamp)
     signal = stamp.astype(np.float64) - level
     ys, xs = np.indices(stamp.shape, dtype=np.float64)
-    x, y, variance = near[0], near[1], sigma_px**2
+    x, y, variance = approximate_position[0], approximate_position[1], sigma_px**2
     max_variance = (min(stamp.shape) / 4.0) ** 2
     mxx = myy = mxy = 0.0
     for _ in range(MAX_ITERATIONS):
@@ -122,7 +126,7 @@ def measure_star(
         x, y = x + step_x, y + step_y
         change = abs(np.sqrt(new_variance) - np.sqrt(variance))
         variance = new_variance
-        if np.hypot(x - near[0], y - near[1]) > reach_px:
+        if np.hypot(x - approximate_position[0], y - approximate_position[1]) > reach_px:
             return None
         if max(abs(step_x), abs(step_y), change) < TOLERANCE_PX:
             break

@@ -1,4 +1,4 @@
-"""Make movies from the stamps of guiders."""
+"""Make movies from the stamps of guiders, which are the small images that they read out during an exposure."""
 
 import io
 import itertools
@@ -47,51 +47,51 @@ def stretch_stamps(stamps: NDArray[np.float32]) -> NDArray[np.uint8]:
     scatter = 1.4826 * float(np.median(np.abs(stamps - low)))
     low -= 2.0 * scatter
     high = max(float(stamps.max()), low + max(10.0 * scatter, 1.0))
-    shown = np.arcsinh(np.clip((stamps - low) / (high - low), 0.0, 1.0) * 20.0) / np.arcsinh(20.0)
-    return np.asarray(np.round(255.0 * shown), dtype=np.uint8)
+    stretched = np.arcsinh(np.clip((stamps - low) / (high - low), 0.0, 1.0) * 20.0) / np.arcsinh(20.0)
+    return np.asarray(np.round(255.0 * stretched), dtype=np.uint8)
 
 
-def make_movie(stamps: NDArray[np.float32], path: NDArray[np.float64] | None = None) -> bytes:
+def make_movie(stamps: NDArray[np.float32], centroids: NDArray[np.float64] | None = None) -> bytes:
     """Return the stamps as a movie: H.264 in an MP4, which can play while it loads.
 
     Parameters
     ----------
     stamps : ndarray of shape (n, ny, nx), float32, ADU
         At least one.
-    path : ndarray of shape (n, 2), float64, px
+    centroids : ndarray of shape (n, 2), float64, px
         Centroid of the star in each stamp, to be marked; NaN without a star.
     """
     step = -(-len(stamps) // MAX_FRAMES)
     grey = stretch_stamps(stamps[::step])
-    marks = path[::step] if path is not None else np.full((len(grey), 2), np.nan)
+    marks = centroids[::step] if centroids is not None else np.full((len(grey), 2), np.nan)
     zoom = max(1, HEIGHT_PX // max(grey.shape[1:]))
     height, width = (2 * ((zoom * size + 1) // 2) for size in grey.shape[1:])
 
-    def pictures() -> Iterator[NDArray[np.uint8]]:
+    def iter_frames() -> Iterator[NDArray[np.uint8]]:
         for stamp, mark in zip(grey, marks, strict=True):
             picture = np.zeros((height, width), dtype=np.uint8)
             # Flip the rows, because y increases upwards in a stamp and downwards in a movie.
-            large = np.kron(stamp[::-1], np.ones((zoom, zoom), dtype=np.uint8))
-            picture[: large.shape[0], : large.shape[1]] = large
+            enlarged = np.kron(stamp[::-1], np.ones((zoom, zoom), dtype=np.uint8))
+            picture[: enlarged.shape[0], : enlarged.shape[1]] = enlarged
             if np.isfinite(mark).all():
                 centre = (round((mark[0] + 0.5) * zoom), round((grey.shape[1] - 0.5 - mark[1]) * zoom))
                 cv2.drawMarker(picture, centre, 255, cv2.MARKER_CROSS, 20, 1)
             yield picture
 
-    return encode(pictures(), height=height, width=width, frames_per_s=FRAMES_PER_S)
+    return encode(iter_frames(), height=height, width=width, frames_per_s=FRAMES_PER_S)
 
 
-def cut_out(
-    stamps: NDArray[np.float32], path: NDArray[np.float64], *, size_px: int = CUTOUT_PX
+def cut_out_star(
+    stamps: NDArray[np.float32], centroids: NDArray[np.float64], *, size_px: int = CUTOUT_PX
 ) -> tuple[NDArray[np.float32], NDArray[np.float64]] | None:
-    """Return a cutout around the star in all stamps, and the star's path in it; None if there is no star.
+    """Return a cutout around the star in all stamps, and the star's centroids in it; None if there is no star.
 
     Parameters
     ----------
-    stamps, path
+    stamps, centroids
         As for `make_movie`.
     """
-    positions = path[np.isfinite(path).all(axis=1)]
+    positions = centroids[np.isfinite(centroids).all(axis=1)]
     if not len(positions):
         return None
     corner = [
@@ -99,7 +99,7 @@ def cut_out(
         for centre, length in zip(np.median(positions, axis=0), stamps.shape[:0:-1], strict=True)
     ]
     x, y = corner
-    return stamps[:, y : y + size_px, x : x + size_px], path - np.array(corner, dtype=np.float64)
+    return stamps[:, y : y + size_px, x : x + size_px], centroids - np.array(corner, dtype=np.float64)
 
 
 def tile_movies(movies: Sequence[Tile]) -> bytes:
@@ -115,7 +115,7 @@ def tile_movies(movies: Sequence[Tile]) -> bytes:
     n_rows, n_columns = (1 + max(getattr(tile, axis) for tile in movies) for axis in ("row", "column"))
     height, width = n_rows * (TILE_PX + LABEL_PX), n_columns * TILE_PX
 
-    def pictures() -> Iterator[NDArray[np.uint8]]:
+    def iter_frames() -> Iterator[NDArray[np.uint8]]:
         picture = np.zeros((height, width), dtype=np.uint8)
         for tile in movies:
             label_position = (tile.column * TILE_PX + 6, tile.row * (TILE_PX + LABEL_PX) + LABEL_PX - 7)
@@ -131,7 +131,7 @@ def tile_movies(movies: Sequence[Tile]) -> bytes:
                 picture[top : top + small.shape[0], left : left + small.shape[1]] = small
             yield picture
 
-    return encode(pictures(), height=height, width=width, frames_per_s=FRAMES_PER_S)
+    return encode(iter_frames(), height=height, width=width, frames_per_s=FRAMES_PER_S)
 
 
 def decode(movie: bytes) -> Iterator[NDArray[np.uint8]]:

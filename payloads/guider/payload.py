@@ -8,14 +8,14 @@ from numpy.typing import NDArray
 from pydantic import Field
 
 from payloads.guider.kernels import SIGMA_TO_FWHM, StarPosition, find_star, fit_line, measure_star
-from payloads.guider.movie import cut_out, make_movie
+from payloads.guider.movie import cut_out_star, make_movie
 from payloads.guider.view import StampView
 from payloads.plugin import Frame, Metric, PayloadConfig, ProductFile
 from payloads.raw.guider import Stamp, read_stamps
 from rapid.definitions.exposure.fits_header import scan
 from rapid.errors import PayloadError
 
-DAY_S = 86_400.0
+SECONDS_PER_DAY = 86_400.0
 MIN_STAMPS_FOR_TREND = 3
 """Minimum number of stamps with a star for fitting a straight line."""
 
@@ -59,17 +59,19 @@ class GuiderTrend:
         images = np.stack([stamp.image for stamp in stamps])
         time_s = read_stamp_times(stamps)
         stars = self._track_star(images)
-        scale = frame.camera.plate_scale_arcsec_per_mm * frame.detector.pixel_mm
-        view = StampView.of(frame.detector, frame.header)
-        path = np.array([(star.x_px, star.y_px) if star else (np.nan, np.nan) for star in stars])
-        path = view.rotate_positions(path, images.shape[1:])
-        frame.tables["guider_star"] = _make_star_table(stars, time_s, scale) | _make_offset_columns(path, scale)
-        frame.metrics.update(trend_metrics(stars, time_s, scale))
+        pixel_arcsec = frame.camera.plate_scale_arcsec_per_mm * frame.detector.pixel_mm
+        orientation = StampView.from_header(frame.detector, frame.header)
+        centroids = np.array([(star.x_px, star.y_px) if star else (np.nan, np.nan) for star in stars])
+        centroids = orientation.rotate_positions(centroids, images.shape[1:])
+        frame.tables["guider_star"] = _make_star_table(stars, time_s, pixel_arcsec) | _make_offset_columns(
+            centroids, pixel_arcsec
+        )
+        frame.metrics.update(trend_metrics(stars, time_s, pixel_arcsec))
         frame.applied.append("guider_trend")
         if self.config.movie and float(np.ptp(images)) > 0:
-            oriented = view.rotate_stamps(images)
-            frame.files["guider_movie"] = ProductFile(make_movie(oriented, path), "mp4", "video/mp4")
-            if (cutout := cut_out(oriented, path)) is not None:
+            oriented = orientation.rotate_stamps(images)
+            frame.files["guider_movie"] = ProductFile(make_movie(oriented, centroids), "mp4", "video/mp4")
+            if (cutout := cut_out_star(oriented, centroids)) is not None:
                 frame.files["guider_star_movie"] = ProductFile(make_movie(*cutout), "mp4", "video/mp4")
 
     def _track_star(self, images: NDArray[np.float32]) -> list[StarPosition | None]:
@@ -83,7 +85,7 @@ class GuiderTrend:
 def read_stamp_times(stamps: list[Stamp]) -> NDArray[np.float64] | None:
     """Return the times of stamps, in seconds after the first; None if a time is missing or in another format."""
     if len({type(stamp.time) is str for stamp in stamps}) > 1:
-        return None  # numeric days are mixed with date strings
+        return None  # some times are numbers of days, and others are date strings
     seconds = []
     for stamp in stamps:
         if isinstance(stamp.time, str):
@@ -92,7 +94,7 @@ def read_stamp_times(stamps: list[Stamp]) -> NDArray[np.float64] | None:
             except ValueError:
                 return None
         elif stamp.time is not None and not isinstance(stamp.time, bool):
-            seconds.append(float(stamp.time) * DAY_S)
+            seconds.append(float(stamp.time) * SECONDS_PER_DAY)
         else:
             return None
     times = np.array(seconds)
@@ -100,7 +102,7 @@ def read_stamp_times(stamps: list[Stamp]) -> NDArray[np.float64] | None:
 
 
 def _make_star_table(
-    stars: list[StarPosition | None], time_s: NDArray[np.float64] | None, scale: float
+    stars: list[StarPosition | None], time_s: NDArray[np.float64] | None, pixel_arcsec: float
 ) -> dict[str, list[Any]]:
     names = ("x_px", "y_px", "flux_adu", "snr", "ellipticity")
     table: dict[str, list[Any]] = {
@@ -109,14 +111,14 @@ def _make_star_table(
         **{name: [None if star is None else float(getattr(star, name)) for star in stars] for name in names},
     }
     table["snr"] = [snr if snr is not None and np.isfinite(snr) else None for snr in table["snr"]]
-    table["fwhm_arcsec"] = [None if star is None else SIGMA_TO_FWHM * star.sigma_px * scale for star in stars]
+    table["fwhm_arcsec"] = [None if star is None else SIGMA_TO_FWHM * star.sigma_px * pixel_arcsec for star in stars]
     return table
 
 
-def _make_offset_columns(path: NDArray[np.float64], scale: float) -> dict[str, list[Any]]:
+def _make_offset_columns(centroids: NDArray[np.float64], pixel_arcsec: float) -> dict[str, list[Any]]:
     """Return the offset of the star from its median position, along x and y of the focal plane."""
-    detected = np.asarray(np.isfinite(path).all(axis=1))
-    offsets = (path - (np.median(path[detected], axis=0) if detected.any() else 0.0)) * scale
+    detected = np.asarray(np.isfinite(centroids).all(axis=1))
+    offsets = (centroids - (np.median(centroids[detected], axis=0) if detected.any() else 0.0)) * pixel_arcsec
     return {
         name: [float(value) if good else None for value, good in zip(offsets[:, axis], detected, strict=True)]
         for axis, name in enumerate(("moved_x_arcsec", "moved_y_arcsec"))
@@ -124,7 +126,7 @@ def _make_offset_columns(path: NDArray[np.float64], scale: float) -> dict[str, l
 
 
 def trend_metrics(
-    stars: list[StarPosition | None], time_s: NDArray[np.float64] | None, scale: float
+    stars: list[StarPosition | None], time_s: NDArray[np.float64] | None, pixel_arcsec: float
 ) -> dict[str, Metric]:
     """Return the metrics of a series.
 
@@ -132,7 +134,7 @@ def trend_metrics(
     ----------
     time_s : ndarray of shape (n,), float64, s
         Time of each stamp; without it, slopes are None.
-    scale
+    pixel_arcsec
         Size of a pixel [arcsec].
 
     Notes
@@ -155,11 +157,11 @@ def trend_metrics(
     if not detected_stars:
         return metrics
     x, y = (
-        np.array([star.x_px for star in detected_stars]) * scale,
-        np.array([star.y_px for star in detected_stars]) * scale,
+        np.array([star.x_px for star in detected_stars]) * pixel_arcsec,
+        np.array([star.y_px for star in detected_stars]) * pixel_arcsec,
     )
     flux = np.array([star.flux_adu for star in detected_stars])
-    fwhm = SIGMA_TO_FWHM * scale * np.array([star.sigma_px for star in detected_stars])
+    fwhm = SIGMA_TO_FWHM * pixel_arcsec * np.array([star.sigma_px for star in detected_stars])
     snr = float(np.median([star.snr for star in detected_stars]))
     metrics["guider_fwhm_arcsec_median"] = float(np.median(fwhm))
     metrics["guider_ellipticity_median"] = float(np.median([star.ellipticity for star in detected_stars]))

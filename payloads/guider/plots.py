@@ -17,7 +17,7 @@ MARKERS = "osD^v<>P"
 
 
 @dataclass(frozen=True)
-class Strip:
+class StripChartPanel:
     """The data of one panel of a strip chart: one quantity over time.
 
     Attributes
@@ -31,7 +31,7 @@ class Strip:
     values: Sequence[NDArray[np.float64]]
 
 
-def plot_strips(stars: Sequence[GuideStar], strips: Sequence[Strip], *, title: str) -> bytes:
+def plot_strips(stars: Sequence[GuideStar], strips: Sequence[StripChartPanel], *, title: str) -> bytes:
     """Return a plot of quantities of all stars over time, with a fitted line, as a PNG."""
     figure = Figure(figsize=(9.0, 1.6 + 2.9 * len(strips)), dpi=130, facecolor=BACKGROUND, layout="constrained")
     FigureCanvasAgg(figure)

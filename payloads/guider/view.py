@@ -9,8 +9,8 @@ from numpy.typing import NDArray
 
 from rapid.definitions.camera.models import Detector
 
-SEGMENT = "ROISEG"
-"""Header key of the segment that was read out, as ``Segment03``."""
+SEGMENT_HEADER_KEY = "ROISEG"
+"""Header keyword that names the segment (amplifier) that was read out, with a value such as ``Segment03``."""
 
 
 @dataclass(frozen=True)
@@ -22,9 +22,9 @@ class StampView:
     n_quarter: int = 0
 
     @classmethod
-    def of(cls, detector: Detector, header: Mapping[str, Any]) -> "StampView":
+    def from_header(cls, detector: Detector, header: Mapping[str, Any]) -> "StampView":
         """Return the transformation for a guider file. If its segment is unknown, no amplifier flips are applied."""
-        name = str(header.get(SEGMENT) or "").strip().upper().removeprefix("SEGMENT")
+        name = str(header.get(SEGMENT_HEADER_KEY) or "").strip().upper().removeprefix("SEGMENT")
         amp = next((amp for amp in detector.amps if amp.name.upper().removeprefix("C") == name), None)
         return cls(amp is not None and amp.flip_x, amp is not None and amp.flip_y, detector.n_quarter)
 

@@ -1,7 +1,7 @@
 """A calibrated image as one FITS file: image, mask and variance, in the order that astronomical software expects.
 
 HDU 0 has only a header; then come ``IMAGE``, ``MASK`` (with a card ``MP_NAME`` for each plane's bit) and
-``VARIANCE``, each compressed by tiles.
+``VARIANCE``, each with FITS tile compression.
 """
 
 import io
@@ -48,7 +48,7 @@ def write_calibrated(
     mask: NDArray[np.int32],
     variance: NDArray[np.float32],
     *,
-    facts: Mapping[str, Any],
+    header_cards: Mapping[str, Any],
     noise_fraction: float,
 ) -> bytes:
     """Return a calibrated image as the bytes of a FITS file.
@@ -57,7 +57,7 @@ def write_calibrated(
     ----------
     image, mask, variance : ndarray of shape (height, width)
         Not modified.
-    facts
+    header_cards
         Cards of the primary header; values may be ``(value, comment)``.
     noise_fraction
         Image and variance are rounded to this fraction of each row's noise, with a dither that readers subtract
@@ -71,7 +71,7 @@ def write_calibrated(
     if not image.shape == mask.shape == variance.shape:
         raise ValueError(f"planes of different shapes: {image.shape}, {mask.shape}, {variance.shape}")
     primary = fits.PrimaryHDU()
-    for key, value in facts.items():
+    for key, value in header_cards.items():
         primary.header[key] = value
     compression: dict[str, Any] = (
         {

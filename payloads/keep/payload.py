@@ -14,8 +14,8 @@ EXTENSION = "fits.fz"
 class KeepCalibrated:
     """Keep the calibrated image: adds the file ``calibrated``.
 
-    This takes seconds and tens of megabytes for a large detector. Use it in an afterburner, so that it does not delay
-    the quick look.
+    This takes seconds and tens of megabytes for a large detector. Use it in an afterburner (a pipeline that runs when the
+    workers are idle), so that it does not delay the quick look.
     """
 
     name: ClassVar[str] = "keep_calibrated"
@@ -35,7 +35,7 @@ class KeepCalibrated:
         self.config = config
 
     def run(self, frame: Frame) -> None:
-        """Write the planes in their current state.
+        """Write the image, mask and variance as the preceding payloads have left them.
 
         Raises
         ------
@@ -43,7 +43,7 @@ class KeepCalibrated:
             Raised if no earlier payload has made an image with mask and variance.
         """
         from payloads.keep.calibrated import (
-            write_calibrated,  # here, so that `make_header_cards` does not need astropy
+            write_calibrated,  # imported late, so that `make_header_cards` does not need astropy
         )
 
         if frame.image is None or frame.mask is None or frame.variance is None:
@@ -52,7 +52,7 @@ class KeepCalibrated:
             frame.image,
             frame.mask,
             frame.variance,
-            facts=make_header_cards(frame),
+            header_cards=make_header_cards(frame),
             noise_fraction=self.config.noise_fraction,
         )
         frame.files["calibrated"] = ProductFile(data, EXTENSION, "application/fits")

@@ -7,7 +7,7 @@ from numpy.typing import NDArray
 from pydantic import Field, model_validator
 
 from payloads.isr.assemble import bin_image
-from payloads.lsst_pipeline.partners import Target, find_other_half
+from payloads.lsst_pipeline.partners import PipelineTarget, find_other_half
 from payloads.lsst_pipeline.quanta import RepositoryPipeline
 from payloads.lsst_pipeline.summary_stats import quality_metrics
 from payloads.mask import MASK_PLANES
@@ -68,8 +68,9 @@ class ButlerPipeline:
     """Runs a pipeline on one detector of an exposure whose raw is in the Butler repository.
 
     Its outputs become the result's metrics, tables and plots; see `payloads.lsst_pipeline.results`. Adds
-    ``lsst_n_quanta``, ``lsst_missing`` (requested outputs that no task made), ``lsst_note`` (partial failures, missing partners),
-    ``lsst_{label}_cpu_s`` of each task, and the image quality of a calibrated Exposure.
+    ``lsst_n_quanta``, ``lsst_missing`` (requested outputs that no task made), ``lsst_note`` (partial failures, and missing
+    raws that tasks would combine with this one), ``lsst_{label}_cpu_s`` of each task, and the image quality of a
+    calibrated Exposure.
     """
 
     name: ClassVar[str] = "butler_pipeline"
@@ -102,7 +103,7 @@ class ButlerPipeline:
             ``image`` is not an Exposure.
         """
         config = self.config
-        target = Target(
+        target = PipelineTarget(
             config.instrument or frame.camera.name, frame.info.exposure_id, frame.info.model_dump(mode="json"),
             frame.detector, find_other_half(frame.detector, frame.camera), config.max_snaps,
             has_other_jobs=len(frame.camera.detectors) > 1,
@@ -118,7 +119,7 @@ class ButlerPipeline:
             if config.image not in outputs.datasets:
                 produced = ", ".join(sorted(outputs.datasets)) or "nothing"
                 raise PayloadError(outputs.note or f"the pipeline has made no {config.image}, but {produced}")
-            take_exposure(frame, next(iter(outputs.datasets[config.image].values())), name=config.image)
+            copy_exposure_to_frame(frame, next(iter(outputs.datasets[config.image].values())), name=config.image)
         missing = [name for name in config.outputs or () if name not in outputs.datasets]
         frame.metrics |= {
             "lsst_n_quanta": outputs.n_quanta,
@@ -126,7 +127,7 @@ class ButlerPipeline:
             "lsst_note": outputs.note,
             **{f"lsst_{label}_cpu_s": round(cpu_s, 3) for label, cpu_s in outputs.cpu_s.items()},
         }
-        frame.applied.append(self._pipeline.applied)
+        frame.applied.append(self._pipeline.provenance_text)
 
 
 def _add_image_quality(frame: Frame, dataset: Any, *, n_snaps: int) -> None:
@@ -139,7 +140,7 @@ def _is_in_electrons(exposure: Any) -> bool:
     return bool(exposure.metadata.get("LSST ISR UNITS") == "electron")
 
 
-def take_exposure(frame: Frame, exposure: Any, *, name: str) -> None:
+def copy_exposure_to_frame(frame: Frame, exposure: Any, *, name: str) -> None:
     """Copy the image, mask and variance of an ``lsst.afw.image.Exposure`` to the frame.
 
     Raises

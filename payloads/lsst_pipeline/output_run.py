@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from functools import cache
 from typing import Any
 
-PACKAGES = "packages"
+PACKAGES_DATASET_TYPE = "packages"
 """Dataset type in which ``pipetask`` records the software versions of a run."""
 
 
@@ -57,14 +57,14 @@ class OutputRun:
         self._butler = butler
         self.name: str = butler.run
 
-    def join(self, chain: str) -> None:
+    def prepend_to_chain(self, chain: str) -> None:
         """Put the run at the head of a chain, which is created if needed. Its other collections stay."""
         collections = self._butler.collections
         collections.register(chain, _daf_butler().CollectionType.CHAINED)
         if collections.get_info(chain).children[:1] != (self.name,):
             collections.prepend_chain(chain, self.name)
 
-    def lacks_logs(self, graph: Any) -> bool:
+    def has_logs_disabled(self, graph: Any) -> bool:
         """Whether the run was started with ``saveLogOutput`` off. Later jobs must match its stored configuration."""
         with contextlib.suppress(LookupError):
             return not any(self._get(f"{label}_config").saveLogOutput for label in graph.tasks)
@@ -79,18 +79,18 @@ class OutputRun:
     def record_packages(self) -> list[str]:
         """Record the software versions if the run has none yet; return the packages that differ from the record."""
         butler, packages = self._butler, installed_packages()
-        empty = butler.dimensions.empty
-        butler.registry.registerDatasetType(_daf_butler().DatasetType(PACKAGES, empty, "Packages"))
-        if butler.find_dataset(PACKAGES, collections=[self.name]) is None:
+        no_dimensions = butler.dimensions.empty
+        butler.registry.registerDatasetType(_daf_butler().DatasetType(PACKAGES_DATASET_TYPE, no_dimensions, "Packages"))
+        if butler.find_dataset(PACKAGES_DATASET_TYPE, collections=[self.name]) is None:
             with contextlib.suppress(_daf_butler().registry.ConflictingDefinitionError):  # another worker was first
-                butler.put(packages, PACKAGES)
+                butler.put(packages, PACKAGES_DATASET_TYPE)
             return []
-        return sorted(packages.difference(self._get(PACKAGES)))
+        return sorted(packages.difference(self._get(PACKAGES_DATASET_TYPE)))
 
     def _get(self, name: str) -> Any:
         return self._butler.get(name, collections=[self.name])
 
-    def ref_for(self, dataset_type: Any, data_id: Any) -> Any:
+    def make_ref(self, dataset_type: Any, data_id: Any) -> Any:
         """Return the reference of an output; every process gives it the same id."""
         butler = _daf_butler()
         mode = butler.DatasetIdGenEnum.DATAID_TYPE_RUN
@@ -127,18 +127,20 @@ class OutputRun:
                             uri.remove()
 
 
-def with_stored_inputs(provenance: Any, stored: Mapping[Any, Any]) -> Any:
+def with_stored_inputs(provenance: Any, stored_refs: Mapping[Any, Any]) -> Any:
     """Return a provenance that names inputs by their references in the repository.
 
     Parameters
     ----------
-    stored
+    stored_refs
         By the id that an intermediate dataset had in memory, its reference in the output run.
     """
     if provenance is None:
         return None
-    inputs: Iterable[Any] = (stored[ref.id].to_simple() if ref.id in stored else ref for ref in provenance.inputs)
-    extras = {stored[key].id if key in stored else key: extra for key, extra in provenance.extras.items()}
+    inputs: Iterable[Any] = (
+        stored_refs[ref.id].to_simple() if ref.id in stored_refs else ref for ref in provenance.inputs
+    )
+    extras = {stored_refs[key].id if key in stored_refs else key: extra for key, extra in provenance.extras.items()}
     return type(provenance)(inputs=list(inputs), quantum_id=provenance.quantum_id, extras=extras)
 
 

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from payloads.focus.pairs import FocusSide, focus_side
-from payloads.lsst_pipeline.pipeline import middleware
+from payloads.lsst_pipeline.pipeline import import_middleware
 from rapid.definitions.camera.models import Camera, Detector, Purpose
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 
@@ -21,8 +21,8 @@ OBSERVATION_DIMENSIONS = frozenset({"exposure", "visit", "group"})
 
 
 @dataclass(frozen=True)
-class Target:
-    """The exposure of a gather, or the exposure and detector of a job.
+class PipelineTarget:
+    """What a pipeline is run for: one detector of an exposure in a worker, or the whole exposure in the gather role.
 
     Attributes
     ----------
@@ -50,28 +50,28 @@ class Target:
 
 
 @dataclass(frozen=True)
-class Scope:
-    """The data and the tasks of one run.
+class RunScope:
+    """The data that one run of a pipeline reads, and the tasks that it runs or skips.
 
     Attributes
     ----------
     values
         The ids of the dimension ``exposure``, and if needed of ``visit`` and ``detector``. The target's own id is last.
-    joint
+    combining_tasks
         Labels of the tasks that combine partners, and of those that follow them.
-    skipped
+    skipped_tasks
         Labels of the tasks that do not run: a partner's job runs them, or a partner is missing.
-    missing
+    missing_partner
         A description of a partner that the repository lacks.
-        is_snap
-            Whether the exposure is one of several snaps of a visit.
+    is_snap
+        Whether the exposure is one of several snaps of a visit.
     """
 
     instrument: str
     values: Mapping[str, tuple[int, ...]]
-    joint: frozenset[str] = frozenset()
-    skipped: frozenset[str] = frozenset()
-    missing: str | None = None
+    combining_tasks: frozenset[str] = frozenset()
+    skipped_tasks: frozenset[str] = frozenset()
+    missing_partner: str | None = None
     is_snap: bool = False
 
     @property
@@ -83,8 +83,8 @@ class Scope:
     @property
     def note(self) -> str | None:
         """The missing partner and its consequence, in a sentence."""
-        tasks = f", so these tasks did not run: {', '.join(sorted(self.skipped))}" if self.skipped else ""
-        return self.missing and f"the repository lacks {self.missing}{tasks}"
+        tasks = f", so these tasks did not run: {', '.join(sorted(self.skipped_tasks))}" if self.skipped_tasks else ""
+        return self.missing_partner and f"the repository lacks {self.missing_partner}{tasks}"
 
     @property
     def n_snaps(self) -> int:
@@ -94,11 +94,13 @@ class Scope:
     @property
     def has_partners(self) -> bool:
         """Whether another job may work on the same raws."""
-        return bool(self.joint or self.skipped or self.is_snap)
+        return bool(self.combining_tasks or self.skipped_tasks or self.is_snap)
 
-    def is_own(self, label: str, data_id: Any) -> bool:
+    def belongs_to_target(self, label: str, data_id: Any) -> bool:
         """Whether a quantum belongs to the target, not to a partner."""
-        return label in self.joint or all(data_id.get(name, ids[-1]) == ids[-1] for name, ids in self.values.items())
+        return label in self.combining_tasks or all(
+            data_id.get(name, ids[-1]) == ids[-1] for name, ids in self.values.items()
+        )
 
 
 def find_other_half(detector: Detector, camera: Camera) -> Detector | None:
@@ -109,7 +111,7 @@ def find_other_half(detector: Detector, camera: Camera) -> Detector | None:
     return next((other for other in halves if other.purpose is Purpose.WAVEFRONT), None)
 
 
-def find_incomplete_combination(graph: Any, target: Target, *, shares_outputs: bool) -> str | None:
+def find_incomplete_combination(graph: Any, target: PipelineTarget, *, shares_outputs: bool) -> str | None:
     """Return why a task would get only a part of the data that it combines; None if every task gets all.
 
     Parameters
@@ -144,7 +146,7 @@ def find_incomplete_combination(graph: Any, target: Target, *, shares_outputs: b
     return None
 
 
-def find_scope(butler: Any, graph: Any, target: Target) -> Scope | None:
+def find_scope(butler: Any, graph: Any, target: PipelineTarget) -> RunScope | None:
     """Return what to run for a target; None while the repository lacks its exposure, or a visit that tasks need.
 
     Parameters
@@ -156,102 +158,120 @@ def find_scope(butler: Any, graph: Any, target: Target) -> Scope | None:
     records = butler.query_dimension_records("exposure", data_id=data_id, explain=False)
     if not records:
         return None
-    target_only = Scope(target.instrument, {"exposure": (target.exposure,)})
+    target_only = RunScope(target.instrument, {"exposure": (target.exposure,)})
     if target.detector is not None:
         target_only = replace(target_only, values={**target_only.values, "detector": (target.detector.id,)})
     scope = _with_other_half(_with_group(target_only, butler, graph, target, records[0]), graph, target)
     with_visits = _with_visits(scope, butler, graph, target, records[0])
-    if with_visits is None or target.detector is None or not (missing := _find_missing_raw(with_visits, butler, graph)):
+    if (
+        with_visits is None
+        or target.detector is None
+        or not (missing_partner := _find_missing_raw(with_visits, butler, graph))
+    ):
         return with_visits
     # If a partner's raw is missing, still run the tasks that need only the target's raw.
-    target_only = replace(target_only, skipped=with_visits.skipped | with_visits.joint, missing=missing)
+    target_only = replace(
+        target_only,
+        skipped_tasks=with_visits.skipped_tasks | with_visits.combining_tasks,
+        missing_partner=missing_partner,
+    )
     return _with_visits(target_only, butler, graph, replace(target, max_snaps=1), records[0])
 
 
-def _with_group(scope: Scope, butler: Any, graph: Any, target: Target, record: Any) -> Scope:
+def _with_group(scope: RunScope, butler: Any, graph: Any, target: PipelineTarget, record: Any) -> RunScope:
     """Add the earlier exposures of the group, if tasks combine them and the target is the last."""
     side = focus_side(target.info, camera=target.instrument)
 
-    def combines(task: Any) -> bool:
+    def combines_exposures(task: Any) -> bool:
         names = set(task.dimensions.names)
         return not names & {"exposure", "visit"} and ("group" in names or side is not None)
 
-    if not (tasks := _select_with_downstream(graph, combines)):
+    if not (tasks := _select_with_downstream(graph, combines_exposures)):
         return scope
     group = {"instrument": target.instrument, "group": record.group}
     members = butler.query_dimension_records("exposure", data_id=group, explain=False)
     exposures = tuple(sorted(member.id for member in members if member.id <= target.exposure))
     group_index = StoredMetadata(target.info).group_index or 1
-    is_first_half = len(exposures) == 1 and side is FocusSide.INTRA
-    if is_first_half or group_index < (StoredMetadata(target.info).group_size or 1):
-        return replace(scope, skipped=tasks)
+    is_first_of_pair = len(exposures) == 1 and side is FocusSide.INTRA
+    if is_first_of_pair or group_index < (StoredMetadata(target.info).group_size or 1):
+        return replace(scope, skipped_tasks=tasks)
     if len(exposures) < max(group_index, 2 if side is FocusSide.EXTRA else 1):
-        return replace(scope, skipped=tasks, missing=f"an earlier exposure of the group {record.group}")
-    return replace(scope, values={**scope.values, "exposure": exposures}, joint=tasks)
+        return replace(scope, skipped_tasks=tasks, missing_partner=f"an earlier exposure of the group {record.group}")
+    return replace(scope, values={**scope.values, "exposure": exposures}, combining_tasks=tasks)
 
 
-def _with_other_half(scope: Scope, graph: Any, target: Target) -> Scope:
+def _with_other_half(scope: RunScope, graph: Any, target: PipelineTarget) -> RunScope:
     """Add the intra-focal half of a corner to the extra-focal one, if tasks combine detectors."""
     if target.detector is None or target.other_half is None:
         return scope
-    default_method = middleware().pipe.base.PipelineTaskConnections.adjust_all_quanta
+    default_method = import_middleware().pipe.base.PipelineTaskConnections.adjust_all_quanta
 
-    def combines(task: Any) -> bool:
+    def combines_detectors(task: Any) -> bool:
         # A per-detector task can also combine detectors, by overriding adjust_all_quanta to move inputs between quanta.
         return (
             "detector" not in task.dimensions.names
             or type(task.get_connections()).adjust_all_quanta is not default_method
         )
 
-    if not (tasks := _select_with_downstream(graph, combines) - scope.skipped):
+    if not (tasks := _select_with_downstream(graph, combines_detectors) - scope.skipped_tasks):
         return scope
     if target.detector.z_mm > 0:  # a positive height is towards the incoming light, so this half is intra-focal
-        return replace(scope, skipped=scope.skipped | tasks)
+        return replace(scope, skipped_tasks=scope.skipped_tasks | tasks)
     halves = target.other_half.id, target.detector.id
-    return replace(scope, values={**scope.values, "detector": halves}, joint=scope.joint | tasks)
+    return replace(scope, values={**scope.values, "detector": halves}, combining_tasks=scope.combining_tasks | tasks)
 
 
-def _with_visits(scope: Scope, butler: Any, graph: Any, target: Target, record: Any) -> Scope | None:
+def _with_visits(scope: RunScope, butler: Any, graph: Any, target: PipelineTarget, record: Any) -> RunScope | None:
     """Add one visit for each exposure. A snap can belong to two visits: one with itself alone, and one with all snaps."""
-    if not (tasks := _select_with_downstream(graph, lambda task: "visit" in task.dimensions.names) - scope.skipped):
+    if not (
+        tasks := _select_with_downstream(graph, lambda task: "visit" in task.dimensions.names) - scope.skipped_tasks
+    ):
         return scope
     exposures = scope.values["exposure"]
     max_snaps = target.max_snaps if len(exposures) == 1 and _takes_snaps(graph) else 1
     n_snaps = (record.seq_end or 0) - (record.seq_start or 0) + 1
-    first = target.exposure - n_snaps + 1 if record.seq_num == record.seq_end and n_snaps <= max_snaps else exposures[0]
-    members = _query_visit_members(butler, target.instrument, {first, *exposures})
-    scope = replace(scope, is_snap=n_snaps > 1 or any(len(snaps) > 1 for snaps in members.values()))
-    if not any(target.exposure in snaps for snaps in members.values()):
+    first_snap_id = (
+        target.exposure - n_snaps + 1 if record.seq_num == record.seq_end and n_snaps <= max_snaps else exposures[0]
+    )
+    snaps_by_visit = _query_visit_members(butler, target.instrument, {first_snap_id, *exposures})
+    scope = replace(scope, is_snap=n_snaps > 1 or any(len(snaps) > 1 for snaps in snaps_by_visit.values()))
+    if not any(target.exposure in snaps for snaps in snaps_by_visit.values()):
         return None
     visits = []
     for exposure in exposures:
         visits_ending_here = [
-            visit for visit, snaps in members.items() if snaps[-1] == exposure and len(snaps) <= max_snaps
+            visit for visit, snaps in snaps_by_visit.items() if snaps[-1] == exposure and len(snaps) <= max_snaps
         ]
         if not visits_ending_here:
-            missing = None if exposure == target.exposure else f"the visit of exposure {exposure}"
-            return replace(scope, skipped=scope.skipped | tasks, missing=scope.missing or missing)
+            missing_partner = None if exposure == target.exposure else f"the visit of exposure {exposure}"
+            return replace(
+                scope,
+                skipped_tasks=scope.skipped_tasks | tasks,
+                missing_partner=scope.missing_partner or missing_partner,
+            )
         # Prefer the visit with the most snaps. The id of a first snap's single-snap visit has the prefix 9, because the
         # plain exposure id is used by the visit of all snaps.
-        visits.append(max(visits_ending_here, key=lambda visit: (len(members[visit]), visit)))
-    snaps = members[visits[-1]]
+        visits.append(max(visits_ending_here, key=lambda visit: (len(snaps_by_visit[visit]), visit)))
+    snaps = snaps_by_visit[visits[-1]]
     values = {**scope.values, "exposure": tuple(sorted({*exposures, *snaps})), "visit": tuple(visits)}
-    has_only_single_visits = [visit for visit, member_ids in members.items() if first in member_ids] == [first]
-    if first < exposures[0] and len(snaps) < n_snaps and not has_only_single_visits:
-        return replace(scope, values=values, missing=scope.missing or "an earlier snap of the visit")
+    has_only_single_visits = [visit for visit, member_ids in snaps_by_visit.items() if first_snap_id in member_ids] == [
+        first_snap_id
+    ]
+    if first_snap_id < exposures[0] and len(snaps) < n_snaps and not has_only_single_visits:
+        return replace(scope, values=values, missing_partner=scope.missing_partner or "an earlier snap of the visit")
     return replace(scope, values=values)
 
 
 def _query_visit_members(butler: Any, instrument: str, exposures: Iterable[int]) -> dict[int, list[int]]:
     """Return the sorted exposure ids of each visit that contains one of ``exposures``."""
 
-    def links(name: str, values: Iterable[int]) -> Any:
-        where = Scope(instrument, {name: tuple(values)}).where
+    def query_visit_definitions(name: str, values: Iterable[int]) -> Any:
+        where = RunScope(instrument, {name: tuple(values)}).where
         return butler.query_dimension_records("visit_definition", where=where, explain=False)
 
-    visits = {link.visit for link in links("exposure", exposures)}
+    visits = {link.visit for link in query_visit_definitions("exposure", exposures)}
     members = defaultdict(list)
-    for link in links("visit", visits) if visits else ():
+    for link in query_visit_definitions("visit", visits) if visits else ():
         members[link.visit].append(link.exposure)
     return {visit: sorted(snaps) for visit, snaps in members.items()}
 
@@ -267,12 +287,12 @@ def _takes_snaps(graph: Any) -> bool:
     )
 
 
-def _find_missing_raw(scope: Scope, butler: Any, graph: Any) -> str | None:
+def _find_missing_raw(scope: RunScope, butler: Any, graph: Any) -> str | None:
     """Describe a partner's input that is missing from the collections; None if nothing is missing."""
     expected = {(exposure, detector) for exposure in scope.values["exposure"] for detector in scope.values["detector"]}
     if len(expected) == 1:
         return None
-    where = Scope(scope.instrument, {name: scope.values[name] for name in ("exposure", "detector")}).where
+    where = RunScope(scope.instrument, {name: scope.values[name] for name in ("exposure", "detector")}).where
     for name, node in graph.iter_overall_inputs():
         if not node.is_prerequisite and {"exposure", "detector"} <= set(node.dimensions.required):
             refs = butler.query_datasets(name, where=where, explain=False)

@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 from pydantic import Field
 
-from payloads.lsst_pipeline.pipeline import LoadedPipeline, load_pipeline, middleware
+from payloads.lsst_pipeline.pipeline import LoadedPipeline, import_middleware, load_pipeline
 from payloads.lsst_pipeline.repository import INPUT_RUN, OUTPUT_RUN, TemporaryRepository, open_temporary_repository
 from payloads.lsst_pipeline.results import add_result, cpu_seconds
 from payloads.plugin import Frame, PayloadConfig
@@ -40,7 +40,7 @@ class LsstPipeline:
     """Runs a pipeline of PipelineTasks on one detector.
 
     Mappings from tasks become metrics, named ``{dataset type}_{key}``, and tables become tables. Arrays become files if
-    the configuration names them. Adds ``lsst_n_quanta``, ``lsst_missing`` (outputs of tasks without work) and
+    the configuration names them. Adds ``lsst_n_quanta``, ``lsst_missing`` (outputs that no task made) and
     ``lsst_{label}_cpu_s`` of each task. The sha256 of the resolved pipeline is listed with the applied corrections.
 
     Tasks get read-only arrays. Dimensions may be exposure or visit, with or without detector.
@@ -60,15 +60,15 @@ class LsstPipeline:
         Raises
         ------
         PayloadError
-            Raised without the middleware, for a pipeline that cannot be read or needs other inputs than ``inputs``
-            has, and for a task that failed; the message names it.
+            Raised if the LSST middleware is not installed, if the pipeline cannot be read or its inputs differ from
+            ``inputs``, or if a task failed; the message names the task.
         """
-        lsst = middleware()
+        lsst = import_middleware()
         if self._loaded is None:
             self._loaded = load_pipeline(self.config.pipeline, self.config.overrides)
         values = {name: _get_input(frame, kind) for name, kind in self.config.inputs.items()}
         with open_temporary_repository(frame) as repository:
-            graph = self._resolve(self._loaded.graph.copy(), repository, values)
+            graph = self._store_inputs_and_resolve(self._loaded.graph.copy(), repository, values)
             clone = repository.butler.clone(collections=[INPUT_RUN], run=OUTPUT_RUN)
             executor_class = lsst.pipe.base.simple_pipeline_executor.SimplePipelineExecutor
             try:
@@ -84,10 +84,10 @@ class LsstPipeline:
                     f"the pipeline {self.config.pipeline} has nothing to do on one image of one detector"
                 )
             frame.metrics["lsst_n_quanta"] = len(quanta)
-            self._collect(frame, graph, repository)
-        frame.applied.append(self._loaded.applied)
+            self._collect_outputs(frame, graph, repository)
+        frame.applied.append(self._loaded.provenance_text)
 
-    def _resolve(self, graph: Any, repository: TemporaryRepository, values: Mapping[str, Any]) -> Any:
+    def _store_inputs_and_resolve(self, graph: Any, repository: TemporaryRepository, values: Mapping[str, Any]) -> Any:
         """Store the inputs, and return the pipeline's graph, resolved."""
         try:
             graph.resolve(repository.butler.registry)
@@ -113,7 +113,7 @@ class LsstPipeline:
                 raise PayloadError(message) from error
         return graph
 
-    def _collect(self, frame: Frame, graph: Any, repository: TemporaryRepository) -> None:
+    def _collect_outputs(self, frame: Frame, graph: Any, repository: TemporaryRepository) -> None:
         produced = {name: node for name, node in graph.dataset_types.items() if graph.producer_of(name) is not None}
         final_outputs = [
             name

@@ -1,4 +1,4 @@
-"""Read a pipeline of PipelineTasks, and import the middleware at its first use."""
+"""Read a pipeline of PipelineTasks, and import the LSST middleware (``pipe_base``, ``daf_butler``) at its first use."""
 
 import hashlib
 from collections.abc import Mapping
@@ -8,7 +8,7 @@ from typing import Any
 from rapid.errors import PayloadError
 
 
-def middleware() -> Any:
+def import_middleware() -> Any:
     """Return the package ``lsst``, with ``pipe.base`` and ``daf.butler`` loaded.
 
     Raises
@@ -37,12 +37,12 @@ class LoadedPipeline:
     ----------
     graph
         The unresolved ``PipelineGraph``. It is shared, so copy it before resolving it.
-    applied
+    provenance_text
         Its tasks and the checksum of its whole configuration, for the provenance.
     """
 
     graph: Any
-    applied: str
+    provenance_text: str
 
 
 def format_error_chain(error: BaseException) -> str:
@@ -66,22 +66,24 @@ def load_pipeline(uri: str, overrides: Mapping[str, Mapping[str, Any]], *, save_
     PayloadError
         Raised for a missing file, bad YAML, a class that cannot be imported, or an unknown task or field.
     """
-    middleware()
+    import_middleware()
     try:
-        is_saved = uri.endswith((".json.gz", ".qg", ".qgraph"))
-        graph, text = _read_graph(uri, overrides) if is_saved else _read_yaml(uri, overrides, save_logs=save_logs)
+        is_saved_graph = uri.endswith((".json.gz", ".qg", ".qgraph"))
+        graph, configuration_text = (
+            _read_graph(uri, overrides) if is_saved_graph else _read_yaml(uri, overrides, save_logs=save_logs)
+        )
     except PayloadError:
         raise
     except Exception as error:
         message = f"the pipeline {uri} cannot be used: {format_error_chain(error)}"
         raise PayloadError(message, pipeline=uri) from error
-    checksum = hashlib.sha256(text.encode()).hexdigest()
+    checksum = hashlib.sha256(configuration_text.encode()).hexdigest()
     return LoadedPipeline(graph, f"lsst_pipeline {','.join(graph.tasks)} sha256:{checksum[:16]}")
 
 
 def _read_yaml(uri: str, overrides: Mapping[str, Mapping[str, Any]], *, save_logs: bool) -> tuple[Any, str]:
     """Return the graph of a pipeline, and a text that changes with its configuration."""
-    pipeline = middleware().pipe.base.Pipeline.from_uri(uri)
+    pipeline = import_middleware().pipe.base.Pipeline.from_uri(uri)
     for label, fields in overrides.items():
         if label not in pipeline.task_labels:
             labels = ", ".join(sorted(pipeline.task_labels))
@@ -97,7 +99,7 @@ def _read_graph(uri: str, overrides: Mapping[str, Mapping[str, Any]]) -> tuple[A
     """Read a saved graph, and return it like `_read_yaml`. Only the tasks of a quantum graph are used, not its data ids."""
     if overrides:
         raise PayloadError(f"overrides: the configuration in {uri} is final; name the pipeline's YAML file instead")
-    base = middleware().pipe.base
+    base = import_middleware().pipe.base
     is_pipeline = uri.endswith(".json.gz")
     graph = base.PipelineGraph._read_uri(uri) if is_pipeline else base.QuantumGraph.loadUri(uri).pipeline_graph
     return graph, "".join(task.get_config_str() for task in graph.tasks.values())

@@ -4,6 +4,9 @@ Everything that does not depend on the exposure is done once: imports, the pipel
 memory. Tasks write to memory; the outputs go to the repository in one transaction after the last task, so
 that a killed process leaves nothing half-written. As in ``pipetask``, a failed task stops only the tasks that need its
 outputs.
+
+A *quantum* is one run of one task on one data id. *Partners* are the raws that tasks combine with the one being
+processed; see `payloads.lsst_pipeline.partners`.
 """
 
 import os
@@ -21,16 +24,16 @@ from payloads.lsst_pipeline.output_run import (
     serialise_configuration,
     with_stored_inputs,
 )
-from payloads.lsst_pipeline.partners import Scope, Target, find_incomplete_combination, find_scope
-from payloads.lsst_pipeline.pipeline import LoadedPipeline, format_error_chain, load_pipeline, middleware
+from payloads.lsst_pipeline.partners import PipelineTarget, RunScope, find_incomplete_combination, find_scope
+from payloads.lsst_pipeline.pipeline import LoadedPipeline, format_error_chain, import_middleware, load_pipeline
 from payloads.lsst_pipeline.results import Results, add_result
-from payloads.lsst_pipeline.task_logs import informative_task_logs
+from payloads.lsst_pipeline.task_logs import capture_info_logs
 from rapid.errors import PayloadError, PayloadRetryError
 
 _IN_MEMORY_RUN = "rapid/in-memory"
 """Placeholder run name for the references of datasets in memory. No repository has this collection."""
 
-POLL_S = 1.0
+INGEST_POLL_INTERVAL_S = 1.0
 """Polling interval for a raw that is being ingested, because a repository sends no notifications."""
 
 
@@ -46,7 +49,7 @@ class Outputs:
         Dataset types that no other task reads.
     cpu_s
         CPU time by task label [s].
-    failures
+    partial_failures
         By label, the errors of tasks that still wrote some outputs, as ``calibrateImage`` does without a catalogue match.
     errors
         The errors of tasks that failed entirely. The tasks that depend on them did not run.
@@ -54,11 +57,11 @@ class Outputs:
         A problem of the output run that does not stop the work.
     """
 
-    scope: Scope
+    scope: RunScope
     datasets: dict[str, dict[Any, Any]] = field(default_factory=dict)
     final_types: tuple[str, ...] = ()
     cpu_s: dict[str, float] = field(default_factory=dict)
-    failures: dict[str, str] = field(default_factory=dict)
+    partial_failures: dict[str, str] = field(default_factory=dict)
     errors: list[PayloadError] = field(default_factory=list)
     warning: str | None = None
     n_quanta: int = 0
@@ -66,7 +69,7 @@ class Outputs:
     @property
     def note(self) -> str | None:
         """The failures and a missing partner, in a sentence."""
-        notes = [f"the task {label} failed in part: {error}" for label, error in self.failures.items()]
+        notes = [f"the task {label} failed in part: {error}" for label, error in self.partial_failures.items()]
         return (
             "; ".join(filter(None, [*(error.message for error in self.errors), *notes, self.scope.note, self.warning]))
             or None
@@ -123,18 +126,18 @@ class RepositoryPipeline:
         self._chain = output_chain
         self._run: OutputRun | None = None
         self._warning: str | None = None
-        self._keep = keep
+        self._kept_types = keep
         self._loaded: LoadedPipeline | None = None
         self._butler: Any = None
-        self._memory: Any = None
+        self._memory_butler: Any = None
         self._graph: Any = None
         self._subgraphs: dict[frozenset[str], Any] = {}
         self._tasks: dict[str, Any] = {}
 
     @property
-    def applied(self) -> str:
+    def provenance_text(self) -> str:
         """Tasks and checksum of the pipeline, for the provenance."""
-        return "" if self._loaded is None else self._loaded.applied
+        return "" if self._loaded is None else self._loaded.provenance_text
 
     def open(self) -> None:
         """Open the repository and make the tasks, if that is not done yet.
@@ -146,23 +149,23 @@ class RepositoryPipeline:
         """
         if self._graph is not None:
             return
-        lsst = middleware()
+        lsst = import_middleware()
         from payloads.lsst_pipeline.memory import MemoryButler
 
-        writes = bool(self._run_name or self._chain)
-        self._loaded = self._loaded or load_pipeline(self._uri, self._overrides, save_logs=writes)
+        writes_outputs = bool(self._run_name or self._chain)
+        self._loaded = self._loaded or load_pipeline(self._uri, self._overrides, save_logs=writes_outputs)
         graph = self._loaded.graph.copy()
-        if unknown := sorted(set(self._keep or ()) - set(graph.dataset_types)):
+        if unknown := sorted(set(self._kept_types or ()) - set(graph.dataset_types)):
             raise PayloadError(f"keep: the pipeline has no dataset type {unknown[0]}", pipeline=self._uri)
         try:
-            name = self._run_name or None
-            if name is None and self._chain:
-                name = make_run_name(self._chain, [serialise_configuration(graph), self._collections])
-            butler = lsst.daf.butler.Butler.from_config(self._repository, run=name, inferDefaults=False)
-            self._run = OutputRun(butler) if name else None
+            run_name = self._run_name or None
+            if run_name is None and self._chain:
+                run_name = make_run_name(self._chain, [serialise_configuration(graph), self._collections])
+            butler = lsst.daf.butler.Butler.from_config(self._repository, run=run_name, inferDefaults=False)
+            self._run = OutputRun(butler) if run_name else None
             if self._run and self._chain:
-                self._run.join(self._chain)  # first, because the chain may be one of the input collections
-            if self._run and self._run.lacks_logs(graph):
+                self._run.prepend_to_chain(self._chain)  # first, because the chain may be one of the input collections
+            if self._run and self._run.has_logs_disabled(graph):
                 self._loaded = load_pipeline(self._uri, self._overrides)
                 graph = self._loaded.graph.copy()
             butler = butler.clone(collections=self._collections, inferDefaults=False)
@@ -172,15 +175,15 @@ class RepositoryPipeline:
                 self._run.prepare(graph)
                 if changed := self._run.record_packages():
                     advice = "set output_chain instead of output_run, or name a new run"
-                    self._warning = f"{name} was started with another version of {', '.join(changed[:3])}: {advice}"
+                    self._warning = f"{run_name} was started with another version of {', '.join(changed[:3])}: {advice}"
         except Exception as error:
             message = f"the pipeline {self._uri} does not fit {self._repository}: {format_error_chain(error)}"
             raise PayloadRetryError(message, pipeline=self._uri) from error
-        # Calibs and catalogues serve many exposures: the middleware calls them prerequisites.
-        cached = frozenset(name for name, node in graph.dataset_types.items() if node.is_prerequisite)
-        self._butler, self._memory, self._graph = butler, MemoryButler(butler, cached), graph
+        # Cache the calibs and catalogues, which serve many exposures. The middleware calls them prerequisites.
+        cached = frozenset(run_name for run_name, node in graph.dataset_types.items() if node.is_prerequisite)
+        self._butler, self._memory_butler, self._graph = butler, MemoryButler(butler, cached), graph
 
-    def run(self, target: Target, *, wait_s: float = 0.0) -> Outputs:
+    def run(self, target: PipelineTarget, *, wait_s: float = 0.0) -> Outputs:
         """Run the pipeline on a detector's exposure or a whole exposure, and on the partners that its tasks need.
 
         Raises
@@ -197,76 +200,78 @@ class RepositoryPipeline:
         scope, quanta = self._wait_for_quanta(target, wait_s)
         outputs = Outputs(final_types=tuple(self._list_final_types()), scope=scope, warning=self._warning)
         is_shared = target.detector is not None and scope.has_partners
-        blocked: set[Any] = set()
+        unavailable_dataset_ids: set[Any] = set()
         try:
             for node, quantum in quanta:
-                if blocked & _collect_ids(quantum.inputs):
-                    blocked |= _collect_ids(quantum.outputs)
-                elif scope.is_own(node.label, quantum.dataId) or not self._reuse_partner_outputs(quantum):
+                if unavailable_dataset_ids & _collect_ids(quantum.inputs):
+                    unavailable_dataset_ids |= _collect_ids(quantum.outputs)
+                elif scope.belongs_to_target(node.label, quantum.dataId) or not self._reuse_partner_outputs(quantum):
                     try:
                         self._execute(node, quantum, outputs)
                     except PayloadError as error:
                         outputs.errors.append(error)
-                        blocked |= _collect_ids(quantum.outputs)
+                        unavailable_dataset_ids |= _collect_ids(quantum.outputs)
                         self._drop_outputs(node, quantum, keep_log=not is_shared)
             if self._run:
                 self._write(self._run, is_shared=is_shared)
-            written = list(self._memory.written.values())
+            written = list(self._memory_butler.written.values())
         finally:
-            self._memory.forget_outputs()
+            self._memory_butler.forget_outputs()
         for dataset in written:
             ref = dataset.ref
-            if scope.is_own(self._graph.producer_of(ref.datasetType.name).label, ref.dataId):
+            if scope.belongs_to_target(self._graph.producer_of(ref.datasetType.name).label, ref.dataId):
                 outputs.datasets.setdefault(ref.datasetType.name, {})[ref.dataId] = dataset.value
         return outputs
 
-    def _wait_for_quanta(self, target: Target, wait_s: float) -> tuple[Scope, list[tuple[Any, Any]]]:
+    def _wait_for_quanta(self, target: PipelineTarget, wait_s: float) -> tuple[RunScope, list[tuple[Any, Any]]]:
         """Wait until the target and its partners are ingested. After ``wait_s``, continue without missing partners."""
         deadline = time.monotonic() + wait_s
         while True:
-            is_late = time.monotonic() >= deadline
+            has_timed_out = time.monotonic() >= deadline
             try:
                 scope = find_scope(self._butler, self._graph, target)
-                if scope is not None and (is_late or not scope.missing):
-                    if scope.skipped >= set(self._graph.tasks):
+                if scope is not None and (has_timed_out or not scope.missing_partner):
+                    if scope.skipped_tasks >= set(self._graph.tasks):
                         return scope, []
                     # The first exposure of a pair may leave nothing to gather.
-                    if (quanta := self._build_quanta(scope)) or (scope.skipped and target.detector is None):
+                    if (quanta := self._build_quanta(scope)) or (scope.skipped_tasks and target.detector is None):
                         return scope, quanta
             except Exception as error:
                 message = f"nothing can be prepared for {target}: {format_error_chain(error)}"
                 raise PayloadRetryError(message, pipeline=self._uri) from error
-            if is_late:
+            if has_timed_out:
                 advice = "are its inputs in the collections, and is its visit defined?"
                 raise PayloadRetryError(f"{self._repository} has nothing to process for {target}: {advice}")
-            threading.Event().wait(POLL_S)
+            threading.Event().wait(INGEST_POLL_INTERVAL_S)
 
-    def _build_quanta(self, scope: Scope) -> list[tuple[Any, Any]]:
+    def _build_quanta(self, scope: RunScope) -> list[tuple[Any, Any]]:
         """Return task and quantum of the target's own work, and of the partners' work that it needs, in order."""
         from lsst.pipe.base.all_dimensions_quantum_graph_builder import AllDimensionsQuantumGraphBuilder
 
-        if scope.skipped not in self._subgraphs:
+        if scope.skipped_tasks not in self._subgraphs:
             subgraph = self._graph.copy()
-            subgraph.remove_tasks(scope.skipped)
+            subgraph.remove_tasks(scope.skipped_tasks)
             subgraph.resolve(self._butler.registry)
-            self._subgraphs[scope.skipped] = subgraph
+            self._subgraphs[scope.skipped_tasks] = subgraph
         builder = AllDimensionsQuantumGraphBuilder(
-            self._subgraphs[scope.skipped], self._butler, where=scope.where, output_run=_IN_MEMORY_RUN,
+            self._subgraphs[scope.skipped_tasks], self._butler, where=scope.where, output_run=_IN_MEMORY_RUN,
             input_collections=self._collections,
         )  # fmt: skip
         quantum_graph = builder.finish(attach_datastore_records=False).assemble()
         quantum_graph.build_execution_quanta()
-        links = quantum_graph.quantum_only_xgraph
+        dependency_graph = quantum_graph.quantum_only_xgraph
         needed = {}
         for key in reversed(list(quantum_graph)):
-            node, quantum = links.nodes[key]["pipeline_node"], links.nodes[key]["quantum"]
-            if scope.is_own(node.label, quantum.dataId) or any(later in needed for later in links.successors(key)):
+            node, quantum = dependency_graph.nodes[key]["pipeline_node"], dependency_graph.nodes[key]["quantum"]
+            if scope.belongs_to_target(node.label, quantum.dataId) or any(
+                later in needed for later in dependency_graph.successors(key)
+            ):
                 needed[key] = node, quantum
         # For each task, run the target's quanta first. Meanwhile the partner's job may finish its quanta, saving work.
         labels = list(self._graph.tasks)
         return sorted(
             needed.values(),
-            key=lambda pair: (labels.index(pair[0].label), not scope.is_own(pair[0].label, pair[1].dataId)),
+            key=lambda pair: (labels.index(pair[0].label), not scope.belongs_to_target(pair[0].label, pair[1].dataId)),
         )
 
     def _reuse_partner_outputs(self, quantum: Any) -> bool:
@@ -280,14 +285,14 @@ class RepositoryPipeline:
             if self._graph.consumers_of(ref.datasetType.name)
         }
         if is_complete := all(self._butler.stored_many(stored_refs.values()).values()):
-            self._memory.elsewhere |= stored_refs
+            self._memory_butler.external_outputs |= stored_refs
         return is_complete
 
     def _drop_outputs(self, node: Any, quantum: Any, *, keep_log: bool) -> None:
         """Discard the outputs of a failed quantum, except for its log if ``keep_log`` is set."""
         log_name = node.log_output.dataset_type_name if keep_log and node.log_output else None
         refs = (ref for refs in quantum.outputs.values() for ref in refs)
-        self._memory.pruneDatasets([ref for ref in refs if ref.datasetType.name != log_name])
+        self._memory_butler.pruneDatasets([ref for ref in refs if ref.datasetType.name != log_name])
 
     def _execute(self, node: Any, quantum: Any, outputs: Outputs) -> None:
         from lsst.pipe.base.single_quantum_executor import SingleQuantumExecutor
@@ -295,14 +300,14 @@ class RepositoryPipeline:
         executor = SingleQuantumExecutor(
             butler=None,
             task_factory=self,
-            limited_butler_factory=lambda _: self._memory,
+            limited_butler_factory=lambda _: self._memory_butler,
             assume_no_existing_outputs=True,
             raise_on_partial_outputs=False,
         )
         self._tasks[node.label].emptyMetadata()  # left from the previous exposure
         begin = _cpu_time_s()
         try:
-            with informative_task_logs():
+            with capture_info_logs():
                 executor.execute(node, quantum, uuid.uuid4())
         except (Exception, SystemExit) as error:
             # Catch SystemExit too: it would end the worker's child process, and the job would be retried.
@@ -311,7 +316,7 @@ class RepositoryPipeline:
         outputs.n_quanta += 1
         outputs.cpu_s[node.label] = outputs.cpu_s.get(node.label, 0.0) + _cpu_time_s() - begin
         if failure := self._tasks[node.label].metadata.get_dict("failure"):
-            outputs.failures[node.label] = f"{failure['type'].rpartition('.')[2]}: {failure['message']}"
+            outputs.partial_failures[node.label] = f"{failure['type'].rpartition('.')[2]}: {failure['message']}"
 
     def makeTask(self, task_node: Any, _butler: Any, _init_input_refs: Any) -> Any:  # noqa: N802 - as lsst.pipe.base.TaskFactory
         """Return the task of a node, which is made only once."""
@@ -329,7 +334,7 @@ class RepositoryPipeline:
 
     def _stored_ref(self, run: OutputRun, ref: Any) -> Any:
         """Return the reference that an output in memory has in the output run."""
-        return run.ref_for(self._graph.dataset_types[ref.datasetType.name].dataset_type, ref.dataId)
+        return run.make_ref(self._graph.dataset_types[ref.datasetType.name].dataset_type, ref.dataId)
 
     def _write(self, run: OutputRun, *, is_shared: bool) -> None:
         """Put all outputs into the repository, or none.
@@ -340,12 +345,14 @@ class RepositoryPipeline:
             Whether a partner's job may write or read the same datasets. If so, existing datasets are kept. Otherwise
             they are replaced, because the results of a whole exposure must be updated when a late detector arrives.
         """
-        written = self._memory.written
-        stored = {key: self._stored_ref(run, dataset.ref) for key, dataset in written.items()} | self._memory.elsewhere
+        written = self._memory_butler.written
+        stored = {
+            key: self._stored_ref(run, dataset.ref) for key, dataset in written.items()
+        } | self._memory_butler.external_outputs
         kept = [
             Dataset(stored[key], dataset.value, with_stored_inputs(dataset.provenance, stored))
             for key, dataset in written.items()
-            if self._keep is None or dataset.ref.datasetType.name in self._keep
+            if self._kept_types is None or dataset.ref.datasetType.name in self._kept_types
         ]
         try:
             run.write(kept, keep_existing=is_shared)

@@ -13,16 +13,16 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from payloads.lsst_pipeline.pipeline import middleware
+from payloads.lsst_pipeline.pipeline import import_middleware
 from payloads.plugin import Frame
 
 INPUT_RUN = "rapid/input"
 OUTPUT_RUN = "rapid/output"
-_PREFIX = "rapid-lsst-"
+_FOLDER_PREFIX = "rapid-lsst-"
 _DATASTORE = "lsst.daf.butler.datastores.inMemoryDatastore.InMemoryDatastore"
 _MAX_EXPOSURE_ID = 10**15
 _VISIT_SYSTEM = 0
-"""One exposure is one visit."""
+"""Id of the Butler's visit system in which each exposure is one visit."""
 
 
 @dataclass(frozen=True)
@@ -53,9 +53,9 @@ class TemporaryRepository:
 @contextlib.contextmanager
 def open_temporary_repository(frame: Frame) -> Iterator[TemporaryRepository]:
     """Make a temporary repository with the records of a frame's exposure and detector."""
-    butler_module = middleware().daf.butler
+    butler_module = import_middleware().daf.butler
     _remove_orphans()
-    folder = tempfile.mkdtemp(prefix=f"{_PREFIX}{os.getpid()}-")
+    folder = tempfile.mkdtemp(prefix=f"{_FOLDER_PREFIX}{os.getpid()}-")
     try:
         config = butler_module.Config()
         config["datastore", "cls"] = _DATASTORE
@@ -149,8 +149,8 @@ def _insert_records(registry: Any, frame: Frame) -> dict[str, Any]:
 
 
 def _remove_orphans() -> None:
-    """Remove the folders of killed processes."""
-    for folder in Path(tempfile.gettempdir()).glob(f"{_PREFIX}*-*"):
-        pid = folder.name.removeprefix(_PREFIX).split("-")[0]
+    """Remove the temporary repositories that killed processes have left behind."""
+    for folder in Path(tempfile.gettempdir()).glob(f"{_FOLDER_PREFIX}*-*"):
+        pid = folder.name.removeprefix(_FOLDER_PREFIX).split("-")[0]
         if pid.isdecimal() and not Path(f"/proc/{pid}").exists() and Path("/proc/self").exists():
             shutil.rmtree(folder, ignore_errors=True)

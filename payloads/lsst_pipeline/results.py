@@ -28,8 +28,8 @@ class Results(Protocol):
     files: dict[str, ProductFile]
 
 
-def add_result(frame: Results, name: str, value: Any, *, is_requested: bool) -> None:
-    """Add a dataset to a frame's results.
+def add_result(results: Results, name: str, value: Any, *, is_requested: bool) -> None:
+    """Add an output dataset of a task to the results, as metrics, a table or a file.
 
     Parameters
     ----------
@@ -59,23 +59,23 @@ def add_result(frame: Results, name: str, value: Any, *, is_requested: bool) -> 
         columns = {str(key): column for key, column in value.items()}
         is_table = columns and all(isinstance(column, list | tuple) for column in columns.values())
         if is_table and len({len(column) for column in columns.values()}) == 1:
-            frame.tables[name] = {key: _to_json_value(column) for key, column in columns.items()}
+            results.tables[name] = {key: _to_json_value(column) for key, column in columns.items()}
             return
-        numbers = flatten(columns, prefix=name)
-        if len(numbers) > MAX_METRICS:
-            raise PayloadError(f"{name} has {len(numbers)} numbers; at most {MAX_METRICS} can be metrics")
-        frame.metrics |= numbers
+        scalar_metrics = flatten(columns, prefix=name)
+        if len(scalar_metrics) > MAX_METRICS:
+            raise PayloadError(f"{name} has {len(scalar_metrics)} numbers; at most {MAX_METRICS} can be metrics")
+        results.metrics |= scalar_metrics
         return
     table = to_columns(value)
     if table is not None:
-        frame.tables[name] = {key: _to_json_value(column) for key, column in table.items()}
+        results.tables[name] = {key: _to_json_value(column) for key, column in table.items()}
     elif hasattr(value, "savefig"):
         buffer = io.BytesIO()
         value.savefig(buffer, format="png")
-        frame.files[name] = ProductFile(buffer.getvalue(), "png", "image/png")
+        results.files[name] = ProductFile(buffer.getvalue(), "png", "image/png")
     elif isinstance(value, np.ndarray) and value.dtype.kind in "fiub":
         if is_requested:
-            frame.files[name] = ProductFile(_to_fits(value), "fits", "application/fits")
+            results.files[name] = ProductFile(_to_fits(value), "fits", "application/fits")
     elif is_requested:
         raise PayloadError(f"{name} is a {type(value).__name__}: neither mapping, table nor array")
 
@@ -106,17 +106,17 @@ def flatten(value: Mapping[str, Any], *, prefix: str) -> dict[str, Metric]:
     >>> flatten({"median": 2.5, "fit": {"ok": True, "of": [1, 2]}}, prefix="sky")
     {'sky_median': 2.5, 'sky_fit_ok': True}
     """
-    numbers: dict[str, Metric] = {}
+    scalar_metrics: dict[str, Metric] = {}
     for key, item in value.items():
         name = f"{prefix}_{_INVALID_NAME_CHARACTERS.sub('_', str(key))}"
         scalar = item.item() if isinstance(item, np.generic) else item
         if isinstance(scalar, Mapping):
-            numbers |= flatten(scalar, prefix=name)
+            scalar_metrics |= flatten(scalar, prefix=name)
         elif scalar is None or isinstance(scalar, bool | int | str):
-            numbers[name] = scalar
+            scalar_metrics[name] = scalar
         elif isinstance(scalar, float):
-            numbers[name] = scalar if math.isfinite(scalar) else None
-    return numbers
+            scalar_metrics[name] = scalar if math.isfinite(scalar) else None
+    return scalar_metrics
 
 
 def to_columns(value: Any) -> dict[str, list[Any]] | None:

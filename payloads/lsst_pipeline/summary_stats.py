@@ -28,7 +28,7 @@ def quality_metrics(stats: Any, frame: Frame, *, gain: float, n_snaps: int) -> d
     e1, e2 = (stats.psfIxx - stats.psfIyy) / trace, 2.0 * stats.psfIxy / trace
     # The task's zero point is the magnitude of one count in the whole exposure; ours is of one electron per second.
     zero_point = stats.zeroPoint + 2.5 * math.log10(gain / n_snaps / (info.exposure_time_s or math.nan))
-    numbers = {
+    metrics = {
         "psf_fwhm_arcsec": fwhm,
         "psf_fwhm_zenith_arcsec": standardise_fwhm(
             fwhm, airmass=info.airmass, band=band, physical_filter=info.physical_filter
@@ -47,11 +47,11 @@ def quality_metrics(stats: Any, frame: Frame, *, gain: float, n_snaps: int) -> d
     }
     clear_sky_reference = load_reference_values().lookup(frame.camera.name, band, info.day_obs)
     if clear_sky_reference is not None and info.airmass is not None:
-        numbers["transparency"] = compute_transparency(
+        metrics["transparency"] = compute_transparency(
             zero_point,
             clear_mag=clear_sky_reference.zero_point_mag,
             extinction_mag=clear_sky_reference.extinction_mag,
             airmass=info.airmass,
         )
-    measured = {name: float(value) for name, value in numbers.items() if value is not None and math.isfinite(value)}
-    return {**dict.fromkeys(numbers), **measured, "n_psf_stars": int(stats.nPsfStar)}
+    measured = {name: float(value) for name, value in metrics.items() if value is not None and math.isfinite(value)}
+    return {**dict.fromkeys(metrics), **measured, "n_psf_stars": int(stats.nPsfStar)}

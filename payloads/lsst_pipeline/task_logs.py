@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 
 @contextlib.contextmanager
-def informative_task_logs() -> Iterator[None]:
+def capture_info_logs() -> Iterator[None]:
     """Emit the middleware's INFO records, but only to handlers that are added within the context."""
     logger = logging.getLogger("lsst")
     original_level, effective_level = logger.level, logger.getEffectiveLevel()

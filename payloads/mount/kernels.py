@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 ARCSEC_PER_DEG = 3600.0
 SIGMA_TO_FWHM = 2.354820045
 POLYNOMIAL_DEGREE = 4
-"""Degree of the polynomial that replaces an unknown commanded path, as in the mount analysis of summit_utils."""
+"""Degree of the polynomial that replaces an unknown commanded path, as in the Rubin package ``summit_utils``."""
 
 
 @dataclass(frozen=True)
@@ -104,8 +104,8 @@ def interpolate_demand(
     >>> interpolate_demand(np.array([0.0, 1.5]), np.array([1.0, 2.0]), np.array([359.0, 1.0]))
     array([ nan, 360.])
     """
-    times_s, first = np.unique(demand_time_s, return_index=True)
-    path_deg = np.unwrap(demand_deg[first], period=360.0)
+    times_s, first_indices = np.unique(demand_time_s, return_index=True)
+    path_deg = np.unwrap(demand_deg[first_indices], period=360.0)
     return np.asarray(np.interp(time_s, times_s, path_deg, left=np.nan, right=np.nan))
 
 

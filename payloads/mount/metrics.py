@@ -12,15 +12,15 @@ from payloads.measured import MeasuredExposure, Metric, number_of
 from payloads.mount.kernels import axis_motion, mount_motion
 from rapid.definitions.exposure.models import is_on_sky
 
-IMAGE_MOTION = "mount_motion_image_degradation_arcsec"
-"""Name of the metric for the root mean square motion of a star's image [arcsec]."""
+IMAGE_MOTION_METRIC = "mount_motion_image_degradation_arcsec"
+"""Name of the metric for the RMS motion of a star's image that the mount causes [arcsec]."""
 
 FWHM_METRIC = "psf_fwhm_arcsec_median"
 
 
 @dataclass(frozen=True)
 class AxisSamples:
-    """The positions of an axis in order of time, and the commanded ones if they are known."""
+    """The measured positions of an axis in order of time, and the commanded (demand) positions if they are known."""
 
     time_s: NDArray[np.float64]
     actual_deg: NDArray[np.float64]
@@ -93,7 +93,7 @@ def mount_metrics(
         hexapods_arcsec=math.hypot(*(rms or 0.0 for rms in hexapod_rms.values())),
     )
     metrics: dict[str, Metric] = {
-        IMAGE_MOTION: combined.image_rms_arcsec,
+        IMAGE_MOTION_METRIC: combined.image_rms_arcsec,
         "mount_motion_fwhm_arcsec": combined.fwhm_arcsec,
     }
     for name, motion in motions.items():
@@ -108,7 +108,10 @@ def mount_metrics(
 
 def add_fwhm_share(metrics: dict[str, Metric], summary: MeasuredExposure) -> dict[str, Metric]:
     """Add the mount's percentage of the squared FWHM to the metrics, if the FWHM is known."""
-    psf, motion = number_of(summary.metrics.get(FWHM_METRIC)), number_of(metrics.get("mount_motion_fwhm_arcsec"))
-    if psf is None or motion is None or psf <= 0:
+    psf_fwhm, motion_fwhm = (
+        number_of(summary.metrics.get(FWHM_METRIC)),
+        number_of(metrics.get("mount_motion_fwhm_arcsec")),
+    )
+    if psf_fwhm is None or motion_fwhm is None or psf_fwhm <= 0:
         return metrics
-    return {**metrics, "mount_motion_share_percent": 100.0 * min((motion / psf) ** 2, 1.0)}
+    return {**metrics, "mount_motion_share_percent": 100.0 * min((motion_fwhm / psf_fwhm) ** 2, 1.0)}

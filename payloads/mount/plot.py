@@ -11,15 +11,15 @@ from payloads.mount.metrics import AxisSamples, HexapodSamples
 
 def plot_mount(axes: Mapping[str, AxisSamples], hexapods: Mapping[str, HexapodSamples], *, title: str) -> bytes:
     """Return a PNG with one panel for each axis, and for each hexapod that has samples."""
-    moving = {name: samples for name, samples in hexapods.items() if samples.rms_arcsec is not None}
-    figure = Figure(figsize=(11, 1.0 + 1.6 * (len(axes) + len(moving))), layout="constrained")
-    panels = figure.subplots(len(axes) + len(moving), sharex=True, squeeze=False)[:, 0]
+    hexapods_with_samples = {name: samples for name, samples in hexapods.items() if samples.rms_arcsec is not None}
+    figure = Figure(figsize=(11, 1.0 + 1.6 * (len(axes) + len(hexapods_with_samples))), layout="constrained")
+    panels = figure.subplots(len(axes) + len(hexapods_with_samples), sharex=True, squeeze=False)[:, 0]
     for panel, (name, axis) in zip(panels, axes.items(), strict=False):
         error_arcsec = tracking_error(axis.time_s, axis.actual_deg, axis.demand_deg)
         panel.plot(axis.time_s, error_arcsec, linewidth=0.8)
         panel.set_title(f"{name.capitalize()}: {error_arcsec.std():.3f}″ rms", loc="left", fontsize=10)
         panel.set_ylabel("tracking error [″]")
-    for panel, (name, hexapod) in zip(panels[len(axes) :], moving.items(), strict=True):
+    for panel, (name, hexapod) in zip(panels[len(axes) :], hexapods_with_samples.items(), strict=True):
         shifts_arcsec = hexapod.shifts_arcsec - hexapod.shifts_arcsec.mean(axis=1, keepdims=True)
         panel.plot(hexapod.time_s, shifts_arcsec.T, linewidth=0.8, label=["x", "y", "u", "v"])
         panel.set_title(
@@ -29,6 +29,6 @@ def plot_mount(axes: Mapping[str, AxisSamples], hexapods: Mapping[str, HexapodSa
         panel.legend(ncols=4, fontsize=8, loc="upper right")
     panels[-1].set_xlabel("time since the start of the exposure [s]")
     figure.suptitle(title)
-    picture = io.BytesIO()
-    figure.savefig(picture, format="png", dpi=90)
-    return picture.getvalue()
+    png = io.BytesIO()
+    figure.savefig(png, format="png", dpi=90)
+    return png.getvalue()

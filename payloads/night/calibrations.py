@@ -1,4 +1,4 @@
-"""Summarize the verification of a night's calibration exposures and masters."""
+"""Summarize the verification of a night's calibration exposures, and of the master calibrations built from them."""
 
 from collections.abc import Iterable
 from typing import Protocol
@@ -9,7 +9,7 @@ from payloads.night.models import CalibVerdict
 MAX_FAILURES_SHOWN = 12
 
 
-class Master(Protocol):
+class MasterCalib(Protocol):
     """A calib with the outcome of its verification."""
 
     detector: int
@@ -25,7 +25,7 @@ class Master(Protocol):
 
 def summarize_calib_exposures(summaries: Iterable[NightExposure]) -> list[CalibVerdict]:
     """Group calibration exposures by kind, filter and outcome. Each failed exposure gets its own line."""
-    lines: list[CalibVerdict] = []
+    report_rows: list[CalibVerdict] = []
     counts: dict[tuple[str, str | None, str | None], int] = {}
     for summary in sorted(summaries, key=lambda summary: summary.exposure):
         if summary.is_sky:
@@ -34,7 +34,7 @@ def summarize_calib_exposures(summaries: Iterable[NightExposure]) -> list[CalibV
         outcome_name = str(outcome) if outcome else None
         if outcome_name == "fail":
             failures = [part.strip() for part in str(summary.metrics.get("verify_failures") or "").split(",")]
-            lines.append(
+            report_rows.append(
                 CalibVerdict(
                     subject="exposure",
                     name=f"{summary.seq_num:06d}",
@@ -49,17 +49,17 @@ def summarize_calib_exposures(summaries: Iterable[NightExposure]) -> list[CalibV
             counts[key] = counts.get(key, 0) + 1
     for (kind, physical_filter, outcome_name), n in counts.items():
         name = f"{n} exposure{'' if n == 1 else 's'}"
-        lines.append(
+        report_rows.append(
             CalibVerdict(
                 subject="exposure", name=name, kind=kind, physical_filter=physical_filter, outcome=outcome_name, n=n
             )
         )
-    return lines
+    return report_rows
 
 
-def summarize_masters(calibs: Iterable[Master]) -> list[CalibVerdict]:
+def summarize_masters(calibs: Iterable[MasterCalib]) -> list[CalibVerdict]:
     """Group masters by kind, filter, state and outcome, with one line for all detectors of a group."""
-    grouped: dict[tuple[str, str | None, str, str | None], list[Master]] = {}
+    grouped: dict[tuple[str, str | None, str, str | None], list[MasterCalib]] = {}
     for calib in calibs:
         key = (calib.kind, calib.physical_filter or None, str(calib.state), calib.outcome)
         grouped.setdefault(key, []).append(calib)
@@ -72,7 +72,11 @@ def summarize_masters(calibs: Iterable[Master]) -> list[CalibVerdict]:
             outcome=outcome,
             state=state,
             n=len(members),
-            failures=[f"{c.detector}: {failure}" for c in members for failure in c.failures][:MAX_FAILURES_SHOWN],
+            failures=[
+                f"{calib_of_detector.detector}: {failure}"
+                for calib_of_detector in members
+                for failure in calib_of_detector.failures
+            ][:MAX_FAILURES_SHOWN],
         )
         for (kind, physical_filter, state, outcome), members in sorted(grouped.items(), key=lambda item: str(item[0]))
     ]

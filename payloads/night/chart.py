@@ -9,9 +9,9 @@ from markupsafe import Markup, escape
 from payloads.night.models import Series
 
 WIDTH, HEIGHT = 720.0, 190.0
-LEFT, RIGHT, TOP, BOTTOM = 56.0, 12.0, 14.0, 26.0
+LEFT_MARGIN, RIGHT_MARGIN, TOP_MARGIN, BOTTOM_MARGIN = 56.0, 12.0, 14.0, 26.0
 
-SHAPES = {"u": "triangle", "g": "square", "r": "circle", "i": "diamond", "z": "triangle", "y": "square"}
+BAND_MARKERS = {"u": "triangle", "g": "square", "r": "circle", "i": "diamond", "z": "triangle", "y": "square"}
 """Marker of each band: filters differ by shape as well as by colour."""
 
 
@@ -24,54 +24,66 @@ def chart(series: Series, *, begin: datetime | None, end: datetime | None) -> Ma
         Start and end of the night. Each is marked with a line if it lies within the plotted time range.
     """
     times = [point.at for point in series.points]
-    first, last = min(times), max(times)
-    time_margin = max((last - first) * 0.02, timedelta(minutes=3))
-    first, last = first - time_margin, last + time_margin
+    first_time, last_time = min(times), max(times)
+    time_margin = max((last_time - first_time) * 0.02, timedelta(minutes=3))
+    first_time, last_time = first_time - time_margin, last_time + time_margin
     lows = sorted(point.value - (point.error or 0.0) for point in series.points)
     highs = sorted(point.value + (point.error or 0.0) for point in series.points)
     low, high = robust_limits(lows, highs)
     pad = (high - low) * 0.08 or abs(high) * 0.05 or 1.0
     low, high = low - pad, high + pad
-    span_s = (last - first).total_seconds()
+    span_s = (last_time - first_time).total_seconds()
 
-    def x(at: datetime) -> float:
-        return LEFT + (at - first).total_seconds() / span_s * (WIDTH - LEFT - RIGHT)
+    def time_to_x(at: datetime) -> float:
+        return LEFT_MARGIN + (at - first_time).total_seconds() / span_s * (WIDTH - LEFT_MARGIN - RIGHT_MARGIN)
 
-    def y(value: float) -> float:
-        return HEIGHT - BOTTOM - min(max((value - low) / (high - low), 0.0), 1.0) * (HEIGHT - BOTTOM - TOP)
-
-    parts = []
-    for tick in round_ticks(low, high, 5):
-        parts.append(f'<line class="grid" x1="{LEFT}" x2="{WIDTH - RIGHT}" y1="{y(tick):.1f}" y2="{y(tick):.1f}"/>')
-        parts.append(f'<text class="end" x="{LEFT - 6}" y="{y(tick) + 4:.1f}">{_format_tick(tick, low, high)}</text>')
-    for at in _time_ticks(first, last):
-        parts.append(
-            f'<line class="tick" x1="{x(at):.1f}" x2="{x(at):.1f}" y1="{HEIGHT - BOTTOM}" y2="{HEIGHT - BOTTOM + 4}"/>'
+    def value_to_y(value: float) -> float:
+        return (
+            HEIGHT
+            - BOTTOM_MARGIN
+            - min(max((value - low) / (high - low), 0.0), 1.0) * (HEIGHT - BOTTOM_MARGIN - TOP_MARGIN)
         )
-        parts.append(f'<text class="middle" x="{x(at):.1f}" y="{HEIGHT - 8}">{at:%H:%M}</text>')
-    for edge, edge_label in ((begin, "sun −12°"), (end, "sun −12°")):
-        if edge is not None and first < edge < last:
-            parts.append(
-                f'<line class="edge" x1="{x(edge):.1f}" x2="{x(edge):.1f}" y1="{TOP}" y2="{HEIGHT - BOTTOM}"/>'
+
+    svg_elements = []
+    for tick in round_ticks(low, high, 5):
+        svg_elements.append(
+            f'<line class="grid" x1="{LEFT_MARGIN}" x2="{WIDTH - RIGHT_MARGIN}" y1="{value_to_y(tick):.1f}" y2="{value_to_y(tick):.1f}"/>'
+        )
+        svg_elements.append(
+            f'<text class="end" x="{LEFT_MARGIN - 6}" y="{value_to_y(tick) + 4:.1f}">{_format_tick(tick, low, high)}</text>'
+        )
+    for at in _time_ticks(first_time, last_time):
+        svg_elements.append(
+            f'<line class="tick" x1="{time_to_x(at):.1f}" x2="{time_to_x(at):.1f}" y1="{HEIGHT - BOTTOM_MARGIN}" y2="{HEIGHT - BOTTOM_MARGIN + 4}"/>'
+        )
+        svg_elements.append(f'<text class="middle" x="{time_to_x(at):.1f}" y="{HEIGHT - 8}">{at:%H:%M}</text>')
+    for twilight, twilight_label in ((begin, "sun −12°"), (end, "sun −12°")):
+        if twilight is not None and first_time < twilight < last_time:
+            svg_elements.append(
+                f'<line class="edge" x1="{time_to_x(twilight):.1f}" x2="{time_to_x(twilight):.1f}" y1="{TOP_MARGIN}" y2="{HEIGHT - BOTTOM_MARGIN}"/>'
             )
-            parts.append(f'<text x="{x(edge) + 4:.1f}" y="{TOP + 8}">{edge_label}</text>')
+            svg_elements.append(f'<text x="{time_to_x(twilight) + 4:.1f}" y="{TOP_MARGIN + 8}">{twilight_label}</text>')
     for point in series.points:
         band = (point.physical_filter or "").removeprefix("SDSS").strip()[:1].lower()
-        px, py = x(point.at), y(point.value)
+        px, py = time_to_x(point.at), value_to_y(point.value)
         title = (
             f"{point.seq_num:06d} {point.physical_filter or ''} {point.at:%H:%M:%S} UTC: "
             f"{point.value:.{series.decimals}f} {series.unit}"
         )
         error = point.error or 0.0
-        bar = f'<line x1="{px:.1f}" x2="{px:.1f}" y1="{y(point.value - error):.1f}" y2="{y(point.value + error):.1f}"/>'
+        error_bar = f'<line x1="{px:.1f}" x2="{px:.1f}" y1="{value_to_y(point.value - error):.1f}" y2="{value_to_y(point.value + error):.1f}"/>'
         is_outlier = not low <= point.value <= high
-        shape = _arrow(px, py, is_up=point.value > high) if is_outlier else _shape(SHAPES.get(band, "circle"), px, py)
-        parts.append(
-            f'<g class="band-{band or "none"}"><title>{escape(title)}</title>{bar if error else ""}{shape}</g>'
+        shape = (
+            _draw_outlier_arrow(px, py, is_up=point.value > high)
+            if is_outlier
+            else _draw_marker(BAND_MARKERS.get(band, "circle"), px, py)
+        )
+        svg_elements.append(
+            f'<g class="band-{band or "none"}"><title>{escape(title)}</title>{error_bar if error else ""}{shape}</g>'
         )
     label = f"{series.title} through the night, {len(series.points)} exposures"
     return Markup(  # noqa: S704 - only numbers and escaped text
-        f'<svg viewBox="0 0 {WIDTH:.0f} {HEIGHT:.0f}" role="img" aria-label="{escape(label)}">{"".join(parts)}</svg>'
+        f'<svg viewBox="0 0 {WIDTH:.0f} {HEIGHT:.0f}" role="img" aria-label="{escape(label)}">{"".join(svg_elements)}</svg>'
     )
 
 
@@ -121,13 +133,13 @@ def _time_ticks(first: datetime, last: datetime) -> list[datetime]:
     return [datetime.fromtimestamp(60.0 * at, tz=UTC) for at in range(start, math.floor(stop) + 1, step)]
 
 
-def _arrow(x: float, y: float, *, is_up: bool) -> str:
+def _draw_outlier_arrow(x: float, y: float, *, is_up: bool) -> str:
     """Return the marker for a point outside the axis limits."""
     base = y + 8 if is_up else y - 8
     return f'<path d="M{x - 4:.1f} {base:.1f}L{x + 4:.1f} {base:.1f}L{x:.1f} {y:.1f}Z"/>'
 
 
-def _shape(kind: str, x: float, y: float) -> str:
+def _draw_marker(kind: str, x: float, y: float) -> str:
     r = 3.2
     if kind == "square":
         return (

@@ -12,39 +12,43 @@ from rapid.definitions.camera.models import Camera
 
 LONG_GAP_S = 120.0
 N_LONG_GAPS = 5
+"""Number of the longest gaps between exposures that are reported. Only gaps of more than `LONG_GAP_S` count."""
 
 
 def compute_efficiency(camera: Camera, day_obs: int, sky: Iterable[NightExposure]) -> Efficiency:
     """Return how much of the dark time the sky exposures used."""
     sky = list(sky)
+    # Each span is (start, end, exposure time [s], sequence number).
     spans = sorted(
         (begin, begin + timedelta(seconds=get_exposure_time(summary)), get_exposure_time(summary), summary.seq_num)
         for summary in sky
         if (begin := begin_utc(summary)) is not None
     )
     site = (camera.latitude_deg, camera.longitude_deg)
-    night = find_night_limits(day_obs, latitude_deg=site[0], longitude_deg=site[1]) if any(site) else None
+    night_limits = find_night_limits(day_obs, latitude_deg=site[0], longitude_deg=site[1]) if any(site) else None
+    # Each gap is (duration [s], sequence number of the preceding exposure, start).
     gaps = [((after[0] - before[1]).total_seconds(), before[3], before[1]) for before, after in pairwise(spans)]
     long_gaps = sorted((gap for gap in gaps if gap[0] > LONG_GAP_S), reverse=True)[:N_LONG_GAPS]
-    open_s = sum(seconds for _, _, seconds, _ in spans)
-    last = max((end for _, end, _, _ in spans), default=None)
-    first_to_last_s = (last - spans[0][0]).total_seconds() if last is not None else 0.0
-    in_night_s = night_s = 0.0
-    if night is not None:
-        night_s = (night[1] - night[0]).total_seconds()
-        in_night_s = sum(
-            max((min(end, night[1]) - max(begin, night[0])).total_seconds(), 0.0) for begin, end, _, _ in spans
+    open_shutter_s = sum(seconds for _, _, seconds, _ in spans)
+    last_end = max((end for _, end, _, _ in spans), default=None)
+    first_to_last_s = (last_end - spans[0][0]).total_seconds() if last_end is not None else 0.0
+    open_shutter_in_night_s = night_s = 0.0
+    if night_limits is not None:
+        night_s = (night_limits[1] - night_limits[0]).total_seconds()
+        open_shutter_in_night_s = sum(
+            max((min(end, night_limits[1]) - max(begin, night_limits[0])).total_seconds(), 0.0)
+            for begin, end, _, _ in spans
         )
     return Efficiency(
-        night_begin=night[0] if night else None,
-        night_end=night[1] if night else None,
-        night_hours=night_s / 3600.0 if night else None,
+        night_begin=night_limits[0] if night_limits else None,
+        night_end=night_limits[1] if night_limits else None,
+        night_hours=night_s / 3600.0 if night_limits else None,
         first=spans[0][0] if spans else None,
-        last=last,
+        last=last_end,
         n_sky=len(sky),
-        open_hours=open_s / 3600.0,
-        open_fraction=in_night_s / night_s if night_s else None,
-        open_fraction_between=min(open_s / first_to_last_s, 1.0) if first_to_last_s else None,
+        open_hours=open_shutter_s / 3600.0,
+        open_fraction=open_shutter_in_night_s / night_s if night_s else None,
+        open_fraction_between=min(open_shutter_s / first_to_last_s, 1.0) if first_to_last_s else None,
         typical_gap_s=statistics.median(gap for gap, _, _ in gaps) if gaps else None,
         long_gaps=[Gap(after_seq_num=seq, begin=begin, minutes=gap / 60.0) for gap, seq, begin in long_gaps],
     )

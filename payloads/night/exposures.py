@@ -9,7 +9,7 @@ from rapid.definitions.exposure.times import tai_to_utc
 
 
 class NightExposure(MeasuredExposure, Protocol):
-    """An exposure with its metrics, as in a summary."""
+    """The summary of an exposure, with its metrics, verdict and products."""
 
     is_complete: bool
     verdict: Verdict | None

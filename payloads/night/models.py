@@ -7,11 +7,11 @@ from pydantic import Field
 from rapid.documents import NoExtraFieldsModel
 
 
-class Part(NoExtraFieldsModel):
+class ReportModel(NoExtraFieldsModel):
     """Base class for the sections of a night report."""
 
 
-class Count(Part):
+class Count(ReportModel):
     """The number of exposures of one image type and filter."""
 
     image_type: str
@@ -20,7 +20,7 @@ class Count(Part):
     exposure_time_s: float = Field(description="Total exposure time [s].")
 
 
-class Gap(Part):
+class Gap(ReportModel):
     """An interval during which the shutter stayed closed."""
 
     after_seq_num: int
@@ -28,7 +28,7 @@ class Gap(Part):
     minutes: float
 
 
-class Efficiency(Part):
+class Efficiency(ReportModel):
     """The observing efficiency of a night."""
 
     night_begin: datetime | None = Field(default=None, description="Sun at -12 degrees in the evening, UTC.")
@@ -48,7 +48,7 @@ class Efficiency(Part):
     long_gaps: list[Gap] = Field(default_factory=list, description="The five longest gaps of more than two minutes.")
 
 
-class LostTime(Part):
+class LostTime(ReportModel):
     """Exposures and hours lost to one cause."""
 
     cause: str = Field(description="Kind of the main cause, as in verdicts; empty if none was found.")
@@ -58,7 +58,7 @@ class LostTime(Part):
     hours: float = Field(description="Open-shutter time of the bad exposures [h].")
 
 
-class Spread(Part):
+class Spread(ReportModel):
     """The distribution of a metric over the exposures in one filter."""
 
     quantity: str
@@ -74,7 +74,7 @@ class Spread(Part):
     worst: float
 
 
-class SeriesPoint(Part):
+class SeriesPoint(ReportModel):
     """One exposure's value in a time series."""
 
     exposure_id: int
@@ -85,7 +85,7 @@ class SeriesPoint(Part):
     error: float | None = None
 
 
-class Series(Part):
+class Series(ReportModel):
     """The time series of a metric during a night."""
 
     quantity: str
@@ -95,8 +95,8 @@ class Series(Part):
     points: list[SeriesPoint]
 
 
-class CalibVerdict(Part):
-    """The outcome of calibration exposures, or of masters built this night."""
+class CalibVerdict(ReportModel):
+    """One row of the report: the verification outcome of calibration exposures, or of masters built this night."""
 
     subject: str = Field(description="What was verified: exposure or master.")
     name: str = Field(description="Sequence number of a failed exposure, or a count such as '3 detectors'.")

@@ -8,7 +8,7 @@ from typing import Any
 from payloads.measured import number_of
 from payloads.night.exposures import NightExposure, begin_utc, get_exposure_time, get_filter
 from payloads.night.models import Count, Series, SeriesPoint, Spread
-from payloads.night.totals import OUT_OF_FOCUS, Night
+from payloads.night.totals import DEFOCUSED_IMAGE_TYPES, Night
 from rapid.definitions.metrics import MetricDescription, metric_catalogue, metric_name_in_summary, unit_to_symbol
 
 
@@ -44,11 +44,11 @@ def summarize_quality(exposures: Iterable[NightExposure]) -> list[Spread]:
 
 def compute_spreads(sky: Iterable[NightExposure], quantity: str, title: str, unit: str, decimals: int) -> list[Spread]:
     """Return the distribution of a quantity per filter and over all filters; empty if it was not measured."""
-    by_filter = Night(tuple(sky)).values_of(quantity)
+    by_filter = Night(tuple(sky)).get_values_by_filter(quantity)
     all_values = [value for values in by_filter.values() for value in values]
     groups = [*by_filter.items(), (None, all_values)] if len(by_filter) > 1 else list(by_filter.items())
-    in_report = get_reported_metrics().get(quantity, MetricDescription()).report
-    best_and_worst = (max, min) if in_report is not None and in_report.better == "larger" else (min, max)
+    report_settings = get_reported_metrics().get(quantity, MetricDescription()).report
+    best_and_worst = (max, min) if report_settings is not None and report_settings.better == "larger" else (min, max)
     return [
         Spread(
             quantity=quantity,
@@ -82,7 +82,7 @@ def make_time_series(exposures: Iterable[NightExposure], summaries: Iterable[Nig
     Parameters
     ----------
     exposures
-        The main summary of each exposure.
+        For each exposure, the summary of its main pipeline.
     summaries
         The summaries of all pipelines, because a focus sweep has its own pipeline.
     """
@@ -90,41 +90,48 @@ def make_time_series(exposures: Iterable[NightExposure], summaries: Iterable[Nig
     plotted = (
         (name, metric) for name, metric in get_reported_metrics().items() if metric.report and metric.report.is_plotted
     )
-    all_series = [*(_series(night, name, metric) for name, metric in plotted), _focus_series(summaries)]
+    all_series = [
+        *(_make_metric_series(night, name, metric) for name, metric in plotted),
+        _make_focus_series(summaries),
+    ]
     return [series for series in all_series if series.points]
 
 
-def _series(night: Night[NightExposure], name: str, metric: MetricDescription) -> Series:
+def _make_metric_series(night: Night[NightExposure], name: str, metric: MetricDescription) -> Series:
     points = [
-        _point(summary, at, value)
-        for summary, value in night.time_series_of(name)
-        if summary.is_sky and summary.image_type not in OUT_OF_FOCUS and (at := begin_utc(summary)) is not None
+        _make_point(summary, start_time, value)
+        for summary, value in night.get_time_series(name)
+        if summary.is_sky
+        and summary.image_type not in DEFOCUSED_IMAGE_TYPES
+        and (start_time := begin_utc(summary)) is not None
     ]
     return Series(**_label_fields(name, metric), points=points)
 
 
-def _focus_series(summaries: Iterable[NightExposure]) -> Series:
+def _make_focus_series(summaries: Iterable[NightExposure]) -> Series:
     """Return best focus minus commanded focus through the night, from focus sweeps and wavefronts."""
     points = []
     for summary in sorted(summaries, key=lambda summary: summary.exposure):
-        at, metrics = begin_utc(summary), summary.metrics
-        if at is None:
+        start_time, metrics = begin_utc(summary), summary.metrics
+        if start_time is None:
             continue
         best, offset = number_of(metrics.get("best_focus_mm")), number_of(metrics.get("wavefront_focus_offset_um"))
         if best is not None:
             error = number_of(metrics.get("best_focus_error_mm"))
-            points.append(_point(summary, at, 1000.0 * best, None if error is None else 1000.0 * error))
+            points.append(_make_point(summary, start_time, 1000.0 * best, None if error is None else 1000.0 * error))
         elif offset is not None:
-            points.append(_point(summary, at, offset, number_of(metrics.get("wavefront_focus_offset_error_um"))))
+            points.append(
+                _make_point(summary, start_time, offset, number_of(metrics.get("wavefront_focus_offset_error_um")))
+            )
     title = "Best focus against command"
     return Series(quantity="focus", title=title, unit=unit_to_symbol("um"), decimals=1, points=points)
 
 
-def _point(summary: NightExposure, at: datetime, value: float, error: float | None = None) -> SeriesPoint:
+def _make_point(summary: NightExposure, start_time: datetime, value: float, error: float | None = None) -> SeriesPoint:
     return SeriesPoint(
         exposure_id=summary.exposure,
         seq_num=summary.seq_num,
-        at=at,
+        at=start_time,
         physical_filter=get_filter(summary),
         value=value,
         error=error,

@@ -13,7 +13,11 @@ from rapid.documents import FrozenModel
 
 
 class Spread(FrozenModel):
-    """The five-number summary of a metric: minimum, lower quartile, median, upper quartile and maximum."""
+    """The five-number summary of a metric.
+
+    The fields are stored names: ``least`` is the minimum, ``quarter`` the lower quartile, ``three_quarters`` the upper
+    quartile, and ``most`` the maximum.
+    """
 
     n: int
     least: float
@@ -54,7 +58,7 @@ def make_rollup(
     """
     begins = sorted(str(begin) for exposure in night.exposures if (begin := exposure.info.get("begin")) is not None)
     values = {
-        name: [value for samples in night.values_of(name).values() for value in samples]
+        name: [value for samples in night.get_values_by_filter(name).values() for value in samples]
         for name in get_reported_metrics()
     }
     return NightRollup(

@@ -1,4 +1,4 @@
-"""Divide a night into chapters: when a problem occurred, what caused it, and how many exposures it affected."""
+"""Divide a night into *chapters*: periods with one problem, each with its cause and the exposures that it affected."""
 
 from collections.abc import Iterable
 from datetime import datetime, timedelta
@@ -6,11 +6,11 @@ from datetime import datetime, timedelta
 from pydantic import Field
 
 from payloads.night.exposures import NightExposure, begin_utc, get_exposure_time
-from payloads.night.models import Part
+from payloads.night.models import ReportModel
 from payloads.night.totals import DEGRADED_GRADES, Night, format_cause
 from payloads.verdict.verdict import Judgement
 
-MIN_LOSS = 0.07
+MIN_EFFECTIVE_TIME_LOSS = 0.07
 """Minimum loss of effective exposure time for which a cause is reported even though the exposure is graded Good."""
 
 N_UNAFFECTED_TO_END_CHAPTER = 3
@@ -23,15 +23,15 @@ N_PICTURES = 3
 """Number of pictures of a chapter: its first, middle and last bad exposure."""
 
 
-class Picture(Part):
-    """An exposure with its picture."""
+class Picture(ReportModel):
+    """An exposure whose mosaic image illustrates a chapter."""
 
     exposure_id: int
     seq_num: int
     product: str = Field(description="Key of its mosaic among the products.")
 
 
-class Chapter(Part):
+class Chapter(ReportModel):
     """A period of the night with one problem."""
 
     begin: datetime | None = Field(description="Start of its first exposure, UTC; None if no header has a time.")
@@ -64,17 +64,17 @@ def make_chapters(night: Night[NightExposure]) -> list[Chapter]:
     open_periods: dict[str, tuple[int, list[NightExposure]]] = {}
     for index, exposure in enumerate(night.sky):
         for cause in _list_causes(exposure, night):
-            last, members = open_periods.get(cause, (-1, []))
+            last_index, period_exposures = open_periods.get(cause, (-1, []))
             if (
-                not members
-                or index - last > N_UNAFFECTED_TO_END_CHAPTER
-                or _time_between(members[-1], exposure) > MAX_GAP
+                not period_exposures
+                or index - last_index > N_UNAFFECTED_TO_END_CHAPTER
+                or _time_between(period_exposures[-1], exposure) > MAX_GAP
             ):
-                members = []
-                periods.append((cause, members))
-            members.append(exposure)
-            open_periods[cause] = (index, members)
-    return [_chapter(cause, members, night) for cause, members in periods]
+                period_exposures = []
+                periods.append((cause, period_exposures))
+            period_exposures.append(exposure)
+            open_periods[cause] = (index, period_exposures)
+    return [_make_chapter(cause, period_exposures, night) for cause, period_exposures in periods]
 
 
 def _time_between(before: NightExposure, after: NightExposure) -> timedelta:
@@ -83,20 +83,29 @@ def _time_between(before: NightExposure, after: NightExposure) -> timedelta:
 
 
 def _list_causes(exposure: NightExposure, night: Night[NightExposure]) -> list[str]:
-    """Return the causes of an exposure. For a Good one, return only those with a large loss, and none if overridden."""
+    """Return the causes that degraded an exposure. For a Good one, only those with a large loss; none if overridden.
+
+    A cause's ``cost`` is the fraction of the effective exposure time that it takes away.
+    """
     causes = exposure.verdict.causes_to_correct if exposure.verdict is not None else ()
-    if night.judgement_of(exposure) in DEGRADED_GRADES:
+    if night.get_grade(exposure) in DEGRADED_GRADES:
         # Skip causes that are only remarks and do not affect the image, such as an inconsistent header.
         harmful = (cause for cause in causes if cause.cost or cause.grade or cause.kind.spec.explains)
-        return list(dict.fromkeys([night.cause_of(exposure), *(cause.kind.value for cause in harmful)]))
+        return list(dict.fromkeys([night.find_main_cause(exposure), *(cause.kind.value for cause in harmful)]))
     is_good = exposure.verdict is not None and exposure.verdict.judgement is Judgement.GOOD
-    return list(dict.fromkeys(cause.kind.value for cause in causes if is_good and (cause.cost or 0.0) >= MIN_LOSS))
+    return list(
+        dict.fromkeys(
+            cause.kind.value for cause in causes if is_good and (cause.cost or 0.0) >= MIN_EFFECTIVE_TIME_LOSS
+        )
+    )
 
 
-def _chapter(cause: str, members: list[NightExposure], night: Night[NightExposure]) -> Chapter:
-    bad = [exposure for exposure in members if night.judgement_of(exposure) is Judgement.BAD]
+def _make_chapter(cause: str, period_exposures: list[NightExposure], night: Night[NightExposure]) -> Chapter:
+    bad = [exposure for exposure in period_exposures if night.get_grade(exposure) is Judgement.BAD]
     begins = [
-        (begin, get_exposure_time(exposure)) for exposure in members if (begin := begin_utc(exposure)) is not None
+        (begin, get_exposure_time(exposure))
+        for exposure in period_exposures
+        if (begin := begin_utc(exposure)) is not None
     ]
     return Chapter(
         begin=min((begin for begin, _ in begins), default=None),
@@ -104,19 +113,19 @@ def _chapter(cause: str, members: list[NightExposure], night: Night[NightExposur
         cause=cause,
         text=format_cause(cause),
         n_bad=len(bad),
-        n_usable=sum(night.judgement_of(exposure) is Judgement.USABLE for exposure in members),
-        hours=sum(get_exposure_time(exposure) for exposure in bad if night.cause_of(exposure) == cause) / 3600,
-        first=members[0].seq_num,
-        last=members[-1].seq_num,
-        exposures=[exposure.exposure for exposure in members],
-        pictures=_pictures(bad or members),
+        n_usable=sum(night.get_grade(exposure) is Judgement.USABLE for exposure in period_exposures),
+        hours=sum(get_exposure_time(exposure) for exposure in bad if night.find_main_cause(exposure) == cause) / 3600,
+        first=period_exposures[0].seq_num,
+        last=period_exposures[-1].seq_num,
+        exposures=[exposure.exposure for exposure in period_exposures],
+        pictures=_choose_pictures(bad or period_exposures),
     )
 
 
-def _pictures(members: Iterable[NightExposure]) -> list[Picture]:
+def _choose_pictures(period_exposures: Iterable[NightExposure]) -> list[Picture]:
     pictures = [
         Picture(exposure_id=exposure.exposure, seq_num=exposure.seq_num, product=key)
-        for exposure in members
+        for exposure in period_exposures
         if (key := exposure.products.get("mosaic")) is not None
     ]
     indices = (

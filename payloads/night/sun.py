@@ -4,7 +4,7 @@ import math
 from datetime import UTC, datetime, timedelta
 from itertools import pairwise
 
-NAUTICAL_DEG = -12.0
+NAUTICAL_TWILIGHT_DEG = -12.0
 """Sun's altitude at nautical twilight: dark enough for most observations; deep exposures need -18."""
 
 _J2000 = datetime(2000, 1, 1, 12, tzinfo=UTC)
@@ -38,17 +38,17 @@ def sun_altitude_deg(moment: datetime, *, latitude_deg: float, longitude_deg: fl
     obliquity = math.radians(23.439 - 4e-7 * days)
     right_ascension = math.atan2(math.cos(obliquity) * math.sin(longitude), math.cos(longitude))
     declination = math.asin(math.sin(obliquity) * math.sin(longitude))
-    sidereal = math.radians((280.46061837 + 360.98564736629 * days + longitude_deg) % 360.0)
-    hour_angle = sidereal - right_ascension
+    sidereal_time = math.radians((280.46061837 + 360.98564736629 * days + longitude_deg) % 360.0)
+    hour_angle = sidereal_time - right_ascension
     latitude = math.radians(latitude_deg)
-    sine = math.sin(latitude) * math.sin(declination) + math.cos(latitude) * math.cos(declination) * math.cos(
+    sin_altitude = math.sin(latitude) * math.sin(declination) + math.cos(latitude) * math.cos(declination) * math.cos(
         hour_angle
     )
-    return math.degrees(math.asin(max(-1.0, min(1.0, sine))))
+    return math.degrees(math.asin(max(-1.0, min(1.0, sin_altitude))))
 
 
 def find_night_limits(
-    day_obs: int, *, latitude_deg: float, longitude_deg: float, altitude_deg: float = NAUTICAL_DEG
+    day_obs: int, *, latitude_deg: float, longitude_deg: float, altitude_deg: float = NAUTICAL_TWILIGHT_DEG
 ) -> tuple[datetime, datetime] | None:
     """Return when the sun crossed an altitude downwards in the evening and upwards in the morning.
 
@@ -67,23 +67,25 @@ def find_night_limits(
     except ValueError:
         return None
 
-    def height(minutes: float) -> float:
+    def degrees_above_limit(minutes: float) -> float:
         at = noon + timedelta(minutes=minutes)
         return sun_altitude_deg(at, latitude_deg=latitude_deg, longitude_deg=longitude_deg) - altitude_deg
 
     # Search from local noon to local noon: at a site in the west, the observing day starts in the morning.
-    start = -(longitude_deg / 360.0) * 1440.0
-    altitude_samples = [(start + 10.0 * k, height(start + 10.0 * k)) for k in range(145)]
-    sunsets = [a for (a, above), (_, below) in pairwise(altitude_samples) if above >= 0.0 > below]
-    sunrises = [a for (a, below), (_, above) in pairwise(altitude_samples) if below < 0.0 <= above]
+    local_noon_minutes = -(longitude_deg / 360.0) * 1440.0
+    altitude_samples = [
+        (local_noon_minutes + 10.0 * k, degrees_above_limit(local_noon_minutes + 10.0 * k)) for k in range(145)
+    ]
+    sunsets = [minute for (minute, above), (_, below) in pairwise(altitude_samples) if above >= 0.0 > below]
+    sunrises = [minute for (minute, below), (_, above) in pairwise(altitude_samples) if below < 0.0 <= above]
     if not sunsets or not sunrises:
         return None
 
-    def cross(low: float) -> datetime:
-        high, sign = low + 10.0, 1.0 if height(low) >= 0.0 else -1.0
+    def find_crossing_time(low: float) -> datetime:
+        high, sign = low + 10.0, 1.0 if degrees_above_limit(low) >= 0.0 else -1.0
         for _ in range(12):
             middle = 0.5 * (low + high)
-            low, high = (middle, high) if sign * height(middle) >= 0.0 else (low, middle)
+            low, high = (middle, high) if sign * degrees_above_limit(middle) >= 0.0 else (low, middle)
         return (noon + timedelta(minutes=0.5 * (low + high))).replace(microsecond=0)
 
-    return cross(sunsets[0]), cross(sunrises[-1])
+    return find_crossing_time(sunsets[0]), find_crossing_time(sunrises[-1])

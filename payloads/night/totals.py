@@ -13,8 +13,8 @@ from payloads.verdict.causes import CauseKind
 from payloads.verdict.verdict import Judgement, find_explanation
 from rapid.definitions.exposure.models import ImageType
 
-OUT_OF_FOCUS = frozenset({ImageType.FOCUS.value, ImageType.CWFS.value})
-"""Exposures out of focus on purpose: their star sizes do not measure the seeing."""
+DEFOCUSED_IMAGE_TYPES = frozenset({ImageType.FOCUS.value, ImageType.CWFS.value})
+"""Image types that are out of focus on purpose (focus sweeps, donuts), so that their FWHM does not measure the seeing."""
 
 DEGRADED_GRADES = frozenset({Judgement.BAD, Judgement.USABLE})
 """The grades that are worse than Good."""
@@ -48,7 +48,7 @@ class Night(Generic[ExposureT]):
     exposures
         In the order in which they were taken.
     observed
-        Observer overrides by exposure id. They replace the computed grades.
+        The grades that observers have set (observer overrides), by exposure id. They replace the computed grades.
     """
 
     exposures: tuple[ExposureT, ...]
@@ -59,12 +59,12 @@ class Night(Generic[ExposureT]):
         """Exposures of the sky."""
         return [summary for summary in self.exposures if summary.is_sky]
 
-    def judgement_of(self, exposure: NightExposure) -> Judgement | None:
+    def get_grade(self, exposure: NightExposure) -> Judgement | None:
         """Return the effective grade: the observer override, else the computed grade, else None."""
         computed = None if exposure.verdict is None else exposure.verdict.judgement
         return self.observed.get(exposure.exposure, computed)
 
-    def cause_of(self, exposure: NightExposure) -> str:
+    def find_main_cause(self, exposure: NightExposure) -> str:
         """Return the main cause of an exposure that is not good, or `OBSERVER_OVERRIDE` if only an override downgraded it."""
         verdict = exposure.verdict
         if exposure.exposure in self.observed and (verdict is None or verdict.judgement is Judgement.GOOD):
@@ -72,17 +72,21 @@ class Night(Generic[ExposureT]):
         if verdict is None or verdict.main_cause is None:
             return ""
         # Causes are sorted by loss, but the largest loss need not be the cause that made the exposure fail a requirement.
-        failed = (
+        failed_check_causes = (
             find_explanation(check, verdict.causes) for check in verdict.checks if check.judgement is Judgement.BAD
         )
-        kinds = [cause.kind.value for cause in failed if cause is not None]
-        is_failure = verdict.causes_to_correct[0].grade is Judgement.BAD
-        return verdict.main_cause if is_failure or not kinds or verdict.main_cause in kinds else kinds[0]
+        failed_check_kinds = [cause.kind.value for cause in failed_check_causes if cause is not None]
+        is_top_cause_bad = verdict.causes_to_correct[0].grade is Judgement.BAD
+        return (
+            verdict.main_cause
+            if is_top_cause_bad or not failed_check_kinds or verdict.main_cause in failed_check_kinds
+            else failed_check_kinds[0]
+        )
 
     @property
     def verdicts(self) -> dict[str, int]:
-        """Number of sky exposures with each verdict; exposures without a verdict are left out."""
-        judgements = (self.judgement_of(exposure) for exposure in self.sky)
+        """Number of sky exposures with each grade; exposures without a verdict are left out."""
+        judgements = (self.get_grade(exposure) for exposure in self.sky)
         return dict(Counter(judgement.value for judgement in judgements if judgement is not None))
 
     @property
@@ -90,11 +94,11 @@ class Night(Generic[ExposureT]):
         """Lost exposures and hours by main cause, the largest loss first."""
         by_cause: dict[str, list[ExposureT]] = {}
         for exposure in self.sky:
-            if self.judgement_of(exposure) in DEGRADED_GRADES:
-                by_cause.setdefault(self.cause_of(exposure), []).append(exposure)
+            if self.get_grade(exposure) in DEGRADED_GRADES:
+                by_cause.setdefault(self.find_main_cause(exposure), []).append(exposure)
         lost = []
         for cause, members in by_cause.items():
-            bad = [exposure for exposure in members if self.judgement_of(exposure) is Judgement.BAD]
+            bad = [exposure for exposure in members if self.get_grade(exposure) is Judgement.BAD]
             hours = sum(get_exposure_time(exposure) for exposure in bad) / 3600
             text = format_cause(cause)
             lost.append(LostTime(cause=cause, text=text, n_bad=len(bad), n_usable=len(members) - len(bad), hours=hours))
@@ -115,7 +119,7 @@ class Night(Generic[ExposureT]):
         """Number of exposures that are neither complete nor failed."""
         return len(self.exposures) - self.n_complete - self.n_failed
 
-    def time_series_of(self, quantity: str) -> list[tuple[ExposureT, float]]:
+    def get_time_series(self, quantity: str) -> list[tuple[ExposureT, float]]:
         """Return the time series of a quantity: each exposure that has a value, with that value."""
         return [
             (summary, value)
@@ -123,13 +127,13 @@ class Night(Generic[ExposureT]):
             if (value := number_of(summary.metrics.get(quantity))) is not None
         ]
 
-    def values_of(self, quantity: str) -> dict[str | None, list[float]]:
+    def get_values_by_filter(self, quantity: str) -> dict[str | None, list[float]]:
         """Return a quantity's values by filter, from in-focus sky exposures or, failing that, from calibrations."""
-        series = self.time_series_of(quantity)
+        series = self.get_time_series(quantity)
         sky = [
             (exposure, value)
             for exposure, value in series
-            if exposure.is_sky and exposure.image_type not in OUT_OF_FOCUS
+            if exposure.is_sky and exposure.image_type not in DEFOCUSED_IMAGE_TYPES
         ]
         by_filter: dict[str | None, list[float]] = {}
         for summary, value in sky or [(exposure, value) for exposure, value in series if not exposure.is_sky]:

@@ -71,7 +71,7 @@ def find_trace(
         Maximum distance of the trace from its mean position, and its maximum width.
     """
     profiles = _measure_profiles(image, n_blocks)
-    # Average the brighter half of the blocks in each column. This dilutes the zeroth order and stars, which are in few.
+    # Average the brighter half of the blocks in each column. This dilutes stars and the zeroth order.
     combined_profile = np.sort(profiles, axis=0)[n_blocks // 2 :].mean(axis=0)
     level = float(np.median(combined_profile))
     scatter = MAD_TO_SIGMA * float(np.median(np.abs(combined_profile - level)))
@@ -107,8 +107,8 @@ def _measure_fwhm(
     summed_profile = np.zeros(len(offsets))
     for profile, rows in zip(profiles, np.array_split(np.arange(n_rows), n_blocks), strict=True):
         summed_profile += np.interp(centre[int(rows.mean())] + offsets, xs, profile)
-    above = offsets[summed_profile >= 0.5 * summed_profile.max()]
-    return float(above[-1] - above[0] + 0.25)
+    offsets_above_half_max = offsets[summed_profile >= 0.5 * summed_profile.max()]
+    return float(offsets_above_half_max[-1] - offsets_above_half_max[0] + 0.25)
 
 
 def extract(
@@ -127,18 +127,18 @@ def extract(
         ignored.
     """
     nx = image.shape[1]
-    middle = np.round(trace.centre_px).astype(np.int64)
-    reach = half_width_px + gap_px + side_px
-    offsets = np.arange(-reach, reach + 1)
-    columns = middle[:, None] + offsets[None, :]
+    trace_columns = np.round(trace.centre_px).astype(np.int64)
+    max_offset_px = half_width_px + gap_px + side_px
+    offsets = np.arange(-max_offset_px, max_offset_px + 1)
+    columns = trace_columns[:, None] + offsets[None, :]
     inside = (columns >= 0) & (columns < nx)
     values = np.take_along_axis(image, np.clip(columns, 0, nx - 1), axis=1).astype(np.float64)
     values[~inside] = np.nan
-    is_side = np.abs(offsets) > half_width_px + gap_px
-    sides = values[:, is_side]
+    is_background = np.abs(offsets) > half_width_px + gap_px
+    background_pixels = values[:, is_background]
     with np.errstate(all="ignore"):
-        has_background = np.isfinite(sides).sum(axis=1) >= 5
-        filled = np.where(has_background[:, None], sides, 0.0)
+        has_background = np.isfinite(background_pixels).sum(axis=1) >= 5
+        filled = np.where(has_background[:, None], background_pixels, 0.0)
         background = np.nanmedian(filled, axis=1)
         scatter = MAD_TO_SIGMA * np.nanmedian(np.abs(filled - background[:, None]), axis=1)
     aperture = values[:, np.abs(offsets) <= half_width_px]
@@ -165,7 +165,7 @@ def find_zero_order(flux: NDArray[np.float64], *, fwhm_px: float, threshold_sigm
     window = 2 * int(max(6.0 * fwhm_px, 15.0)) + 1
     if len(signal) < 2 * window:
         return None
-    from scipy.ndimage import median_filter  # here, because every worker loads this module, and few have spectra
+    from scipy.ndimage import median_filter  # imported late: every worker loads this module, but few process spectra
 
     continuum = median_filter(signal, size=window, mode="nearest")
     excess = signal - continuum
@@ -173,8 +173,8 @@ def find_zero_order(flux: NDArray[np.float64], *, fwhm_px: float, threshold_sigm
     peak = int(np.argmax(excess))
     if excess[peak] <= max(threshold_sigma * scatter, float(continuum.max())):
         return None
-    reach = int(np.ceil(2.0 * fwhm_px))
-    rows = np.arange(max(0, peak - reach), min(len(signal), peak + reach + 1))
+    half_window_px = int(np.ceil(2.0 * fwhm_px))
+    rows = np.arange(max(0, peak - half_window_px), min(len(signal), peak + half_window_px + 1))
     weight = np.clip(excess[rows], 0.0, None)
     return float((rows * weight).sum() / weight.sum())
 

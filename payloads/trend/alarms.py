@@ -1,4 +1,4 @@
-"""Compare the alarms of a search with those of earlier searches.
+"""Compare the alarms of a search for changes in a metric with those of earlier searches.
 
 An alarm stands for one change. When a later search measures the same change more precisely, it updates the alarm. It
 never raises a second one, and never reopens an acknowledged one.
@@ -7,7 +7,7 @@ never raises a second one, and never reopens an acknowledged one.
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from payloads.trend.findings import Kind
-from payloads.trend.models import Alarm, AlarmState, date_of
+from payloads.trend.models import Alarm, AlarmState, day_obs_to_date
 
 MATCH_TOLERANCE_DAYS = 4.0
 """Changes of one amplifier, detector or camera within this many days count as the same change."""
@@ -39,7 +39,7 @@ def compare_alarms(
     """
     unmatched = {alarm.id: alarm for alarm in stored}
     # Assign the closest matches first. A remaining alarm may still be a stored change with a revised kind or date.
-    for alarm, is_same in _pair_with_tests(detected, unmatched, window_first_day):
+    for alarm, is_same in _pair_with_match_predicates(detected, unmatched, window_first_day):
         matches = [candidate for candidate in unmatched.values() if is_same(candidate, alarm)]
         if matches:
             match = min(matches, key=lambda candidate: abs(candidate.onset_day - alarm.onset_day))
@@ -48,17 +48,17 @@ def compare_alarms(
         else:
             yield alarm
     for alarm in unmatched.values():
-        first = outliers_from if alarm.kind is Kind.OUTLIER else window_first_day
-        if alarm.state is not AlarmState.OVER and alarm.onset_day >= first:
+        first_searched_day = outliers_from if alarm.kind is Kind.OUTLIER else window_first_day
+        if alarm.state is not AlarmState.OVER and alarm.onset_day >= first_searched_day:
             yield alarm.model_copy(update={"state": AlarmState.OVER, "over_reason": "the numbers no longer show it"})
 
 
-def _is_same(stored: Alarm, detected: Alarm) -> bool:
+def _is_same_change(stored: Alarm, detected: Alarm) -> bool:
     if stored.scope != detected.scope or stored.target != detected.target:
         return False
     if (stored.kind is Kind.MISSING) != (detected.kind is Kind.MISSING):
         return False
-    days_apart = abs(date_of(stored.onset_day).toordinal() - date_of(detected.onset_day).toordinal())
+    days_apart = abs(day_obs_to_date(stored.onset_day).toordinal() - day_obs_to_date(detected.onset_day).toordinal())
     # The onset of a drift is uncertain at first and is revised by later searches, so allow for its error.
     tolerance_days = max(MATCH_TOLERANCE_DAYS, 3.0 * stored.onset_error_days, 3.0 * detected.onset_error_days)
     if Kind.OUTLIER in {stored.kind, detected.kind} and stored.kind != detected.kind:
@@ -68,26 +68,26 @@ def _is_same(stored: Alarm, detected: Alarm) -> bool:
     return days_apart <= tolerance_days
 
 
-def _pair_with_tests(
+def _pair_with_match_predicates(
     detected: Sequence[Alarm], unmatched: dict[int, Alarm], window_first_day: int
 ) -> Iterator[tuple[Alarm, Callable[[Alarm, Alarm], bool]]]:
-    """Yield each detected alarm with the strictest test that matches it to an unmatched stored alarm."""
+    """Yield each detected alarm with the strictest predicate that matches it to an unmatched stored alarm."""
     pending = list(detected)
-    tests: tuple[Callable[[Alarm, Alarm], bool], ...] = (
-        lambda stored, alarm: stored.exposure == alarm.exposure and _is_same(stored, alarm),
-        _is_same,
+    predicates: tuple[Callable[[Alarm, Alarm], bool], ...] = (
+        lambda stored, alarm: stored.exposure == alarm.exposure and _is_same_change(stored, alarm),
+        _is_same_change,
         lambda stored, alarm: _is_continuation(stored, alarm, window_first_day),
         _is_redated,
     )
-    for test in tests:
-        later = []
+    for predicate in predicates:
+        still_unmatched = []
         for alarm in pending:
-            if any(test(stored, alarm) for stored in unmatched.values()):
-                yield alarm, test
+            if any(predicate(stored, alarm) for stored in unmatched.values()):
+                yield alarm, predicate
             else:
-                later.append(alarm)
-        pending = later
-    yield from ((alarm, _is_same) for alarm in pending)
+                still_unmatched.append(alarm)
+        pending = still_unmatched
+    yield from ((alarm, _is_same_change) for alarm in pending)
 
 
 def _is_redated(stored: Alarm, detected: Alarm) -> bool:
@@ -98,7 +98,7 @@ def _is_redated(stored: Alarm, detected: Alarm) -> bool:
         return False
     if ((stored.size or stored.relative or 0.0) > 0.0) != ((detected.size or detected.relative or 0.0) > 0.0):
         return False
-    days_apart = abs(date_of(stored.onset_day).toordinal() - date_of(detected.onset_day).toordinal())
+    days_apart = abs(day_obs_to_date(stored.onset_day).toordinal() - day_obs_to_date(detected.onset_day).toordinal())
     return days_apart <= MAX_ONSET_SHIFT_DAYS
 
 
@@ -110,7 +110,8 @@ def _is_continuation(stored: Alarm, detected: Alarm, window_first_day: int) -> b
         and stored.kind in GRADUAL_KINDS
         and detected.kind in GRADUAL_KINDS
         and stored.onset_day <= window_first_day
-        and date_of(detected.onset_day).toordinal() - date_of(window_first_day).toordinal() <= MATCH_TOLERANCE_DAYS * 5
+        and day_obs_to_date(detected.onset_day).toordinal() - day_obs_to_date(window_first_day).toordinal()
+        <= MATCH_TOLERANCE_DAYS * 5
     )
 
 
@@ -118,13 +119,13 @@ def _update_alarm(stored: Alarm, detected: Alarm, window_first_day: int) -> Alar
     """Return the stored alarm, updated with the latest measurement of the same change."""
     if stored.onset_day < window_first_day:
         return stored  # the earlier search covered the whole change, and this one does not
-    keep = ("id", "raised_day", "raised_at", "acknowledged_by", "acknowledged_at", "acknowledge_reason")
-    changes = {name: getattr(stored, name) for name in keep}
+    preserved_fields = ("id", "raised_day", "raised_at", "acknowledged_by", "acknowledged_at", "acknowledge_reason")
+    changes = {name: getattr(stored, name) for name in preserved_fields}
     if stored.acknowledged_at and detected.state is AlarmState.OPEN:
         changes["state"] = AlarmState.ACKNOWLEDGED
     updated = detected.model_copy(update=changes)
     if stored.kind is Kind.OUTLIER and detected.kind is Kind.OUTLIER and stored.exposure is not None:
-        first = stored if stored.onset_day <= detected.onset_day else detected
-        updated = updated.model_copy(update={"exposure": first.exposure, "onset_day": first.onset_day})
+        earlier_alarm = stored if stored.onset_day <= detected.onset_day else detected
+        updated = updated.model_copy(update={"exposure": earlier_alarm.exposure, "onset_day": earlier_alarm.onset_day})
     unchanged = updated.model_dump(exclude={"updated_at"}) == stored.model_dump(exclude={"updated_at"})
     return stored if unchanged else updated

@@ -6,18 +6,18 @@ from enum import StrEnum
 import numpy as np
 from numpy.typing import NDArray
 
-MIN_BEFORE = 8
+MIN_BASELINE_VALUES = 8
 """Minimum number of reference values needed to define the baseline and its scatter."""
 
-MIN_HISTORY = 30
+MIN_VALUES_FOR_DRIFT_SEARCH = 30
 """Minimum number of values needed to distinguish a drift from the slow wander that every series has."""
 
-MIN_AFTER = 3
+MIN_VALUES_EACH_SIDE = 3
 """Minimum number of values on either side of a step. One or two deviant values may just be bad exposures."""
 
-MIN_AFTER_LARGE = 2
-LARGE_SIGMA = 25.0
-"""A step of this many standard deviations needs only `MIN_AFTER_LARGE` values after it."""
+MIN_VALUES_FOR_LARGE_STEP = 2
+LARGE_STEP_SIGMA = 25.0
+"""A step of this many standard deviations needs only `MIN_VALUES_FOR_LARGE_STEP` values on either side."""
 
 N_CONTEXT_VALUES = 7
 EDGE_OUTLIER_SIGMA = 6.0
@@ -25,7 +25,7 @@ EDGE_OUTLIER_SIGMA = 6.0
 neighbours.
 """
 
-MIN_DRIFT = 8
+MIN_VALUES_IN_DRIFT = 8
 """Minimum number of values in a drift."""
 
 MIN_DRIFT_CHI2_GAIN = 6.0
@@ -62,13 +62,15 @@ class Change:
     """Slope of a drift, per day."""
 
 
-def _candidates(times: NDArray[np.float64], shape: Shape, onsets: NDArray[np.float64]) -> NDArray[np.float64]:
+def _make_design_columns(times: NDArray[np.float64], shape: Shape, onsets: NDArray[np.float64]) -> NDArray[np.float64]:
     """Return the design-matrix column of a unit step or ramp for every onset, shape (n_times, n_onsets)."""
     offsets = times[:, None] - onsets[None, :]
     return np.where(offsets >= 0.0, 1.0, 0.0) if shape is Shape.STEP else np.maximum(offsets, 0.0)
 
 
-def _gains(y: NDArray[np.float64], design: NDArray[np.float64], columns: NDArray[np.float64]) -> NDArray[np.float64]:
+def _sum_of_squares_reductions(
+    y: NDArray[np.float64], design: NDArray[np.float64], columns: NDArray[np.float64]
+) -> NDArray[np.float64]:
     """Return, for each column, how much adding it to the design matrix reduces the residual sum of squares."""
     basis, _ = np.linalg.qr(design)
     residual = y - basis @ (basis.T @ y)
@@ -80,51 +82,59 @@ def _gains(y: NDArray[np.float64], design: NDArray[np.float64], columns: NDArray
     return np.where(is_independent, projection * projection / np.where(is_independent, squared_norm, 1.0), 0.0)
 
 
-def _onsets(n: int, shape: Shape, step_onsets: list[int], *, is_large: bool) -> NDArray[np.int64]:
+def _list_allowed_onsets(n: int, shape: Shape, step_onsets: list[int], *, is_large: bool) -> NDArray[np.int64]:
     """Return the indices at which a change may start."""
     if shape is Shape.DRIFT:
-        last = n - MIN_DRIFT
-        return np.arange(0, last) if n >= MIN_HISTORY else np.empty(0, np.int64)
-    min_after = MIN_AFTER_LARGE if is_large else MIN_AFTER
+        last = n - MIN_VALUES_IN_DRIFT
+        return np.arange(0, last) if n >= MIN_VALUES_FOR_DRIFT_SEARCH else np.empty(0, np.int64)
+    min_after = MIN_VALUES_FOR_LARGE_STEP if is_large else MIN_VALUES_EACH_SIDE
     indices = np.arange(min_after, n - min_after + 1)
-    allowed = [i for i in indices if all(abs(i - other) >= MIN_AFTER for other in step_onsets)]
+    allowed = [i for i in indices if all(abs(i - other) >= MIN_VALUES_EACH_SIDE for other in step_onsets)]
     return np.array(allowed, np.int64)
 
 
 @dataclass
-class _Model:
+class _ChangeModel:
     """A joint fit of several changes, each given by its shape and the index of its onset."""
 
     times: NDArray[np.float64]
     y: NDArray[np.float64]
-    parts: list[tuple[Shape, int]]
+    components: list[tuple[Shape, int]]
 
-    def design(self, without: int | None = None) -> NDArray[np.float64]:
+    def design(self, excluded_component: int | None = None) -> NDArray[np.float64]:
         columns = [np.ones((len(self.times), 1))]
-        for position, (shape, index) in enumerate(self.parts):
-            if position != without:
-                columns.append(_candidates(self.times, shape, self.times[index : index + 1]))
+        for position, (shape, index) in enumerate(self.components):
+            if position != excluded_component:
+                columns.append(_make_design_columns(self.times, shape, self.times[index : index + 1]))
         return np.hstack(columns)
 
-    def best(self, shape: Shape, without: int | None = None, *, is_large: bool = False) -> tuple[float, int]:
+    def find_best_change(
+        self, shape: Shape, excluded_component: int | None = None, *, is_large: bool = False
+    ) -> tuple[float, int]:
         """Return the largest reduction of the sum of squares by one more change, and its onset index; or 0 and -1."""
-        step_onsets = [i for position, (kind, i) in enumerate(self.parts) if kind is Shape.STEP and position != without]
-        indices = _onsets(len(self.times), shape, step_onsets, is_large=is_large)
+        step_onsets = [
+            i
+            for position, (kind, i) in enumerate(self.components)
+            if kind is Shape.STEP and position != excluded_component
+        ]
+        indices = _list_allowed_onsets(len(self.times), shape, step_onsets, is_large=is_large)
         if not len(indices):
             return 0.0, -1
-        gains = _gains(self.y, self.design(without), _candidates(self.times, shape, self.times[indices]))
+        gains = _sum_of_squares_reductions(
+            self.y, self.design(excluded_component), _make_design_columns(self.times, shape, self.times[indices])
+        )
         best_index = int(np.argmax(gains))
         return float(gains[best_index]), int(indices[best_index])
 
     def refine(self) -> None:
         """Move each onset to its best position, with the others fixed."""
-        if len(self.parts) < 2:
+        if len(self.components) < 2:
             return
-        for position, (shape, index) in enumerate(self.parts):
-            is_large = not MIN_AFTER <= index <= len(self.times) - MIN_AFTER
-            gain, better = self.best(shape, position, is_large=is_large)
-            if better >= 0 and gain > 0.0 and better != index:
-                self.parts[position] = (shape, better)
+        for position, (shape, index) in enumerate(self.components):
+            is_large = not MIN_VALUES_EACH_SIDE <= index <= len(self.times) - MIN_VALUES_EACH_SIDE
+            gain, best_onset = self.find_best_change(shape, position, is_large=is_large)
+            if best_onset >= 0 and gain > 0.0 and best_onset != index:
+                self.components[position] = (shape, best_onset)
 
 
 def find_changes(
@@ -158,22 +168,22 @@ def find_changes(
     """
     good = np.isfinite(values) & ~_flag_edge_outliers(values, noise) & ~_flag_edge_outliers(values[::-1], noise)[::-1]
     x, y = times[good], values[good]
-    if len(x) < MIN_BEFORE + MIN_AFTER_LARGE or not noise > 0.0:
+    if len(x) < MIN_BASELINE_VALUES + MIN_VALUES_FOR_LARGE_STEP or not noise > 0.0:
         return []
-    model = _Model(x, y, [])
+    model = _ChangeModel(x, y, [])
     limit = (threshold * noise) ** 2
-    while len(model.parts) < MAX_CHANGES:
-        step_gain, step_index = model.best(Shape.STEP)
-        large_step_gain, large_step_index = model.best(Shape.STEP, is_large=True)
-        if large_step_gain > max(step_gain, (LARGE_SIGMA * noise) ** 2):
+    while len(model.components) < MAX_CHANGES:
+        step_gain, step_index = model.find_best_change(Shape.STEP)
+        large_step_gain, large_step_index = model.find_best_change(Shape.STEP, is_large=True)
+        if large_step_gain > max(step_gain, (LARGE_STEP_SIGMA * noise) ** 2):
             step_gain, step_index = large_step_gain, large_step_index
-        drift_gain, drift_index = model.best(Shape.DRIFT)
+        drift_gain, drift_index = model.find_best_change(Shape.DRIFT)
         best = (step_gain, Shape.STEP, step_index)
         if drift_gain > step_gain + MIN_DRIFT_CHI2_GAIN * noise**2:
             best = (drift_gain, Shape.DRIFT, drift_index)
         if best[0] < limit:
             break
-        model.parts.append((best[1], best[2]))
+        model.components.append((best[1], best[2]))
         model.refine()
     return _fit_changes(model, noise, threshold, min_size)
 
@@ -185,52 +195,57 @@ def _flag_edge_outliers(values: NDArray[np.float64], noise: float) -> NDArray[np
     """
     is_outlier = np.zeros(len(values), bool)
     finite_indices = np.flatnonzero(np.isfinite(values))
-    if len(finite_indices) < N_CONTEXT_VALUES + MIN_AFTER:
+    if len(finite_indices) < N_CONTEXT_VALUES + MIN_VALUES_EACH_SIDE:
         return is_outlier
-    newest, before = finite_indices[-MIN_AFTER:], finite_indices[-MIN_AFTER - N_CONTEXT_VALUES : -MIN_AFTER]
-    offsets = values[newest] - np.median(values[before])
+    newest_indices, context_indices = (
+        finite_indices[-MIN_VALUES_EACH_SIDE:],
+        finite_indices[-MIN_VALUES_EACH_SIDE - N_CONTEXT_VALUES : -MIN_VALUES_EACH_SIDE],
+    )
+    offsets = values[newest_indices] - np.median(values[context_indices])
     if np.all(np.abs(offsets) > EDGE_OUTLIER_SIGMA * noise) and (np.all(offsets > 0.0) or np.all(offsets < 0.0)):
         return is_outlier
-    last_two_offsets = offsets[-MIN_AFTER_LARGE:]
-    if np.all(np.abs(last_two_offsets) > LARGE_SIGMA * noise) and (
+    last_two_offsets = offsets[-MIN_VALUES_FOR_LARGE_STEP:]
+    if np.all(np.abs(last_two_offsets) > LARGE_STEP_SIGMA * noise) and (
         np.all(last_two_offsets > 0.0) or np.all(last_two_offsets < 0.0)
     ):
-        is_outlier[newest[:-MIN_AFTER_LARGE]] = np.abs(offsets[:-MIN_AFTER_LARGE]) > EDGE_OUTLIER_SIGMA * noise
+        is_outlier[newest_indices[:-MIN_VALUES_FOR_LARGE_STEP]] = (
+            np.abs(offsets[:-MIN_VALUES_FOR_LARGE_STEP]) > EDGE_OUTLIER_SIGMA * noise
+        )
         return is_outlier
-    is_outlier[newest] = np.abs(offsets) > EDGE_OUTLIER_SIGMA * noise
+    is_outlier[newest_indices] = np.abs(offsets) > EDGE_OUTLIER_SIGMA * noise
     return is_outlier
 
 
-def _fit_changes(model: _Model, noise: float, threshold: float, min_size: float) -> list[Change]:
+def _fit_changes(model: _ChangeModel, noise: float, threshold: float, min_size: float) -> list[Change]:
     """Fit all changes together, and keep those that are significant and large enough."""
-    while model.parts:
+    while model.components:
         design = model.design()
         solution, *_ = np.linalg.lstsq(design, model.y, rcond=None)
         covariance = np.linalg.pinv(design.T @ design) * noise**2
         errors = np.sqrt(np.maximum(np.diag(covariance), 0.0))
         changes = []
-        weakest, worst = np.inf, -1
-        for position, (shape, index) in enumerate(model.parts):
+        lowest_significance, weakest_position = np.inf, -1
+        for position, (shape, index) in enumerate(model.components):
             value, error = float(solution[position + 1]), float(errors[position + 1])
             significance = abs(value) / error if error > 0.0 else 0.0
-            length = float(model.times[-1] - model.times[index]) if shape is Shape.DRIFT else 1.0
+            duration_days = float(model.times[-1] - model.times[index]) if shape is Shape.DRIFT else 1.0
             changes.append(
                 Change(
                     shape=shape,
                     onset=float(model.times[index]),
                     onset_error=_onset_error(model, position, noise),
-                    size=value * length,
-                    size_error=error * length,
+                    size=value * duration_days,
+                    size_error=error * duration_days,
                     before=0.0,
                     significance=significance,
                     slope=value if shape is Shape.DRIFT else None,
                 )
             )
-            if (significance < threshold or abs(changes[-1].size) < min_size) and significance < weakest:
-                weakest, worst = significance, position
-        if worst < 0:
+            if (significance < threshold or abs(changes[-1].size) < min_size) and significance < lowest_significance:
+                lowest_significance, weakest_position = significance, position
+        if weakest_position < 0:
             return _add_levels_before_changes(changes, float(solution[0]))
-        del model.parts[worst]
+        del model.components[weakest_position]
     return []
 
 
@@ -244,14 +259,20 @@ def _add_levels_before_changes(changes: list[Change], level: float) -> list[Chan
     return out
 
 
-def _onset_error(model: _Model, position: int, noise: float) -> float:
-    shape, index = model.parts[position]
+def _onset_error(model: _ChangeModel, position: int, noise: float) -> float:
+    shape, index = model.components[position]
     n = len(model.times)
-    first, last = (MIN_AFTER_LARGE, n - MIN_AFTER_LARGE) if shape is Shape.STEP else (0, n - MIN_DRIFT)
+    first, last = (
+        (MIN_VALUES_FOR_LARGE_STEP, n - MIN_VALUES_FOR_LARGE_STEP)
+        if shape is Shape.STEP
+        else (0, n - MIN_VALUES_IN_DRIFT)
+    )
     indices = np.arange(min(first, index), max(last, index) + 1)
-    gains = _gains(model.y, model.design(position), _candidates(model.times, shape, model.times[indices]))
-    near = model.times[indices[gains >= gains[np.searchsorted(indices, index)] - noise**2]]
-    return max(0.5 * float(near.max() - near.min()), 0.5)
+    gains = _sum_of_squares_reductions(
+        model.y, model.design(position), _make_design_columns(model.times, shape, model.times[indices])
+    )
+    plausible_onsets = model.times[indices[gains >= gains[np.searchsorted(indices, index)] - noise**2]]
+    return max(0.5 * float(plausible_onsets.max() - plausible_onsets.min()), 0.5)
 
 
 def evaluate_changes(changes: list[Change], times: NDArray[np.float64]) -> NDArray[np.float64]:
@@ -273,6 +294,6 @@ def refit_growth_onset(times: NDArray[np.float64], counts: NDArray[np.float64], 
     Changes are searched in the square roots. There a linear growth is curved, which biases the fitted onset by days.
     """
     good = np.isfinite(counts)
-    model = _Model(times[good], counts[good], [])
-    gain, index = model.best(Shape.DRIFT)
+    model = _ChangeModel(times[good], counts[good], [])
+    gain, index = model.find_best_change(Shape.DRIFT)
     return change if index < 0 or gain <= 0.0 else replace(change, onset=float(model.times[index]))

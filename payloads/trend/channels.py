@@ -8,7 +8,10 @@ from numpy.typing import NDArray
 
 @dataclass(frozen=True)
 class Channel:
-    """One column of the arrays: an amplifier, or the whole detector if ``amp`` is empty."""
+    """One column of the trend arrays: an amplifier, or the whole detector if ``amp`` is empty.
+
+    ``position`` is the index of the column.
+    """
 
     position: int
     detector: int
@@ -18,7 +21,7 @@ class Channel:
 
 @dataclass
 class Channels:
-    """All channels of a camera, in column order."""
+    """All channels of a camera. ``rows`` lists them in the order of the arrays' columns."""
 
     rows: list[Channel] = field(default_factory=list)
 

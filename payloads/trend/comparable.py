@@ -1,4 +1,4 @@
-"""Sort the metrics of results into series that can be compared over months."""
+"""Sort the metrics of calibration results into series whose values can be compared over months."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
@@ -11,7 +11,7 @@ from payloads.measured import MeasuredDetector, Metric, number_of
 from payloads.trend.channels import Channels
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 
-Measured = tuple[str, str, str]
+SeriesIdentity = tuple[str, str, str]
 """The metric, image type and condition that identify a series within one camera, run and pipeline."""
 
 UNTRENDED_METRICS = frozenset({"verify_n_failed_amps"})
@@ -19,7 +19,7 @@ UNTRENDED_METRICS = frozenset({"verify_n_failed_amps"})
 
 
 class TrendedResult(MeasuredDetector, Protocol):
-    """The result of a calibration exposure or of a calib build."""
+    """The result of a calibration exposure, or of the building of a master calibration."""
 
     image_type: str
     physical_filter: str | None
@@ -30,7 +30,9 @@ class TrendedResult(MeasuredDetector, Protocol):
 def format_condition(
     image_type: str, physical_filter: str | None, exposure_time_s: float | None, *, is_build: bool
 ) -> str:
-    """Return the conditions under which exposures can be compared.
+    """Return the filter and exposure time that exposures must share to be compared, as one text.
+
+    ``is_build`` is True for the result of building a master calibration, which has no single exposure time.
 
     Examples
     --------
@@ -48,7 +50,7 @@ def format_condition(
 
 
 @dataclass
-class ResultNumbers:
+class TrendedValues:
     """The values of one result, by metric and amplifier."""
 
     detector: int
@@ -58,7 +60,7 @@ class ResultNumbers:
     metrics: dict[str, dict[str, float]] = field(default_factory=dict)
 
 
-def numbers_of(result: TrendedResult, info: Mapping[str, Any], *, is_build: bool) -> ResultNumbers:
+def extract_trended_values(result: TrendedResult, info: Mapping[str, Any], *, is_build: bool) -> TrendedValues:
     """Return the values of a result that are trended.
 
     Parameters
@@ -66,12 +68,12 @@ def numbers_of(result: TrendedResult, info: Mapping[str, Any], *, is_build: bool
     info
         Exposure metadata, used for older results that do not include it.
     is_build
-        Whether the result is a calib, whose inputs may have any exposure time.
+        Whether the result is that of building a master calibration, whose inputs may have any exposure time.
     """
     metadata = StoredMetadata(info)
     physical_filter = result.physical_filter or metadata.physical_filter
     exposure_time_s = result.exposure_time_s if result.exposure_time_s is not None else metadata.exposure_time_s
-    numbers = ResultNumbers(
+    numbers = TrendedValues(
         detector=result.detector,
         detector_name=result.detector_name,
         image_type=result.image_type,
@@ -86,19 +88,19 @@ def numbers_of(result: TrendedResult, info: Mapping[str, Any], *, is_build: bool
 
 
 def by_series(
-    documents: Iterable[ResultNumbers], channels: Channels
-) -> dict[Measured, tuple[NDArray[np.int64], NDArray[np.float64]]]:
+    results: Iterable[TrendedValues], channels: Channels
+) -> dict[SeriesIdentity, tuple[NDArray[np.int64], NDArray[np.float64]]]:
     """Return the columns and values of every series. New amplifiers are added to ``channels``."""
-    by_series: dict[Measured, tuple[list[int], list[float]]] = {}
-    for document in documents:
+    by_series: dict[SeriesIdentity, tuple[list[int], list[float]]] = {}
+    for result in results:
         columns: dict[str, int] = {}
-        for amp in ("", *sorted({amp for values in document.metrics.values() for amp in values} - {""})):
-            position = channels.position(document.detector, amp)
+        for amp in ("", *sorted({amp for values in result.metrics.values() for amp in values} - {""})):
+            position = channels.position(result.detector, amp)
             columns[amp] = (
-                channels.add(document.detector, document.detector_name, amp).position if position is None else position
+                channels.add(result.detector, result.detector_name, amp).position if position is None else position
             )
-        for metric, values in document.metrics.items():
-            positions, numbers = by_series.setdefault((metric, document.image_type, document.condition), ([], []))
+        for metric, values in result.metrics.items():
+            positions, numbers = by_series.setdefault((metric, result.image_type, result.condition), ([], []))
             positions.extend(columns[amp] for amp in values)
             numbers.extend(values.values())
     return {key: (np.array(positions, np.int64), np.array(numbers)) for key, (positions, numbers) in by_series.items()}

@@ -18,10 +18,10 @@ if TYPE_CHECKING:
 else:
     kernels = lazy_module("payloads.trend.kernels")
 
-DEAD_LEVEL = 1e-3
+MIN_RATIO = 1e-3
 """Minimum value on the ``ratio`` scale, as a fraction of the baseline, because the logarithm needs a positive value."""
 
-_FLOOR = float(np.log(DEAD_LEVEL)) + 1e-6
+_LOG_MIN_RATIO = float(np.log(MIN_RATIO)) + 1e-6
 
 MIN_DETECTORS = 3
 """Minimum number of detectors needed to separate a common component from their individual ones."""
@@ -45,13 +45,13 @@ class Scale(StrEnum):
 
 @dataclass(frozen=True)
 class Level:
-    """The series of one level (camera, detector or amp), transformed by `scaled`."""
+    """The series at one level of the camera's hierarchy (camera, detector or amp), transformed by `transform_to_scale`."""
 
     name: str
     values: NDArray[np.float64]
     """Shape (n_rows, n_columns)."""
     base: NDArray[np.float64]
-    """The reference level of each column, shape (n_columns,)."""
+    """The baseline (usual value) of each column, shape (n_columns,)."""
     owners: NDArray[np.int64]
     """What each column belongs to: the amp's channel, an index into the detectors, or 0 for the camera."""
 
@@ -67,7 +67,7 @@ class Decomposition:
     levels: list[Level]
 
 
-def scaled(values: NDArray[np.floating], scale: Scale) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
+def transform_to_scale(values: NDArray[np.floating], scale: Scale) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
     """Return values on the scale for comparisons, relative to each channel's median.
 
     Parameters
@@ -89,10 +89,10 @@ def scaled(values: NDArray[np.floating], scale: Scale) -> tuple[NDArray[np.float
         return numbers - base, base
     # For an amplifier that was dead during most of the window, use its level while it worked.
     highest = np.max(np.where(np.isfinite(numbers), numbers, 0.0), axis=0, initial=0.0)
-    live_level = kernels.column_medians(np.where(numbers > 0.1 * highest, numbers, np.nan))
-    base = np.where(base > 0.1 * highest, base, live_level)
+    working_level = kernels.column_medians(np.where(numbers > 0.1 * highest, numbers, np.nan))
+    base = np.where(base > 0.1 * highest, base, working_level)
     with np.errstate(invalid="ignore", divide="ignore"):
-        relative = np.where(base > 0.0, np.maximum(numbers / base, DEAD_LEVEL), np.nan)
+        relative = np.where(base > 0.0, np.maximum(numbers / base, MIN_RATIO), np.nan)
         return np.log(relative), base
 
 
@@ -107,7 +107,7 @@ def decompose(
     Parameters
     ----------
     values : ndarray of shape (n_rows, n_channels), float64
-        From `scaled`.
+        From `transform_to_scale`.
     channel_detectors : ndarray of shape (n_channels,), int64
         Number of each channel's detector.
 
@@ -125,8 +125,8 @@ def decompose(
         common = kernels.group_medians(residual, np.zeros(n_channels, np.int64), 1)
         levels.append(Level("camera", common, np.array([np.nanmedian(np.append(base, np.nan))]), np.zeros(1, np.int64)))
         residual = residual - common
-    sizes = np.bincount(group, minlength=len(detectors))
-    detectors_with_level = np.flatnonzero(sizes >= MIN_CHANNELS)
+    n_channels_per_detector = np.bincount(group, minlength=len(detectors))
+    detectors_with_level = np.flatnonzero(n_channels_per_detector >= MIN_CHANNELS)
     if len(detectors_with_level):
         detector_columns = np.full(len(detectors), -1, np.int64)
         detector_columns[detectors_with_level] = np.arange(len(detectors_with_level))
@@ -136,8 +136,8 @@ def decompose(
         column = detector_columns[group]
         detector_component = np.where(column[None, :] >= 0, detector_medians[:, np.maximum(column, 0)], 0.0)
         residual = residual - detector_component
-    # Do not subtract the common parts from values clipped at DEAD_LEVEL, because a dead amp does not follow the lamp.
+    # Do not subtract the common parts from values clipped at MIN_RATIO, because a dead amp does not follow the lamp.
     if scale is Scale.RATIO:
-        residual = np.where(values <= _FLOOR, values, residual)
+        residual = np.where(values <= _LOG_MIN_RATIO, values, residual)
     levels.append(Level("amp", residual, base, np.arange(n_channels, dtype=np.int64)))
     return Decomposition(detectors.astype(np.int64), group, levels)

@@ -1,4 +1,4 @@
-"""Measure how much each channel of a camera changed over a range of days."""
+"""Measure how much a metric changed over a range of days, in each channel (amplifier or whole detector) of a camera."""
 
 from typing import TYPE_CHECKING
 
@@ -6,7 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.trend.channels import Channels
-from payloads.trend.models import AmpDrift, DriftMap, SeriesNumbers, date_of
+from payloads.trend.models import AmpDrift, DriftMap, SeriesNumbers, day_obs_to_date
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.definitions.metrics import find_unit
 
@@ -61,7 +61,7 @@ def measure_drift(values: NDArray[np.float64], days: NDArray[np.float64]) -> tup
 
 def map_drift(series: SeriesNumbers, channels: Channels) -> DriftMap:
     """Return how much each amp of a camera changed."""
-    days = np.array([date_of(int(day)).toordinal() for day in series.days], np.float64)
+    days = np.array([day_obs_to_date(int(day)).toordinal() for day in series.days], np.float64)
     drift = np.stack(measure_drift(series.values.astype(np.float64), days))
     amps: dict[int, dict[str, AmpDrift]] = {}
     for row in channels.rows:

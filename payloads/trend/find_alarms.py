@@ -11,9 +11,9 @@ from numpy.typing import NDArray
 from payloads.trend.channels import Channels
 from payloads.trend.decompose import Scale
 from payloads.trend.findings import Finding, Kind, clusters, merge_cluster
-from payloads.trend.models import Alarm, AlarmState, Scope, SeriesNumbers, date_of, day_obs_of_ordinal
+from payloads.trend.models import Alarm, AlarmState, Scope, SeriesNumbers, day_obs_of_ordinal, day_obs_to_date
 from payloads.trend.policy import MetricPolicy
-from payloads.trend.search import Numbers, search
+from payloads.trend.search import MetricValues, search
 from rapid.definitions.metrics import find_unit
 
 MIN_RAFT_DETECTORS = 3
@@ -23,18 +23,18 @@ def find_alarms(
     series: SeriesNumbers, channels: Channels, policy: MetricPolicy, from_day: int, now: datetime
 ) -> list[Alarm]:
     """Search a window of a series and return its alarms, which are not stored yet."""
-    amps = channels.is_amp
-    has_numbers = np.isfinite(series.values).any(axis=0)
+    is_amp = channels.is_amp
+    has_values = np.isfinite(series.values).any(axis=0)
     # The detector-level value duplicates those of the amplifiers, so it is used only if they have none.
-    columns = np.flatnonzero(has_numbers & amps if (has_numbers & amps).any() else has_numbers)
-    days = np.array([date_of(int(day)).toordinal() for day in series.days], np.int64)
-    numbers = Numbers(series.values[:, columns], days, channels.detectors[columns])
-    findings = search(numbers, policy.scale, policy.search, from_day=date_of(from_day).toordinal())
+    columns = np.flatnonzero(has_values & is_amp if (has_values & is_amp).any() else has_values)
+    days = np.array([day_obs_to_date(int(day)).toordinal() for day in series.days], np.int64)
+    metric_values = MetricValues(series.values[:, columns], days, channels.detectors[columns])
+    findings = search(metric_values, policy.scale, policy.search, from_day=day_obs_to_date(from_day).toordinal())
     findings = _merge_by_raft(findings, channels)
     return [_make_alarm(finding, series, channels, columns, days, policy.scale, now) for finding in findings]
 
 
-def without_excluded(
+def mask_excluded_values(
     series: SeriesNumbers,
     channels: Channels,
     exposures: Iterable[tuple[int, int]],
@@ -72,7 +72,7 @@ def _merge_by_raft(findings: Sequence[Finding], channels: Channels) -> list[Find
         raft = _parse_raft(name)
         if raft:
             raft_sizes[raft] = raft_sizes.get(raft, 0) + 1
-    out = [finding for finding in findings if finding.scope != "detector"]
+    merged_findings = [finding for finding in findings if finding.scope != "detector"]
     by_raft: dict[str, list[Finding]] = {}
     for finding in findings:
         if finding.scope == "detector":
@@ -81,13 +81,13 @@ def _merge_by_raft(findings: Sequence[Finding], channels: Channels) -> list[Find
         for cluster in clusters(raft_findings):
             detectors = {finding.detector for finding in cluster if finding.detector is not None}
             if not raft or len(detectors) < max(MIN_RAFT_DETECTORS, raft_sizes[raft] // 2):
-                out += cluster
+                merged_findings += cluster
                 continue
             shared = merge_cluster(
                 cluster, "raft", detector=None, n_channels=sum(finding.n_channels for finding in cluster)
             )
-            out.append(replace(shared, detectors=tuple(sorted(detectors))))
-    return sorted(out, key=lambda finding: -finding.significance)
+            merged_findings.append(replace(shared, detectors=tuple(sorted(detectors))))
+    return sorted(merged_findings, key=lambda finding: -finding.significance)
 
 
 def _convert_sizes(finding: Finding, scale: Scale) -> dict[str, float | None]:
@@ -124,7 +124,7 @@ def _make_alarm(
     channel = channels.rows[int(columns[finding.channel])] if finding.channel is not None else None
     names = {row.detector: row.detector_name for row in channels.rows}
     name = names.get(finding.detector) if finding.detector is not None else None
-    first = finding.row if finding.row is not None else int(np.searchsorted(days, round(finding.onset)))
+    first_exposure_index = finding.row if finding.row is not None else int(np.searchsorted(days, round(finding.onset)))
     sizes: dict[str, Any] = _convert_sizes(finding, scale)
     if finding.kind is Kind.MISSING:
         sizes = {"size": None, "size_error": None, "relative": None, "slope_per_day": None}
@@ -133,7 +133,7 @@ def _make_alarm(
         raft = _parse_raft(names[finding.detectors[0]])
     key = series.key
     # An outlier in one amplifier is resolved once a later day has data. One in a whole detector stays open for review.
-    is_past = (
+    is_resolved_outlier = (
         finding.kind is Kind.OUTLIER
         and finding.scope == "amp"
         and day_obs_of_ordinal(finding.onset) < int(series.days[-1])
@@ -152,11 +152,11 @@ def _make_alarm(
         detector_name=name,
         amp=channel.amp if channel is not None else None,
         kind=finding.kind,
-        state=AlarmState.OVER if is_past else AlarmState.OPEN,
-        over_reason="a single bad number; those after it are as before" if is_past else "",
+        state=AlarmState.OVER if is_resolved_outlier else AlarmState.OPEN,
+        over_reason="a single bad number; those after it are as before" if is_resolved_outlier else "",
         onset_day=day_obs_of_ordinal(finding.onset),
         onset_error_days=finding.onset_error,
-        exposure=int(series.exposures[min(first, len(series.exposures) - 1)]),
+        exposure=int(series.exposures[min(first_exposure_index, len(series.exposures) - 1)]),
         **sizes,
         unit=find_unit(key.metric),
         significance=finding.significance,

@@ -9,7 +9,7 @@ import numpy as np
 from payloads.trend.decompose import Decomposition
 
 SAME_TIME_DAYS = 2.0
-"""Changes this close in time count as one if enough amps have them."""
+"""Changes this close in time count as one event, if enough amplifiers show them."""
 
 
 class Kind(StrEnum):
@@ -42,15 +42,16 @@ class Finding:
     detector: int | None
     channel: int | None
     onset: float
-    """First day of the change, as a day number like those in `payloads.trend.search.Numbers`."""
+    """First day of the change, as a day number like those in `payloads.trend.search.MetricValues`."""
     onset_error: float
     size: float
-    """Size of the change in the values transformed by `payloads.trend.decompose.scaled`."""
+    """Size of the change in the values transformed by `payloads.trend.decompose.transform_to_scale`."""
     size_error: float
     before: float
     """Level before the change, in transformed values; for the ``ratio`` scale it is relative to ``base``."""
     significance: float
     base: float
+    """The baseline (usual value) of the series."""
     slope: float | None = None
     row: int | None = None
     """Row index of the exposure, for an outlier within a day."""
@@ -61,25 +62,25 @@ class Finding:
 
 def merge(findings: list[Finding], decomposition: Decomposition) -> list[Finding]:
     """Merge findings that half of a detector's amps, or a quarter of the detectors, have at the same time."""
-    sizes = np.bincount(decomposition.group, minlength=len(decomposition.detectors))
-    n_channels_by_detector = dict(zip(decomposition.detectors.tolist(), sizes.tolist(), strict=True))
-    out: list[Finding] = [finding for finding in findings if finding.scope == "camera"]
+    channel_counts = np.bincount(decomposition.group, minlength=len(decomposition.detectors))
+    n_channels_by_detector = dict(zip(decomposition.detectors.tolist(), channel_counts.tolist(), strict=True))
+    camera_findings: list[Finding] = [finding for finding in findings if finding.scope == "camera"]
     detector_findings = [finding for finding in findings if finding.scope == "detector"]
-    amps: dict[int, list[Finding]] = {}
+    amp_findings_by_detector: dict[int, list[Finding]] = {}
     for finding in findings:
         if finding.scope == "amp" and finding.detector is not None:
-            amps.setdefault(finding.detector, []).append(finding)
+            amp_findings_by_detector.setdefault(finding.detector, []).append(finding)
     unmerged_amps: list[Finding] = []
-    for detector, amp_findings in amps.items():
+    for detector, amp_findings in amp_findings_by_detector.items():
         for cluster in clusters(amp_findings):
-            covering = [
+            covering_detector_findings = [
                 finding
                 for finding in detector_findings
                 if finding.detector == detector and _same_time(finding, cluster[0])
             ]
             channels = {finding.channel for finding in cluster}
             if len(channels) >= max(4, n_channels_by_detector[detector] // 2):
-                if covering:
+                if covering_detector_findings:
                     continue  # the detector's own finding includes it
                 detector_findings.append(
                     merge_cluster(cluster, "detector", detector=detector, n_channels=len(channels))
@@ -91,28 +92,34 @@ def merge(findings: list[Finding], decomposition: Decomposition) -> list[Finding
         detectors = {finding.detector for finding in cluster if finding.detector is not None}
         if len(detectors) < max(4, len(decomposition.detectors) // 4):
             unmerged += cluster
-        elif not any(finding.kind == cluster[0].kind and _same_time(finding, cluster[0]) for finding in out):
+        elif not any(
+            finding.kind == cluster[0].kind and _same_time(finding, cluster[0]) for finding in camera_findings
+        ):
             shared = merge_cluster(
                 cluster, "camera", detector=None, n_channels=sum(n_channels_by_detector[d] for d in detectors)
             )
-            out.append(replace(shared, detectors=tuple(sorted(detectors))))
+            camera_findings.append(replace(shared, detectors=tuple(sorted(detectors))))
     n_camera_channels = len(decomposition.group)
     for cluster in clusters(unmerged_amps):
         channels = {finding.channel for finding in cluster}
         if len(channels) < max(8, 0.15 * n_camera_channels) or len({finding.detector for finding in cluster}) < 4:
             unmerged += cluster
-        elif not any(finding.kind == cluster[0].kind and _same_time(finding, cluster[0]) for finding in out):
+        elif not any(
+            finding.kind == cluster[0].kind and _same_time(finding, cluster[0]) for finding in camera_findings
+        ):
             shared = merge_cluster(cluster, "camera", detector=None, n_channels=len(channels))
-            out.append(replace(shared, detectors=tuple(sorted({finding.detector or 0 for finding in cluster}))))
-    counted = []
-    for finding in [*out, *unmerged]:
+            camera_findings.append(
+                replace(shared, detectors=tuple(sorted({finding.detector or 0 for finding in cluster})))
+            )
+    findings_with_counts = []
+    for finding in [*camera_findings, *unmerged]:
         n = finding.n_channels
         if finding.scope == "detector" and n == 1:
             n = n_channels_by_detector.get(finding.detector or 0, 1)
         elif finding.scope == "camera" and n == 1:
             n = n_camera_channels
-        counted.append(replace(finding, n_channels=n))
-    return counted
+        findings_with_counts.append(replace(finding, n_channels=n))
+    return findings_with_counts
 
 
 def _same_time(a: Finding, b: Finding) -> bool:

@@ -9,12 +9,12 @@ from numpy.typing import NDArray
 from payloads.kernel import kernel
 from payloads.ranks import median
 
-HAMPEL_HALF = 3
+HAMPEL_HALF_WIDTH = 3
 """Half width [days] of the running window in which the Hampel filter compares a value with its neighbours."""
 
 HAMPEL_SIGMA = 4.0
-BLOCK = 5
-"""Days in a block mean; the scatter of block means measures the slow wander of a series."""
+WANDER_BLOCK_DAYS = 5
+"""Number of days that are averaged to measure *wander*, the slow variation of a series beyond its white noise."""
 
 
 @kernel
@@ -60,25 +60,25 @@ def group_medians(values: NDArray[np.float64], groups: NDArray[np.int64], n_grou
     """
     n_rows, n_columns = values.shape
     out = np.full((n_rows, n_groups), np.nan)
-    size = np.zeros(n_groups, np.int64)
+    group_sizes = np.zeros(n_groups, np.int64)
     for column in range(n_columns):
         if groups[column] >= 0:
-            size[groups[column]] += 1
-    start = np.zeros(n_groups + 1, np.int64)
+            group_sizes[groups[column]] += 1
+    group_starts = np.zeros(n_groups + 1, np.int64)
     for group in range(n_groups):
-        start[group + 1] = start[group] + size[group]
-    place = start[:n_groups].copy()
-    order = np.empty(start[n_groups], np.int64)
+        group_starts[group + 1] = group_starts[group] + group_sizes[group]
+    next_slot = group_starts[:n_groups].copy()
+    order = np.empty(group_starts[n_groups], np.int64)
     for column in range(n_columns):
         group = groups[column]
         if group >= 0:
-            order[place[group]] = column
-            place[group] += 1
+            order[next_slot[group]] = column
+            next_slot[group] += 1
     buffer = np.empty(n_columns)
     for row in range(n_rows):
         for group in range(n_groups):
             n = 0
-            for k in range(start[group], start[group + 1]):
+            for k in range(group_starts[group], group_starts[group + 1]):
                 value = values[row, order[k]]
                 if np.isfinite(value):
                     buffer[n] = value
@@ -89,7 +89,7 @@ def group_medians(values: NDArray[np.float64], groups: NDArray[np.int64], n_grou
 
 
 @kernel
-def _spread(buffer: NDArray[np.float64], n: int, scratch: NDArray[np.float64]) -> float:
+def _robust_scatter(buffer: NDArray[np.float64], n: int, scratch: NDArray[np.float64]) -> float:
     """Return 1.4826 times the median absolute deviation of ``n`` values, or their standard deviation if that is 0."""
     for i in range(n):
         scratch[i] = buffer[i]
@@ -134,60 +134,60 @@ def clean_columns(
     cleaned = values.copy()
     sigma = np.full(n_columns, np.nan)
     wander = np.full(n_columns, np.nan)
-    compact = np.empty(n_rows)
-    place = np.empty(n_rows, np.int64)
+    finite_values = np.empty(n_rows)
+    source_rows = np.empty(n_rows, np.int64)
     steps = np.empty(n_rows)
-    scratch = np.empty(max(n_rows, 2 * HAMPEL_HALF + 1))
+    scratch = np.empty(max(n_rows, 2 * HAMPEL_HALF_WIDTH + 1))
     for column in range(n_columns):
         n = 0
         for row in range(n_rows):
             if np.isfinite(values[row, column]):
-                compact[n] = values[row, column]
-                place[n] = row
+                finite_values[n] = values[row, column]
+                source_rows[n] = row
                 n += 1
         if n < 5:
             continue
         for i in range(n - 1):
-            steps[i] = compact[i + 1] - compact[i]
-        noise = _spread(steps, n - 1, scratch) / np.sqrt(2.0)
-        kept = 0
+            steps[i] = finite_values[i + 1] - finite_values[i]
+        noise = _robust_scatter(steps, n - 1, scratch) / np.sqrt(2.0)
+        n_kept = 0
         for i in range(n):
             # Near an end the window is shifted inwards, so that the newest value also has neighbours.
-            low = min(max(i - HAMPEL_HALF, 0), max(n - 2 * HAMPEL_HALF - 1, 0))
-            high = min(low + 2 * HAMPEL_HALF + 1, n)
+            low = min(max(i - HAMPEL_HALF_WIDTH, 0), max(n - 2 * HAMPEL_HALF_WIDTH - 1, 0))
+            high = min(low + 2 * HAMPEL_HALF_WIDTH + 1, n)
             for k in range(low, high):
-                scratch[k - low] = compact[k]
+                scratch[k - low] = finite_values[k]
             centre = median(scratch[: high - low])
             for k in range(low, high):
-                scratch[k - low] = abs(compact[k] - centre)
+                scratch[k - low] = abs(finite_values[k] - centre)
             # Next to a step, the window spans both levels. Its larger spread keeps these values from being rejected.
-            own = 1.4826 * median(scratch[: high - low])
+            local_scatter = 1.4826 * median(scratch[: high - low])
             # Keep the first and last values, because they may be the end of an old level or the start of a new one.
-            is_inside = HAMPEL_HALF <= i < n - HAMPEL_HALF
-            if abs(compact[i] - centre) > HAMPEL_SIGMA * max(noise, own) and is_inside:
-                cleaned[place[i], column] = np.nan
+            is_inside = HAMPEL_HALF_WIDTH <= i < n - HAMPEL_HALF_WIDTH
+            if abs(finite_values[i] - centre) > HAMPEL_SIGMA * max(noise, local_scatter) and is_inside:
+                cleaned[source_rows[i], column] = np.nan
             else:
-                steps[kept] = compact[i]
-                kept += 1
-        if kept < 5:
+                steps[n_kept] = finite_values[i]
+                n_kept += 1
+        if n_kept < 5:
             continue
-        for i in range(kept):
-            compact[i] = steps[i]
-        for i in range(kept - 1):
-            steps[i] = compact[i + 1] - compact[i]
-        noise = _spread(steps, kept - 1, scratch) / np.sqrt(2.0)
+        for i in range(n_kept):
+            finite_values[i] = steps[i]
+        for i in range(n_kept - 1):
+            steps[i] = finite_values[i + 1] - finite_values[i]
+        noise = _robust_scatter(steps, n_kept - 1, scratch) / np.sqrt(2.0)
         sigma[column] = noise
-        n_blocks = kept // BLOCK
+        n_blocks = n_kept // WANDER_BLOCK_DAYS
         if n_blocks >= 6 and noise > 0.0:
             for block in range(n_blocks):
                 total = 0.0
-                for i in range(BLOCK):
-                    total += compact[block * BLOCK + i]
-                steps[block] = total / BLOCK
+                for i in range(WANDER_BLOCK_DAYS):
+                    total += finite_values[block * WANDER_BLOCK_DAYS + i]
+                steps[block] = total / WANDER_BLOCK_DAYS
             for block in range(n_blocks - 1):
                 steps[block] = steps[block + 1] - steps[block]
-            block_noise = _spread(steps, n_blocks - 1, scratch) / np.sqrt(2.0)
-            wander[column] = block_noise * np.sqrt(float(BLOCK)) / noise
+            block_noise = _robust_scatter(steps, n_blocks - 1, scratch) / np.sqrt(2.0)
+            wander[column] = block_noise * np.sqrt(float(WANDER_BLOCK_DAYS)) / noise
     return cleaned, sigma, wander
 
 
@@ -229,24 +229,26 @@ def scan_columns(
         if n < min_before + min_after:
             continue
         mean = total / n
-        left = 0.0
-        best = 0.0
+        cumulative_deviation = 0.0
+        best_step_gain = 0.0
         for i in range(1, n):
-            left += y[i - 1] - mean
+            cumulative_deviation += y[i - 1] - mean
             if i >= min_before and n - i >= min_after:
-                best = max(best, left * left * n / (float(i) * float(n - i)))
-        step[column] = np.sqrt(best)
-        for wanted in (n, 60, 30):
-            if wanted > n:
+                best_step_gain = max(
+                    best_step_gain, cumulative_deviation * cumulative_deviation * n / (float(i) * float(n - i))
+                )
+        step[column] = np.sqrt(best_step_gain)
+        for n_fitted in (n, 60, 30):
+            if n_fitted > n:
                 continue
-            first = n - wanted
+            first = n - n_fitted
             mean_x = 0.0
             mean_y = 0.0
             for i in range(first, n):
                 mean_x += x[i]
                 mean_y += y[i]
-            mean_x /= wanted
-            mean_y /= wanted
+            mean_x /= n_fitted
+            mean_y /= n_fitted
             sxx = 0.0
             sxy = 0.0
             for i in range(first, n):

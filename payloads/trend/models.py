@@ -19,23 +19,23 @@ FIRST_DAY, LAST_DAY = 19900101, 99991231
 """The range of valid observing days."""
 
 
-def date_of(day_obs: int) -> date:
+def day_obs_to_date(day_obs: int) -> date:
     """Return an observing day as a date.
 
     Examples
     --------
-    >>> date_of(20261120)
+    >>> day_obs_to_date(20261120)
     datetime.date(2026, 11, 20)
     """
     return date(day_obs // 10_000, day_obs // 100 % 100, day_obs % 100)
 
 
 def day_obs_of_ordinal(ordinal: float) -> int:
-    """Return the observing day of a proleptic day number, rounded to the nearest.
+    """Return the observing day of a day number as `datetime.date.toordinal` gives it, rounded to the nearest day.
 
     Examples
     --------
-    >>> day_obs_of_ordinal(date_of(20261120).toordinal() + 0.4)
+    >>> day_obs_of_ordinal(day_obs_to_date(20261120).toordinal() + 0.4)
     20261120
     """
     return date_to_day_obs(date.fromordinal(max(round(ordinal), 1)))
@@ -47,7 +47,7 @@ day_obs_of = day_obs_of_ordinal
 
 def days_before(day_obs: int, n_days: int) -> int:
     """Return the observing day some days earlier."""
-    day = date_of(day_obs) - timedelta(days=n_days)
+    day = day_obs_to_date(day_obs) - timedelta(days=n_days)
     return day.year * 10_000 + day.month * 100 + day.day
 
 
@@ -214,7 +214,7 @@ class Alarm(NoExtraFieldsModel):
         location = self.target
         if self.scope is Scope.CAMERA:
             location = f"all of {self.camera}" if self.n_channels else self.camera
-        day = f"{date_of(self.onset_day).isoformat()} ± {self.onset_error_days:.2g} d"
+        day = f"{day_obs_to_date(self.onset_day).isoformat()} ± {self.onset_error_days:.2g} d"
         if self.kind is Kind.MISSING:
             return f"{location}: {title} cannot be measured any more since {day}"
         verb = {
@@ -245,7 +245,7 @@ class Alarm(NoExtraFieldsModel):
 
 
 class CalibBoundary(BaseModel):
-    """A calib that became valid."""
+    """The start of a master calibration's validity, which may explain a change in a metric."""
 
     calib_id: str
     kind: str
@@ -281,6 +281,8 @@ class SeriesNumbers:
     """The values of one series for a whole camera, as arrays."""
 
     series: int
+    """Id of the series in the store."""
+
     key: SeriesKey
     exposures: NDArray[np.int64]
     """Exposure ids in chronological order, shape (n_exposures,)."""
@@ -312,9 +314,9 @@ __all__ = [
     "SeriesKey",
     "SeriesNumbers",
     "TrendEvents",
-    "date_of",
     "day_obs_of",
     "day_obs_of_ordinal",
+    "day_obs_to_date",
     "days_before",
     "utc_now",
 ]

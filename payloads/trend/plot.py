@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from payloads.trend.models import DriftMap, Kind, SeriesHistory, TrendEvents, date_of
+from payloads.trend.models import DriftMap, Kind, SeriesHistory, TrendEvents, day_obs_to_date
 from rapid.definitions.camera.geometry import corners_mm, extent_mm
 from rapid.definitions.camera.models import Camera
 from rapid.errors import ConfigurationError
@@ -26,7 +26,7 @@ DRIFT_VALUES = {
 }
 """The fields that a map can show, by their names on the command line."""
 
-_CALIB, _EXCLUDED, _ALARM, _ACKNOWLEDGED = "#5aa9e6", "#8d99ae", "#d1495b", "#c9a227"
+_CALIB_COLOUR, _EXCLUDED_COLOUR, _ALARM_COLOUR, _ACKNOWLEDGED_COLOUR = "#5aa9e6", "#8d99ae", "#d1495b", "#c9a227"
 
 
 def format_of(path: Path) -> str:
@@ -54,9 +54,9 @@ def plot_history(
     figure = Figure(figsize=(11, 2.2 + 2.6 * n), dpi=dpi, layout="constrained")
     panels = figure.subplots(n, 1, squeeze=False, sharex=True)[:, 0]
     for axes, history in zip(panels, histories, strict=False):
-        days = np.array([date_of(day) for day in history.days], dtype="datetime64[D]")
-        shown = {amp: v for amp, v in history.amps.items() if amp} or history.amps
-        for index, (amp, values) in enumerate(sorted(shown.items())):
+        days = np.array([day_obs_to_date(day) for day in history.days], dtype="datetime64[D]")
+        plotted_amps = {amp: v for amp, v in history.amps.items() if amp} or history.amps
+        for index, (amp, values) in enumerate(sorted(plotted_amps.items())):
             numbers = np.array([np.nan if v is None else v for v in values])
             colour = f"C{index % 10}"
             axes.plot(days, numbers, ".", ms=3, color=colour, alpha=0.8)
@@ -64,7 +64,7 @@ def plot_history(
         axes.set_ylabel(history.key.metric + (f" [{history.unit}]" if history.unit else ""))
         axes.set_title(f"{history.detector_name}: {history.key.title}", fontsize=10, loc="left")
         axes.grid(alpha=0.25)
-        if len(shown) <= 16:
+        if len(plotted_amps) <= 16:
             axes.legend(fontsize=6, ncols=8, loc="upper left", framealpha=0.6)
         _draw_events(axes, history, events)
     panels[-1].set_xlabel("observing day")
@@ -74,29 +74,29 @@ def plot_history(
 def _draw_events(axes: "Axes", history: SeriesHistory, events: TrendEvents) -> None:
     x: Any
     for boundary in events.calibs:
-        x = np.datetime64(date_of(boundary.day))
-        axes.axvline(x, color=_CALIB, lw=0.9, ls="--")
+        x = np.datetime64(day_obs_to_date(boundary.day))
+        axes.axvline(x, color=_CALIB_COLOUR, lw=0.9, ls="--")
         axes.annotate(
             f"{boundary.kind} v{boundary.version}",
             (x, 1.0),
             xycoords=("data", "axes fraction"),
             rotation=90,
             fontsize=6,
-            color=_CALIB,
+            color=_CALIB_COLOUR,
             ha="right",
             va="top",
         )
     for exclusion in events.exclusions:
         last = exclusion.last_day or history.days[-1]
-        begin = np.datetime64(date_of(max(exclusion.first_day, history.days[0])))
-        end = np.datetime64(date_of(max(min(last, history.days[-1]), exclusion.first_day)))
-        axes.axvspan(begin, end + np.timedelta64(1, "D"), color=_EXCLUDED, alpha=0.25, lw=0)  # type: ignore[arg-type]  # matplotlib takes dates
+        begin = np.datetime64(day_obs_to_date(max(exclusion.first_day, history.days[0])))
+        end = np.datetime64(day_obs_to_date(max(min(last, history.days[-1]), exclusion.first_day)))
+        axes.axvspan(begin, end + np.timedelta64(1, "D"), color=_EXCLUDED_COLOUR, alpha=0.25, lw=0)  # type: ignore[arg-type]  # matplotlib takes dates
     key = history.key
     for alarm in events.alarms:
         if (alarm.image_type, alarm.condition, alarm.pipeline) != (key.image_type, key.condition, key.pipeline):
             continue
-        x = np.datetime64(date_of(alarm.onset_day))
-        colour = _ACKNOWLEDGED if alarm.acknowledged_at else _ALARM
+        x = np.datetime64(day_obs_to_date(alarm.onset_day))
+        colour = _ACKNOWLEDGED_COLOUR if alarm.acknowledged_at else _ALARM_COLOUR
         axes.axvline(x, color=colour, lw=1.2, ls=":" if alarm.kind is Kind.OUTLIER else "-")
         axes.annotate(
             f"{alarm.amp or alarm.scope.value} {alarm.kind.value}",
@@ -137,17 +137,17 @@ def plot_map(
             # An amplifier covers the same fraction of the detector in millimetres as in pixels.
             u = np.array([box.x0, box.x1, box.x1, box.x0]) / detector.width
             v = np.array([box.y0, box.y0, box.y1, box.y1]) / detector.height
-            origin, along, up = corners[0], corners[1] - corners[0], corners[3] - corners[0]
-            polygons.append(origin + u[:, None] * along + v[:, None] * up)
+            origin, x_edge, y_edge = corners[0], corners[1] - corners[0], corners[3] - corners[0]
+            polygons.append(origin + u[:, None] * x_edge + v[:, None] * y_edge)
             values.append(np.nan if value is None else value)
-    numbers = np.ma.masked_invalid(np.array(values, float))
+    masked_values = np.ma.masked_invalid(np.array(values, float))
     figure = Figure(figsize=(9.5, 8.5), dpi=dpi, layout="constrained")
     axes = figure.add_subplot()
     collection = PolyCollection(
-        polygons, array=numbers, cmap="viridis" if show == "last" else "RdBu_r", edgecolors="none"
+        polygons, array=masked_values, cmap="viridis" if show == "last" else "RdBu_r", edgecolors="none"
     )
-    if numbers.count():
-        low, high = np.percentile(numbers.compressed(), [1.0, 99.0])
+    if masked_values.count():
+        low, high = np.percentile(masked_values.compressed(), [1.0, 99.0])
         if show != "last":
             high = max(abs(low), abs(high)) or 1.0
             low = -high
@@ -160,7 +160,7 @@ def plot_map(
         collection, ax=axes, label=f"{field.replace('_', ' ')}" + (f" [{unit}]" if unit else ""), shrink=0.85
     )
     axes.set_title(
-        f"{drift.key.camera}: {drift.key.title}\n{date_of(drift.first_day)} to {date_of(drift.last_day)}, "
+        f"{drift.key.camera}: {drift.key.title}\n{day_obs_to_date(drift.first_day)} to {day_obs_to_date(drift.last_day)}, "
         f"{drift.n_exposures} exposures",
         fontsize=10,
     )

@@ -16,12 +16,12 @@ from payloads.trend.search import SearchConfig
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error
 from rapid.definitions.exposure.site_fields import ImageTypeName, MetricPattern
-from rapid.definitions.metrics import find_unit as find_unit  # offered here too
+from rapid.definitions.metrics import find_unit as find_unit  # re-exported for code that imports it from this module
 from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError
 
-DEFAULT = Path(__file__).parent / "policy.yaml"
-VARIABLE = "RAPID_TREND_POLICY"
+DEFAULT_POLICY_PATH = Path(__file__).parent / "policy.yaml"
+POLICY_ENV_VAR = "RAPID_TREND_POLICY"
 
 
 class MetricPolicy(FrozenModel):
@@ -44,7 +44,7 @@ class MetricPolicy(FrozenModel):
     )
     reason: str = Field(min_length=1, description="Reason for these settings.")
 
-    def fits(self, metric: str, image_type: str) -> bool:
+    def applies_to(self, metric: str, image_type: str) -> bool:
         """Return whether this entry applies to a metric and image type."""
         return fnmatchcase(metric, self.pattern) and (not self.image_types or image_type in self.image_types)
 
@@ -64,10 +64,10 @@ class TrendPolicy(FrozenModel):
 
     metrics: tuple[MetricPolicy, ...]
 
-    def of(self, metric: str, image_type: str) -> MetricPolicy:
+    def find_entry(self, metric: str, image_type: str) -> MetricPolicy:
         """Return the first entry that applies to a metric and image type."""
         for entry in self.metrics:
-            if entry.fits(metric, image_type):
+            if entry.applies_to(metric, image_type):
                 return entry
         return MetricPolicy(pattern="*", reason="no entry fits")
 
@@ -81,20 +81,20 @@ def load_policy(*paths: Path) -> TrendPolicy:
         Raised, naming file and field, for a file that is missing or not valid.
     """
     entries: list[MetricPolicy] = []
-    for path in (*paths, DEFAULT):
+    for path in (*paths, DEFAULT_POLICY_PATH):
         try:
-            entries += TrendPolicy.model_validate(read_yaml(path, field=VARIABLE)).metrics
+            entries += TrendPolicy.model_validate(read_yaml(path, field=POLICY_ENV_VAR)).metrics
         except ValidationError as error:
             field, reason = describe_file_error(error, path, TrendPolicy)
-            raise ConfigurationError(VARIABLE, f"{path}: {field or 'document'}: {reason}") from error
+            raise ConfigurationError(POLICY_ENV_VAR, f"{path}: {field or 'document'}: {reason}") from error
     return TrendPolicy(metrics=tuple(entries))
 
 
 @lru_cache(maxsize=4)
-def _load_cached_policy(text: str) -> TrendPolicy:
-    return load_policy(*(Path(part) for part in text.split(":") if part))
+def _load_cached_policy(colon_separated_paths: str) -> TrendPolicy:
+    return load_policy(*(Path(part) for part in colon_separated_paths.split(":") if part))
 
 
 def site_policy() -> TrendPolicy:
     """Return the policy of this installation."""
-    return _load_cached_policy(os.environ.get(VARIABLE, ""))
+    return _load_cached_policy(os.environ.get(POLICY_ENV_VAR, ""))

@@ -7,15 +7,15 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.trend.change_points import (
-    MIN_AFTER_LARGE,
-    MIN_BEFORE,
+    MIN_BASELINE_VALUES,
+    MIN_VALUES_FOR_LARGE_STEP,
     Change,
     Shape,
     evaluate_changes,
     find_changes,
     refit_growth_onset,
 )
-from payloads.trend.decompose import Decomposition, Level, Scale, decompose, scaled
+from payloads.trend.decompose import Decomposition, Level, Scale, decompose, transform_to_scale
 from payloads.trend.findings import SAME_TIME_DAYS as SAME_TIME_DAYS
 from payloads.trend.findings import Finding, Kind, merge
 from payloads.trend.findings import clusters as clusters
@@ -34,10 +34,10 @@ biases, can be so small that rounding differences raise alarms.
 CONTEXT_DAYS = 15
 """Number of days before and after a day with which its value is compared."""
 
-MIN_WITHIN_DAY = 5
+MIN_EXPOSURES_PER_DAY = 5
 """Minimum number of exposures in a day for an outlier search among them. With fewer, only the daily median is used."""
 
-POOLED_FLOOR = 0.3
+MIN_FRACTION_OF_MEDIAN_NOISE = 0.3
 """Minimum noise of a series, as a fraction of the median noise of all series at its level. Without it, an amplifier
 whose scatter is small by chance would raise false alarms.
 """
@@ -63,13 +63,13 @@ class SearchConfig:
     drift_sigma: float = 9.0
     outlier_sigma: float = 10.0
     min_change: float = 0.0
-    """Minimum change in the values transformed by `scaled`. For ``ratio`` it is a fraction of the level."""
+    """Minimum change in the values transformed by `transform_to_scale`. For ``ratio`` it is a fraction of the level."""
     min_noise: float = 0.5
     """Minimum relevant change, in units of the day-to-day scatter."""
 
 
 @dataclass(frozen=True)
-class Numbers:
+class MetricValues:
     """The values of one metric in all channels of a camera over some time.
 
     Parameters
@@ -86,7 +86,9 @@ class Numbers:
     detectors: NDArray[np.int64]
 
 
-def daily(values: NDArray[np.float64], days: NDArray[np.int64]) -> tuple[NDArray[np.float64], NDArray[np.int64]]:
+def compute_daily_medians(
+    values: NDArray[np.float64], days: NDArray[np.int64]
+) -> tuple[NDArray[np.float64], NDArray[np.int64]]:
     """Return the median of each day, shape (n_days, n_channels), and the days."""
     unique, first = np.unique(days, return_index=True)
     if len(unique) == len(days):
@@ -98,7 +100,9 @@ def daily(values: NDArray[np.float64], days: NDArray[np.int64]) -> tuple[NDArray
     return out, unique
 
 
-def search(numbers: Numbers, scale: Scale, config: SearchConfig, *, from_day: int | None = None) -> list[Finding]:
+def search(
+    metric_values: MetricValues, scale: Scale, config: SearchConfig, *, from_day: int | None = None
+) -> list[Finding]:
     """Search for changes.
 
     Parameters
@@ -111,17 +115,17 @@ def search(numbers: Numbers, scale: Scale, config: SearchConfig, *, from_day: in
     findings
         One for each change, even if many amps share it; the most significant first.
     """
-    if not len(numbers.days) or not numbers.values.shape[1]:
+    if not len(metric_values.days) or not metric_values.values.shape[1]:
         return []
-    values, base = scaled(numbers.values, scale)
-    by_day, days = daily(values, numbers.days)
-    begin = int(days[0]) if from_day is None else from_day
-    decomposition = decompose(by_day, base, numbers.detectors, scale)
+    values, base = transform_to_scale(metric_values.values, scale)
+    by_day, days = compute_daily_medians(values, metric_values.days)
+    first_outlier_day = int(days[0]) if from_day is None else from_day
+    decomposition = decompose(by_day, base, metric_values.detectors, scale)
     findings: list[Finding] = []
     for level in decomposition.levels:
-        findings += _LevelSearch(level, decomposition, days, scale, config).run(begin)
-    findings += _find_missing_channels(numbers, days, decomposition, begin)
-    findings += _find_outlier_exposures(numbers, values, base, scale, config, begin)
+        findings += _LevelSearch(level, decomposition, days, scale, config).run(first_outlier_day)
+    findings += _find_missing_channels(metric_values, days, decomposition, first_outlier_day)
+    findings += _find_outlier_exposures(metric_values, values, base, scale, config, first_outlier_day)
     merged = merge(findings, decomposition)
     return sorted(merged, key=lambda finding: -finding.significance)
 
@@ -129,21 +133,21 @@ def search(numbers: Numbers, scale: Scale, config: SearchConfig, *, from_day: in
 @dataclass
 class _LevelSearch:
     level: Level
-    parts: Decomposition
+    decomposition: Decomposition
     days: NDArray[np.int64]
     scale: Scale
     config: SearchConfig
 
-    def run(self, begin: int) -> list[Finding]:
+    def run(self, first_outlier_day: int) -> list[Finding]:
         cleaned, sigma, wander = kernels.clean_columns(np.ascontiguousarray(self.level.values))
-        noise, white_noise = self._noise(sigma, wander)
+        noise, white_noise = self._estimate_noise(sigma, wander)
         times = self.days.astype(np.float64)
-        step, slope = kernels.scan_columns(cleaned, times, MIN_AFTER_LARGE, MIN_AFTER_LARGE)
+        step, slope = kernels.scan_columns(cleaned, times, MIN_VALUES_FOR_LARGE_STEP, MIN_VALUES_FOR_LARGE_STEP)
         threshold = min(self.config.step_sigma, self.config.drift_sigma)
         with np.errstate(invalid="ignore"):
             candidate_columns = np.flatnonzero(np.maximum(step, slope) > threshold * noise)
         findings: list[Finding] = []
-        explained: dict[int, list[Change]] = {}
+        changes_by_column: dict[int, list[Change]] = {}
         for column in candidate_columns:
             changes = find_changes(
                 times,
@@ -155,26 +159,26 @@ class _LevelSearch:
             if self.scale is Scale.COUNT and len(changes) == 1 and changes[0].slope is not None:
                 sqrt_counts = cleaned[:, column] + self.level.base[column]
                 changes = [refit_growth_onset(times, 0.25 * sqrt_counts**2, changes[0])]
-            explained[int(column)] = changes
+            changes_by_column[int(column)] = changes
             findings += [self._classify_change(int(column), change) for change in changes]
-        return findings + self._find_outlier_days(begin, white_noise, explained)
+        return findings + self._find_outlier_days(first_outlier_day, white_noise, changes_by_column)
 
-    def _noise(
+    def _estimate_noise(
         self, sigma: NDArray[np.float64], wander: NDArray[np.float64]
     ) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
         """Return the noise of each series with and without its wander; infinite if unknown."""
         valid_sigmas = sigma[np.isfinite(sigma) & (sigma > 0.0)]
         pooled_sigma = float(np.median(valid_sigmas)) if len(valid_sigmas) else 0.0
         n = len(self.level.values)
-        floor_fraction = 1.0 if n < MIN_VALUES_FOR_SERIES_NOISE else POOLED_FLOOR
+        floor_fraction = 1.0 if n < MIN_VALUES_FOR_SERIES_NOISE else MIN_FRACTION_OF_MEDIAN_NOISE
         floor = max(floor_fraction * pooled_sigma, 0.3 if self.scale is Scale.COUNT else 0.0)
         # Constant values have no noise; a rounding error must not count as a change.
-        smallest = 1e-9 * np.maximum(np.abs(self.level.base), 1.0) if self.scale is not Scale.RATIO else 1e-9
-        sigma = np.where(np.isfinite(sigma), np.maximum(np.maximum(sigma, floor), smallest), np.inf)
-        pool = wander[np.isfinite(wander)]
-        pooled_wander = float(np.median(pool)) if len(pool) >= 8 else 1.0
-        shared = max(pooled_wander, DEFAULT_WANDER) if n < MIN_VALUES_FOR_SERIES_NOISE else pooled_wander
-        factor = np.fmax(np.fmax(1.0, shared), SERIES_WANDER_WEIGHT * wander)
+        rounding_noise = 1e-9 * np.maximum(np.abs(self.level.base), 1.0) if self.scale is not Scale.RATIO else 1e-9
+        sigma = np.where(np.isfinite(sigma), np.maximum(np.maximum(sigma, floor), rounding_noise), np.inf)
+        valid_wanders = wander[np.isfinite(wander)]
+        pooled_wander = float(np.median(valid_wanders)) if len(valid_wanders) >= 8 else 1.0
+        common_wander = max(pooled_wander, DEFAULT_WANDER) if n < MIN_VALUES_FOR_SERIES_NOISE else pooled_wander
+        factor = np.fmax(np.fmax(1.0, common_wander), SERIES_WANDER_WEIGHT * wander)
         return sigma * factor, sigma
 
     def _classify_change(self, column: int, change: Change) -> Finding:
@@ -199,9 +203,9 @@ class _LevelSearch:
         owner, name = int(self.level.owners[column]), self.level.name
         detector: int | None = None
         if name == "detector":
-            detector = int(self.parts.detectors[owner])
+            detector = int(self.decomposition.detectors[owner])
         elif name == "amp":
-            detector = int(self.parts.detectors[self.parts.group[owner]])
+            detector = int(self.decomposition.detectors[self.decomposition.group[owner]])
         base = float(self.level.base[column])
         finding = Finding(
             scope=name,
@@ -214,26 +218,26 @@ class _LevelSearch:
         return replace(finding, before=finding.before + (0.0 if self.scale is Scale.RATIO else base))
 
     def _find_outlier_days(
-        self, begin: int, sigma: NDArray[np.float64], explained: dict[int, list[Change]]
+        self, first_outlier_day: int, sigma: NDArray[np.float64], changes_by_column: dict[int, list[Change]]
     ) -> list[Finding]:
         """Return days with a value far from those of the days around them."""
         residual = self.level.values
-        if explained:
+        if changes_by_column:
             residual = residual.copy()
-            for column, changes in explained.items():
+            for column, changes in changes_by_column.items():
                 residual[:, column] -= evaluate_changes(changes, self.days.astype(np.float64))
         findings = []
-        for row in np.flatnonzero(self.days >= begin):
+        for row in np.flatnonzero(self.days >= first_outlier_day):
             low, high = max(row - CONTEXT_DAYS, 0), min(row + CONTEXT_DAYS + 1, len(self.days))
             neighbours = np.concatenate([residual[low:row], residual[row + 1 : high]])
-            has_context = np.isfinite(neighbours).sum(axis=0) >= MIN_BEFORE
+            has_context = np.isfinite(neighbours).sum(axis=0) >= MIN_BASELINE_VALUES
             with np.errstate(invalid="ignore"):
                 deviations = residual[row] - kernels.column_medians(np.ascontiguousarray(neighbours))
                 size = np.abs(deviations)
                 limit = np.maximum(self.config.outlier_sigma * sigma, self.config.min_change)
                 # Unless a normal day precedes it, the value may be the end of an earlier level.
                 has_normal_predecessor = (np.abs(residual[low:row] - (residual[row] - deviations)) <= limit).any(axis=0)
-                bad = has_context & has_normal_predecessor & (size > limit)
+                is_outlier = has_context & has_normal_predecessor & (size > limit)
             findings += [
                 self._make_finding(
                     int(column),
@@ -245,23 +249,23 @@ class _LevelSearch:
                     before=float(residual[row, column] - deviations[column]),
                     significance=float(size[column] / sigma[column]),
                 )
-                for column in np.flatnonzero(bad)
+                for column in np.flatnonzero(is_outlier)
             ]
         return findings
 
 
 def _find_outlier_exposures(
-    numbers: Numbers,
+    metric_values: MetricValues,
     values: NDArray[np.float64],
     base: NDArray[np.float64],
     scale: Scale,
     config: SearchConfig,
-    begin: int,
+    first_outlier_day: int,
 ) -> list[Finding]:
     """Return exposures that differ from the others of their day, for days with enough exposures."""
-    unique, first, count = np.unique(numbers.days, return_index=True, return_counts=True)
-    full_days = np.flatnonzero(count >= MIN_WITHIN_DAY)
-    if not len(full_days) or int(unique[full_days[-1]]) < begin:
+    unique_days, first, count = np.unique(metric_values.days, return_index=True, return_counts=True)
+    full_days = np.flatnonzero(count >= MIN_EXPOSURES_PER_DAY)
+    if not len(full_days) or int(unique_days[full_days[-1]]) < first_outlier_day:
         return []
     # Compare with the median of the day; the scatter comes from all such days of the window together.
     rows = np.concatenate([np.arange(first[k], first[k] + count[k]) for k in full_days])
@@ -274,17 +278,21 @@ def _find_outlier_exposures(
     )
     if len(rows) < MIN_VALUES_FOR_SCATTER:
         return []
-    decomposition = decompose(deviations, base, numbers.detectors, Scale.DIFFERENCE)
+    decomposition = decompose(deviations, base, metric_values.detectors, Scale.DIFFERENCE)
     findings: list[Finding] = []
-    days = numbers.days[rows]
+    days = metric_values.days[rows]
     for level in decomposition.levels:
         spread = _spread_within_days(level.values, int(count[full_days].min()))
         searcher = _LevelSearch(level, decomposition, days, scale, config)
-        _, sigma = searcher._noise(spread, np.full(len(spread), np.nan))
+        _, sigma = searcher._estimate_noise(spread, np.full(len(spread), np.nan))
         with np.errstate(invalid="ignore"):
             size = np.abs(level.values)
-            bad = (size > config.outlier_sigma * sigma) & (size > config.min_change) & (days >= begin)[:, None]
-        for row, column in zip(*np.nonzero(bad), strict=True):
+            is_outlier = (
+                (size > config.outlier_sigma * sigma)
+                & (size > config.min_change)
+                & (days >= first_outlier_day)[:, None]
+            )
+        for row, column in zip(*np.nonzero(is_outlier), strict=True):
             finding = searcher._make_finding(
                 int(column),
                 Kind.OUTLIER,
@@ -321,20 +329,20 @@ def _spread_within_days(deviations: NDArray[np.float64], n_in_day: int) -> NDArr
 
 
 def _find_missing_channels(
-    numbers: Numbers, days: NDArray[np.int64], decomposition: Decomposition, begin: int
+    metric_values: MetricValues, days: NDArray[np.int64], decomposition: Decomposition, first_outlier_day: int
 ) -> list[Finding]:
     """Return channels that were measured before, but not in the last two days or more, though their detector was."""
-    measured, _ = daily(np.where(np.isfinite(numbers.values), 1.0, 0.0), numbers.days)
+    measured, _ = compute_daily_medians(np.where(np.isfinite(metric_values.values), 1.0, 0.0), metric_values.days)
     has_value = measured > 0.0
     n_days = len(days)
-    if n_days < MIN_BEFORE + MIN_AFTER_LARGE:
+    if n_days < MIN_BASELINE_VALUES + MIN_VALUES_FOR_LARGE_STEP:
         return []
     sizes = np.bincount(decomposition.group, minlength=len(decomposition.detectors))
-    present = (
+    is_detector_measured = (
         np.stack([np.bincount(decomposition.group, weights=row, minlength=len(sizes)) for row in has_value])
         >= 0.5 * sizes
     )
-    detector_has_values = present[
+    detector_has_values = is_detector_measured[
         :, decomposition.group
     ]  # shape (n_days, n_channels): days on which the detector has values
     findings = []
@@ -344,12 +352,16 @@ def _find_missing_channels(
         if not len(good):
             continue
         last = int(good[-1])
-        before = has_value[rows[max(last - 9, 0) : last + 1], channel]
+        recent_has_value = has_value[rows[max(last - 9, 0) : last + 1], channel]
         n_missing = len(rows) - last - 1
-        if n_missing < MIN_AFTER_LARGE or len(before) < MIN_BEFORE or before.mean() < 0.8:
+        if (
+            n_missing < MIN_VALUES_FOR_LARGE_STEP
+            or len(recent_has_value) < MIN_BASELINE_VALUES
+            or recent_has_value.mean() < 0.8
+        ):
             continue
         onset = float(days[rows[last + 1]])
-        if days[-1] < begin:
+        if days[-1] < first_outlier_day:
             continue
         findings.append(
             Finding(

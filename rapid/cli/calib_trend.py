@@ -182,7 +182,9 @@ def trend(
         )  # fmt: skip
         if not show:
             # A percentage is meaningless for a level near zero, such as that of a bias.
-            show = "percent" if site_policy().of(metric, drift.key.image_type).scale is Scale.RATIO else "change"
+            show = (
+                "percent" if site_policy().find_entry(metric, drift.key.image_type).scale is Scale.RATIO else "change"
+            )
         if plot is not None:
             from payloads.trend.plot import plot_map
 

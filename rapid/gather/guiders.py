@@ -5,7 +5,7 @@
 
 from payloads.focal_plane.sky_angles import altaz_axes, find_zenith_direction
 from payloads.guider.exposure import exposure_metrics
-from payloads.guider.pictures import TABLE, read_stars
+from payloads.guider.pictures import STAR_TABLE, read_stars
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import ExposureSummary
@@ -17,7 +17,7 @@ def add_guiding(summary: ExposureSummary, results: ResultsStore, products: Produ
     if "n_calibs_median" in summary.metrics:
         return  # Only ISR writes this metric, so these are not guider files. Skip the slow read of their results.
     guider_results = results.results_of(summary)
-    guider_results = [result for result in guider_results if TABLE in result.products]
+    guider_results = [result for result in guider_results if STAR_TABLE in result.products]
     if not guider_results:
         return
     camera = load_camera(summary.camera)

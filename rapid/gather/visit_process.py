@@ -6,7 +6,7 @@ from functools import lru_cache
 from typing import Any
 
 from payloads.lsst_pipeline.butler_payload import ButlerPipelineConfig
-from payloads.lsst_pipeline.partners import Target
+from payloads.lsst_pipeline.partners import PipelineTarget
 from payloads.lsst_pipeline.quanta import RepositoryPipeline
 from payloads.lsst_pipeline.zernikes import wavefront_metrics
 from payloads.plugin import Metric, ProductFile
@@ -34,7 +34,7 @@ def handle_request(line: str) -> str:
     try:
         config, pipeline = _open_pipeline(json.dumps(request["config"]))
         instrument = config.instrument or summary.camera
-        outputs = pipeline.run(Target(instrument, summary.exposure, summary.info, max_snaps=config.max_snaps))
+        outputs = pipeline.run(PipelineTarget(instrument, summary.exposure, summary.info, max_snaps=config.max_snaps))
         results = VisitResults(metrics={NOTE_METRIC: outputs.note} if outputs.note else {})
         outputs.add_to(results, config.visit_outputs)
         for datasets in outputs.datasets.values():

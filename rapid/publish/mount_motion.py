@@ -11,7 +11,7 @@ from pathlib import Path
 
 import structlog
 
-from payloads.mount.metrics import IMAGE_MOTION, add_fwhm_share, get_time_span
+from payloads.mount.metrics import IMAGE_MOTION_METRIC, add_fwhm_share, get_time_span
 from rapid.outside.telemetry.influx import TelemetryError, TelemetryReader, read_mount
 from rapid.outside.telemetry.models import TelemetryConfig
 from rapid.publish.delivery import ResultsDestination
@@ -81,12 +81,12 @@ class MountMotionDestination(ResultsDestination):
             return record.metrics, None
         from payloads.mount.plot import plot_mount  # matplotlib would delay the role's start
 
-        title = f"{name}: image motion {record.metrics[IMAGE_MOTION]:.3f}″ rms"
+        title = f"{name}: image motion {record.metrics[IMAGE_MOTION_METRIC]:.3f}″ rms"
         return record.metrics, plot_mount(record.axes, record.hexapods, title=title)
 
     def payload(self, summary: ExposureSummary, results: list[DetectorResult]) -> bytes | None:  # noqa: ARG002 - required by the interface
         """Return the summary if it is of a tracked exposure and lacks the mount's motion."""
-        if IMAGE_MOTION in summary.metrics or get_time_span(summary) is None:
+        if IMAGE_MOTION_METRIC in summary.metrics or get_time_span(summary) is None:
             return None
         return summary.model_dump_json().encode()
 
@@ -101,7 +101,7 @@ class MountMotionDestination(ResultsDestination):
         summary = ExposureSummary.model_validate_json(data)
         span = get_time_span(summary)
         first_query_s = self._first_query_s.setdefault(parcel.key, time.monotonic())
-        metrics: dict[str, Scalar] = {IMAGE_MOTION: None}  # displays then show that the value is missing
+        metrics: dict[str, Scalar] = {IMAGE_MOTION_METRIC: None}  # displays then show that the value is missing
         plot, products = None, {}
         try:
             if span is not None:
@@ -119,7 +119,11 @@ class MountMotionDestination(ResultsDestination):
         updated_summary = self._results.add_to_summary(
             summary, metrics=add_fwhm_share(metrics, summary), products=products
         )
-        if updated_summary is not None and updated_summary.verdict is not None and metrics[IMAGE_MOTION] is not None:
+        if (
+            updated_summary is not None
+            and updated_summary.verdict is not None
+            and metrics[IMAGE_MOTION_METRIC] is not None
+        ):
             updated_summary = (
                 judge_again(updated_summary, self._results, requirements=self._requirements) or updated_summary
             )

@@ -81,7 +81,7 @@ class ZernikeTables:
         for dataset_type in self._types.values():
             self.butler.registry.registerDatasetType(dataset_type)
         self._run.record_packages()
-        self._run.join(chain)
+        self._run.prepend_to_chain(chain)
 
     def has_visit(self, instrument: str, visit: int) -> bool:
         """Whether the observatory's ingest has defined a visit yet."""
@@ -98,10 +98,10 @@ class ZernikeTables:
             for detector in tables
         }
         self._put_empty_stamps(
-            [self._run.ref_for(self._types[STAMPS_DATASET_TYPE], data_id) for data_id in data_ids.values()]
+            [self._run.make_ref(self._types[STAMPS_DATASET_TYPE], data_id) for data_id in data_ids.values()]
         )
         datasets = [
-            Dataset(self._run.ref_for(self._types[ZERNIKES_DATASET_TYPE], data_ids[key]), table)
+            Dataset(self._run.make_ref(self._types[ZERNIKES_DATASET_TYPE], data_ids[key]), table)
             for key, table in tables.items()
         ]
         self._run.write(datasets, keep_existing=keep_existing)

@@ -54,7 +54,7 @@ def _describe_night(night: Night, *, camera: Camera, day_obs: int) -> str:
 def _describe_quality(night: Night) -> str:
     lines = []
     for name, definition in get_reported_metrics().items():
-        by_filter = night.values_of(name)
+        by_filter = night.get_values_by_filter(name)
         values = sorted(value for filter_values in by_filter.values() for value in filter_values)
         if values:
             title = (definition.report.title if definition.report else "") or definition.title
@@ -104,7 +104,7 @@ class NightFigure:
         """Return the values of a night to plot."""
         by_exposure: dict[int, tuple[ExposureSummary, datetime, float]] = {}
         for metric in self.metrics:
-            for summary, value in night.time_series_of(metric):
+            for summary, value in night.get_time_series(metric):
                 if (begin := begin_utc(summary)) is not None:
                     by_exposure.setdefault(summary.exposure, (summary, begin, value))
         return list(by_exposure.values())

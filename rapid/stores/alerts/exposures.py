@@ -7,7 +7,7 @@ from statistics import median
 from typing import Any
 
 from payloads.measured import number_of
-from payloads.night.sun import NAUTICAL_DEG, sun_altitude_deg
+from payloads.night.sun import NAUTICAL_TWILIGHT_DEG, sun_altitude_deg
 from payloads.verdict.verdict import Judgement
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import ImageType
@@ -263,4 +263,4 @@ class RecentExposures:
 
     def _is_dark(self, moment: datetime) -> bool:
         site = {"latitude_deg": self._camera.latitude_deg, "longitude_deg": self._camera.longitude_deg}
-        return sun_altitude_deg(moment, **site) < NAUTICAL_DEG
+        return sun_altitude_deg(moment, **site) < NAUTICAL_TWILIGHT_DEG

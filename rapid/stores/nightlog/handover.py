@@ -9,7 +9,7 @@ from pydantic import Field
 
 from payloads.measured import number_of
 from payloads.night.exposures import begin_utc
-from payloads.night.models import Part
+from payloads.night.models import ReportModel
 from payloads.verdict.verdict import Require
 from rapid.definitions.camera.models import Camera
 from rapid.stores.alerts.models import Alert
@@ -23,7 +23,7 @@ MAX_EXCLUSIONS = 1000
 SHIFT_LENGTH = timedelta(hours=12)
 
 
-class Measurement(Part):
+class Measurement(ReportModel):
     """A value of one exposure."""
 
     exposure_id: int
@@ -32,7 +32,7 @@ class Measurement(Part):
     value: float
 
 
-class PatternPeriod(Part):
+class PatternPeriod(ReportModel):
     """Consecutive exposures that were processed with the same CCD selection pattern (the subset of CCDs to process)."""
 
     pattern: str
@@ -40,7 +40,7 @@ class PatternPeriod(Part):
     last: int = Field(description="Sequence number of the last exposure.")
 
 
-class Handover(Part):
+class Handover(ReportModel):
     """The state in which a night leaves the telescope and the camera."""
 
     n_detectors: int = Field(default=0, description="Number of CCDs of the camera.")

@@ -4,7 +4,7 @@ from datetime import datetime
 
 from pydantic import Field
 
-from payloads.night.models import CalibVerdict, Count, Efficiency, LostTime, Part, Series, Spread
+from payloads.night.models import CalibVerdict, Count, Efficiency, LostTime, ReportModel, Series, Spread
 from payloads.night.story import Chapter
 from rapid.stores.alerts.models import Alert
 from rapid.stores.nightlog.corrections import ObserverVerdict
@@ -12,7 +12,7 @@ from rapid.stores.nightlog.handover import Handover
 from rapid.stores.nightlog.models import Flag, LogEntry
 
 
-class MissingReport(Part):
+class MissingReport(ReportModel):
     """Detectors of an exposure without a result, by reason."""
 
     exposure_id: int
@@ -25,7 +25,7 @@ class MissingReport(Part):
     detectors: list[str]
 
 
-class FailureCount(Part):
+class FailureCount(ReportModel):
     """The number of failed jobs with the same error."""
 
     code: str
@@ -34,7 +34,7 @@ class FailureCount(Part):
     first_job: str
 
 
-class NightReport(Part):
+class NightReport(ReportModel):
     """The report of a night."""
 
     camera: str

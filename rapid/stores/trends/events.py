@@ -12,7 +12,7 @@ from payloads.trend.models import (
     ExclusionEvent,
     SeriesHistory,
     TrendEvents,
-    date_of,
+    day_obs_to_date,
 )
 from rapid.definitions.calib_kinds import CALIB_KINDS, calib_kind
 from rapid.definitions.exposure.times import day_obs_at
@@ -24,9 +24,9 @@ from rapid.stores.trends.alarms import AlarmStore
 
 def _day_range_to_times(first_day: int, last_day: int) -> tuple[datetime, datetime]:
     noon = timedelta(hours=12)
-    last = date_of(last_day)
+    last = day_obs_to_date(last_day)
     end = datetime.combine(min(last, date(9999, 12, 30)), datetime.min.time()) + noon + timedelta(days=1)
-    return datetime.combine(date_of(first_day), datetime.min.time()) + noon, end
+    return datetime.combine(day_obs_to_date(first_day), datetime.min.time()) + noon, end
 
 
 class EventStore(SqlStore):

@@ -13,8 +13,16 @@ import structlog
 from numpy.typing import NDArray
 
 from payloads.trend.channels import Channels
-from payloads.trend.find_alarms import find_alarms, without_excluded
-from payloads.trend.models import Alarm, SeriesKey, SeriesNumbers, date_of, day_obs_of_ordinal, days_before, utc_now
+from payloads.trend.find_alarms import find_alarms, mask_excluded_values
+from payloads.trend.models import (
+    Alarm,
+    SeriesKey,
+    SeriesNumbers,
+    day_obs_of_ordinal,
+    day_obs_to_date,
+    days_before,
+    utc_now,
+)
 from payloads.trend.policy import TrendPolicy, site_policy
 from rapid.stores.results.schema import exclusion, exposure_exclusion
 from rapid.stores.results.sql import to_naive_utc
@@ -101,7 +109,7 @@ class TrendSearch:
     def _search_series(
         self, series: int, key: SeriesKey, channels: Channels, from_day: int, now: datetime
     ) -> list[Alarm]:
-        policy = self._policy.of(key.metric, key.image_type)
+        policy = self._policy.find_entry(key.metric, key.image_type)
         if not policy.alarms:
             # Alarms are disabled for this metric, so resolve those that it raised earlier.
             self.alarms.reconcile(series, [], window_first_day=0, outliers_from=0, first_unsearched_day=from_day)
@@ -143,7 +151,7 @@ class TrendSearch:
                     exposure_columns.exposure.between(int(numbers.exposures.min()), int(numbers.exposures.max())),
                 )
             ).fetchall()
-            last = to_naive_utc(datetime.combine(date_of(int(numbers.days[-1])), datetime.max.time()))
+            last = to_naive_utc(datetime.combine(day_obs_to_date(int(numbers.days[-1])), datetime.max.time()))
             excluded_channels = connection.execute(
                 sa.select(exclusion_columns.detector, exclusion_columns.amp).where(
                     exclusion_columns.camera == numbers.key.camera,
@@ -152,11 +160,13 @@ class TrendSearch:
                 )
             ).fetchall()
         exposures = [(row.exposure, row.detector) for row in excluded_exposure_rows]
-        return without_excluded(numbers, channels, exposures, [(row.detector, row.amp) for row in excluded_channels])
+        return mask_excluded_values(
+            numbers, channels, exposures, [(row.detector, row.amp) for row in excluded_channels]
+        )
 
 
 def _list_window_ends(from_day: int, last_day: int) -> list[int]:
     """Return the last days of the windows that cover everything from a day on."""
-    begin, end = date_of(from_day).toordinal(), date_of(last_day).toordinal()
+    begin, end = day_obs_to_date(from_day).toordinal(), day_obs_to_date(last_day).toordinal()
     days = [day_obs_of_ordinal(day) for day in range(begin + STRIDE_DAYS, end, STRIDE_DAYS)]
     return [*days, last_day]

@@ -165,7 +165,7 @@ class TrendStore(TrendFeed):
                 values=unpack([row.part or b"" for row in series_rows], n_channels),
             )
             history = history_of(
-                series_numbers, channels, first_place=first_position, times=[row.taken_at for row in series_rows]
+                series_numbers, channels, first_column=first_position, times=[row.taken_at for row in series_rows]
             )
             if history is not None:
                 histories.append(history)

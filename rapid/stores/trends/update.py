@@ -9,7 +9,7 @@ import sqlalchemy as sa
 from numpy.typing import NDArray
 
 from payloads.trend.channels import Channels
-from payloads.trend.comparable import Measured, ResultNumbers, by_series, numbers_of
+from payloads.trend.comparable import SeriesIdentity, TrendedValues, by_series, extract_trended_values
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.schema import detector_result, exposure_summary
 from rapid.stores.results.sql import insert_for, to_naive_utc
@@ -114,9 +114,9 @@ class TrendWriter:
         ).fetchall()
         return [DetectorResult.model_validate_json(row.document) for row in rows]
 
-    def _extract_numbers(self, batch: BatchKey, results: Sequence[DetectorResult]) -> list[ResultNumbers]:
+    def _extract_numbers(self, batch: BatchKey, results: Sequence[DetectorResult]) -> list[TrendedValues]:
         info = self._summary_info(batch) if any(result.begin is None for result in results) else {}
-        return [numbers_of(result, info, is_build=bool(result.provenance.inputs)) for result in results]
+        return [extract_trended_values(result, info, is_build=bool(result.provenance.inputs)) for result in results]
 
     def _summary_info(self, batch: BatchKey) -> dict[str, Any]:
         camera, exposure, run, pipeline = batch
@@ -144,7 +144,7 @@ class TrendWriter:
         )
         return {row.series: bytes(row.packed) for row in rows}
 
-    def _ensure_series_ids(self, batch: BatchKey, keys: Iterable[Measured]) -> dict[Measured, int]:
+    def _ensure_series_ids(self, batch: BatchKey, keys: Iterable[SeriesIdentity]) -> dict[SeriesIdentity, int]:
         camera, _, run, pipeline = batch
         return ensure_series(self._connection, camera, run, pipeline, keys)
 
@@ -157,14 +157,14 @@ def _blank_positions(packed: bytes | None, positions_to_clear: NDArray[np.int64]
 
 
 def ensure_series(
-    connection: sa.Connection, camera: str, run: str, pipeline: str, keys: Iterable[Measured]
-) -> dict[Measured, int]:
+    connection: sa.Connection, camera: str, run: str, pipeline: str, keys: Iterable[SeriesIdentity]
+) -> dict[SeriesIdentity, int]:
     """Return the ids of a pipeline's series, and create those that are missing."""
     statement = sa.select(_SERIES.id, _SERIES.metric, _SERIES.image_type, _SERIES.condition).where(
         _SERIES.camera == camera, _SERIES.run == run, _SERIES.pipeline == pipeline
     )
 
-    def read_ids() -> dict[Measured, int]:
+    def read_ids() -> dict[SeriesIdentity, int]:
         return {(row.metric, row.image_type, row.condition): row.id for row in connection.execute(statement)}
 
     ids = read_ids()

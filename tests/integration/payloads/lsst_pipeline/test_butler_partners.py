@@ -7,7 +7,7 @@ import pytest
 from lsst.daf.butler import Butler, DatasetType
 
 from payloads.lsst_pipeline.butler_payload import ButlerPipeline, ButlerPipelineConfig
-from payloads.lsst_pipeline.partners import Target
+from payloads.lsst_pipeline.partners import PipelineTarget
 from payloads.lsst_pipeline.quanta import RepositoryPipeline
 from payloads.lsst_pipeline.repository import _insert_records
 from payloads.plugin import Frame
@@ -91,7 +91,7 @@ def test_the_second_exposure_of_a_pair_takes_over_the_work_of_the_first_or_does_
 
     gather = RepositoryPipeline(str(site.folder), site.pipeline("field"), collections=["out"], overrides={})
     first, second = (
-        gather.run(Target("LSSTCam", frame.info.exposure_id, frame.info.model_dump(mode="json")))
+        gather.run(PipelineTarget("LSSTCam", frame.info.exposure_id, frame.info.model_dump(mode="json")))
         for frame in (donuts(3, "intra"), donuts(4, "extra"))
     )
     assert (first.datasets, first.note) == ({}, None)

@@ -13,7 +13,7 @@ from lsst.utils.packages import Packages
 
 from payloads.lsst_pipeline import output_run
 from payloads.lsst_pipeline.butler_payload import ButlerPipeline, ButlerPipelineConfig, renumber_planes
-from payloads.lsst_pipeline.partners import Scope, Target, find_scope
+from payloads.lsst_pipeline.partners import PipelineTarget, RunScope, find_scope
 from payloads.lsst_pipeline.pipeline import load_pipeline
 from payloads.lsst_pipeline.quanta import RepositoryPipeline
 from payloads.lsst_pipeline.repository import _insert_records
@@ -123,7 +123,7 @@ def test_a_failed_task_of_a_whole_exposure_leaves_the_results_of_the_others(repo
     pipeline = RepositoryPipeline(repository, PIPELINE, collections=["inputs"], overrides={})
     pipeline.open()
     pipeline._tasks["peaks"].run = lambda **_: 1 / 0
-    outputs = pipeline.run(Target("LSSTCam", make_frame(None).info.exposure_id))
+    outputs = pipeline.run(PipelineTarget("LSSTCam", make_frame(None).info.exposure_id))
     assert "quick_sky" in outputs.datasets
     assert "quick_summary" not in outputs.datasets
     assert outputs.note.startswith("the task peaks failed: ZeroDivisionError")
@@ -133,7 +133,7 @@ def test_the_tasks_after_a_failed_one_do_not_run(repository):
     pipeline = RepositoryPipeline(repository, PIPELINE, collections=["inputs"], overrides={})
     pipeline.open()
     pipeline._tasks["sky"].run = lambda **_: 1 / 0
-    outputs = pipeline.run(Target("LSSTCam", make_frame(None).info.exposure_id))
+    outputs = pipeline.run(PipelineTarget("LSSTCam", make_frame(None).info.exposure_id))
     assert ([error.facts["task"] for error in outputs.errors], outputs.datasets) == (["sky"], {})
 
 
@@ -258,7 +258,7 @@ def test_a_job_waits_for_inputs_that_are_being_ingested(repository, monkeypatch)
     frame, quick = make_frame(None), payload(repository, ingest_wait_s=200)
     frame.info = frame.info.model_copy(update={"exposure_id": 2026112000020, "seq_num": 20, "obs_id": "late"})
 
-    def search_then_ingest(*arguments) -> Scope | None:
+    def search_then_ingest(*arguments) -> RunScope | None:
         if (scope := find_scope(*arguments)) is None:
             with Butler.from_config(repository, run="inputs") as butler:
                 put_inputs(butler, frame)

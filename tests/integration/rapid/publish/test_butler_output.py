@@ -181,7 +181,7 @@ async def test_a_calibrated_image_is_read_back_whole_or_by_plane(night) -> None:
     image = np.arange(96 * 64, dtype=np.float32).reshape(96, 64)
     mask = np.zeros((96, 64), np.int32)
     mask[3, 4] = SAT
-    data = write_calibrated(image, mask, image + 1, facts={"EXPID": 2026112000014}, noise_fraction=0.0)
+    data = write_calibrated(image, mask, image + 1, header_cards={"EXPID": 2026112000014}, noise_fraction=0.0)
     night.take(14, more={"calibrated": ("fits.fz", data)})
     await night.send_all()
     with Butler.from_config(str(night.repo), collections="LSSTCam/rapid/defaults", instrument="LSSTCam") as butler:

@@ -106,7 +106,7 @@ async def test_a_document_that_is_no_table_is_published_as_one_row(night) -> Non
 
 async def test_published_datasets_can_be_read_without_this_package(night) -> None:
     image = np.zeros((6, 8), np.float32)
-    calibrated = write_calibrated(image, np.eye(6, 8, dtype=np.int32), image + 1, facts={}, noise_fraction=0.0)
+    calibrated = write_calibrated(image, np.eye(6, 8, dtype=np.int32), image + 1, header_cards={}, noise_fraction=0.0)
     night.take(7, value=0.75, calibs={"bias": night.certify("bias")}, more={"calibrated": ("fits.fz", calibrated)})
     await night.send_all()
     created = json.loads(run(READ, str(night.repo), seed=1))

@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 from lsst.daf.butler import Butler
 
-from payloads.mount.metrics import IMAGE_MOTION
+from payloads.mount.metrics import IMAGE_MOTION_METRIC
 from rapid.board.dispatch.models import EventKind
 from rapid.stores.products.naming import summary_key
 from rapid.stores.products.store import open_products
@@ -123,7 +123,7 @@ def test_calibrated_images_reach_the_butler_and_the_mounts_motion_the_summary(ro
     # One after the other, so that what is written last is known.
     wait_for_added(roles, exposure, lambda now: now.n_afterburned == 9)
     write_mount(influx, datetime.fromisoformat(str(read_summary(roles, exposure).info["begin"])))
-    wait_for_added(roles, exposure, lambda now: IMAGE_MOTION in now.metrics)
+    wait_for_added(roles, exposure, lambda now: IMAGE_MOTION_METRIC in now.metrics)
     summary = read_summary(roles, exposure)
     document = json.loads(
         open_products(str(roles.folder / "data/products")).get(summary_key(summary, kind="summary", extension="json"))

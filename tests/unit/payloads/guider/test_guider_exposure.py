@@ -10,7 +10,7 @@ from payloads.focal_plane.sky_angles import altaz_axes
 from payloads.guider.exposure import GuideStar, exposure_metrics
 from payloads.guider.movie import Tile, make_movie, tile_movies
 from payloads.guider.payload import GuiderTrend
-from payloads.guider.plots import Strip, plot_strips
+from payloads.guider.plots import StripChartPanel, plot_strips
 from payloads.guider.view import StampView
 from payloads.plugin import Frame
 from rapid.definitions.camera.store import load_camera
@@ -77,7 +77,7 @@ def test_metrics_are_omitted_without_times_pointing_or_stars():
 def test_stamps_and_positions_follow_the_detector_orientation(guider, segment):
     """A star that moves along the focal plane's x does so in every guider, whichever amp reads it."""
     detector = CAMERA.by_name[guider]
-    view = StampView.of(detector, {"ROISEG": segment})
+    view = StampView.from_header(detector, {"ROISEG": segment})
     amp = next(amp for amp in detector.amps if amp.name == f"C{segment[-2:]}")
     steps = np.linspace(-3.0, 3.0, 7)
     # In the focal plane, from there to the detector, from there to what the amp reads.
@@ -111,5 +111,5 @@ def test_all_movies_play_side_by_side():
 
 def test_a_plot_is_drawn_though_a_star_was_lost():
     stars = make_stars(lost=10)
-    strip = Strip("azimuth", "″", [star.moved_arcsec[:, 0] for star in stars])
+    strip = StripChartPanel("azimuth", "″", [star.offsets_arcsec[:, 0] for star in stars])
     assert plot_strips(stars, [strip, strip], title="LSSTCam  20261120 000012").startswith(b"\x89PNG")

@@ -82,4 +82,4 @@ def test_without_a_calibrated_image_the_error_explains_the_payload_order(frame):
 
 def test_planes_of_different_shapes_are_refused(frame):
     with pytest.raises(ValueError, match="different shapes"):
-        write_calibrated(frame.image, frame.mask[1:], frame.variance, facts={}, noise_fraction=0.1)
+        write_calibrated(frame.image, frame.mask[1:], frame.variance, header_cards={}, noise_fraction=0.1)

@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 from astropy.time import Time
 
-from payloads.mount.metrics import IMAGE_MOTION
+from payloads.mount.metrics import IMAGE_MOTION_METRIC
 from rapid.errors import ConfigurationError
 from rapid.outside.telemetry.influx import TelemetryError, TelemetryReader, measure_mount, to_database_timestamp_ns
 from rapid.outside.telemetry.models import TelemetryConfig, TimeScale
@@ -112,7 +112,7 @@ def test_the_motion_of_the_mount_is_measured(influx):
     metrics = measure_mount(TelemetryReader(config), config, BEGIN, END)
     across = AZIMUTH_ARCSEC / np.sqrt(2) * np.cos(np.deg2rad(60))
     expected = np.hypot(across, ELEVATION_ARCSEC / np.sqrt(2))
-    assert metrics[IMAGE_MOTION] == pytest.approx(expected, rel=0.02)
+    assert metrics[IMAGE_MOTION_METRIC] == pytest.approx(expected, rel=0.02)
     assert metrics["mount_motion_fwhm_arcsec"] == pytest.approx(2.3548 * expected / np.sqrt(2), rel=0.02)
     assert metrics["mount_azimuth_rms_arcsec"] == pytest.approx(AZIMUTH_ARCSEC / np.sqrt(2), rel=0.02)
     assert metrics["mount_rotator_rms_arcsec"] == pytest.approx(0.0, abs=1e-3)
@@ -140,7 +140,7 @@ def test_a_perfect_mount_does_not_shake_when_its_demand_has_other_time_stamps(in
     write_tracking(influx, begin)
     config = TelemetryConfig(url=influx.url)
     metrics = measure_mount(TelemetryReader(config), config, begin, begin + timedelta(seconds=30))
-    assert metrics[IMAGE_MOTION] < 1e-3
+    assert metrics[IMAGE_MOTION_METRIC] < 1e-3
     assert metrics["mount_azimuth_peak_arcsec"] < 1e-3
     assert metrics["mount_m2_hexapod_rms_arcsec"] is None
 
@@ -157,7 +157,7 @@ def test_each_hexapod_adds_its_image_motion(influx):
     # A decentre of 3 um is 0.3 pixels. A tilt of M2 by 0.1 arcsec moves the image by 3.7 um.
     assert metrics["mount_camera_hexapod_rms_arcsec"] == pytest.approx(0.06, rel=0.01)
     assert metrics["mount_m2_hexapod_rms_arcsec"] == pytest.approx(0.0745, rel=0.01)
-    assert metrics[IMAGE_MOTION] == pytest.approx(np.hypot(0.06, 0.0745), rel=0.01)
+    assert metrics[IMAGE_MOTION_METRIC] == pytest.approx(np.hypot(0.06, 0.0745), rel=0.01)
 
 
 def test_latiss_gets_the_motion_of_the_auxiliary_telescope(influx):
@@ -180,7 +180,7 @@ def test_latiss_gets_the_motion_of_the_auxiliary_telescope(influx):
     write_series(influx, "lsst.sal.ATMCS.mount_Nasmyth_Encoders", start, first_s + 1.0, **stamp, **nasmyth)
     config = TelemetryConfig(url=influx.url).for_camera("LATISS")
     metrics = measure_mount(TelemetryReader(config), config, begin, begin + timedelta(seconds=30))
-    assert metrics[IMAGE_MOTION] == pytest.approx(0.3, rel=0.01)
+    assert metrics[IMAGE_MOTION_METRIC] == pytest.approx(0.3, rel=0.01)
     assert "mount_m2_hexapod_rms_arcsec" not in metrics
 
 
@@ -207,7 +207,7 @@ async def test_the_motion_is_added_to_the_summary_and_displays_are_notified(infl
     stored = summary()
     mount.put(stored)
     changed = await mount.next()
-    assert changed.metrics[IMAGE_MOTION] == pytest.approx(0.158, rel=0.05)
+    assert changed.metrics[IMAGE_MOTION_METRIC] == pytest.approx(0.158, rel=0.05)
     assert changed.metrics["mount_motion_share_percent"] == pytest.approx(
         100 * (changed.metrics["mount_motion_fwhm_arcsec"] / 0.8) ** 2
     )
@@ -241,7 +241,7 @@ async def test_telemetry_that_comes_late_is_waited_for(influx, serving):
     mount = await serving()
     mount.put(summary(2, begin=begin))
     await asyncio.to_thread(write, influx, begin=begin)
-    assert (await mount.next()).metrics[IMAGE_MOTION] > 0.1
+    assert (await mount.next()).metrics[IMAGE_MOTION_METRIC] > 0.1
 
 
 @pytest.mark.parametrize(
@@ -253,7 +253,7 @@ async def test_telemetry_that_never_arrives_times_out_visibly(serving, changes):
     mount = await serving(give_up_s=0.3, **changes)
     mount.put(summary(3, begin=BEGIN + timedelta(hours=5)))
     changed = await mount.next()
-    assert changed.metrics[IMAGE_MOTION] is None
+    assert changed.metrics[IMAGE_MOTION_METRIC] is None
     assert "1 exposures without telemetry" in mount.delivery.status.notes
 
 

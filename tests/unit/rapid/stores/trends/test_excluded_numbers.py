@@ -3,7 +3,7 @@
 import numpy as np
 
 from payloads.trend.channels import Channel, Channels
-from payloads.trend.find_alarms import without_excluded
+from payloads.trend.find_alarms import mask_excluded_values
 from payloads.trend.models import SeriesKey, SeriesNumbers
 
 
@@ -14,6 +14,6 @@ def test_excluded_values_become_nan():
     )
     key = SeriesKey(camera="LSSTCam", metric="mean_e", image_type="bias", pipeline="bias")
     actual = SeriesNumbers(1, key, np.array([11, 12, 13]), np.full(3, 20261120), np.ones((3, 5), np.float32))
-    left = without_excluded(actual, channels, [(11, -1), (12, 2)], [(1, "C00"), (1, "C99"), (3, "")])
+    left = mask_excluded_values(actual, channels, [(11, -1), (12, 2)], [(1, "C00"), (1, "C99"), (3, "")])
     assert np.isfinite(left).astype(int).tolist() == [[0, 0, 0, 0, 0], [1, 0, 0, 0, 0], [1, 0, 1, 1, 0]]
     assert np.isfinite(actual.values).all()

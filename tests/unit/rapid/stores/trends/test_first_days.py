@@ -4,14 +4,14 @@ import numpy as np
 import pytest
 
 from payloads.trend.decompose import Scale
-from payloads.trend.search import Kind, Numbers, SearchConfig, search
+from payloads.trend.search import Kind, MetricValues, SearchConfig, search
 
 N_DETECTORS, N_AMPS = 9, 16
 DETECTORS = np.repeat(np.arange(N_DETECTORS), N_AMPS)
 
 
-def make_values(values: np.ndarray, per_day: int) -> Numbers:
-    return Numbers(values, np.repeat(np.arange(len(values) // per_day), per_day), DETECTORS)
+def make_values(values: np.ndarray, per_day: int) -> MetricValues:
+    return MetricValues(values, np.repeat(np.arange(len(values) // per_day), per_day), DETECTORS)
 
 
 @pytest.mark.parametrize("n_days", [1, 2])
@@ -47,7 +47,7 @@ def test_a_bad_exposure_of_an_amp_is_found_once_there_are_enough():
 def test_a_step_near_either_end_is_dated_and_sized_without_false_outliers(n_before, n_days):
     values = 20_000.0 * np.exp(np.random.default_rng(n_before).normal(0.0, 0.001, (n_days, 16)))
     values[n_before:] *= 0.9
-    one_ccd = Numbers(values, np.arange(n_days), np.zeros(16, int))
+    one_ccd = MetricValues(values, np.arange(n_days), np.zeros(16, int))
     (actual,) = search(one_ccd, Scale.RATIO, SearchConfig(min_change=0.005))
     assert (actual.kind, actual.onset) == (Kind.STEP, n_before)
     assert np.expm1(actual.size) == pytest.approx(-0.1, abs=0.001)

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 from payloads.trend.findings import Kind
-from payloads.trend.models import AlarmState, Scope, date_of, day_obs_of_ordinal
+from payloads.trend.models import AlarmState, Scope, day_obs_of_ordinal, day_obs_to_date
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.results.store import open_results
 from rapid.stores.trends.alarms import AcknowledgedAlreadyError, AlarmError
@@ -60,7 +60,7 @@ def months(tmp_path, channels):
 
 
 def days_off(alarm, day):
-    return abs(date_of(alarm.onset_day).toordinal() - FIRST.toordinal() - day)
+    return abs(day_obs_to_date(alarm.onset_day).toordinal() - FIRST.toordinal() - day)
 
 
 def only(months):
