@@ -273,7 +273,7 @@ class _ProgressLine:
             print(
                 f"\r\033[K{self._clock.position_s:8.1f} of {progress.duration_s:.0f} s  {speed}  "
                 f"{self._clock.state.value}  {progress.n_raws} raws  {progress.last}",
-                stop_night="",
+                end="",
                 flush=True,
                 file=get_raw_stdout(),
             )
