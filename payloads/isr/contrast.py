@@ -12,7 +12,7 @@ from numba.core import cgutils
 from numba.extending import intrinsic
 
 from payloads.kernel import kernel
-from payloads.raw.bit_words import emit_prefetch
+from payloads.raw.bit_intrinsics import emit_prefetch
 
 PREFETCH_DISTANCE_PX = 1024
 """Prefetch distance in pixels. It is one memory page, because the processor's own prefetching stops at page

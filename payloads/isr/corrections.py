@@ -20,7 +20,7 @@ from payloads.isr.linearity import make_linearity_splines
 from payloads.plugin import EXCLUDED, CalibPlane, Frame
 from payloads.raw.segments import UndecodedSegments
 from rapid.definitions.camera.models import Amp
-from rapid.definitions.exposure.values import HeaderValues
+from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.errors import PayloadError
 
 MAX_CACHED_VALUES = 512

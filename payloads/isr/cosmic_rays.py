@@ -20,7 +20,7 @@ from payloads.isr.contrast import select_by_contrast
 from payloads.kernel import kernel
 from payloads.mask import BAD, CR, INTRP, NO_DATA, SAT, UNMASKEDNAN
 from payloads.plugin import PayloadConfig
-from payloads.raw.bit_words import leading_zeros
+from payloads.raw.bit_intrinsics import leading_zeros
 
 UNUSABLE_PLANES = BAD | SAT | NO_DATA | UNMASKEDNAN
 """Mask planes of pixels that cannot be used as neighbours, because their value is not the light that fell on them."""

@@ -30,7 +30,7 @@ from payloads.isr.steps import (
 )
 from payloads.isr.trails import fix_trailed_levels, measure_trail_excess
 from payloads.mask import NO_DATA
-from payloads.raw.bit_words import N_STREAMS
+from payloads.raw.bit_intrinsics import N_STREAMS
 from payloads.small_blocks import SIDE, SmallBlocks
 
 

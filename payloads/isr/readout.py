@@ -35,7 +35,7 @@ class Readout:
         block ``y // ROWS_PER_SORT``.
     parallel : ndarray of shape (n_amps, n_rows, data_width), int32, ADU
         Parallel overscan rows used.
-    row : ndarray of shape (`payloads.raw.bit_words.N_STREAMS`, raw_width), int32
+    row : ndarray of shape (`payloads.raw.bit_intrinsics.N_STREAMS`, raw_width), int32
         Buffer for rows that are decoded together.
     raw_height
         Rows of a segment.

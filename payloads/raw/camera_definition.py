@@ -31,9 +31,9 @@ from payloads.raw.camera_site import format_site_lines
 from payloads.raw.known_instruments import InstrumentPreset, find_instrument
 from rapid.definitions.exposure.common_keys import FILTER_KEYS
 from rapid.definitions.exposure.fits_header import FitsStructure
+from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.readout_keys import read_readout
-from rapid.definitions.exposure.values import HeaderValues
 
 MAX_NOISE_RATIO = 1.5
 """Maximum ratio between the measured read noise and that in the header. Above it, the header value is flagged."""

@@ -14,7 +14,7 @@ from payloads.raw.rice_hdu import padded_file_buffer
 from payloads.raw.segments import decode_image, image_shape, max_representable_adu
 from rapid.definitions.camera.sections import Section
 from rapid.definitions.exposure.fits_header import FitsStructure, Hdu
-from rapid.definitions.exposure.values import HeaderValues
+from rapid.definitions.exposure.header_values import HeaderValues
 
 _GAIN_KEYS = ("EGAIN", "GAINA", "ESO DET OUT1 CONAD", "CCDGAIN", "E-GAIN", "GAIN_E", "EPERADU")
 """Keys with the gain in electron/ADU. GAIN is ambiguous, because many programs write the camera's gain setting there."""

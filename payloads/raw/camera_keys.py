@@ -17,12 +17,12 @@ from rapid.definitions.exposure.common_keys import (
     find_begin,
 )
 from rapid.definitions.exposure.fits_header import FitsStructure
+from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.naming import parse_raw_name
-from rapid.definitions.exposure.processing_signs import is_stack
+from rapid.definitions.exposure.processed_files import is_stack
 from rapid.definitions.exposure.times import is_time_scale
 from rapid.definitions.exposure.translate import Translator, parse_image_type
-from rapid.definitions.exposure.values import HeaderValues
 
 EXPOSURE_NUMBER_KEYS = (
     "EXPNUM",

@@ -11,7 +11,7 @@ from payloads.raw.segments import drop_auxiliary_images, image_shape
 from rapid.definitions.camera.sections import Section, parse_section
 from rapid.definitions.exposure.detector_files import DETECTOR_KEYS
 from rapid.definitions.exposure.fits_header import Hdu
-from rapid.definitions.exposure.values import HeaderValues
+from rapid.definitions.exposure.header_values import HeaderValues
 
 _AMP_KEYS = (("DATASEC", "BIASSEC"), ("DSEC", "BSEC"), ("TRIMSEC", "BIASSEC"), ("TSEC", "BSEC"))
 """Prefixes of the keys for the data and overscan sections of amps that share an image: DATASECA, TSEC11, ..."""

@@ -9,7 +9,7 @@ import math
 from payloads.raw.camera_layout import read_binning
 from payloads.raw.camera_lines import GUESS_MARKER, format_value_line
 from payloads.raw.known_instruments import InstrumentPreset
-from rapid.definitions.exposure.values import HeaderValues
+from rapid.definitions.exposure.header_values import HeaderValues
 
 ARCSEC_PER_RADIAN = 206_264.806
 

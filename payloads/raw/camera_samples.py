@@ -8,9 +8,9 @@ from typing import Any
 from payloads.raw.segments import image_shape
 from rapid.definitions.exposure.common_keys import IMAGE_TYPE_KEYS
 from rapid.definitions.exposure.fits_header import FitsStructure
+from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.translate import merge_headers, parse_image_type
-from rapid.definitions.exposure.values import HeaderValues
 from rapid.errors import CorruptRawError
 
 SampleRaw = tuple[Path, FitsStructure]

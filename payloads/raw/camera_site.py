@@ -9,16 +9,16 @@ from payloads.raw.camera_lines import GUESS_MARKER, format_value_line
 from payloads.raw.camera_samples import SampleRaw, merged_header, read_image_type
 from payloads.raw.known_instruments import InstrumentPreset
 from payloads.raw.site_from_sky import SkyExposure, derive_latitude, derive_longitude
-from rapid.definitions.exposure.common_keys import EXPOSURE_TIME_KEYS, find_begin, find_pointing
-from rapid.definitions.exposure.cross_check import (
+from rapid.definitions.exposure.airmass_check import (
     LATITUDE_KEYS,
     TimeAndPointing,
     count_site_confirmations,
     longitude_in_header,
     site_in_header,
 )
+from rapid.definitions.exposure.common_keys import EXPOSURE_TIME_KEYS, find_begin, find_pointing
+from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.sky_position import Site
-from rapid.definitions.exposure.values import HeaderValues
 
 _ELEVATION_KEYS = (
     "SITEELEV", "ALT-OBS", "ELEV-OBS", "OBS-ELEV", "OBSGEO-H", "HEIGHT", "GEOELEV", "ESO TEL GEOELEV",

@@ -23,7 +23,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.kernel import kernel
-from payloads.raw.bit_words import (
+from payloads.raw.bit_intrinsics import (
     BLOCK_CODES,
     N_STREAMS,
     WINDOW_BITS,
@@ -180,7 +180,7 @@ def _read_codes(buffer, position, fs, codes):  # type: ignore[no-untyped-def] # 
     Parameters
     ----------
     codes : ndarray, uint32
-        Output: the codes in the layout that `payloads.raw.bit_words.accumulate_codes` expects.
+        Output: the codes in the layout that `payloads.raw.bit_intrinsics.accumulate_codes` expects.
     """
     min_length = np.uint64(fs + 1)
     max_length = np.uint64(0)
@@ -224,7 +224,7 @@ class Workspace(NamedTuple):
     Attributes
     ----------
     codes, fs, ends
-        The outputs of `payloads.raw.bit_words.find_codes`.
+        The outputs of `payloads.raw.bit_intrinsics.find_codes`.
     positions, last
         For each tile: the position of the next bit, and the last decoded pixel.
     starts, limits

@@ -9,9 +9,9 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from rapid.definitions.exposure.cross_check import TimeAndPointing, estimate_altitude, read_hour_angle
+from rapid.definitions.exposure.airmass_check import TimeAndPointing, estimate_altitude, read_hour_angle
+from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.sky_position import Site, airmass_at
-from rapid.definitions.exposure.values import HeaderValues
 
 SkyExposure = tuple[HeaderValues, TimeAndPointing]
 """The header of an on-sky exposure, with the time and pointing that were read from it."""

@@ -23,8 +23,8 @@ from rapid.base.text.validation_errors import describe_error, find_line
 from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.camera.models import Amp, Camera, Detector
 from rapid.definitions.camera.store import list_cameras, load_camera
+from rapid.definitions.exposure.identifier_parsing import find_detectors, matches_detector_name
 from rapid.definitions.exposure.site_fields import ONE_OR_MANY, CameraName, Day
-from rapid.definitions.exposure.spellings import find_detectors, matches_detector_name
 from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError, RapidError
 

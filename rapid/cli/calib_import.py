@@ -31,7 +31,7 @@ def import_calibs(
     """
     from rapid.definitions.exposure.times import leap_seconds
     from rapid.outside.butler.certified_calibs import KINDS, find_certified, read_image
-    from rapid.outside.butler.middleware import close_butler, daf_butler
+    from rapid.outside.butler.lazy_import import close_butler, daf_butler
     from rapid.outside.butler.repository import open_reader
     from rapid.stores.calibs.store import CalibStore
 

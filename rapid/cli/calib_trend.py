@@ -52,7 +52,7 @@ def parse_day_or_age(text: str, option: str) -> int:
 
 def parse_detector(camera: "Camera", text: str) -> int:
     """Return the id of a detector given by number or name. Raise `ConfigurationError` if there is none."""
-    from rapid.definitions.exposure.spellings import find_detector
+    from rapid.definitions.exposure.identifier_parsing import find_detector
 
     try:
         return find_detector(text, camera).id

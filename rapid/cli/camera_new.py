@@ -21,14 +21,14 @@ from rapid.definitions.camera.store import list_cameras, load_camera, load_guess
 from rapid.definitions.exposure.common_keys import IMAGE_TYPE_KEYS
 from rapid.definitions.exposure.compressed_files import is_compressed
 from rapid.definitions.exposure.fits_header import FitsStructure, scan
+from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.identity import choose_camera
 from rapid.definitions.exposure.naming import parse_raw_name
-from rapid.definitions.exposure.processing_signs import count_processing_indications
+from rapid.definitions.exposure.processed_files import count_processing_indications
 from rapid.definitions.exposure.reader import read_info
-from rapid.definitions.exposure.values import HeaderValues
 from rapid.errors import NotFoundError, RawError, RefusedError, WrongCameraError
 from rapid.outside.arrival.decide import FileKind, classify_file
-from rapid.outside.arrival.ranged import RangedBytes
+from rapid.outside.arrival.range_reader import RangedBytes
 
 MAX_SAMPLES_PER_TYPE = 3
 """Maximum number of raws of one type and size that are kept as samples. A night has gigabytes of them."""

@@ -15,7 +15,7 @@ from rapid.cli.options import AsJson, CameraName, Data, Redis, Timeout, Wait
 from rapid.cli.output import print_json
 from rapid.cli.request import EXIT_NOT_DONE, EXIT_TIMEOUT, Config, open_client, read_config, wait_for_request
 from rapid.cli.stores import Stores
-from rapid.definitions.exposure.spellings import parse_exposures
+from rapid.definitions.exposure.identifier_parsing import parse_exposures
 from rapid.errors import ConfigurationError
 
 if TYPE_CHECKING:

@@ -128,7 +128,7 @@ MAX_GUARANTEED = 10_000
 
 
 def _parse_exposure_ids(path: str, text: str) -> list[int]:
-    from rapid.definitions.exposure.spellings import parse_exposures
+    from rapid.definitions.exposure.identifier_parsing import parse_exposures
 
     if path != "guaranteed":
         raise ConfigurationError(path, "only guaranteed takes += and -=")

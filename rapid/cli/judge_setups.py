@@ -12,7 +12,7 @@ from pathlib import Path
 from payloads.raw.camera_samples import merged_header, read_image_type
 from payloads.raw.segments import image_shape
 from rapid.cli.camera_new import scan_headers
-from rapid.definitions.exposure.values import HeaderValues
+from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.errors import NotFoundError, RawError, UnreadableRawError
 
 FOCAL_LENGTH_TOLERANCE = 0.1

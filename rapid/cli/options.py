@@ -35,7 +35,7 @@ Wait = Annotated[bool, typer.Option("--wait", help="Wait for the result.")]
 
 def read_day(text: int | str) -> int:
     """Parse an observing day. An invalid one is a usage error."""
-    from rapid.definitions.exposure.spellings import parse_day
+    from rapid.definitions.exposure.identifier_parsing import parse_day
 
     try:
         return parse_day(text)
@@ -45,7 +45,7 @@ def read_day(text: int | str) -> int:
 
 def read_exposure(text: int | str) -> int:
     """Parse an exposure id. An invalid one, for example with a digit missing, is a usage error."""
-    from rapid.definitions.exposure.spellings import check_exposure_id
+    from rapid.definitions.exposure.identifier_parsing import check_exposure_id
 
     try:
         number = int(text)

@@ -39,7 +39,7 @@ def _read_newest_exposure(board: Any) -> dict[str, Any]:
     """Return the newest exposure's progress, excluded detectors and verdict; empty if there is no exposure."""
     from payloads.measured import number_of
     from rapid.board.dispatch.verdicts import read_last_verdict
-    from rapid.definitions.exposure.read_out import describe_measured_rows
+    from rapid.definitions.exposure.skipped_detectors import describe_measured_rows
 
     states = [board.state(key) for key in board.newest()]
     state = max(filter(None, states), key=lambda batch: len(batch.expected), default=None)

@@ -10,7 +10,7 @@ from rapid.board.requests.models import PROMPT
 from rapid.cli.options import read_exposure
 from rapid.cli.stores import Stores
 from rapid.definitions.exposure.detector_files import split_uri
-from rapid.definitions.exposure.read_out import describe_measured_rows
+from rapid.definitions.exposure.skipped_detectors import describe_measured_rows
 from rapid.errors import NotFoundError
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner, make_enqueued_raws_reader

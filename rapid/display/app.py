@@ -46,7 +46,7 @@ from rapid.board.requests.uws import uws_routes
 from rapid.board.requests.waiters import Waiters
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.spelled_fields import using_camera
+from rapid.definitions.exposure.identifier_fields import using_camera
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.display.api.alerts import alert_routes
 from rapid.display.api.calibrations.exclusions import build_exclusion_routes

@@ -16,7 +16,7 @@ from payloads.measured import number_of
 from payloads.verdict.models import CauseKind
 from payloads.verdict.verdict import UNCHECKED, Check, Judgement, Require, Verdict
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.read_out import detectors_not_read_out
+from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
 from rapid.documents import FrozenModel
 from rapid.stores.results.models import DetectorState
 
@@ -116,7 +116,7 @@ class AvailableRoles(FrozenModel):
 def not_read_out(camera: Camera, control: Mapping[str, Any], detectors: Iterable[int]) -> list[str]:
     """Return the names of science CCDs that the camera did not read out in an exposure.
 
-    The parameters are those of `rapid.definitions.exposure.read_out.detectors_not_read_out`.
+    The parameters are those of `rapid.definitions.exposure.skipped_detectors.detectors_not_read_out`.
     """
     return sorted(camera.by_id[number].name for number in detectors_not_read_out(camera, control, detectors))
 

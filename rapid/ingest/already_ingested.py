@@ -18,7 +18,7 @@ from rapid.definitions.exposure.formats import parse_name
 from rapid.errors import RapidError
 from rapid.ingest.store import ANNOUNCED_EXPIRE_S
 from rapid.outside.arrival.models import RawVersion
-from rapid.outside.butler.middleware import close_butler
+from rapid.outside.butler.lazy_import import close_butler
 from rapid.outside.butler.raws import find_raws
 from rapid.outside.butler.repository import convert_transient_errors, open_reader
 from rapid.outside.butler.uris import from_butler

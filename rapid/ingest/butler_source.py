@@ -20,7 +20,7 @@ from rapid.ingest import store
 from rapid.ingest.inspect_raw import inspect_raw
 from rapid.outside.arrival.arrival_filter import ArrivalFilter, make_quarantine
 from rapid.outside.arrival.models import Arrival, RawHeader, RawVersion
-from rapid.outside.butler.middleware import close_butler, daf_butler
+from rapid.outside.butler.lazy_import import close_butler, daf_butler
 from rapid.outside.butler.raws import find_raws, read_uris
 from rapid.outside.butler.repository import convert_transient_errors, open_reader
 

@@ -8,7 +8,7 @@ from botocore.exceptions import ParamValidationError
 from rapid.definitions.camera.models import Camera
 from rapid.errors import NotFoundError, RawError, StoreError
 from rapid.outside.arrival.models import RawHeader
-from rapid.outside.arrival.ranged import RangedBytes, read_raw_header
+from rapid.outside.arrival.range_reader import RangedBytes, read_raw_header
 from rapid.stores.products.s3 import (
     S3_ERRORS,
     S3Location,

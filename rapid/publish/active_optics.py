@@ -14,7 +14,7 @@ from payloads.focus.pairs import FocusSide
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.times import as_utc
-from rapid.outside.butler.middleware import close_butler
+from rapid.outside.butler.lazy_import import close_butler
 from rapid.outside.butler.repository import convert_transient_errors
 from rapid.outside.butler.zernike_tables import ZernikeTables, zernike_table
 from rapid.publish.delivery import ResultsDestination

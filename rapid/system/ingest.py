@@ -41,7 +41,7 @@ def make_writer(settings: RoleSettings, camera: "Camera", rules: "tuple[FileRule
         Raised if the Butler is not installed.
     """
     from rapid.ingest.butler_writer import ButlerWriter
-    from rapid.outside.butler.middleware import daf_butler
+    from rapid.outside.butler.lazy_import import daf_butler
     from rapid.outside.butler.raws import Transfer
     from rapid.outside.butler.repository import RepositorySettings, open_repository
 
@@ -71,7 +71,7 @@ def check_ingest(settings: RoleSettings) -> None:
         Raised, naming the field, if no source of files is set, the rules are not valid, or the Butler is not installed.
     """
     from rapid.ingest.files import load_rules
-    from rapid.outside.butler.middleware import daf_butler
+    from rapid.outside.butler.lazy_import import daf_butler
 
     parse_kafka(settings.kafka)
     if not (_get_raws_location(settings) or settings.ingest_buckets or settings.ingest_queues or settings.ingest_files):

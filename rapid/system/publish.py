@@ -122,7 +122,7 @@ def _make_destinations(
 
 def _make_butler(settings: RoleSettings, camera: "Camera", results: "ResultsStore") -> "ResultsDestination":
     """Return the Butler destination. Raise `ConfigurationError` if the Butler is not installed."""
-    from rapid.outside.butler.middleware import daf_butler
+    from rapid.outside.butler.lazy_import import daf_butler
     from rapid.outside.butler.repository import RepositorySettings, open_repository
     from rapid.publish.butler import ButlerDestination
     from rapid.stores.products.store import open_products
@@ -145,7 +145,7 @@ def _make_butler(settings: RoleSettings, camera: "Camera", results: "ResultsStor
 
 def _make_active_optics(settings: RoleSettings, camera: "Camera") -> "ResultsDestination":
     """Return the destination that MTAOS polls; raises `ConfigurationError` if the Butler is not installed."""
-    from rapid.outside.butler.middleware import daf_butler
+    from rapid.outside.butler.lazy_import import daf_butler
     from rapid.publish.active_optics import ActiveOptics
     from rapid.stores.products.store import open_products
 

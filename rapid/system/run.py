@@ -272,7 +272,7 @@ async def run_head(
 
 async def run_worker(settings: RoleSettings, stop: asyncio.Event | None = None) -> None:
     """Run a worker."""
-    from rapid.definitions.patterns.placement import pinned_detectors
+    from rapid.definitions.patterns.worker_pinning import pinned_detectors
     from rapid.definitions.pipeline.store import default_pipeline_registry
     from rapid.system.pools import warm_pipelines
     from rapid.worker.messages import ChildSettings

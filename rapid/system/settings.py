@@ -30,7 +30,7 @@ from rapid.config import (
     unknown_variables,
 )
 from rapid.definitions.camera.packaged import is_packaged
-from rapid.definitions.exposure.spellings import parse_day
+from rapid.definitions.exposure.identifier_parsing import parse_day
 from rapid.definitions.sky_folder import SKY_FOLDER
 from rapid.display.settings import DisplayOptions
 from rapid.errors import ConfigurationError

@@ -2,7 +2,7 @@
 
 import typer
 
-from rapid.definitions.exposure.spellings import parse_day
+from rapid.definitions.exposure.identifier_parsing import parse_day
 
 
 def read_day(text: int | str) -> int:

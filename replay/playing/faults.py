@@ -19,7 +19,7 @@ from typing import Annotated, Any, Literal, Self, get_args
 
 from pydantic import AliasChoices, BaseModel, ConfigDict, Field, TypeAdapter, ValidationError, model_validator
 
-from rapid.definitions.exposure.spellings import find_detectors
+from rapid.definitions.exposure.identifier_parsing import find_detectors
 from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError
 from replay.recording.events import FaultEvent, NightEvent, RawsEvent

@@ -18,10 +18,10 @@ from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error, locate_first_error
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.identifier_parsing import find_detectors
 from rapid.definitions.exposure.models import ImageType, make_exposure_id
 from rapid.definitions.exposure.naming import make_obs_id
 from rapid.definitions.exposure.site_fields import DayNumber
-from rapid.definitions.exposure.spellings import find_detectors
 from rapid.definitions.exposure.translate import filter_to_band
 from rapid.documents import FiniteFrozenModel
 from rapid.errors import ConfigurationError, NotFoundError

@@ -12,7 +12,7 @@ from payloads.verdict.features.amplifiers import find_amp_faults
 from payloads.verdict.features.inputs import DetectorLike, SummaryLike, finite_median, read_column
 from payloads.verdict.features.models import Electronics
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.read_out import selects_all_detectors
+from rapid.definitions.exposure.skipped_detectors import selects_all_detectors
 
 NOT_EXPECTED_STATES = frozenset({"excluded", "superseded"})
 PENDING_STATES = frozenset({"queued", "running"})

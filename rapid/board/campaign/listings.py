@@ -9,7 +9,7 @@ from rapid.outside.arrival.exposure_numbers import make_enqueued_raws_reader
 from rapid.outside.arrival.listing import ExposureRaws, RawListing, split_exposure_id
 from rapid.outside.arrival.models import RawHeader
 from rapid.outside.arrival.source import open_source
-from rapid.outside.butler.middleware import daf_butler
+from rapid.outside.butler.lazy_import import daf_butler
 from rapid.outside.butler.raws import GUIDER_DATASET_TYPE, RAW_DATASET_TYPE, find_raws, read_uris
 from rapid.outside.butler.repository import convert_transient_errors, open_reader
 from rapid.stores.results.store import ResultsStore

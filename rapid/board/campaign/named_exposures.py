@@ -6,7 +6,7 @@ from datetime import datetime
 from rapid.board.campaign.plan import Listing
 from rapid.board.requests.reading import read_spec
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.spellings import check_exposure_id
+from rapid.definitions.exposure.identifier_parsing import check_exposure_id
 from rapid.definitions.exposure.times import exposure_id_to_day_obs
 from rapid.errors import BadRequestError, RapidError
 from rapid.stores.results.store import ResultsStore
@@ -16,7 +16,7 @@ TypedExposures = tuple[str, tuple[int, ...]]
 
 
 def read_exposures(typed: Iterable[int | str]) -> list[TypedExposures]:
-    """Read exposure ids and ranges, in all spellings of `rapid.definitions.exposure.spellings`.
+    """Read exposure ids and ranges, in all spellings of `rapid.definitions.exposure.identifier_parsing`.
 
     Raises
     ------

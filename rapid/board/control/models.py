@@ -8,8 +8,8 @@ from typing import Annotated, Any
 from pydantic import Field, field_serializer, field_validator, model_validator
 
 from rapid.board.dispatch.models import WorkerMode
+from rapid.definitions.exposure.identifier_fields import AS_DETECTOR
 from rapid.definitions.exposure.models import ImageType
-from rapid.definitions.exposure.spelled_fields import AS_DETECTOR
 from rapid.definitions.patterns import PatternError, VisitMode, parse_pattern
 from rapid.documents import FrozenModel
 

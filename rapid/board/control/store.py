@@ -21,7 +21,7 @@ from rapid.board.dispatch.models import EventKind
 from rapid.board.dispatch.operation import Awaited, Blocking, operation
 from rapid.board.dispatch.redis_operation import Command, RedisOperation, follow_stream, read_newest_id, to_json
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.spelled_fields import using_camera
+from rapid.definitions.exposure.identifier_fields import using_camera
 from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.errors import ConfigurationError, RefusedError, StoreError
 

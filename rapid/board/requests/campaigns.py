@@ -8,8 +8,8 @@ from typing import Annotated, Any
 from pydantic import BeforeValidator, Field, model_validator
 
 from rapid.board.requests.message import ExposureId, RequestModel, read_range
+from rapid.definitions.exposure.identifier_parsing import parse_day, parse_days
 from rapid.definitions.exposure.models import ImageType
-from rapid.definitions.exposure.spellings import parse_day, parse_days
 
 MAX_NIGHTS = 400
 """Maximum number of nights and ranges, about a season. A longer period should be split into several campaigns."""

@@ -14,7 +14,7 @@ from rapid.base.text.known_names import suggest_names
 from rapid.board.requests.models import SERIES, RequestRecord, RequestSpec
 from rapid.config import read_table
 from rapid.definitions.camera.models import Camera, Purpose
-from rapid.definitions.exposure.spellings import check_exposure_id, find_detectors
+from rapid.definitions.exposure.identifier_parsing import check_exposure_id, find_detectors
 from rapid.definitions.metrics import check_metric
 from rapid.definitions.patterns import PatternError, parse_pattern
 from rapid.definitions.pipeline.models import (

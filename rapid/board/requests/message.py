@@ -4,7 +4,7 @@ from typing import Annotated, Any
 
 from pydantic import Field
 
-from rapid.definitions.exposure.spellings import parse_range
+from rapid.definitions.exposure.identifier_parsing import parse_range
 from rapid.documents import FrozenModel
 
 MAX_EXPOSURE_ID = 9999_12_31_99999

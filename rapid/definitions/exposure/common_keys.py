@@ -13,9 +13,9 @@ from typing import Any
 from rapid.definitions.camera.headers import AngleKey, HeaderKey, MappedKey, TimeKey
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.equinoxes import Equinox
+from rapid.definitions.exposure.header_values import HeaderValues, mjd_to_datetime, parse_iso_datetime
 from rapid.definitions.exposure.naming import RawName
 from rapid.definitions.exposure.times import date_to_day_obs
-from rapid.definitions.exposure.values import HeaderValues, mjd_to_datetime, parse_iso_datetime
 
 _BEGIN_KEYS = TimeKey(
     keys=(

@@ -11,8 +11,8 @@ from typing import Any
 
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.exposure.fits_header import BLOCK, FitsStructure, Hdu, scan
+from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.naming import RAW_ENDING
-from rapid.definitions.exposure.values import HeaderValues
 from rapid.errors import CorruptRawError
 
 _DETECTOR_URI = re.compile(

@@ -7,7 +7,7 @@ import math
 import re
 from dataclasses import dataclass
 
-from rapid.definitions.exposure.values import HeaderValues
+from rapid.definitions.exposure.header_values import HeaderValues
 
 FIRST_FK5_YEAR = 1984.0
 """Without RADESYS, an earlier equinox is Besselian (FK4)."""

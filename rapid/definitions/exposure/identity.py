@@ -10,10 +10,10 @@ from typing import Any
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.camera.store import list_cameras, load_camera
 from rapid.definitions.exposure.detector_files import read_detector_key
+from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ExposureInfo, make_exposure_id
 from rapid.definitions.exposure.naming import CONTROLLERS, RawName, exposure_id_for, make_obs_id
 from rapid.definitions.exposure.times import leap_seconds
-from rapid.definitions.exposure.values import HeaderValues
 from rapid.errors import HeaderError, NotFoundError, WrongCameraError
 
 _OBS_ID = re.compile(r"([A-Z]{2})_([A-Z])_(\d{8})_(\d{1,6})")

@@ -2,7 +2,7 @@
 
 import re
 
-from rapid.definitions.exposure.values import HeaderValues
+from rapid.definitions.exposure.header_values import HeaderValues
 
 _TARGET_TYPE_KEYS = (
     "SRCTYPE",

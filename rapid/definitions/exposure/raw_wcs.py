@@ -12,8 +12,8 @@ from itertools import product
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.camera.sections import parse_section
 from rapid.definitions.exposure.equinoxes import Equinox, tilt_pole
+from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import RawWcs
-from rapid.definitions.exposure.values import HeaderValues
 
 WCS_KEY = re.compile(r"(CTYPE|CRVAL|CRPIX|CDELT|CROTA|CD\d_|PC\d_|CD00\d00|PC00\d00|PV\d_|[AB]_\d_)\d+")
 N_NEWTON_STEPS = 8

@@ -4,7 +4,7 @@ import re
 
 from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.sections import parse_section
-from rapid.definitions.exposure.values import HeaderValues
+from rapid.definitions.exposure.header_values import HeaderValues
 
 _X_BINNING_KEYS = ("XBINNING", "CCDXBIN", "DETXBIN", "BINX", "XBIN", "CCDBIN1", "COLBIN", "ESO DET WIN1 BINX")
 _Y_BINNING_KEYS = ("YBINNING", "CCDYBIN", "DETYBIN", "BINY", "YBIN", "CCDBIN2", "ROWBIN", "ESO DET WIN1 BINY")

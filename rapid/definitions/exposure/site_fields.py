@@ -12,7 +12,7 @@ from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.base.text.known_names import find_closest, resolve_name
 from rapid.definitions.camera.headers import IMAGE_TYPES
 from rapid.definitions.camera.names import validate_camera_name
-from rapid.definitions.exposure.spellings import parse_day
+from rapid.definitions.exposure.identifier_parsing import parse_day
 
 if TYPE_CHECKING:
     import structlog

@@ -1,7 +1,7 @@
 """Translate the headers of a raw into an `ExposureInfo`.
 
 Each translator serves a family of cameras, and a camera definition names one in ``translator``. All of them use
-`rapid.definitions.exposure.identity` and `rapid.definitions.exposure.values`. If the exposure or the detector is missing,
+`rapid.definitions.exposure.identity` and `rapid.definitions.exposure.header_values`. If the exposure or the detector is missing,
 they raise `HeaderError`; any other missing or impossible value becomes None.
 
 Units: FOCUSZ, the camera's focus offset, is in millimetres. PRESSURE is in hectopascal if it is below 10000, and in
@@ -18,9 +18,10 @@ from pydantic import ValidationError
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.readout_modes import camera_in_mode
+from rapid.definitions.exposure.airmass_check import CheckedAirmass, TimeAndPointing, check_airmass, site_in_header
 from rapid.definitions.exposure.common_keys import has_rubin_headers, with_standard_keys
-from rapid.definitions.exposure.corrections import corrected_latiss, corrected_lsstcam
-from rapid.definitions.exposure.cross_check import CheckedAirmass, TimeAndPointing, check_airmass, site_in_header
+from rapid.definitions.exposure.header_corrections import corrected_latiss, corrected_lsstcam
+from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.identity import ExposureIdentity, choose_camera, identify_detector, identify_exposure
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.moving_target import is_moving_target
@@ -29,7 +30,6 @@ from rapid.definitions.exposure.raw_wcs import WCS_KEY, angle_from_wcs, read_wcs
 from rapid.definitions.exposure.readout_keys import read_readout, sensor_temperature_c
 from rapid.definitions.exposure.sky_position import Site
 from rapid.definitions.exposure.times import tai_to_utc
-from rapid.definitions.exposure.values import HeaderValues
 from rapid.errors import ConfigurationError, HeaderError
 
 _IMAGE_TYPES = {

@@ -9,7 +9,7 @@ from rapid.definitions.patterns.catalogue import BuiltIn
 from rapid.definitions.patterns.errors import PatternError
 from rapid.definitions.patterns.listing import describe_patterns, list_patterns
 from rapid.definitions.patterns.pattern import Pattern, check_saved_name, format_pattern, parse_pattern
-from rapid.definitions.patterns.visits import HeaderFlag, VisitMode, choose_phase, is_guaranteed, is_truthy
+from rapid.definitions.patterns.phases import HeaderFlag, VisitMode, choose_phase, is_guaranteed, is_truthy
 
 __all__ = [
     "BuiltIn",

@@ -9,7 +9,7 @@ from pydantic import BaseModel, Field
 
 from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal, document_error_response
 from rapid.board.dispatch.models import EventKind
-from rapid.definitions.exposure.spelled_fields import AS_DETECTOR
+from rapid.definitions.exposure.identifier_fields import AS_DETECTOR
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.display.api.query_checks import check_detector
 from rapid.display.live.reader import EventReader

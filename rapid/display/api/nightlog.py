@@ -13,7 +13,7 @@ from payloads.verdict.verdict import Judgement
 from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal, document_error_response
 from rapid.board.campaign.named_exposures import ExposureLookup
 from rapid.board.dispatch.models import EventKind
-from rapid.definitions.exposure.spelled_fields import AS_DAY, AS_EXPOSURE
+from rapid.definitions.exposure.identifier_fields import AS_DAY, AS_EXPOSURE
 from rapid.definitions.exposure.times import exposure_id_to_day_obs
 from rapid.display.api.query_checks import check_exposures
 from rapid.display.api.routes import ERRORS, DayObs, ExposureId

@@ -13,8 +13,8 @@ from starlette.responses import StreamingResponse
 from payloads.night.rollup import NightRollup
 from rapid.base.http.access import document_error_response
 from rapid.base.http.fair_queue import is_anonymous_request
-from rapid.definitions.exposure.spelled_fields import AS_DETECTOR
-from rapid.definitions.exposure.spellings import parse_day
+from rapid.definitions.exposure.identifier_fields import AS_DETECTOR
+from rapid.definitions.exposure.identifier_parsing import parse_day
 from rapid.display.api.night_csv import night_as_csv
 from rapid.display.live.archive import NightArchive
 from rapid.display.live.broadcast import Hub, ServerSentEvent, heartbeat

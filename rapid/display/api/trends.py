@@ -20,8 +20,8 @@ from payloads.trend.models import (
     SeriesHistory,
 )
 from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal, document_error_response
-from rapid.definitions.exposure.spelled_fields import AS_DETECTOR
-from rapid.definitions.exposure.spellings import find_detector, parse_day
+from rapid.definitions.exposure.identifier_fields import AS_DETECTOR
+from rapid.definitions.exposure.identifier_parsing import find_detector, parse_day
 from rapid.definitions.metrics import check_metric
 from rapid.display.api.query_checks import check_day, check_days, check_detector
 from rapid.display.live.reader import EventReader

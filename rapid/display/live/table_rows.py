@@ -12,7 +12,7 @@ from payloads.verdict.verdict import Require
 from rapid.board.dispatch.replies import QUEUED_REASON
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import ImageType, is_on_sky
-from rapid.definitions.exposure.read_out import describe_measured_rows
+from rapid.definitions.exposure.skipped_detectors import describe_measured_rows
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import exposure_id_to_day_obs
 from rapid.display.headline import (

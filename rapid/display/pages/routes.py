@@ -18,8 +18,8 @@ from rapid.board.dispatch.models import WorkerMode
 from rapid.board.requests.models import Combine, RequestPriority
 from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.camera.store import load_guesses
+from rapid.definitions.exposure.identifier_parsing import parse_day
 from rapid.definitions.exposure.models import ImageType
-from rapid.definitions.exposure.spellings import parse_day
 from rapid.definitions.exposure.times import leap_seconds
 from rapid.definitions.patterns import VisitMode
 from rapid.definitions.pipeline.store import default_pipeline_registry

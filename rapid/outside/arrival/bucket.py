@@ -28,7 +28,7 @@ from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.listing_cost import ListingDurationEstimator
 from rapid.outside.arrival.models import Arrival, IsProcessedCheck, RawHeader, RawVersion
 from rapid.outside.arrival.notification import EventOrderFilter, NotificationReceipt, ObjectCreated, parse_notification
-from rapid.outside.arrival.ranged import RangedBytes, read_raw_header, read_sidecar
+from rapid.outside.arrival.range_reader import RangedBytes, read_raw_header, read_sidecar
 from rapid.stores.products.s3 import (
     S3_ERRORS,
     NotS3Error,

@@ -27,7 +27,7 @@ class Fingerprint:
         Digest of samples of the pixels. Editing the header does not change it.
     n_processing_indications
         Number of indications that another program has processed the file; see
-        `rapid.definitions.exposure.processing_signs.count_processing_indications`.
+        `rapid.definitions.exposure.processed_files.count_processing_indications`.
     begin
         Start of the exposure in ISO format; empty if it is unknown.
     header_digest

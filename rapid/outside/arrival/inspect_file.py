@@ -12,7 +12,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.errors import RawError, TruncatedRawError, UnreadableRawError
 from rapid.outside.arrival.decide import FileKind, WriterState
 from rapid.outside.arrival.models import RawHeader, RawVersion
-from rapid.outside.arrival.ranged import RangedBytes, read_raw_header, read_sidecar
+from rapid.outside.arrival.range_reader import RangedBytes, read_raw_header, read_sidecar
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,7 +15,7 @@ from typing import Any
 import structlog
 
 from rapid.errors import NotFoundError
-from rapid.outside.butler.middleware import daf_butler
+from rapid.outside.butler.lazy_import import daf_butler
 from rapid.outside.butler.output import ResultDatasets
 from rapid.outside.butler.repository import convert_transient_errors
 from rapid.outside.butler.storage import Storage

@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.errors import ConfigurationError
-from rapid.outside.butler.middleware import daf_butler
+from rapid.outside.butler.lazy_import import daf_butler
 
 KINDS = ("bias", "dark", "flat")
 """The dataset types that can be imported; the kinds of our calibs have the same names."""

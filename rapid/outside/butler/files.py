@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from rapid.outside.butler.middleware import daf_butler
+from rapid.outside.butler.lazy_import import daf_butler
 from rapid.outside.butler.raws import Transfer
 from rapid.outside.butler.records import MAX_NAME_LENGTH
 from rapid.outside.butler.repository import Repository, convert_transient_errors, day_span

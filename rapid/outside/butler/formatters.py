@@ -11,7 +11,7 @@ from astropy.io import fits
 from lsst.daf.butler import FormatterV2
 
 from payloads.keep.calibrated import read_calibrated, read_plane
-from rapid.outside.butler.contents import read_table
+from rapid.outside.butler.table_conversion import read_table
 
 
 class RawFormatter(FormatterV2):  # type: ignore[misc] # the Butler has no types here

@@ -18,7 +18,7 @@ from pydantic import ValidationError
 
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.errors import NotFoundError
-from rapid.outside.butler.middleware import daf_butler
+from rapid.outside.butler.lazy_import import daf_butler
 from rapid.outside.butler.repository import Repository, convert_transient_errors
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 

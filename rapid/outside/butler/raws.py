@@ -13,7 +13,7 @@ import structlog
 
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.errors import ConfigurationError
-from rapid.outside.butler.middleware import daf_butler
+from rapid.outside.butler.lazy_import import daf_butler
 from rapid.outside.butler.observatory import ObservatorySoftware
 from rapid.outside.butler.repository import RAW_DIMENSIONS, Repository, convert_transient_errors
 from rapid.outside.butler.storage import RAPID_STORAGE, RAPID_STORAGE_CLASSES

@@ -22,7 +22,7 @@ from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.translate import filter_to_band
 from rapid.errors import ConfigurationError, StoreError
 from rapid.outside.butler import records
-from rapid.outside.butler.middleware import close_butler, daf_butler
+from rapid.outside.butler.lazy_import import close_butler, daf_butler
 from rapid.outside.butler.observatory import MissingRecordError, ObservatorySoftware, find_instrument
 from rapid.outside.butler.storage import FORMATTERS, PORTABLE_STORAGE, RAPID_STORAGE, RAPID_STORAGE_CLASSES, Storage
 from rapid.stores.products.store import url_to_path

@@ -60,10 +60,13 @@ class Storage:
 
 
 def _parquet_storage(kind: str) -> Storage:
-    """Return a storage that converts a product to a Parquet table. ``kind`` is a key of ``contents.READERS``."""
+    """Return a storage that converts a product to a Parquet table. ``kind`` is a key of ``table_conversion.READERS``."""
 
     def convert(data: bytes) -> bytes:
-        from rapid.outside.butler.contents import READERS, to_parquet  # slow to import, and not every process needs it
+        from rapid.outside.butler.table_conversion import (  # slow to import, and not every process needs it
+            READERS,
+            to_parquet,
+        )
 
         return to_parquet(READERS[kind](data))
 

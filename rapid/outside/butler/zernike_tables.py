@@ -18,7 +18,7 @@ from astropy.table import QTable
 from payloads.focus.joint_documents import JointReport, SiteWavefront
 from payloads.focus.observatory_frame import intrinsic_um
 from payloads.lsst_pipeline.output_run import Dataset, OutputRun, make_run_name
-from rapid.outside.butler.middleware import daf_butler
+from rapid.outside.butler.lazy_import import daf_butler
 from rapid.outside.butler.storage import FORMATTERS
 
 DIMENSIONS = ("instrument", "visit", "detector")

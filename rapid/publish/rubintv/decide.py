@@ -12,7 +12,7 @@ from typing import Any
 from payloads.verdict.verdict import Judgement
 from rapid.board.dispatch.models import BatchState
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.read_out import detectors_not_read_out
+from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import NotFoundError

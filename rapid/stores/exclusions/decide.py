@@ -11,9 +11,9 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.spellings import find_detector, find_detectors
+from rapid.definitions.exposure.header_values import EARLIEST_DATE, LATEST_DATE
+from rapid.definitions.exposure.identifier_parsing import find_detector, find_detectors
 from rapid.definitions.exposure.times import tai_to_utc
-from rapid.definitions.exposure.values import EARLIEST_DATE, LATEST_DATE
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.stores.exclusions.models import MAX_REASON_LENGTH, UNPRINTABLE, Exclusion, ExclusionError, Target
 

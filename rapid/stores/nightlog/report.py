@@ -9,7 +9,7 @@ from payloads.night.quality import count_exposures, make_time_series, summarize_
 from payloads.night.story import make_chapters
 from rapid import __version__
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.read_out import detectors_not_read_out
+from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
 from rapid.definitions.exposure.times import as_utc, day_obs_at, exposure_id_to_day_obs
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.stores.alerts.store import AlertStore

@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.patterns.placement import pinned_detectors
+from rapid.definitions.patterns.worker_pinning import pinned_detectors
 from rapid.errors import RapidError, RefusedError, StoreError
 from rapid.system.cluster.api import Cluster, EvictionBlockedError
 from rapid.system.cluster.canary_comparison import Comparison

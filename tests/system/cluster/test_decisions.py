@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from rapid.board.dispatch.models import BoardStatus, WorkerMode, WorkerState
-from rapid.definitions.patterns.placement import pinned_detectors
+from rapid.definitions.patterns.worker_pinning import pinned_detectors
 from rapid.errors import ConfigurationError, StoreError
 from rapid.system.camera import adopt_camera
 from rapid.system.cluster.canary_comparison import Row, compare_versions

@@ -8,7 +8,7 @@ import kubernetes_validate
 import pytest
 import yaml
 
-from rapid.definitions.patterns.placement import pinned_detectors
+from rapid.definitions.patterns.worker_pinning import pinned_detectors
 from rapid.system.camera import adopt_camera
 from rapid.system.cluster.monitoring import ALERTS, PANELS, alert_rules, dashboard
 from rapid.system.elastic import default_policies

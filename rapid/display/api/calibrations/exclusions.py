@@ -13,7 +13,7 @@ from payloads.expressions import MAX_LENGTH
 from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal, document_error_response
 from rapid.board.campaign.named_exposures import ExposureLookup, read_exposures
 from rapid.board.dispatch.models import EventKind
-from rapid.definitions.exposure.spelled_fields import AS_DAY, AS_EXPOSURE
+from rapid.definitions.exposure.identifier_fields import AS_DAY, AS_EXPOSURE
 from rapid.display.api.query_checks import check_day, check_exposures
 from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel

@@ -13,7 +13,7 @@ from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal, doc
 from rapid.board.dispatch.models import EventKind
 from rapid.board.requests.calib_actions import ACTION_BY_STATE, CalibStatus
 from rapid.board.requests.calibs import CalibRefusedError, act_on_calibs, read_verification, verify_calibs
-from rapid.definitions.exposure.spelled_fields import AS_DETECTOR
+from rapid.definitions.exposure.identifier_fields import AS_DETECTOR
 from rapid.display.api.query_checks import check_detector, check_filter, check_kind
 from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel

@@ -425,7 +425,7 @@ async def test_a_calib_that_was_never_certified_is_not_published(night) -> None:
 
 
 def test_without_the_extra_the_error_says_what_to_install(monkeypatch) -> None:
-    from rapid.outside.butler.middleware import daf_butler
+    from rapid.outside.butler.lazy_import import daf_butler
 
     def without(name, *arguments, _import=builtins.__import__, **more):
         if name.startswith("lsst"):

@@ -6,7 +6,7 @@ import pytest
 import sqlalchemy as sa
 
 from rapid.errors import StoreError
-from rapid.outside.butler.middleware import daf_butler
+from rapid.outside.butler.lazy_import import daf_butler
 from rapid.stores.results import schema, silent_server, sql
 from rapid.stores.results.store import open_results
 from tests.support.pgbouncer import serve_pgbouncer

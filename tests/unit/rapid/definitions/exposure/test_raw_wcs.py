@@ -10,9 +10,9 @@ from astropy.wcs import WCS
 
 from payloads.astrometry.matching import Pointing, pixels_to_field_angle
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.raw_wcs import angle_from_wcs, read_wcs
 from rapid.definitions.exposure.translate import merge_headers
-from rapid.definitions.exposure.values import HeaderValues
 
 AXES = {"CTYPE1": "RA---TAN", "CTYPE2": "DEC--TAN"}
 

@@ -1,6 +1,6 @@
 """Pydantic validators for fields with observing days, exposure ids and detectors, in HTTP requests and settings.
 
-They accept all notations of `rapid.definitions.exposure.spellings`. Detector names depend on the camera, which must be set
+They accept all notations of `rapid.definitions.exposure.identifier_parsing`. Detector names depend on the camera, which must be set
 first with `using_camera`.
 """
 
@@ -12,7 +12,7 @@ from typing import Any
 from pydantic import AfterValidator, BeforeValidator
 
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.spellings import check_exposure_id, find_detector, parse_day
+from rapid.definitions.exposure.identifier_parsing import check_exposure_id, find_detector, parse_day
 
 _camera: ContextVar[Camera | None] = ContextVar("camera whose detectors are named", default=None)
 

@@ -5,7 +5,7 @@ import gzip
 import pytest
 
 from rapid.errors import BadNameError, CorruptRawError, EmptyRawError, TruncatedRawError
-from rapid.outside.arrival.ranged import RangedBytes, read_raw_header
+from rapid.outside.arrival.range_reader import RangedBytes, read_raw_header
 from tests.support.raws import make_raw
 
 

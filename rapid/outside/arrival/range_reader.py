@@ -14,10 +14,10 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.compressed_files import MAX_DECOMPRESSED_BYTES, DecompressedRanges, is_compressed
 from rapid.definitions.exposure.formats import choose_format
+from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import parse_expected_sensors
-from rapid.definitions.exposure.processing_signs import count_processing_indications, is_stack
-from rapid.definitions.exposure.values import HeaderValues
+from rapid.definitions.exposure.processed_files import count_processing_indications, is_stack
 from rapid.errors import BadNameError, CorruptRawError, EmptyRawError, RapidError, StackedImageError, TruncatedRawError
 from rapid.outside.arrival.fingerprint import Fingerprint, has_unwritten_pixels, sample_pixels
 from rapid.outside.arrival.models import RawHeader

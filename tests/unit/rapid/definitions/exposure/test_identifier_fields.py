@@ -6,7 +6,7 @@ import pytest
 from pydantic import BaseModel, ValidationError
 
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.spelled_fields import AS_DAY, AS_DETECTOR, AS_EXPOSURE, using_camera
+from rapid.definitions.exposure.identifier_fields import AS_DAY, AS_DETECTOR, AS_EXPOSURE, using_camera
 
 
 class Question(BaseModel):

@@ -9,8 +9,8 @@ import math
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 
+from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.sky_position import Site, airmass_at, altitude_at_airmass, altitude_at_hour_angle
-from rapid.definitions.exposure.values import HeaderValues
 
 LATITUDE_KEYS = (
     "SITELAT", "LAT-OBS", "OBS-LAT", "OBSGEO-B", "LATITUDE", "GEOLAT", "OBSLAT", "SITE_LAT", "TELLAT", "ESO TEL GEOLAT",

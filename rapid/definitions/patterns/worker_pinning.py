@@ -8,7 +8,7 @@ detector numbers; a new software version is tried on them first (`rapid.system.c
 import re
 
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.spellings import find_detectors
+from rapid.definitions.exposure.identifier_parsing import find_detectors
 from rapid.definitions.patterns.errors import PatternError
 from rapid.definitions.patterns.pattern import parse_pattern
 from rapid.errors import ConfigurationError

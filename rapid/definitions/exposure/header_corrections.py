@@ -7,7 +7,7 @@ matter when an old night is reprocessed. To add a correction, add an entry to on
 from collections.abc import Mapping
 from typing import Any
 
-from rapid.definitions.exposure.values import HeaderValues
+from rapid.definitions.exposure.header_values import HeaderValues
 
 _DOME_CLOSED_RANGES = (
     (20250518, 0, 99_999), (20250703, 743, 745), (20250704, 832, 834), (20250705, 1, 736), (20250707, 744, 823),

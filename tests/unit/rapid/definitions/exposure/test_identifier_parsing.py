@@ -3,7 +3,7 @@
 import pytest
 
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.spellings import (
+from rapid.definitions.exposure.identifier_parsing import (
     check_exposure_id,
     find_detector,
     find_detectors,
