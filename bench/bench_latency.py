@@ -25,7 +25,7 @@ from bench.bench_preemption import Follower, report
 from rapid.board.dispatch.board import Board
 from rapid.board.dispatch.models import EventKind
 from rapid.board.dispatch.valkey import EmbeddedValkey
-from rapid.system.camera import adopt_camera
+from rapid.system.camera import load_and_register_camera
 from replay.simulated.night import NightSimulator
 from replay.simulated.plan import NightPlan
 
@@ -91,7 +91,7 @@ def main() -> None:
         (folder / "OneChip.yaml").write_text(CAMERA)
         (folder / "raws").mkdir()
         (folder / "aside").mkdir()
-        adopt_camera(str(folder / "OneChip.yaml"))
+        load_and_register_camera(str(folder / "OneChip.yaml"))
         raws = simulate(options.rounds + 3)
         starts, gathers = [], []
         with Board(server.url, "OneChip") as board, start_roles(server.url, folder) as processes:

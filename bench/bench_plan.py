@@ -21,7 +21,7 @@ from rapid.board.dispatch.board import AsyncBoard
 from rapid.board.dispatch.models import EventKind
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.results.store import open_results
-from rapid.system.camera import adopt_camera
+from rapid.system.camera import load_and_register_camera
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
 from replay.simulated.cluster_plan import Demand, fit_costs, simulate_latency
@@ -106,7 +106,7 @@ def main() -> None:
     parser.add_argument("--cadence", type=float, default=20.0)
     arguments = parser.parse_args()
     warnings.simplefilter("ignore")
-    camera = adopt_camera(CAMERA)
+    camera = load_and_register_camera(CAMERA)
     with tempfile.TemporaryDirectory(prefix="rapid-plan-") as name:
         folder = Path(name)
         moves = prepare(folder, arguments.exposures)

@@ -21,7 +21,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from rapid.board.dispatch.board import Board
 from rapid.board.dispatch.models import BatchKey, BatchSpec, Event, EventKind, Priority, WorkerMode
 from rapid.board.dispatch.valkey import EmbeddedValkey
-from rapid.system.camera import adopt_camera
+from rapid.system.camera import load_and_register_camera
 from replay.simulated.night import NightSimulator, directory_sink
 from replay.simulated.plan import NightPlan
 
@@ -102,7 +102,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as name, EmbeddedValkey(Path(name) / "valkey") as server:
         folder = Path(name)
         (folder / "OneCCD.yaml").write_text(CAMERA)
-        adopt_camera(str(folder / "OneCCD.yaml"))
+        load_and_register_camera(str(folder / "OneCCD.yaml"))
         (old, old_raw), (new, new_raw) = write_two_raws(folder / "raws")
         with Board(server.url, "OneCCD") as board:
             board.load()

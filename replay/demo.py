@@ -39,8 +39,8 @@ from rapid.stores.nightlog.page import render_report
 from rapid.stores.nightlog.report import night_report
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results
-from rapid.system.camera import adopt_camera
-from rapid.system.preparation import Preparation
+from rapid.system.camera import load_and_register_camera
+from rapid.system.preparation import WorkerStartup
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
 from replay.demo_truth import correct_focus, expect_verdicts, find_mismatches
@@ -172,7 +172,7 @@ class Demo:
         is_builtin_night: bool = False,
     ) -> None:
         self.plan = plan
-        camera = adopt_camera(plan.camera)
+        camera = load_and_register_camera(plan.camera)
         self.folder = folder
         self.console = console
         self.is_builtin_night = is_builtin_night
@@ -200,7 +200,7 @@ class Demo:
                 for exposure in self.simulator.exposures
             }
         )
-        self.preparation = Preparation(sum(name.startswith("worker-") for name in self.supervisor.role_names))
+        self.preparation = WorkerStartup(sum(name.startswith("worker-") for name in self.supervisor.role_names))
         self._url = ""
         self._summaries: dict[int, ExposureSummary] = {}
         self._startup_status = "start"

@@ -169,12 +169,12 @@ def play_night(folder: Path, monkeypatch: pytest.MonkeyPatch, **options: Any) ->
 def _load_night(definitions: Path, monkeypatch: pytest.MonkeyPatch, options: Mapping[str, Any]) -> "Recording":
     """Return the night to play."""
     from rapid.definitions.camera.store import load_camera
-    from rapid.system.camera import adopt_camera
+    from rapid.system.camera import load_and_register_camera
     from replay.recording.files import read_recording
     from replay.simulated.plan import choose_default_filter, load_plan, make_plan
     from replay.simulated.recording_of_plan import recording_of_plan
 
-    # Register the variable with monkeypatch, so that adopt_camera's change to it is undone after the test.
+    # Register the variable with monkeypatch, so that load_and_register_camera's change to it is undone after the test.
     monkeypatch.setenv("RAPID_CAMERA_PATH", os.environ.get("RAPID_CAMERA_PATH", ""))
     if options["recording"] is not None:
         return read_recording(Path(options["recording"]))
@@ -185,7 +185,7 @@ def _load_night(definitions: Path, monkeypatch: pytest.MonkeyPatch, options: Map
     camera = options["camera"]
     if camera is None:
         (definitions / f"{CAMERA}.yaml").write_text(CAMERA_YAML, encoding="utf-8")
-        camera, camera_yaml = adopt_camera(str(definitions / f"{CAMERA}.yaml")).name, CAMERA_YAML
+        camera, camera_yaml = load_and_register_camera(str(definitions / f"{CAMERA}.yaml")).name, CAMERA_YAML
     fields: dict[str, Any] = {"camera": camera, "day_obs": 20261120, "seed": 5, "stars_per_detector": 25}
     if isinstance(plan, Mapping):
         fields |= plan

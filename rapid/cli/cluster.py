@@ -55,7 +55,7 @@ def status(
     The exit status is 1 if a pod is not ready, a worker sends no heartbeats, or a detector has no worker.
     """
     from rapid.definitions.patterns.pattern import parse_pattern
-    from rapid.system.cluster.status import join_status
+    from rapid.system.cluster.status import make_cluster_status
 
     cluster, stores = _connect_cluster(namespace, context), Stores(camera, redis_url=redis)
     instrument = stores.camera
@@ -64,7 +64,7 @@ def status(
         board = stores.board.status()
     except RapidError as error:
         redis_error = error.message
-    cluster_status = join_status(
+    cluster_status = make_cluster_status(
         cluster.namespace,
         instrument.name,
         cluster.groups(),
@@ -93,7 +93,7 @@ def _format_status(cluster_status: Any, names: dict[int, str]) -> list[str]:
         heartbeat_age = "" if row.heartbeat_age_s is None else f"{row.heartbeat_age_s:.1f} s"
         pinned = ",".join(names.get(number, str(number)) for number in row.pinned[:4])
         details = " ".join(
-            filter(None, [pinned, *row.jobs[:1], row.pod.reason, "leaving" if row.pod.is_leaving else ""])
+            filter(None, [pinned, *row.jobs[:1], row.pod.reason, "leaving" if row.pod.is_terminating else ""])
         )
         ready = "yes" if row.pod.is_ready else "NO"
         state = row.worker_state or ("UNKNOWN" if row.pod.component == "worker" else "")
@@ -156,7 +156,9 @@ def restart(
     cluster = _connect_cluster(namespace, context)
     worker_group = _find_group(cluster, group)
     _require_stateful_set(worker_group)
-    restart_group(cluster, worker_group.name, stamp=datetime.now(UTC).isoformat(timespec="seconds"), timeout_s=timeout)
+    restart_group(
+        cluster, worker_group.name, restarted_at=datetime.now(UTC).isoformat(timespec="seconds"), timeout_s=timeout
+    )
     print(f"{worker_group.name}: {worker_group.wanted} pods restarted")
 
 

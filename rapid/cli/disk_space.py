@@ -43,11 +43,11 @@ def _make_forecasts(settings: "RoleSettings") -> "list[DiskForecast]":
     if "://" not in settings.results and not Path(settings.results).exists():
         return []
     from rapid.stores.results.store import open_results
-    from rapid.system.camera import adopt_camera
+    from rapid.system.camera import load_and_register_camera
     from rapid.system.retention import make_forecast
 
     with closing(open_results(settings.results)) as results:
-        return make_forecast(settings, adopt_camera(settings.camera), results, datetime.now(UTC))
+        return make_forecast(settings, load_and_register_camera(settings.camera), results, datetime.now(UTC))
 
 
 def is_nearly_full(forecast: "DiskForecast") -> bool:

@@ -150,14 +150,14 @@ def wait(
     Example: rapid ingest wait 2026112000123 --detectors 94 --timeout 30 --camera LSSTCam
     """
     from rapid.definitions.patterns.pattern import parse_pattern
-    from rapid.system.camera import adopt_camera
+    from rapid.system.camera import load_and_register_camera
     from rapid.system.ingest import wait_for_exposure
     from rapid.system.settings import make_settings
 
     settings = make_settings(camera=camera, redis_url=redis)
     expected = None
     if detectors:
-        expected = parse_pattern(detectors).detectors(adopt_camera(settings.camera))
+        expected = parse_pattern(detectors).detectors(load_and_register_camera(settings.camera))
     ingested = asyncio.run(wait_for_exposure(settings, exposure_id, expected, timeout_s=timeout_s))
     missing = sorted(expected - ingested) if expected is not None else []
     print_json({"exposure_id": exposure_id, "ingested": sorted(ingested), "missing": missing})

@@ -64,7 +64,7 @@ def judge(
     configure_logs(format_="text", level="ERROR")
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the temporary folder is removed
     find_site_camera()
-    settings = make_settings(joins_running=False, requirements=requirements)
+    settings = make_settings(inherit_from_running_system=False, requirements=requirements)
     check_requirements(settings)
     with tempfile.TemporaryDirectory(prefix="rapid-judge-") as temporary:
         with Console(stderr=True).status("Reading headers") if sys.stderr.isatty() else contextlib.nullcontext():
@@ -95,7 +95,7 @@ def _judge_cameras(
 
     from payloads.kernel import store
     from rapid.cli.judge_output import print_note
-    from rapid.system.standalone.judge import Listener, judge_exposures
+    from rapid.system.standalone.judge import ResultCallbacks, judge_exposures
 
     if cameras and store.count_kernels() == 0:
         print_note("Kernels are compiled once on this machine, which takes a minute or so.")
@@ -107,7 +107,7 @@ def _judge_cameras(
         redirect_stdout=sys.stdout.isatty(),  # lines then appear above the bar
     )
     task = progress.add_task("Judging", total=sum(len(camera.exposures) for camera in cameras))
-    listener = Listener(output.add_exposure, output.add_problem, lambda: progress.advance(task), print_note)
+    listener = ResultCallbacks(output.add_exposure, output.add_problem, lambda: progress.advance(task), print_note)
     with progress if sys.stderr.isatty() else contextlib.nullcontext():
         for camera in cameras:
             if camera.is_scale_guessed:

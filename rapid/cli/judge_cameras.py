@@ -8,7 +8,7 @@ from rapid.cli.camera_new import find_raws, infer_camera
 from rapid.cli.judge_setups import group_by_setup, read_setup
 from rapid.definitions.camera.models import Camera
 from rapid.errors import RapidError, RefusedError
-from rapid.system.camera import adopt_camera
+from rapid.system.camera import load_and_register_camera
 from rapid.system.standalone.exposures import FileExposure, FileProblem, read_exposures
 
 
@@ -50,7 +50,7 @@ def sort_by_camera(
     RefusedError
         Raised if no file in the folders is named like a raw.
     """
-    named_camera = adopt_camera(camera) if camera else None
+    named_camera = load_and_register_camera(camera) if camera else None
     raws = list(dict.fromkeys(find_raws(paths, named_camera)))
     if not raws:
         raise RefusedError(f"there is no FITS file in {', '.join(map(str, paths))}")
@@ -89,5 +89,5 @@ def _infer_cameras(raws: Sequence[Path], folder: Path, problems: list[FileProble
     for definition in definitions:
         # Register them only now. An earlier registration would make a definition match the files of the same
         # instrument on another telescope.
-        adopt_camera(str(definition))
+        load_and_register_camera(str(definition))
     return list(cameras.values())

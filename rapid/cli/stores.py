@@ -37,11 +37,11 @@ class Stores:
     """
 
     def __init__(self, camera: str | None, **overrides: Any) -> None:
-        from rapid.system.camera import adopt_camera
+        from rapid.system.camera import load_and_register_camera
         from rapid.system.settings import make_settings
 
         self.settings: RoleSettings = make_settings(camera=camera, **overrides)
-        self.camera: Camera = adopt_camera(self.settings.camera)
+        self.camera: Camera = load_and_register_camera(self.settings.camera)
         self.now = datetime.now(UTC)
 
     @cached_property
@@ -121,8 +121,8 @@ def whoami() -> str:
 def find_site_camera() -> None:
     """Register the camera of the settings or of the data folder, for a command that opens no store."""
     if {"RAPID_CONFIG", "RAPID_CAMERA", "RAPID_DATA"} & os.environ.keys() or Path("rapid-data").is_dir():
-        from rapid.system.camera import adopt_camera
+        from rapid.system.camera import load_and_register_camera
         from rapid.system.settings import make_settings
 
         with contextlib.suppress(RapidError):  # an error is harmless, as the command may name another camera
-            adopt_camera(make_settings().camera)
+            load_and_register_camera(make_settings().camera)

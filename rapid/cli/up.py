@@ -64,13 +64,13 @@ def up(
     from rapid.definitions.metrics import check_site_metrics
     from rapid.definitions.pipeline.store import default_pipeline_registry, packaged_pipeline_registry
     from rapid.system.alerts import read_alerts
-    from rapid.system.camera import adopt_camera
+    from rapid.system.camera import load_and_register_camera
     from rapid.system.camera_definitions import save_definition
     from rapid.system.ingest import BUTLER_PREFIX, check_ingest
     from rapid.system.pools import find_dedicated_pools
-    from rapid.system.preparation import follow_preparation
+    from rapid.system.preparation import report_worker_startup
     from rapid.system.run import make_access
-    from rapid.system.running_system import announce_settings
+    from rapid.system.running_system import write_running_settings
     from rapid.system.scaling import Scaler, get_max_workers
     from rapid.system.settings import make_settings, needs_ingest
     from rapid.system.supervisor import LOOPBACK, Supervisor
@@ -79,7 +79,7 @@ def up(
     if folder is not None and raws is not None:
         raise typer.BadParameter("give the raws either as FOLDER or with --raws, not both")
     settings = make_settings(
-        joins_running=False,
+        inherit_from_running_system=False,
         camera=camera,
         raws=folder or raws,
         data=data,
@@ -98,12 +98,12 @@ def up(
     if is_folder:
         raws = _make_absolute(raws)
     if "camera" in settings.model_fields_set and settings.camera:  # the default, LSSTCam, is wrong for most sites
-        name = adopt_camera(settings.camera).name
+        name = load_and_register_camera(settings.camera).name
     elif is_folder:
         from rapid.cli.up_camera import find_folder_camera
 
         _make_raws_folder(Path(raws))
-        name = adopt_camera(find_folder_camera(Path(raws), settings.data)).name
+        name = load_and_register_camera(find_folder_camera(Path(raws), settings.data)).name
     else:
         raise typer.BadParameter("give --camera or set RAPID_CAMERA: it is inferred only from raws in a folder")
     check_pipelines(default_pipeline_registry(), trusted=packaged_pipeline_registry())
@@ -153,11 +153,11 @@ def up(
         at_exit.callback(scaler.stop)
         supervisor.start()
         at_exit.enter_context(
-            announce_settings(settings.data, {"camera": name, "raws": raws, "redis_url": supervisor.redis_url})
+            write_running_settings(settings.data, {"camera": name, "raws": raws, "redis_url": supervisor.redis_url})
         )
         scaler.start()
         threading.Thread(
-            target=follow_preparation,
+            target=report_worker_startup,
             args=(supervisor.redis_url, name),
             kwargs={
                 "n_workers": sum(role.startswith("worker-") for role in supervisor.role_names),

@@ -21,13 +21,14 @@ if TYPE_CHECKING:
     from rapid.stores.results.store import ResultsStore
 
 COMPILE_TIMEOUT_S = 600.0
-"""Time that the first workers under `rapid up` may need to compile their kernels before they register [s]."""
+"""Time that the first workers under `rapid up` may need to compile their Numba kernels before they register [s]."""
 
 
 def read_alerts(settings: RoleSettings) -> AlertFile:
     """Return all rules and receivers. Raise `ConfigurationError` if they or their data sources are invalid."""
     if settings.telemetry:
         read_table(TelemetryConfig, settings.telemetry, field="telemetry")
+    # A tolerance is the allowed range of a metric that the display shows in a tile.
     tolerance_ranges = settings.tolerances.items()
     tolerances = [
         rule
@@ -43,10 +44,10 @@ def make_alert_settings(settings: RoleSettings) -> "AlertSettings":
 
     locations = (str(settings.data), settings.products, settings.results, settings.raws)
     paths = (location.removeprefix("file://").removeprefix("sqlite:///") for location in locations if location)
-    file = read_alerts(settings)
+    alert_config = read_alerts(settings)
     return AlertSettings(
-        rules=file.alerts,
-        max_exposure_age_s=file.max_exposure_age_s,
+        rules=alert_config.alerts,
+        max_exposure_age_s=alert_config.max_exposure_age_s,
         folders=[Path(path) for path in paths if "://" not in path],
         telemetry=settings.telemetry,
         kafka=parse_kafka(settings.kafka),

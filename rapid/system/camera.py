@@ -9,8 +9,8 @@ from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError, NotFoundError
 
 
-def adopt_camera(name_or_path: str) -> Camera:
-    """Return a camera; if it is given as a file, add its folder to ``RAPID_CAMERA_PATH``.
+def load_and_register_camera(name_or_path: str) -> Camera:
+    """Load a camera; if it is given as a file, add its folder to ``RAPID_CAMERA_PATH``.
 
     Jobs and results carry only the camera's name, so every role must be able to look the camera up by name.
 
@@ -27,9 +27,9 @@ def adopt_camera(name_or_path: str) -> Camera:
     if str(path.parent) not in folders:
         os.environ["RAPID_CAMERA_PATH"] = os.pathsep.join([str(path.parent), *folders])
     try:
-        by_name = load_camera(camera.name)
+        camera_found_by_name = load_camera(camera.name)
     except NotFoundError:
-        by_name = None
-    if by_name != camera:
+        camera_found_by_name = None
+    if camera_found_by_name != camera:
         raise ConfigurationError("camera", f"the file of camera {camera.name} must be called {camera.name}.yaml")
     return camera

@@ -1,7 +1,7 @@
 """Share the definition of a site's camera with commands that are not given its file.
 
 The roles read the file. `rapid up` saves a copy in its data folder, and every head stores one in Redis; commands look
-in both. The packaged cameras need neither.
+in both. The cameras that come with this package (the *packaged* ones) need neither.
 """
 
 import atexit
@@ -28,13 +28,13 @@ REDIS_TIMEOUT_S = 3.0
 def save_definition(data: Path, camera: str) -> None:
     """Save a copy of a camera's definition in the data folder. For a packaged camera, remove any old copy."""
     path = data / CAMERAS_FOLDER / f"{camera}.yaml"
-    text = portable_definition(camera)
-    if not text:
+    definition_yaml = portable_definition(camera)
+    if not definition_yaml:
         path.unlink(missing_ok=True)
         return
     path.parent.mkdir(parents=True, exist_ok=True)
     temporary = path.with_suffix(".part")
-    temporary.write_text(text, encoding="utf-8")
+    temporary.write_text(definition_yaml, encoding="utf-8")
     temporary.replace(path)
 
 
@@ -54,8 +54,8 @@ def store_definition(camera: str) -> RedisOperation[None]:
 
 
 def _read_definition(camera: str) -> RedisOperation[str]:
-    text = yield Command(("GET", f"{keys.prefix(camera)}camera"))
-    return text.decode() if isinstance(text, bytes) else str(text or "")
+    definition_yaml = yield Command(("GET", f"{keys.prefix(camera)}camera"))
+    return definition_yaml.decode() if isinstance(definition_yaml, bytes) else str(definition_yaml or "")
 
 
 def find_definition(camera: str, *, data: Path, redis_url: str) -> None:
@@ -63,7 +63,7 @@ def find_definition(camera: str, *, data: Path, redis_url: str) -> None:
     check_data_folder(data)
     saved_folder = data / CAMERAS_FOLDER
     if saved_folder.is_dir():
-        _add_folder(saved_folder.absolute())
+        _add_to_camera_path(saved_folder.absolute())
     try:
         validate_camera_name(camera)
         return
@@ -72,19 +72,19 @@ def find_definition(camera: str, *, data: Path, redis_url: str) -> None:
     try:
         connection = BlockingConnection(redis_url, outage_s=REDIS_TIMEOUT_S)
         try:
-            text = connection.run(_read_definition(camera))
+            definition_yaml = connection.run(_read_definition(camera))
         finally:
             connection.close()
     except (StoreError, ConfigurationError):
         return  # the command then reports an unknown camera
-    if text:
+    if definition_yaml:
         folder = Path(tempfile.mkdtemp(prefix="rapid-camera-"))
         atexit.register(shutil.rmtree, folder, ignore_errors=True)
-        (folder / f"{camera}.yaml").write_text(text, encoding="utf-8")
-        _add_folder(folder)
+        (folder / f"{camera}.yaml").write_text(definition_yaml, encoding="utf-8")
+        _add_to_camera_path(folder)
 
 
-def _add_folder(folder: Path) -> None:
+def _add_to_camera_path(folder: Path) -> None:
     folders = [entry for entry in os.environ.get("RAPID_CAMERA_PATH", "").split(os.pathsep) if entry]
     if str(folder) not in folders:
         os.environ["RAPID_CAMERA_PATH"] = os.pathsep.join([*folders, str(folder)])

@@ -17,7 +17,7 @@ from rapid.board.dispatch.board import Board
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError
 from rapid.system.cluster.api import Cluster
-from rapid.system.cluster.elastic import Controller, SizePolicy, Sizer
+from rapid.system.cluster.elastic import Controller, ScalingDecider, ScalingPolicy
 from rapid.system.cluster.lost_nodes import remove_lost_pods, watch_lost_nodes
 from rapid.system.cluster.queue_load import read_queue_load
 
@@ -26,15 +26,17 @@ log = structlog.get_logger()
 THREAD_TIMEOUT_S = 10.0
 
 
-def default_policies() -> list[SizePolicy]:
-    """Return the policies for the groups of k8s/base."""
+def default_policies() -> list[ScalingPolicy]:
+    """Return the scaling policies for the worker StatefulSets in k8s/base."""
     return [
-        SizePolicy(group="rapid-worker-backlog", pools=("science", "build"), min_workers=1, max_workers=50),
-        SizePolicy(group="rapid-worker-wavefront", pools=("wavefront",), min_workers=2, max_workers=32, drain_s=300.0),
+        ScalingPolicy(group="rapid-worker-backlog", pools=("science", "build"), min_workers=1, max_workers=50),
+        ScalingPolicy(
+            group="rapid-worker-wavefront", pools=("wavefront",), min_workers=2, max_workers=32, drain_s=300.0
+        ),
     ]
 
 
-def read_policies(path: Path) -> list[SizePolicy]:
+def read_policies(path: Path) -> list[ScalingPolicy]:
     """Read policies from a YAML list.
 
     Raises
@@ -43,9 +45,9 @@ def read_policies(path: Path) -> list[SizePolicy]:
         Raised, naming the field, for a file that is not valid.
     """
     try:
-        policies = TypeAdapter(list[SizePolicy]).validate_python(read_yaml(path, field="policy"))
+        policies = TypeAdapter(list[ScalingPolicy]).validate_python(read_yaml(path, field="policy"))
     except ValidationError as error:
-        field, reason = describe_file_error(error, path, SizePolicy)
+        field, reason = describe_file_error(error, path, ScalingPolicy)
         raise ConfigurationError(field or "policy", f"{path}: {reason}") from error
     pools = {pipeline.pool for pipeline in default_pipeline_registry().pipelines}
     for index, policy in enumerate(policies):
@@ -60,7 +62,7 @@ def read_policies(path: Path) -> list[SizePolicy]:
 def run_elastic(
     cluster: Cluster,
     board: Board,
-    policies: list[SizePolicy],
+    policies: list[ScalingPolicy],
     *,
     interval_s: float,
     dry_run: bool,
@@ -70,7 +72,7 @@ def run_elastic(
     metrics_port: int = 0,
     metrics_host: str = "",
 ) -> None:
-    """Resize the groups periodically until ``stop`` is set, and replace the pods of lost nodes.
+    """Resize the groups of workers periodically until ``stop`` is set, and replace the pods of unreachable nodes.
 
     If the load of a group cannot be read, its size stays as it is.
 
@@ -80,7 +82,7 @@ def run_elastic(
         Raised only with ``once``, if Redis or the Kubernetes API does not respond.
     """
     controller = Controller(
-        [Sizer(policy) for policy in policies],
+        [ScalingDecider(policy) for policy in policies],
         read_load=lambda policy: read_queue_load(board, policy),
         read_size=cluster.size,
         set_size=cluster.scale,
@@ -113,8 +115,8 @@ def _run_control_loop(
                 if decision.is_change
                 else f"stays at {decision.current_size}"
             )
-            dry = " (dry run)" if controller.dry_run and decision.is_change else ""
-            report(f"{decision.group}: {change}{dry}: {decision.reason}")
+            dry_run_note = " (dry run)" if controller.dry_run and decision.is_change else ""
+            report(f"{decision.group}: {change}{dry_run_note}: {decision.reason}")
         if once and errors:
             raise errors[0]
         for error in errors:
@@ -129,7 +131,7 @@ def _serve_health_in_thread(board: Board, port: int, host: str) -> Iterator[None
     if not port:
         yield
         return
-    serving: list[tuple[asyncio.AbstractEventLoop, asyncio.Task[None]]] = []
+    loop_and_task: list[tuple[asyncio.AbstractEventLoop, asyncio.Task[None]]] = []
     listening = threading.Event()
 
     async def serve() -> None:
@@ -139,7 +141,7 @@ def _serve_health_in_thread(board: Board, port: int, host: str) -> Iterator[None
         ready = asyncio.Event()
         ready.set()
         task = asyncio.create_task(serve_health(HealthChecks(check, ready), port=port, host=host))
-        serving.append((asyncio.get_running_loop(), task))
+        loop_and_task.append((asyncio.get_running_loop(), task))
         listening.set()
         await asyncio.gather(task, return_exceptions=True)
 
@@ -149,6 +151,6 @@ def _serve_health_in_thread(board: Board, port: int, host: str) -> Iterator[None
     try:
         yield
     finally:
-        loop, task = serving[0]
+        loop, task = loop_and_task[0]
         loop.call_soon_threadsafe(task.cancel)
         thread.join(THREAD_TIMEOUT_S)

@@ -1,4 +1,4 @@
-"""Assemble and run the ingest role, and wait for ingested raws on behalf of `rapid ingest wait`."""
+"""Assemble and run the ingest role, which registers raws in a Butler repository, and implement `rapid ingest wait`."""
 
 import asyncio
 from concurrent.futures import CancelledError
@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from rapid.errors import ConfigurationError, StoreError
 from rapid.outside.kafka.models import parse_kafka
-from rapid.system.camera import adopt_camera
+from rapid.system.camera import load_and_register_camera
 from rapid.system.kafka import make_notification_relay, run_with_readers
 from rapid.system.run import open_async_board, run_with_health, stop_on_signals
 from rapid.system.settings import RoleSettings
@@ -45,7 +45,7 @@ def make_writer(settings: RoleSettings, camera: "Camera", rules: "tuple[FileRule
     from rapid.outside.butler.raws import Transfer
     from rapid.outside.butler.repository import RepositorySettings, open_repository
 
-    daf_butler()
+    daf_butler()  # raises `ConfigurationError` if the Butler is not installed
     repository_settings = RepositorySettings(
         root=settings.butler,
         database=settings.butler_db,
@@ -78,7 +78,7 @@ def check_ingest(settings: RoleSettings) -> None:
         raise ConfigurationError("raws", "ingest needs a source of files: raws, ingest_buckets or ingest_queues")
     if settings.ingest_files and not load_rules(settings.ingest_rules):
         raise ConfigurationError("ingest_files", "needs rules for these files: ingest_rules")
-    daf_butler()
+    daf_butler()  # raises `ConfigurationError` if the Butler is not installed
 
 
 def _get_raws_location(settings: RoleSettings) -> str:
@@ -111,7 +111,7 @@ async def run_ingest(settings: RoleSettings, stop: asyncio.Event | None = None) 
     queues = _split_commas(settings.ingest_queues)
     check_ingest(settings)
     raws = _get_raws_location(settings)
-    camera = adopt_camera(settings.camera)
+    camera = load_and_register_camera(settings.camera)
     rules = load_rules(settings.ingest_rules)
     for url in (raws, settings.ingest_files):
         set_butler_s3_endpoint(url)
@@ -149,10 +149,10 @@ async def run_ingest(settings: RoleSettings, stop: asyncio.Event | None = None) 
             camera, board, NotificationSettings(frozenset(buckets), rules=rules, secret=secret), source=bucket
         )
         routers: tuple[APIRouter, ...] = (ingest_router(endpoint),)
-        topics = make_notification_relay(settings, camera, endpoint)
+        kafka_relay = make_notification_relay(settings, camera, endpoint)
 
         async def run() -> None:
-            await run_with_readers([topics] if topics else [], lambda: ingester.run(stop), stop)
+            await run_with_readers([kafka_relay] if kafka_relay else [], lambda: ingester.run(stop), stop)
 
         try:
             probes = (

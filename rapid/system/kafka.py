@@ -31,7 +31,7 @@ def make_notification_relay(
     from rapid.outside.kafka.relay import RecordRelay
     from rapid.outside.kafka.subscription import Subscription, confluent_kafka
 
-    confluent_kafka()
+    confluent_kafka()  # raises `ConfigurationError` if the library is not installed
     group = f"{config.group}.{camera.name}.ingest"
     # A new consumer group reads all stored messages. Files that are already in the repository count as success.
     return RecordRelay(
@@ -42,7 +42,7 @@ def make_notification_relay(
 
 
 def make_visit_relay(settings: RoleSettings, announcements: "VisitAnnouncements") -> "RecordRelay | None":
-    """Return the relay that passes announced visits to the head; None if no such topic is configured."""
+    """Return the relay that passes announcements of upcoming visits to the head; None if no such topic is configured."""
     config = parse_kafka(settings.kafka)
     if config is None or not (config.visits or config.canceled):
         return None
@@ -50,7 +50,7 @@ def make_visit_relay(settings: RoleSettings, announcements: "VisitAnnouncements"
     from rapid.outside.kafka.relay import RecordRelay
     from rapid.outside.kafka.subscription import Subscription, confluent_kafka
 
-    confluent_kafka()
+    confluent_kafka()  # raises `ConfigurationError` if the library is not installed
     group = f"{config.group}.{announcements.camera}.visits"
     # A new consumer group reads all stored records, because an announced visit may still come. Past visits are skipped.
     return RecordRelay(

@@ -14,7 +14,7 @@ import structlog
 WRITE_TIMEOUT_S = 1.0
 """Time for which a log call waits for its line to be written [s]. After a timeout, calls do not wait until writing resumes."""
 
-MAX_QUEUED = 1000
+MAX_QUEUED_LINES = 1000
 """Maximum number of lines queued for a hung disk or a full pipe. The oldest are dropped."""
 
 
@@ -24,8 +24,8 @@ class _NonBlockingStream(io.StringIO):
     def __init__(self, stream: TextIO) -> None:
         super().__init__()
         self._stream = stream
-        self._line: list[str] = []
-        self._queued: deque[str] = deque(maxlen=MAX_QUEUED)
+        self._line_fragments: list[str] = []
+        self._queued: deque[str] = deque(maxlen=MAX_QUEUED_LINES)
         self._changed = threading.Condition()
         self._is_idle = True
         self._is_stuck = False
@@ -33,16 +33,16 @@ class _NonBlockingStream(io.StringIO):
 
     def write(self, text: str) -> int:
         with self._changed:
-            self._line.append(text)
+            self._line_fragments.append(text)
         return len(text)
 
     def flush(self) -> None:
         # Normally wait for the write, so that the last line of a killed role is in its log.
         with self._changed:
-            if not self._line:
+            if not self._line_fragments:
                 return
-            self._queued.append("".join(self._line))
-            self._line.clear()
+            self._queued.append("".join(self._line_fragments))
+            self._line_fragments.clear()
             self._is_idle = False
             if self._writer is None or not self._writer.is_alive():  # threads do not survive a fork
                 self._writer = threading.Thread(target=self._write_queued, name="log", daemon=True)

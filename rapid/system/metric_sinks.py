@@ -1,4 +1,4 @@
-"""Open the configured metric sinks for the publish role."""
+"""Open the time-series databases (*sinks*) to which the publish role sends metrics: InfluxDB and Sasquatch."""
 
 from rapid.config import read_table
 from rapid.publish.metric_stores.influx import InfluxConfig, InfluxSink
@@ -19,6 +19,6 @@ def open_sinks(settings: RoleSettings) -> dict[str, Sink]:
     if values := settings.publish_influx:
         sinks.append(InfluxSink(read_table(InfluxConfig, values, field="publish_influx")))
     if values := settings.publish_sasquatch:
-        proxy = read_table(SasquatchConfig, values, field="publish_sasquatch")
-        sinks.append(SasquatchSink(proxy, settings.sinks_folder))
+        sasquatch_config = read_table(SasquatchConfig, values, field="publish_sasquatch")
+        sinks.append(SasquatchSink(sasquatch_config, settings.sinks_folder))
     return {sink.name: sink for sink in sinks}

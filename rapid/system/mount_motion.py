@@ -21,12 +21,12 @@ log = structlog.get_logger()
 def make_mount_motion(
     settings: RoleSettings, board: AsyncBoard, results: ResultsStore, *, camera: str
 ) -> tuple[MountMotionDestination, ...]:
-    """Return a tuple with the destination that adds the mount's motion; empty if the camera has no telemetry configured.
+    """Return a tuple with the component that adds the mount's motion; empty if the camera has no telemetry configured.
 
     Raises
     ------
     ConfigurationError
-        Raised, naming the field, for a source with invalid settings.
+        Raised, naming the field, if the setting ``telemetry`` is invalid.
     """
     if not settings.telemetry:
         return ()
@@ -40,8 +40,8 @@ def make_mount_motion(
         put_summary(summary, products, read_stored=results.same_summary)
         key = BatchKey(run=summary.run, exposure_id=summary.exposure, pipeline=summary.pipeline)
         event_data = {"version": summary.version, "products": {}}
-        publishing = board.publish(EventKind.PRODUCTS_ADDED, batch=key, data=event_data)
-        asyncio.run_coroutine_threadsafe(publishing, loop).result()
+        publish_coroutine = board.publish(EventKind.PRODUCTS_ADDED, batch=key, data=event_data)
+        asyncio.run_coroutine_threadsafe(publish_coroutine, loop).result()
 
     return (
         MountMotionDestination(config, results, publish_summary, requirements=settings.requirements, products=products),

@@ -1,4 +1,7 @@
-"""Determine the worker pools that a camera needs, and the pipelines whose payloads a worker loads at its start."""
+"""Determine the worker pools that a camera needs, and the pipelines whose payloads a worker loads at its start.
+
+A pool is a group of workers that runs certain pipelines. A payload is one step of a pipeline.
+"""
 
 from collections.abc import Collection, Iterable
 
@@ -30,16 +33,18 @@ def list_general_pools(pools: str, dedicated: dict[str, int]) -> list[str]:
     >>> list_general_pools("science,wavefront,build", {"spectra": 0})
     ['science', 'wavefront', 'build', 'spectra']
     """
-    named = [name.strip() for name in pools.split(",") if name.strip()]
-    unserved = [pool for pool, n_workers in dedicated.items() if n_workers == 0]
-    return [pool for pool in dict.fromkeys([*named, *unserved]) if dedicated.get(pool, 0) == 0]
+    listed_pools = [name.strip() for name in pools.split(",") if name.strip()]
+    pools_without_workers = [pool for pool, n_workers in dedicated.items() if n_workers == 0]
+    return [pool for pool in dict.fromkeys([*listed_pools, *pools_without_workers]) if dedicated.get(pool, 0) == 0]
 
 
-def warm_pipelines(pipeline_registry: PipelineRegistry, *, camera: str, pools: Collection[str]) -> Iterable[str]:
+def select_pipelines_to_preload(
+    pipeline_registry: PipelineRegistry, *, camera: str, pools: Collection[str]
+) -> Iterable[str]:
     """Yield pipelines that together contain every payload that the workers of these pools may need."""
-    seen: set[str] = set()
+    seen_payloads: set[str] = set()
     for pipeline in pipeline_registry.for_camera(camera):
         payloads = {step.payload for step in pipeline.steps}
-        if pipeline.pool in pools and not payloads <= seen:
-            seen |= payloads
+        if pipeline.pool in pools and not payloads <= seen_payloads:
+            seen_payloads |= payloads
             yield pipeline.name

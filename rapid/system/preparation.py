@@ -1,4 +1,4 @@
-"""Report the progress of the workers until they are ready. At the first start on a machine they compile kernels."""
+"""Report the workers' start-up until they are ready. At the first start on a machine they compile Numba kernels."""
 
 import threading
 import time
@@ -25,11 +25,11 @@ REPORT_INTERVAL_S = 10.0
 TYPICAL_STARTUP_S = 5.0
 """Typical start-up time of workers whose kernels are already compiled, on an idle machine [s]."""
 
-USUAL_KERNELS = 20
+TYPICAL_KERNEL_COUNT = 20
 """Approximate number of kernels that workers compile at the first start."""
 
 
-class Preparation:
+class WorkerStartup:
     """Tracks the start-up of an installation's workers.
 
     Parameters
@@ -45,7 +45,7 @@ class Preparation:
 
     def __init__(self, n_workers: int) -> None:
         self._n_workers = n_workers
-        self._n_before: int | None = None
+        self._n_kernels_at_start: int | None = None
         self._begin_ms: int | None = None
         self._begin = time.monotonic()
         self._last_line = ""
@@ -61,13 +61,13 @@ class Preparation:
             return ""
         text = f"{n_ready} of {self._n_workers} are ready"
         n_cached = store.count_kernels()
-        self._n_before = n_cached if self._n_before is None else self._n_before
-        if self.elapsed_s() > TYPICAL_STARTUP_S and n_cached > self._n_before:
+        self._n_kernels_at_start = n_cached if self._n_kernels_at_start is None else self._n_kernels_at_start
+        if self.elapsed_s() > TYPICAL_STARTUP_S and n_cached > self._n_kernels_at_start:
             # The total is known only at the first start. After an upgrade, an unknown number of kernels must be compiled.
-            text += f"; compiling kernels, once on this machine: {n_cached - self._n_before}"
-            if self._n_before == 0 and n_cached <= USUAL_KERNELS:
-                time_left = progress.time_left(n_cached, USUAL_KERNELS, self.elapsed_s())
-                return f"{text} of about {USUAL_KERNELS} done{time_left}"
+            text += f"; compiling kernels, once on this machine: {n_cached - self._n_kernels_at_start}"
+            if self._n_kernels_at_start == 0 and n_cached <= TYPICAL_KERNEL_COUNT:
+                time_left = progress.time_left(n_cached, TYPICAL_KERNEL_COUNT, self.elapsed_s())
+                return f"{text} of about {TYPICAL_KERNEL_COUNT} done{time_left}"
             text += " done"
         return text
 
@@ -90,18 +90,18 @@ class Preparation:
         return time.monotonic() - self._begin
 
 
-def follow_preparation(
+def report_worker_startup(
     redis_url: str, camera: str, *, n_workers: int, report: Callable[[str], None], stop: threading.Event
 ) -> None:
     """Report the workers' progress at every change, until all are ready or ``stop`` is set."""
-    preparation = Preparation(n_workers)
+    startup = WorkerStartup(n_workers)
     with Board(redis_url, camera, outage_s=POLL_S) as board:
         while not stop.wait(POLL_S):
             try:
                 status = board.status()
             except StoreError:
                 continue  # Redis may still be starting
-            if line := preparation.next_line(status):
+            if line := startup.next_line(status):
                 report(line)
-            if preparation.is_over:
+            if startup.is_over:
                 return

@@ -9,7 +9,7 @@ from rapid.base.runtime.plugins import DESTINATIONS, list_entry_points, load_ent
 from rapid.base.runtime.tasks import background_tasks
 from rapid.errors import ConfigurationError
 from rapid.stores.results.store import open_results
-from rapid.system.camera import adopt_camera
+from rapid.system.camera import load_and_register_camera
 from rapid.system.run import open_async_board, run_with_health, stop_on_signals
 from rapid.system.settings import RoleSettings, has_destinations
 from rapid.system.starting import open_with_retries
@@ -30,7 +30,10 @@ NIGHT_PAGE = "/night?day_obs={day_obs}"
 
 
 class _WitnessDetector:
-    """Tracks the witness detector, the one that RubinTV shows in detail. Its admin page can override the camera's default."""
+    """Tracks the *witness detector*: the one that RubinTV shows in detail.
+
+    The camera defines a default, which RubinTV's admin page can override.
+    """
 
     def __init__(self, default: int) -> None:
         self.detector = default
@@ -40,13 +43,13 @@ class _WitnessDetector:
         return self.detector
 
     async def follow(self, store: "AsyncControlStore") -> None:
-        """Follow the control state until cancelled."""
+        """Update the detector whenever the control state (the operators' run-time settings) changes, until cancelled."""
         from rapid.base.runtime.outage import Outage
         from rapid.errors import RapidError
 
         version = 0
         document = None
-        outage = Outage("the witness detector cannot be followed", errors=RapidError)
+        outage = Outage("the witness detector cannot be read from the control state", errors=RapidError)
         while True:
             async with outage:
                 document = await (store.read() if document is None else store.wait(version, 60.0))
@@ -62,7 +65,7 @@ def _make_rubintv(
     results: "ResultsStore",
     metrics: "PublishMetrics",
     witness: "_WitnessDetector",
-    lead: "Leadership | None" = None,
+    leadership: "Leadership | None" = None,
 ) -> "tuple[RubinTVPublisher | None, Outbox | None]":
     from rapid.publish.outbox import Outbox
     from rapid.publish.rubintv.bucket import open_bucket
@@ -73,9 +76,9 @@ def _make_rubintv(
     if not settings.publish_rubintv:
         return None, None
     bucket = open_bucket(settings.publish_rubintv)
-    may_send = (lambda: True) if lead is None else lead.is_held
-    age_s = settings.publish_max_age_s
-    outbox = Outbox(BucketDestination(bucket), max_age_s=age_s, metrics=metrics, may_send=may_send)
+    may_send = (lambda: True) if leadership is None else leadership.is_held
+    max_age_s = settings.publish_max_age_s
+    outbox = Outbox(BucketDestination(bucket), max_age_s=max_age_s, metrics=metrics, may_send=may_send)
     links = {}
     if settings.publish_display_url:
         links["This night on our own display"] = settings.publish_display_url.rstrip("/") + NIGHT_PAGE
@@ -127,7 +130,7 @@ def _make_butler(settings: RoleSettings, camera: "Camera", results: "ResultsStor
     from rapid.publish.butler import ButlerDestination
     from rapid.stores.products.store import open_products
 
-    daf_butler()
+    daf_butler()  # raises `ConfigurationError` if the Butler is not installed
     repository_settings = RepositorySettings(
         root=settings.publish_butler,
         database=settings.butler_db,
@@ -144,17 +147,17 @@ def _make_butler(settings: RoleSettings, camera: "Camera", results: "ResultsStor
 
 
 def _make_active_optics(settings: RoleSettings, camera: "Camera") -> "ResultsDestination":
-    """Return the destination that MTAOS polls; raises `ConfigurationError` if the Butler is not installed."""
+    """Return the Butler repository from which the active optics system (MTAOS) reads; the Butler must be installed."""
     from rapid.outside.butler.lazy_import import daf_butler
     from rapid.publish.active_optics import ActiveOptics
     from rapid.stores.products.store import open_products
 
-    daf_butler()
+    daf_butler()  # raises `ConfigurationError` if the Butler is not installed
     chain = settings.publish_aos_chain or f"{camera.name}/runs/quickLook"
     return ActiveOptics(settings.publish_aos, chain, open_products(settings.products))
 
 
-def _make_age_options(settings: RoleSettings) -> dict[str, Any]:
+def _make_max_age_options(settings: RoleSettings) -> dict[str, Any]:
     """Return the maximum age of undelivered results, if the user has set one. By default they wait indefinitely."""
     max_age_s = settings.publish_max_age_s
     return {} if max_age_s == RoleSettings.model_fields["publish_max_age_s"].default else {"max_age_s": max_age_s}
@@ -177,29 +180,34 @@ async def run_publish(settings: RoleSettings, stop: asyncio.Event | None = None)
         raise ConfigurationError(
             "publish_rubintv", "there is no destination: give --rubintv, --consdb or --butler, or set a metric sink"
         )
-    camera = adopt_camera(settings.camera)
+    camera = load_and_register_camera(settings.camera)
     metrics = make_served_metrics()
     witness = _WitnessDetector(camera.witness_detector)
     results = await open_with_retries(lambda: asyncio.to_thread(open_results, settings.results), stop)
     async with open_async_board(settings, stop) as board:
         await open_with_retries(board.load, stop)
         name = settings.process_name("publish")
-        lead = Leadership(board, name, of="publish", ttl_s=LEASE_S)
-        rubintv, outbox = _make_rubintv(settings, camera, results, metrics, witness, lead)
+        leadership = Leadership(board, name, of="publish", ttl_s=LEASE_S)
+        rubintv, outbox = _make_rubintv(settings, camera, results, metrics, witness, leadership)
         legacy_queues = LegacyQueues(
             board, results, settings.sinks_folder, camera=camera.name, n_nights=settings.publish_nights
         )
         deliver = partial(
-            Delivery, results=results, camera=camera.name, former=legacy_queues, metrics=metrics, may_send=lead.is_held
+            Delivery,
+            results=results,
+            camera=camera.name,
+            former=legacy_queues,
+            metrics=metrics,
+            may_send=leadership.is_held,
         )
         deliveries = [
             *(
-                deliver(destination, **_make_age_options(settings))
+                deliver(destination, **_make_max_age_options(settings))
                 for destination in _make_destinations(settings, camera, results)
             ),
             *map(deliver, make_mount_motion(settings, board, results, camera=camera.name)),
         ]
-        alert_senders = make_alert_senders(settings, results, camera=camera.name, may_send=lead.is_held)
+        alert_senders = make_alert_senders(settings, results, camera=camera.name, may_send=leadership.is_held)
         publisher = Publisher(
             name,
             board,
@@ -214,7 +222,7 @@ async def run_publish(settings: RoleSettings, stop: asyncio.Event | None = None)
             cluster_s=1.0 if settings.publish_cluster and rubintv is not None else None,
             drain_s=settings.publish_drain_s,
             metrics=metrics,
-            lead=lead,
+            lead=leadership,
         )
         if rubintv is not None:
             rubintv.on_published = publisher.record_published
@@ -246,7 +254,7 @@ async def publish_nights(settings: RoleSettings, days: list[int], *, timeout_s: 
             format_day_obs(day_obs)
         except ValueError as error:
             raise ConfigurationError("night", f"{day_obs} is not a day as YYYYMMDD: {error}") from None
-    camera = adopt_camera(settings.camera)
+    camera = load_and_register_camera(settings.camera)
     results = await asyncio.to_thread(open_results, settings.results)
     try:
         rubintv, outbox = _make_rubintv(
@@ -255,7 +263,7 @@ async def publish_nights(settings: RoleSettings, days: list[int], *, timeout_s: 
         if rubintv is None or outbox is None:
             raise ConfigurationError("publish_rubintv", "no bucket is set: give --rubintv")
         stop = asyncio.Event()
-        sending = asyncio.create_task(outbox.run(stop))
+        send_task = asyncio.create_task(outbox.run(stop))
         n_exposures = {}
         try:
             for day_obs in days:
@@ -271,10 +279,10 @@ async def publish_nights(settings: RoleSettings, days: list[int], *, timeout_s: 
                 is_drained = await outbox.drain(timeout_s)
         finally:
             stop.set()
-            await sending
+            await send_task
         return {
             "nights": n_exposures,
-            "is_complete": is_drained and not outbox.status.n_dead,
+            "is_complete": is_drained and not outbox.status.n_dead,  # n_dead counts the failed deliveries
             **outbox.status.model_dump(mode="json", include={"n_sent", "n_waiting", "n_dead", "error", "dead"}),
         }
     finally:

@@ -1,4 +1,4 @@
-"""Prometheus metrics of the job queue, which are read from Redis at each scrape."""
+"""Prometheus metrics of the job queue (called ``board`` in their names), which are read from Redis at each scrape."""
 
 from collections.abc import Iterator
 
@@ -32,24 +32,24 @@ class QueueMetrics(Collector):
         yield GaugeMetricFamily("rapid_board_up", "Whether Redis responds", value=float(status is not None))
         if status is None:
             return
-        depth = GaugeMetricFamily("rapid_queue_jobs", "Queued jobs", labels=["pool", "class"])
+        queue_depth = GaugeMetricFamily("rapid_queue_jobs", "Queued jobs", labels=["pool", "class"])
         idle = GaugeMetricFamily("rapid_workers_waiting", "Idle workers", labels=["pool"])
         for queue in status.queues:
-            depth.add_metric([queue.pool, "current"], queue.current)
-            depth.add_metric([queue.pool, "backlog"], queue.backlog)
-            idle.add_metric([queue.pool], queue.parked)
-        yield depth
+            queue_depth.add_metric([queue.pool, "current"], queue.current)
+            queue_depth.add_metric([queue.pool, "backlog"], queue.backlog)
+            idle.add_metric([queue.pool], queue.parked)  # workers that wait for a job
+        yield queue_depth
         yield idle
-        age = GaugeMetricFamily(
+        heartbeat_age = GaugeMetricFamily(
             "rapid_worker_heartbeat_age_seconds", "Time since the last heartbeat of a worker", labels=["worker"]
         )
-        states: dict[str, int] = {}
+        n_workers_by_state: dict[str, int] = {}
         for worker in status.workers:
-            age.add_metric([worker.worker_id], (status.now_ms - worker.seen_ms) / 1000)
-            states[worker.state] = states.get(worker.state, 0) + 1
-        yield age
+            heartbeat_age.add_metric([worker.worker_id], (status.now_ms - worker.seen_ms) / 1000)
+            n_workers_by_state[worker.state] = n_workers_by_state.get(worker.state, 0) + 1
+        yield heartbeat_age
         workers = GaugeMetricFamily("rapid_workers", "Workers by state", labels=["state"])
-        for state, number in sorted(states.items()):
+        for state, number in sorted(n_workers_by_state.items()):
             workers.add_metric([state], number)
         yield workers
         for name, text, value in (

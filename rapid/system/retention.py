@@ -13,7 +13,7 @@ from rapid.system.settings import RoleSettings
 
 
 def read_policy(settings: RoleSettings) -> RetentionPolicy:
-    """Return the retention periods of the settings."""
+    """Return the retention policy, with the periods that the settings give."""
     days = {
         Category.PICTURES: settings.keep_pictures_days,
         Category.STAR_LISTS: settings.keep_star_lists_days,

@@ -1,4 +1,4 @@
-"""Assemble one role and run it until it is stopped. Each pod runs one role.
+"""Assemble one role (head, worker, gather or display) and run it until it is stopped. Each pod runs one role.
 
 Each role imports only the modules that it needs. A worker that does not import those of the head, the gather and the
 display restarts in half the time.
@@ -18,11 +18,11 @@ from rapid.board.dispatch.board import AsyncBoard
 from rapid.board.dispatch.models import WorkerSpec
 from rapid.errors import ConfigurationError
 from rapid.stores.results.store import open_results
-from rapid.system.camera import adopt_camera
+from rapid.system.camera import load_and_register_camera
 from rapid.system.settings import RoleSettings
 from rapid.system.starting import open_with_retries
 from rapid.system.store_watch import (
-    StoreWatch,
+    StoreMonitor,
     make_file_probes,
     make_location_probe,
     make_raws_probe,
@@ -61,7 +61,7 @@ def stop_on_signals() -> asyncio.Event:
 @contextlib.asynccontextmanager
 async def open_async_board(settings: RoleSettings, stop: asyncio.Event | None = None) -> AsyncIterator[AsyncBoard]:
     """Open the job queue of the camera in the settings, and close it at the end of the ``with`` block."""
-    camera = adopt_camera(settings.camera)
+    camera = load_and_register_camera(settings.camera)
     board = AsyncBoard(
         settings.redis_url,
         camera.name,
@@ -90,21 +90,21 @@ async def run_with_health(
     exports_queue_metrics: bool = False,
 ) -> None:
     """Run a role and monitor its stores. Serve its health endpoints if a port is set."""
-    stores = StoreWatch(board, settings.process_name(role), probes)
-    tasks = [stores.run()]
+    store_monitor = StoreMonitor(board, settings.process_name(role), probes)
+    tasks = [store_monitor.run()]
     if settings.metrics_port:
         from rapid.base.http.health import HealthChecks, serve_health
         from rapid.system.queue_metrics import QueueMetrics
 
         before_scrape = QueueMetrics(board).refresh if exports_queue_metrics else None
-        health = HealthChecks(stores.check, ready, routers=routers, before_scrape=before_scrape)
+        health = HealthChecks(store_monitor.check, ready, routers=routers, before_scrape=before_scrape)
         tasks.append(serve_health(health, port=settings.metrics_port, host=settings.metrics_address))
     async with background_tasks(*tasks):
         await run()
 
 
 def check_thresholds(settings: RoleSettings) -> "Path | None":
-    """Validate the site's thresholds and return their path, so that an invalid file stops a role at its start.
+    """Validate the site's thresholds for calibration tests and return their path. A bad file stops a role at its start.
 
     Raises
     ------
@@ -153,7 +153,7 @@ def _open_source(
 
 
 def _make_cleanup(settings: RoleSettings, camera: "Camera", results: "ResultsStore") -> "Cleanup":
-    from rapid.system.retention import make_cleanup  # It is not needed for a head's start.
+    from rapid.system.retention import make_cleanup  # imported late, so that a head starts faster
 
     return make_cleanup(settings, camera, results)
 
@@ -204,7 +204,7 @@ async def run_head(
     stop = stop or stop_on_signals()
     if not settings.raws and source is None:
         raise ConfigurationError("raws", "a head needs the folder or bucket where raws arrive")
-    camera = adopt_camera(settings.camera)
+    camera = load_and_register_camera(settings.camera)
     results = await open_with_retries(lambda: asyncio.to_thread(open_results, settings.results), stop)
     enqueued_raws = EnqueuedRawsStore(camera, results)
     source = source or _open_source(settings, camera, enqueued_raws.is_processed, enqueued_raws.list_enqueued_in_night)
@@ -256,8 +256,8 @@ async def run_head(
                 alerts=make_alert_settings(settings),
             ),
         )
-        topics = make_visit_relay(settings, announcements)
-        readers: list[Reader] = [topics] if topics else []
+        kafka_relay = make_visit_relay(settings, announcements)
+        readers: list[Reader] = [kafka_relay] if kafka_relay else []
         readers += [VisitStream(settings.visit_stream, announcements)] if settings.visit_stream else []
 
         async def run() -> None:
@@ -274,13 +274,13 @@ async def run_worker(settings: RoleSettings, stop: asyncio.Event | None = None) 
     """Run a worker."""
     from rapid.definitions.patterns.worker_pinning import pinned_detectors
     from rapid.definitions.pipeline.store import default_pipeline_registry
-    from rapid.system.pools import warm_pipelines
+    from rapid.system.pools import select_pipelines_to_preload
     from rapid.worker.messages import ChildSettings
     from rapid.worker.role import Worker
 
     stop = stop or stop_on_signals()
     results = await open_with_retries(lambda: asyncio.to_thread(open_results, settings.results), stop)
-    camera = adopt_camera(settings.camera)
+    camera = load_and_register_camera(settings.camera)
     worker_id = settings.process_name("worker")
     spec = WorkerSpec(
         worker_id=worker_id,
@@ -296,7 +296,7 @@ async def run_worker(settings: RoleSettings, stop: asyncio.Event | None = None) 
         sky_folder=settings.sky_folder.absolute(),
         templates=settings.templates.absolute() if settings.templates else None,
         camera=camera.name,
-        warm=list(warm_pipelines(default_pipeline_registry(), camera=camera.name, pools=spec.pools)),
+        warm=list(select_pipelines_to_preload(default_pipeline_registry(), camera=camera.name, pools=spec.pools)),
     )
     async with open_async_board(settings, stop) as board:
         await open_with_retries(board.load, stop)
@@ -307,7 +307,7 @@ async def run_worker(settings: RoleSettings, stop: asyncio.Event | None = None) 
     results.close()
 
 
-def _prepare_summaries() -> None:
+def _preload_summary_libraries() -> None:
     """Preload what summaries of sky exposures need. Otherwise the first one would take a second or two longer."""
     import cv2
     import scipy.spatial
@@ -338,7 +338,7 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
     results = await open_with_retries(lambda: asyncio.to_thread(open_results, settings.results), stop)
     products = open_products(settings.products)
     ready = asyncio.Event()
-    camera = adopt_camera(settings.camera)
+    camera = load_and_register_camera(settings.camera)
     trends = TrendFollower(results.engine, camera.name, interval_s=settings.trend_interval_s)
     fit_process = WarmProcess(FIT_MODULE)
     wavefront = WavefrontStep(
@@ -381,8 +381,8 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
         )
         ready.set()
         # Preload in a thread, after reporting ready: the first summary is usually minutes away, so the start need not wait.
-        preload_task = asyncio.create_task(asyncio.to_thread(_prepare_summaries))
-        missing_plots = asyncio.create_task(plot_queue.enqueue_missing(results, camera.name))
+        preload_task = asyncio.create_task(asyncio.to_thread(_preload_summary_libraries))
+        missing_plots_task = asyncio.create_task(plot_queue.enqueue_missing(results, camera.name))
         plot_task = asyncio.create_task(plot_queue.run(stop))
         trend_task = asyncio.create_task(trends.run(stop))
         try:
@@ -394,7 +394,7 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
             plot_task.cancel()
             if not stop.is_set():
                 trend_task.cancel()  # the role has failed; at a normal stop, the trend task ends by itself
-            await asyncio.gather(preload_task, missing_plots, plot_task, trend_task, return_exceptions=True)
+            await asyncio.gather(preload_task, missing_plots_task, plot_task, trend_task, return_exceptions=True)
     results.close()
 
 
@@ -416,7 +416,7 @@ async def run_display(settings: RoleSettings, stop: asyncio.Event | None = None)
     )
     display = DisplaySettings(
         **{name: getattr(settings, name) for name in shared_fields},
-        camera=adopt_camera(settings.camera).name,
+        camera=load_and_register_camera(settings.camera).name,
         results_url=settings.results,
         products_url=settings.products,
         raws_url=settings.raws,
@@ -425,12 +425,12 @@ async def run_display(settings: RoleSettings, stop: asyncio.Event | None = None)
         requirements=check_requirements(settings),
     )
 
-    def announce(url: str) -> None:
+    def print_url(url: str) -> None:
         print(url, flush=True)  # noqa: T201 - the one line of output that a supervisor reads
 
     probes = make_file_probes(settings, in_buckets=False)
     async with (
         open_async_board(settings, stop) as board,
-        background_tasks(StoreWatch(board, settings.process_name("display"), probes).run()),
+        background_tasks(StoreMonitor(board, settings.process_name("display"), probes).run()),
     ):
-        await run_unless_set(stop, work=serve(display, host=settings.host, port=settings.port, ready=announce))
+        await run_unless_set(stop, work=serve(display, host=settings.host, port=settings.port, ready=print_url))

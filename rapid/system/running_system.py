@@ -1,4 +1,4 @@
-"""Let commands find the `rapid up` that runs on a data folder. Its Redis server has a new port after each start."""
+"""Let commands find the `rapid up` process that uses a data folder, because its Redis port changes with each start."""
 
 import contextlib
 import json
@@ -16,7 +16,7 @@ DISK_TIMEOUT_S = 7.0
 
 
 @contextlib.contextmanager
-def announce_settings(data: Path, settings: Mapping[str, str]) -> Iterator[None]:
+def write_running_settings(data: Path, settings: Mapping[str, str]) -> Iterator[None]:
     """Write settings of this process to a file in the data folder for the duration of a ``with`` block."""
     path = data / RUNNING_FILE
     with contextlib.suppress(OSError):  # a full disk must not stop the start

@@ -21,7 +21,7 @@ from rapid.system.supervisor import Supervisor
 
 log = structlog.get_logger()
 
-HEARTBEAT_S = 15.0
+HEARTBEAT_INTERVAL_S = 15.0
 """Interval between heartbeats in the results store [s]. After three missed ones, displays stop offering scaling."""
 
 WORKERS_PER_CORE = 2
@@ -43,7 +43,7 @@ class Scaler:
     """
 
     def __init__(
-        self, supervisor: Supervisor, camera: str, *, max_workers: int, heartbeat_s: float = HEARTBEAT_S
+        self, supervisor: Supervisor, camera: str, *, max_workers: int, heartbeat_s: float = HEARTBEAT_INTERVAL_S
     ) -> None:
         self._supervisor = supervisor
         self._camera = camera
@@ -114,13 +114,13 @@ class Scaler:
     def _carry_out_orders(self, store: ClusterOrderStore, board: Board) -> None:
         store.expire(self._camera, now=datetime.now(UTC))
         for order in store.waiting(self._camera, frozenset({OrderKind.SCALE}), target=self.name):
-            before, target = self._supervisor.n_workers, order.value or 0
+            n_before, target = self._supervisor.n_workers, order.value or 0
             if 1 <= target <= self._max_workers:
                 self._supervisor.scale(target)
-                state, outcome = OrderState.DONE, f"{before} before, {target} now"
+                state, outcome = OrderState.DONE, f"{n_before} before, {target} now"
             else:
                 state, outcome = OrderState.FAILED, f"this machine can run 1 to {self._max_workers} workers"
-            log.info("workers scaled", before=before, target=target, by=order.author, outcome=outcome)
+            log.info("workers scaled", before=n_before, target=target, by=order.author, outcome=outcome)
             store.end(order.id, state, outcome, now=datetime.now(UTC))
             self._write_heartbeat(store)
             board.publish(EventKind.CLUSTER_CHANGED, data={"order": order.id, "kind": "scale", "state": state.value})

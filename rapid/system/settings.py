@@ -179,7 +179,7 @@ class RoleSettings(Settings, DisplayOptions):
     )
     pinned: str = Field(
         default="",
-        description="Detectors that a worker is pinned to, comma separated. `ordinal/N [of PATTERN]` gives each of N "
+        description="Detectors that are assigned to a worker, comma separated. `ordinal/N [of PATTERN]` gives each of N "
         "numbered workers an equal share.",
     )
     metrics_port: int = Field(
@@ -464,7 +464,7 @@ def has_destinations(settings: RoleSettings) -> bool:
         or settings.publish_influx
         or settings.publish_sasquatch
         or list_entry_points(DESTINATIONS)
-        or settings.telemetry
+        or settings.telemetry  # the publish role adds the mount's motion to summaries
     )
 
 
@@ -473,12 +473,12 @@ def needs_ingest(settings: RoleSettings) -> bool:
     return bool(settings.butler_repo)
 
 
-def make_settings(*, joins_running: bool = True, **overrides: Any) -> RoleSettings:
+def make_settings(*, inherit_from_running_system: bool = True, **overrides: Any) -> RoleSettings:
     """Return the settings. The order of precedence is arguments, environment, secret files, YAML file, defaults.
 
     Parameters
     ----------
-    joins_running
+    inherit_from_running_system
         Whether camera, raws and Redis URL default to those of a `rapid up` that is running on the data folder. If none
         is running, the camera defaults to the only one that is defined in that folder.
 
@@ -494,14 +494,14 @@ def make_settings(*, joins_running: bool = True, **overrides: Any) -> RoleSettin
             sys.stderr.write(f"rapid: {name} is not a setting and is ignored; did you mean {suggestion}?\n")
     settings = load_settings(RoleSettings, overrides)
     if (
-        joins_running
+        inherit_from_running_system
         and "redis_url" not in settings.model_fields_set
         and (running := read_running_settings(settings.data))
     ):
         explicit = settings.model_fields_set
         if "camera" not in explicit or Path(settings.camera).stem.lower() == running["camera"].lower():
             settings = settings.model_copy(update={name: running[name] for name in running.keys() - explicit})
-    if joins_running and not {"camera", "redis_url"} & settings.model_fields_set:
+    if inherit_from_running_system and not {"camera", "redis_url"} & settings.model_fields_set:
         from rapid.system.camera_definitions import find_only_camera
 
         if camera := find_only_camera(settings.data):

@@ -67,7 +67,7 @@ def _url_to_path(url: str | Path) -> Path:
 
 
 def make_file_probes(settings: RoleSettings, *, in_buckets: bool) -> list[StoreProbe]:
-    """Return the probes of raws, calibs and products: either of those in buckets, or of those in folders.
+    """Return the probes of the stores of raws, calibs and products: those in S3 buckets, or else those in folders.
 
     Each host mounts the folders itself, so many roles probe them. A bucket looks the same from every host, so only the
     head and the gather probe buckets regularly.
@@ -80,7 +80,7 @@ def make_file_probes(settings: RoleSettings, *, in_buckets: bool) -> list[StoreP
     ]
 
 
-class StoreWatch:
+class StoreMonitor:
     """Runs the store probes of one process, and reports their failures under the name ``process``."""
 
     def __init__(self, board: AsyncBoard, process: str, probes: Iterable[StoreProbe]) -> None:

@@ -62,7 +62,7 @@ def rotate_log(log: Path) -> None:
 
 @dataclass
 class RoleProcess:
-    """The process of one role, and its number of starts."""
+    """The process of one role, and its number of recent restarts."""
 
     name: str
     arguments: list[str]
@@ -70,8 +70,10 @@ class RoleProcess:
     restarts: int = 0
     started: float = 0.0
     first_line: str = ""
-    has_line: threading.Event = field(default_factory=threading.Event)
-    listener: threading.Thread | None = None
+    """The first line that it has printed. The display prints its URL."""
+    has_printed_line: threading.Event = field(default_factory=threading.Event)
+    stdout_reader: threading.Thread | None = None
+    """The thread that reads its standard output."""
     is_retired: bool = False
     """Whether the process must not be restarted."""
     log_offsets: tuple[int, int] = (0, 0)  # size of its log [bytes] at its last two starts
@@ -149,12 +151,13 @@ class Supervisor:
         ]
         self._monitors: list[threading.Thread] = []
         self._stopping = threading.Event()
-        self._starting = threading.Lock()
+        self._start_lock = threading.Lock()
         self._changed = threading.Condition()
         self._restart_delays_s: dict[str, float] = {}
         self._valkey_pid: int | None = None
         self._supervisor_pipe: SupervisorPipe | None = None
         self._guard: subprocess.Popen[bytes] | None = None
+        """The process that stops Valkey if the supervisor is killed; see `SupervisorPipe.guard`."""
 
     @property
     def redis_url(self) -> str:
@@ -179,7 +182,7 @@ class Supervisor:
         role = next((role for role in self._roles if role.name == "display"), None)
         if role is None:
             raise StoreError("no display is running")
-        while not role.has_line.wait(POLL_S):
+        while not role.has_printed_line.wait(POLL_S):
             if stop.is_set():
                 return ""
             if role.restarts >= MAX_DISPLAY_STARTS:
@@ -190,7 +193,8 @@ class Supervisor:
         """Return the last lines of a role's log, and the path of the log."""
         log = self.get_log_path(name)
         role = next((role for role in self._roles if role.name == name), RoleProcess(name, []))
-        begin = role.log_offsets[role.process is None or role.process.poll() is not None]  # it may just have restarted
+        # If the role is running, it has just been restarted, and the error is in the log of the start before.
+        begin = role.log_offsets[role.process is None or role.process.poll() is not None]
         try:
             text = log.read_bytes()
             text = text[begin if begin <= len(text) else 0 :]  # the log may have been rotated
@@ -262,7 +266,7 @@ class Supervisor:
         """
         if n_workers < 1:
             raise ValueError("a supervisor runs at least one worker")
-        with self._starting:
+        with self._start_lock:
             if self._stopping.is_set():
                 return
             by_name = {role.name: role for role in self._roles}
@@ -332,8 +336,8 @@ class Supervisor:
                 start_new_session=True,
             )
         role.started = time.monotonic()
-        role.listener = threading.Thread(target=self._read_stdout, args=(role, role.process), daemon=True)
-        role.listener.start()
+        role.stdout_reader = threading.Thread(target=self._read_stdout, args=(role, role.process), daemon=True)
+        role.stdout_reader.start()
         self._notify_change()
 
     def _notify_change(self) -> None:
@@ -347,9 +351,9 @@ class Supervisor:
             return
         with process.stdout:
             for line in process.stdout:
-                if not role.has_line.is_set():
+                if not role.has_printed_line.is_set():
                     role.first_line = line.strip()
-                    role.has_line.set()
+                    role.has_printed_line.set()
 
     def _rotate_logs(self) -> None:
         """Keep the logs from filling the disk."""
@@ -367,7 +371,7 @@ class Supervisor:
             role.restarts = 0 if time.monotonic() - role.started > STABLE_AFTER_S else role.restarts + 1
             self.on_restart(role.name, status)
             self._stopping.wait(self._get_restart_delay(role.name, role.restarts))
-            with self._starting:
+            with self._start_lock:
                 if self._stopping.is_set() or role.is_retired:
                     return
                 self._spawn(role)
@@ -379,7 +383,7 @@ class Supervisor:
     def _start_valkey(self, valkey: EmbeddedValkey) -> None:
         self._valkey_pid = valkey.start().pid
         if self._guard is not None:
-            _end_guard(self._guard)
+            _kill_guard(self._guard)
         self._guard = self._supervisor_pipe.guard(self._valkey_pid) if self._supervisor_pipe else None
         self._notify_change()
 
@@ -396,7 +400,7 @@ class Supervisor:
             self.on_restart(VALKEY, status)
             restarts = 0 if time.monotonic() - started > STABLE_AFTER_S else restarts + 1
             while not self._stopping.wait(self._get_restart_delay(VALKEY, restarts)):
-                with self._starting:
+                with self._start_lock:
                     if self._stopping.is_set():
                         return
                     try:
@@ -408,7 +412,7 @@ class Supervisor:
 
     def stop(self) -> None:
         """Ask every role to drain, wait for them to exit, and stop Valkey."""
-        with self._starting:
+        with self._start_lock:
             self._stopping.set()
         # The head first, so that no new jobs are enqueued; the gather after the workers, so that it gets the last results.
         for kind in ("head", "worker", "display", "gather", "publish", "ingest"):
@@ -420,7 +424,7 @@ class Supervisor:
         for thread in self._monitors:
             thread.join(max(end_s - time.monotonic(), 0.0))
         if self._guard is not None:
-            _end_guard(self._guard)
+            _kill_guard(self._guard)
         if self._supervisor_pipe is not None:
             self._supervisor_pipe.close()
 
@@ -439,8 +443,8 @@ class Supervisor:
                 with contextlib.suppress(subprocess.TimeoutExpired):
                     process.wait(SHUTDOWN_TIMEOUT_S)
         for role in roles:
-            if role.listener is not None:
-                role.listener.join(timeout=5.0)
+            if role.stdout_reader is not None:
+                role.stdout_reader.join(timeout=5.0)
 
     def get_log_path(self, name: str) -> Path:
         """Return the log file of a role."""
@@ -454,6 +458,6 @@ def _make_process_names(role: str, n: int) -> list[str]:
     return [role] if n == 1 else [f"{role}-{number}" for number in range(n)]
 
 
-def _end_guard(guard: "subprocess.Popen[bytes]") -> None:
+def _kill_guard(guard: "subprocess.Popen[bytes]") -> None:
     guard.kill()
     guard.wait()

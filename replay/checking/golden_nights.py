@@ -20,7 +20,7 @@ from pydantic import Field, ValidationError
 from rapid.base.text.validation_errors import locate_first_error
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import ConfigurationError
-from rapid.system.camera import adopt_camera
+from rapid.system.camera import load_and_register_camera
 from replay.checking.compare import Tolerances
 from replay.playing.faults import AWAIT, Await, fault_event, parse_fault
 from replay.playing.system import replay_night
@@ -94,7 +94,7 @@ def record_story(story: Story, folder: Path) -> Recording:
         name = yaml.safe_load(story.camera_yaml)["name"]
         path = folder / f"{name}.yaml"
         path.write_text(story.camera_yaml, encoding="utf-8")
-        adopt_camera(str(path))
+        load_and_register_camera(str(path))
     extra = [_parse_event(fields) for fields in story.events]
     night = recording_of_plan(
         NightPlan.model_validate(story.plan), title=story.title, story=story.story.strip(), extra=extra

@@ -33,7 +33,7 @@ def incident(
     """
     from rapid.definitions.camera.store import portable_definition
     from rapid.stores.results.store import open_results
-    from rapid.system.camera import adopt_camera
+    from rapid.system.camera import load_and_register_camera
     from rapid.system.settings import make_settings
     from replay.commands.record import find_truth_folder
     from replay.recording.incident import record_incident
@@ -41,10 +41,10 @@ def incident(
     from replay.recording.recorder import save
 
     overrides = {"camera": camera, "data": data, "results_url": results, "raws": raws}
-    settings = make_settings(joins_running=True, **overrides)
+    settings = make_settings(inherit_from_running_system=True, **overrides)
     if not settings.raws:
         raise ConfigurationError("raws", "specify where raws arrive with --raws DIR")
-    camera_definition = adopt_camera(settings.camera)
+    camera_definition = load_and_register_camera(settings.camera)
     store = open_results(settings.results)
     try:
         recording, notes = record_incident(

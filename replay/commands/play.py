@@ -134,11 +134,11 @@ def _recorded_camera(night: "Recording") -> Iterator[None]:
     if not night.manifest.camera_yaml:
         yield
         return
-    from rapid.system.camera import adopt_camera
+    from rapid.system.camera import load_and_register_camera
     from replay.playing.system import camera_file
 
     with tempfile.TemporaryDirectory(prefix="rapid-camera-") as folder:
-        adopt_camera(camera_file(night, Path(folder)))
+        load_and_register_camera(camera_file(night, Path(folder)))
         yield
 
 

@@ -54,19 +54,19 @@ def record(
     """
     from rapid.definitions.camera.store import portable_definition
     from rapid.stores.results.store import open_results
-    from rapid.system.camera import adopt_camera
+    from rapid.system.camera import load_and_register_camera
     from rapid.system.settings import make_settings
     from replay.recording.recorder import Recorder, read_stored_arrivals, save
 
     overrides = {"camera": camera, "redis_url": redis, "data": data, "results_url": results, "raws": raws}
-    settings = make_settings(joins_running=True, **overrides)
+    settings = make_settings(inherit_from_running_system=True, **overrides)
     if not settings.raws:
         raise ConfigurationError("raws", "specify where raws arrive with --raws DIR")
     if truth is not None and not truth.is_dir():
         raise ConfigurationError("truth", f"{truth} is not a folder")
     if out.exists() and not overwrite:
         raise ConfigurationError("out", f"{out} exists already; --overwrite replaces a recording")
-    camera_definition = adopt_camera(settings.camera)
+    camera_definition = load_and_register_camera(settings.camera)
     if from_results is not None:
         notes = read_stored_arrivals(settings.raws, camera=camera_definition, day_obs=from_results)
         if redis is not None:

@@ -81,10 +81,10 @@ def _make_simple_plan(
     stars: int,
     cadence: float,
 ) -> Any:
-    from rapid.system.camera import adopt_camera
+    from rapid.system.camera import load_and_register_camera
     from replay.simulated.plan import choose_default_filter, make_plan
 
-    camera_definition = adopt_camera(camera)
+    camera_definition = load_and_register_camera(camera)
     physical_filter = physical_filter or choose_default_filter(camera_definition)
     blocks: list[dict[str, Any]] = []
     if calibs:

@@ -19,7 +19,7 @@ from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError, RapidError, StoreError
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.store import open_results
-from rapid.system.camera import adopt_camera
+from rapid.system.camera import load_and_register_camera
 from rapid.system.pools import find_dedicated_pools
 from rapid.system.run import run_head
 from rapid.system.settings import RoleSettings, make_settings
@@ -137,14 +137,14 @@ class ReplaySystem:
         self.folder = folder.absolute()
         self.raws = self.folder / "raws"
         self.raws.mkdir(parents=True, exist_ok=True)
-        self.camera: Camera = adopt_camera(camera)
+        self.camera: Camera = load_and_register_camera(camera)
         self.options = (options or SystemOptions()).with_defaults_from(NightSystem())
         self.bucket_proxy = make_bucket_proxy(self.options.raws)
         """The proxy for the bucket of raws, if outages of it can be simulated."""
         raws = self.bucket_proxy.url if self.bucket_proxy is not None else self.options.raws or str(self.raws)
         defaults = {"camera": self.camera.name, "raws": raws, "data": self.folder / "data", "port": 0}
         self.settings: RoleSettings = make_settings(
-            joins_running=False, **(defaults | dict(self.options.settings or {}))
+            inherit_from_running_system=False, **(defaults | dict(self.options.settings or {}))
         )
         self.supervisor = Supervisor(
             self.settings,
@@ -401,7 +401,7 @@ def replay_night(
     night_clock = clock or NightClock(rate)
     folder.mkdir(parents=True, exist_ok=True)
     camera = camera_file(recording, folder)
-    adopt_camera(camera)
+    load_and_register_camera(camera)
     check_exposures(recording)
     night = apply_raw_faults(recording)
     options = (options or SystemOptions()).with_defaults_from(recording.manifest.system)

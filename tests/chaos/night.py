@@ -21,7 +21,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.errors import RapidError
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.store import ResultsStore, open_results
-from rapid.system.camera import adopt_camera
+from rapid.system.camera import load_and_register_camera
 from rapid.system.settings import RoleSettings, make_settings
 from rapid.system.supervisor import Supervisor
 from replay.checking.invariants import PLOT_TIMEOUT_S, Interruption, RawStateChecker, truncate_problems
@@ -372,7 +372,7 @@ def adopt_camera_with(n_detectors: int, folder: Path, environment: Environment) 
         path = folder / f"{name}.yaml"
         path.write_text(f"name: {name}\nbase: {CAMERA}\nonly: {ONLY[name]}\ncode: SC\n")
         environment.setenv("RAPID_CAMERA_PATH", os.environ.get("RAPID_CAMERA_PATH", ""))
-        adopt_camera(str(path))
+        load_and_register_camera(str(path))
     return name
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from rapid.definitions.camera.models import Camera
-from rapid.system.camera import adopt_camera
+from rapid.system.camera import load_and_register_camera
 from replay.simulated.night import NightSimulator, directory_sink
 from replay.simulated.plan import NightPlan
 
@@ -26,7 +26,7 @@ def adopt_small_camera(folder: Path, monkeypatch: pytest.MonkeyPatch, *, only: s
     path = folder / "SmallCam9.yaml"
     path.write_text(CAMERA.format(only=only))
     monkeypatch.setenv("RAPID_CAMERA_PATH", os.environ.get("RAPID_CAMERA_PATH", ""))
-    return adopt_camera(str(path))
+    return load_and_register_camera(str(path))
 
 
 def make_plan(blocks: list[dict], **changes) -> NightPlan:

@@ -1,4 +1,4 @@
-"""A client for the Kubernetes API calls of `rapid cluster`, with timeouts and retries. It watches and does not poll."""
+"""A client for the Kubernetes API calls of `rapid cluster`, with timeouts and retries. It waits by watching for events."""
 
 import contextlib
 import json
@@ -14,8 +14,8 @@ from kubernetes.client.exceptions import ApiException
 from urllib3.exceptions import HTTPError
 
 from rapid.errors import ConfigurationError, NotFoundError, RefusedError, Retry, StoreError
-from rapid.system.cluster.converters import read_group, read_pod
-from rapid.system.cluster.models import Group, GroupKind, Pod
+from rapid.system.cluster.converters import read_pod, read_workload
+from rapid.system.cluster.models import Pod, Workload, WorkloadKind
 
 log = structlog.get_logger()
 
@@ -33,7 +33,7 @@ MAX_BACKOFF_S = 15.0
 CONFLICT, GONE, TOO_MANY_REQUESTS = 409, 410, 429
 POD_NAMESPACE_FILE = Path("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
 
-HINTS = {
+HINTS_BY_HTTP_STATUS = {
     401: "; the token of the kubeconfig is not accepted: log in again",
     403: "; the roles rapid-observer and rapid-operator (k8s/components/operator) have the necessary permissions",
 }
@@ -72,14 +72,14 @@ class Cluster:
         self.namespace = namespace
         self._apps = client.AppsV1Api(api)
         self._core = client.CoreV1Api(api)
-        self._request_s = request_s
-        self._attempts = attempts
+        self._request_timeout_s = request_s
+        self._max_attempts = attempts
         self._sleeper = threading.Event()
 
     # Queries
 
-    def groups(self) -> list[Group]:
-        """Return the Deployments and StatefulSets of Rapid Analysis, sorted by name.
+    def groups(self) -> list[Workload]:
+        """Return the workloads (Deployments and StatefulSets) of Rapid Analysis, sorted by name.
 
         Raises
         ------
@@ -98,11 +98,11 @@ class Cluster:
                 self.namespace, label_selector=ALL_PODS_SELECTOR, **self._timeout_options
             )
         )
-        groups = [read_group(item, GroupKind.DEPLOYMENT) for item in deployments.items]
-        groups += [read_group(item, GroupKind.STATEFUL_SET) for item in stateful_sets.items]
+        groups = [read_workload(item, WorkloadKind.DEPLOYMENT) for item in deployments.items]
+        groups += [read_workload(item, WorkloadKind.STATEFUL_SET) for item in stateful_sets.items]
         return sorted(groups, key=lambda group: group.name)
 
-    def group(self, name: str) -> Group:
+    def group(self, name: str) -> Workload:
         """Return one StatefulSet.
 
         Raises
@@ -113,7 +113,7 @@ class Cluster:
         item = self._call(
             lambda: self._apps.read_namespaced_stateful_set(name, self.namespace, **self._timeout_options)
         )
-        return read_group(item, GroupKind.STATEFUL_SET)
+        return read_workload(item, WorkloadKind.STATEFUL_SET)
 
     def size(self, name: str) -> int:
         """Return the desired number of pods of a StatefulSet. It needs only permission for the scale subresource."""
@@ -129,8 +129,8 @@ class Cluster:
         """Return the pods that belong to StatefulSets: the workers and Valkey."""
         return [pod for pod in self._list_pods(STATEFUL_PODS_SELECTOR)[0] if pod.group.startswith("rapid-")]
 
-    def wait_for(self, condition: Callable[[list[Pod], list[Group]], bool], *, timeout_s: float, what: str) -> None:
-        """Wait until a condition on the pods and groups is true. It is checked after each event from the API.
+    def wait_for(self, condition: Callable[[list[Pod], list[Workload]], bool], *, timeout_s: float, what: str) -> None:
+        """Wait until a condition on the pods and workloads is true. It is checked after each event from the API.
 
         Raises
         ------
@@ -156,8 +156,8 @@ class Cluster:
 
     def _wait_for_change(self, version: str, timeout_s: float) -> None:
         """Return when a pod has changed since a resource version, or when the watch ends."""
-        # A group's status changes shortly after its pods do, without a pod event, so limit the wait.
-        timeout_s = min(timeout_s, self._request_s)
+        # A workload's status changes shortly after its pods do, without a pod event, so limit the wait.
+        timeout_s = min(timeout_s, self._request_timeout_s)
         watcher = watch.Watch()
         try:
             for _event in watcher.stream(
@@ -166,15 +166,15 @@ class Cluster:
                 label_selector=ALL_PODS_SELECTOR,
                 resource_version=version,
                 timeout_seconds=max(round(timeout_s), 1),
-                _request_timeout=(self._request_s, timeout_s + self._request_s),
+                _request_timeout=(self._request_timeout_s, timeout_s + self._request_timeout_s),
             ):
                 watcher.stop()
         except ApiException as error:
             if error.status != GONE:
-                log.warning("watch ended", status=error.status)
+                log.warning("the watch on the Kubernetes pods has ended", status=error.status)
                 self._sleeper.wait(min(INITIAL_BACKOFF_S, timeout_s))
         except (HTTPError, OSError, json.JSONDecodeError) as error:
-            log.warning("watch ended", error=str(error))
+            log.warning("the watch on the Kubernetes pods has ended", error=str(error))
             self._sleeper.wait(min(INITIAL_BACKOFF_S, timeout_s))
 
     # Changes
@@ -186,24 +186,25 @@ class Cluster:
         self._call(lambda: patch(name, self.namespace, body, field_manager=FIELD_MANAGER, **self._timeout_options))
 
     def set_version(
-        self, name: str, *, image: str | None = None, stamp: str | None = None, partition: int | None = None
+        self, name: str, *, image: str | None = None, restarted_at: str | None = None, partition: int | None = None
     ) -> None:
         """Set the image of a StatefulSet, or restart it with the same image, for the ordinals ``partition`` and above.
 
-        A single patch sets both template and partition, so that no pod is replaced under the old partition.
+        A new ``restarted_at`` timestamp in the pod template causes the restart. A single patch sets both template and
+        partition, so that no pod is replaced under the old partition.
         """
         spec: dict[str, Any] = {}
         if partition is not None:
             spec["updateStrategy"] = {"type": "RollingUpdate", "rollingUpdate": {"partition": partition}}
         template: dict[str, Any] = {}
         if image is not None:
-            # Each image has its own compiled kernels, so the init container needs the same image.
+            # Each image has its own compiled Numba kernels, so the init container needs the same image.
             template["spec"] = {
                 "containers": [{"name": "rapid", "image": image}],
                 "initContainers": [{"name": "kernels", "image": image}],
             }
-        if stamp is not None:
-            template["metadata"] = {"annotations": {"rapid/restarted-at": stamp}}
+        if restarted_at is not None:
+            template["metadata"] = {"annotations": {"rapid/restarted-at": restarted_at}}
         if template:
             spec["template"] = template
         patch = self._apps.patch_namespaced_stateful_set
@@ -246,11 +247,11 @@ class Cluster:
 
     @property
     def _timeout_options(self) -> dict[str, Any]:
-        return {"_request_timeout": (self._request_s, self._request_s)}
+        return {"_request_timeout": (self._request_timeout_s, self._request_timeout_s)}
 
     def _call(self, send: Callable[[], T], *, is_eviction: bool = False) -> T:
         for attempt, delay_s in enumerate(self._backoff_delays(), start=1):
-            is_last = attempt == self._attempts
+            is_last = attempt == self._max_attempts
             try:
                 return send()
             except ApiException as error:
@@ -272,7 +273,7 @@ class Cluster:
                     kind, name = _parse_missing_object(error)
                     raise NotFoundError(kind, name, owner=f"namespace {self.namespace}") from error
                 else:
-                    message = f"the Kubernetes API refused the request ({status}): {_read_error_message(error)}{HINTS.get(status, '')}"
+                    message = f"the Kubernetes API refused the request ({status}): {_read_error_message(error)}{HINTS_BY_HTTP_STATUS.get(status, '')}"
                     raise RefusedError(message) from error
             except (HTTPError, OSError) as error:
                 if is_last:
@@ -285,7 +286,7 @@ class Cluster:
         raise StoreError("no request to the Kubernetes API was made")  # attempts < 1
 
     def _backoff_delays(self) -> Iterator[float]:
-        for number in range(self._attempts):
+        for number in range(self._max_attempts):
             yield min(INITIAL_BACKOFF_S * 2.0**number, MAX_BACKOFF_S)
 
 

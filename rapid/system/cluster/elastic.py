@@ -1,6 +1,6 @@
-"""The autoscaler: adjust the number of workers in a group to the load of the job queue.
+"""The autoscaler: adjust the number of workers in a group (a StatefulSet of worker pods) to the load of the job queue.
 
-The decision (`Sizer`) is pure. The loop around it reads the job queue and calls the Kubernetes API. If either does not
+The decision (`ScalingDecider`) does no I/O. The loop around it reads the job queue and calls the Kubernetes API. If either does not
 respond, no group is resized.
 """
 
@@ -17,7 +17,7 @@ SCALE_DOWN_FRACTION = 0.5
 """Fraction of the surplus workers that one decision removes. Scaling down is gradual, as new workers are slow to start."""
 
 
-class SizePolicy(FrozenModel):
+class ScalingPolicy(FrozenModel):
     """The scaling policy of a worker group."""
 
     group: str = Field(description="Name of the StatefulSet.")
@@ -50,7 +50,7 @@ class SizePolicy(FrozenModel):
     )
 
     @model_validator(mode="after")
-    def _check_bounds(self) -> "SizePolicy":
+    def _check_bounds(self) -> "ScalingPolicy":
         if self.min_workers > self.max_workers:
             raise ValueError("min_workers is greater than max_workers")
         return self
@@ -63,11 +63,11 @@ class QueueLoad:
     Attributes
     ----------
     backlog
-        Waiting jobs of older exposures and builds.
+        Number of waiting jobs of older exposures and of calib builds.
     current
-        Waiting and running jobs of the newest exposure.
+        Number of waiting and running jobs of the newest exposure.
     workers
-        Live workers of these pools, in this group and in others.
+        Number of live workers of these pools, in this group and in others.
     job_s
         Run time of a job [s]; None before the first one.
     cadence_s
@@ -96,27 +96,27 @@ class Decision:
         return self.size != self.current_size
 
 
-class Sizer:
+class ScalingDecider:
     """Decides the size of one group. It scales up at once, but scales down only after several decisions in a row."""
 
-    def __init__(self, policy: SizePolicy) -> None:
+    def __init__(self, policy: ScalingPolicy) -> None:
         self.policy = policy
         self._n_surplus_decisions = 0
 
     def decide(self, current_size: int, load: QueueLoad) -> Decision:
         """Return the decision for a group of the given size under the given load."""
         policy = self.policy
-        needed_size, reason = self._estimate_needed(current_size, load)
-        bounded = min(max(needed_size, policy.min_workers), policy.max_workers)
-        if bounded != needed_size:
+        needed_size, reason = self._estimate_needed_size(current_size, load)
+        bounded_size = min(max(needed_size, policy.min_workers), policy.max_workers)
+        if bounded_size != needed_size:
             reason += f"; bounds are {policy.min_workers} to {policy.max_workers}"
-        if bounded > current_size:
+        if bounded_size > current_size:
             self._n_surplus_decisions = 0
-            size = min(bounded, current_size + policy.max_step)
-            if size < bounded:
+            size = min(bounded_size, current_size + policy.max_step)
+            if size < bounded_size:
                 reason += f"; at most {policy.max_step} at once"
             return Decision(policy.group, current_size, size, reason)
-        if bounded == current_size:
+        if bounded_size == current_size:
             self._n_surplus_decisions = 0
             return Decision(policy.group, current_size, current_size, reason)
         self._n_surplus_decisions += 1
@@ -128,10 +128,12 @@ class Sizer:
                 f"{reason}; fewer would suffice, {self._n_surplus_decisions} of {policy.scale_down_after} decisions",
             )
         self._n_surplus_decisions = 0
-        size = min(current_size - max(math.ceil((current_size - bounded) * SCALE_DOWN_FRACTION), 1), policy.max_workers)
+        size = min(
+            current_size - max(math.ceil((current_size - bounded_size) * SCALE_DOWN_FRACTION), 1), policy.max_workers
+        )
         return Decision(policy.group, current_size, size, reason)
 
-    def _estimate_needed(self, current_size: int, load: QueueLoad) -> tuple[int, str]:
+    def _estimate_needed_size(self, current_size: int, load: QueueLoad) -> tuple[int, str]:
         policy = self.policy
         if load.job_s is None:
             if load.backlog + load.current and load.workers == 0:
@@ -154,11 +156,11 @@ class Sizer:
 
 @dataclass
 class Controller:
-    """The control loop's step: make and apply the scaling decisions for several groups.
+    """Makes and applies the scaling decisions for several groups.
 
     Attributes
     ----------
-    sizers
+    deciders
         One per group.
     read_load
         Returns the load on a policy's pools. Raises `RapidError` if Redis does not respond.
@@ -168,8 +170,8 @@ class Controller:
         Explain the decisions, but change nothing.
     """
 
-    sizers: list[Sizer]
-    read_load: Callable[[SizePolicy], QueueLoad]
+    deciders: list[ScalingDecider]
+    read_load: Callable[[ScalingPolicy], QueueLoad]
     read_size: Callable[[str], int]
     set_size: Callable[[str, int], None]
     dry_run: bool = False
@@ -185,9 +187,9 @@ class Controller:
             One for each other group; its size does not change.
         """
         decisions, errors = [], []
-        for sizer in self.sizers:
+        for decider in self.deciders:
             try:
-                decision = sizer.decide(self.read_size(sizer.policy.group), self.read_load(sizer.policy))
+                decision = decider.decide(self.read_size(decider.policy.group), self.read_load(decider.policy))
                 if decision.is_change and not self.dry_run:
                     self.set_size(decision.group, decision.size)
             except RapidError as error:

@@ -1,7 +1,7 @@
-"""Force-delete the pods of a lost node, so that they restart on another one.
+"""Force-delete the pods of a lost (unreachable) Kubernetes node, so that they restart on another one.
 
 Kubernetes marks them for deletion, but the node cannot confirm that they have stopped. A StatefulSet waits for that
-confirmation indefinitely, and meanwhile Valkey or a worker is missing.
+confirmation indefinitely, and meanwhile Valkey (the job queue's server) or a worker is missing.
 """
 
 import threading
@@ -22,7 +22,13 @@ GRACE_PERIOD = timedelta(seconds=10)
 
 def find_lost_pods(pods: Iterable[Pod], now: datetime) -> list[Pod]:
     """Return the pods that should have stopped, and whose node is lost."""
-    return [pod for pod in pods if pod.is_cut_off and pod.ends_by is not None and now > pod.ends_by + GRACE_PERIOD]
+    return [
+        pod
+        for pod in pods
+        if pod.is_node_unreachable
+        and pod.termination_deadline is not None
+        and now > pod.termination_deadline + GRACE_PERIOD
+    ]
 
 
 def remove_lost_pods(cluster: Cluster, *, dry_run: bool, report: Callable[[str], None]) -> None:

@@ -1,4 +1,7 @@
-"""Models of Kubernetes pods and groups, and of their state combined with that of the job queue."""
+"""Models of Kubernetes pods and workloads, and of their state combined with that of the job queue.
+
+The field names are those of ``rapid cluster status --json``, in which a workload is called a ``group``.
+"""
 
 from datetime import datetime
 from enum import StrEnum
@@ -8,37 +11,46 @@ from pydantic import Field
 from rapid.documents import FrozenModel
 
 
-class GroupKind(StrEnum):
-    """The kind of object that manages a group's pods."""
+class WorkloadKind(StrEnum):
+    """The kind of a workload."""
 
     DEPLOYMENT = "Deployment"
     STATEFUL_SET = "StatefulSet"
 
 
-class Group(FrozenModel):
-    """The pods of one Deployment or StatefulSet."""
+class Workload(FrozenModel):
+    """A Deployment or StatefulSet, with the numbers of its pods."""
 
     name: str
-    kind: GroupKind
+    kind: WorkloadKind
     component: str = Field(description="Role: head, worker, gather, display...")
     image: str
     wanted: int = Field(description="Desired number of pods.")
-    ready: int
+    ready: int = Field(description="Number of pods that are ready.")
     updated: int = Field(description="Pods of the newest version.")
     partition: int = Field(default=0, description="For a StatefulSet: first ordinal with the newest version.")
     generation: int = 0
     observed_generation: int = 0
     revision: str = Field(default="", description="For a StatefulSet: its newest version.")
     pools: str = ""
-    """The setting ``pools`` of its workers."""
+    """The setting ``pools`` of its workers: the pools whose jobs they run."""
     pinned: str = ""
-    """The setting ``pinned`` of its workers."""
+    """The setting ``pinned`` of its workers: the detectors that are assigned to each."""
+
+    @property
+    def n_desired(self) -> int:
+        """The desired number of pods."""
+        return self.wanted
 
     @property
     def is_settled(self) -> bool:
         """Whether all desired pods are ready and have the right version."""
-        n_to_update = max(self.wanted - self.partition, 0) if self.kind is GroupKind.STATEFUL_SET else self.wanted
-        return self.observed_generation >= self.generation and self.ready == self.wanted and self.updated >= n_to_update
+        n_to_update = (
+            max(self.n_desired - self.partition, 0) if self.kind is WorkloadKind.STATEFUL_SET else self.n_desired
+        )
+        return (
+            self.observed_generation >= self.generation and self.ready == self.n_desired and self.updated >= n_to_update
+        )
 
 
 class Pod(FrozenModel):
@@ -60,8 +72,23 @@ class Pod(FrozenModel):
     started_at: datetime | None = None
     reason: str = Field(default="", description="Why its container waits or ended: CrashLoopBackOff, OOMKilled...")
 
+    @property
+    def is_terminating(self) -> bool:
+        """Whether the pod has been marked for deletion."""
+        return self.is_leaving
 
-class PodRow(FrozenModel):
+    @property
+    def termination_deadline(self) -> datetime | None:
+        """The time by which a terminating pod should have stopped."""
+        return self.ends_by
+
+    @property
+    def is_node_unreachable(self) -> bool:
+        """Whether the pod is being evicted because its node is unreachable."""
+        return self.is_cut_off
+
+
+class PodWithWorker(FrozenModel):
     """A pod, and the state of its worker in the job queue."""
 
     pod: Pod
@@ -69,15 +96,15 @@ class PodRow(FrozenModel):
         default="",
         description="parked (waiting for a job), busy, idle or silent (no heartbeats); empty if the worker is not registered.",
     )
-    jobs: tuple[str, ...] = ()
-    pinned: tuple[int, ...] = ()
+    jobs: tuple[str, ...] = Field(default=(), description="Ids of the jobs that the worker is running.")
+    pinned: tuple[int, ...] = Field(default=(), description="The detectors that are assigned to the worker.")
     heartbeat_age_s: float | None = None
 
     @property
     def has_problem(self) -> bool:
         """Whether the pod has a problem, or its worker sends no heartbeats."""
-        is_silent = self.pod.component == "worker" and self.worker_state in {"", "silent"}
-        return bool(self.pod.reason) or not self.pod.is_ready or is_silent
+        lacks_heartbeats = self.pod.component == "worker" and self.worker_state in {"", "silent"}
+        return bool(self.pod.reason) or not self.pod.is_ready or lacks_heartbeats
 
 
 class ClusterStatus(FrozenModel):
@@ -85,8 +112,8 @@ class ClusterStatus(FrozenModel):
 
     namespace: str
     camera: str
-    groups: tuple[Group, ...]
-    pods: tuple[PodRow, ...]
+    groups: tuple[Workload, ...]
+    pods: tuple[PodWithWorker, ...]
     strangers: tuple[str, ...] = Field(default=(), description="Registered workers without a pod in the namespace.")
     unowned: tuple[int, ...] = Field(default=(), description="Detectors without a live worker.")
     board_error: str = Field(default="", description="The error, if Redis did not respond.")

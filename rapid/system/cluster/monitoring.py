@@ -59,13 +59,13 @@ def _make_quantile_series(metric: str, *by: str) -> tuple[tuple[str, str], ...]:
     )
 
 
-_TABLE = read_yaml(Path(__file__).with_name("monitoring.yaml"))
-ALERTS = tuple(PrometheusRule(for_=row.pop("for"), **row) for row in _TABLE["alerts"])
-PANELS = tuple(_make_panel(**row) for row in _TABLE["panels"])
+_MONITORING_CONFIG = read_yaml(Path(__file__).with_name("monitoring.yaml"))
+ALERTS = tuple(PrometheusRule(for_=row.pop("for"), **row) for row in _MONITORING_CONFIG["alerts"])
+PANELS = tuple(_make_panel(**row) for row in _MONITORING_CONFIG["panels"])
 
 
 def alert_rules(alerts: Iterable[PrometheusRule] = ALERTS) -> dict[str, Any]:
-    """Return a PrometheusRule."""
+    """Return the alerting rules as a Kubernetes manifest of the kind ``PrometheusRule``."""
     return {
         "apiVersion": "monitoring.coreos.com/v1",
         "kind": "PrometheusRule",

@@ -5,16 +5,16 @@ from itertools import pairwise
 
 from rapid.board.dispatch.board import Board
 from rapid.board.dispatch.models import BatchKey
-from rapid.system.cluster.elastic import QueueLoad, SizePolicy
+from rapid.system.cluster.elastic import QueueLoad, ScalingPolicy
 
-N_RECENT = 12
+N_RECENT_BATCHES = 12
 """Number of recent batches from which the run time of jobs and the cadence are estimated."""
 
 MAX_INTERVAL_S = 600.0
 """Maximum interval between exposures that counts towards the cadence [s]."""
 
 
-def read_queue_load(board: Board, policy: SizePolicy) -> QueueLoad:
+def read_queue_load(board: Board, policy: ScalingPolicy) -> QueueLoad:
     """Return the load on the pools of a worker group.
 
     Raises
@@ -23,7 +23,7 @@ def read_queue_load(board: Board, policy: SizePolicy) -> QueueLoad:
         Raised if Redis does not respond.
     """
     status = board.status()
-    recent = board.recent(N_RECENT)
+    recent = board.recent(N_RECENT_BATCHES)
     pools = set(policy.pools)
     queues = [queue for queue in status.queues if queue.pool in pools]
     pipelines = list(dict.fromkeys(key.pipeline for key in recent)) or [""]

@@ -8,7 +8,7 @@ from rapid.definitions.patterns.worker_pinning import pinned_detectors
 from rapid.errors import RapidError, RefusedError, StoreError
 from rapid.system.cluster.api import Cluster, EvictionBlockedError
 from rapid.system.cluster.canary_comparison import Comparison
-from rapid.system.cluster.models import Group, Pod
+from rapid.system.cluster.models import Pod, Workload
 
 ProgressCallback = Callable[[str], None]
 
@@ -18,12 +18,12 @@ STARTUP_FAILURES = frozenset({"CrashLoopBackOff", "ImagePullBackOff", "ErrImageN
 
 @dataclass(frozen=True)
 class Canary:
-    """The highest-numbered pods of a group, which are updated first, and the detectors that are pinned to them.
+    """The highest-numbered pods of a workload, which are updated first, and the detectors that are assigned to them.
 
     Attributes
     ----------
     detectors
-        Empty if the group's workers are not pinned, or if it has only one pod. Then no comparison is possible.
+        Empty if the workers have no fixed detectors, or if there is only one pod. Then no comparison is possible.
     """
 
     n_pods: int
@@ -39,67 +39,74 @@ class RolloutResult:
     reason: str = ""
 
 
-def choose_canary(group: Group, camera: Camera) -> Canary:
-    """Choose the canary: the last pods that together cover one whole raft, or the last pod if none is pinned.
+def choose_canary(group: Workload, camera: Camera) -> Canary:
+    """Choose the canary: the last pods that together cover one whole raft, or the last pod if none has fixed detectors.
 
     At least half of the pods keep the old version for the comparison, even if the canary then covers less than a raft.
 
     Raises
     ------
     ConfigurationError
-        Raised if the group's pinning cannot be read.
+        Raised if the workload's setting ``pinned``, which assigns detectors to its workers, is not valid.
     """
-    if not group.pinned.startswith("ordinal/") or group.wanted < 2:
-        return Canary(min(1, group.wanted), frozenset())
+    if not group.pinned.startswith("ordinal/") or group.n_desired < 2:
+        return Canary(min(1, group.n_desired), frozenset())
     detectors_by_pod = [
-        pinned_detectors(group.pinned, camera, f"{group.name}-{ordinal}") for ordinal in range(group.wanted)
+        pinned_detectors(group.pinned, camera, f"{group.name}-{ordinal}") for ordinal in range(group.n_desired)
     ]
     rafts = {detector.id: detector.raft for detector in camera.detectors}
-    last_raft = rafts[max(max(share, default=-1) for share in detectors_by_pod)]
-    raft_detectors = {detector for share in detectors_by_pod for detector in share if rafts[detector] == last_raft}
+    last_raft = rafts[max(max(pod_detectors, default=-1) for pod_detectors in detectors_by_pod)]
+    raft_detectors = {
+        detector for pod_detectors in detectors_by_pod for detector in pod_detectors if rafts[detector] == last_raft
+    }
     n_pods, canary_detectors = 0, frozenset[int]()
-    while not raft_detectors <= canary_detectors and n_pods < group.wanted // 2:
+    while not raft_detectors <= canary_detectors and n_pods < group.n_desired // 2:
         n_pods += 1
-        canary_detectors |= detectors_by_pod[group.wanted - n_pods]
+        canary_detectors |= detectors_by_pod[group.n_desired - n_pods]
     return Canary(n_pods, canary_detectors)
 
 
 def wait_until_settled(
-    cluster: Cluster, name: str, *, timeout_s: float, first: int = 0, is_trial: bool = False
+    cluster: Cluster,
+    name: str,
+    *,
+    timeout_s: float,
+    first_updated_ordinal: int = 0,
+    fail_on_startup_error: bool = False,
 ) -> None:
-    """Wait until all desired pods of a group are ready and up to date, and surplus pods have terminated.
+    """Wait until all desired pods of a workload are ready and up to date, and surplus pods have terminated.
 
     Parameters
     ----------
-    first
+    first_updated_ordinal
         Ordinal of the first pod with the newest version.
-    is_trial
+    fail_on_startup_error
         Fail at once if a pod of the newest version cannot start.
 
     Raises
     ------
     RefusedError
-        Raised in a trial for a pod that cannot start.
+        Raised with ``fail_on_startup_error`` for a pod that cannot start.
     StoreError
         Raised after the timeout. The message names the pods that are not ready.
     """
     unready: list[str] = []
 
-    def is_settled(pods: list[Pod], groups: list[Group]) -> bool:
+    def is_settled(pods: list[Pod], groups: list[Workload]) -> bool:
         group = next((candidate for candidate in groups if candidate.name == name), None)
         group_pods = [pod for pod in pods if pod.group == name]
         unready[:] = [
-            f"{pod.name}: {pod.reason or ('leaving' if pod.is_leaving else pod.phase)}"
+            f"{pod.name}: {pod.reason or ('leaving' if pod.is_terminating else pod.phase)}"
             for pod in group_pods
-            if pod.is_leaving or not pod.is_ready
+            if pod.is_terminating or not pod.is_ready
         ]
-        if is_trial and group is not None:
+        if fail_on_startup_error and group is not None:
             for pod in group_pods:
                 if pod.image == group.image and pod.reason in STARTUP_FAILURES:
                     raise RefusedError(f"{pod.name} cannot start: {pod.reason}")
-        if group is None or not group.is_settled or len(group_pods) != group.wanted:
+        if group is None or not group.is_settled or len(group_pods) != group.n_desired:
             return False
-        updated_pods = [pod for pod in group_pods if _parse_ordinal(pod) >= first]
+        updated_pods = [pod for pod in group_pods if _parse_ordinal(pod) >= first_updated_ordinal]
         return not unready and all(pod.revision in {group.revision, ""} for pod in updated_pods)
 
     try:
@@ -109,9 +116,9 @@ def wait_until_settled(
         raise StoreError(f"{error.message}{details}") from error
 
 
-def restart(cluster: Cluster, name: str, *, stamp: str, timeout_s: float) -> None:
-    """Replace every pod of a group, a few at a time; each first finishes its job or releases it."""
-    cluster.set_version(name, stamp=stamp, partition=0)
+def restart(cluster: Cluster, name: str, *, restarted_at: str, timeout_s: float) -> None:
+    """Replace every pod of a workload, a few at a time; each first finishes its job or returns it to the queue."""
+    cluster.set_version(name, restarted_at=restarted_at, partition=0)
     wait_until_settled(cluster, name, timeout_s=timeout_s)
 
 
@@ -126,9 +133,9 @@ def drain(cluster: Cluster, pods: Sequence[Pod], *, timeout_s: float, report: Pr
         Raised if they have not ended in time.
     """
     waiting, blocked = list(pods), dict[str, str]()
-    leaving = {pod.uid or pod.name for pod in pods}
+    evicted_ids = {pod.uid or pod.name for pod in pods}
 
-    def are_gone(current_pods: list[Pod], _groups: list[Group]) -> bool:
+    def are_gone(current_pods: list[Pod], _groups: list[Workload]) -> bool:
         for pod in list(waiting):
             try:
                 cluster.evict(pod)
@@ -139,7 +146,7 @@ def drain(cluster: Cluster, pods: Sequence[Pod], *, timeout_s: float, report: Pr
                 continue
             waiting.remove(pod)
             report(f"{pod.name} is evicted")
-        return not waiting and not leaving & {pod.uid or pod.name for pod in current_pods}
+        return not waiting and not evicted_ids & {pod.uid or pod.name for pod in current_pods}
 
     try:
         cluster.wait_for(are_gone, timeout_s=timeout_s, what=f"{len(pods)} pods gone")
@@ -152,7 +159,7 @@ def drain(cluster: Cluster, pods: Sequence[Pod], *, timeout_s: float, report: Pr
 
 def roll_out(
     cluster: Cluster,
-    group: Group,
+    group: Workload,
     image: str,
     canary: Canary,
     observe: Callable[[frozenset[int]], Comparison | None],
@@ -168,12 +175,14 @@ def roll_out(
         Called with the canary's detectors; waits for enough exposures, and compares the versions. If it returns None, no
         comparison was made, and the update continues as soon as the canary's pods are ready.
     """
-    first_ordinal = max(group.wanted - canary.n_pods, 0)
-    report(f"{group.name}: {canary.n_pods} of {group.wanted} pods first, {len(canary.detectors)} detectors")
+    first_ordinal = max(group.n_desired - canary.n_pods, 0)
+    report(f"{group.name}: {canary.n_pods} of {group.n_desired} pods first, {len(canary.detectors)} detectors")
     cluster.set_version(group.name, image=image, partition=first_ordinal)
     comparison = None
     try:
-        wait_until_settled(cluster, group.name, timeout_s=timeout_s, first=first_ordinal, is_trial=True)
+        wait_until_settled(
+            cluster, group.name, timeout_s=timeout_s, first_updated_ordinal=first_ordinal, fail_on_startup_error=True
+        )
         comparison = observe(canary.detectors)
         reason = "" if comparison is None or comparison.is_good else "; ".join(comparison.findings)
     except RapidError as error:
@@ -191,5 +200,5 @@ def roll_out(
 
 
 def _parse_ordinal(pod: Pod) -> int:
-    last = pod.name.rpartition("-")[2]
-    return int(last) if last.isdigit() else 0
+    suffix = pod.name.rpartition("-")[2]
+    return int(suffix) if suffix.isdigit() else 0

@@ -3,15 +3,16 @@
 from collections.abc import Collection, Sequence
 
 from rapid.board.dispatch.models import BoardStatus, WorkerState
-from rapid.system.cluster.models import ClusterStatus, Group, Pod, PodRow
+from rapid.system.cluster.models import ClusterStatus, Pod, PodWithWorker, Workload
 
 DEAD_STATES = frozenset({"silent"})
+"""The states of a worker that sends no heartbeats."""
 
 
-def join_status(
+def make_cluster_status(
     namespace: str,
     camera: str,
-    groups: Sequence[Group],
+    groups: Sequence[Workload],
     pods: Sequence[Pod],
     board: BoardStatus | None,
     detectors: Collection[int],
@@ -19,7 +20,7 @@ def join_status(
     pool: str = "science",
     board_error: str = "",
 ) -> ClusterStatus:
-    """Return the state of all groups, pods and workers.
+    """Return the state of all workloads, pods and workers.
 
     Parameters
     ----------
@@ -37,22 +38,23 @@ def join_status(
     ]
     has_unpinned_worker = any(not worker.pinned for worker in live_workers)
     pinned_detectors = {detector for worker in live_workers for detector in _parse_detectors(worker.pinned)}
-    names = {pod.name for pod in pods}
+    pod_names = {pod.name for pod in pods}
     return ClusterStatus(
         namespace=namespace,
         camera=camera,
         groups=tuple(groups),
         pods=rows,
-        strangers=tuple(sorted(set(workers) - names)),
+        strangers=tuple(sorted(set(workers) - pod_names)),  # registered workers without a pod
+        # The detectors that no live worker processes.
         unowned=() if has_unpinned_worker or board is None else tuple(sorted(set(detectors) - pinned_detectors)),
         board_error=board_error,
     )
 
 
-def _make_row(pod: Pod, worker: WorkerState | None, board: BoardStatus | None) -> PodRow:
+def _make_row(pod: Pod, worker: WorkerState | None, board: BoardStatus | None) -> PodWithWorker:
     if worker is None or board is None:
-        return PodRow(pod=pod)
-    return PodRow(
+        return PodWithWorker(pod=pod)
+    return PodWithWorker(
         pod=pod,
         worker_state=worker.state,
         jobs=worker.jobs,

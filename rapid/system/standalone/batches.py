@@ -1,4 +1,4 @@
-"""Run the jobs of a batch in payload processes and gather them, in place of the job queue."""
+"""Run the jobs of a batch (one pipeline on all detectors of an exposure) in child processes, without the job queue."""
 
 import asyncio
 from collections.abc import Mapping
@@ -59,7 +59,7 @@ class JobPool:
 
 
 def _make_job(batch: BatchSpec, detector: int) -> Job:
-    """Return a job like those from the job queue. There is no lease, so its token and times are constants."""
+    """Return a job like those from the job queue. It has no lease, so its fencing token and its times are constants."""
     return Job(
         job_id=f"{batch.key.id}.{detector:03d}",
         batch=batch.key,
@@ -80,7 +80,7 @@ def _make_job(batch: BatchSpec, detector: int) -> Job:
 
 
 def make_gather_job(batch: BatchSpec, outcomes: JobOutcomes, quarantined: Mapping[int, str]) -> GatherJob:
-    """Return the final gather job of a batch. No further raws will arrive for its missing detectors."""
+    """Return the job that combines a batch's results into its final summary. No further raws will arrive."""
     metrics = {detector: outcome for detector, outcome in outcomes.items() if isinstance(outcome, dict)}
 
     def status(detector: int) -> DetectorStatus:
@@ -95,12 +95,12 @@ def make_gather_job(batch: BatchSpec, outcomes: JobOutcomes, quarantined: Mappin
         return DetectorStatus(state=DetectorState.WAITING)
 
     detectors = {detector: status(detector) for detector in sorted(batch.expected)}
-    is_waiting = any(detector.state is DetectorState.WAITING for detector in detectors.values())
+    has_missing_raws = any(detector.state is DetectorState.WAITING for detector in detectors.values())
     return GatherJob(
         batch=batch.key,
         camera=batch.camera,
         image_type=batch.image_type,
-        reason=GatherReason.REGATHER if is_waiting else GatherReason.COMPLETE,
+        reason=GatherReason.REGATHER if has_missing_raws else GatherReason.COMPLETE,
         expected=batch.expected,
         finished=frozenset(metrics),
         detectors=detectors,

@@ -25,9 +25,9 @@ from rapid.outside.arrival.inspect_file import FileSnapshot, inspect_file, make_
 from rapid.outside.arrival.models import RawArrived, RawHeader, RawQuarantined
 
 DUPLICATE = "duplicate"
-"""Code of a file whose exposure is judged from another file."""
+"""Code of a file that is skipped because another file has the same exposure and detector."""
 
-EARLIEST = datetime.min  # noqa: DTZ901 - TAI has no time zone
+EARLIEST_TIME = datetime.min  # noqa: DTZ901 - TAI has no time zone
 
 
 @dataclass(frozen=True)
@@ -60,7 +60,7 @@ class FileExposure:
     paths
         The file of each raw as the user named it, by the raw's URI.
     read_out
-        Names of the detectors that the camera announced; None if it announced none.
+        Names of the detectors that were read out, from the camera's ``_expectedSensors.json``; None without one.
     quarantined
         The reason why a detector's raw cannot be read, by detector.
     """
@@ -85,18 +85,18 @@ class FileExposure:
     def time_order(self) -> tuple[int, datetime, int]:
         """A key that sorts exposures in the order in which they were taken."""
         info = self.info
-        return info.day_obs, info.begin or EARLIEST, chronological_key(info.exposure_id)
+        return info.day_obs, info.begin or EARLIEST_TIME, chronological_key(info.exposure_id)
 
 
 def read_exposures(paths: Iterable[Path], camera: Camera) -> tuple[list[FileExposure], list[FileProblem]]:
     """Return the exposures of the files in time order, and a problem for every file that belongs to none of them."""
-    by_uri = {str(path.absolute()): path for path in paths}
-    files = {uri: inspect_file(uri, kind=FileKind.RAW, camera=camera) for uri in by_uri}
+    path_by_uri = {str(path.absolute()): path for path in paths}
+    files = {uri: inspect_file(uri, kind=FileKind.RAW, camera=camera) for uri in path_by_uri}
     problems = [
-        FileProblem.from_error(path, NotFoundError("file", path)) for uri, path in by_uri.items() if not files[uri]
+        FileProblem.from_error(path, NotFoundError("file", path)) for uri, path in path_by_uri.items() if not files[uri]
     ]
     exposures: dict[int, FileExposure] = {}
-    identities: dict[str, ExposureInfo] = {}
+    info_by_uri: dict[str, ExposureInfo] = {}
     quarantined_files: dict[str, RawQuarantined] = {}
     exposure_numbers, arrival_filter = SequenceNumberAssigner(camera), ArrivalFilter()
     # Sort by time, because exposures that start in the same second get their sequence numbers in order of arrival.
@@ -108,7 +108,7 @@ def read_exposures(paths: Iterable[Path], camera: Camera) -> tuple[list[FileExpo
         except RawError as error:
             quarantined_files[uri] = make_quarantine(uri, error, file.stat_signature.size_bytes)
             continue
-        identities[uri] = header.info
+        info_by_uri[uri] = header.info
         for arrival in arrival_filter.admit_all(
             header, make_raw_version(header.uri, file.stat_signature, file.fingerprint_text)
         ):
@@ -117,22 +117,22 @@ def read_exposures(paths: Iterable[Path], camera: Camera) -> tuple[list[FileExpo
             elif isinstance(arrival, RawArrived) and (raw := arrival.header) is not None:
                 exposure = exposures.setdefault(arrival.exposure_id, FileExposure(camera))
                 exposure.raws[arrival.detector, arrival.is_guider] = raw
-                exposure.paths[raw.uri] = by_uri[uri]
+                exposure.paths[raw.uri] = path_by_uri[uri]
     used_paths = {path for exposure in exposures.values() for path in exposure.files}
-    for uri, path in by_uri.items():
+    for uri, path in path_by_uri.items():
         if path in used_paths:
             continue
-        if (refusal := quarantined_files.get(uri)) is not None:
-            problems.append(FileProblem(path, refusal.code, refusal.reason))
-            _quarantine_detector(exposures, refusal)
-        elif uri in identities:
-            problems.append(_describe_duplicate(path, identities[uri], exposures[identities[uri].exposure_id]))
-    _read_announcements({path.parent for path in used_paths}, exposures, camera)
+        if (quarantine := quarantined_files.get(uri)) is not None:
+            problems.append(FileProblem(path, quarantine.code, quarantine.reason))
+            _quarantine_detector(exposures, quarantine)
+        elif uri in info_by_uri:
+            problems.append(_describe_duplicate(path, info_by_uri[uri], exposures[info_by_uri[uri].exposure_id]))
+    _read_expected_sensors({path.parent for path in used_paths}, exposures, camera)
     return sorted(exposures.values(), key=lambda exposure: exposure.time_order), problems
 
 
 def _get_start_time(file: FileSnapshot) -> datetime:
-    return (file.header and file.header.info.begin) or EARLIEST
+    return (file.header and file.header.info.begin) or EARLIEST_TIME
 
 
 def _require_header(file: FileSnapshot, camera: Camera) -> RawHeader:
@@ -156,20 +156,20 @@ def _describe_duplicate(path: Path, info: ExposureInfo, exposure: FileExposure) 
     return FileProblem(path, "same_exposure_id", message)
 
 
-def _quarantine_detector(exposures: dict[int, FileExposure], refusal: RawQuarantined) -> None:
+def _quarantine_detector(exposures: dict[int, FileExposure], quarantine: RawQuarantined) -> None:
     """Record an unreadable raw in its exposure, if its name gives exposure and detector."""
-    exposure = exposures.get(refusal.exposure_id or 0)
-    if exposure is not None and (detector := exposure.camera.by_name.get(refusal.detector_name or "")) is not None:
-        exposure.quarantined[detector.id] = refusal.reason
+    exposure = exposures.get(quarantine.exposure_id or 0)
+    if exposure is not None and (detector := exposure.camera.by_name.get(quarantine.detector_name or "")) is not None:
+        exposure.quarantined[detector.id] = quarantine.reason
 
 
-def _read_announcements(folders: Iterable[Path], exposures: dict[int, FileExposure], camera: Camera) -> None:
+def _read_expected_sensors(folders: Iterable[Path], exposures: dict[int, FileExposure], camera: Camera) -> None:
     """Read the ``_expectedSensors.json`` files, which list the detectors read out. Without one, all are expected."""
     for folder in folders:
         for uri in (
             str(path) for path in folder.glob("*.json") if classify_file(path.name) is FileKind.EXPECTED_SENSORS
         ):
             file = inspect_file(uri, kind=FileKind.EXPECTED_SENSORS, camera=camera)
-            announced = make_expected_sensors(uri, file.sensors, camera) if file and file.sensors else None
-            if announced is not None and announced.exposure_id in exposures:
-                exposures[announced.exposure_id].read_out = announced.detector_names
+            expected_sensors = make_expected_sensors(uri, file.sensors, camera) if file and file.sensors else None
+            if expected_sensors is not None and expected_sensors.exposure_id in exposures:
+                exposures[expected_sensors.exposure_id].read_out = expected_sensors.detector_names

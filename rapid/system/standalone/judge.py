@@ -1,4 +1,4 @@
-"""Judge the exposures of one camera as `rapid up` does when their files arrive in time order.
+"""Compute the verdicts on the exposures of one camera, as `rapid up` does when their files arrive in time order.
 
 The calibration exposures are processed first, so that every sky exposure gets the calibs that `rapid up` would
 eventually apply to it. Jobs run in parallel. Summaries are made one at a time and in time order, because a verdict
@@ -66,7 +66,7 @@ class JudgedExposure:
 
 
 @dataclass(frozen=True)
-class Listener:
+class ResultCallbacks:
     """Callbacks that receive the results as they become available.
 
     Attributes
@@ -74,7 +74,7 @@ class Listener:
     on_exposure_done
         Called once for each exposure, whether it has a verdict or not.
     on_note
-        Receives a sentence about a calib that could not be built.
+        Receives a message about a master calib that could not be built.
     """
 
     on_verdict: Callable[[JudgedExposure], None]
@@ -84,7 +84,12 @@ class Listener:
 
 
 async def judge_exposures(
-    exposures: Sequence[FileExposure], settings: RoleSettings, listener: Listener, *, folder: Path, n_workers: int
+    exposures: Sequence[FileExposure],
+    settings: RoleSettings,
+    callbacks: ResultCallbacks,
+    *,
+    folder: Path,
+    n_workers: int,
 ) -> None:
     """Judge exposures of one camera, which are given in time order.
 
@@ -97,7 +102,7 @@ async def judge_exposures(
     """
     camera = exposures[0].camera
     settings = settings.model_copy(update={"camera": camera.name})
-    child = ChildSettings(
+    child_settings = ChildSettings(
         results_url=str(folder / "results.sqlite"),
         products_url=str(folder / "products"),
         calibs_path=folder / "calibs",
@@ -109,33 +114,46 @@ async def judge_exposures(
         add_focus_sweep,
         add_donut_pair,
         add_guiding,
-        VerificationStep(child.thresholds),
+        VerificationStep(child_settings.thresholds),
         WavefrontStep(budget_s=settings.wavefront_budget_s, n_pairs=settings.wavefront_pairs),
         *load_plugin_steps(),
     )
     n_processes = min(n_workers, 1 + sum(len(exposure.raws) for exposure in exposures) // MIN_JOBS_PER_PROCESS)
-    with contextlib.closing(open_results(child.results_url)) as results:
-        products = open_products(child.products_url)
-        maker = SummaryMaker(
+    with contextlib.closing(open_results(child_settings.results_url)) as results:
+        products = open_products(child_settings.products_url)
+        summary_maker = SummaryMaker(
             results, products, steps=steps, requirements=check_requirements(settings), draws_mosaics=False
         )
-        pool = JobPool(child, results, n_processes=n_processes)
+        pool = JobPool(child_settings, results, n_processes=n_processes)
         try:
-            await _Session(camera, results, pool, maker, listener).run(exposures, builds_calibs=settings.build_calibs)
+            await _CameraProcessor(camera, results, pool, summary_maker, callbacks).run(
+                exposures, builds_calibs=settings.build_calibs
+            )
         finally:
             await pool.close()
 
 
-class _Session:
+class _CameraProcessor:
     """The processing of one camera's exposures."""
 
     def __init__(
-        self, camera: Camera, results: ResultsStore, pool: JobPool, maker: SummaryMaker, listener: Listener
+        self,
+        camera: Camera,
+        results: ResultsStore,
+        pool: JobPool,
+        summary_maker: SummaryMaker,
+        callbacks: ResultCallbacks,
     ) -> None:
-        self._camera, self._results, self._pool, self._maker, self._listener = camera, results, pool, maker, listener
+        self._camera, self._results, self._pool, self._summary_maker, self._callbacks = (
+            camera,
+            results,
+            pool,
+            summary_maker,
+            callbacks,
+        )
         self._pipeline_registry = default_pipeline_registry()
-        self._processed: set[int] = set()
-        self._built: dict[tuple[str, int], bool] = {}
+        self._processed_exposures: set[int] = set()
+        self._started_builds: dict[tuple[str, int], bool] = {}
 
     async def run(self, exposures: Sequence[FileExposure], *, builds_calibs: bool) -> None:
         """Process the calibration exposures night by night, and then the sky exposures."""
@@ -149,13 +167,13 @@ class _Session:
         await self._process([exposure for exposure in exposures if exposure.info.image_type not in CALIBRATION_ORDER])
 
     def _plan(self, exposure: FileExposure) -> list[BatchSpec]:
-        """Return the batches of an exposure. Its main batch is last, because its verdict uses the others' summaries."""
+        """Return the batches of an exposure. The one with all detectors is last, because its verdict uses the others."""
         camera, info = self._camera, exposure.info
         expected = expected_detectors(camera, read_out_names=exposure.read_out)
         plans = plan_batches(exposure.raws.values(), camera=camera, registry=self._pipeline_registry, expected=expected)
-        main = next((plan for plan in plans if plan.expected >= expected), plans[0])
+        main_plan = next((plan for plan in plans if plan.expected >= expected), plans[0])
         # Science and wavefront sensors can have the same pipeline, and then share a batch.
-        pipelines = sorted({plan.pipeline: None for plan in plans}, key=lambda pipeline: pipeline == main.pipeline)
+        pipelines = sorted({plan.pipeline: None for plan in plans}, key=lambda pipeline: pipeline == main_plan.pipeline)
         return [
             BatchSpec(
                 key=BatchKey(run=PROMPT, exposure_id=info.exposure_id, pipeline=pipeline),
@@ -188,15 +206,15 @@ class _Session:
                 for batch in batches:
                     outcomes = await tasks.pop(batch.key)
                     gather = make_gather_job(batch, outcomes, exposure.quarantined)
-                    summary = await asyncio.to_thread(self._maker.make_summary, gather)
+                    summary = await asyncio.to_thread(self._summary_maker.make_summary, gather)
                 self._report(exposure, batch, outcomes, summary)
-                self._processed.add(summary.exposure)
-                self._listener.on_exposure_done()
+                self._processed_exposures.add(summary.exposure)
+                self._callbacks.on_exposure_done()
 
     def _report(
         self, exposure: FileExposure, batch: BatchSpec, outcomes: JobOutcomes, summary: ExposureSummary
     ) -> None:
-        """Report the verdict of an exposure's main batch, and each file that has none."""
+        """Report an exposure's verdict, and a problem for each of its files that did not contribute to it."""
         problems = {
             (path := exposure.paths[batch.raws[detector]]): FileProblem.from_error(path, outcome)
             for detector, outcome in outcomes.items()
@@ -207,34 +225,37 @@ class _Session:
         files = tuple(path for path in exposure.files if path not in failed)
         if summary.verdict is not None and summary.n_finished:
             calibs = {kind for result in self._results.results_of(summary) for kind in result.provenance.calibs}
-            self._listener.on_verdict(JudgedExposure(summary, summary.verdict, files, tuple(sorted(calibs))))
+            self._callbacks.on_verdict(JudgedExposure(summary, summary.verdict, files, tuple(sorted(calibs))))
         else:
             message = "the exposure has no image that can be judged"
             problems = {path: FileProblem(path, "no_image", message) for path in files} | problems
         for problem in problems.values():
-            self._listener.on_problem(problem)
+            self._callbacks.on_problem(problem)
 
     async def _build_calibs(self, night: Sequence[FileExposure]) -> None:
         """Build every calib whose exposures have been processed."""
         camera, results = self._camera, self._results
         summaries = results.summaries(camera.name, day_obs=night[0].info.day_obs, limit=None, run=PROMPT)
         # A sky exposure ends a calibration sequence, so the planner needs placeholders for the unprocessed exposures too.
-        pending = (exposure for exposure in night if exposure.info.exposure_id not in self._processed)
+        pending = (exposure for exposure in night if exposure.info.exposure_id not in self._processed_exposures)
         summaries += [summarise(make_gather_job(self._plan(exposure)[-1], {}, {}), run=PROMPT) for exposure in pending]
         planner = BuildPlanner(results, camera, self._pipeline_registry)
-        later = datetime.now(UTC) + timedelta(days=1)  # no further file will arrive, so every sequence is over
-        while due := choose_builds(
-            planner.find_sequences(summaries, now=later, timed_out_exposures=self._processed), self._built
+        far_future = datetime.now(UTC) + timedelta(days=1)  # no further file will arrive, so every sequence is over
+        while due_groups := choose_builds(
+            planner.find_sequences(summaries, now=far_future, timed_out_exposures=self._processed_exposures),
+            self._started_builds,
         ):
-            self._built |= {group.key: True for group in due}
-            for group in due:
+            self._started_builds |= {group.key: True for group in due_groups}
+            for group in due_groups:
                 if reason := find_blocking_reason(results, camera, group):
-                    self._listener.on_note(f"The {group.kind} of {camera.name} is not applied: {reason}")
-            batches = [batch for group in due if (batch := planner.plan_build(group)) and batch.raws]
+                    self._callbacks.on_note(f"The {group.kind} of {camera.name} is not applied: {reason}")
+            batches = [batch for group in due_groups if (batch := planner.plan_build(group)) and batch.raws]
             async with self._submit(batches) as tasks:
                 for batch in batches:
                     outcomes = await tasks.pop(batch.key)
-                    summary = await asyncio.to_thread(self._maker.make_summary, make_gather_job(batch, outcomes, {}))
+                    summary = await asyncio.to_thread(
+                        self._summary_maker.make_summary, make_gather_job(batch, outcomes, {})
+                    )
                     self._report_build(batch, outcomes, summary)
 
     def _report_build(self, batch: BatchSpec, outcomes: JobOutcomes, summary: ExposureSummary) -> None:
@@ -245,4 +266,4 @@ class _Session:
             reasons.append(summary.verdict.reason if summary.verdict else "it failed its verification")
         if reasons:
             calib = f"{batch.key.pipeline.removeprefix('build_')} from {len(batch.inputs)} exposures"
-            self._listener.on_note(f"The {calib} of {self._camera.name} is not applied: {reasons[0]}")
+            self._callbacks.on_note(f"The {calib} of {self._camera.name} is not applied: {reasons[0]}")

@@ -14,10 +14,10 @@ from rapid.board.dispatch.board import Board
 from rapid.board.dispatch.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.cli.cluster import cluster_app
 from rapid.errors import NotFoundError, RapidError, RefusedError, StoreError
-from rapid.system.camera import adopt_camera
+from rapid.system.camera import load_and_register_camera
 from rapid.system.cluster.api import Cluster, EvictionBlockedError
 from rapid.system.cluster.canary_comparison import Comparison
-from rapid.system.cluster.elastic import SizePolicy
+from rapid.system.cluster.elastic import ScalingPolicy
 from rapid.system.cluster.rollout import choose_canary, drain, restart, roll_out, wait_until_settled
 from rapid.system.elastic import run_elastic
 from tests.cluster.control_plane import OBSERVER, OPERATOR, ControlPlane, missing_programs
@@ -163,7 +163,7 @@ def test_each_role_allows_what_its_commands_ask_for_and_nothing_else(plane: Cont
     assert list_requested(plane, OBSERVER) == list_allowed("rapid-observer")
 
     operator.scale(NAME, 4)
-    restart(operator, NAME, stamp="2026-11-21T00:00:00+00:00", timeout_s=120)
+    restart(operator, NAME, restarted_at="2026-11-21T00:00:00+00:00", timeout_s=120)
     drain(operator, operator.pods()[:1], timeout_s=120, report=lambda _: None)
     operator.scale(NAME, 3)
     wait_until_settled(operator, NAME, timeout_s=120)
@@ -179,7 +179,7 @@ def test_the_controller_scales_up_for_a_backlog_within_its_permissions(
     plane: ControlPlane, node: HollowNode, tmp_path: object
 ) -> None:
     cluster, messages = Cluster("rapid", plane.client(account="rapid-elastic")), list[str]()
-    policy = SizePolicy(group=BACKLOG, pools=("science", "build"), max_workers=4, drain_s=1e-6)
+    policy = ScalingPolicy(group=BACKLOG, pools=("science", "build"), max_workers=4, drain_s=1e-6)
     with serve_valkey(tmp_path) as valkey, Board(valkey.url, "LSSTCam") as board:
         for number in (1, 2, 3):
             raws = {detector: f"/raws/{number}/{detector}.fits" for detector in range(9)}
@@ -223,7 +223,7 @@ def test_a_good_version_goes_to_one_raft_then_to_all(
     cluster: Cluster, node: HollowNode, comparison: Comparison | None
 ) -> None:
     group, messages, observed = cluster.group(NAME), list[str](), list[object]()
-    canary = choose_canary(group, adopt_camera("LSSTCam"))
+    canary = choose_canary(group, load_and_register_camera("LSSTCam"))
     image = f"rapid:{'compared' if comparison else 'alone'}"
 
     def observe(detectors: frozenset[int]) -> Comparison | None:
@@ -250,7 +250,7 @@ def test_a_bad_version_is_rolled_back_and_never_gets_past_the_canary(
         return WORSE
 
     group = cluster.group(NAME)
-    canary = choose_canary(group, adopt_camera("LSSTCam"))
+    canary = choose_canary(group, load_and_register_camera("LSSTCam"))
     image = "rapid:broken" if how == "never ready" else "rapid:bad"
     seen = len(node.images)
     result = roll_out(cluster, group, image, canary, observe, timeout_s=120, report=lambda _: None)

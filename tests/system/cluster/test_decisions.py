@@ -10,13 +10,13 @@ from hypothesis import strategies as st
 from rapid.board.dispatch.models import BoardStatus, WorkerMode, WorkerState
 from rapid.definitions.patterns.worker_pinning import pinned_detectors
 from rapid.errors import ConfigurationError, StoreError
-from rapid.system.camera import adopt_camera
-from rapid.system.cluster.canary_comparison import Row, compare_versions
-from rapid.system.cluster.elastic import Controller, QueueLoad, SizePolicy, Sizer
+from rapid.system.camera import load_and_register_camera
+from rapid.system.cluster.canary_comparison import DetectorSample, compare_versions
+from rapid.system.cluster.elastic import Controller, QueueLoad, ScalingDecider, ScalingPolicy
 from rapid.system.cluster.lost_nodes import find_lost_pods
-from rapid.system.cluster.models import Group, GroupKind, Pod
+from rapid.system.cluster.models import Pod, Workload, WorkloadKind
 from rapid.system.cluster.rollout import choose_canary
-from rapid.system.cluster.status import join_status
+from rapid.system.cluster.status import make_cluster_status
 from rapid.system.elastic import read_policies
 from replay.simulated.cluster_plan import (
     Demand,
@@ -29,7 +29,7 @@ from replay.simulated.cluster_plan import (
 )
 from replay.simulated.job_costs import load_costs
 
-POLICY = SizePolicy(
+POLICY = ScalingPolicy(
     group="g", pools=("science",), min_workers=2, max_workers=20, drain_s=100.0, max_step=6, scale_down_after=3
 )
 
@@ -39,7 +39,7 @@ def make_load(backlog=0, current=0, workers=4, job_s=1.0, cadence_s=None):
 
 
 def test_a_backlog_makes_a_group_grow_in_steps_within_bounds():
-    sizer = Sizer(POLICY)
+    sizer = ScalingDecider(POLICY)
     sizes, now = [], 2
     for _ in range(5):
         now = sizer.decide(now, make_load(backlog=5000)).size
@@ -48,7 +48,7 @@ def test_a_backlog_makes_a_group_grow_in_steps_within_bounds():
 
 
 def test_a_group_shrinks_only_after_several_decisions_and_by_halves():
-    sizer = Sizer(POLICY)
+    sizer = ScalingDecider(POLICY)
     now, sizes = 18, []
     for _ in range(12):
         now = sizer.decide(now, make_load()).size
@@ -57,7 +57,7 @@ def test_a_group_shrinks_only_after_several_decisions_and_by_halves():
 
 
 def test_a_burst_in_between_keeps_the_size():
-    sizer = Sizer(POLICY)
+    sizer = ScalingDecider(POLICY)
     for _ in range(2):
         assert sizer.decide(10, make_load()).size == 10
     assert sizer.decide(10, make_load(backlog=1000)).size == 10
@@ -66,16 +66,18 @@ def test_a_burst_in_between_keeps_the_size():
 
 
 def test_a_late_exposure_adds_the_workers_that_other_groups_lack():
-    decision = Sizer(POLICY).decide(2, make_load(current=189, workers=6, job_s=1.0, cadence_s=30.0))
+    decision = ScalingDecider(POLICY).decide(2, make_load(current=189, workers=6, job_s=1.0, cadence_s=30.0))
     # 189 jobs of 1 s within 0.8 x 30 s need 8 workers; 4 others are there.
     assert (decision.current_size, decision.size) == (2, 4)
     assert "cadence of 30.0 s" in decision.reason
 
 
 def test_without_a_measured_job_time_nothing_changes():
-    assert not Sizer(POLICY).decide(5, make_load(backlog=9, job_s=None)).is_change
-    assert Sizer(POLICY).decide(2, QueueLoad(9, 0, 0, None, None)).size == 2
-    assert Sizer(POLICY.model_copy(update={"min_workers": 0})).decide(0, QueueLoad(9, 0, 0, None, None)).size == 1
+    assert not ScalingDecider(POLICY).decide(5, make_load(backlog=9, job_s=None)).is_change
+    assert ScalingDecider(POLICY).decide(2, QueueLoad(9, 0, 0, None, None)).size == 2
+    assert (
+        ScalingDecider(POLICY.model_copy(update={"min_workers": 0})).decide(0, QueueLoad(9, 0, 0, None, None)).size == 1
+    )
 
 
 @given(
@@ -88,7 +90,7 @@ def test_without_a_measured_job_time_nothing_changes():
     st.integers(0, 60),
 )
 def test_a_size_never_leaves_its_bounds_and_never_jumps(steps, now):
-    sizer = Sizer(POLICY)
+    sizer = ScalingDecider(POLICY)
     for backlog, current, workers, job_s, cadence_s in steps:
         size = sizer.decide(now, QueueLoad(backlog, current, workers, job_s, cadence_s)).size
         assert size <= max(now + POLICY.max_step, POLICY.min_workers)
@@ -101,7 +103,11 @@ def test_a_size_never_leaves_its_bounds_and_never_jumps(steps, now):
 def test_a_controller_changes_nothing_in_a_dry_run_or_without_redis():
     changes: list[tuple[str, int]] = []
     dry = Controller(
-        [Sizer(POLICY)], lambda _: make_load(backlog=5000), lambda _: 2, lambda *a: changes.append(a), dry_run=True
+        [ScalingDecider(POLICY)],
+        lambda _: make_load(backlog=5000),
+        lambda _: 2,
+        lambda *a: changes.append(a),
+        dry_run=True,
     )
     assert dry.step()[0][0].size == 8
     assert not changes
@@ -109,7 +115,7 @@ def test_a_controller_changes_nothing_in_a_dry_run_or_without_redis():
     def fail(_policy):
         raise StoreError("Redis is down")
 
-    decisions, errors = Controller([Sizer(POLICY)], fail, lambda _: 2, lambda *a: changes.append(a)).step()
+    decisions, errors = Controller([ScalingDecider(POLICY)], fail, lambda _: 2, lambda *a: changes.append(a)).step()
     assert (decisions, [error.message for error in errors]) == ([], ["Redis is down"])
     assert not changes
 
@@ -124,7 +130,10 @@ def test_a_missing_group_does_not_prevent_scaling_the_others():
 
     policies = [POLICY.model_copy(update={"group": name}) for name in ("gone", "there")]
     controller = Controller(
-        [Sizer(item) for item in policies], lambda _: make_load(backlog=5000), read_size, lambda *a: changes.append(a)
+        [ScalingDecider(item) for item in policies],
+        lambda _: make_load(backlog=5000),
+        read_size,
+        lambda *a: changes.append(a),
     )
     decisions, errors = controller.step()
     assert changes == [("there", 8)]
@@ -161,7 +170,9 @@ def make_rows(exposures, rng, *, factor=1.0, slow=1.0, canary=range(5), fails=()
             is_new = detector in canary
             value = seeing * rng.normal(1.0, 0.01) * (1 + 0.001 * detector) * (factor if is_new else 1.0)
             run_s = None if is_new and exposure in fails else rng.lognormal(-1, 0.1) * (slow if is_new else 1.0)
-            table.append(Row(exposure, detector, run_s, {"psf_fwhm_arcsec": value, "e1": rng.normal(0, 0.01)}))
+            table.append(
+                DetectorSample(exposure, detector, run_s, {"psf_fwhm_arcsec": value, "e1": rng.normal(0, 0.01)})
+            )
     return table
 
 
@@ -195,15 +206,15 @@ def test_too_few_exposures_are_no_proof():
 
 
 def group(replicas, pinned):
-    return Group(
-        name="rapid-worker-science", kind=GroupKind.STATEFUL_SET, component="worker", image="i", wanted=replicas,
+    return Workload(
+        name="rapid-worker-science", kind=WorkloadKind.STATEFUL_SET, component="worker", image="i", wanted=replicas,
         ready=replicas, updated=replicas, pinned=pinned,
     )  # fmt: skip
 
 
 @pytest.mark.parametrize("replicas", [2, 5, 21, 27, 95, 189])
 def test_the_canary_owns_one_whole_raft_at_the_end(replicas):
-    camera = adopt_camera("LSSTCam")
+    camera = load_and_register_camera("LSSTCam")
     canary = choose_canary(group(replicas, f"ordinal/{replicas}"), camera)
     assert set(range(180, 189)) <= canary.detectors
     shares = [pinned_detectors(f"ordinal/{replicas}", camera, f"w-{n}") for n in range(replicas)]
@@ -214,24 +225,24 @@ def test_the_canary_owns_one_whole_raft_at_the_end(replicas):
 
 @pytest.mark.parametrize(("replicas", "n_pods", "n_detectors"), [(1, 1, 0), (2, 1, 5), (9, 4, 4)])
 def test_a_camera_with_one_raft_keeps_detectors_to_compare_with(replicas, n_pods, n_detectors):
-    canary = choose_canary(group(replicas, f"ordinal/{replicas}"), adopt_camera("LSSTComCam"))
+    canary = choose_canary(group(replicas, f"ordinal/{replicas}"), load_and_register_camera("LSSTComCam"))
     assert (canary.n_pods, len(canary.detectors)) == (n_pods, n_detectors)
 
 
 def test_a_pooled_group_has_one_canary_without_detectors():
-    assert choose_canary(group(4, ""), adopt_camera("LSSTCam")) == choose_canary(
-        group(4, "3,4"), adopt_camera("LSSTCam")
+    assert choose_canary(group(4, ""), load_and_register_camera("LSSTCam")) == choose_canary(
+        group(4, "3,4"), load_and_register_camera("LSSTCam")
     )
-    assert choose_canary(group(4, ""), adopt_camera("LSSTCam")).n_pods == 1
+    assert choose_canary(group(4, ""), load_and_register_camera("LSSTCam")).n_pods == 1
 
 
 @pytest.mark.parametrize("text", ["ordinal/0", "ordinal/x", "a,b", "ordinal/3 of nonsense", "999", "ordinal/3 of R99"])
 def test_an_invalid_pinning_is_refused(text):
     with pytest.raises(ConfigurationError) as caught:
-        pinned_detectors(text, adopt_camera("LSSTCam"), "w-1")
+        pinned_detectors(text, load_and_register_camera("LSSTCam"), "w-1")
     assert caught.value.field in {"pinned", "pattern"}
     with pytest.raises(ConfigurationError, match="NUMBER"):
-        pinned_detectors("ordinal/3", adopt_camera("LSSTCam"), "worker")
+        pinned_detectors("ordinal/3", load_and_register_camera("LSSTCam"), "worker")
 
 
 # The status of cluster and job queue
@@ -246,13 +257,13 @@ def test_status_names_detectors_without_a_worker_and_workers_without_a_pod():
         workers=(worker("w-0", "0 1"), worker("w-1", "2", "silent"), worker("ghost", "3")),
     )  # fmt: skip
     pods = [Pod(name=name, component="worker", is_ready=True) for name in ("w-0", "w-1", "w-2")]
-    status = join_status("ns", "cam", [], pods, board, range(5))
+    status = make_cluster_status("ns", "cam", [], pods, board, range(5))
     assert status.unowned == (2, 4)
     assert status.strangers == ("ghost",)
     assert [row.has_problem for row in status.pods] == [False, True, True]
     assert status.pods[0].heartbeat_age_s == 2.0
     pooled = board.model_copy(update={"workers": (*board.workers, worker("any", ""))})
-    assert join_status("ns", "cam", [], pods, pooled, range(5)).unowned == ()
+    assert make_cluster_status("ns", "cam", [], pods, pooled, range(5)).unowned == ()
 
 
 # The planner
@@ -338,7 +349,7 @@ def test_a_node_too_small_for_a_worker_is_refused():
 def test_a_missing_results_store_is_not_created_to_read_costs(tmp_path):
     for url in (str(tmp_path / "none.sqlite"), f"sqlite:///{tmp_path}/none.sqlite"):
         with pytest.raises(ConfigurationError, match="there is no results store at"):
-            load_costs("quicklook", url, adopt_camera("LSSTComCam"))
+            load_costs("quicklook", url, load_and_register_camera("LSSTComCam"))
     assert not list(tmp_path.iterdir())
 
 

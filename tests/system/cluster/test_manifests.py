@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from rapid.definitions.patterns.worker_pinning import pinned_detectors
-from rapid.system.camera import adopt_camera
+from rapid.system.camera import load_and_register_camera
 from rapid.system.cluster.monitoring import ALERTS, PANELS, alert_rules, dashboard
 from rapid.system.elastic import default_policies
 from rapid.system.settings import RoleSettings
@@ -347,7 +347,7 @@ def test_the_planner_counts_the_pods_and_requests_of_the_summit():
 
 def test_the_workers_of_each_group_own_every_detector_once(objects):
     settings = next(item["data"] for item in objects if item["kind"] == "ConfigMap" and "RAPID_CAMERA" in item["data"])
-    camera = adopt_camera(settings["RAPID_CAMERA"])
+    camera = load_and_register_camera(settings["RAPID_CAMERA"])
     science = next(
         item for item in objects if item["metadata"]["name"] == "rapid-worker-science" and item["kind"] == "StatefulSet"
     )

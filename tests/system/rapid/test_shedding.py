@@ -8,7 +8,7 @@ from rapid.board.dispatch.board import Board
 from rapid.board.dispatch.models import EventKind
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.stores.results.models import DetectorState
-from rapid.system.camera import adopt_camera
+from rapid.system.camera import load_and_register_camera
 from tests.support.night import make_plan, take_all
 from tests.system.rapid.test_small_installation import start_roles
 
@@ -18,7 +18,7 @@ SCIENCE = [{"kind": "science", "n": 1, "physical_filter": "r_57"}]
 @contextlib.contextmanager
 def open_control(roles) -> Iterator[ControlStore]:
     with Board(roles.valkey.url, "SmallCam9") as board:
-        yield ControlStore(board.connection, adopt_camera("SmallCam9"), default_pipeline_registry())
+        yield ControlStore(board.connection, load_and_register_camera("SmallCam9"), default_pipeline_registry())
 
 
 def test_an_exposure_that_would_be_late_is_shed_and_its_gaps_are_filled_later(roles):

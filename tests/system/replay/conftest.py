@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from rapid.system.camera import adopt_camera
+from rapid.system.camera import load_and_register_camera
 from replay.pytest_plugin import CAMERA, CAMERA_YAML
 from replay.recording.models import Recording
 from replay.simulated.plan import make_plan
@@ -20,7 +20,7 @@ def mini_camera(tmp_path_factory: pytest.TempPathFactory):
         folder = tmp_path_factory.mktemp("camera")
         use_light_pipelines(folder / "pipelines", environment)
         (folder / f"{CAMERA}.yaml").write_text(CAMERA_YAML)
-        yield adopt_camera(str(folder / f"{CAMERA}.yaml"))
+        yield load_and_register_camera(str(folder / f"{CAMERA}.yaml"))
 
 
 def make_night(blocks: list[dict], *, extra=(), **plan_fields: object) -> Recording:

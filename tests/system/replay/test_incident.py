@@ -15,7 +15,7 @@ from payloads.plugin import PayloadConfig
 from rapid.definitions.pipeline.store import load_pipeline_registry
 from rapid.errors import ConfigurationError, PayloadError
 from rapid.stores.results.store import open_results
-from rapid.system.camera import adopt_camera
+from rapid.system.camera import load_and_register_camera
 from rapid.worker.run import PipelineRunner, RawInput
 from replay.checking.compare import FindingKind, check
 from replay.cli import replay_app
@@ -62,7 +62,7 @@ def brightest_pixels(folder):
     (folder / "MiniCam9.yaml").write_text(CAMERA_YAML)
     (folder / "pipelines").mkdir()
     (folder / "pipelines" / "light.yaml").write_text(PIPELINES)
-    camera = adopt_camera(str(folder / "MiniCam9.yaml"))
+    camera = load_and_register_camera(str(folder / "MiniCam9.yaml"))
     pipeline = load_pipeline_registry([folder / "pipelines"]).get("quicklook")
     raws = Regenerator(make_night([{"kind": "science", "n": 1, "physical_filter": "r_57"}], stars_per_detector=25))
     runner, brightest = PipelineRunner(), {}

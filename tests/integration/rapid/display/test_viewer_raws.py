@@ -15,7 +15,7 @@ from astropy.io import fits
 from astropy.wcs import WCS
 from playwright.sync_api import expect
 
-from rapid.system.camera import adopt_camera
+from rapid.system.camera import load_and_register_camera
 from rapid.worker.run import PipelineRunner, RawInput
 from tests.integration.rapid.display.real_exposure import RealExposure
 from tests.integration.rapid.display.viewer.page_reading import (
@@ -230,7 +230,7 @@ def test_sky_positions_are_those_of_the_raws_own_wcs(make_stage, serve, open_pag
     }
     path = tmp_path / "m31.fits"
     fits.writeto(path, (rng.poisson(light + 25) + 1000).astype(np.uint16), fits.Header(cards | SOLVED | mount))
-    exposure = RealExposure(make_stage(adopt_camera("Backyard").name), tmp_path, raws=[path])
+    exposure = RealExposure(make_stage(load_and_register_camera("Backyard").name), tmp_path, raws=[path])
     exposure.post()
     exposure.process()
     exposure.gather()

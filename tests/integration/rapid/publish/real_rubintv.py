@@ -27,7 +27,7 @@ from rapid.board.dispatch.board import Board
 from rapid.board.dispatch.models import EventKind
 from rapid.board.dispatch.valkey import free_port
 from rapid.definitions.camera.store import load_camera
-from rapid.system.camera import adopt_camera
+from rapid.system.camera import load_and_register_camera
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
 from replay.simulated.night import NightSimulator, directory_sink, primary_header
@@ -132,7 +132,7 @@ def run_rubintv(folder: Path, *, n_workers: int = 2) -> Iterator[RealRubinTV]:
     raws.mkdir(exist_ok=True)
     definition = folder / f"{CAMERA}.yaml"
     definition.write_text(DEFINITION)
-    adopt_camera(str(definition))
+    load_and_register_camera(str(definition))
     with serve_s3() as s3:
         s3.client().create_bucket(Bucket=BUCKET)
         settings = make_settings(

@@ -8,7 +8,7 @@ import typer
 from rapid.cli import app
 from rapid.cli.up import _make_raws_folder
 from rapid.errors import ConfigurationError
-from rapid.system.running_system import RUNNING_FILE, announce_settings
+from rapid.system.running_system import RUNNING_FILE, write_running_settings
 from rapid.system.settings import make_settings
 
 RUNNING = {"camera": "LATISS", "raws": "/raws", "redis_url": "redis://127.0.0.1:1/0"}
@@ -34,7 +34,7 @@ def test_a_mistake_names_field_file_and_line(config, line):
 
 
 def test_commands_find_only_a_running_system_of_their_camera(tmp_path):
-    with announce_settings(tmp_path, RUNNING):
+    with write_running_settings(tmp_path, RUNNING):
         assert make_settings(data=tmp_path).model_dump(include=set(RUNNING)) == RUNNING
         assert make_settings(data=tmp_path, camera="LSSTCam").redis_url != RUNNING["redis_url"]
         assert make_settings(data=tmp_path, redis_url="redis://127.0.0.1:2").camera == "LSSTCam"

@@ -11,7 +11,7 @@ from rapid.board.dispatch.models import BoardStatus, WorkerMode, WorkerState
 from rapid.cli import app
 from rapid.errors import ConfigurationError, StoreError
 from rapid.system import preparation
-from rapid.system.preparation import Preparation
+from rapid.system.preparation import WorkerStartup
 from rapid.system.run import open_async_board
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import MAX_DISPLAY_STARTS, RoleProcess, Supervisor
@@ -27,7 +27,7 @@ def status(now_ms: int, *seen_ms: int) -> BoardStatus:
 
 
 def test_workers_are_counted_as_they_get_ready_except_those_of_an_earlier_start():
-    progress = Preparation(2)
+    progress = WorkerStartup(2)
     assert progress.describe(status(1000, 900)) == "0 of 2 are ready"
     assert progress.describe(status(2000, 1500)) == "1 of 2 are ready"
     assert progress.describe(status(3000, 2500, 2600)) == ""
@@ -44,7 +44,7 @@ def test_compiled_kernels_are_counted_once_the_start_takes_long(monkeypatch, cou
     monkeypatch.setattr(preparation, "TYPICAL_STARTUP_S", -1.0)
     kernel_counts = iter(counts)
     monkeypatch.setattr(preparation.store, "count_kernels", lambda: next(kernel_counts))
-    progress = Preparation(1)
+    progress = WorkerStartup(1)
     texts = [progress.describe(status(1000)).partition("on this machine: ")[2] for _ in counts]
     assert texts == [f"{count} done" if count else "" for count in expected]
 
@@ -53,7 +53,7 @@ def test_a_log_gets_a_line_for_each_worker_and_now_and_then_one_for_kernels(monk
     monkeypatch.setattr(preparation, "TYPICAL_STARTUP_S", -1.0)
     kernel_counts = iter(range(100))
     monkeypatch.setattr(preparation.store, "count_kernels", lambda: next(kernel_counts))
-    progress = Preparation(2)
+    progress = WorkerStartup(2)
     lines = [progress.next_line(status(1000)) for _ in range(5)]
     assert ["compiling" in line for line in lines] == [False, True, False, False, False]
     monkeypatch.setattr(preparation, "REPORT_INTERVAL_S", -1.0)
@@ -83,7 +83,7 @@ def test_a_slow_display_is_waited_for(supervisor):
 
     def listen() -> None:
         role.first_line = "http://127.0.0.1:1/"
-        role.has_line.set()
+        role.has_printed_line.set()
 
     timer = threading.Timer(0.1, listen)
     timer.start()

@@ -13,7 +13,7 @@ from rapid.board.dispatch.models import Event, EventKind
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.stores.results.control_log import ControlLog
-from rapid.system.camera import adopt_camera
+from rapid.system.camera import load_and_register_camera
 from tests.support.night import adopt_small_camera, make_plan, take_all
 from tests.support.users import add_users, url_of
 from tests.system.rapid.conftest import Roles
@@ -51,7 +51,7 @@ def test_roles_with_their_own_users_are_controlled_from_rubintv_and_survive_a_fl
     (taken,) = take_all(make_plan(SCIENCE), roles.raws)
     assert roles.wait_for_summary(taken, timeout_s=240).data["is_complete"]
 
-    store = ControlStore(roles.board.connection, adopt_camera("SmallCam9"), default_pipeline_registry())
+    store = ControlStore(roles.board.connection, load_and_register_camera("SmallCam9"), default_pipeline_registry())
     rubintv = redis.Redis.from_url(url_of("rubintv", roles.valkey.url), decode_responses=True)
     with rubintv, rubintv.pubsub(ignore_subscribe_messages=True) as page:
         controls = ("CHIP_SELECTION", "WITNESS_DETECTOR", "RESET_SFM_SET_0", "RESET_HEAD_NODE")

@@ -7,7 +7,7 @@ import pytest
 from playwright.sync_api import expect
 
 from rapid.display.settings import DisplaySettings
-from rapid.system.camera import adopt_camera
+from rapid.system.camera import load_and_register_camera
 from tests.integration.rapid.display.stage import Stage, serve_display
 from tests.integration.rapid.display.viewer import simulated_night as sky
 from tests.integration.rapid.display.viewer.helpers import CCD, SITE
@@ -25,7 +25,7 @@ def night(tmp_path_factory):
     (folder / "OneCcd.yaml").write_text(sky.CAMERA)
     with pytest.MonkeyPatch.context() as patch, serve_valkey(folder / "valkey") as server:
         patch.setenv("RAPID_CAMERA_PATH", str(folder))
-        with closing(Stage(adopt_camera("OneCcd"), server.url, folder)) as stage:
+        with closing(Stage(load_and_register_camera("OneCcd"), server.url, folder)) as stage:
             yield sky.ViewerNight(stage, folder)
 
 

@@ -11,7 +11,7 @@ from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.definitions.pipeline.store import load_pipeline_registry, packaged_pipeline_registry
 from rapid.errors import ConfigurationError, NotFoundError
 from rapid.outside.arrival.decide import FileKind, classify_file
-from rapid.system.pools import find_dedicated_pools, list_general_pools, warm_pipelines
+from rapid.system.pools import find_dedicated_pools, list_general_pools, select_pipelines_to_preload
 
 MODULE = """
 class Dots:
@@ -148,6 +148,6 @@ def test_a_pool_without_workers_is_left_to_all():
 
 def test_a_worker_warms_each_payload_of_its_pools_once(tmp_path):
     registry = make_registry(tmp_path, "spectra")
-    assert list(warm_pipelines(registry, camera="LATISS", pools=["science"])) == ["quick"]
-    assert list(warm_pipelines(registry, camera="LATISS", pools=["spectra"])) == ["slow"]
-    assert list(warm_pipelines(registry, camera="LSSTCam", pools=["spectra"])) == []
+    assert list(select_pipelines_to_preload(registry, camera="LATISS", pools=["science"])) == ["quick"]
+    assert list(select_pipelines_to_preload(registry, camera="LATISS", pools=["spectra"])) == ["slow"]
+    assert list(select_pipelines_to_preload(registry, camera="LSSTCam", pools=["spectra"])) == []

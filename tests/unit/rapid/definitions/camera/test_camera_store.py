@@ -19,7 +19,7 @@ from rapid.definitions.camera.store import (
     portable_definition,
 )
 from rapid.errors import ConfigurationError, NotFoundError
-from rapid.system.camera import adopt_camera
+from rapid.system.camera import load_and_register_camera
 
 EXAMPLE = PACKAGED / "example" / "SmallCam.yaml"
 
@@ -241,7 +241,7 @@ def test_a_site_changes_the_packaged_camera_of_the_same_name(tmp_path, monkeypat
     path.write_text(f"{{name: LSSTCam, base: {base}, only: [R22]}}")
     monkeypatch.setenv("RAPID_CAMERA_PATH", "")
     assert len(load_camera(str(path)).detectors) == 9
-    assert adopt_camera(str(path)) == load_camera("LSSTCam") == load_camera(str(path))
+    assert load_and_register_camera(str(path)) == load_camera("LSSTCam") == load_camera(str(path))
 
 
 def test_a_broken_neighbour_does_not_hide_other_cameras(tmp_path, monkeypatch):
