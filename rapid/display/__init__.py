@@ -1,7 +1,8 @@
 """The display role: web pages for the control room, and the JSON API behind them.
 
 One process reads the job queue's event stream, keeps the current night in memory, and sends changes to every browser as
-server-sent events. Pages and the API show the same `models`. Without a token, clients can only read.
+server-sent events. The HTML pages and the API are built from the same response classes, defined in `models`. Clients
+without an access token can only read.
 
 * `live` holds the current night and the event stream.
 * `pages` renders the HTML pages.

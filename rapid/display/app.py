@@ -49,14 +49,14 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.identifier_fields import using_camera
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.display.api.alerts import alert_routes
-from rapid.display.api.calibrations.exclusions import build_exclusion_routes
+from rapid.display.api.calibrations.exclusions import calib_build_exclusion_routes
 from rapid.display.api.calibrations.masters import calib_routes
 from rapid.display.api.calibrations.routes import calibration_routes
 from rapid.display.api.cameras import camera_routes
 from rapid.display.api.campaigns.compare import RunComparer
-from rapid.display.api.campaigns.routes import CampaignRoutes, campaign_routes
+from rapid.display.api.campaigns.routes import CampaignService, campaign_routes
 from rapid.display.api.cluster.routes import cluster_routes
-from rapid.display.api.drawn_patterns import drawing_routes
+from rapid.display.api.drawn_patterns import detector_selection_routes
 from rapid.display.api.evidence.routes import evidence_routes
 from rapid.display.api.exclusions import exclusion_routes
 from rapid.display.api.files import products_routes
@@ -67,15 +67,15 @@ from rapid.display.api.trends import trend_routes
 from rapid.display.api.unknown_parameters import check_parameters
 from rapid.display.images.detector_routes import detector_routes
 from rapid.display.images.image_cache import ImageCache
-from rapid.display.images.pictures import Pictures
+from rapid.display.images.pictures import ImageService
 from rapid.display.images.position_routes import position_routes
 from rapid.display.images.routes import image_routes
-from rapid.display.images.sources import PictureSources
+from rapid.display.images.sources import DetectorInputFinder
 from rapid.display.images.viewer_routes import viewer_routes
-from rapid.display.images.witness import WitnessImages
+from rapid.display.images.witness import ImagePrefetcher
 from rapid.display.live.archive import NightArchive
 from rapid.display.live.available_roles import poll_available_roles
-from rapid.display.live.broadcast import Hub
+from rapid.display.live.broadcast import EventBroadcaster
 from rapid.display.live.reader import EventReader
 from rapid.display.metrics import metrics_routes
 from rapid.display.pages.handover import handover_routes
@@ -84,7 +84,7 @@ from rapid.display.pages.routes import alert_page_routes, monitoring_page_routes
 from rapid.display.pages.url_parameters import make_url_validator
 from rapid.display.path_prefix import PathPrefix
 from rapid.display.settings import DisplaySettings
-from rapid.display.site import OtherCameras, ServedCamera, make_other_camera_settings
+from rapid.display.site import CameraRouter, ServedCamera, make_other_camera_settings
 from rapid.errors import MAX_NAME, ConfigurationError, RapidError
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.nightlog.store import NightLog
@@ -94,10 +94,11 @@ from rapid.stores.results.store import ResultsStore, open_results
 
 log = structlog.get_logger()
 
-STATIC = Path(__file__).parent / "static"
+STATIC_FOLDER = Path(__file__).parent / "static"
 
 N_THREADS = 64
-"""Size of the thread pool. It exceeds the number of requests that `FairQueue` admits, to keep threads for live updates."""
+"""Size of the thread pool. It is larger than the number of requests that the `FairQueue` middleware runs at once, so
+that threads are always left for live updates."""
 
 REDIS_RETRY_TIMEOUT_S = 2.0
 """Maximum time to retry a Redis command. It is short, so that pages report an outage promptly."""
@@ -125,15 +126,15 @@ class SecurityHeaders:
         async def send_with_headers(message: Message) -> None:
             if message["type"] == "http.response.start":
                 headers = list(message.get("headers", []))
-                present = {name.lower() for name, _ in headers}
-                headers += [(name, value) for name, value in self._headers.items() if name not in present]
+                existing_names = {name.lower() for name, _ in headers}
+                headers += [(name, value) for name, value in self._headers.items() if name not in existing_names]
                 message = {**message, "headers": headers}
             await send(message)
 
         await self._app(scope, receive, send_with_headers if scope["type"] == "http" else send)
 
 
-class LeadingSlashes:
+class CollapseLeadingSlashes:
     """ASGI middleware that treats ``//job`` as ``/job``, because clients append paths to URLs that end in a slash."""
 
     def __init__(self, app: ASGIApp) -> None:
@@ -148,7 +149,7 @@ class LeadingSlashes:
         await self._app(scope, receive, send)
 
 
-class DetectorNames:
+class DetectorNameContext:
     """ASGI middleware that lets paths and queries refer to the camera's detectors by name."""
 
     def __init__(self, app: ASGIApp, camera: Camera) -> None:
@@ -162,15 +163,18 @@ class DetectorNames:
 
 
 def create_app(
-    settings: DisplaySettings, *, served: list[ServedCamera] | None = None, images: ImageCache | None = None
+    settings: DisplaySettings,
+    *,
+    served_cameras: list[ServedCamera] | None = None,
+    image_cache: ImageCache | None = None,
 ) -> FastAPI:
     """Return the display as an ASGI application.
 
     Parameters
     ----------
-    served
+    served_cameras
         The cameras of a multi-camera display, to which this camera is added. None for a standalone display.
-    images
+    image_cache
         The image cache of a multi-camera display, whose memory and disk limits apply to all cameras together.
 
     Raises
@@ -194,42 +198,44 @@ def create_app(
     results = open_results(settings.results_url)
     products = open_products(settings.products_url)
     board = AsyncBoard(settings.redis_url, camera.name, outage_s=REDIS_RETRY_TIMEOUT_S)
-    hub = Hub(history=settings.history, limit=settings.viewer_queue, max_client_connections=max_client_connections())
-    reader = EventReader(settings, camera, board, results, hub)
-    archive = NightArchive(settings, camera, reader, results, products)
-    images = images or ImageCache(
-        max_images=settings.max_cached_images, max_mb=settings.images_mb, task_s=settings.image_timeout_s
+    broadcaster = EventBroadcaster(
+        history_length=settings.history, max_queued_events=settings.viewer_queue, max_browsers=max_client_connections()
     )
-    listing = _open_raw_listing(settings, camera, results)
-    sources = PictureSources(archive, reader=reader, results=results, listing=listing, run=settings.run)
-    pictures = Pictures(settings, archive, reader=reader, sources=sources, products=products, images=images)
-    witness = WitnessImages(pictures, reader, hub)
+    reader = EventReader(settings, camera, board, results, broadcaster)
+    archive = NightArchive(settings, camera, reader, results, products)
+    image_cache = image_cache or ImageCache(
+        max_images=settings.max_cached_images, max_mb=settings.images_mb, timeout_s=settings.image_timeout_s
+    )
+    raw_listing = _open_raw_listing(settings, camera, results)
+    input_finder = DetectorInputFinder(archive, reader=reader, results=results, listing=raw_listing, run=settings.run)
+    image_service = ImageService(
+        settings, archive, reader=reader, input_finder=input_finder, products=products, image_cache=image_cache
+    )
+    prefetcher = ImagePrefetcher(image_service, reader, broadcaster)
 
-    served = [] if served is None else served
-    served.append(ServedCamera(settings, reader, results))
+    served_cameras = [] if served_cameras is None else served_cameras
+    served_cameras.append(ServedCamera(settings, reader, results))
     other_camera_apps = {
-        other_settings.camera: create_app(other_settings, served=served, images=images)
+        other_settings.camera: create_app(other_settings, served_cameras=served_cameras, image_cache=image_cache)
         for other_settings in make_other_camera_settings(settings)
     }
 
     @contextlib.asynccontextmanager
     async def lifespan(_: FastAPI) -> AsyncIterator[None]:
-        available_roles = poll_available_roles(
-            reader, ClusterOrderStore(results.engine), every_s=settings.heartbeat_s / 2
-        )
-        background_tasks = [asyncio.create_task(reader.run()), asyncio.create_task(available_roles)]
-        background_tasks.append(asyncio.create_task(reader.source_monitor.run()))
-        background_tasks.append(asyncio.create_task(witness.run()))
+        role_polling = poll_available_roles(reader, ClusterOrderStore(results.engine), every_s=settings.heartbeat_s / 2)
+        background_tasks = [asyncio.create_task(reader.run()), asyncio.create_task(role_polling)]
+        background_tasks.append(asyncio.create_task(reader.backend_monitor.run()))
+        background_tasks.append(asyncio.create_task(prefetcher.run()))
         for task in background_tasks:
             task.add_done_callback(_log_task_failure)
         try:
             async with contextlib.AsyncExitStack() as stack:
-                for other in other_camera_apps.values():
-                    await stack.enter_async_context(other.router.lifespan_context(other))
+                for other_app in other_camera_apps.values():
+                    await stack.enter_async_context(other_app.router.lifespan_context(other_app))
                 yield
         finally:
             await cancel(*background_tasks)
-            await images.close()
+            await image_cache.close()
             await board.close()
             results.close()
 
@@ -243,84 +249,94 @@ def create_app(
         redoc_url=None,
         dependencies=[Depends(access.check_host), Depends(check_parameters)],
     )
-    app.state.hub = hub
-    app.state.hubs = [hub, *(other_hub for other in other_camera_apps.values() for other_hub in other.state.hubs)]
+    app.state.broadcaster = broadcaster
+    app.state.broadcasters = [
+        broadcaster,
+        *(
+            other_broadcaster
+            for other_app in other_camera_apps.values()
+            for other_broadcaster in other_app.state.broadcasters
+        ),
+    ]
     app.add_middleware(BodySizeLimit)
     app.add_middleware(BodySizeLimit, max_bytes=MAX_ANONYMOUS_BODY_BYTES, applies=is_anonymous_request)
     app.add_middleware(GZipMiddleware, minimum_size=1024, compresslevel=5)
     app.add_middleware(FairQueue, is_authenticated=access.is_authenticated)
     app.add_middleware(SecurityHeaders, embedding_sites=settings.embedding_origins)
-    app.add_middleware(LeadingSlashes)
-    app.add_middleware(DetectorNames, camera=camera)
+    app.add_middleware(CollapseLeadingSlashes)
+    app.add_middleware(DetectorNameContext, camera=camera)
     if other_camera_apps:
-        app.add_middleware(OtherCameras, first=settings.camera, others=other_camera_apps)
+        app.add_middleware(CameraRouter, first_camera=settings.camera, other_camera_apps=other_camera_apps)
     if settings.base_path:
         app.add_middleware(PathPrefix, prefix=settings.base_path)
     nightlog = NightLog(results.engine)
-    app.include_router(api_routes(settings, archive, reader, hub, nightlog))
-    app.include_router(image_routes(pictures))
-    app.include_router(viewer_routes(pictures, witness))
-    app.include_router(detector_routes(pictures))
-    app.include_router(evidence_routes(pictures, reader, results))
-    app.include_router(position_routes(access, pictures, reader))
+    app.include_router(api_routes(settings, archive, reader, broadcaster, nightlog))
+    app.include_router(image_routes(image_service))
+    app.include_router(viewer_routes(image_service, prefetcher))
+    app.include_router(detector_routes(image_service))
+    app.include_router(evidence_routes(image_service, reader, results))
+    app.include_router(position_routes(access, image_service, reader))
     app.include_router(products_routes(products))
-    app.include_router(camera_routes(served))
+    app.include_router(camera_routes(served_cameras))
     app.include_router(page_routes(settings, archive))
-    app.include_router(metrics_routes(reader, hub))
+    app.include_router(metrics_routes(reader, broadcaster))
     app.include_router(access.routes())
-    control = AsyncControlStore(board.connection, camera, default_pipeline_registry())
-    app.include_router(control_routes(control, access))
-    requests, waiters = AsyncRequestBoard(board.connection, camera.name), Waiters()
+    control_store = AsyncControlStore(board.connection, camera, default_pipeline_registry())
+    app.include_router(control_routes(control_store, access))
+    request_queue, waiters = AsyncRequestBoard(board.connection, camera.name), Waiters()
     reader.on_request = waiters.wake
 
-    async def saved_patterns() -> Mapping[str, str]:
-        return (await control.read()).state.patterns
+    async def read_saved_ccd_selections() -> Mapping[str, str]:
+        """Return the CCD selections ("patterns") that users have saved, by name."""
+        return (await control_store.read()).state.patterns
 
     app.include_router(
         request_routes(
-            requests,
+            request_queue,
             camera,
             default_pipeline_registry(),
             access,
-            named=saved_patterns,
+            named=read_saved_ccd_selections,
             waiters=waiters,
             archive=RequestArchive(results.engine),
         )
     )
-    known_exposures = ExposureLookup(camera, results, lambda: listing)
-    campaigns = CampaignRoutes(
+    known_exposures = ExposureLookup(camera, results, lambda: raw_listing)
+    campaigns = CampaignService(
         reader,
         results,
-        requests,
+        request_queue,
         default_pipeline_registry(),
-        control,
-        listing=listing,
+        control_store,
+        raw_listing=raw_listing,
         comparer=RunComparer(camera.name, settings.results_url, timeout_s=settings.compare_timeout_s),
     )
     app.include_router(campaign_routes(campaigns, access))
-    app.include_router(uws_routes(requests, camera.name, access, waiters=waiters))
-    app.include_router(drawing_routes(camera))
+    app.include_router(uws_routes(request_queue, camera.name, access, waiters=waiters))
+    app.include_router(detector_selection_routes(camera))
     app.include_router(focus_routes(reader, results, products, settings.run))
-    app.include_router(alert_routes(access, results, reader, pages=partial(alert_page_routes, settings, archive)))
+    app.include_router(
+        alert_routes(access, results, reader, make_page_routes=partial(alert_page_routes, settings, archive))
+    )
     app.include_router(log_routes(access, nightlog, reader, known_exposures, archive.judgement))
     app.include_router(calibration_routes(reader, results, settings.run))
     app.include_router(
         report_routes(reader, results, products, settings.run), dependencies=[Depends(make_url_validator(archive))]
     )
-    app.include_router(handover_routes(settings, archive, reader, results, control))
-    app.include_router(cluster_routes(access, ClusterOrderStore(results.engine), reader, hub))
+    app.include_router(handover_routes(settings, archive, reader, results, control_store))
+    app.include_router(cluster_routes(access, ClusterOrderStore(results.engine), reader, broadcaster))
     app.include_router(monitoring_page_routes(settings, archive))
     app.include_router(exclusion_routes(access, ExclusionStore(results.engine), reader))
     app.include_router(calib_routes(access, results, reader, run=settings.run, thresholds=settings.thresholds))
-    app.include_router(build_exclusion_routes(access, results.engine, reader, known_exposures))
+    app.include_router(calib_build_exclusion_routes(access, results.engine, reader, known_exposures))
     app.include_router(trend_routes(access, results.engine, reader))
-    app.mount("/static", StaticFiles(directory=STATIC), name="static")
+    app.mount("/static", StaticFiles(directory=STATIC_FOLDER), name="static")
     _add_error_handlers(app, settings)
     return app
 
 
 def _open_raw_listing(settings: DisplaySettings, camera: Camera, results: ResultsStore) -> Listing | None:
-    """Open the listing of raws. If that fails, return None: the display works without it, and its reports say so."""
+    """Open the listing of raw files. If that fails, return None: only reports on unprocessed raws need it."""
     try:
         return open_listing(settings.raws_url, camera, ingest_run=settings.ingest_run, results=results)
     except ConfigurationError as error:
@@ -356,9 +372,11 @@ def _add_error_handlers(app: FastAPI, settings: DisplaySettings) -> None:
 
     @app.exception_handler(RequestValidationError)
     async def handle_validation_error(request: Request, error: RequestValidationError) -> Response:
-        first = error.errors()[0]
-        field = ".".join(str(part) for part in first["loc"][1:])[:MAX_NAME] or str(first["loc"][0])
-        return make_error_response(request, 422, "bad_request", f"{field}: {_format_validation_error(first)}", field)
+        first_error = error.errors()[0]
+        field = ".".join(str(part) for part in first_error["loc"][1:])[:MAX_NAME] or str(first_error["loc"][0])
+        return make_error_response(
+            request, 422, "bad_request", f"{field}: {_format_validation_error(first_error)}", field
+        )
 
     @app.exception_handler(HTTPException)
     async def handle_http_error(request: Request, error: HTTPException) -> Response:
@@ -395,7 +413,7 @@ async def serve(settings: DisplaySettings, *, host: str, port: int, ready: Calla
     Raises
     ------
     ConfigurationError
-        Raised if the address cannot be used, and as by `create_app`.
+        Raised if the address cannot be used, and for the same reasons as in `create_app`.
     """
     asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(N_THREADS))
     app = await asyncio.to_thread(create_app, settings)
@@ -409,8 +427,8 @@ async def serve(settings: DisplaySettings, *, host: str, port: int, ready: Calla
         bound_port = listener.getsockname()[1]
 
         def close_streams() -> None:
-            for hub in app.state.hubs:
-                hub.close()
+            for broadcaster in app.state.broadcasters:
+                broadcaster.close()
 
         server = HttpServer(
             app,

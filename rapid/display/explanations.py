@@ -1,4 +1,4 @@
-"""Explain the causes and requirements of a verdict, with their actions and links to the site's own pages."""
+"""Explain the causes and missed requirements in an exposure's verdict, with advice and troubleshooting links."""
 
 from collections.abc import Mapping
 from functools import lru_cache
@@ -7,8 +7,11 @@ from payloads.verdict.causes import CauseKind
 from payloads.verdict.verdict import Judgement, Require, Verdict
 from rapid.display.models import Explanation
 
-SHUTTER = Explanation(kind="shutter", title="Shutter", meaning="The shutter was not open for the whole exposure.")
-"""Not a kind of cause: verdicts report a shutter fault as lost flux. The setting ``troubleshooting`` accepts it anyway."""
+SHUTTER_EXPLANATION = Explanation(
+    kind="shutter", title="Shutter", meaning="The shutter was not open for the whole exposure."
+)
+"""An extra entry, so that the setting ``troubleshooting`` accepts the key "shutter". No verdict has this cause, because
+verdicts report a shutter fault as lost flux."""
 
 
 @lru_cache(maxsize=1)
@@ -16,21 +19,23 @@ def explanations() -> dict[str, Explanation]:
     """Return the explanations of all causes and requirements, by their names."""
     causes = [Explanation(kind=kind.value, title=kind.spec.title, meaning=kind.spec.meaning) for kind in CauseKind]
     requirements = [Explanation(kind=name.value, title=name.label, meaning=name.meaning) for name in Require]
-    return {explanation.kind: explanation for explanation in (*causes, *requirements, SHUTTER)}
+    return {explanation.kind: explanation for explanation in (*causes, *requirements, SHUTTER_EXPLANATION)}
 
 
-def explain(verdict: Verdict, links: Mapping[str, str]) -> list[Explanation]:
-    """Explain each cause of a verdict and each requirement that it misses. Causes to correct also get their action.
+def explain(verdict: Verdict, troubleshooting_urls: Mapping[str, str]) -> list[Explanation]:
+    """Explain each cause of a verdict and each requirement that it misses, with the advice for actionable causes.
 
     Parameters
     ----------
-    links
+    troubleshooting_urls
         URLs of the site's troubleshooting pages, by kind of cause.
     """
-    missed = [check.requirement for check in verdict.checks if check.judgement is not Judgement.GOOD]
-    kinds = dict.fromkeys([*(cause.kind.value for cause in verdict.causes), *missed])
-    actions = {cause.kind.value: cause.advice for cause in verdict.causes_to_correct}
+    missed_requirements = [check.requirement for check in verdict.checks if check.judgement is not Judgement.GOOD]
+    kinds = dict.fromkeys([*(cause.kind.value for cause in verdict.causes), *missed_requirements])
+    advice_by_cause = {cause.kind.value: cause.advice for cause in verdict.causes_to_correct}
     return [
-        explanations()[kind].model_copy(update={"link": links.get(kind, ""), "todo": actions.get(kind, "")})
+        explanations()[kind].model_copy(
+            update={"link": troubleshooting_urls.get(kind, ""), "todo": advice_by_cause.get(kind, "")}
+        )
         for kind in kinds
     ]

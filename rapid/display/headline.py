@@ -1,4 +1,4 @@
-"""Make the headline of an exposure: its verdict or, until there is one, its progress or the reason for a delay.
+"""Make the headline of an exposure: its quality verdict or, until there is one, its progress or the reason for a delay.
 
 Pages, the night's table and the event stream all show the same `Headline`. It describes missing CCDs in full sentences,
 because a black area in the mosaic does not say why it is black.
@@ -24,7 +24,7 @@ MAX_NAMES_SHOWN = 6
 """Maximum number of CCDs named in a sentence, so that it fits on the screen."""
 
 
-class Mark(StrEnum):
+class HeadlineStatus(StrEnum):
     """The status of a headline, which selects its colour and symbol. Only `GOOD` is green."""
 
     GOOD = "good"
@@ -45,20 +45,22 @@ class MissedRequirement(FrozenModel):
     """A requirement that an exposure does not meet."""
 
     requirement: str = Field(description='Name of the requirement: "image_quality".')
-    mark: Mark = Field(description="`usable` if it is missed by at most 10%, otherwise `bad`.")
+    mark: HeadlineStatus = Field(
+        description="Status: `usable` if the limit is exceeded by at most 10%, otherwise `bad`."
+    )
     text: str = Field(description="The limit as text, such as 'limit 1.1″ at the zenith'.")
 
 
 class Headline(FrozenModel):
-    """The headline of an exposure."""
+    """The status line that pages show for an exposure: its grade, the reason for it, and the advised action."""
 
     @model_validator(mode="before")
     @classmethod
-    def _use_word_as_grade(cls, fields: Any) -> Any:
+    def _default_grade_to_full_text(cls, fields: Any) -> Any:
         return {"grade": fields.get("word", "")} | fields if isinstance(fields, dict) else fields
 
-    mark: Mark
-    word: str = Field(description='The grade with its qualifier: "Good (with notes)".')
+    mark: HeadlineStatus = Field(description="The status, which selects the colour and symbol.")
+    word: str = Field(description='The full text of the grade, with its qualifier: "Good (with notes)".')
     grade: str = Field(default="", description='The part of `word` that is shown large: "Good".')
     qualifier: str = Field(default="", description='The rest of `word`, without parentheses: "with notes".')
     reason: str = Field(default="", description="One sentence with the reason; empty for a good exposure.")
@@ -71,33 +73,38 @@ class Headline(FrozenModel):
     missed: list[MissedRequirement] = Field(
         default_factory=list, description="Requirements that are not met, worst first."
     )
-    also: list[str] = Field(default_factory=list, description="Further causes to correct, one sentence each.")
+    also: list[str] = Field(
+        default_factory=list, description="Further actionable causes and other notes, one sentence each."
+    )
     unchecked: list[str] = Field(default_factory=list, description="What could not be checked, and why.")
     is_plain: bool = Field(
         default=False, description="Whether the exposure is good without any notes. Only then is it solid green."
     )
-    so_far: Mark | None = Field(
+    so_far: HeadlineStatus | None = Field(
         default=None, description="The provisional grade from the CCDs processed so far; null if there is none."
     )
 
 
 class AvailableRoles(FrozenModel):
-    """The roles available to process images."""
+    """Which of the processes that handle new images (workers, head and gather) are running."""
 
     n_workers: int = Field(description="Number of workers that are ready for new images.")
     n_starting: int = Field(default=0, description="Number of workers that are still starting.")
-    has_head: bool = Field(default=True, description="Whether a head is enqueuing jobs.")
-    has_gather: bool = Field(default=True, description="False if summaries are overdue because no gather claims them.")
+    has_head: bool = Field(default=True, description="Whether a head, the process that enqueues jobs, is active.")
+    has_gather: bool = Field(
+        default=True,
+        description="Whether a gather, the process that combines detector results into a summary, is responding.",
+    )
 
     @property
-    def problem(self) -> tuple[str, str] | None:
+    def problem_and_advice(self) -> tuple[str, str] | None:
         """Why the next image would not be processed, and what to do; None if it will be processed.
 
         Examples
         --------
-        >>> AvailableRoles(n_workers=0).problem[0]
+        >>> AvailableRoles(n_workers=0).problem_and_advice[0]
         'No worker is running: nothing will be processed.'
-        >>> AvailableRoles(n_workers=0, n_starting=1).problem[0]
+        >>> AvailableRoles(n_workers=0, n_starting=1).problem_and_advice[0]
         'No worker is ready yet: 1 is starting.'
         """
         if self.n_workers == 0 and self.n_starting:
@@ -113,12 +120,14 @@ class AvailableRoles(FrozenModel):
         return None
 
 
-def not_read_out(camera: Camera, control: Mapping[str, Any], detectors: Iterable[int]) -> list[str]:
+def list_ccds_not_read_out(camera: Camera, control_settings: Mapping[str, Any], detectors: Iterable[int]) -> list[str]:
     """Return the names of science CCDs that the camera did not read out in an exposure.
 
     The parameters are those of `rapid.definitions.exposure.skipped_detectors.detectors_not_read_out`.
     """
-    return sorted(camera.by_id[number].name for number in detectors_not_read_out(camera, control, detectors))
+    return sorted(
+        camera.by_id[detector_id].name for detector_id in detectors_not_read_out(camera, control_settings, detectors)
+    )
 
 
 def join_names(names: Sequence[str]) -> str:
@@ -141,15 +150,15 @@ _STATE_PHRASES = {
 
 
 def describe_missing_detectors(
-    not_read: Sequence[str], missing: Iterable[tuple[str, DetectorState, str | None]]
+    names_not_read_out: Sequence[str], missing_detectors: Iterable[tuple[str, DetectorState, str | None]]
 ) -> list[str]:
     """Return sentences about missing CCDs, one for each reason.
 
     Parameters
     ----------
-    not_read
+    names_not_read_out
         Names of CCDs that were not read out.
-    missing
+    missing_detectors
         Name, state and reason of CCDs without a result.
 
     Examples
@@ -158,18 +167,22 @@ def describe_missing_detectors(
     ['1 CCD was not read out: R22_S11.', '1 CCD failed: R01_S00 (no stars).']
     """
     sentences = []
-    if not_read:
+    if names_not_read_out:
         sentences.append(
-            f"{_count_ccds(len(not_read))} {'was' if len(not_read) == 1 else 'were'} not read out: {join_names(not_read)}."
+            f"{_count_ccds(len(names_not_read_out))} {'was' if len(names_not_read_out) == 1 else 'were'} not read out: {join_names(names_not_read_out)}."
         )
-    groups: dict[tuple[str, str], list[tuple[str, str | None]]] = defaultdict(list)
-    for name, state, reason in missing:
-        groups[_STATE_PHRASES.get(state, ("is not processed yet", "are not processed yet"))].append((name, reason))
-    for (singular, plural), members in groups.items():
-        reasons = {reason for _, reason in members}
+    detectors_by_phrase: dict[tuple[str, str], list[tuple[str, str | None]]] = defaultdict(list)
+    for name, state, reason in missing_detectors:
+        detectors_by_phrase[_STATE_PHRASES.get(state, ("is not processed yet", "are not processed yet"))].append(
+            (name, reason)
+        )
+    for (singular, plural), detectors in detectors_by_phrase.items():
+        reasons = {reason for _, reason in detectors}
         suffix = f" ({reason})" if len(reasons) == 1 and (reason := reasons.pop()) else ""
-        names = join_names([name for name, _ in members])
-        sentences.append(f"{_count_ccds(len(members))} {singular if len(members) == 1 else plural}: {names}{suffix}.")
+        names = join_names([name for name, _ in detectors])
+        sentences.append(
+            f"{_count_ccds(len(detectors))} {singular if len(detectors) == 1 else plural}: {names}{suffix}."
+        )
     return sentences
 
 
@@ -177,17 +190,20 @@ def _count_ccds(n: int) -> str:
     return f"{n} CCD{'' if n == 1 else 's'}"
 
 
-def make_verdict_headline(verdict: Verdict | None, missing: Sequence[str] = ()) -> Headline:
+def make_verdict_headline(verdict: Verdict | None, missing_detector_notes: Sequence[str] = ()) -> Headline:
     """Return the headline of an exposure with a summary."""
     if verdict is None:
         return Headline(
-            mark=Mark.NOT_JUDGED, word="Not judged", reason="Its summary has no verdict.", missing=list(missing)
+            mark=HeadlineStatus.NOT_JUDGED,
+            word="Not judged",
+            reason="Its summary has no verdict.",
+            missing=list(missing_detector_notes),
         )
-    mark = Mark(verdict.judgement.value)
-    is_provisional = verdict.is_provisional and mark is not Mark.CANNOT_TELL
+    status = HeadlineStatus(verdict.judgement.value)
+    is_provisional = verdict.is_provisional and status is not HeadlineStatus.CANNOT_TELL
     return Headline(
-        mark=Mark.IN_WORK if is_provisional else mark,
-        so_far=mark if is_provisional else None,
+        mark=HeadlineStatus.IN_WORK if is_provisional else status,
+        so_far=status if is_provisional else None,
         word=verdict.word,
         grade=verdict.judgement.word,
         qualifier=verdict.qualifier,
@@ -195,37 +211,40 @@ def make_verdict_headline(verdict: Verdict | None, missing: Sequence[str] = ()) 
         advice=verdict.advice,
         cause=verdict.main_cause,
         since=verdict.since,
-        missing=list(missing),
+        missing=list(missing_detector_notes),
         missed=[
-            _describe_missed(check) for check in verdict.checks if check.judgement in {Judgement.USABLE, Judgement.BAD}
+            _describe_missed_requirement(check)
+            for check in verdict.checks
+            if check.judgement in {Judgement.USABLE, Judgement.BAD}
         ],
         unchecked=[
             f"{UNCHECKED[unmeasured.code].capitalize()} not checked: {unmeasured.why}."
             for unmeasured in verdict.not_measured
             if unmeasured.code in UNCHECKED
         ],
-        is_plain=verdict.is_plain and not missing,
+        is_plain=verdict.is_plain and not missing_detector_notes,
         also=[
             verdict.describe_further(cause)
             for cause in verdict.further_causes
-            if cause.kind is not CauseKind.MISSING_DETECTORS or not missing
+            if cause.kind is not CauseKind.MISSING_DETECTORS or not missing_detector_notes
         ],
     )
 
 
 _LIMIT_SUFFIXES = {Require.IMAGE_QUALITY: " at the zenith", Require.SKY: " a dark sky"}
+"""Text after a limit and its unit. The sky background's unit is a factor, as in "limit 2× a dark sky"."""
 
 
-def _describe_missed(check: Check) -> MissedRequirement:
+def _describe_missed_requirement(check: Check) -> MissedRequirement:
     limit = f"limit {check.limit:.3g}{check.unit}"
     name = Require(check.requirement)
     return MissedRequirement(
-        requirement=name.value, mark=Mark(check.judgement.value), text=limit + _LIMIT_SUFFIXES.get(name, "")
+        requirement=name.value, mark=HeadlineStatus(check.judgement.value), text=limit + _LIMIT_SUFFIXES.get(name, "")
     )
 
 
 def make_sweep_headline(
-    headline: Headline, metrics: Mapping[str, Any], info: Mapping[str, Any] | None = None
+    headline: Headline, metrics: Mapping[str, Any], header_values: Mapping[str, Any] | None = None
 ) -> Headline:
     """Return the headline of an exposure in a focus sweep. For the last exposure, it gives the best focus.
 
@@ -235,21 +254,24 @@ def make_sweep_headline(
         The headline of the exposure's verdict. A bad exposure keeps it, and the best focus is added as a note.
     metrics
         The summary's metrics, including those of `payloads.focus.exposures.SweepPoints.metrics`.
-    info
+    header_values
         The exposure's metadata. If it says that more exposures of the sweep will follow, no focus change is advised.
     """
-    group_index, group_size = (number_of((info or {}).get(name)) for name in ("group_index", "group_size"))
+    group_index, group_size = (number_of((header_values or {}).get(name)) for name in ("group_index", "group_size"))
     if group_index and group_size and group_index < group_size:
         return headline.model_copy(
             update={"reason": headline.reason or f"Focus sweep, exposure {group_index:.0f} of {group_size:.0f}."}
         )
-    best_focus_mm, error = number_of(metrics.get("best_focus_mm")), number_of(metrics.get("best_focus_error_mm"))
+    best_focus_mm, best_focus_error_mm = (
+        number_of(metrics.get("best_focus_mm")),
+        number_of(metrics.get("best_focus_error_mm")),
+    )
     note, unit = metrics.get("focus_note"), metrics.get("focuser_unit")
     if best_focus_mm is None and not unit:
         return (
             headline.model_copy(update={"also": [*headline.also, f"No best focus yet: {note}."]}) if note else headline
         )
-    position, uncertainty = f"{best_focus_mm or 0.0:+.3f} mm", f"{error or 0.0:.3f} mm"
+    position, uncertainty = f"{best_focus_mm or 0.0:+.3f} mm", f"{best_focus_error_mm or 0.0:.3f} mm"
     if unit:
         position, uncertainty = (
             f"{metrics[name]:.0f} {unit}" for name in ("best_focus_position", "best_focus_position_error")
@@ -264,18 +286,18 @@ def make_sweep_headline(
         fwhm_note = f"; the FWHM there is {fwhm:.2f}″" if fwhm else ""
         title, reason = f"Best focus {position}", f"± {uncertainty}{fwhm_note}.{n_points_note}"
         advice = f"Set the focus to {position}."
-    if Mark.BAD in {headline.mark, headline.so_far}:
+    if HeadlineStatus.BAD in {headline.mark, headline.so_far}:
         return headline.model_copy(update={"also": [f"{title}: {reason}", *headline.also]})
-    mark = Mark.USABLE if metrics.get("best_focus_outside_sweep") else Mark.GOOD
+    status = HeadlineStatus.USABLE if metrics.get("best_focus_outside_sweep") else HeadlineStatus.GOOD
     return headline.model_copy(
         update={
-            "mark": mark,
+            "mark": status,
             "word": title,
             "grade": title,
             "qualifier": "",
             "reason": reason,
             "advice": advice,
-            "is_plain": mark is Mark.GOOD,
+            "is_plain": status is HeadlineStatus.GOOD,
             "unchecked": [],
         }
     )
@@ -285,43 +307,54 @@ def make_progress_headline(
     n_finished: int,
     n_expected: int,
     *,
-    is_over: bool,
+    has_ended: bool,
     available_roles: AvailableRoles | None,
-    missing: Sequence[str] = (),
+    missing_detector_notes: Sequence[str] = (),
     provisional_verdict: Verdict | None = None,
 ) -> Headline:
     """Return the headline of an exposure without a summary.
 
     Parameters
     ----------
-    is_over
+    has_ended
         Whether its processing has ended.
     available_roles
         The roles that are running, or None if that is unknown.
     provisional_verdict
         The provisional verdict, or None if there is none yet.
     """
-    problem = available_roles.problem if available_roles is not None else None
-    if problem is not None and not is_over and provisional_verdict is None:  # Otherwise a banner shows the problem.
+    problem_and_advice = available_roles.problem_and_advice if available_roles is not None else None
+    # After processing has ended, or with a provisional verdict, a banner shows the problem instead.
+    if problem_and_advice is not None and not has_ended and provisional_verdict is None:
+        reason, advice = problem_and_advice
         return Headline(
-            mark=Mark.NOT_PROCESSED, word="Not processed", reason=problem[0], advice=problem[1], missing=list(missing)
+            mark=HeadlineStatus.NOT_PROCESSED,
+            word="Not processed",
+            reason=reason,
+            advice=advice,
+            missing=list(missing_detector_notes),
         )
-    if is_over and not n_finished:
+    if has_ended and not n_finished:
         return Headline(
-            mark=Mark.NOT_PROCESSED, word="Not processed", reason="No CCD produced a result.", missing=list(missing)
+            mark=HeadlineStatus.NOT_PROCESSED,
+            word="Not processed",
+            reason="No CCD produced a result.",
+            missing=list(missing_detector_notes),
         )
     progress = f"{n_finished} of {_count_ccds(n_expected)} so far." if n_finished else "Waiting for the first CCD."
     if provisional_verdict is None or provisional_verdict.judgement is Judgement.CANNOT_TELL:
-        return Headline(mark=Mark.IN_WORK, word="Processing", reason=progress, missing=list(missing))
-    provisional = make_verdict_headline(provisional_verdict, missing)
+        return Headline(
+            mark=HeadlineStatus.IN_WORK, word="Processing", reason=progress, missing=list(missing_detector_notes)
+        )
+    provisional_headline = make_verdict_headline(provisional_verdict, missing_detector_notes)
     # Keep the status "processing", so that nobody mistakes the provisional verdict for the final one.
-    return provisional.model_copy(
+    return provisional_headline.model_copy(
         update={
-            "mark": Mark.IN_WORK,
-            "so_far": Mark(provisional_verdict.judgement.value),
+            "mark": HeadlineStatus.IN_WORK,
+            "so_far": HeadlineStatus(provisional_verdict.judgement.value),
             "word": f"{provisional_verdict.judgement.word} (provisional)",
             "qualifier": "provisional",
-            "reason": f"{provisional.reason} {progress}".strip(),
+            "reason": f"{provisional_headline.reason} {progress}".strip(),
             "unchecked": [],  # The final verdict may still check these against earlier exposures.
         }
     )
@@ -329,9 +362,9 @@ def make_progress_headline(
 
 def make_empty_headline(available_roles: AvailableRoles | None) -> Headline:
     """Return the headline of a page without an exposure."""
-    problem = available_roles.problem if available_roles is not None else None
-    reason, advice = problem or ("No exposures have been taken tonight.", "")
-    return Headline(mark=Mark.NO_IMAGE, word="No image yet", reason=reason, advice=advice)
+    problem_and_advice = available_roles.problem_and_advice if available_roles is not None else None
+    reason, advice = problem_and_advice or ("No exposures have been taken tonight.", "")
+    return Headline(mark=HeadlineStatus.NO_IMAGE, word="No image yet", reason=reason, advice=advice)
 
 
 def _capitalize(text: str) -> str:

@@ -1,4 +1,4 @@
-"""Prometheus metrics of the display: number of viewers, and availability of its data sources."""
+"""Prometheus metrics of the display: number of connected browsers, and availability of Redis and the stores."""
 
 from collections.abc import Iterator
 
@@ -7,34 +7,38 @@ from prometheus_client import CONTENT_TYPE_LATEST, CollectorRegistry, generate_l
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from rapid.display.live.broadcast import Hub
+from rapid.display.live.broadcast import EventBroadcaster
 from rapid.display.live.reader import EventReader
 
 
 class DisplayMetrics(Collector):
     """Collects the metrics on request. Each display has its own registry, because a process may serve several."""
 
-    def __init__(self, reader: EventReader, hub: Hub) -> None:
+    def __init__(self, reader: EventReader, broadcaster: EventBroadcaster) -> None:
         self._reader = reader
-        self._hub = hub
+        self._broadcaster = broadcaster
 
     def collect(self) -> Iterator[Metric]:
         """Yield the current metric families."""
         yield GaugeMetricFamily(
-            "rapid_display_viewers", "Number of connected browsers", value=float(self._hub.n_viewers)
+            "rapid_display_viewers", "Number of connected browsers", value=float(self._broadcaster.n_browsers)
         )
-        up = GaugeMetricFamily("rapid_display_source_up", "Whether a data source is available", labels=["source"])
-        for source in self._reader.sources:
-            up.add_metric([source.name], float(source.is_up))
-        yield up
-        exposures = float(len(self._reader.night.exposures))
-        yield GaugeMetricFamily("rapid_display_exposures", "Number of exposures in the current night", value=exposures)
+        backend_up = GaugeMetricFamily(
+            "rapid_display_source_up", "Whether a data source is available", labels=["source"]
+        )
+        for backend in self._reader.backend_health:
+            backend_up.add_metric([backend.name], float(backend.is_up))
+        yield backend_up
+        n_exposures = float(len(self._reader.night.exposures))
+        yield GaugeMetricFamily(
+            "rapid_display_exposures", "Number of exposures in the current night", value=n_exposures
+        )
 
 
-def metrics_routes(reader: EventReader, hub: Hub) -> APIRouter:
+def metrics_routes(reader: EventReader, broadcaster: EventBroadcaster) -> APIRouter:
     """Return the route of ``/metrics``."""
     registry = CollectorRegistry()
-    registry.register(DisplayMetrics(reader, hub))
+    registry.register(DisplayMetrics(reader, broadcaster))
     router = APIRouter()
 
     @router.get("/metrics", tags=["system"], summary="Prometheus metrics", response_class=Response)

@@ -1,7 +1,8 @@
 """The response models that the JSON API and the pages share.
 
-`ExposureRow` is a row in a night's table; `ExposureView` has all data of one exposure. Both contain one version of the
-summary, whether it is partial, and the missing detectors with reasons (invariant I10).
+`ExposureRow` is a row in a night's table; `ExposureView` has all data of one exposure. An exposure's *summary* combines
+the results of its detectors, and gets a new version when late results arrive. Both models show exactly one version, say
+whether it is partial, and list the missing detectors with the reasons.
 """
 
 from datetime import datetime
@@ -11,7 +12,7 @@ from typing import Any
 from pydantic import Field
 
 from payloads.verdict.verdict import Judgement, Verdict
-from rapid.display.headline import Headline, Mark
+from rapid.display.headline import Headline, HeadlineStatus
 from rapid.documents import NoExtraFieldsModel
 from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary, QuarantineRecord, Scalar
 
@@ -31,8 +32,8 @@ class ExposureState(StrEnum):
     """Ended without any finished detector."""
 
 
-class DetectorCell(NoExtraFieldsModel):
-    """One detector of an exposure: a cell of the focal plane."""
+class LiveDetectorStatus(NoExtraFieldsModel):
+    """The current processing state and metrics of one detector of an exposure."""
 
     detector: int
     name: str
@@ -57,7 +58,7 @@ class CheckedValue(NoExtraFieldsModel):
     value: float | None
     limit: float
     baseline: float | None = Field(description="The usual value; null if it is unknown.")
-    judgement: Judgement
+    judgement: Judgement = Field(description="The grade that this value alone gives the exposure.")
 
 
 class ExposureRow(NoExtraFieldsModel):
@@ -86,7 +87,7 @@ class ExposureRow(NoExtraFieldsModel):
         default=None, description="Direction of the zenith in the focal plane, clockwise from +y; null if unknown."
     )
     headline: Headline = Field(
-        default=Headline(mark=Mark.NOT_JUDGED, word="Not judged"),
+        default=Headline(mark=HeadlineStatus.NOT_JUDGED, word="Not judged"),
         description="Its headline: the verdict, or the reason for its absence.",
     )
     checks: dict[str, CheckedValue] = Field(default_factory=dict, description="Checks of the verdict, by requirement.")
@@ -94,17 +95,22 @@ class ExposureRow(NoExtraFieldsModel):
     pipeline: str = Field(description="The pipeline from which the metrics come.")
     pipelines: list[str] = Field(description="All requested pipelines.")
     version: int = Field(description="Version of the summary; 0 if there is none yet.")
-    n_finished: int
+    n_finished: int = Field(description="Number of detectors that have been processed.")
     n_failed: int
-    n_expected: int
+    n_expected: int = Field(description="Number of detectors that are to be processed.")
     n_excluded: int = 0
-    n_later: int = Field(default=0, description="Detectors in the backlog, because of the pattern or high load.")
-    pattern: str | None = Field(default=None, description="CCD pattern under which it was processed.")
+    n_later: int = Field(
+        default=0,
+        description="Number of detectors whose processing is deferred, because of the CCD selection or a high load.",
+    )
+    pattern: str | None = Field(default=None, description="The expression that selected the CCDs to process first.")
     rows_note: str = Field(
         default="", description="If only some pixel rows of the CCDs were measured: how many, and why."
     )
     missing: list[MissingDetector] = Field(default_factory=list, description="Expected detectors without a result.")
-    not_read_out: list[str] = Field(default_factory=list, description="CCDs that were not read out; not expected.")
+    not_read_out: list[str] = Field(
+        default_factory=list, description="CCDs that the camera did not read out. They do not count as missing."
+    )
     excluded: list[MissingDetector] = Field(default_factory=list, description="Excluded detectors, with the reason.")
     n_excluded_amps: int = Field(default=0, description="Excluded amps of detectors that are not excluded.")
     metrics: dict[str, Scalar] = Field(
@@ -125,15 +131,15 @@ class ExposureView(NoExtraFieldsModel):
     row: ExposureRow
     info: dict[str, Any] = Field(default_factory=dict, description="The exposure's metadata, as in ExposureInfo.")
     products: dict[str, str] = Field(default_factory=dict, description="Keys under /products/, by kind.")
-    detectors: list[DetectorCell] = Field(default_factory=list)
+    detectors: list[LiveDetectorStatus] = Field(default_factory=list)
     summaries: list[ExposureSummary] = Field(
         default_factory=list,
         description="Newest summary of each pipeline, without detectors, which are in `detectors`.",
     )
 
 
-class Source(NoExtraFieldsModel):
-    """Whether a data source of the display, such as Redis or the results store, is available."""
+class BackendHealth(NoExtraFieldsModel):
+    """Whether a backend of the display, such as Redis or the results store, is available."""
 
     name: str
     is_up: bool
@@ -142,7 +148,7 @@ class Source(NoExtraFieldsModel):
 
 
 class LastImage(NoExtraFieldsModel):
-    """The newest exposure, and the times from which its age replaces its verdict."""
+    """The newest exposure, and the times that decide when pages show its age instead of its verdict."""
 
     exposure_id: int
     seq_num: int
@@ -153,7 +159,7 @@ class LastImage(NoExtraFieldsModel):
 
 
 class NowView(NoExtraFieldsModel):
-    """The data of the Now page."""
+    """The data of the display's main page, *Now*, which shows the newest exposure."""
 
     as_of: str = Field(description="Id of the last included event; /api/events gives later ones.")
     server_time: datetime = Field(description="UTC.")
@@ -161,29 +167,29 @@ class NowView(NoExtraFieldsModel):
     day_obs: int | None = None
     cadence_s: float = Field(description="Typical time between exposures of this night [s].")
     headline: Headline = Field(
-        default=Headline(mark=Mark.NO_IMAGE, word="No image yet"),
+        default=Headline(mark=HeadlineStatus.NO_IMAGE, word="No image yet"),
         description="Headline of the newest exposure or of an empty night.",
     )
     problem: str | None = Field(
         default=None, description="Reason why the next image would not be processed, or why the newest file was not."
     )
     exposure: ExposureView | None = Field(default=None, description="The newest exposure; null in an empty night.")
-    last: LastImage | None = Field(default=None, description="When the age of the newest image replaces its verdict.")
-    sources: list[Source] = Field(default_factory=list)
+    last: LastImage | None = Field(default=None, description="The newest image, and when the next one is overdue.")
+    sources: list[BackendHealth] = Field(default_factory=list, description="Availability of Redis and the stores.")
 
 
 class ExposureUpdate(NoExtraFieldsModel):
-    """Changes of an exposure for viewers. The server-sent event ``exposures`` has a list of them."""
+    """The changes of one exposure, as sent to browsers. The server-sent event ``exposures`` has a list of them."""
 
     row: ExposureRow
-    cells: list[DetectorCell] = Field(description="Detectors that changed.")
+    cells: list[LiveDetectorStatus] = Field(description="The statuses of the detectors that changed.")
     is_new: bool = Field(default=False, description="Whether the exposure is new.")
     info: dict[str, Any] | None = Field(default=None, description="The exposure's metadata, if it changed.")
     products: dict[str, str] | None = Field(default=None, description="Keys of products, if there is a new summary.")
 
 
 class NightCount(NoExtraFieldsModel):
-    """A night in the calendar."""
+    """A night and its number of exposures, for the calendar."""
 
     day_obs: int
     n_exposures: int
@@ -282,12 +288,12 @@ class FailuresView(NoExtraFieldsModel):
 
 
 class StatusView(NoExtraFieldsModel):
-    """The state of the job queue and of the display's sources."""
+    """The state of the job queue, and the availability of the display's backends."""
 
     server_time: datetime
     board: dict[str, Any] = Field(description="The status of the job queue.")
     workers: list[dict[str, Any]] = Field(default_factory=list)
-    sources: list[Source]
+    sources: list[BackendHealth] = Field(description="Availability of Redis and the stores.")
     viewers: int = Field(description="Pages connected to this display.")
 
 
@@ -306,7 +312,7 @@ class DetectorPosition(NoExtraFieldsModel):
     height_mm: float
 
 
-class QuantityView(NoExtraFieldsModel):
+class MetricView(NoExtraFieldsModel):
     """The title, unit and colour scale of a metric."""
 
     key: str
@@ -319,7 +325,7 @@ class QuantityView(NoExtraFieldsModel):
     description: str = ""
 
 
-class TileView(NoExtraFieldsModel):
+class DashboardTileView(NoExtraFieldsModel):
     """A dashboard tile: one key metric, with its tolerance and the summary metrics that can provide it."""
 
     id: str
@@ -329,7 +335,7 @@ class TileView(NoExtraFieldsModel):
     is_optional: bool = Field(default=False, description="Shown only in nights with a measurement.")
     keys: list[str] = Field(description="Metrics of the summary; the first available one is shown.")
     needs: str = Field(default="", description="Data needed for the measurement, shown if there is no value.")
-    notes: list[QuantityView] = Field(default_factory=list, description="Secondary metrics, shown in small type.")
+    notes: list[MetricView] = Field(default_factory=list, description="Secondary metrics, shown in small type.")
     range: tuple[float, float] | None = Field(default=None, description="Typical range of the metric.")
     low: float | None = Field(default=None, description="Lower limit of the site's tolerance.")
     high: float | None = Field(default=None, description="Upper limit of the site's tolerance.")
@@ -343,13 +349,15 @@ class CameraView(NoExtraFieldsModel):
 
     name: str
     parity: int = Field(description="With +y to the north, +x is to the east (1) or to the west (-1).")
-    witness_detector: int
+    witness_detector: int = Field(description="The detector that observers look at first.")
     filters: list[str]
     detectors: list[DetectorPosition]
-    quantities: list[QuantityView] = Field(description="All metrics in the catalogue; * in a key is a wildcard.")
+    quantities: list[MetricView] = Field(description="All metrics in the catalogue; * in a key is a wildcard.")
     units: dict[str, str] = Field(default_factory=dict, description="Units of other metrics, by name suffix.")
     columns: list[str] = Field(default_factory=list, description="Default columns of a night's table.")
-    tiles: dict[str, list[TileView]] = Field(description="Tiles for the sky and for calibrations.")
+    tiles: dict[str, list[DashboardTileView]] = Field(
+        description="Dashboard tiles for on-sky and for calibration exposures."
+    )
     cause_titles: dict[str, str] = Field(default_factory=dict, description="Titles of the kinds of causes.")
     image_viewer: str = Field(
         default="", description="URL template for an exposure in the site's image viewer; see the settings."
@@ -360,4 +368,4 @@ class Health(NoExtraFieldsModel):
     """Liveness or readiness."""
 
     status: str
-    sources: list[Source] = Field(default_factory=list)
+    sources: list[BackendHealth] = Field(default_factory=list, description="Availability of Redis and the stores.")

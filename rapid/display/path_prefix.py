@@ -2,7 +2,7 @@
 
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from rapid.display.site import with_base
+from rapid.display.site import prefix_redirects
 
 
 class PathPrefix:
@@ -21,4 +21,4 @@ class PathPrefix:
         if f"{path}/".startswith(f"{self._prefix}/"):
             path = path.removeprefix(self._prefix) or "/"
         inner_scope = {**scope, "root_path": self._prefix, "path": self._prefix + path}
-        await self._app(inner_scope, receive, with_base(send, self._prefix))
+        await self._app(inner_scope, receive, prefix_redirects(send, self._prefix))

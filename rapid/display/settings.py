@@ -33,7 +33,7 @@ class Tolerance(FiniteFrozenModel):
     @field_validator("since", mode="before")
     @classmethod
     def _date_to_text(cls, value: object) -> object:
-        return value.isoformat() if isinstance(value, date) else value  # YAML reads a bare date as one
+        return value.isoformat() if isinstance(value, date) else value  # YAML parses an unquoted date as a date object.
 
     @model_validator(mode="after")
     def _check_limits(self) -> Self:
@@ -44,9 +44,9 @@ class Tolerance(FiniteFrozenModel):
         return self
 
 
-def _check_url(address: str) -> None:
-    if not address.startswith(("https://", "http://", "/")):
-        raise ValueError(f"{strip_credentials(address)!r} is not a URL: it must begin with https://, http:// or /")
+def _check_url(url: str) -> None:
+    if not url.startswith(("https://", "http://", "/")):
+        raise ValueError(f"{strip_credentials(url)!r} is not a URL: it must begin with https://, http:// or /")
 
 
 class CameraLocations(FrozenModel):
@@ -66,7 +66,7 @@ class CameraLocations(FrozenModel):
 
 
 class DisplayOptions(BaseModel):
-    """The display settings that a site can configure. They are also part of the roles' common settings."""
+    """The display settings that a site can configure. The settings class that all processes share includes them."""
 
     title: str = Field(default="Rapid Analysis", description="Name shown in the titles of the display's pages.")
     cadence_s: float = Field(
@@ -124,7 +124,7 @@ class DisplayOptions(BaseModel):
     )
     embedding_sites: str = Field(
         default="",
-        description="Sites that may embed the pages and follow the viewer's pointer and keys, comma separated, such as "
+        description="Sites that may embed the pages and receive the image viewer's pointer and key events, comma separated, such as "
         "https://control.example.",
     )
 
@@ -149,10 +149,10 @@ class DisplayOptions(BaseModel):
     @classmethod
     def _check_placeholders(cls, templates: dict[str, str]) -> dict[str, str]:
         for name, template in templates.items():
-            for field in re.findall(r"\{(\w+(?::\S*?\d[a-z])?)\}", template):
-                if field not in POSITION_PLACEHOLDERS:
+            for placeholder in re.findall(r"\{(\w+(?::\S*?\d[a-z])?)\}", template):
+                if placeholder not in POSITION_PLACEHOLDERS:
                     raise ValueError(
-                        f"{name}: {{{field}}} cannot be filled in (known: {', '.join(POSITION_PLACEHOLDERS)})"
+                        f"{name}: {{{placeholder}}} cannot be filled in (known: {', '.join(POSITION_PLACEHOLDERS)})"
                     )
         return templates
 
@@ -165,10 +165,10 @@ class DisplayOptions(BaseModel):
         from rapid.display.explanations import explanations
 
         valid_kinds = explanations()
-        for kind, address in pages.items():
+        for kind, url in pages.items():
             if kind not in valid_kinds:
                 raise ValueError(f"{kind} is not a kind of cause (known: {', '.join(sorted(valid_kinds))})")
-            _check_url(address)
+            _check_url(url)
         return pages
 
     @field_validator("base_path", mode="before")
@@ -178,10 +178,10 @@ class DisplayOptions(BaseModel):
 
     @field_validator("other_displays", "viewer_links")
     @classmethod
-    def _check_urls(cls, displays: dict[str, str]) -> dict[str, str]:
-        for address in displays.values():
-            _check_url(address)
-        return displays
+    def _check_urls(cls, urls_by_name: dict[str, str]) -> dict[str, str]:
+        for url in urls_by_name.values():
+            _check_url(url)
+        return urls_by_name
 
     @field_validator("image_viewer")
     @classmethod
@@ -196,7 +196,7 @@ class DisplayOptions(BaseModel):
 
 
 class DisplaySettings(DisplayOptions):
-    """All settings of a display, including its data sources and access control."""
+    """All settings of a display, including the URLs of its stores, and access control."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -211,7 +211,7 @@ class DisplaySettings(DisplayOptions):
         default="", description="RUN collection of raws in a Butler repository; the default if empty."
     )
     calibs_path: Path | None = Field(
-        default=None, description="Certified calibs; a folder beside the products if empty."
+        default=None, description="Folder of the certified calibs. Default: a folder beside the products."
     )
     templates: Path | None = Field(default=None, description="Folder of template images for comparison.")
     token: SecretStr | None = Field(default=None, description="Token required for changes.")
@@ -228,12 +228,13 @@ class DisplaySettings(DisplayOptions):
     @property
     def has_other_cameras(self) -> bool:
         """Whether the site has other cameras, on this display or on others."""
-        is_further_camera = self.base_path.endswith(f"/{self.camera}")
-        return is_further_camera or bool(self.other_displays) or any(name != self.camera for name in self.cameras)
+        # An additional camera of a multi-camera display is served under a prefix that ends in its name.
+        is_additional_camera = self.base_path.endswith(f"/{self.camera}")
+        return is_additional_camera or bool(self.other_displays) or any(name != self.camera for name in self.cameras)
 
     @property
-    def now_address(self) -> str:
-        """URL path of the Now page. On a multi-camera display, the root path shows all cameras instead."""
+    def now_page_path(self) -> str:
+        """URL path of the camera's main page, *Now*. On a multi-camera display, the root path lists the cameras instead."""
         has_others = any(name != self.camera for name in self.cameras)
         return f"{self.base_path}/now" if has_others else f"{self.base_path}/"
 

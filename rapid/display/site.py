@@ -1,6 +1,6 @@
 """Serve several cameras on one display, each under its own URL prefix. URLs without one belong to the first camera.
 
-Each camera has a separate application with its own job queue, night and viewers. This module only routes requests to
+Each camera has a separate application with its own job queue, night and browsers. This module only routes requests to
 them.
 """
 
@@ -23,9 +23,9 @@ class ServedCamera:
     results: ResultsStore
 
     @property
-    def address(self) -> str:
-        """URL path of the camera's Now page."""
-        return self.settings.now_address
+    def now_page_path(self) -> str:
+        """URL path of the camera's main page, *Now*."""
+        return self.settings.now_page_path
 
 
 def make_other_camera_settings(settings: DisplaySettings) -> list[DisplaySettings]:
@@ -46,39 +46,43 @@ def make_other_camera_settings(settings: DisplaySettings) -> list[DisplaySetting
     ]
 
 
-class OtherCameras:
+class CameraRouter:
     """ASGI middleware that forwards requests under a camera's name to its application. It does not buffer streams."""
 
-    def __init__(self, app: ASGIApp, first: str, others: Mapping[str, ASGIApp]) -> None:
+    def __init__(self, app: ASGIApp, first_camera: str, other_camera_apps: Mapping[str, ASGIApp]) -> None:
         self._app = app
-        self._first = first
-        self._others = others
+        self._first_camera = first_camera
+        self._other_camera_apps = other_camera_apps
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Forward a request to the application of the camera that its path names."""
         path, root = scope.get("path", ""), scope.get("root_path", "")
-        for name, other in self._others.items():
-            base = f"{root}/{name}"
-            if scope["type"] == "http" and (path == base or path.startswith(f"{base}/")):
+        for name, camera_app in self._other_camera_apps.items():
+            camera_prefix = f"{root}/{name}"
+            if scope["type"] == "http" and (path == camera_prefix or path.startswith(f"{camera_prefix}/")):
                 # Add a trailing slash, because the bare prefix is not a route of the camera's application.
-                inner_scope = {**scope, "root_path": base, "path": f"{base}/" if path == base else path}
-                await other(inner_scope, receive, with_base(send, base))
+                inner_scope = {
+                    **scope,
+                    "root_path": camera_prefix,
+                    "path": f"{camera_prefix}/" if path == camera_prefix else path,
+                }
+                await camera_app(inner_scope, receive, prefix_redirects(send, camera_prefix))
                 return
-        own_prefix = f"{root}/{self._first}"
-        if scope["type"] == "http" and (path == own_prefix or path.startswith(f"{own_prefix}/")):
-            rest = path.removeprefix(own_prefix)
-            scope = {**scope, "path": root + (rest if rest.strip("/") else "/now")}
+        first_camera_prefix = f"{root}/{self._first_camera}"
+        if scope["type"] == "http" and (path == first_camera_prefix or path.startswith(f"{first_camera_prefix}/")):
+            path_after_prefix = path.removeprefix(first_camera_prefix)
+            scope = {**scope, "path": root + (path_after_prefix if path_after_prefix.strip("/") else "/now")}
         await self._app(scope, receive, send)
 
 
-def with_base(send: Send, base: str) -> Send:
+def prefix_redirects(send: Send, prefix: str) -> Send:
     """Wrap an ASGI ``send`` so that it adds a prefix to Location headers, because the routes do not know the prefix."""
 
     def add_prefix(name: bytes, value: bytes) -> bytes:
         lacks_prefix = (
-            name.lower() == b"location" and value.startswith(b"/") and not value.startswith(f"{base}/".encode())
+            name.lower() == b"location" and value.startswith(b"/") and not value.startswith(f"{prefix}/".encode())
         )
-        return base.encode() + value if lacks_prefix else value
+        return prefix.encode() + value if lacks_prefix else value
 
     async def send_with_prefix(message: Message) -> None:
         if message["type"] == "http.response.start":

@@ -431,7 +431,7 @@ FORMER_NAMES = {
         "misspelt": "rapid.base.text.known_names:find_misspelled",
         "entries_of": "rapid.base.runtime.plugins:list_entry_points",
     },
-    "rapid.display.api.campaigns.routes": {"CampaignDoor": "CampaignRoutes"},
+    "rapid.display.api.campaigns.routes": {"CampaignDoor": "CampaignService"},
     "rapid.display.headline": {"Staff": "AvailableRoles"},
     "rapid.display.images.image_cache": {
         "Darkroom": "ImageCache",

@@ -1,4 +1,4 @@
-"""HTTP routes for alerts, silences and the state of the night. Changes require a token."""
+"""HTTP routes for alerts, silences and the night's state (observing, paused or ended). Changes require an access token."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -11,7 +11,7 @@ from pydantic import BaseModel, Field
 from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal, document_error_response
 from rapid.board.dispatch.models import EventKind
 from rapid.display.api.query_checks import check_day
-from rapid.display.api.routes import ERRORS, DayObs, ExposureId
+from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DayObs, ExposureId
 from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel
 from rapid.stores.alerts.exposures import AlertExposure
@@ -31,13 +31,15 @@ class AlertList(BaseModel):
     n_open: int = Field(description="Number of these alerts that are firing.")
 
 
-class AlertPicture(BaseModel):
+class AlertMosaic(BaseModel):
     """The mosaic of the exposure that an alert refers to."""
 
-    picture: str | None = Field(description="Key of the mosaic under /products, or null if there is none.")
+    picture: str | None = Field(
+        description="Product key of the focal-plane mosaic, served under /products, or null if there is none."
+    )
 
 
-class NewSilence(NoExtraFieldsModel):
+class SilenceRequest(NoExtraFieldsModel):
     """A request to silence an alert."""
 
     duration_s: float = Field(ge=1, le=MAX_DURATION.total_seconds(), description="Duration in seconds.")
@@ -50,7 +52,7 @@ class SilenceList(BaseModel):
     silences: list[Silence]
 
 
-class NewNightState(NoExtraFieldsModel):
+class NightStateRequest(NoExtraFieldsModel):
     """A request to set the state of the night."""
 
     state: NightState
@@ -67,21 +69,27 @@ def alert_routes(
     results: ResultsStore,
     reader: EventReader,
     *,
-    pages: Callable[[Callable[[int], Awaitable[Alert]]], APIRouter],
+    make_page_routes: Callable[[Callable[[int], Awaitable[Alert]]], APIRouter],
 ) -> APIRouter:
-    """Return the routes of the alerts, with the pages that show them."""
-    router = APIRouter(tags=["alerts"], responses=ERRORS)
-    camera, store = reader.camera, AlertStore(results.engine)
+    """Return the API routes of the alerts, together with the routes of the HTML pages that show them.
+
+    Parameters
+    ----------
+    make_page_routes
+        Builds the routes of the HTML pages, given a function that loads an alert by its id.
+    """
+    router = APIRouter(tags=["alerts"], responses=COMMON_ERROR_RESPONSES)
+    camera, alert_store = reader.camera, AlertStore(results.engine)
 
     @router.get("/api/alerts", summary="The firing alerts")
-    async def present_alerts() -> AlertList:
+    async def list_firing_alerts() -> AlertList:
         """Return the alerts that the alert bar on every page shows."""
         return _make_alert_list(
-            await reader.query_results(lambda: store.list_firing(camera.name, now=datetime.now(UTC)))
+            await reader.query_results(lambda: alert_store.list_firing(camera.name, now=datetime.now(UTC)))
         )
 
     @router.get("/api/nights/{day_obs}/alerts", summary="All alerts of a night")
-    async def alerts_of_night(
+    async def list_night_alerts(
         day_obs: DayObs,
         before: Annotated[
             int | None, Query(gt=0, lt=2**63, description="Only alerts with a smaller id, for paging.")
@@ -89,15 +97,17 @@ def alert_routes(
     ) -> AlertList:
         """Return the alerts that were firing at some time during the observing day."""
         check_day("day_obs", day_obs)
-        return _make_alert_list(await reader.query_results(lambda: store.of_night(camera, day_obs, before=before)))
+        return _make_alert_list(
+            await reader.query_results(lambda: alert_store.of_night(camera, day_obs, before=before))
+        )
 
     @router.get("/api/exposures/{exposure_id}/alerts", summary="The alerts of an exposure")
-    async def alerts_of_exposure(exposure_id: ExposureId) -> AlertList:
+    async def list_exposure_alerts(exposure_id: ExposureId) -> AlertList:
         """Return the alerts that an exposure raised, or that were firing while it was taken or processed."""
         summary = await reader.query_results(lambda: results.latest_summary(camera.name, exposure_id))
         if summary is None:
             return _make_alert_list([])
-        alerts = await reader.query_results(lambda: store.of_night(camera, summary.day_obs))
+        alerts = await reader.query_results(lambda: alert_store.of_night(camera, summary.day_obs))
         return _make_alert_list(list(filter(AlertExposure.from_summary(summary).is_affected_by, alerts)))
 
     @router.get(
@@ -107,54 +117,60 @@ def alert_routes(
     )
     async def get_alert(alert_id: AlertId) -> Alert:
         """Return an alert with the measurements that raised it."""
-        return await reader.query_results(lambda: store.get(camera.name, alert_id))
+        return await reader.query_results(lambda: alert_store.get(camera.name, alert_id))
 
     @router.get(
         "/api/alerts/{alert_id}/picture",
         summary="The mosaic of an alert's exposure",
         responses={404: document_error_response("There is no such alert.")},
     )
-    async def picture_of_alert(alert_id: AlertId) -> AlertPicture:
-        """Return the key of the mosaic of the newest exposure that shows the problem."""
-        exposure_id = (await get_alert(alert_id)).trouble.exposure_id or 0
+    async def get_alert_mosaic(alert_id: AlertId) -> AlertMosaic:
+        """Return the product key of the mosaic of the newest exposure that shows the alert's problem."""
+        alert_condition = (await get_alert(alert_id)).trouble
+        exposure_id = alert_condition.exposure_id or 0
         summary = await reader.query_results(lambda: results.latest_summary(camera.name, exposure_id))
-        return AlertPicture(picture=summary.products.get("mosaic") if summary else None)
+        return AlertMosaic(picture=summary.products.get("mosaic") if summary else None)
 
     @router.post("/api/alerts/{alert_id}/acknowledge", summary="Acknowledge an alert", responses=WRITE_ERROR_RESPONSES)
     @router.post("/api/alerts/{alert_id}/seen", summary="Alias of acknowledge", responses=WRITE_ERROR_RESPONSES)
     async def acknowledge_alert(alert_id: AlertId, user: Annotated[Principal, Depends(access.may_change)]) -> Alert:
-        """Acknowledge an alert. It makes no more sound and is not escalated, but keeps firing until it is resolved."""
-        alert = await asyncio.to_thread(store.acknowledge, camera.name, alert_id, by=user.name, now=datetime.now(UTC))
-        data = alert.to_event("seen")
-        await reader.announce(EventKind.LOG_CHANGED, "alerts", data)
+        """Acknowledge an alert. Browsers stop sounding it and it is not escalated, but it fires until it is resolved."""
+        alert = await asyncio.to_thread(
+            alert_store.acknowledge, camera.name, alert_id, by=user.name, now=datetime.now(UTC)
+        )
+        event_data = alert.to_event("seen")  # "seen" is the event stream's spelling of "acknowledged"
+        await reader.announce(EventKind.LOG_CHANGED, "alerts", event_data)
         return alert
 
     router.include_router(_silence_routes(access, results, reader))
     router.include_router(_night_state_routes(access, results, reader))
-    router.include_router(pages(get_alert))
+    router.include_router(make_page_routes(get_alert))
     return router
 
 
 def _silence_routes(access: Access, results: ResultsStore, reader: EventReader) -> APIRouter:
     router, camera = APIRouter(), reader.camera.name
-    alerts, store = AlertStore(results.engine), SilenceStore(results.engine)
+    alert_store, silence_store = AlertStore(results.engine), SilenceStore(results.engine)
     errors = {**WRITE_ERROR_RESPONSES, 404: document_error_response("There is no alert or silence with this id.")}
 
     @router.get("/api/silences", summary="The active silences")
     async def active_silences() -> SilenceList:
         """Return the silences that have not ended."""
-        return SilenceList(silences=await reader.query_results(lambda: store.list_since(camera, datetime.now(UTC))))
+        return SilenceList(
+            silences=await reader.query_results(lambda: silence_store.list_since(camera, datetime.now(UTC)))
+        )
 
     @router.post("/api/alerts/{alert_id}/silence", summary="Silence an alert", responses=errors)
     async def add_silence(
-        alert_id: AlertId, body: NewSilence, user: Annotated[Principal, Depends(access.may_change)]
+        alert_id: AlertId, body: SilenceRequest, user: Annotated[Principal, Depends(access.may_change)]
     ) -> Silence:
         """Stop the notifications of this alert, and of later alerts about the same problem, for a time."""
-        alert = await asyncio.to_thread(alerts.get, camera, alert_id)
+        alert = await asyncio.to_thread(alert_store.get, camera, alert_id)
+        alert_condition = alert.trouble
         silence = await asyncio.to_thread(
-            store.add,
+            silence_store.add,
             camera,
-            alert.trouble.key,
+            alert_condition.key,
             duration=timedelta(seconds=body.duration_s),
             by=user.name,
             reason=body.reason,
@@ -171,7 +187,7 @@ def _silence_routes(access: Access, results: ResultsStore, reader: EventReader) 
     )
     async def expire_silence(silence_id: Annotated[int, Path(gt=0, le=2**53)]) -> Silence:
         """End a silence now. Receivers are notified of the suppressed alerts that are still firing."""
-        silence = await asyncio.to_thread(store.expire, camera, silence_id, now=datetime.now(UTC))
+        silence = await asyncio.to_thread(silence_store.expire, camera, silence_id, now=datetime.now(UTC))
         await reader.announce(EventKind.LOG_CHANGED, "alerts", silence.to_event())
         return silence
 
@@ -179,20 +195,23 @@ def _silence_routes(access: Access, results: ResultsStore, reader: EventReader) 
 
 
 def _night_state_routes(access: Access, results: ResultsStore, reader: EventReader) -> APIRouter:
-    router, camera, store = APIRouter(), reader.camera.name, NightStateStore(results.engine)
+    router, camera, night_state_store = APIRouter(), reader.camera.name, NightStateStore(results.engine)
 
     @router.get("/api/night-state", summary="Whether the night is observing, paused or ended")
     async def night_state() -> NightStateChange:
         """Return the state, with who set it and why."""
-        return await reader.query_results(lambda: store.current(camera))
+        return await reader.query_results(lambda: night_state_store.current(camera))
 
     @router.put("/api/night-state", summary="Pause, end or resume the night", responses=WRITE_ERROR_RESPONSES)
     async def set_night_state(
-        body: NewNightState, user: Annotated[Principal, Depends(access.may_change)]
+        body: NightStateRequest, user: Annotated[Principal, Depends(access.may_change)]
     ) -> NightStateChange:
-        """Set the state. Missing images raise an alert only while it is ``observing``, which any on-sky exposure sets."""
+        """Set the state. A lack of new images raises an alert only in the state ``observing``.
+
+        Every on-sky exposure sets the state back to ``observing``.
+        """
         change = NightStateChange(state=body.state, reason=body.reason, by=user.name, at=datetime.now(UTC))
-        await asyncio.to_thread(store.put, camera, change)
+        await asyncio.to_thread(night_state_store.put, camera, change)
         await reader.announce(EventKind.LOG_CHANGED, "alerts", change.to_event())
         return change
 

@@ -11,7 +11,7 @@ from pydantic import Field
 from rapid.definitions.camera.store import list_cameras, load_camera
 from rapid.definitions.exposure.times import as_utc, exposure_id_to_day_obs
 from rapid.definitions.pipeline.store import main_pipeline
-from rapid.display.api.routes import ERRORS
+from rapid.display.api.routes import COMMON_ERROR_RESPONSES
 from rapid.display.headline import Headline, make_empty_headline, make_verdict_headline
 from rapid.display.live.image_age import describe_last_image
 from rapid.display.models import LastImage
@@ -24,12 +24,12 @@ N_RECENT_SUMMARIES = 8
 """Number of summaries read per camera: enough for all pipelines of one exposure."""
 
 
-class CameraNow(NoExtraFieldsModel):
+class CameraState(NoExtraFieldsModel):
     """The current state of one camera."""
 
     camera: str
     address: str = Field(description="URL of the camera's display; empty if it is not configured.")
-    headline: Headline
+    headline: Headline = Field(description="The grade of the newest exposure and its main reason.")
     exposure_id: int | None = None
     day_obs: int | None = None
     seq_num: int | None = None
@@ -40,71 +40,88 @@ class CameraNow(NoExtraFieldsModel):
 
 
 def make_camera_state(
-    camera: str, address: str, recent_summaries: list[ExposureSummary], *, base: str = "", cadence_s: float = 40.0
-) -> CameraNow:
+    camera: str,
+    display_url: str,
+    recent_summaries: list[ExposureSummary],
+    *,
+    base_path: str = "",
+    cadence_s: float = 40.0,
+) -> CameraState:
     """Return the current state of a camera from its most recent summaries, which are given newest first.
 
     Parameters
     ----------
-    base
+    base_path
         URL prefix under which the camera's products are served.
     cadence_s
         Typical time between the camera's exposures.
     """
     if not recent_summaries:
-        return CameraNow(camera=camera, address=address, headline=make_empty_headline(None))
-    by_pipeline = {
+        return CameraState(camera=camera, address=display_url, headline=make_empty_headline(None))
+    summaries_by_pipeline = {
         summary.pipeline: summary for summary in recent_summaries if summary.exposure == recent_summaries[0].exposure
     }
-    main = by_pipeline[main_pipeline({name: summary.n_expected for name, summary in by_pipeline.items()})]
-    headline, definition = make_verdict_headline(main.verdict), None
+    # An exposure has one summary per pipeline. The verdict is in that of its main pipeline, usually the quick look.
+    main_pipeline_summary = summaries_by_pipeline[
+        main_pipeline({name: summary.n_expected for name, summary in summaries_by_pipeline.items()})
+    ]
+    headline, camera_definition = make_verdict_headline(main_pipeline_summary.verdict), None
     with suppress(NotFoundError):  # The definition of a camera that another display serves may be missing here.
-        definition = load_camera(camera)
-    return CameraNow(
+        camera_definition = load_camera(camera)
+    return CameraState(
         camera=camera,
-        address=address,
+        address=display_url,
         headline=headline,
-        exposure_id=main.exposure,
-        day_obs=exposure_id_to_day_obs(main.exposure),
-        seq_num=main.seq_num,
-        gathered_at=main.gathered_at,
+        exposure_id=main_pipeline_summary.exposure,
+        day_obs=exposure_id_to_day_obs(main_pipeline_summary.exposure),
+        seq_num=main_pipeline_summary.seq_num,
+        gathered_at=main_pipeline_summary.gathered_at,
         last=describe_last_image(
-            main.exposure,
+            main_pipeline_summary.exposure,
             headline.word,
-            definition,
-            seen=None if main.gathered_at is None else as_utc(main.gathered_at),
-            info=main.info,
-            is_sky=main.is_sky,
+            camera_definition,
+            arrived_at=None if main_pipeline_summary.gathered_at is None else as_utc(main_pipeline_summary.gathered_at),
+            info=main_pipeline_summary.info,
+            is_sky=main_pipeline_summary.is_sky,
             cadence_s=cadence_s,
         ),
-        picture=main.products.get("mosaic"),
-        picture_url=f"{base}/products/{quote(key)}" if (key := main.products.get("mosaic")) else None,
+        picture=main_pipeline_summary.products.get("mosaic"),
+        picture_url=f"{base_path}/products/{quote(mosaic_key)}"
+        if (mosaic_key := main_pipeline_summary.products.get("mosaic"))
+        else None,
     )
 
 
-def camera_routes(served: Sequence[ServedCamera]) -> APIRouter:
+def camera_routes(served_cameras: Sequence[ServedCamera]) -> APIRouter:
     """Return the route that lists all cameras."""
-    router = APIRouter(responses=ERRORS)
+    router = APIRouter(responses=COMMON_ERROR_RESPONSES)
 
     @router.get("/api/cameras", tags=["cameras"], summary="All cameras, each with its newest exposure")
-    async def cameras() -> list[CameraNow]:
+    async def cameras() -> list[CameraState]:
         """Return the cameras that this display serves, followed by others that have stored results or a display URL."""
         states = [
-            await _read_camera_state(served_camera, served_camera.settings.camera, served_camera.address)
-            for served_camera in served
+            await _read_camera_state(served_camera, served_camera.settings.camera, served_camera.now_page_path)
+            for served_camera in served_cameras
         ]
-        first, served_names = served[0], {served_camera.settings.camera for served_camera in served}
-        addresses = first.settings.other_displays
-        for name in dict.fromkeys([*addresses, *list_cameras()]):
+        first_camera, served_names = (
+            served_cameras[0],
+            {served_camera.settings.camera for served_camera in served_cameras},
+        )
+        display_urls = first_camera.settings.other_displays
+        for name in dict.fromkeys([*display_urls, *list_cameras()]):
             if name not in served_names:
-                other = await _read_camera_state(first, name, addresses.get(name, ""))
-                states += [other] if other.exposure_id is not None or other.address else []
+                other_camera_state = await _read_camera_state(first_camera, name, display_urls.get(name, ""))
+                states += (
+                    [other_camera_state]
+                    if other_camera_state.exposure_id is not None or other_camera_state.address
+                    else []
+                )
         return states
 
     return router
 
 
-async def _read_camera_state(served_camera: ServedCamera, camera: str, address: str) -> CameraNow:
+async def _read_camera_state(served_camera: ServedCamera, camera: str, display_url: str) -> CameraState:
     run = served_camera.settings.run
     recent_summaries = await served_camera.reader.query_results(
         lambda: served_camera.results.summaries(camera, limit=N_RECENT_SUMMARIES, run=run)
@@ -113,5 +130,5 @@ async def _read_camera_state(served_camera: ServedCamera, camera: str, address: 
         served_camera.reader.cadence_s if camera == served_camera.settings.camera else served_camera.settings.cadence_s
     )
     return make_camera_state(
-        camera, address, recent_summaries, base=served_camera.settings.base_path, cadence_s=cadence_s
+        camera, display_url, recent_summaries, base_path=served_camera.settings.base_path, cadence_s=cadence_s
     )

@@ -1,4 +1,7 @@
-"""Convert a pattern drawn on the focal plane to an expression that users can read, save and edit."""
+"""Convert the CCDs that a user has clicked on the focal-plane map to a CCD selection expression (a "pattern").
+
+Users can read, save and edit the expression.
+"""
 
 from typing import Annotated, Any
 
@@ -10,30 +13,34 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.patterns import PatternError, format_pattern
 from rapid.errors import BadRequestError
 
-ERRORS: dict[int | str, dict[str, Any]] = {422: document_error_response("The camera does not have this detector.")}
+COMMON_ERROR_RESPONSES: dict[int | str, dict[str, Any]] = {
+    422: document_error_response("The camera does not have this detector.")
+}
 
 
-class DrawnPattern(BaseModel):
+class DetectorSelectionExpression(BaseModel):
     """A set of detectors as a short expression."""
 
-    expression: str = Field(description="Names whole rafts, and lists other detectors by number.")
+    expression: str = Field(
+        description="Names whole rafts (groups of 3 x 3 CCDs), and lists other detectors by number."
+    )
     detectors: list[int]
 
 
-def drawing_routes(camera: Camera) -> APIRouter:
-    """Return the route that converts a drawn pattern to an expression."""
-    router = APIRouter(tags=["control"], responses=ERRORS)
+def detector_selection_routes(camera: Camera) -> APIRouter:
+    """Return the route that converts a list of detectors to a CCD selection expression."""
+    router = APIRouter(tags=["control"], responses=COMMON_ERROR_RESPONSES)
 
     @router.get("/api/patterns/drawn", summary="A set of detectors as a pattern expression")
-    async def drawn(
+    async def format_detector_selection(
         detectors: Annotated[
             str, Query(max_length=4096, pattern=r"^[0-9]{1,6}(,[0-9]{1,6})*$", description="Numbers, comma separated.")
         ],
-    ) -> DrawnPattern:
+    ) -> DetectorSelectionExpression:
         """Return the shortest expression for these detectors."""
         ids = sorted({int(number) for number in detectors.split(",")})
         try:
-            return DrawnPattern(expression=str(format_pattern(ids, camera)), detectors=ids)
+            return DetectorSelectionExpression(expression=str(format_pattern(ids, camera)), detectors=ids)
         except PatternError as error:
             raise BadRequestError("detectors", error.reason) from error
 

@@ -1,4 +1,4 @@
-"""HTTP routes for exclusions of detectors and amplifiers. Changes require a token."""
+"""HTTP routes to exclude detectors and amplifiers from processing. Changes require an access token."""
 
 import asyncio
 from datetime import UTC, datetime
@@ -19,7 +19,7 @@ from rapid.stores.exclusions.decide import MAX_TARGETS, find_next_exposure_start
 from rapid.stores.exclusions.models import MAX_REASON_LENGTH, Exclusion, ExclusionError
 from rapid.stores.exclusions.store import ExclusionStore
 
-ResponseDocs = dict[int | str, dict[str, Any]]
+OpenApiResponses = dict[int | str, dict[str, Any]]
 ExclusionId = Annotated[int, Path(gt=0, le=2**53, description="Exclusion id.")]
 
 
@@ -29,7 +29,7 @@ class ExclusionView(Exclusion):
     is_active: bool = Field(description="Whether it applies to the next exposure.")
 
 
-class ExclusionsView(BaseModel):
+class ExclusionList(BaseModel):
     """A list of exclusions, and the time at which a change made now would take effect."""
 
     next_exposure: datetime = Field(description="Earliest start of the next exposure, UTC.")
@@ -55,31 +55,31 @@ def exclusion_routes(access: Access, store: ExclusionStore, reader: EventReader)
     """Return the routes below ``/api/exclusions``."""
     router = APIRouter(tags=["exclusions"])
     camera = reader.camera
-    change_errors: ResponseDocs = WRITE_ERROR_RESPONSES | {
+    change_errors: OpenApiResponses = WRITE_ERROR_RESPONSES | {
         409: document_error_response("Another user has already changed it.")
     }
-    errors: ResponseDocs = {503: document_error_response("The results store is unavailable.")}
-    not_found_errors: ResponseDocs = {404: document_error_response("This exclusion does not exist.")}
+    unavailable_errors: OpenApiResponses = {503: document_error_response("The results store is unavailable.")}
+    not_found_errors: OpenApiResponses = {404: document_error_response("This exclusion does not exist.")}
 
-    def next_exposure(now: datetime) -> datetime:
-        newest = reader.night.newest
-        info = reader.night.view(newest).info if newest is not None else {}
-        return find_next_exposure_start(StoredMetadata(info).begin, now=now)
+    def get_next_exposure_start(now: datetime) -> datetime:
+        newest_exposure = reader.night.newest
+        header_values = reader.night.view(newest_exposure).info if newest_exposure is not None else {}
+        return find_next_exposure_start(StoredMetadata(header_values).begin, now=now)
 
-    def make_view(exclusions: list[Exclusion], now: datetime) -> ExclusionsView:
-        begin = next_exposure(now)
+    def make_view(exclusions: list[Exclusion], now: datetime) -> ExclusionList:
+        begin = get_next_exposure_start(now)
         views = [
             ExclusionView(**record.model_dump(), is_active=record.covers(begin) or record.covers(now))
             for record in exclusions
         ]
-        return ExclusionsView(next_exposure=begin, exclusions=views)
+        return ExclusionList(next_exposure=begin, exclusions=views)
 
     async def announce_change(exclusions: list[Exclusion], action: str) -> None:
         await reader.announce(
             EventKind.EXCLUSION_CHANGED, "exclusions", {"what": action, "names": [record.name for record in exclusions]}
         )
 
-    @router.get("/api/exclusions", summary="Current and future exclusions", responses=errors)
+    @router.get("/api/exclusions", summary="Current and future exclusions", responses=unavailable_errors)
     async def exclusions(
         history: Annotated[bool, Query(description="Include ended and undone exclusions, newest first.")] = False,
         detector: Annotated[int | None, Query(ge=0, le=100_000, description="Only this detector."), AS_DETECTOR] = None,
@@ -87,7 +87,7 @@ def exclusion_routes(access: Access, store: ExclusionStore, reader: EventReader)
             int | None, Query(gt=0, le=2**53, description="Only exclusions with a smaller id, for paging.")
         ] = None,
         limit: Annotated[int, Query(ge=1, le=1000)] = 200,
-    ) -> ExclusionsView:
+    ) -> ExclusionList:
         """Return excluded detectors and amps with reason, author and validity."""
         now = datetime.now(UTC)
         check_detector(camera, detector)
@@ -96,27 +96,36 @@ def exclusion_routes(access: Access, store: ExclusionStore, reader: EventReader)
                 lambda: store.history(camera.name, detector=detector, limit=limit, before=before)
             )
         else:
-            records = await reader.query_results(lambda: store.list_unexpired(camera.name, next_exposure(now)))
+            records = await reader.query_results(
+                lambda: store.list_unexpired(camera.name, get_next_exposure_start(now))
+            )
             records = [record for record in records if detector is None or record.detector == detector]
         return make_view(records, now)
 
-    @router.get("/api/exclusions/{exclusion_id}", summary="One exclusion", responses=errors | not_found_errors)
+    @router.get(
+        "/api/exclusions/{exclusion_id}", summary="One exclusion", responses=unavailable_errors | not_found_errors
+    )
     async def exclusion(exclusion_id: ExclusionId) -> ExclusionView:
         """Return one exclusion, whether or not it is active."""
-        records = await reader.query_results(lambda: store.get(camera.name, exclusion_id))
-        return make_view([records], datetime.now(UTC)).exclusions[0]
+        record = await reader.query_results(lambda: store.get(camera.name, exclusion_id))
+        return make_view([record], datetime.now(UTC)).exclusions[0]
 
     @router.post(
-        "/api/exclusions", status_code=201, summary="Exclude detectors or amps", responses=errors | change_errors
+        "/api/exclusions",
+        status_code=201,
+        summary="Exclude detectors or amps",
+        responses=unavailable_errors | change_errors,
     )
     async def exclude(
         request: ExclusionRequest, user: Annotated[Principal, Depends(access.may_change)], response: Response
-    ) -> ExclusionsView:
+    ) -> ExclusionList:
         """Exclude the given detectors and amplifiers atomically, by default from the next exposure on."""
         now = datetime.now(UTC)
         try:
             targets = parse_targets(request.targets, camera)
-            begin = parse_validity_time(request.valid_from, "valid_from") if request.valid_from else next_exposure(now)
+            begin = (
+                parse_validity_time(request.valid_from, "valid_from") if request.valid_from else get_next_exposure_start(now)
+            )
             end = parse_validity_time(request.valid_to, "valid_to", is_end=True) if request.valid_to else None
             new_exclusions = await asyncio.to_thread(
                 store.exclude,
@@ -137,9 +146,9 @@ def exclusion_routes(access: Access, store: ExclusionStore, reader: EventReader)
     @router.delete(
         "/api/exclusions/{exclusion_id}",
         summary="End an exclusion",
-        responses=errors | not_found_errors | change_errors,
+        responses=unavailable_errors | not_found_errors | change_errors,
     )
-    async def end(
+    async def end_exclusion(
         exclusion_id: ExclusionId,
         user: Annotated[Principal, Depends(access.may_change)],
         reason: Annotated[str, Query(max_length=MAX_REASON_LENGTH, description="Reason, for the history.")] = "",
@@ -151,13 +160,13 @@ def exclusion_routes(access: Access, store: ExclusionStore, reader: EventReader)
         """End an exclusion. It stays in the history, with the user who ended it."""
         now = datetime.now(UTC)
         try:
-            end_time = parse_validity_time(at, "at") if at else next_exposure(now)
-            ended = await asyncio.to_thread(
+            end_time = parse_validity_time(at, "at") if at else get_next_exposure_start(now)
+            ended_exclusion = await asyncio.to_thread(
                 store.end, camera.name, exclusion_id, by=user.name, at=end_time, now=now, reason=reason, undo=undo
             )
         except ExclusionError as error:
             raise BadRequestError(error.field, error.reason) from error
-        await announce_change([ended], "undone" if undo else "ended")
-        return make_view([ended], now).exclusions[0]
+        await announce_change([ended_exclusion], "undone" if undo else "ended")
+        return make_view([ended_exclusion], now).exclusions[0]
 
     return router

@@ -33,11 +33,11 @@ CONTENT_TYPES = {
 }
 """File types shown in the browser. All others are downloads, so that a script in a product cannot run in a page."""
 
-SKY_TABLES = {"stars.json", "difference_sources.json"}
+PRODUCTS_WITH_SKY_COORDINATES = {"stars.json", "difference_sources.json"}
 """Suffixes of the keys of products that contain sky coordinates."""
 
-_RANGE = re.compile(r"bytes=(\d{0,18})-(\d{0,18})")
-_VERSIONED = re.compile(r"\.v\d+\.[A-Za-z0-9]+$")
+_RANGE_HEADER_REGEX = re.compile(r"bytes=(\d{0,18})-(\d{0,18})")
+_VERSIONED_KEY_REGEX = re.compile(r"\.v\d+\.[A-Za-z0-9]+$")
 
 
 def products_routes(store: ProductsStore) -> APIRouter:
@@ -57,10 +57,10 @@ def products_routes(store: ProductsStore) -> APIRouter:
             raise NotFoundError("product", key[:200])
         data = await asyncio.to_thread(_read_product, store, key)
         etag = f'"{hashlib.sha256(data).hexdigest()[:32]}"'
-        is_versioned = _VERSIONED.search(key) is not None
+        is_versioned = _VERSIONED_KEY_REGEX.search(key) is not None
         headers = {
             "ETag": etag,
-            # A file with a summary version in its name never changes, but a detector's product may.
+            # A file with a version number in its name (".v2.jpg") never changes. Reprocessing may overwrite others.
             "Cache-Control": "public, max-age=31536000, immutable" if is_versioned else "no-cache",
             "Content-Security-Policy": "default-src 'none'; sandbox",
         }
@@ -77,28 +77,28 @@ def products_routes(store: ProductsStore) -> APIRouter:
     @router.get(
         "/thumbnails/{key:path}", tags=["products"], summary="A thumbnail of an image product", response_class=Response
     )
-    async def small(key: str) -> Response:
+    async def get_thumbnail(key: str) -> Response:
         """Return a JPEG thumbnail, at most 160 pixels wide, of an image product."""
         if not is_safe_key(key):
             raise NotFoundError("picture", key[:200])
         data = await asyncio.to_thread(thumbnail, store, key)
-        cache_control = "public, max-age=31536000, immutable" if _VERSIONED.search(key) else "no-cache"
+        cache_control = "public, max-age=31536000, immutable" if _VERSIONED_KEY_REGEX.search(key) else "no-cache"
         return Response(data, media_type="image/jpeg", headers={"Cache-Control": cache_control})
 
     return router
 
 
 def _read_product(store: ProductsStore, key: str) -> bytes:
-    """Read a product, and correct the sky coordinates in source tables that older releases wrote mirrored."""
+    """Read a product. In source catalogues from older releases, whose WCS was mirrored, correct the sky coordinates."""
     data = store.get(key)
-    camera, _, rest = key.partition("/")
-    detector, _, kind = rest.rpartition("/")[2].partition(".")
-    if kind not in SKY_TABLES:
+    camera, _, key_after_camera = key.partition("/")
+    detector, _, product_name = key_after_camera.rpartition("/")[2].partition(".")
+    if product_name not in PRODUCTS_WITH_SKY_COORDINATES:
         return data
     try:
-        definition = load_camera(camera)
+        camera_definition = load_camera(camera)
         table = json.loads(data)
-        corrected = correct_positions(table, definition, definition.by_name[detector])
+        corrected = correct_positions(table, camera_definition, camera_definition.by_name[detector])
     except (RapidError, ValueError, TypeError, KeyError):
         return data  # It is not a table, or its camera or detector is no longer defined.
     return data if corrected is table else json.dumps(corrected).encode()
@@ -107,7 +107,7 @@ def _read_product(store: ProductsStore, key: str) -> bytes:
 def _respond_to_range(data: bytes, range_header: str, media_type: str, headers: dict[str, str]) -> Response:
     """Respond to an HTTP range request, which browsers need for seeking in a movie."""
     headers |= {"Accept-Ranges": "bytes", "Content-Encoding": "identity"}
-    match = _RANGE.fullmatch(range_header.strip())
+    match = _RANGE_HEADER_REGEX.fullmatch(range_header.strip())
     if match is None or not any(match.groups()):
         return Response(data, media_type=media_type, headers=headers)
     first, last = match.groups()

@@ -53,10 +53,10 @@ def night_as_csv(rows: Sequence[ExposureRow], log: Iterable[LogEntry] = ()) -> s
     for entry in entries:
         if entry.exposure_id is not None and entry.text:
             comments.setdefault(entry.exposure_id, []).append(f"{entry.author}: {' '.join(entry.text.split())}")
-    metrics = sorted({key for row in rows for key in row.metrics})
-    out = io.StringIO()
-    writer = csv.writer(out, lineterminator="\n")
-    writer.writerow([*EXPOSURE_COLUMNS, *LOG_COLUMNS, *VERDICT_COLUMNS, "file_name", *metrics])
+    metric_names = sorted({key for row in rows for key in row.metrics})
+    buffer = io.StringIO()
+    writer = csv.writer(buffer, lineterminator="\n")
+    writer.writerow([*EXPOSURE_COLUMNS, *LOG_COLUMNS, *VERDICT_COLUMNS, "file_name", *metric_names])
     for row in reversed(rows):
         fields = row.model_dump(mode="json", include=set(EXPOSURE_COLUMNS))
         values = [
@@ -67,7 +67,7 @@ def night_as_csv(rows: Sequence[ExposureRow], log: Iterable[LogEntry] = ()) -> s
             row.headline.reason,
             tai_to_utc(row.begin),
             row.file_name,
-            *(row.metrics.get(key) for key in metrics),
+            *(row.metrics.get(key) for key in metric_names),
         ]
         writer.writerow([spreadsheet_safe_cell(value) for value in values])
-    return out.getvalue()
+    return buffer.getvalue()

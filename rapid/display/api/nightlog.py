@@ -1,4 +1,4 @@
-"""HTTP routes for the night log. Writing requires a token."""
+"""HTTP routes for the night log, the observers' comments and quality flags. Writing requires an access token."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -16,7 +16,7 @@ from rapid.board.dispatch.models import EventKind
 from rapid.definitions.exposure.identifier_fields import AS_DAY, AS_EXPOSURE
 from rapid.definitions.exposure.times import exposure_id_to_day_obs
 from rapid.display.api.query_checks import check_exposures
-from rapid.display.api.routes import ERRORS, DayObs, ExposureId
+from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DayObs, ExposureId
 from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError, NotFoundError
@@ -25,7 +25,7 @@ from rapid.stores.nightlog.models import MAX_TEXT_LENGTH, Flag, LogEntry, LogErr
 from rapid.stores.nightlog.store import NightLog
 
 EntryId = Annotated[int, Path(gt=0, le=2**53, description="Entry id.")]
-History = Annotated[bool, Query(description="Include retracted and replaced entries.")]
+IncludeHistory = Annotated[bool, Query(description="Include retracted and replaced entries.")]
 
 WRITE_ERRORS: dict[int | str, dict[str, Any]] = WRITE_ERROR_RESPONSES | {
     409: document_error_response("The entry has already been retracted.")
@@ -82,15 +82,15 @@ def log_routes(
     get_computed_grade
         Returns the computed grade of an exposure, which is stored together with the observer's.
     """
-    router = APIRouter(tags=["night log"], responses=ERRORS)
+    router = APIRouter(tags=["night log"], responses=COMMON_ERROR_RESPONSES)
     camera = reader.camera.name
 
     async def announce_change(entry: LogEntry, action: str) -> None:
-        data = {"what": action, "id": entry.id, "day_obs": entry.day_obs, "exposure_id": entry.exposure_id}
-        await reader.announce(EventKind.LOG_CHANGED, "log", data)
+        event_data = {"what": action, "id": entry.id, "day_obs": entry.day_obs, "exposure_id": entry.exposure_id}
+        await reader.announce(EventKind.LOG_CHANGED, "log", event_data)
 
     @router.get("/api/log/{day_obs}", summary="The night log")
-    async def night_log(day_obs: DayObs, history: History = False) -> NightLogView:
+    async def night_log(day_obs: DayObs, history: IncludeHistory = False) -> NightLogView:
         """Return comments and flags of a night, and the current flag of each exposure."""
         entries = await reader.query_results(lambda: store.entries(camera, day_obs=day_obs, history=history))
         return _make_view(day_obs, entries)
@@ -103,7 +103,7 @@ def log_routes(
         return Response(as_csv(entries), media_type="text/csv; charset=utf-8", headers=headers)
 
     @router.get("/api/exposures/{exposure_id}/log", summary="The night log of an exposure")
-    async def exposure_log(exposure_id: ExposureId, history: History = False) -> NightLogView:
+    async def exposure_log(exposure_id: ExposureId, history: IncludeHistory = False) -> NightLogView:
         """Return comments and flags of an exposure."""
         entries = await reader.query_results(lambda: store.entries(camera, exposure_id=exposure_id, history=history))
         return _make_view(exposure_id_to_day_obs(exposure_id), entries)
@@ -117,8 +117,8 @@ def log_routes(
         if request.day_obs not in {None, day_obs}:
             raise BadRequestError("day_obs", f"exposure {request.exposure_id} belongs to {day_obs}")
         if request.exposure_id is not None and known_exposures is not None and not request.force:
-            typed_exposures = [(str(request.exposure_id), (request.exposure_id,))]
-            await check_exposures(reader, known_exposures, typed_exposures, field="exposure_id")
+            requested_exposures = [(str(request.exposure_id), (request.exposure_id,))]
+            await check_exposures(reader, known_exposures, requested_exposures, field="exposure_id")
         computed_grade = None
         if request.verdict is not None and request.exposure_id is not None and get_computed_grade is not None:
             with suppress(NotFoundError):

@@ -21,23 +21,25 @@ class UnknownExposureError(BadRequestError):
 
 
 async def check_exposures(
-    reader: EventReader, known_exposures: ExposureLookup, typed_exposures: Iterable[TypedExposures], *, field: str
+    reader: EventReader, known_exposures: ExposureLookup, requested_exposures: Iterable[TypedExposures], *, field: str
 ) -> None:
     """Raise `UnknownExposureError` if an exposure does not exist. The message suggests the nearest existing one."""
-    live_ids = reader.night.exposures.keys()
-    not_in_memory = [selection for selection in typed_exposures if live_ids.isdisjoint(selection[1])]
-    problem = await reader.query_results(lambda: known_exposures.explain_unknown(not_in_memory, now=datetime.now(UTC)))
-    if problem is not None:
-        raise UnknownExposureError(field, f'{problem} (to proceed anyway, add "force": true)')
+    current_night_ids = reader.night.exposures.keys()
+    not_in_memory = [(text, ids) for text, ids in requested_exposures if current_night_ids.isdisjoint(ids)]
+    error_message = await reader.query_results(
+        lambda: known_exposures.explain_unknown(not_in_memory, now=datetime.now(UTC))
+    )
+    if error_message is not None:
+        raise UnknownExposureError(field, f'{error_message} (to proceed anyway, add "force": true)')
 
 
 def check_detector(camera: Camera, detector: int | None) -> None:
     """Raise BadRequestError if the camera does not have a detector; None means any."""
     if detector is not None and detector not in camera.by_id:
-        numbers = sorted(camera.by_id)
+        detector_ids = sorted(camera.by_id)
         raise BadRequestError(
             "detector",
-            f"{camera.name} has no detector {detector}; it has {len(numbers)}, {numbers[0]} to {numbers[-1]}",
+            f"{camera.name} has no detector {detector}; it has {len(detector_ids)}, {detector_ids[0]} to {detector_ids[-1]}",
         )
 
 
@@ -50,7 +52,7 @@ def check_kind(results: ResultsStore, camera: Camera, kind: str | None) -> None:
 
 
 def check_filter(results: ResultsStore, camera: Camera, physical_filter: str | None) -> None:
-    """Raise BadRequestError for a filter unknown to camera and registry; None means any, empty means no filter."""
+    """Raise BadRequestError for a filter that neither the camera nor any calib has; None means any, "" no filter."""
     if not physical_filter or physical_filter in camera.filters:
         return
     if not results.calibs(camera.name, physical_filter=physical_filter, state=None, limit=1):

@@ -17,7 +17,7 @@ from rapid.definitions.exposure.identifier_fields import AS_DETECTOR
 from rapid.definitions.exposure.identifier_parsing import parse_day
 from rapid.display.api.night_csv import night_as_csv
 from rapid.display.live.archive import NightArchive
-from rapid.display.live.broadcast import Hub, ServerSentEvent, heartbeat
+from rapid.display.live.broadcast import EventBroadcaster, ServerSentEvent, heartbeat
 from rapid.display.live.processing_timeline import Timeline
 from rapid.display.live.reader import EventReader
 from rapid.display.models import (
@@ -46,7 +46,7 @@ DayObs = Annotated[
 ExposureId = Annotated[int, Path(gt=0, le=9999_12_31_99999, description="day_obs * 100000 + seq_num.")]
 DetectorId = Annotated[int, Path(ge=0, le=100_000, description="Detector, by number or name."), AS_DETECTOR]
 
-ERRORS: dict[int | str, dict[str, Any]] = {
+COMMON_ERROR_RESPONSES: dict[int | str, dict[str, Any]] = {
     404: document_error_response("The requested item does not exist."),
     422: document_error_response("A parameter is not valid; `field` says which."),
     503: document_error_response("Redis or the results store is unavailable."),
@@ -54,10 +54,14 @@ ERRORS: dict[int | str, dict[str, Any]] = {
 
 
 def api_routes(
-    settings: DisplaySettings, archive: NightArchive, reader: EventReader, hub: Hub, nightlog: NightLog
+    settings: DisplaySettings,
+    archive: NightArchive,
+    reader: EventReader,
+    broadcaster: EventBroadcaster,
+    nightlog: NightLog,
 ) -> APIRouter:
     """Return the routes below ``/api``, and the health checks."""
-    router = APIRouter(responses=ERRORS)
+    router = APIRouter(responses=COMMON_ERROR_RESPONSES)
 
     @router.get("/api/camera", tags=["cameras"], summary="The camera's layout and metrics")
     async def camera() -> CameraView:
@@ -94,8 +98,8 @@ def api_routes(
     async def night_csv(day_obs: DayObs) -> Response:
         """Return all columns of all exposures, oldest first, with the night log's flags and comments."""
         view = await archive.night(day_obs)
-        log = await reader.query_results(lambda: nightlog.entries(archive.camera.name, day_obs=day_obs))
-        text = await asyncio.to_thread(night_as_csv, view.exposures, log)
+        log_entries = await reader.query_results(lambda: nightlog.entries(archive.camera.name, day_obs=day_obs))
+        text = await asyncio.to_thread(night_as_csv, view.exposures, log_entries)
         name = f"{archive.camera.name}_{day_obs}.csv"
         headers = {"Content-Disposition": f'attachment; filename="{name}"'}
         return Response(text, media_type="text/csv; charset=utf-8", headers=headers)
@@ -119,7 +123,7 @@ def api_routes(
         "/api/exposures/{exposure_id}/timeline", tags=["exposures"], summary="Timeline of an exposure's processing"
     )
     async def timeline(exposure_id: ExposureId) -> Timeline:
-        """Return the times of arrival, queue, payloads and gathers of every detector."""
+        """Return when each detector's file arrived, was queued and was processed, and when the summaries were made."""
         return await archive.timeline(exposure_id)
 
     @router.get("/api/nights/{day_obs}/rollup", tags=["exposures"], summary="Statistics of a night")
@@ -145,7 +149,7 @@ def api_routes(
     @router.get("/api/status", tags=["system"], summary="Job queues, workers and counters")
     async def status() -> StatusView:
         """Return the state of the job queue."""
-        return await archive.status(viewers=hub.n_viewers)
+        return await archive.status(n_browsers=broadcaster.n_browsers)
 
     @router.get("/api/quarantine", tags=["failures"], summary="Raws that could not be read")
     async def quarantine() -> QuarantineView:
@@ -170,16 +174,17 @@ def api_routes(
     ) -> StreamingResponse:
         """Stream changes: ``exposures``, ``sources``, ``alert``, ``control``, ``exclusions``, ``requests``, ``heartbeat``.
 
-        ``reset`` means that data must be loaded again.
+        ``sources`` is the health of the backends (Redis and the results store). ``reset`` means that the client must load
+        its data again.
         """
-        if hub.is_full:
+        if broadcaster.is_full:
             raise HTTPException(
                 503,
-                f"this display has reached its limit of {hub.n_viewers} connected browsers",
+                f"this display has reached its limit of {broadcaster.n_browsers} connected browsers",
                 {"Retry-After": "30", "Connection": "close"},  # each open connection uses a file descriptor
             )
         return StreamingResponse(
-            _stream_events(settings, reader, hub, last_event_id or after),
+            _stream_events(settings, reader, broadcaster, last_event_id or after),
             media_type="text/event-stream",
             headers={"Cache-Control": "no-store", "X-Accel-Buffering": "no"},
         )
@@ -192,21 +197,23 @@ def api_routes(
     @router.get("/readyz", tags=["system"], summary="Readiness check")
     async def readyz(response: Response) -> Health:
         """Return 200 if Redis and the results store are available, otherwise 503."""
-        await reader.source_monitor.check()
+        await reader.backend_monitor.check()
         response.status_code = 200 if reader.is_ready else 503
-        return Health(status="ready" if reader.is_ready else "not ready", sources=reader.sources)
+        return Health(status="ready" if reader.is_ready else "not ready", sources=reader.backend_health)
 
     return router
 
 
 async def _stream_events(
-    settings: DisplaySettings, reader: EventReader, hub: Hub, after: str | None
+    settings: DisplaySettings, reader: EventReader, broadcaster: EventBroadcaster, after: str | None
 ) -> AsyncIterator[bytes]:
-    with hub.subscribe(after, is_anonymous=is_anonymous_request()) as viewer:
+    with broadcaster.subscribe(after, is_anonymous=is_anonymous_request()) as subscriber:
         # Send the first bytes at once, so that the browser knows that it is connected.
-        sources = [source.model_dump(mode="json") for source in reader.sources]
-        last = None if (image := reader.last) is None else image.model_dump(mode="json")
-        initial_events = ServerSentEvent.make("sources", {"sources": sources, "last": last}).frame + heartbeat()
+        backend_states = [backend.model_dump(mode="json") for backend in reader.backend_health]
+        last_image_json = None if (last_image := reader.last_image) is None else last_image.model_dump(mode="json")
+        initial_events = (
+            ServerSentEvent.make("sources", {"sources": backend_states, "last": last_image_json}).frame + heartbeat()
+        )
         yield b"retry: 1000\n\n" + initial_events
-        async for frame in viewer.frames(heartbeat_s=settings.heartbeat_s):
+        async for frame in subscriber.frames(heartbeat_s=settings.heartbeat_s):
             yield frame

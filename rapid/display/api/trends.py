@@ -32,7 +32,7 @@ from rapid.stores.trends.events import EventStore
 from rapid.stores.trends.store import TrendStore
 
 T = TypeVar("T")
-ResponseDocs = dict[int | str, dict[str, Any]]
+OpenApiResponses = dict[int | str, dict[str, Any]]
 AlarmId = Annotated[int, Path(gt=0, le=2**53, description="Alarm id.")]
 Metric = Annotated[str, Query(min_length=1, max_length=128, description="Name of the metric, e.g. stdev_e.")]
 FirstDay = Annotated[
@@ -44,7 +44,7 @@ LastDay = Annotated[
 
 
 @dataclass(frozen=True)
-class Selection:
+class TrendSelection:
     """The query parameters that select the exposures of a trend."""
 
     image_type: Annotated[str | None, Query(max_length=32, description="Only this image type: bias, dark or flat.")] = (
@@ -63,7 +63,7 @@ class Selection:
         check_days(self.first_day, self.last_day)
 
 
-Selected = Annotated[Selection, Depends()]
+TrendSelectionQuery = Annotated[TrendSelection, Depends()]
 
 
 class AlarmsView(BaseModel):
@@ -80,7 +80,7 @@ class AcknowledgeRequest(NoExtraFieldsModel):
 
 
 class MetricsView(BaseModel):
-    """All available trends."""
+    """The metrics for which trends are available."""
 
     camera: str
     series: list[SeriesFacts]
@@ -107,7 +107,7 @@ class DetectorDrift(BaseModel):
     amps: dict[str, AmpDrift]
 
 
-class MapView(BaseModel):
+class DriftMapView(BaseModel):
     """The drift of a metric for every amplifier in the focal plane."""
 
     camera: str
@@ -127,31 +127,35 @@ def trend_routes(access: Access, engine: sa.Engine, reader: EventReader) -> APIR
     router = APIRouter(tags=["trends"])
     camera = reader.camera
     store, alarm_store, event_store = TrendStore(engine), AlarmStore(engine), EventStore(engine)
-    errors: ResponseDocs = {503: document_error_response("The results store is unavailable.")}
-    not_found_errors: ResponseDocs = {404: document_error_response("This metric, detector or alarm does not exist.")}
-    change_errors: ResponseDocs = WRITE_ERROR_RESPONSES | {
+    unavailable_errors: OpenApiResponses = {503: document_error_response("The results store is unavailable.")}
+    not_found_errors: OpenApiResponses = {
+        404: document_error_response("This metric, detector or alarm does not exist.")
+    }
+    change_errors: OpenApiResponses = WRITE_ERROR_RESPONSES | {
         409: document_error_response("Another user has already changed it.")
     }
 
     async def query(function: Callable[[], T]) -> T:
         return await reader.query_results(function)
 
-    @router.get("/api/trends/metrics", summary="All metrics with trends", responses=errors)
+    @router.get("/api/trends/metrics", summary="All metrics with trends", responses=unavailable_errors)
     async def metrics() -> MetricsView:
         """Return every metric with its unit, image type, filter and exposure time, and its days."""
 
         def read_store() -> list[SeriesFacts]:
-            store.update()
+            store.update()  # Add the results that were stored since the last query.
             return store.metrics(camera.name)
 
         return MetricsView(camera=camera.name, series=await query(read_store))
 
     @router.get(
-        "/api/trends/series", summary="The history of a metric on one detector", responses=errors | not_found_errors
+        "/api/trends/series",
+        summary="The history of a metric on one detector",
+        responses=unavailable_errors | not_found_errors,
     )
     async def series(
         metric: Metric,
-        selected: Selected,
+        selection: TrendSelectionQuery,
         detector: Annotated[str, Query(min_length=1, max_length=32, description="Number or name: 94, R22_S11.")],
         amp: Annotated[str | None, Query(max_length=32, description="Only this amp.")] = None,
     ) -> SeriesView:
@@ -163,15 +167,15 @@ def trend_routes(access: Access, engine: sa.Engine, reader: EventReader) -> APIR
 
         def read_store() -> SeriesView:
             store.update()
-            matching_alarms = store.history(camera.name, metric, detector=detector_id, amp=amp, **vars(selected))
-            events = event_store.events(camera.name, matching_alarms)
+            histories = store.history(camera.name, metric, detector=detector_id, amp=amp, **vars(selection))
+            events = event_store.events(camera.name, histories)
             return SeriesView(
                 camera=camera.name,
                 metric=metric,
                 detector=detector_id,
                 detector_name=camera.by_id[detector_id].name,
-                unit=matching_alarms[0].unit if matching_alarms else "",
-                series=matching_alarms,
+                unit=histories[0].unit if histories else "",
+                series=histories,
                 calibs=events.calibs,
                 exclusions=events.exclusions,
                 alarms=[alarm.document() for alarm in events.alarms],
@@ -180,29 +184,31 @@ def trend_routes(access: Access, engine: sa.Engine, reader: EventReader) -> APIR
         return await query(read_store)
 
     @router.get(
-        "/api/trends/map", summary="Drift of a metric over the focal plane", responses=errors | not_found_errors
+        "/api/trends/map",
+        summary="Drift of a metric over the focal plane",
+        responses=unavailable_errors | not_found_errors,
     )
-    async def drift_map(metric: Metric, selected: Selected) -> MapView:
+    async def drift_map(metric: Metric, selection: TrendSelectionQuery) -> DriftMapView:
         """Return first and last level, change and slope of every amp, from the series with the most exposures."""
 
-        def read_store() -> MapView:
+        def read_store() -> DriftMapView:
             store.update()
-            matching_alarms = store.drift_map(camera.name, metric, **vars(selected))
-            return MapView(
-                **matching_alarms.key.model_dump(exclude={"run"}),
-                unit=matching_alarms.unit,
-                first_day=matching_alarms.first_day,
-                last_day=matching_alarms.last_day,
-                n_exposures=matching_alarms.n_exposures,
+            drift = store.drift_map(camera.name, metric, **vars(selection))
+            return DriftMapView(
+                **drift.key.model_dump(exclude={"run"}),
+                unit=drift.unit,
+                first_day=drift.first_day,
+                last_day=drift.last_day,
+                n_exposures=drift.n_exposures,
                 detectors={
-                    detector_id: DetectorDrift(name=matching_alarms.names[detector_id], amps=amps)
-                    for detector_id, amps in matching_alarms.amps.items()
+                    detector_id: DetectorDrift(name=drift.names[detector_id], amps=amps)
+                    for detector_id, amps in drift.amps.items()
                 },
             )
 
         return await query(read_store)
 
-    @router.get("/api/trends/alarms", summary="Alarms about changes in a trend", responses=errors)
+    @router.get("/api/trends/alarms", summary="Alarms about changes in a trend", responses=unavailable_errors)
     async def alarms(
         state: Annotated[AlarmState | None, Query(description="Only alarms in this state; default: all.")] = None,
         metric: Annotated[
@@ -225,7 +231,7 @@ def trend_routes(access: Access, engine: sa.Engine, reader: EventReader) -> APIR
 
         return await query(read_store)
 
-    @router.get("/api/trends/alarms/{alarm_id}", summary="One alarm", responses=errors | not_found_errors)
+    @router.get("/api/trends/alarms/{alarm_id}", summary="One alarm", responses=unavailable_errors | not_found_errors)
     async def alarm(alarm_id: AlarmId) -> dict[str, Any]:
         """Return one alarm in any state."""
         return (await query(lambda: alarm_store.get(camera.name, alarm_id))).document()
@@ -233,14 +239,14 @@ def trend_routes(access: Access, engine: sa.Engine, reader: EventReader) -> APIR
     @router.post(
         "/api/trends/alarms/{alarm_id}/acknowledge",
         summary="Acknowledge an alarm",
-        responses=errors | not_found_errors | change_errors,
+        responses=unavailable_errors | not_found_errors | change_errors,
     )
     async def acknowledge(
         alarm_id: AlarmId, request: AcknowledgeRequest, user: Annotated[Principal, Depends(access.may_change)]
     ) -> dict[str, Any]:
         """Acknowledge an alarm. This closes it, and records the user and the reason."""
         try:
-            changed = await asyncio.to_thread(
+            acknowledged_alarm = await asyncio.to_thread(
                 alarm_store.acknowledge,
                 camera.name,
                 alarm_id,
@@ -250,6 +256,6 @@ def trend_routes(access: Access, engine: sa.Engine, reader: EventReader) -> APIR
             )
         except AlarmError as error:
             raise BadRequestError(error.field, error.reason) from error
-        return changed.document()
+        return acknowledged_alarm.document()
 
     return router

@@ -1,7 +1,7 @@
 """Sky-subtract and flux-scale a detector's image in the same way as the calibrated mosaic.
 
-The sky model is the mesh that the mosaic uses, measured on the binned image, and the flux factor is the mosaic's. Pixel
-values therefore do not jump when a user zooms in from the mosaic to the full-resolution image.
+The sky background is estimated on the same coarse mesh as for the mosaic, from the binned image, and the same flux factor
+is applied. Pixel values therefore do not jump when a user zooms in from the mosaic to the full-resolution image.
 """
 
 from typing import TYPE_CHECKING

@@ -1,4 +1,4 @@
-"""HTTP routes for a whole detector: the FITS headers of its raw, and a preview of its image."""
+"""HTTP routes for a whole detector: the FITS headers of its raw file, and a preview of its image."""
 
 import asyncio
 from typing import TYPE_CHECKING
@@ -12,10 +12,10 @@ from payloads.focal_plane.stretch import choose_stretch
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.definitions.camera.models import Detector
 from rapid.definitions.exposure.fits_header import scan
-from rapid.display.api.routes import ERRORS, DetectorId, ExposureId
+from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DetectorId, ExposureId
 from rapid.display.images.image_cache import CachedImage
-from rapid.display.images.models import Correction
-from rapid.display.images.pictures import Pictures
+from rapid.display.images.models import ProcessingStage
+from rapid.display.images.pictures import ImageService
 from rapid.display.images.routes import PipelineName
 from rapid.display.live.single_flight import SingleFlightCache
 from rapid.documents import NoExtraFieldsModel
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 else:
     cv2 = lazy_module("cv2")
 
-CARD_BYTES, BLOCK_BYTES = 80, 2880
+FITS_CARD_BYTES, FITS_BLOCK_BYTES = 80, 2880
 PREVIEW_SIDE_PX = 1400
 """Maximum width and height of a preview, enough for half of a wall screen."""
 
@@ -62,10 +62,10 @@ def read_headers(uri: str) -> RawHeaders:
     hdus, start = [], 0
     for hdu in structure.hdus:
         text = bytes(structure.data[start : hdu.data_offset]).decode("ascii", "replace")
-        cards = [text[offset : offset + CARD_BYTES].rstrip() for offset in range(0, len(text), CARD_BYTES)]
+        cards = [text[offset : offset + FITS_CARD_BYTES].rstrip() for offset in range(0, len(text), FITS_CARD_BYTES)]
         name = hdu.name or ("PRIMARY" if hdu.index == 0 else "")
         hdus.append(HduHeader(name=name, cards=cards[: cards.index("END")] if "END" in cards else cards))
-        start = hdu.data_offset + hdu.data_length + -hdu.data_length % BLOCK_BYTES
+        start = hdu.data_offset + hdu.data_length + -hdu.data_length % FITS_BLOCK_BYTES
     return RawHeaders(file_name=file_name, hdus=hdus)
 
 
@@ -74,23 +74,25 @@ def draw_preview(image: CachedImage, detector: Detector, *, is_sky: bool) -> byt
     height, width = image.pixels.shape
     factor = min(PREVIEW_SIDE_PX / max(height, width), 1.0)
     size = (max(round(width * factor), 1), max(round(height * factor), 1))
-    reduced = np.asarray(cv2.resize(np.asarray(image.pixels), size, interpolation=cv2.INTER_AREA), np.float32)
-    reduced = np.ascontiguousarray(orient_for_display(reduced, detector))
-    return to_jpeg(choose_stretch([reduced], is_sky_image=is_sky).levels(reduced))
+    downsampled = np.asarray(cv2.resize(np.asarray(image.pixels), size, interpolation=cv2.INTER_AREA), np.float32)
+    downsampled = np.ascontiguousarray(orient_for_display(downsampled, detector))
+    return to_jpeg(choose_stretch([downsampled], is_sky_image=is_sky).levels(downsampled))
 
 
-def detector_routes(pictures: Pictures) -> APIRouter:
+def detector_routes(image_service: ImageService) -> APIRouter:
     """Return the routes for headers and previews."""
-    router = APIRouter(prefix="/api/exposures/{exposure_id}/detectors/{detector}", responses=ERRORS, tags=["pictures"])
-    previews = SingleFlightCache()
+    router = APIRouter(
+        prefix="/api/exposures/{exposure_id}/detectors/{detector}", responses=COMMON_ERROR_RESPONSES, tags=["pictures"]
+    )
+    preview_cache = SingleFlightCache()
     read_lock = asyncio.Lock()  # A raw is read in full, so allow only one in memory at a time.
 
     @router.get("/header", summary="The FITS headers of a detector's raw")
     async def header(exposure_id: ExposureId, detector: DetectorId, pipeline: PipelineName = None) -> RawHeaders:
         """Return the cards of every HDU."""
-        source = await pictures.sources.get(exposure_id, detector, pipeline)
+        detector_input = await image_service.input_finder.get(exposure_id, detector, pipeline)
         async with read_lock:
-            return await asyncio.to_thread(read_headers, source.raw_uri)
+            return await asyncio.to_thread(read_headers, detector_input.raw_uri)
 
     @router.get(
         "/preview.jpg",
@@ -99,16 +101,19 @@ def detector_routes(pictures: Pictures) -> APIRouter:
         responses={200: {"content": {"image/jpeg": {}}}},
     )
     async def preview(exposure_id: ExposureId, detector: DetectorId) -> Response:
-        """Return the image after ISR. It is sharper than the mosaic, which is binned 8 x 8."""
-        source = await pictures.sources.get(exposure_id, detector)
-        is_sky = (await pictures.archive.exposure(exposure_id)).row.is_sky
+        """Return the image after instrument signature removal. It is sharper than the mosaic, which is binned 8 x 8."""
+        detector_input = await image_service.input_finder.get(exposure_id, detector)
+        is_sky = (await image_service.archive.exposure(exposure_id)).row.is_sky
 
-        async def make() -> bytes:
-            image = await pictures.image(source, Correction.POST_ISR)
-            return await asyncio.to_thread(lambda: draw_preview(image, pictures.detector(source), is_sky=is_sky))
+        async def make_jpeg() -> bytes:
+            image = await image_service.image(detector_input, ProcessingStage.POST_ISR)
+            return await asyncio.to_thread(
+                lambda: draw_preview(image, image_service.get_detector_definition(detector_input), is_sky=is_sky)
+            )
 
         return Response(
-            await previews.get((exposure_id, detector), make, version=source.version), media_type="image/jpeg"
+            await preview_cache.get((exposure_id, detector), make_jpeg, version=detector_input.version),
+            media_type="image/jpeg",
         )
 
     return router

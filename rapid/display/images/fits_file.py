@@ -5,30 +5,43 @@ from collections.abc import AsyncIterator
 from typing import Any
 
 from rapid.display.images.image_cache import ImageCache
-from rapid.display.images.models import SHOWN_PLANES, ImageTask
-from rapid.display.images.sky import SkyPlane
+from rapid.display.images.models import VIEWER_MASK_PLANES, ImageTask
+from rapid.display.images.sky import TangentPlaneWcs
 
 FITS_BLOCK_BYTES = 2880
 CHUNK_PX = 1 << 16
 """Number of pixels sent at a time, which bounds the memory that a slow client can tie up."""
 
 
-async def stream_fits(images: ImageCache, task: ImageTask, plane: SkyPlane | None) -> AsyncIterator[bytes]:
+async def stream_fits(
+    image_cache: ImageCache, task: ImageTask, tangent_plane_wcs: TangentPlaneWcs | None
+) -> AsyncIterator[bytes]:
     """Yield the FITS file in chunks.
 
     The cached image is memory-mapped anew for each chunk. A mapping that stayed open for a slow client would keep the
     cache from freeing the image's disk space.
     """
-    image = await images.get(task)
+    image = await image_cache.get(task)
     (height, width), metadata = image.pixels.shape, image.metadata
     del image
-    size, wcs = {"NAXIS": 2, "NAXIS1": width, "NAXIS2": height}, _make_wcs_cards(plane) if plane else {}
-    image_cards = {"SIMPLE": True, "BITPIX": -32, **size, "EXTEND": True, **metadata.cards, **wcs}
-    mask_cards = {"XTENSION": "IMAGE", "BITPIX": 8, **size, "PCOUNT": 0, "GCOUNT": 1, "EXTNAME": "MASK", **wcs}
-    mask_cards |= {f"BIT{bit}": name for bit, name in enumerate(SHOWN_PLANES)}
+    size_cards, wcs_cards = (
+        {"NAXIS": 2, "NAXIS1": width, "NAXIS2": height},
+        _make_wcs_cards(tangent_plane_wcs) if tangent_plane_wcs else {},
+    )
+    image_cards = {"SIMPLE": True, "BITPIX": -32, **size_cards, "EXTEND": True, **metadata.cards, **wcs_cards}
+    mask_cards = {
+        "XTENSION": "IMAGE",
+        "BITPIX": 8,
+        **size_cards,
+        "PCOUNT": 0,
+        "GCOUNT": 1,
+        "EXTNAME": "MASK",
+        **wcs_cards,
+    }
+    mask_cards |= {f"BIT{bit}": name for bit, name in enumerate(VIEWER_MASK_PLANES)}
 
     async def read_chunk(start: int, *, is_mask: bool) -> bytes:
-        cached, pixel_range = await images.get(task), slice(start, start + CHUNK_PX)
+        cached, pixel_range = await image_cache.get(task), slice(start, start + CHUNK_PX)
         return (
             cached.mask.ravel()[pixel_range] if is_mask else cached.pixels.ravel()[pixel_range].astype(">f4")
         ).tobytes()
@@ -41,12 +54,16 @@ async def stream_fits(images: ImageCache, task: ImageTask, plane: SkyPlane | Non
         yield bytes(-width * height * pixel_bytes % FITS_BLOCK_BYTES)
 
 
-def _make_wcs_cards(plane: SkyPlane) -> dict[str, Any]:
+def _make_wcs_cards(wcs: TangentPlaneWcs) -> dict[str, Any]:
     cards: dict[str, Any] = {"RADESYS": "ICRS"}
-    axes = (("RA---TAN", plane.ra_deg, plane.x0, plane.east), ("DEC--TAN", plane.dec_deg, plane.y0, plane.north))
-    for axis, (kind, centre_deg, centre_px, (by_x, by_y)) in enumerate(axes, 1):
-        cards |= {f"CTYPE{axis}": kind, f"CUNIT{axis}": "deg", f"CRVAL{axis}": centre_deg}
-        cards |= {f"CRPIX{axis}": centre_px + 1, f"CD{axis}_1": by_x / 3600, f"CD{axis}_2": by_y / 3600}
+    axes = (("RA---TAN", wcs.ra_deg, wcs.x0, wcs.east), ("DEC--TAN", wcs.dec_deg, wcs.y0, wcs.north))
+    for axis, (axis_type, centre_deg, centre_px, (arcsec_per_x_px, arcsec_per_y_px)) in enumerate(axes, 1):
+        cards |= {f"CTYPE{axis}": axis_type, f"CUNIT{axis}": "deg", f"CRVAL{axis}": centre_deg}
+        cards |= {
+            f"CRPIX{axis}": centre_px + 1,
+            f"CD{axis}_1": arcsec_per_x_px / 3600,
+            f"CD{axis}_2": arcsec_per_y_px / 3600,
+        }
     return cards
 
 

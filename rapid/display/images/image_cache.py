@@ -24,7 +24,7 @@ from rapid.errors import RapidError, StoreError
 
 log = structlog.get_logger()
 
-MAX_PENDING = 24
+MAX_PENDING_IMAGES = 24
 """Maximum number of images that are requested but not ready. Further requests get a transient error."""
 BYTES_PER_PIXEL = 5
 """A 32-bit float and a byte of mask planes."""
@@ -45,7 +45,7 @@ class CachedImage:
     pixels : ndarray of shape (ny, nx), float32
         In the detector's own frame; read-only.
     mask : ndarray of the same shape, uint8
-        Bits in the order of `SHOWN_PLANES`.
+        Bits in the order of `VIEWER_MASK_PLANES`.
     """
 
     pixels: NDArray[np.float32]
@@ -73,18 +73,18 @@ class ImageCache:
         Maximum number of cached images.
     max_mb
         Maximum disk space in MB, including the image being made. None means a quarter of the free space.
-    task_s
+    timeout_s
         Timeout for making an image, in seconds.
     """
 
-    def __init__(self, *, max_images: int = 32, max_mb: float | None = None, task_s: float = 60.0) -> None:
+    def __init__(self, *, max_images: int = 32, max_mb: float | None = None, timeout_s: float = 60.0) -> None:
         self._max_images = max_images
         self._max_bytes = shutil.disk_usage(tempfile.gettempdir()).free / 4 if max_mb is None else max_mb * 1e6
         self._folder: tempfile.TemporaryDirectory[str] | None = None
         self._entries: OrderedDict[ImageTask, _CacheEntry] = OrderedDict()
         self._pending: dict[ImageTask, asyncio.Task[CachedImage]] = {}
         self._process_lock = asyncio.Lock()
-        self._process = LineProcess("rapid.display.images.image_process", timeout_s=task_s)
+        self._process = LineProcess("rapid.display.images.image_process", timeout_s=timeout_s)
 
     async def get(self, task: ImageTask) -> CachedImage:
         """Return an image; it is made from its raw unless it is on disk.
@@ -104,20 +104,20 @@ class ImageCache:
                 del self._entries[task]
         future = self._pending.get(task)
         if future is None:
-            if len(self._pending) >= MAX_PENDING:
-                raise StoreError(f"{MAX_PENDING} images are being made; try again later")
-            future = self._pending[task] = asyncio.create_task(self._make(task))
+            if len(self._pending) >= MAX_PENDING_IMAGES:
+                raise StoreError(f"{MAX_PENDING_IMAGES} images are being made; try again later")
+            future = self._pending[task] = asyncio.create_task(self._make_image(task))
             future.add_done_callback(lambda _: self._pending.pop(task, None))
             # Retrieve the exception, so that asyncio does not log it if all clients that waited have disconnected.
-            future.add_done_callback(lambda done: done.cancelled() or done.exception())
-        async with release_slot():
+            future.add_done_callback(lambda finished: finished.cancelled() or finished.exception())
+        async with release_slot():  # While waiting, do not count towards the server's limit of concurrent requests.
             return await asyncio.shield(future)
 
     async def start(self) -> None:
         """Start the child process in advance, because its imports take longer than making an image."""
         async with self._process_lock:
             if self._process.pid is None:
-                await self._run_task("")
+                await self._run_task("")  # An empty task only makes the process load its code.
 
     async def close(self) -> None:
         """Stop the child process and delete the images."""
@@ -129,7 +129,7 @@ class ImageCache:
         if self._folder is not None:
             await asyncio.to_thread(self._folder.cleanup)
 
-    async def _make(self, task: ImageTask) -> CachedImage:
+    async def _make_image(self, task: ImageTask) -> CachedImage:
         n_bytes = task.n_pixels * BYTES_PER_PIXEL
         if n_bytes > self._max_bytes:
             raise ImageNotMadeError(
@@ -139,12 +139,12 @@ class ImageCache:
         async with self._process_lock:
             await self._evict(n_bytes)
             self._folder = self._folder or tempfile.TemporaryDirectory(prefix="rapid-images-")
-            target = Path(self._folder.name) / uuid.uuid4().hex
-            response = await self._run_task(task.model_copy(update={"target": target}).model_dump_json())
+            image_folder = Path(self._folder.name) / uuid.uuid4().hex
+            response = await self._run_task(task.model_copy(update={"target": image_folder}).model_dump_json())
             if response.error is not None:
-                await asyncio.to_thread(shutil.rmtree, target, ignore_errors=True)
+                await asyncio.to_thread(shutil.rmtree, image_folder, ignore_errors=True)
                 raise ImageNotMadeError(f"cannot make the image: {response.error.get('message', 'no reason given')}")
-            self._entries[task] = _CacheEntry(target, n_bytes, response)
+            self._entries[task] = _CacheEntry(image_folder, n_bytes, response)
             return self._entries[task].open()
 
     async def _evict(self, n_bytes: int) -> None:
@@ -156,9 +156,9 @@ class ImageCache:
             _, oldest = cached.popitem(last=False)
             await asyncio.to_thread(shutil.rmtree, oldest.folder, ignore_errors=True)
 
-    async def _run_task(self, line: str) -> ImageResponse:
+    async def _run_task(self, task_json: str) -> ImageResponse:
         try:
-            return ImageResponse.model_validate_json(await self._process.request(line))
+            return ImageResponse.model_validate_json(await self._process.request(task_json))
         except (ChildProcessFailedError, ValidationError) as error:
             log.error("the image process did not respond", error=str(error))
             await self._process.end()

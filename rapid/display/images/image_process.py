@@ -1,7 +1,7 @@
 """The child process that makes full-resolution images: ``python -m rapid.display.images.image_process``.
 
 Workers do not store calibrated images, because writing 200 MB for each of 189 detectors would take longer than measuring
-them. When a user zooms in, the raw is read and calibrated again, which takes less than a second. The process reads one
+them. When a user zooms in, the raw file is read and calibrated again, which takes less than a second. The process reads one
 task per line of JSON, writes one response per task, and exits when its input is closed.
 """
 
@@ -38,12 +38,12 @@ from rapid.display.images.models import (
     AMP_LEVELS,
     MASK_FILE,
     PIXELS_FILE,
-    SHOWN_PLANES,
-    Correction,
+    VIEWER_MASK_PLANES,
     ImageResponse,
     ImageTask,
+    ProcessingStage,
 )
-from rapid.display.images.raw_counts import read_counts, read_segment_areas
+from rapid.display.images.raw_counts import read_raw_image, read_segment_areas
 from rapid.errors import PayloadError, RapidError
 from rapid.outside.arrival.source import read_raw
 from rapid.stores.calibs.store import CalibCache, CalibStore, FrameCalibs
@@ -55,21 +55,21 @@ NICENESS = 5
 MAX_LOADED_CALIBS = 8
 """Number of calibs that stay memory-mapped, enough for one detector."""
 TEMPLATE_CACHE_MB = 64.0
-STRIP_ROWS = 256
+MASK_ROWS_PER_STRIP = 256
 """Number of mask rows converted at a time. Allocating memory for all rows would take longer than the conversion."""
 SKIPPED_ISR_STEPS = {
-    Correction.OVERSCAN: ("crosstalk", "linearity", "bias", "dark", "flat", "interpolate"),
-    Correction.BIAS: ("dark", "flat", "interpolate"),
-    Correction.DARK: ("flat", "interpolate"),
+    ProcessingStage.OVERSCAN: ("crosstalk", "linearity", "bias", "dark", "flat", "interpolate"),
+    ProcessingStage.BIAS: ("dark", "flat", "interpolate"),
+    ProcessingStage.DARK: ("flat", "interpolate"),
 }
-"""The steps of the ``isr`` payload that are switched off for each partly corrected image."""
+"""For each intermediate processing stage, the steps of instrument signature removal (ISR) that are switched off."""
 
 
 class ImageMaker:
-    """Makes images, with calibs and payloads that stay in memory between them."""
+    """Makes images. Calibs and payloads (the steps of a pipeline) stay in memory from one image to the next."""
 
     def __init__(self) -> None:
-        self._caches: dict[tuple[str, str], CalibCache] = {}
+        self._calib_caches: dict[tuple[str, str], CalibCache] = {}
         self._pipeline: Pipeline | None = None
         self._runner = PipelineRunner()
 
@@ -84,32 +84,32 @@ class ImageMaker:
         start = time.perf_counter()
         camera = load_camera(task.camera)
         raw = RawInput(uri=task.raw_uri, data=read_raw(task.raw_uri))
-        frame, info = make_frame(raw, camera=camera)
+        frame, exposure_info = make_frame(raw, camera=camera)
         if not task.has_pixels:
             segments = read_segment_areas(frame)
-            _write(task.target, np.empty((0, 0), np.float32), None)
+            _write_image_files(task.target, np.empty((0, 0), np.float32), None)
             return ImageResponse(segments=segments)
-        cache = self._get_calib_cache(task)
-        cache.refresh()
+        calib_cache = self._get_calib_cache(task)
+        calib_cache.refresh()
         frame.needs_all_rows = True
-        frame.calibs = FrameCalibs(cache, info)
+        frame.calibs = FrameCalibs(calib_cache, exposure_info)
         if task.correction.is_raw:
-            pixels, segments = read_counts(frame, has_overscans=task.correction is Correction.UNTRIMMED)
+            pixels, segments = read_raw_image(frame, has_overscans=task.correction is ProcessingStage.UNTRIMMED)
         else:
-            pixels, segments = self._correct(frame, task), []
-        _write(task.target, pixels, frame.mask)
-        is_replaced = task.raw_sha256 is not None and hashlib.sha256(raw.data).hexdigest() != task.raw_sha256
+            pixels, segments = self._process_to_stage(frame, task), []
+        _write_image_files(task.target, pixels, frame.mask)
+        is_raw_replaced = task.raw_sha256 is not None and hashlib.sha256(raw.data).hexdigest() != task.raw_sha256
         sample = pixels[:: max(pixels.shape[0] // 256, 1), :: max(pixels.shape[1] // 256, 1)]
-        finite = sample[np.isfinite(sample)]
-        median = float(np.median(finite)) if finite.size else 0.0
+        finite_sample = sample[np.isfinite(sample)]
+        median = float(np.median(finite_sample)) if finite_sample.size else 0.0
         cards = {
             key: value[0] if isinstance(value, tuple) else value for key, value in make_header_cards(frame).items()
         }
         extra_cards = {
             "TIMESYS": "TAI",
             "DATE-OBS": cards.get("DATE-BEG"),
-            "OBJECT": info.object_name,
-            "AIRMASS": info.airmass,
+            "OBJECT": exposure_info.object_name,
+            "AIRMASS": exposure_info.airmass,
         }
         cards |= {key: value for key, value in extra_cards.items() if value is not None}
         unit = task.flux_unit or frame.unit.replace("electron", "e⁻")
@@ -117,23 +117,24 @@ class ImageMaker:
             unit=unit,
             applied=list(frame.applied),
             calibs=dict(frame.calib_ids),
-            notes=["the raw was replaced or compressed since the measurement"] if is_replaced else [],
+            notes=["the raw was replaced or compressed since the measurement"] if is_raw_replaced else [],
             cards=cards | {"BUNIT": unit.replace("e⁻", "electron"), "PICTURE": task.correction.value},
             amps={amp: {name: levels.get(name) for name in AMP_LEVELS} for amp, levels in frame.amps.items()},
             segments=segments,
-            stretch=choose_stretch([sample], is_sky_image=not info.image_type.is_calibration),
+            stretch=choose_stretch([sample], is_sky_image=not exposure_info.image_type.is_calibration),
             median=median,
-            noise=1.4826 * float(np.median(np.abs(finite - median))) if finite.size else 0.0,
+            noise=1.4826 * float(np.median(np.abs(finite_sample - median))) if finite_sample.size else 0.0,
             took_s=round(time.perf_counter() - start, 4),
         )
 
     def prepare(self) -> ImageResponse:
-        """Load the payloads of the quick look, and warm up the kernels of ISR, the payload that makes the image."""
-        getattr(self._get_payloads(load_pipeline("quicklook"))[0], "warm_up", lambda: None)()
+        """Load the payloads of the quick-look pipeline, and compile the numba kernels of its first one, ISR."""
+        isr_payload = self._get_payloads(load_pipeline("quicklook"))[0]
+        getattr(isr_payload, "warm_up", lambda: None)()
         return ImageResponse()
 
-    def _correct(self, frame: Frame, task: ImageTask) -> NDArray[np.float32]:
-        is_template = task.correction in {Correction.TEMPLATE, Correction.CALIBRATED_TEMPLATE}
+    def _process_to_stage(self, frame: Frame, task: ImageTask) -> NDArray[np.float32]:
+        is_template = task.correction in {ProcessingStage.TEMPLATE, ProcessingStage.CALIBRATED_TEMPLATE}
         for payload in self._get_payloads(_choose_pipeline(task)):
             payload.run(frame)
             if frame.image is not None and (not is_template or "stars" in frame.tables):
@@ -145,15 +146,18 @@ class ImageMaker:
         if is_template:
             _draw_template(frame, task, out=pixels)
             frame.mask = None
-            pixels = calibrate(pixels, -binned_image)  # Add the exposure's sky, so that one stretch suits both images.
+            # Subtracting a negated sky adds the exposure's sky to the template, so that one stretch suits both images.
+            pixels = calibrate(pixels, -binned_image)
         return calibrate(pixels, binned_image, factor=task.flux_factor) if task.correction.is_calibrated else pixels
 
     def _get_calib_cache(self, task: ImageTask) -> CalibCache:
         key = (task.results_url, str(task.calibs_path))
-        if key not in self._caches:
+        if key not in self._calib_caches:
             results = open_results(task.results_url)
-            self._caches[key] = CalibCache(CalibStore(task.calibs_path, results), results, max_loaded=MAX_LOADED_CALIBS)
-        return self._caches[key]
+            self._calib_caches[key] = CalibCache(
+                CalibStore(task.calibs_path, results), results, max_loaded=MAX_LOADED_CALIBS
+            )
+        return self._calib_caches[key]
 
     def _get_payloads(self, pipeline: Pipeline) -> list[Payload]:
         """Return a pipeline's payloads. Only those of one pipeline are kept, because they hold full-size arrays."""
@@ -179,7 +183,7 @@ def _draw_template(frame: Frame, task: ImageTask, *, out: NDArray[np.float32]) -
     SubtractTemplate(config).draw(frame, out=out)
 
 
-def _write(folder: Path, pixels: NDArray[np.float32], mask: NDArray[np.int32] | None) -> None:
+def _write_image_files(folder: Path, pixels: NDArray[np.float32], mask: NDArray[np.int32] | None) -> None:
     folder.mkdir(parents=True)
     np.save(folder / PIXELS_FILE, np.ascontiguousarray(pixels))
     packed_mask = np.lib.format.open_memmap(folder / MASK_FILE, "w+", np.uint8, pixels.shape)
@@ -187,8 +191,8 @@ def _write(folder: Path, pixels: NDArray[np.float32], mask: NDArray[np.int32] | 
         return  # The sparse file already reads as zeros.
     with (folder / MASK_FILE).open("r+b") as file:
         file.seek(packed_mask.offset)
-        for start in range(0, len(mask), STRIP_ROWS):
-            file.write(_pack_mask_planes(mask[start : start + STRIP_ROWS]))
+        for start in range(0, len(mask), MASK_ROWS_PER_STRIP):
+            file.write(_pack_mask_planes(mask[start : start + MASK_ROWS_PER_STRIP]))
 
 
 def _pack_mask_planes(mask: NDArray[np.int32]) -> bytes:
@@ -196,7 +200,7 @@ def _pack_mask_planes(mask: NDArray[np.int32]) -> bytes:
     is_set = mask != 0
     bits = mask[is_set]
     packed_mask[is_set] = sum(
-        (bits & (1 << MASK_PLANES[name]) != 0) * np.uint8(1 << bit) for bit, name in enumerate(SHOWN_PLANES)
+        (bits & (1 << MASK_PLANES[name]) != 0) * np.uint8(1 << bit) for bit, name in enumerate(VIEWER_MASK_PLANES)
     )
     return packed_mask.tobytes()
 

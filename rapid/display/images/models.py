@@ -9,19 +9,20 @@ from pydantic import Field
 
 from payloads.focal_plane.stretch import Curve, Stretch
 from rapid.definitions.camera.models import AimPoint, Box, Detector
-from rapid.display.images.sky import SkyPlane
+from rapid.display.images.sky import TangentPlaneWcs
 from rapid.documents import FrozenModel, NoExtraFieldsModel
 from rapid.stores.results.models import Scalar
 
 PIXELS_FILE, MASK_FILE = "pixels.npy", "mask.npy"
-SHOWN_PLANES = ("BAD", "SAT", "INTRP", "CR", "EDGE", "SUSPECT", "NO_DATA", "CROSSTALK")
+VIEWER_MASK_PLANES = ("BAD", "SAT", "INTRP", "CR", "EDGE", "SUSPECT", "NO_DATA", "CROSSTALK")
 """The eight mask planes that the viewer shows, from the lowest bit up, so that a pixel needs one byte."""
 
 
-class Correction(StrEnum):
+class ProcessingStage(StrEnum):
     """The processing stage of an image. Each stage includes the ones before it.
 
-    The two template stages are the reference image, matched to the post-ISR or the calibrated image.
+    The two template stages are the reference image for image subtraction, matched to the post-ISR or the calibrated image.
+    ISR is instrument signature removal.
     """
 
     UNTRIMMED = "untrimmed"
@@ -37,17 +38,17 @@ class Correction(StrEnum):
     @property
     def is_calibrated(self) -> bool:
         """Whether the image is sky-subtracted and on the flux scale of the calibrated mosaic."""
-        return self in {Correction.CALIBRATED, Correction.CALIBRATED_TEMPLATE}
+        return self in {ProcessingStage.CALIBRATED, ProcessingStage.CALIBRATED_TEMPLATE}
 
     @property
     def is_raw(self) -> bool:
         """Whether the image has the raw counts in ADU."""
-        return self in {Correction.UNTRIMMED, Correction.RAW}
+        return self in {ProcessingStage.UNTRIMMED, ProcessingStage.RAW}
 
     @property
-    def has_stored_bins(self) -> bool:
+    def has_stored_binned_image(self) -> bool:
         """Whether the worker has stored a binned image of this stage."""
-        return self in {Correction.POST_ISR, Correction.CALIBRATED}
+        return self in {ProcessingStage.POST_ISR, ProcessingStage.CALIBRATED}
 
 
 class ImageTask(FrozenModel):
@@ -55,13 +56,13 @@ class ImageTask(FrozenModel):
 
     results_url: str
     calibs_path: Path
-    templates: Path | None
+    templates: Path | None = Field(description="Folder of the template images for image subtraction.")
     raw_uri: str
     raw_sha256: str | None = Field(description="Checksum of the raw that was processed; None if it was not processed.")
-    version: str
+    version: str = Field(description="Changes when the detector is processed again or its raw is replaced.")
     camera: str
     pipeline: str
-    correction: Correction
+    correction: ProcessingStage = Field(description="The processing stage up to which the raw is processed.")
     flux_factor: float
     flux_unit: str
     n_pixels: int
@@ -110,21 +111,21 @@ class AmpArea(FrozenModel):
     saturation_e: float = Field(description="Level above which its pixels are saturated [electron].")
 
 
-AMP_LEVELS = ("gain_electron_per_adu", "overscan_level_adu")
+AMP_METRIC_NAMES = ("gain_electron_per_adu", "overscan_level_adu")
 
 
-def make_amp_areas(detector: Detector, by_amp: Mapping[str, Mapping[str, Scalar]]) -> list[AmpArea]:
-    """Return a detector's amps with their measured `AMP_LEVELS`."""
+def make_amp_areas(detector: Detector, metrics_by_amp: Mapping[str, Mapping[str, Scalar]]) -> list[AmpArea]:
+    """Return the area of each of a detector's amplifiers, with its measured gain and overscan level."""
     areas = []
     for amp in detector.amps:
-        gain, bias_adu = (float(by_amp.get(amp.name, {}).get(name) or 0.0) for name in AMP_LEVELS)
+        gain, bias_adu = (float(metrics_by_amp.get(amp.name, {}).get(name) or 0.0) for name in AMP_METRIC_NAMES)
         gain = gain or amp.gain
         box = amp.trimmed.model_dump()
         areas.append(AmpArea(name=amp.name, **box, gain=gain, bias_adu=bias_adu, saturation_e=amp.saturation * gain))
     return areas
 
 
-class DetectorPicture(NoExtraFieldsModel):
+class ViewerDetector(NoExtraFieldsModel):
     """A detector that the viewer can show, with its geometry from the camera definition."""
 
     id: int
@@ -142,16 +143,16 @@ class DetectorPicture(NoExtraFieldsModel):
     version: str = Field(description="Changes when the detector is processed again.")
     state: str = Field(description="Processing state. Unless it is finished, all pixels come from the raw.")
     unit: str = Field(description="Unit of its post-ISR image.")
-    sky: SkyPlane | None = Field(description="Approximate WCS, from the header's WCS or pointing.")
+    sky: TangentPlaneWcs | None = Field(description="Approximate WCS, from the header's WCS or pointing.")
     is_angle_known: bool = Field(description="False if north is only assumed to be along the focal plane's +y.")
 
 
-class ExposurePicture(NoExtraFieldsModel):
+class ViewerExposure(NoExtraFieldsModel):
     """The detectors of an exposure that the viewer can show, and the site's viewer settings."""
 
     day_obs: int
     seq_num: int
-    detectors: list[DetectorPicture]
+    detectors: list[ViewerDetector]
     version: int = Field(description="Version of the summary; 0 before the first.")
     is_searching: bool = Field(
         description="True while the raws of unprocessed detectors are being located; poll again."
@@ -167,8 +168,10 @@ class ExposurePicture(NoExtraFieldsModel):
     )
     mask_planes: tuple[str, ...]
     links: dict[str, str] = Field(description="URL templates that open other tools at a position, by name.")
-    copies: dict[str, str] = Field(description="Templates of text that can be copied for a position, by name.")
-    embedding_sites: list[str]
+    copies: dict[str, str] = Field(
+        description="Templates of the text that a user can copy to the clipboard for a position, by name."
+    )
+    embedding_sites: list[str] = Field(description="Origins of the web sites that may embed the viewer.")
 
 
 class DetectorDetails(NoExtraFieldsModel):
@@ -176,7 +179,7 @@ class DetectorDetails(NoExtraFieldsModel):
 
     amps: list[AmpArea]
     stars: dict[str, Any] = Field(description="Columns of the star table.")
-    sky: SkyPlane | None = Field(description="Approximate WCS, from the catalogue match or else the header.")
+    sky: TangentPlaneWcs | None = Field(description="Approximate WCS, from the catalogue match or else the header.")
     aim_deg: tuple[float, float] | None = Field(
         description="RA and Dec of the aim point or boresight, from the same WCS."
     )

@@ -23,10 +23,10 @@ from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.camera.models import Detector
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.display.images.image_cache import CachedImage, ImageCache
-from rapid.display.images.models import Correction, ImageTask, SegmentArea
+from rapid.display.images.models import ImageTask, ProcessingStage, SegmentArea
 from rapid.display.images.pyramids import Pyramids
-from rapid.display.images.sky import fit_to_stars, header_map
-from rapid.display.images.sources import PictureSource, PictureSources
+from rapid.display.images.sky import fit_to_stars, make_header_wcs
+from rapid.display.images.sources import DetectorInput, DetectorInputFinder
 from rapid.display.images.value_tiles import cut_tile
 from rapid.display.live.archive import NightArchive
 from rapid.display.live.reader import EventReader
@@ -36,12 +36,12 @@ from rapid.errors import NotFoundError
 from rapid.stores.products.store import ProductsStore
 
 MAX_TILE_BYTES = 24_000_000
-"""Size of the cache of binned tiles. It holds about 20 full views of LSSTCam, each of which needs 200 MB of reads."""
+"""Size of the cache of binned tiles: about 20 views of the whole LSSTCam, each of which takes 200 MB of reads to make."""
 MAX_TILES = 4000
 MAX_CACHED_FLUX_SCALES = 16
 
 
-class Pictures:
+class ImageService:
     """Provides the images, tiles, star tables and sky coordinates of one camera's exposures."""
 
     def __init__(
@@ -50,15 +50,15 @@ class Pictures:
         archive: NightArchive,
         *,
         reader: EventReader,
-        sources: PictureSources,
+        input_finder: DetectorInputFinder,
         products: ProductsStore,
-        images: ImageCache,
+        image_cache: ImageCache,
     ) -> None:
         self.settings = settings
         self.archive = archive
         self.camera = archive.camera
-        self.sources = sources
-        self.images = images
+        self.input_finder = input_finder
+        self.image_cache = image_cache
         self.pyramids = Pyramids(products, self.camera)
         self._reader = reader
         self._products = products
@@ -67,78 +67,89 @@ class Pictures:
         self._flux_scales: LruCache[tuple[int, str], FluxScale] = LruCache(MAX_CACHED_FLUX_SCALES)
 
     async def flux_scale(self, view: ExposureView, pipeline: str) -> FluxScale | None:
-        """Return the scale of an exposure's newest calibrated mosaic; None if it has none."""
-        summaries = sorted(view.summaries, key=lambda s: s.pipeline != pipeline)
-        key = next(filter(None, (summary.products.get("mosaic_calibrated_tiles") for summary in summaries)), None)
-        if key is None:
+        """Return the flux scale of an exposure's newest calibrated mosaic; None if it has none."""
+        summaries = sorted(view.summaries, key=lambda candidate: candidate.pipeline != pipeline)
+        pyramid_key = next(
+            filter(None, (summary.products.get("mosaic_calibrated_tiles") for summary in summaries)), None
+        )
+        if pyramid_key is None:
             return None
         try:
-            info = await asyncio.to_thread(lambda: self.pyramids.of(key).info)
+            pyramid_info = await asyncio.to_thread(lambda: self.pyramids.load(pyramid_key).info)
         except NotFoundError:
             return None
-        default_factors = dict.fromkeys(
-            self.camera.by_id, median(info.factors.values() or [1.0])
-        )  # for unprocessed detectors
-        scale = self._flux_scales[view.row.exposure_id, pipeline] = FluxScale(info.unit, default_factors | info.factors)
+        # Detectors that were not processed get the median factor.
+        default_factors = dict.fromkeys(self.camera.by_id, median(pyramid_info.factors.values() or [1.0]))
+        scale = self._flux_scales[view.row.exposure_id, pipeline] = FluxScale(
+            pyramid_info.unit, default_factors | pyramid_info.factors
+        )
         return scale
 
-    async def task(self, source: PictureSource, correction: Correction) -> ImageTask:
+    async def make_image_task(self, detector_input: DetectorInput, stage: ProcessingStage) -> ImageTask:
         """Return the task that makes an image. Raise `NotFoundError` if a calibrated image has no flux scale yet."""
         scale: FluxScale | None = FluxScale("", {})
-        if correction.is_calibrated:
-            key = (source.exposure, source.pipeline)
+        if stage.is_calibrated:
+            key = (detector_input.exposure, detector_input.pipeline)
             # Cache the scale of past nights, because each tile would otherwise read all results of its exposure.
-            cached = None if source.exposure in self._reader.night.exposures else self._flux_scales.get(key)
-            scale = cached or await self.flux_scale(await self.archive.exposure(source.exposure), source.pipeline)
+            cached = None if detector_input.exposure in self._reader.night.exposures else self._flux_scales.get(key)
+            scale = cached or await self.flux_scale(
+                await self.archive.exposure(detector_input.exposure), detector_input.pipeline
+            )
         if scale is None:
-            raise NotFoundError("calibrated mosaic of exposure", source.exposure)
+            raise NotFoundError("calibrated mosaic of exposure", detector_input.exposure)
         return ImageTask(
             results_url=self.settings.results_url,
             calibs_path=self.settings.calibs_path or Path("calibs"),
             templates=self.settings.templates,
-            raw_uri=source.raw_uri,
-            raw_sha256=source.result.provenance.raw_sha256 if source.result else None,
-            version=source.version,
+            raw_uri=detector_input.raw_uri,
+            raw_sha256=detector_input.result.provenance.raw_sha256 if detector_input.result else None,
+            version=detector_input.version,
             camera=self.camera.name,
-            pipeline=source.pipeline,
-            correction=correction,
-            flux_factor=scale.factors.get(source.detector, 1.0),
+            pipeline=detector_input.pipeline,
+            correction=stage,
+            flux_factor=scale.factors.get(detector_input.detector, 1.0),
             flux_unit=scale.unit,
-            n_pixels=max(_n_pixels(variant, correction) for variant in self._list_variants(source.detector)),
+            n_pixels=max(_count_pixels(variant, stage) for variant in self._list_ccd_types(detector_input.detector)),
         )
 
-    async def image(self, source: PictureSource, correction: Correction) -> CachedImage:
-        """Return a detector's image at full resolution; raises as `ImageCache.get`."""
-        return await self.images.get(await self.task(source, correction))
+    async def image(self, detector_input: DetectorInput, stage: ProcessingStage) -> CachedImage:
+        """Return a detector's image at full resolution; raises the errors of `ImageCache.get`."""
+        return await self.image_cache.get(await self.make_image_task(detector_input, stage))
 
-    async def segments(self, source: PictureSource) -> list[SegmentArea]:
-        """Return the locations of the amplifiers in the untrimmed image, without making it; raises as `ImageCache.get`."""
-        task = await self.task(source, Correction.UNTRIMMED)
-        return (await self.images.get(task.model_copy(update={"has_pixels": False, "n_pixels": 0}))).metadata.segments
+    async def segments(self, detector_input: DetectorInput) -> list[SegmentArea]:
+        """Return the locations of the amplifiers in the untrimmed image, from the raw's headers alone."""
+        task = await self.make_image_task(detector_input, ProcessingStage.UNTRIMMED)
+        return (
+            await self.image_cache.get(task.model_copy(update={"has_pixels": False, "n_pixels": 0}))
+        ).metadata.segments
 
-    async def tile(self, source: PictureSource, correction: Correction, *, scale: int, column: int, row: int) -> bytes:
+    async def tile(
+        self, detector_input: DetectorInput, stage: ProcessingStage, *, scale: int, column: int, row: int
+    ) -> bytes:
         """Return a tile in the format of `rapid.display.images.value_tiles`.
 
         It is cut from the stored binned image if that has enough resolution, otherwise from the full-resolution image.
         """
-        task = await self.task(source, correction)
+        task = await self.make_image_task(detector_input, stage)
         key = (task, scale, column, row)
         if key in self._tiles:
             self._tiles.move_to_end(key)
             return self._tiles[key]
 
         def cut_from_binned_image() -> bytes | None:
-            if (binned_image := self._read_binned_image(source)) is None:
+            if (binned_image := self._read_binned_image(detector_input)) is None:
                 return None
-            if correction.is_calibrated:
+            if stage.is_calibrated:
                 binned_image = subtract_sky(binned_image, factor=task.flux_factor)
             return cut_tile(binned_image, None, binning=scale // BINNING, column=column, row=row)
 
         data = (
-            await asyncio.to_thread(cut_from_binned_image) if scale >= BINNING and correction.has_stored_bins else None
+            await asyncio.to_thread(cut_from_binned_image)
+            if scale >= BINNING and stage.has_stored_binned_image
+            else None
         )
         if data is None:
-            image = await self.images.get(task)
+            image = await self.image_cache.get(task)
             data = await asyncio.to_thread(
                 lambda: cut_tile(image.pixels, image.mask, binning=scale, column=column, row=row)
             )
@@ -149,15 +160,15 @@ class Pictures:
                 self._n_tile_bytes -= len(self._tiles.popitem(last=False)[1])
         return data
 
-    def detector(self, source: PictureSource) -> Detector:
-        """Return the definition of a source's detector, in the exposure's readout mode. This blocks.
+    def get_detector_definition(self, detector_input: DetectorInput) -> Detector:
+        """Return a detector's definition (size and amplifiers) in the exposure's readout mode. This call blocks.
 
         On a test stand, one slot may hold different types of CCD. The shape of the binned image then identifies the type.
         """
-        if mode := self.sources.readout_mode(source):
-            return camera_in_mode(self.camera, mode).by_id[source.detector]
-        variants = self._list_variants(source.detector)
-        if len(variants) == 1 or (binned_image := self._read_binned_image(source)) is None:
+        if mode := self.input_finder.readout_mode(detector_input):
+            return camera_in_mode(self.camera, mode).by_id[detector_input.detector]
+        variants = self._list_ccd_types(detector_input.detector)
+        if len(variants) == 1 or (binned_image := self._read_binned_image(detector_input)) is None:
             return variants[0]
         return next(
             (
@@ -168,45 +179,54 @@ class Pictures:
             variants[0],
         )
 
-    def stars(self, source: PictureSource) -> Mapping[str, Any]:
-        """Return the columns of a detector's star table, or an empty mapping if it is missing or damaged. This blocks."""
+    def stars(self, detector_input: DetectorInput) -> Mapping[str, Any]:
+        """Return the columns of a detector's star table; empty if it is missing or damaged. This call blocks."""
         try:
-            table = json.loads(self._products.get(source.products["stars"]))
-            return correct_positions(table, self.camera, self.camera.by_id[source.detector])
+            table = json.loads(self._products.get(detector_input.products["stars"]))
+            return correct_positions(table, self.camera, self.camera.by_id[detector_input.detector])
         except (KeyError, NotFoundError, ValueError):
             return {}
 
-    def header_map(self, view: ExposureView, source: PictureSource) -> tuple[DetectorWcs | None, bool]:
-        """Return a detector's WCS from its header or the pointing, and whether the rotation angle is known. This blocks."""
-        wcs, metrics = self.sources.wcs(source), source.metrics
+    def find_initial_wcs(self, view: ExposureView, detector_input: DetectorInput) -> tuple[DetectorWcs | None, bool]:
+        """Return a detector's WCS, and whether its rotation angle is known. This call blocks.
+
+        The WCS comes from plate solving if that was done, otherwise from the header's WCS or the telescope's pointing.
+        """
+        wcs, metrics = self.input_finder.wcs(detector_input), detector_input.metrics
         if "solved_ra_deg" in metrics:
             centre = {"ra_deg": metrics["solved_ra_deg"], "dec_deg": metrics["solved_dec_deg"]}
-            solved_wcs = header_map(
-                self.camera, self.detector(source), centre | {"rotator_angle_deg": metrics["solved_angle_deg"]}, None
+            solved_wcs = make_header_wcs(
+                self.camera,
+                self.get_detector_definition(detector_input),
+                centre | {"rotator_angle_deg": metrics["solved_angle_deg"]},
+                None,
             )
-            return solved_wcs and fit_to_stars(solved_wcs, self.stars(source)), True
-        detector_wcs = header_map(self.camera, self.detector(source), view.info, wcs)
+            return solved_wcs and fit_to_stars(solved_wcs, self.stars(detector_input)), True
+        detector_wcs = make_header_wcs(self.camera, self.get_detector_definition(detector_input), view.info, wcs)
         return detector_wcs, wcs is not None or view.info.get("rotator_angle_deg") is not None
 
-    def find_best_wcs(self, view: ExposureView, source: PictureSource) -> tuple[DetectorWcs | None, bool]:
-        """Return a detector's best WCS, from the catalogue match if possible, and whether the angle is known. This blocks."""
-        detector_wcs, is_angle_known = self.header_map(view, source)
-        if detector_wcs is not None and (source.is_matched or self.sources.wcs(source) is None):
-            detector_wcs = fit_to_stars(detector_wcs, self.stars(source))
-        return detector_wcs, detector_wcs is not None and (is_angle_known or source.is_matched)
+    def find_best_wcs(self, view: ExposureView, detector_input: DetectorInput) -> tuple[DetectorWcs | None, bool]:
+        """Return a detector's WCS, fitted to its stars if possible, and whether its angle is known. This call blocks."""
+        detector_wcs, is_angle_known = self.find_initial_wcs(view, detector_input)
+        if detector_wcs is not None and (
+            detector_input.has_catalogue_match or self.input_finder.wcs(detector_input) is None
+        ):
+            detector_wcs = fit_to_stars(detector_wcs, self.stars(detector_input))
+        return detector_wcs, detector_wcs is not None and (is_angle_known or detector_input.has_catalogue_match)
 
-    def _list_variants(self, detector: int) -> list[Detector]:
+    def _list_ccd_types(self, detector: int) -> list[Detector]:
+        """Return the definitions of all types of CCD that a detector's slot may hold, the default first."""
         others = (variant for kind in self.camera.variants.values() for variant in kind if variant.id == detector)
         return [self.camera.by_id[detector], *others]
 
-    def _read_binned_image(self, source: PictureSource) -> NDArray[np.float32] | None:
+    def _read_binned_image(self, detector_input: DetectorInput) -> NDArray[np.float32] | None:
         try:
-            return read_binned(self._products.get(source.products["binned"]))
+            return read_binned(self._products.get(detector_input.products["binned"]))
         except (KeyError, NotFoundError, ValueError):
             return None  # The binned image is missing or damaged, but the raw may still exist.
 
 
-def _n_pixels(detector: Detector, correction: Correction) -> int:
-    if correction is Correction.UNTRIMMED:
+def _count_pixels(detector: Detector, stage: ProcessingStage) -> int:
+    if stage is ProcessingStage.UNTRIMMED:
         return sum(amp.raw_width * amp.raw_height for amp in detector.amps)
     return detector.width * detector.height

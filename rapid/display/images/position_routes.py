@@ -1,4 +1,7 @@
-"""The HTTP route that sends a position marked in the viewer to waiting scripts. It does not move the telescope."""
+"""The HTTP route that sends a position marked in the image viewer to the observing scripts that wait for one.
+
+It does not move the telescope.
+"""
 
 import asyncio
 from datetime import UTC, datetime
@@ -11,9 +14,9 @@ from payloads.astrometry.matching import project
 from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal
 from rapid.board.dispatch.marked_positions import POSITION_KEY, MarkedPosition
 from rapid.board.dispatch.models import EventKind
-from rapid.display.api.routes import ERRORS, DetectorId, ExposureId
-from rapid.display.images.pictures import Pictures
-from rapid.display.images.sky import aim_deg
+from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DetectorId, ExposureId
+from rapid.display.images.pictures import ImageService
+from rapid.display.images.sky import compute_aim_position_deg
 from rapid.display.live.reader import EventReader
 from rapid.errors import BadRequestError
 
@@ -27,35 +30,35 @@ class Pixel(BaseModel):
     y: float = Field(description="Row [px].")
 
 
-def position_routes(access: Access, pictures: Pictures, reader: EventReader) -> APIRouter:
+def position_routes(access: Access, image_service: ImageService, reader: EventReader) -> APIRouter:
     """Return the route for marked positions."""
-    router = APIRouter(tags=["pictures"], responses=ERRORS)
-    camera = pictures.camera
+    router = APIRouter(tags=["pictures"], responses=COMMON_ERROR_RESPONSES)
+    camera = image_service.camera
 
     @router.post(
         "/api/exposures/{exposure_id}/detectors/{detector}/places",
         summary="Send a position to waiting scripts",
         responses=WRITE_ERROR_RESPONSES,
     )
-    async def mark(
+    async def mark_position(
         exposure_id: ExposureId,
         detector: DetectorId,
         pixel: Pixel,
         user: Annotated[Principal, Depends(access.may_change)],
     ) -> MarkedPosition:
-        """Send a position to all scripts that wait in `next_position`, and to the open pages of its exposure."""
-        source = await pictures.sources.get(exposure_id, detector)
-        ccd = await asyncio.to_thread(pictures.detector, source)
+        """Send a position to the scripts waiting in `RapidClient.next_position`, and to its exposure's open pages."""
+        detector_input = await image_service.input_finder.get(exposure_id, detector)
+        ccd = await asyncio.to_thread(image_service.get_detector_definition, detector_input)
         for field, value, size in (("x", pixel.x, ccd.width), ("y", pixel.y, ccd.height)):
             if not -0.5 <= value <= size - 0.5:
                 raise BadRequestError(field, f"{value:g} is outside of {ccd.name}, which has pixels 0 to {size - 1}")
-        ra = dec = east = north = None
-        view = await pictures.archive.exposure(exposure_id)
-        detector_wcs, is_angle_known = await asyncio.to_thread(pictures.find_best_wcs, view, source)
+        ra = dec = offset_east_arcsec = offset_north_arcsec = None
+        view = await image_service.archive.exposure(exposure_id)
+        detector_wcs, is_angle_known = await asyncio.to_thread(image_service.find_best_wcs, view, detector_input)
         if detector_wcs is not None and is_angle_known:
             (ra,), (dec,) = detector_wcs.to_sky(pixel.x, pixel.y)
-            aim_ra, aim_dec = aim_deg(detector_wcs)
-            east, north = project(ra, dec, centre_ra_deg=aim_ra, centre_dec_deg=aim_dec)[0]
+            aim_ra, aim_dec = compute_aim_position_deg(detector_wcs)
+            offset_east_arcsec, offset_north_arcsec = project(ra, dec, centre_ra_deg=aim_ra, centre_dec_deg=aim_dec)[0]
         position = MarkedPosition(
             exposure_id=exposure_id,
             detector=detector,
@@ -64,14 +67,14 @@ def position_routes(access: Access, pictures: Pictures, reader: EventReader) -> 
             y=pixel.y,
             ra_deg=ra,
             dec_deg=dec,
-            offset_east_arcsec=east,
-            offset_north_arcsec=north,
+            offset_east_arcsec=offset_east_arcsec,
+            offset_north_arcsec=offset_north_arcsec,
             aim=camera.aim_point.name if camera.aim_point else "boresight",
             by=user.name,
             marked_at=datetime.now(UTC),
         )
-        data = {"what": "place marked", POSITION_KEY: position.model_dump(mode="json")}
-        await reader.query_redis(reader.board.publish(EventKind.LOG_CHANGED, data=data))
+        event_data = {"what": "place marked", POSITION_KEY: position.model_dump(mode="json")}
+        await reader.query_redis(reader.board.publish(EventKind.LOG_CHANGED, data=event_data))
         return position
 
     return router

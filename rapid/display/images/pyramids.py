@@ -1,4 +1,7 @@
-"""Serve the tiles of mosaics from their stored archives. Finer levels are drawn on request from the binned images."""
+"""Serve the tiles of focal-plane mosaics from their tile pyramids: ZIP files with JPEG tiles at several zoom levels.
+
+Levels finer than the stored ones are drawn on request from the detectors' binned images.
+"""
 
 import threading
 
@@ -15,34 +18,34 @@ from rapid.errors import NotFoundError
 from rapid.stores.products.naming import is_safe_key, sibling_detector_key
 from rapid.stores.products.store import ProductsStore
 
-MAX_OPEN_PYRAMIDS = 3
-"""Number of open tile archives, 5 to 20 MB each for LSSTCam."""
+MAX_CACHED_PYRAMIDS = 3
+"""Maximum number of tile pyramids in memory, 5 to 20 MB each for LSSTCam."""
 
 
 class Pyramids:
-    """A cache of open tile archives. All methods block, are thread-safe, and may raise `NotFoundError` or `StoreError`."""
+    """A cache of tile pyramids. All methods block, are thread-safe, and may raise `NotFoundError` or `StoreError`."""
 
     def __init__(self, products: ProductsStore, camera: Camera) -> None:
         self._products = products
         self._camera = camera
-        self._open: LruCache[str, Pyramid] = LruCache(MAX_OPEN_PYRAMIDS)
+        self._cache: LruCache[str, Pyramid] = LruCache(MAX_CACHED_PYRAMIDS)
         self._lock = threading.Lock()
 
-    def from_shape(self, key: str) -> Pyramid:
-        """Return the tile pyramid with a key of the products store, reading it unless it is cached."""
+    def load(self, key: str) -> Pyramid:
+        """Return the tile pyramid that has this key in the products store, reading it unless it is cached."""
         if not is_safe_key(key) or not key.endswith(".zip"):
             raise NotFoundError("tile pyramid", key[:200])
         with self._lock:  # Held during the read, so that concurrent requests do not each load a copy.
-            return self._open.fetch(key, lambda: Pyramid(self._products.get(key)))
+            return self._cache.fetch(key, lambda: Pyramid(self._products.get(key)))
 
     def info(self, key: str) -> PyramidInfo:
         """Return the description of a pyramid, including the levels that are drawn on request."""
-        stored = self.of(key).info
-        return stored.model_copy(update={"levels": (*self._finer_levels(stored), *stored.levels)})
+        stored_info = self.load(key).info
+        return stored_info.model_copy(update={"levels": (*self._finer_levels(stored_info), *stored_info.levels)})
 
     def tile(self, key: str, scale: int, column: int, row: int) -> bytes | None:
         """Return a tile as a JPEG; None for a tile without a detector."""
-        pyramid = self.of(key)
+        pyramid = self.load(key)
         info = pyramid.info
         matching_levels = (level for level in self._finer_levels(info) if level.scale == scale)
         if not any(column < level.columns and row < level.rows for level in matching_levels):
@@ -59,12 +62,12 @@ class Pyramids:
             return subtract_sky(image, factor=info.factors.get(detector.id, 1.0), cell_px=CELL_PX * BINNING // scale)
 
         corner = column * TILE_PX, row * TILE_PX
-        levels = draw_square(self._camera, read_image, info.stretch, corner=corner, side_px=TILE_PX, binning=scale)
-        return to_jpeg(levels, quality=TILE_JPEG_QUALITY) if (levels != BACKGROUND).any() else None
+        grey_levels = draw_square(self._camera, read_image, info.stretch, corner=corner, side_px=TILE_PX, binning=scale)
+        return to_jpeg(grey_levels, quality=TILE_JPEG_QUALITY) if (grey_levels != BACKGROUND).any() else None
 
-    def _finer_levels(self, stored: PyramidInfo) -> list[Level]:
+    def _finer_levels(self, stored_info: PyramidInfo) -> list[Level]:
         levels, scale = list[Level](), BINNING
-        while stored.levels and scale < stored.levels[0].scale:
+        while stored_info.levels and scale < stored_info.levels[0].scale:
             levels.append(Level.from_shape(scale, mosaic_shape(self._camera, binning=scale)))
             scale *= 2
         return levels

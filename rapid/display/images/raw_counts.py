@@ -1,4 +1,4 @@
-"""Put the counts of a raw into one image, with or without the prescans and overscans of its amps."""
+"""Assemble the amplifier segments of a raw file into one image in ADU, with or without their prescans and overscans."""
 
 import numpy as np
 from numpy.typing import NDArray
@@ -12,8 +12,10 @@ from rapid.display.images.models import SegmentArea
 from rapid.errors import PayloadError
 
 
-def read_counts(frame: Frame, *, has_overscans: bool) -> tuple[NDArray[np.float32], list[SegmentArea]]:
-    """Return the raw image in ADU and, if untrimmed, the locations of its segments. Store the bias levels in the frame.
+def read_raw_image(frame: Frame, *, has_overscans: bool) -> tuple[NDArray[np.float32], list[SegmentArea]]:
+    """Return the raw image in ADU and, if it has overscans, the locations of its segments.
+
+    The overscan level of each amplifier is stored in ``frame.amps``.
 
     Raises
     ------
@@ -30,7 +32,7 @@ def read_counts(frame: Frame, *, has_overscans: bool) -> tuple[NDArray[np.float3
 
 
 def read_segment_areas(frame: Frame) -> list[SegmentArea]:
-    """Return the locations of the segments from the raw's headers alone; raises as `read_counts`."""
+    """Return the locations of the segments from the raw's headers alone; raises the errors of `read_raw_image`."""
     return [_locate_segment(amp) for amp in _open_segments(frame).amps]
 
 
@@ -56,14 +58,14 @@ def _locate_segment(amp: Amp) -> SegmentArea:
 
     The segment has the same row, column and orientation in the grid of amplifiers as in the trimmed image.
     """
-    data, width, height = amp.data, amp.raw_width, amp.raw_height
-    x0, y0 = amp.trimmed.x0 // data.width * width, amp.trimmed.y0 // data.height * height
+    imaging_box, width, height = amp.data, amp.raw_width, amp.raw_height
+    x0, y0 = amp.trimmed.x0 // imaging_box.width * width, amp.trimmed.y0 // imaging_box.height * height
     data_origin = {
-        "x0": x0 + (width - data.x1 if amp.flip_x else data.x0),
-        "y0": y0 + (height - data.y1 if amp.flip_y else data.y0),
+        "x0": x0 + (width - imaging_box.x1 if amp.flip_x else imaging_box.x0),
+        "y0": y0 + (height - imaging_box.y1 if amp.flip_y else imaging_box.y0),
     }
     return SegmentArea(
         **amp.model_dump(include={"name", "trimmed", "flip_x", "flip_y"}),
         whole=Box(x0=x0, y0=y0, width=width, height=height),
-        data=data.model_copy(update=data_origin),
+        data=imaging_box.model_copy(update=data_origin),
     )

@@ -13,10 +13,10 @@ from payloads.focal_plane.pyramid import TILE_JPEG_QUALITY, TILE_PX, PyramidInfo
 from payloads.focal_plane.stretch import Curve, Stretch
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.definitions.camera.models import Detector
-from rapid.display.api.routes import ERRORS, DetectorId, ExposureId
+from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DetectorId, ExposureId
 from rapid.display.images.image_cache import CachedImage
-from rapid.display.images.models import Correction, ImageResponse, ImageView, PixelsView, make_amp_areas
-from rapid.display.images.pictures import Pictures
+from rapid.display.images.models import ImageResponse, ImageView, PixelsView, ProcessingStage, make_amp_areas
+from rapid.display.images.pictures import ImageService
 from rapid.errors import NotFoundError
 from rapid.stores.results.models import DetectorResult
 
@@ -25,11 +25,11 @@ if TYPE_CHECKING:
 else:
     cv2 = lazy_module("cv2")
 
-SCALES = (1, 2, 4)
-"""The binning factors of a detector's tiles. Coarser ones come from the mosaic."""
+BINNING_FACTORS = (1, 2, 4)
+"""The binning factors at which a detector's tiles are served. Coarser tiles come from the mosaic."""
 MAX_PATCH_PX = 128
-IMAGE_ID = re.compile(rf"([0-9]{{1,15}})~([0-9]{{1,6}})~([^~]{{1,200}})~({'|'.join(Correction)})~.+")
-"""An image id has the exposure, detector, pipeline, stage and version, so that any replica can make the image."""
+IMAGE_ID_REGEX = re.compile(rf"([0-9]{{1,15}})~([0-9]{{1,6}})~([^~]{{1,200}})~({'|'.join(ProcessingStage)})~.+")
+"""An image id consists of exposure, detector, pipeline, stage and version, so that any server can remake the image."""
 IMMUTABLE_CACHE_CONTROL = "public, max-age=31536000, immutable"
 
 Scale = Annotated[int, Path(ge=1, le=65536, description="Detector pixels per side of a tile's pixel.")]
@@ -37,21 +37,22 @@ TileIndex = Annotated[int, Path(ge=0, le=100_000)]
 PipelineName = Annotated[str | None, Query(description="Pipeline of the image; default: the exposure's main pipeline.")]
 
 
-def image_routes(pictures: Pictures) -> APIRouter:
+def image_routes(image_service: ImageService) -> APIRouter:
     """Return the routes of tiles and images."""
-    router = APIRouter(responses=ERRORS, tags=["pictures"])
-    pyramids = pictures.pyramids
+    router = APIRouter(responses=COMMON_ERROR_RESPONSES, tags=["pictures"])
+    pyramids = image_service.pyramids
 
     async def image_by_id(image_id: str) -> CachedImage:
-        parts = IMAGE_ID.fullmatch(image_id)
-        if parts is None:
+        match = IMAGE_ID_REGEX.fullmatch(image_id)
+        if match is None:
             raise NotFoundError("image", image_id[:200])
-        source = await pictures.sources.get(int(parts[1]), int(parts[2]), parts[3])
-        return await pictures.image(source, Correction(parts[4]))
+        exposure_id, detector, pipeline, stage = match.groups()
+        detector_input = await image_service.input_finder.get(int(exposure_id), int(detector), pipeline)
+        return await image_service.image(detector_input, ProcessingStage(stage))
 
     @router.get("/tiles/{key:path}/info", summary="Sizes and scales of a mosaic's tiles")
     async def info(key: str) -> PyramidInfo:
-        """Return scales, sizes and the stretch of a tile pyramid, by its key from an exposure."""
+        """Return scales, sizes and the stretch of a tile pyramid, given its key in an exposure's ``products``."""
         return await asyncio.to_thread(pyramids.info, key)
 
     @router.get(
@@ -81,25 +82,27 @@ def image_routes(pictures: Pictures) -> APIRouter:
                 description="True for the sky-subtracted image on the calibrated mosaic's flux scale; false for the post-ISR image."
             ),
         ] = False,
-        correction: Annotated[Correction | None, Query(description="Processing stage; overrides calibrated.")] = None,
+        correction: Annotated[
+            ProcessingStage | None, Query(description="Processing stage; overrides calibrated.")
+        ] = None,
     ) -> ImageView:
-        """Make the image of a detector from its raw, unless it exists, and return the data for the viewer."""
-        source = await pictures.sources.get(exposure_id, detector, pipeline)
-        correction = correction or (Correction.CALIBRATED if calibrated else Correction.POST_ISR)
-        task = await pictures.task(source, correction)
-        definition = await asyncio.to_thread(lambda: pictures.detector(source))
-        cached_image = await pictures.images.get(task)
-        height, width = cached_image.pixels.shape[:: -1 if definition.n_quarter % 2 else 1]
+        """Make the image of a detector from its raw, unless it is cached, and return the data for the viewer."""
+        detector_input = await image_service.input_finder.get(exposure_id, detector, pipeline)
+        correction = correction or (ProcessingStage.CALIBRATED if calibrated else ProcessingStage.POST_ISR)
+        task = await image_service.make_image_task(detector_input, correction)
+        detector_definition = await asyncio.to_thread(lambda: image_service.get_detector_definition(detector_input))
+        cached_image = await image_service.image_cache.get(task)
+        height, width = cached_image.pixels.shape[:: -1 if detector_definition.n_quarter % 2 else 1]
         return ImageView(
             exposure_id=exposure_id,
             detector=detector,
-            name=definition.name,
-            image_id=f"{exposure_id}~{detector}~{source.pipeline}~{correction}~{task.version}-{task.flux_factor:.7f}",
+            name=detector_definition.name,
+            image_id=f"{exposure_id}~{detector}~{detector_input.pipeline}~{correction}~{task.version}-{task.flux_factor:.7f}",
             width=width,
             height=height,
-            n_quarter=definition.n_quarter,
+            n_quarter=detector_definition.n_quarter,
             tile_px=TILE_PX,
-            scales=list(SCALES),
+            scales=list(BINNING_FACTORS),
             stretch=cached_image.metadata.stretch,
             median=cached_image.metadata.median,
             noise=cached_image.metadata.noise,
@@ -109,12 +112,12 @@ def image_routes(pictures: Pictures) -> APIRouter:
             calibs=cached_image.metadata.calibs,
             notes=cached_image.metadata.notes
             + (
-                _describe_differences(source.result, cached_image.metadata)
-                if source.result and correction.has_stored_bins
+                _describe_differences(detector_input.result, cached_image.metadata)
+                if detector_input.result and correction.has_stored_binned_image
                 else []
             ),
             took_s=cached_image.metadata.took_s,
-            amps=make_amp_areas(definition, source.amps or cached_image.metadata.amps),
+            amps=make_amp_areas(detector_definition, detector_input.amps or cached_image.metadata.amps),
             segments=cached_image.metadata.segments,
         )
 
@@ -137,8 +140,8 @@ def image_routes(pictures: Pictures) -> APIRouter:
     ) -> Response:
         """Return a tile as a JPEG, in the detector's orientation in the focal plane."""
         cached_image = await image_by_id(image_id)
-        definition = pictures.camera.by_id.get(detector)
-        if definition is None or scale not in SCALES:
+        detector_definition = image_service.camera.by_id.get(detector)
+        if detector_definition is None or scale not in BINNING_FACTORS:
             raise NotFoundError("tile", f"{detector}/{scale}")
         stretch = cached_image.metadata.stretch.model_copy(
             update={
@@ -149,7 +152,9 @@ def image_routes(pictures: Pictures) -> APIRouter:
         )
         if not stretch.high > stretch.low:
             raise NotFoundError("stretch", f"from {stretch.low} to {stretch.high}")
-        data = await asyncio.to_thread(lambda: _draw_tile(cached_image, definition, scale, column, row, stretch))
+        data = await asyncio.to_thread(
+            lambda: _draw_tile(cached_image, detector_definition, scale, column, row, stretch)
+        )
         return Response(data, media_type="image/jpeg", headers={"Cache-Control": IMMUTABLE_CACHE_CONTROL})
 
     @router.get("/api/images/{image_id}/pixels", summary="Values of some pixels")
@@ -174,7 +179,7 @@ def image_routes(pictures: Pictures) -> APIRouter:
 
 
 def _describe_differences(result: DetectorResult, metadata: ImageResponse) -> list[str]:
-    """Return the differences between a new image and that on which a result was measured."""
+    """Describe how the calibs and steps of a newly made image differ from those with which a result was measured."""
     notes = []
     for kind in sorted(result.provenance.calibs.keys() | metadata.calibs.keys()):
         original, current = result.provenance.calibs.get(kind, "none"), metadata.calibs.get(kind, "none")
@@ -186,16 +191,16 @@ def _describe_differences(result: DetectorResult, metadata: ImageResponse) -> li
 
 
 def _draw_tile(
-    cached_image: CachedImage, definition: Detector, scale: int, column: int, row: int, stretch: Stretch
+    cached_image: CachedImage, detector: Detector, scale: int, column: int, row: int, stretch: Stretch
 ) -> bytes:
     """Return one tile; only the pixels it shows are read."""
-    picture = orient_for_display(cached_image.pixels, definition)
-    span = TILE_PX * scale
-    part = picture[row * span : (row + 1) * span, column * span : (column + 1) * span]
-    if part.size == 0:
+    oriented_image = orient_for_display(cached_image.pixels, detector)
+    span_px = TILE_PX * scale
+    tile_pixels = oriented_image[row * span_px : (row + 1) * span_px, column * span_px : (column + 1) * span_px]
+    if tile_pixels.size == 0:
         raise NotFoundError("tile", f"{scale}/{column}_{row}")
-    part = np.ascontiguousarray(part)
+    tile_pixels = np.ascontiguousarray(tile_pixels)
     if scale > 1:
-        size = (max(part.shape[1] // scale, 1), max(part.shape[0] // scale, 1))
-        part = np.asarray(cv2.resize(part, size, interpolation=cv2.INTER_AREA), np.float32)
-    return to_jpeg(stretch.levels(part), quality=TILE_JPEG_QUALITY + 6)
+        size = (max(tile_pixels.shape[1] // scale, 1), max(tile_pixels.shape[0] // scale, 1))
+        tile_pixels = np.asarray(cv2.resize(tile_pixels, size, interpolation=cv2.INTER_AREA), np.float32)
+    return to_jpeg(stretch.levels(tile_pixels), quality=TILE_JPEG_QUALITY + 6)

@@ -21,11 +21,11 @@ from rapid.definitions.exposure.models import RawWcs
 from rapid.documents import FrozenModel
 from rapid.errors import PayloadError
 
-N_GRID = 9
+N_GRID_POINTS = 9
 """Number of grid points per axis to which the approximation is fitted."""
 
 
-class SkyPlane(FrozenModel):
+class TangentPlaneWcs(FrozenModel):
     """A tangent-plane (gnomonic) approximation of a detector's WCS, centred on the detector.
 
     A pixel at (x, y) is ``east[0] * (x - x0) + east[1] * (y - y0)`` arcsec to the east of the centre on that plane, and
@@ -36,8 +36,8 @@ class SkyPlane(FrozenModel):
     dec_deg: float
     x0: float = Field(description="Column of the centre, in the detector's own frame [px].")
     y0: float
-    east: tuple[float, float] = Field(description="Arcsec to the east for a pixel in x, and in y.")
-    north: tuple[float, float] = Field(description="Arcsec to the north for a pixel in x, and in y.")
+    east: tuple[float, float] = Field(description="Eastward offset per pixel in x and per pixel in y [arcsec].")
+    north: tuple[float, float] = Field(description="Northward offset per pixel in x and per pixel in y [arcsec].")
     distortion: tuple[tuple[int, int, float, float], ...] = Field(
         default=(),
         description="Polynomial terms (p, q, east, north). Each adds east and north [arcsec], multiplied by "
@@ -45,19 +45,21 @@ class SkyPlane(FrozenModel):
     )
 
 
-def header_map(camera: Camera, detector: Detector, info: Mapping[str, Any], wcs: RawWcs | None) -> DetectorWcs | None:
+def make_header_wcs(
+    camera: Camera, detector: Detector, header_values: Mapping[str, Any], wcs: RawWcs | None
+) -> DetectorWcs | None:
     """Return a detector's WCS from its raw's header, or else from the exposure's pointing; None if both are missing."""
     if wcs is not None:
         return make_detector_wcs_from_header(camera, detector, wcs)
-    ra_deg, dec_deg = info.get("ra_deg"), info.get("dec_deg")
+    ra_deg, dec_deg = header_values.get("ra_deg"), header_values.get("dec_deg")
     if not isinstance(ra_deg, int | float) or not isinstance(dec_deg, int | float):
         return None
-    pointing = Pointing(ra_deg, dec_deg, info.get("rotator_angle_deg") or 0.0, camera.parity)
+    pointing = Pointing(ra_deg, dec_deg, header_values.get("rotator_angle_deg") or 0.0, camera.parity)
     return make_detector_wcs_from_pointing(camera, detector, pointing)
 
 
 def fit_to_stars(header_wcs: DetectorWcs, stars: Mapping[str, Any]) -> DetectorWcs:
-    """Recover the WCS from the pixel and sky positions in a star table. With too few stars, return the header's WCS."""
+    """Fit a WCS to the pixel and sky positions in a star table. With too few stars, return the header's WCS."""
     centre = {"ra_deg": header_wcs.centre_ra_deg, "dec_deg": header_wcs.centre_dec_deg}
     try:
         return fit_detector_wcs(header_wcs.camera, header_wcs.detector, **centre, stars=stars)
@@ -65,37 +67,42 @@ def fit_to_stars(header_wcs: DetectorWcs, stars: Mapping[str, Any]) -> DetectorW
         return header_wcs
 
 
-def aim_deg(detector_wcs: DetectorWcs) -> tuple[float, float]:
-    """Return the sky position of the camera's aim point, or of its boresight.
+def compute_aim_position_deg(detector_wcs: DetectorWcs) -> tuple[float, float]:
+    """Return RA and Dec of the camera's aim point, where targets are placed, or of its boresight if it has none.
 
     To measure the offset of a star from this point, use the same WCS for both, so that a pointing error cancels.
     """
-    aim = detector_wcs.camera.aim_point
-    if aim is None and detector_wcs.distortion is not None and len(detector_wcs.camera.detectors) == 1:
+    aim_point = detector_wcs.camera.aim_point
+    if aim_point is None and detector_wcs.distortion is not None and len(detector_wcs.camera.detectors) == 1:
         ra, dec = detector_wcs.to_sky(*focal_plane_to_detector(detector_wcs.detector, 0.0, 0.0))
-    elif aim is None:
+    elif aim_point is None:
         centre = {"centre_ra_deg": detector_wcs.centre_ra_deg, "centre_dec_deg": detector_wcs.centre_dec_deg}
         ra, dec = unproject(detector_wcs.offset_arcsec[np.newaxis], **centre)
     else:
-        ra, dec = replace(detector_wcs, detector=detector_wcs.camera.by_id[aim.detector]).to_sky(aim.x, aim.y)
+        ra, dec = replace(detector_wcs, detector=detector_wcs.camera.by_id[aim_point.detector]).to_sky(
+            aim_point.x, aim_point.y
+        )
     return float(ra[0]), float(dec[0])
 
 
-def sky_plane(exact_wcs: DetectorWcs) -> SkyPlane:
+def fit_tangent_plane_wcs(exact_wcs: DetectorWcs) -> TangentPlaneWcs:
     """Return the tangent-plane approximation that best fits a detector's WCS."""
     detector = exact_wcs.detector
     x0, y0 = (detector.width - 1) / 2, (detector.height - 1) / 2
-    x, y = (part.ravel() for part in np.meshgrid(np.linspace(0, 2 * x0, N_GRID), np.linspace(0, 2 * y0, N_GRID)))
+    x, y = (
+        grid.ravel()
+        for grid in np.meshgrid(np.linspace(0, 2 * x0, N_GRID_POINTS), np.linspace(0, 2 * y0, N_GRID_POINTS))
+    )
     ra, dec = exact_wcs.to_sky(x, y)
-    middle = x.size // 2
-    centre = {"centre_ra_deg": float(ra[middle]), "centre_dec_deg": float(dec[middle])}
-    plane = project(ra, dec, **centre)
-    slopes = np.linalg.lstsq(np.column_stack((x - x0, y - y0)), plane, rcond=None)[0]
-    residuals = plane - np.column_stack((x - x0, y - y0)) @ slopes
+    centre_index = x.size // 2
+    centre = {"centre_ra_deg": float(ra[centre_index]), "centre_dec_deg": float(dec[centre_index])}
+    offsets_arcsec = project(ra, dec, **centre)
+    slopes = np.linalg.lstsq(np.column_stack((x - x0, y - y0)), offsets_arcsec, rcond=None)[0]
+    residuals = offsets_arcsec - np.column_stack((x - x0, y - y0)) @ slopes
     distortion = exact_wcs.distortion and fit_distortion(detector, x, y, residuals, unit_arcsec=1.0)
     terms = zip(distortion.powers.tolist(), distortion.coefficients.tolist(), strict=True) if distortion else ()
-    return SkyPlane(
-        distortion=tuple((*powers, *factors) for powers, factors in terms),
+    return TangentPlaneWcs(
+        distortion=tuple((*powers, *coefficients) for powers, coefficients in terms),
         ra_deg=centre["centre_ra_deg"],
         dec_deg=centre["centre_dec_deg"],
         x0=x0,

@@ -1,4 +1,4 @@
-"""Find the data from which a detector's image can be made: its processing result, or only its raw."""
+"""Find the input from which a detector's image can be made: its raw file and, if it was processed, its result."""
 
 import asyncio
 import hashlib
@@ -37,15 +37,15 @@ MAX_CACHED_HEADERS = 1000
 UNPROCESSED_TTL_S = 10.0
 """Time for which the raw URIs of unprocessed detectors are cached, because one view requests hundreds of tiles."""
 LISTING_TTL_S = 300.0
-"""Time for which a listing of raws is cached. It is only needed for raws too old for Redis, and those rarely change."""
+"""Time for which a listing of raws is cached. It is needed only for old raws, which Redis no longer lists."""
 LISTING_WAIT_S = 1.0
 """Maximum wait for a listing. Listing an S3 bucket may take a minute, and processed detectors must be shown meanwhile."""
 STATES_WITHOUT_RAW = frozenset({DetectorState.WAITING, DetectorState.QUARANTINED})
 
 
 @dataclass(frozen=True)
-class PictureSource:
-    """A detector of an exposure that can be shown.
+class DetectorInput:
+    """The input for the image of one detector of an exposure: the URI of its raw file, and its result if it has one.
 
     Attributes
     ----------
@@ -63,8 +63,8 @@ class PictureSource:
     result: DetectorResult | None = None
 
     @classmethod
-    def of(cls, result: DetectorResult) -> "PictureSource":
-        """Return the source of a processed detector."""
+    def from_result(cls, result: DetectorResult) -> "DetectorInput":
+        """Return the input of a processed detector."""
         provenance = result.provenance
         version = _digest(provenance.raw_sha256, provenance.config_hash, result.run, result.finished_at)
         return cls(result.exposure, result.detector, result.pipeline, provenance.raw, version, result)
@@ -85,18 +85,18 @@ class PictureSource:
         return self.result.amps if self.result else {}
 
     @property
-    def is_matched(self) -> bool:
+    def has_catalogue_match(self) -> bool:
         """Whether the detector's stars were matched to a catalogue."""
         return bool(self.metrics.get("n_astrometry_stars"))
 
 
-class PictureSources:
-    """Finds the `PictureSource` of any detector in one camera's exposures.
+class DetectorInputFinder:
+    """Finds the `DetectorInput` of any detector in one camera's exposures.
 
     Parameters
     ----------
     listing
-        Lists raws that the job queue does not know. None if their location is not configured.
+        Lists the raw files on disk or in a bucket, for those that the job queue no longer has. None if not configured.
     """
 
     def __init__(
@@ -106,68 +106,79 @@ class PictureSources:
         self._camera = archive.camera
         self._reader = reader
         self._results = results
-        self._listing = listing
+        self._raw_listing = listing
         self._run = run
-        self._unprocessed: LruCache[int, tuple[float, dict[int, PictureSource]]] = LruCache(MAX_CACHED_EXPOSURES)
-        self._listed: LruCache[int, tuple[float, Mapping[int, str]]] = LruCache(MAX_CACHED_EXPOSURES)
-        self._search: asyncio.Task[None] | None = None
-        self._wcs: LruCache[tuple[str, str], RawWcs | None] = LruCache(MAX_CACHED_HEADERS)
+        self._unprocessed_inputs: LruCache[int, tuple[float, dict[int, DetectorInput]]] = LruCache(MAX_CACHED_EXPOSURES)
+        self._listed_uris: LruCache[int, tuple[float, Mapping[int, str]]] = LruCache(MAX_CACHED_EXPOSURES)
+        self._listing_task: asyncio.Task[None] | None = None
+        self._wcs_cache: LruCache[tuple[str, str], RawWcs | None] = LruCache(MAX_CACHED_HEADERS)
         self._wcs_lock = threading.Lock()
 
-    async def of_exposure(self, view: ExposureView) -> tuple[list[PictureSource], bool]:
-        """Return all detectors that have pixels, and whether more raws are being searched."""
+    async def find_all(self, view: ExposureView) -> tuple[list[DetectorInput], bool]:
+        """Return the inputs of all detectors that have pixels, and whether a search for more raws is still running."""
         results = await self._read_results(view.row.exposure_id)
         results.sort(key=lambda result: result.pipeline == view.row.pipeline)
-        processed = {result.detector: PictureSource.of(result) for result in results if "binned" in result.products}
+        processed = {
+            result.detector: DetectorInput.from_result(result) for result in results if "binned" in result.products
+        }
         unprocessed, is_searching = await self._find_unprocessed(view)
-        return sorted((unprocessed | processed).values(), key=lambda source: source.detector), is_searching
+        return sorted(
+            (unprocessed | processed).values(), key=lambda detector_input: detector_input.detector
+        ), is_searching
 
-    async def processed(self, exposure_id: int, detector: int, pipeline: str | None = None) -> PictureSource | None:
-        """Return the source of a detector that has a result, by default that of the exposure's own pipeline."""
+    async def get_processed(self, exposure_id: int, detector: int, pipeline: str | None = None) -> DetectorInput | None:
+        """Return the input of a detector that has a result, by default the result of the exposure's main pipeline."""
         results = [
             result for result in await self._read_results(exposure_id, detector) if pipeline in {None, result.pipeline}
         ]
         main_pipeline = (await self._archive.exposure(exposure_id)).row.pipeline if len(results) > 1 else None
-        return PictureSource.of(min(results, key=lambda result: result.pipeline != main_pipeline)) if results else None
+        return (
+            DetectorInput.from_result(min(results, key=lambda result: result.pipeline != main_pipeline))
+            if results
+            else None
+        )
 
-    async def get(self, exposure_id: int, detector: int, pipeline: str | None = None) -> PictureSource:
-        """Return the source of a detector, processed or not; raises `NotFoundError`."""
-        if source := await self.processed(exposure_id, detector, pipeline):
-            return await self.with_current_uri(source)
-        cached_at_s, unprocessed = self._unprocessed.get(exposure_id, (0.0, {}))
+    async def get(self, exposure_id: int, detector: int, pipeline: str | None = None) -> DetectorInput:
+        """Return the input of a detector, processed or not; raises `NotFoundError`."""
+        if detector_input := await self.get_processed(exposure_id, detector, pipeline):
+            return await self.with_current_uri(detector_input)
+        cached_at_s, unprocessed = self._unprocessed_inputs.get(exposure_id, (0.0, {}))
         if detector not in unprocessed or time.monotonic() > cached_at_s + UNPROCESSED_TTL_S:
             unprocessed, _ = await self._find_unprocessed(await self._archive.exposure(exposure_id))
         if detector not in unprocessed or pipeline not in {None, unprocessed[detector].pipeline}:
             raise NotFoundError("result or raw of this detector", detector)
         return unprocessed[detector]
 
-    def readout_mode(self, source: PictureSource) -> str:
-        """Return the readout mode of a source's exposure; empty for the default or if there is no summary. This blocks."""
+    def readout_mode(self, detector_input: DetectorInput) -> str:
+        """Return the readout mode of the exposure; empty for the default mode or without a summary. This call blocks."""
         if self._camera.readout == Readout():
             return ""
-        summary = self._results.latest_summary(self._camera.name, source.exposure, pipeline=source.pipeline)
+        summary = self._results.latest_summary(
+            self._camera.name, detector_input.exposure, pipeline=detector_input.pipeline
+        )
         return summary.metadata.readout_mode if summary else ""
 
-    def wcs(self, source: PictureSource) -> RawWcs | None:
-        """Return the WCS in the header of a raw; None if it has none, or cannot be read now. This blocks."""
+    def wcs(self, detector_input: DetectorInput) -> RawWcs | None:
+        """Return the WCS in the header of a raw; None if it has none, or cannot be read now. This call blocks."""
         if has_rubin_headers(self._camera):
             return None
-        uri = source.raw_uri
+        uri = detector_input.raw_uri
         folder = split_uri(uri)[0].rpartition("/")[0] or "."
         try:
             with self._wcs_lock:  # Held during the read, because a compressed raw is expanded in memory.
-                return self._wcs.fetch(
-                    (uri, source.version), lambda: open_source(folder, camera=self._camera).read_header(uri).info.wcs
+                return self._wcs_cache.fetch(
+                    (uri, detector_input.version),
+                    lambda: open_source(folder, camera=self._camera).read_header(uri).info.wcs,
                 )
         except RapidError:
             return None  # The caller then derives a WCS from the pointing and the star table.
 
-    async def with_current_uri(self, source: PictureSource) -> PictureSource:
-        """Return the source with the current URI of its raw, which may have been moved or compressed."""
-        if self._listing is None or await asyncio.to_thread(_get_raw_version, source.raw_uri) is not None:
-            return source
-        listed = await self._listed_raws(source.exposure) or {}
-        return replace(source, raw_uri=listed.get(source.detector, source.raw_uri))
+    async def with_current_uri(self, detector_input: DetectorInput) -> DetectorInput:
+        """Return the input with the current URI of its raw, which may have been moved or compressed."""
+        if self._raw_listing is None or await asyncio.to_thread(_get_raw_version, detector_input.raw_uri) is not None:
+            return detector_input
+        listed_uris = await self._get_listed_uris(detector_input.exposure) or {}
+        return replace(detector_input, raw_uri=listed_uris.get(detector_input.detector, detector_input.raw_uri))
 
     async def _read_results(self, exposure_id: int, detector: int | None = None) -> list[DetectorResult]:
         camera = self._camera
@@ -180,35 +191,40 @@ class PictureSources:
             if not is_calib_build_pipeline(result.pipeline) and result.detector in camera.by_id
         ]
 
-    async def _find_unprocessed(self, view: ExposureView) -> tuple[dict[int, PictureSource], bool]:
+    async def _find_unprocessed(self, view: ExposureView) -> tuple[dict[int, DetectorInput], bool]:
         exposure_id = view.row.exposure_id
         pipeline_by_detector = {
-            cell.detector: cell.pipeline
-            for cell in view.detectors
-            if cell.state not in {DetectorState.FINISHED, *STATES_WITHOUT_RAW}
-            and cell.detector in self._camera.by_id
-            and cell.pipeline != "guider"
-            and not is_calib_build_pipeline(cell.pipeline)
+            detector_status.detector: detector_status.pipeline
+            for detector_status in view.detectors
+            if detector_status.state not in {DetectorState.FINISHED, *STATES_WITHOUT_RAW}
+            and detector_status.detector in self._camera.by_id
+            and detector_status.pipeline != "guider"
+            and not is_calib_build_pipeline(detector_status.pipeline)
         }
         if not pipeline_by_detector:
             return {}, False
 
-        def make_sources(uris: Mapping[int, str]) -> dict[int, PictureSource]:
-            versions = {number: _get_raw_version(uris[number]) for number in pipeline_by_detector.keys() & uris.keys()}
+        def make_inputs(uris: Mapping[int, str]) -> dict[int, DetectorInput]:
+            versions = {
+                detector_id: _get_raw_version(uris[detector_id])
+                for detector_id in pipeline_by_detector.keys() & uris.keys()
+            }
             return {
-                number: PictureSource(exposure_id, number, pipeline_by_detector[number], uris[number], version)
-                for number, version in versions.items()
+                detector_id: DetectorInput(
+                    exposure_id, detector_id, pipeline_by_detector[detector_id], uris[detector_id], version
+                )
+                for detector_id, version in versions.items()
                 if version is not None
             }
 
-        sources = await asyncio.to_thread(
-            make_sources, await self._read_enqueued_raws(exposure_id, set(pipeline_by_detector.values()))
+        inputs = await asyncio.to_thread(
+            make_inputs, await self._read_enqueued_raws(exposure_id, set(pipeline_by_detector.values()))
         )
-        listed = {} if sources.keys() == pipeline_by_detector.keys() else await self._listed_raws(exposure_id)
-        if listed:
-            sources = await asyncio.to_thread(make_sources, listed) | sources
-        self._unprocessed[exposure_id] = (time.monotonic(), sources)
-        return sources, listed is None
+        listed_uris = {} if inputs.keys() == pipeline_by_detector.keys() else await self._get_listed_uris(exposure_id)
+        if listed_uris:
+            inputs = await asyncio.to_thread(make_inputs, listed_uris) | inputs
+        self._unprocessed_inputs[exposure_id] = (time.monotonic(), inputs)
+        return inputs, listed_uris is None
 
     async def _read_enqueued_raws(self, exposure_id: int, pipelines: set[str]) -> dict[int, str]:
         uris: dict[int, str] = {}
@@ -220,26 +236,28 @@ class PictureSources:
             pass  # The page reports the outage, and the listing finds the same raws.
         return uris
 
-    async def _listed_raws(self, exposure_id: int) -> Mapping[int, str] | None:
-        """Return the current URIs of an exposure's raws, or None while they are being listed. One listing runs at a time."""
-        if self._listing is None:
+    async def _get_listed_uris(self, exposure_id: int) -> Mapping[int, str] | None:
+        """Return the current URIs of an exposure's raws, or None while they are being listed (one exposure at a time)."""
+        if self._raw_listing is None:
             return {}
-        is_fresh = exposure_id in self._listed and time.monotonic() < self._listed[exposure_id][0] + LISTING_TTL_S
-        if not is_fresh and (self._search is None or self._search.done()):
-            self._search = asyncio.create_task(self._list(self._listing, exposure_id))
-        if exposure_id not in self._listed and self._search is not None:
+        is_fresh = (
+            exposure_id in self._listed_uris and time.monotonic() < self._listed_uris[exposure_id][0] + LISTING_TTL_S
+        )
+        if not is_fresh and (self._listing_task is None or self._listing_task.done()):
+            self._listing_task = asyncio.create_task(self._refresh_listing(self._raw_listing, exposure_id))
+        if exposure_id not in self._listed_uris and self._listing_task is not None:
             async with release_slot():
-                await asyncio.wait([self._search], timeout=LISTING_WAIT_S)
-        return self._listed[exposure_id][1] if exposure_id in self._listed else None
+                await asyncio.wait([self._listing_task], timeout=LISTING_WAIT_S)
+        return self._listed_uris[exposure_id][1] if exposure_id in self._listed_uris else None
 
-    async def _list(self, listing: Listing, exposure_id: int) -> None:
+    async def _refresh_listing(self, listing: Listing, exposure_id: int) -> None:
         raws: Mapping[int, str] = {}
         try:
             raws = (await asyncio.to_thread(listing.exposure, exposure_id)).raws
         except RapidError as error:
             log.warning("raws cannot be listed", exposure_id=exposure_id, error=error.message)
         finally:
-            self._listed[exposure_id] = (time.monotonic(), raws)
+            self._listed_uris[exposure_id] = (time.monotonic(), raws)
 
 
 def _get_raw_version(uri: str) -> str | None:
@@ -247,8 +265,8 @@ def _get_raw_version(uri: str) -> str | None:
     file = split_uri(uri)[0]
     if is_s3_uri(file):
         return _digest(uri)
-    stamp = read_stat_signature(str(url_to_path(file) if "://" in file else Path(file)))
-    return _digest(uri, stamp.size_bytes, stamp.modified_ns) if stamp else None
+    size_and_mtime = read_stat_signature(str(url_to_path(file) if "://" in file else Path(file)))
+    return _digest(uri, size_and_mtime.size_bytes, size_and_mtime.modified_ns) if size_and_mtime else None
 
 
 def _digest(*parts: object) -> str:

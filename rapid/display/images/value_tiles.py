@@ -22,8 +22,8 @@ else:
 
 TILE_PX = 256
 """Side of a tile: small enough that the pixels around a star load without a noticeable delay."""
-STEPS_PER_NOISE = 8
-"""Binned values are quantized to at least this many steps per standard deviation, which halves the gzipped size."""
+QUANTIZATION_STEPS_PER_SIGMA = 8
+"""Binned values are quantized to at least this many steps per standard deviation of the noise. That halves their size."""
 GZIP_WBITS = 31
 """zlib's code for a gzip stream with the largest window."""
 
@@ -40,29 +40,29 @@ def cut_tile(
         Pixels on a side of a bin. A bin has the mean of their values and all their mask bits. The last row and column
         are repeated to fill the bins at the edge.
     """
-    span = TILE_PX * binning
-    area = np.s_[row * span : (row + 1) * span, column * span : (column + 1) * span]
-    values = pixels[area]
-    bits = None if mask is None else mask[area]
+    span_px = TILE_PX * binning
+    tile_slices = np.s_[row * span_px : (row + 1) * span_px, column * span_px : (column + 1) * span_px]
+    values = pixels[tile_slices]
+    mask_bits = None if mask is None else mask[tile_slices]
     if binning > 1 and values.size:
         values = _quantize(_bin_means(values, binning))
-        if bits is not None:
-            bits = _bin_rows_bitwise_or(_bin_rows_bitwise_or(bits, binning).T, binning).T
-    planes = np.ascontiguousarray(values, "<f4").view(np.uint8).reshape(-1, 4).T
-    data = struct.pack("<HH", *values.shape[::-1]) + planes.tobytes()
-    data += bytes(values.size) if bits is None else bits.tobytes()
+        if mask_bits is not None:
+            mask_bits = _bin_rows_bitwise_or(_bin_rows_bitwise_or(mask_bits, binning).T, binning).T
+    byte_planes = np.ascontiguousarray(values, "<f4").view(np.uint8).reshape(-1, 4).T
+    data = struct.pack("<HH", *values.shape[::-1]) + byte_planes.tobytes()
+    data += bytes(values.size) if mask_bits is None else mask_bits.tobytes()
     # Use run-length encoding: noise has no repeated strings, and searching for them would take most of the time.
     compressor = zlib.compressobj(1, wbits=GZIP_WBITS, strategy=zlib.Z_RLE)
     return compressor.compress(data) + compressor.flush()
 
 
-def _bin_rows_bitwise_or(bits: NDArray[np.uint8], binning: int) -> NDArray[np.uint8]:
+def _bin_rows_bitwise_or(mask_bits: NDArray[np.uint8], binning: int) -> NDArray[np.uint8]:
     """Combine each group of ``binning`` rows with a bitwise OR. `numpy.bitwise_or.reduceat` is several times slower."""
-    joined = bits[::binning].copy(order="K")
-    for first in range(1, binning):
-        rows = bits[first::binning]
-        joined[: len(rows)] |= rows
-    return joined
+    combined = mask_bits[::binning].copy(order="K")
+    for row_offset in range(1, binning):
+        rows = mask_bits[row_offset::binning]
+        combined[: len(rows)] |= rows
+    return combined
 
 
 def _bin_means(values: NDArray[np.float32], binning: int) -> NDArray[np.float32]:
@@ -70,8 +70,8 @@ def _bin_means(values: NDArray[np.float32], binning: int) -> NDArray[np.float32]
     strips = []
     for start in range(0, len(values), 1024):
         strip = values[start : start + 1024]
-        rows, columns = (-size % binning for size in strip.shape)
-        padded = cv2.copyMakeBorder(strip, 0, rows, 0, columns, cv2.BORDER_REPLICATE)
+        n_pad_rows, n_pad_columns = (-size % binning for size in strip.shape)
+        padded = cv2.copyMakeBorder(strip, 0, n_pad_rows, 0, n_pad_columns, cv2.BORDER_REPLICATE)
         size = (padded.shape[1] // binning, padded.shape[0] // binning)
         means = cv2.resize(padded, size, interpolation=cv2.INTER_AREA)
         if np.isnan(means).any():
@@ -88,5 +88,5 @@ def _quantize(values: NDArray[np.float32]) -> NDArray[np.float32]:
     noise = float(np.median(differences)) if differences.size else 0.0
     if noise == 0:
         return values
-    step = 2.0 ** math.floor(math.log2(noise / STEPS_PER_NOISE))
+    step = 2.0 ** math.floor(math.log2(noise / QUANTIZATION_STEPS_PER_SIGMA))
     return np.asarray(np.rint(values / step) * step, np.float32)

@@ -8,78 +8,85 @@ from typing import Annotated
 from fastapi import APIRouter, Query, Request
 from starlette.responses import Response, StreamingResponse
 
-from rapid.display.api.routes import ERRORS, DetectorId, ExposureId
+from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DetectorId, ExposureId
 from rapid.display.images.fits_file import stream_fits
 from rapid.display.images.models import (
-    SHOWN_PLANES,
-    Correction,
+    VIEWER_MASK_PLANES,
     DetectorDetails,
-    DetectorPicture,
-    ExposurePicture,
+    ProcessingStage,
     SegmentArea,
+    ViewerDetector,
+    ViewerExposure,
     make_amp_areas,
 )
-from rapid.display.images.pictures import Pictures
+from rapid.display.images.pictures import ImageService
 from rapid.display.images.routes import PipelineName, Scale, TileIndex
-from rapid.display.images.sky import aim_deg, sky_plane
-from rapid.display.images.sources import PictureSource
-from rapid.display.images.witness import WitnessImages
+from rapid.display.images.sky import compute_aim_position_deg, fit_tangent_plane_wcs
+from rapid.display.images.sources import DetectorInput
+from rapid.display.images.witness import ImagePrefetcher
 from rapid.errors import NotFoundError
 from rapid.stores.results.models import DetectorState
 
-SCALES = tuple(2**power for power in range(9))
+BINNING_FACTORS = tuple(2**power for power in range(9))
 TILE_CACHE_CONTROL = "private, max-age=600"
 """Tiles expire, because an image that is made again later may use newer calibs."""
 
-ProcessingStage = Annotated[Correction, Query(description="Processing stage of the image.")]
+ProcessingStageQuery = Annotated[ProcessingStage, Query(description="Processing stage of the image.")]
 
 
-def viewer_routes(pictures: Pictures, witness: WitnessImages) -> APIRouter:
+def viewer_routes(image_service: ImageService, prefetcher: ImagePrefetcher) -> APIRouter:
     """Return the routes of the viewer."""
-    router = APIRouter(prefix="/api/exposures/{exposure_id}", responses=ERRORS, tags=["pictures"])
-    camera, settings = pictures.camera, pictures.settings
+    router = APIRouter(prefix="/api/exposures/{exposure_id}", responses=COMMON_ERROR_RESPONSES, tags=["pictures"])
+    camera, settings = image_service.camera, image_service.settings
 
-    def radius_mm(source: PictureSource) -> float:
-        return math.hypot(camera.by_id[source.detector].x_mm, camera.by_id[source.detector].y_mm)
+    def distance_from_boresight_mm(detector_input: DetectorInput) -> float:
+        return math.hypot(camera.by_id[detector_input.detector].x_mm, camera.by_id[detector_input.detector].y_mm)
 
     @router.get("/picture", summary="The detectors of an exposure that have pixels, with their positions")
-    async def picture(exposure_id: ExposureId) -> ExposurePicture:
+    async def describe_exposure(exposure_id: ExposureId) -> ViewerExposure:
         """Return what the viewer needs before it loads tiles."""
-        view = await pictures.archive.exposure(exposure_id)
-        sources, is_searching = await pictures.sources.of_exposure(view)
+        view = await image_service.archive.exposure(exposure_id)
+        detector_inputs, is_searching = await image_service.input_finder.find_all(view)
         central_wcs, is_angle_known = None, False
-        states = {cell.detector: cell.state for cell in view.detectors}
-        if sources:
-            witness.note_viewer_opened()
+        states = {detector_status.detector: detector_status.state for detector_status in view.detectors}
+        if detector_inputs:
+            prefetcher.note_viewer_opened()
             # The header of the detector nearest to the boresight is enough to locate all detectors on the sky.
-            central_source = await pictures.sources.with_current_uri(min(sources, key=radius_mm))
-            central_wcs, is_angle_known = await asyncio.to_thread(pictures.header_map, view, central_source)
+            central_input = await image_service.input_finder.with_current_uri(
+                min(detector_inputs, key=distance_from_boresight_mm)
+            )
+            central_wcs, is_angle_known = await asyncio.to_thread(image_service.find_initial_wcs, view, central_input)
 
-        def describe(source: PictureSource) -> DetectorPicture:
-            detector = pictures.detector(source)
-            return DetectorPicture(
-                **detector.model_dump(include=set(DetectorPicture.model_fields)),
-                pipeline=source.pipeline,
-                is_angle_known=is_angle_known or source.is_matched,
-                version=source.version,
-                state=DetectorState.FINISHED if source.result else states[source.detector],
-                unit="ADU" if _is_in_adu(source) else "e⁻",
-                sky=sky_plane(replace(central_wcs, detector=detector)) if central_wcs else None,
+        def describe_detector(detector_input: DetectorInput) -> ViewerDetector:
+            detector = image_service.get_detector_definition(detector_input)
+            return ViewerDetector(
+                **detector.model_dump(include=set(ViewerDetector.model_fields)),
+                pipeline=detector_input.pipeline,
+                is_angle_known=is_angle_known or detector_input.has_catalogue_match,
+                version=detector_input.version,
+                state=DetectorState.FINISHED if detector_input.result else states[detector_input.detector],
+                unit="ADU" if _is_in_adu(detector_input) else "e⁻",
+                sky=fit_tangent_plane_wcs(replace(central_wcs, detector=detector)) if central_wcs else None,
             )
 
-        return ExposurePicture(
+        return ViewerExposure(
             day_obs=view.row.day_obs,
             seq_num=view.row.seq_num,
-            detectors=await asyncio.to_thread(lambda: [describe(source) for source in sources]),
+            detectors=await asyncio.to_thread(
+                lambda: [describe_detector(detector_input) for detector_input in detector_inputs]
+            ),
             is_searching=is_searching,
             version=view.row.version or 0,
             has_calibrated="mosaic_calibrated_tiles" in view.products,
             has_template=view.row.is_sky
-            and (bool(settings.templates) or any("difference" in source.products for source in sources)),
+            and (
+                bool(settings.templates)
+                or any("difference" in detector_input.products for detector_input in detector_inputs)
+            ),
             arcsec_per_mm=camera.plate_scale_arcsec_per_mm,
             aim=camera.aim_point,
-            aim_deg=aim_deg(central_wcs) if central_wcs else None,
-            mask_planes=SHOWN_PLANES,
+            aim_deg=compute_aim_position_deg(central_wcs) if central_wcs else None,
+            mask_planes=VIEWER_MASK_PLANES,
             links=settings.viewer_links,
             copies=settings.viewer_copies,
             embedding_sites=settings.embedding_origins,
@@ -90,16 +97,18 @@ def viewer_routes(pictures: Pictures, witness: WitnessImages) -> APIRouter:
         exposure_id: ExposureId, detector: DetectorId, pipeline: PipelineName = None
     ) -> DetectorDetails:
         """Return what the viewer needs to describe a pixel."""
-        source = await pictures.sources.get(exposure_id, detector, pipeline)
-        view = await pictures.archive.exposure(exposure_id)
-        scale = await pictures.flux_scale(view, source.pipeline)
-        detector_wcs, _ = await asyncio.to_thread(pictures.find_best_wcs, view, source)
+        detector_input = await image_service.input_finder.get(exposure_id, detector, pipeline)
+        view = await image_service.archive.exposure(exposure_id)
+        scale = await image_service.flux_scale(view, detector_input.pipeline)
+        detector_wcs, _ = await asyncio.to_thread(image_service.find_best_wcs, view, detector_input)
         return DetectorDetails(
-            amps=await asyncio.to_thread(lambda: make_amp_areas(pictures.detector(source), source.amps)),
-            stars=await asyncio.to_thread(lambda: dict(pictures.stars(source))),
-            sky=sky_plane(detector_wcs) if detector_wcs else None,
-            aim_deg=aim_deg(detector_wcs) if detector_wcs else None,
-            metrics=dict(source.metrics),
+            amps=await asyncio.to_thread(
+                lambda: make_amp_areas(image_service.get_detector_definition(detector_input), detector_input.amps)
+            ),
+            stars=await asyncio.to_thread(lambda: dict(image_service.stars(detector_input))),
+            sky=fit_tangent_plane_wcs(detector_wcs) if detector_wcs else None,
+            aim_deg=compute_aim_position_deg(detector_wcs) if detector_wcs else None,
+            metrics=dict(detector_input.metrics),
             flux_factor=scale.factors.get(detector, 1.0) if scale else 1.0,
             flux_unit=scale.unit if scale else "",
         )
@@ -109,7 +118,7 @@ def viewer_routes(pictures: Pictures, witness: WitnessImages) -> APIRouter:
         exposure_id: ExposureId, detector: DetectorId, pipeline: PipelineName = None
     ) -> list[SegmentArea]:
         """Return the location of each amplifier in the untrimmed image, from the raw's headers."""
-        return await pictures.segments(await pictures.sources.get(exposure_id, detector, pipeline))
+        return await image_service.segments(await image_service.input_finder.get(exposure_id, detector, pipeline))
 
     @router.get(
         "/detectors/{detector}/values/{scale}/{column}/{row}",
@@ -123,15 +132,15 @@ def viewer_routes(pictures: Pictures, witness: WitnessImages) -> APIRouter:
         scale: Scale,
         column: TileIndex,
         row: TileIndex,
-        correction: ProcessingStage = Correction.POST_ISR,
+        correction: ProcessingStageQuery = ProcessingStage.POST_ISR,
         pipeline: PipelineName = None,
         version: Annotated[str, Query(description="Any string. If it is set, browsers may cache the tile.")] = "",
     ) -> Response:
-        """Return columns and rows (16 bits each), then the four byte planes of the floats, then the mask."""
-        if scale not in SCALES:
-            raise NotFoundError(f"scale (one of {', '.join(map(str, SCALES))})", scale)
-        source = await pictures.sources.get(exposure_id, detector, pipeline)
-        data = await pictures.tile(source, correction, scale=scale, column=column, row=row)
+        """Return the numbers of columns and rows (16 bits each), the four byte planes of the floats, and the mask."""
+        if scale not in BINNING_FACTORS:
+            raise NotFoundError(f"scale (one of {', '.join(map(str, BINNING_FACTORS))})", scale)
+        detector_input = await image_service.input_finder.get(exposure_id, detector, pipeline)
+        data = await image_service.tile(detector_input, correction, scale=scale, column=column, row=row)
         headers = {"Content-Encoding": "gzip", "Cache-Control": TILE_CACHE_CONTROL if version else "no-cache"}
         return Response(data, media_type="application/octet-stream", headers=headers)
 
@@ -145,26 +154,28 @@ def viewer_routes(pictures: Pictures, witness: WitnessImages) -> APIRouter:
         request: Request,
         exposure_id: ExposureId,
         detector: DetectorId,
-        correction: ProcessingStage = Correction.POST_ISR,
+        correction: ProcessingStageQuery = ProcessingStage.POST_ISR,
         pipeline: PipelineName = None,
     ) -> Response:
         """Return the image at full resolution with its WCS, and the mask as an extension."""
-        source = await pictures.sources.get(exposure_id, detector, pipeline)
-        task = await pictures.task(source, correction)
-        await pictures.images.get(task)  # Raise any error before the response starts.
+        detector_input = await image_service.input_finder.get(exposure_id, detector, pipeline)
+        task = await image_service.make_image_task(detector_input, correction)
+        await image_service.image_cache.get(task)  # Raise any error before the response starts.
         name = f"{camera.name}_{exposure_id}_{detector:03d}_{correction}.fits"
         headers = {"Content-Disposition": f'attachment; filename="{name}"', "Content-Encoding": "identity"}
         if (origin := request.headers.get("origin", "")) in settings.embedding_origins:
             headers["Access-Control-Allow-Origin"] = origin
-        view = await pictures.archive.exposure(exposure_id)
-        detector_wcs, is_angle_known = await asyncio.to_thread(pictures.find_best_wcs, view, source)
-        has_wcs = is_angle_known and correction is not Correction.UNTRIMMED
-        chunks = stream_fits(pictures.images, task, sky_plane(detector_wcs) if detector_wcs and has_wcs else None)
+        view = await image_service.archive.exposure(exposure_id)
+        detector_wcs, is_angle_known = await asyncio.to_thread(image_service.find_best_wcs, view, detector_input)
+        has_wcs = is_angle_known and correction is not ProcessingStage.UNTRIMMED
+        chunks = stream_fits(
+            image_service.image_cache, task, fit_tangent_plane_wcs(detector_wcs) if detector_wcs and has_wcs else None
+        )
         return StreamingResponse(chunks, media_type="application/fits", headers=headers)
 
     return router
 
 
-def _is_in_adu(source: PictureSource) -> bool:
-    applied = source.result.provenance.applied if source.result else [source.pipeline]
-    return "assemble" in applied and "gain" not in applied
+def _is_in_adu(detector_input: DetectorInput) -> bool:
+    applied_steps = detector_input.result.provenance.applied if detector_input.result else [detector_input.pipeline]
+    return "assemble" in applied_steps and "gain" not in applied_steps

@@ -1,13 +1,13 @@
-"""Prefetch the full-resolution image of the newest exposure's witness detector, the one that observers look at first."""
+"""Prefetch the full-resolution image of the newest exposure's *witness detector*: the CCD that observers view first."""
 
 import asyncio
 import time
 
 import structlog
 
-from rapid.display.images.models import Correction
-from rapid.display.images.pictures import Pictures
-from rapid.display.live.broadcast import Hub
+from rapid.display.images.models import ProcessingStage
+from rapid.display.images.pictures import ImageService
+from rapid.display.live.broadcast import EventBroadcaster
 from rapid.display.live.reader import EventReader
 from rapid.errors import RapidError
 
@@ -18,45 +18,56 @@ PREFETCH_DURATION_S = 1800.0
 POLL_INTERVAL_S = 1.0
 
 
-class WitnessImages:
-    """Prefetches images while the viewer is in use.
+class ImagePrefetcher:
+    """Prefetches images while the image viewer is in use.
 
-    The child process that makes images is started even before that, as soon as any page is open and there is a mosaic.
+    The child process that makes images starts earlier: as soon as any page is open and the newest exposure has a mosaic.
     """
 
-    def __init__(self, pictures: Pictures, reader: EventReader, hub: Hub) -> None:
-        self._pictures = pictures
+    def __init__(self, image_service: ImageService, reader: EventReader, broadcaster: EventBroadcaster) -> None:
+        self._image_service = image_service
         self._reader = reader
-        self._hub = hub
-        self._until_s = 0.0
+        self._broadcaster = broadcaster
+        self._prefetch_until_s = 0.0
 
     def note_viewer_opened(self) -> None:
         """Record that somebody has opened the viewer."""
-        self._until_s = time.monotonic() + PREFETCH_DURATION_S
+        self._prefetch_until_s = time.monotonic() + PREFETCH_DURATION_S
 
     async def run(self) -> None:
-        """Prepare each new exposure once, until cancelled."""
-        prefetched_id, is_started = None, False
+        """Prefetch the image of each new exposure once, until cancelled."""
+        prefetched_id, is_process_started = None, False
         while True:
-            newest = self._reader.night.newest
-            if newest is not None and newest != prefetched_id and time.monotonic() < self._until_s:
-                prefetched_id = newest if await self._prepare(newest) else prefetched_id
-            elif newest is not None and not is_started and self._hub.n_viewers and self._has_pixels(newest):
-                await self._pictures.images.start()
-                is_started = True
+            newest_exposure_id = self._reader.night.newest
+            if (
+                newest_exposure_id is not None
+                and newest_exposure_id != prefetched_id
+                and time.monotonic() < self._prefetch_until_s
+            ):
+                prefetched_id = newest_exposure_id if await self._prefetch(newest_exposure_id) else prefetched_id
+            elif (
+                newest_exposure_id is not None
+                and not is_process_started
+                and self._broadcaster.n_browsers
+                and self._has_mosaic(newest_exposure_id)
+            ):
+                await self._image_service.image_cache.start()
+                is_process_started = True
             await asyncio.sleep(POLL_INTERVAL_S)
 
-    def _has_pixels(self, exposure_id: int) -> bool:
+    def _has_mosaic(self, exposure_id: int) -> bool:
         return "mosaic_tiles" in self._reader.night.view(exposure_id).products
 
-    async def _prepare(self, exposure_id: int) -> bool:
-        """Make the witness image of an exposure. Return False if the detector has no result yet."""
-        pictures = self._pictures
+    async def _prefetch(self, exposure_id: int) -> bool:
+        """Make the image of an exposure's witness detector. Return False if that detector has no result yet."""
+        image_service = self._image_service
         try:
-            source = await pictures.sources.processed(exposure_id, pictures.camera.witness_detector)
-            if source is not None:
-                await pictures.image(source, Correction.POST_ISR)
+            detector_input = await image_service.input_finder.get_processed(
+                exposure_id, image_service.camera.witness_detector
+            )
+            if detector_input is not None:
+                await image_service.image(detector_input, ProcessingStage.POST_ISR)
         except RapidError as error:
-            log.info("witness image was not prepared", exposure_id=exposure_id, error=error.message)
+            log.info("cannot prefetch the image of the witness detector", exposure_id=exposure_id, error=error.message)
             return True
-        return source is not None
+        return detector_input is not None

@@ -18,7 +18,7 @@ from rapid.definitions.exposure.times import exposure_id_to_day_obs
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.display.explanations import explain
 from rapid.display.live.exposure_state import NO_PIPELINE
-from rapid.display.live.metric_catalogue import get_default_columns, get_unit_suffixes, make_tiles, quantities
+from rapid.display.live.metric_catalogue import get_default_columns, get_unit_suffixes, make_dashboard_tiles, quantities
 from rapid.display.live.night import LiveNight
 from rapid.display.live.processing_timeline import Timeline, make_timeline
 from rapid.display.live.reader import EventReader
@@ -27,18 +27,18 @@ from rapid.display.live.summaries import read_night_summaries
 from rapid.display.live.twilight import find_sun_crossings
 from rapid.display.models import (
     CameraView,
+    DashboardTileView,
     DetectorPosition,
     DetectorView,
     ExposureRow,
     ExposureView,
     FailureView,
+    MetricView,
     MovieView,
     NightCount,
     NightView,
     NowView,
-    QuantityView,
     StatusView,
-    TileView,
     VerdictView,
 )
 from rapid.display.settings import DisplaySettings
@@ -57,7 +57,7 @@ MAX_CACHED_NIGHTS = 4
 
 
 class NightArchive:
-    """The read access to nights and exposures that the pages and the JSON API share."""
+    """Provides nights and exposures to the pages and the JSON API, from memory or from the results store."""
 
     def __init__(
         self,
@@ -71,7 +71,9 @@ class NightArchive:
         self._reader = reader
         self._results = results
         self._products = products
-        self._past: LruCache[int, tuple[tuple[int, int, int], list[ExposureRow]]] = LruCache(MAX_CACHED_NIGHTS)
+        self._past_night_rows: LruCache[int, tuple[tuple[int, int, int], list[ExposureRow]]] = LruCache(
+            MAX_CACHED_NIGHTS
+        )
         self._live_responses, self._past_responses = SingleFlightCache(), SingleFlightCache()
         self.camera = camera
         self.camera_view = camera_view(camera, settings)
@@ -81,49 +83,49 @@ class NightArchive:
         night = self._reader.night
         newest = night.newest
         return NowView(
-            as_of=self._reader.as_of,
+            as_of=self._reader.last_event_id,
             server_time=datetime.now(UTC),
             camera=self.camera.name,
             day_obs=night.day_obs,
             cadence_s=self._reader.cadence_s,
             headline=night.headline,
-            problem=night.problem,
+            problem=night.processing_problem,
             exposure=night.view(newest) if newest is not None else None,
-            last=self._reader.last,
-            sources=self._reader.sources,
+            last=self._reader.last_image,
+            sources=self._reader.backend_health,
         )
 
     async def nights(self) -> list[NightCount]:
-        """Return all nights, newest first. The current night's count includes exposures that have no summary yet."""
-        stored = await self._reader.query_results(lambda: self._results.nights(self.camera.name))
-        counts = dict(stored)
+        """Return all nights, newest first. The count of the current night includes exposures that have no summary yet."""
+        stored_counts = await self._reader.query_results(lambda: self._results.nights(self.camera.name))
+        counts = dict(stored_counts)
         night = self._reader.night
         if night.day_obs is not None and night.exposures:
-            n_read = sum(NO_PIPELINE not in live_exposure.batches for live_exposure in night.exposures.values())
-            counts[night.day_obs] = max(n_read, counts.get(night.day_obs, 0))
+            n_readable = sum(NO_PIPELINE not in live_exposure.batches for live_exposure in night.exposures.values())
+            counts[night.day_obs] = max(n_readable, counts.get(night.day_obs, 0))
         return [NightCount(day_obs=day_obs, n_exposures=counts[day_obs]) for day_obs in sorted(counts, reverse=True)]
 
     async def night(self, day_obs: int) -> NightView:
         """Return a night, newest exposure first; an unknown one is empty."""
         all_days = sorted(count.day_obs for count in await self.nights())
-        live = self._reader.night
-        is_live = day_obs == live.day_obs
+        live_night = self._reader.night
+        is_live = day_obs == live_night.day_obs
         return NightView(
-            as_of=self._reader.as_of,
+            as_of=self._reader.last_event_id,
             day_obs=day_obs,
             is_live=is_live,
-            previous=max((other for other in all_days if other < day_obs), default=None),
-            next=min((other for other in all_days if other > day_obs), default=None),
+            previous=max((other_day for other_day in all_days if other_day < day_obs), default=None),
+            next=min((other_day for other_day in all_days if other_day > day_obs), default=None),
             twilight=list(find_sun_crossings(day_obs, self.camera.latitude_deg, self.camera.longitude_deg)),
-            exposures=await _make_live_rows(live) if is_live else await self._past_rows(day_obs),
+            exposures=await _make_live_rows(live_night) if is_live else await self._read_past_rows(day_obs),
         )
 
     async def compressed_night(self, day_obs: int) -> bytes:
         """Return a night as gzipped JSON. Concurrent requests share one computation."""
-        live = self._reader.night
-        if day_obs != live.day_obs:
+        live_night = self._reader.night
+        if day_obs != live_night.day_obs:
             return await self._past_responses.get(day_obs, lambda: self._compress_night(day_obs))
-        version = (id(live), self._reader.as_of, live.available_roles)
+        version = (id(live_night), self._reader.last_event_id, live_night.available_roles)
         return await self._live_responses.get(day_obs, lambda: self._compress_night(day_obs), version=version)
 
     async def _compress_night(self, day_obs: int) -> bytes:
@@ -160,17 +162,23 @@ class NightArchive:
         live_night = self._reader.night
         if exposure_id in live_night.exposures:
             view = live_night.view(exposure_id)
-            if view.detectors and all(cell.metrics for cell in view.detectors if cell.state is DetectorState.FINISHED):
+            if view.detectors and all(
+                detector_status.metrics
+                for detector_status in view.detectors
+                if detector_status.state is DetectorState.FINISHED
+            ):
                 return view
         camera, run = self.camera.name, self._settings.run
-        versions = await self._reader.query_results(lambda: self._results.summary_versions(camera, exposure_id))
+        summary_versions = await self._reader.query_results(lambda: self._results.summary_versions(camera, exposure_id))
         results = await self._reader.query_results(lambda: self._results.results(exposure_id, camera=camera, run=run))
-        night = LiveNight(self._reader.names, day_obs=exposure_id_to_day_obs(exposure_id), camera=self._reader.camera)
-        for summary in versions:
+        night_from_store = LiveNight(
+            self._reader.detector_names, day_obs=exposure_id_to_day_obs(exposure_id), camera=self._reader.camera
+        )
+        for summary in summary_versions:
             if summary.run == run:
-                night.put_summary(summary)
+                night_from_store.put_summary(summary)
         for result in results:
-            night.put_detector(
+            night_from_store.put_detector(
                 exposure_id,
                 result.pipeline,
                 result.detector,
@@ -178,11 +186,11 @@ class NightArchive:
                 metrics=result.metrics,
                 at=result.finished_at,
             )
-        if exposure_id in night.exposures:
-            for batch in night.exposures[exposure_id].batches.values():
-                first = next((r for r in results if r.pipeline == batch.pipeline), None)
-                batch.image_type = batch.image_type if first is None else first.image_type
-            return night.view(exposure_id)
+        if exposure_id in night_from_store.exposures:
+            for batch in night_from_store.exposures[exposure_id].batches.values():
+                first_result = next((candidate for candidate in results if candidate.pipeline == batch.pipeline), None)
+                batch.image_type = batch.image_type if first_result is None else first_result.image_type
+            return night_from_store.view(exposure_id)
         if exposure_id in live_night.exposures:
             return live_night.view(exposure_id)
         raise NotFoundError("exposure", exposure_id)
@@ -219,24 +227,26 @@ class NightArchive:
         is_live = exposure_id in self._reader.night.exposures
         board = self._reader.board
         try:
-            sent = await self._reader.query_redis(board.execute(get_sent, view.row.day_obs))
+            deliveries = await self._reader.query_redis(board.execute(get_sent, view.row.day_obs))
         except StoreError:
-            sent = []  # The other times come from the results store.
+            deliveries = []  # The other times come from the results store.
         return make_timeline(
             exposure_id,
             [result for result in results if not is_calib_build_pipeline(result.pipeline)],
             [summary for summary in await self.versions(exposure_id) if not is_calib_build_pipeline(summary.pipeline)],
             info=view.info,
             # For an exposure read from the store, first_seen is only the time of its summary, not when it was enqueued.
-            posted=view.row.first_seen if is_live and view.row.first_seen != view.row.updated else None,
-            sent=sent,
+            enqueued_at=view.row.first_seen if is_live and view.row.first_seen != view.row.updated else None,
+            deliveries=deliveries,
         )
 
     async def detector(self, exposure_id: int, detector: int) -> DetectorView:
         """Return one detector of an exposure, with the failures of its jobs; raises `NotFoundError`."""
         view = await self.exposure(exposure_id)
-        cell = next((cell for cell in view.detectors if cell.detector == detector), None)
-        if cell is None:
+        detector_status = next(
+            (detector_status for detector_status in view.detectors if detector_status.detector == detector), None
+        )
+        if detector_status is None:
             raise NotFoundError("detector of this exposure", detector)
         camera, run = self.camera.name, self._settings.run
         results = await self._reader.query_results(
@@ -246,15 +256,15 @@ class NightArchive:
         return DetectorView(
             exposure_id=exposure_id,
             detector=detector,
-            name=cell.name,
-            state=cell.state,
-            reason=cell.reason,
+            name=detector_status.name,
+            state=detector_status.state,
+            reason=detector_status.reason,
             results=results,
             failures=failures,
         )
 
     async def quarantine(self) -> list[QuarantineRecord]:
-        """Return quarantined raws, newest first."""
+        """Return the raw files that were quarantined because they are unusable, newest first."""
         return await self._reader.query_results(lambda: self._results.quarantined(self.camera.name, are_errors=True))
 
     async def other_files(self) -> list[QuarantineRecord]:
@@ -272,16 +282,16 @@ class NightArchive:
             dead_letters = await self._reader.query_redis(self._reader.board.dead_letters(200))
         except StoreError:
             return failures  # Redis is unavailable, which the page reports separately.
-        newer = [dead_letter for dead_letter in dead_letters if dead_letter.job_id not in stored_ids]
+        unstored_dead_letters = [dead_letter for dead_letter in dead_letters if dead_letter.job_id not in stored_ids]
         return failures + [
             _convert_dead_letter(
                 dead_letter.job_id, dead_letter.error, dead_letter.attempts, dead_letter.batch, dead_letter.detector
             )
-            for dead_letter in newer
+            for dead_letter in unstored_dead_letters
             if exposure_id in {None, dead_letter.batch.exposure_id}
         ]
 
-    async def status(self, *, viewers: int) -> StatusView:
+    async def status(self, *, n_browsers: int) -> StatusView:
         """Return the state of the job queue; raises `StoreError` if Redis is unavailable."""
         status = await self._reader.query_redis(self._reader.board.status())
         document = status.model_dump(mode="json")
@@ -289,41 +299,44 @@ class NightArchive:
             server_time=datetime.now(UTC),
             workers=document.pop("workers"),
             board=document,
-            sources=self._reader.sources,
-            viewers=viewers,
+            sources=self._reader.backend_health,
+            viewers=n_browsers,
         )
 
-    async def _past_rows(self, day_obs: int) -> list[ExposureRow]:
+    async def _read_past_rows(self, day_obs: int) -> list[ExposureRow]:
         camera, run = self.camera.name, self._settings.run
         night_version = await self._reader.query_results(
             lambda: self._results.night_stamp(camera, day_obs=day_obs, run=run)
         )
-        cached = self._past.get(day_obs)
+        cached = self._past_night_rows.get(day_obs)
         if cached is not None and cached[0] == night_version:
             return cached[1]
         summaries = await self._reader.read_summaries(day_obs)
-        raws = await self._reader.query_results(
+        quarantined_raws = await self._reader.query_results(
             lambda: self._results.quarantined(camera, limit=None, day_obs=day_obs, are_errors=True)
         )
 
         def make_rows() -> list[ExposureRow]:
-            night = LiveNight(self._reader.names, day_obs=day_obs, camera=self._reader.camera)
+            night = LiveNight(self._reader.detector_names, day_obs=day_obs, camera=self._reader.camera)
             for summary in summaries:
                 night.put_summary(summary)
-            night.put_quarantined(raws)
+            night.put_quarantined(quarantined_raws)
             return night.rows()
 
         rows = await asyncio.to_thread(make_rows)  # This is too slow for the event loop.
-        self._past[day_obs] = (night_version, rows)
+        self._past_night_rows[day_obs] = (night_version, rows)
         return rows
 
 
-async def _make_live_rows(live: LiveNight) -> list[ExposureRow]:
-    """Make the rows of the current night in small groups. A thread cannot do it, because the event loop changes the night."""
+async def _make_live_rows(live_night: LiveNight) -> list[ExposureRow]:
+    """Make the table rows of the current night, and yield to the event loop after every few.
+
+    This cannot run in a thread, because the event loop modifies the night meanwhile.
+    """
     rows = []
-    for exposure_id in live.newest_first():
-        if exposure_id in live.exposures:  # unless the next night has started meanwhile
-            rows.append(live.get_cached_row(exposure_id))
+    for exposure_id in live_night.newest_first():
+        if exposure_id in live_night.exposures:  # unless the next night has started meanwhile
+            rows.append(live_night.get_cached_row(exposure_id))
         if len(rows) % ROWS_PER_YIELD == 0:
             await asyncio.sleep(0)
     return rows
@@ -390,7 +403,7 @@ def camera_view(camera: Camera, settings: DisplaySettings) -> CameraView:
         quantities=quantities(),
         units=get_unit_suffixes(),
         columns=get_default_columns(),
-        tiles=make_tiles(settings.tolerances),
+        tiles=make_dashboard_tiles(settings.tolerances),
         cause_titles={kind.value: format_cause(kind.value) for kind in CauseKind},
         image_viewer=settings.image_viewer,
     )
@@ -400,7 +413,7 @@ def camera_view(camera: Camera, settings: DisplaySettings) -> CameraView:
 def _relabel_in_pixels(view: CameraView) -> CameraView:
     """Replace arcseconds by pixels in all units. Without a pixel scale, sizes are computed at a nominal 1″ per pixel."""
     tiles = [tile for page_tiles in view.tiles.values() for tile in page_tiles]
-    labelled: list[QuantityView | TileView] = [
+    labelled: list[MetricView | DashboardTileView] = [
         *view.quantities,
         *tiles,
         *(note for tile in tiles for note in tile.notes),

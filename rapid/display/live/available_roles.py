@@ -1,4 +1,7 @@
-"""Watch whether heads, workers and gathers run, so that pages can report missing ones."""
+"""Monitor whether the processes that handle new images are running, so that pages can report missing ones.
+
+These are the head (which enqueues jobs), the workers, and the gather (which combines their results into a summary).
+"""
 
 import asyncio
 import time
@@ -17,37 +20,40 @@ from rapid.stores.results.orders.store import ClusterOrderStore
 
 log = structlog.get_logger()
 
-POOL = "science"
-"""Pool of the workers for new images."""
+SCIENCE_POOL = "science"
+"""Name of the worker pool that processes new images."""
 
 STARTUP_GRACE_S = 60.0
-"""Time that a new worker may need for its first heartbeat. It keeps sending heartbeats while it compiles."""
+"""Time that a new worker may need for its first heartbeat. After that it sends them even while it compiles code."""
 
 
 class StartupGracePeriod:
-    """Decides whether a worker that its supervisor reports, but that has sent no heartbeat, counts as starting.
+    """Decides whether a worker that has been launched by its supervisor, but has sent no heartbeat, counts as starting.
 
     Such a worker may instead be frozen, so it counts only for `STARTUP_GRACE_S`.
     """
 
     def __init__(self) -> None:
-        self._until_s: float | None = None
+        self._deadline_s: float | None = None
 
     def should_count(self, status: BoardStatus, *, n_starting: int, n_supervised: int, now_s: float) -> bool:
-        """Return whether to count such workers: not after the grace period, nor if all known ones stopped heartbeats."""
+        """Return whether launched workers without a heartbeat count as starting.
+
+        They do not after the grace period, nor if all registered workers are "silent" (their heartbeats have stopped).
+        """
         states = _worker_states(status)
         if n_starting or any(state != "silent" for state in states) or not n_supervised:
-            self._until_s = None
+            self._deadline_s = None
             return True
         if states:
-            self._until_s = now_s
-        elif self._until_s is None:
-            self._until_s = now_s + STARTUP_GRACE_S
-        return now_s < self._until_s
+            self._deadline_s = now_s
+        elif self._deadline_s is None:
+            self._deadline_s = now_s + STARTUP_GRACE_S
+        return now_s < self._deadline_s
 
 
 def _worker_states(status: BoardStatus) -> list[str]:
-    return [worker.state for worker in status.workers if POOL in worker.pools.split(",")]
+    return [worker.state for worker in status.workers if SCIENCE_POOL in worker.pools.split(",")]
 
 
 def available_roles(
@@ -76,16 +82,20 @@ def available_roles(
     )
 
 
-async def poll_available_roles(reader: EventReader, operations: ClusterOrderStore, *, every_s: float) -> None:
+async def poll_available_roles(reader: EventReader, operations_store: ClusterOrderStore, *, every_s: float) -> None:
     """Poll the running roles and pass them to the reader, until the task is cancelled."""
     camera = reader.camera.name
     grace_period = StartupGracePeriod()
     while True:
         try:
             status = await reader.query_redis(reader.board.status())
-            supervisors = await reader.query_results(lambda: operations.supervisors(camera, now=datetime.now(UTC)))
-            starting = count_starting_workers(reader.board.prefix, pool=POOL, now_ms=status.now_ms)
-            n_starting = await reader.query_redis(reader.board.connection.run(starting))
+            supervisors = await reader.query_results(
+                lambda: operations_store.supervisors(camera, now=datetime.now(UTC))
+            )
+            count_starting_operation = count_starting_workers(
+                reader.board.prefix, pool=SCIENCE_POOL, now_ms=status.now_ms
+            )
+            n_starting = await reader.query_redis(reader.board.connection.run(count_starting_operation))
             n_supervised = sum(supervisor.n_workers for supervisor in supervisors)
             if not grace_period.should_count(
                 status, n_starting=n_starting, n_supervised=n_supervised, now_s=time.monotonic()
@@ -94,5 +104,5 @@ async def poll_available_roles(reader: EventReader, operations: ClusterOrderStor
             n_overdue = await reader.query_redis(reader.board.execute(count_overdue_summaries, status))
             reader.set_available_roles(available_roles(status, supervisors, n_starting=n_starting, n_overdue=n_overdue))
         except StoreError:
-            reader.set_available_roles(None)  # The page reports which source is unavailable.
+            reader.set_available_roles(None)  # The page reports which backend is unavailable.
         await asyncio.sleep(every_s)

@@ -1,4 +1,4 @@
-"""The state of an exposure in memory: one batch per pipeline, each with one cell (state and metrics) per detector."""
+"""The state of an exposure in memory: for each pipeline that runs on it, the status and metrics of every detector."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -8,7 +8,7 @@ from typing import Any
 from payloads.verdict.verdict import Verdict
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.definitions.pipeline.store import main_pipeline
-from rapid.display.models import DetectorCell
+from rapid.display.models import LiveDetectorStatus
 from rapid.stores.results.models import SETTLED, ExposureSummary
 
 NO_PIPELINE = ""
@@ -17,15 +17,16 @@ NO_PIPELINE = ""
 
 @dataclass
 class LiveBatch:
-    """One pipeline's batch of an exposure."""
+    """The state of one batch: all jobs of one pipeline on one exposure."""
 
     pipeline: str
     image_type: str = "unknown"
     info: dict[str, Any] = field(default_factory=dict)
-    cells: dict[int, DetectorCell] = field(default_factory=dict)
+    """The exposure's metadata from its FITS headers."""
+    detector_statuses: dict[int, LiveDetectorStatus] = field(default_factory=dict)
     summary: ExposureSummary | None = None
     control: Mapping[str, Any] = field(default_factory=dict)
-    """The control settings that applied when the batch was enqueued."""
+    """The operators' settings, such as the CCD selection, that applied when the batch was enqueued."""
     provisional_verdict: Verdict | None = None
     """The provisional verdict from the first CCDs, shown until there is a summary."""
     n_provisional_ccds: int = 0
@@ -34,11 +35,11 @@ class LiveBatch:
     @property
     def is_settled(self) -> bool:
         """Whether every expected detector has reached a final state."""
-        return all(cell.state in SETTLED for cell in self.cells.values())
+        return all(detector_status.state in SETTLED for detector_status in self.detector_statuses.values())
 
     @property
-    def is_build(self) -> bool:
-        """Whether this builds a calib from several exposures."""
+    def is_calib_build(self) -> bool:
+        """Whether the pipeline combines several exposures into a master calib."""
         return is_calib_build_pipeline(self.pipeline)
 
 
@@ -58,10 +59,14 @@ class LiveExposure:
         return self.batches.setdefault(pipeline, LiveBatch(pipeline))
 
     @property
-    def main(self) -> LiveBatch:
-        """The batch whose metrics and verdict represent the exposure."""
+    def main_batch(self) -> LiveBatch:
+        """The batch of the main pipeline, usually the quick look, whose metrics and verdict represent the exposure."""
         return self.batches[main_pipeline({name: _count_detectors(batch) for name, batch in self.batches.items()})]
 
 
 def _count_detectors(batch: LiveBatch) -> int:
-    return batch.summary.n_expected if batch.summary is not None and not batch.cells else len(batch.cells)
+    return (
+        batch.summary.n_expected
+        if batch.summary is not None and not batch.detector_statuses
+        else len(batch.detector_statuses)
+    )

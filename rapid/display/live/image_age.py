@@ -15,7 +15,7 @@ from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import exposure_id_to_day_obs, tai_to_utc
 from rapid.display.models import LastImage
 
-OVERDUE_CADENCES = 2.0
+N_INTERVALS_UNTIL_OVERDUE = 2.0
 """The next image is overdue after this many typical intervals between exposures."""
 
 MIN_OVERDUE_DELAY = timedelta(minutes=3)
@@ -27,23 +27,23 @@ MAX_WARNING_DURATION = timedelta(hours=1)
 
 def describe_last_image(
     exposure_id: int,
-    word: str,
+    grade_text: str,
     camera: Camera | None,
     *,
-    seen: datetime | None,
+    arrived_at: datetime | None,
     info: Mapping[str, Any],
     is_sky: bool,
     cadence_s: float,
 ) -> LastImage | None:
-    """Return the times at which the next image becomes overdue and the warning ends; None if ``seen`` is unknown.
+    """Return when the next image becomes overdue and when the warning ends; None if ``arrived_at`` is unknown.
 
     Parameters
     ----------
-    word
+    grade_text
         The grade in the newest exposure's headline.
     camera
         The camera, or None if this display does not have its definition.
-    seen
+    arrived_at
         The time at which the exposure arrived, in UTC.
     info
         The exposure's metadata, as in ``ExposureInfo``.
@@ -52,32 +52,33 @@ def describe_last_image(
     cadence_s
         Usual time between exposures.
     """
-    if seen is None:
+    if arrived_at is None:
         return None
     metadata = StoredMetadata(info)
     interval_s = max(cadence_s, metadata.exposure_time_s or 0.0)
-    overdue_delay = max(timedelta(seconds=OVERDUE_CADENCES * interval_s), MIN_OVERDUE_DELAY)
+    overdue_delay = max(timedelta(seconds=N_INTERVALS_UNTIL_OVERDUE * interval_s), MIN_OVERDUE_DELAY)
     # Use the time in the header rather than the arrival time, so that a replayed night ends like the real one.
-    observed_at = tai_to_utc(metadata.end or metadata.begin) or seen
+    observed_at = tai_to_utc(metadata.end or metadata.begin) or arrived_at
     remaining_night = _find_remaining_night(observed_at, exposure_id_to_day_obs(exposure_id), camera, is_sky=is_sky)
     return LastImage(
         exposure_id=exposure_id,
         seq_num=exposure_id % 100_000,
-        word=word,
-        at=seen,
-        late_at=seen + overdue_delay,
-        quiet_at=seen + max(overdue_delay, min(remaining_night, overdue_delay + MAX_WARNING_DURATION)),
+        word=grade_text,
+        at=arrived_at,
+        late_at=arrived_at + overdue_delay,
+        quiet_at=arrived_at + max(overdue_delay, min(remaining_night, overdue_delay + MAX_WARNING_DURATION)),
     )
 
 
 def _find_remaining_night(observed_at: datetime, day_obs: int, camera: Camera | None, *, is_sky: bool) -> timedelta:
     """Return for how long more images are expected: until dawn, or indefinitely if the site is unknown."""
     site = (0.0, 0.0) if camera is None else (camera.latitude_deg, camera.longitude_deg)
-    night = _find_dusk_and_dawn(day_obs, *site) if any(site) else None
-    if night is None:
+    dusk_and_dawn = _find_dusk_and_dawn(day_obs, *site) if any(site) else None
+    if dusk_and_dawn is None:
         return timedelta.max
-    has_begun = is_sky or observed_at >= night[0]  # the first fields are taken in twilight
-    return max(night[1] - observed_at, timedelta()) if has_begun else timedelta()
+    dusk, dawn = dusk_and_dawn
+    has_night_begun = is_sky or observed_at >= dusk  # On-sky observing may begin before dusk, in twilight.
+    return max(dawn - observed_at, timedelta()) if has_night_begun else timedelta()
 
 
 @lru_cache(maxsize=64)

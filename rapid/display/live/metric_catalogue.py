@@ -10,15 +10,18 @@ from rapid.definitions.metrics import (
     metric_table,
     unit_to_symbol,
 )
-from rapid.display.models import QuantityView, TileView
+from rapid.display.models import DashboardTileView, MetricView
 from rapid.display.settings import Tolerance
 from rapid.errors import ConfigurationError
 from rapid.stores.results.models import Scalar
 
 
-def quantities() -> list[QuantityView]:
-    """Return all metrics in the catalogue. The first one that a night has measured colours the focal plane by default."""
-    return [_make_quantity(name, metric, metric.title) for name, metric in metric_catalogue().items()]
+def quantities() -> list[MetricView]:
+    """Return the title, unit and colour scale of every metric in the catalogue.
+
+    The order matters: by default, pages colour the focal-plane map by the first metric that has been measured.
+    """
+    return [_make_metric_view(name, metric, metric.title) for name, metric in metric_catalogue().items()]
 
 
 def get_unit_suffixes() -> dict[str, str]:
@@ -31,8 +34,8 @@ def get_default_columns() -> list[str]:
     return [metric_name_in_summary(name) for name, metric in metric_catalogue().items() if metric.column]
 
 
-def _make_quantity(key: str, metric: MetricDescription, title: str) -> QuantityView:
-    return QuantityView(
+def _make_metric_view(key: str, metric: MetricDescription, title: str) -> MetricView:
+    return MetricView(
         key=key,
         title=title,
         unit=metric.symbol,
@@ -44,7 +47,7 @@ def _make_quantity(key: str, metric: MetricDescription, title: str) -> QuantityV
     )
 
 
-def make_tiles(tolerances: Mapping[str, Tolerance]) -> dict[str, list[TileView]]:
+def make_dashboard_tiles(tolerances: Mapping[str, Tolerance]) -> dict[str, list[DashboardTileView]]:
     """Return the dashboard tiles for on-sky and calibration exposures, with the site's tolerances.
 
     Raises
@@ -52,31 +55,31 @@ def make_tiles(tolerances: Mapping[str, Tolerance]) -> dict[str, list[TileView]]
     ConfigurationError
         Raised if a tolerance refers to an unknown tile.
     """
-    tiles: dict[str, dict[str, TileView]] = {"sky": {}, "calibration": {}}
-    notes = []
+    tiles: dict[str, dict[str, DashboardTileView]] = {"sky": {}, "calibration": {}}
+    secondary_metrics = []
     for name, metric in metric_catalogue().items():
         if (tile_spec := metric.tile) is None:
             continue
-        if tile_spec.is_note:
-            notes.append((tile_spec, _make_quantity(metric_name_in_summary(name), metric, tile_spec.title)))
+        if tile_spec.is_note:  # a secondary metric, shown in small type on another metric's tile
+            secondary_metrics.append((tile_spec, _make_metric_view(metric_name_in_summary(name), metric, tile_spec.title)))
             continue
         # Prefer the median over the detectors, and fall back to the metric itself.
-        keys = list(dict.fromkeys((metric_name_in_summary(name), name, f"{name}_median")))
-        if (existing := tiles[tile_spec.page].get(tile_spec.id)) is not None:
-            existing.keys.extend(keys)
+        metric_keys = list(dict.fromkeys((metric_name_in_summary(name), name, f"{name}_median")))
+        if (existing_tile := tiles[tile_spec.page].get(tile_spec.id)) is not None:
+            existing_tile.keys.extend(metric_keys)
             continue
-        tiles[tile_spec.page][tile_spec.id] = TileView(
+        tiles[tile_spec.page][tile_spec.id] = DashboardTileView(
             id=tile_spec.id,
             title=tile_spec.title or metric.title,
             unit=metric.symbol,
             decimals=metric.decimals or 0,
-            keys=keys,
+            keys=metric_keys,
             is_optional=tile_spec.is_optional,
             range=metric.range,
             needs=tile_spec.needs,
             **(tolerances[tile_spec.id].model_dump() if tile_spec.id in tolerances else {}),
         )
-    for tile_spec, quantity in notes:
+    for tile_spec, quantity in secondary_metrics:
         if (tile := tiles[tile_spec.page].get(tile_spec.id)) is not None:
             tile.notes.append(quantity)
     known_ids = sorted(tile_id for page_tiles in tiles.values() for tile_id in page_tiles)

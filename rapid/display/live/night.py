@@ -1,7 +1,7 @@
 """The current night in memory, built from the job queue's events and the summaries in the results store.
 
 This module uses no clock and no I/O. `rapid.display.live.reader` updates the night, and the routes read it. An older
-version of a summary never replaces a newer one (invariant I10), and applying an event twice has no effect.
+version of a summary never replaces a newer one, and applying an event twice has no effect.
 """
 
 import heapq
@@ -16,7 +16,7 @@ from rapid.display.headline import AvailableRoles, Headline, make_empty_headline
 from rapid.display.live.exposure_state import NO_PIPELINE, LiveExposure
 from rapid.display.live.metric_catalogue import add_derived_metrics
 from rapid.display.live.table_rows import make_row
-from rapid.display.models import DetectorCell, ExposureRow, ExposureView
+from rapid.display.models import ExposureRow, ExposureView, LiveDetectorStatus
 from rapid.errors import NOT_A_RAW_CODES
 from rapid.stores.nightlog.night import compact_summary
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary, QuarantineRecord, Scalar
@@ -24,16 +24,18 @@ from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureS
 MAX_CADENCE_SAMPLES, MIN_CADENCE_SAMPLES = 11, 4
 """Maximum and minimum number of recent intervals between exposures from which the cadence is estimated."""
 
-MIN_COUNTER_WRAP = 5000
-"""A later exposure whose sequence number is lower by at least this much means that the camera's counter has wrapped.
-Counters wrap at 9999 or later, and no night has this many exposures."""
+MIN_DROP_AT_COUNTER_WRAP = 5000
+"""Minimum drop of the sequence number that is taken as a wrap-around of the camera's counter.
 
-MAX_DETAILED_EXPOSURES = 48
+Counters wrap at 9999 or later, and no night has this many exposures.
+"""
+
+MAX_EXPOSURES_WITH_DETECTOR_DATA = 48
 """Number of exposures whose per-detector data stay in memory (15 MB for LSSTCam). Older ones are read from the store."""
 
 
 def order_in_night(exposure_id: int) -> tuple[int, int]:
-    """Return a key that sorts a night's exposures by number, for all controllers; equal numbers by id."""
+    """Return a key that sorts a night's exposures by sequence number, whichever camera controller took them, then by id."""
     return chronological_key(exposure_id), exposure_id
 
 
@@ -47,16 +49,18 @@ class LiveNight:
 
     Parameters
     ----------
-    names
+    detector_names
         Detector names by number.
     day_obs
         The night; `None` for that of the first exposure.
     camera
-        Needed for the direction of the zenith.
+        The camera's definition, needed for the direction of the zenith and for the CCDs that were not read out.
     """
 
-    def __init__(self, names: Mapping[int, str], *, day_obs: int | None = None, camera: Camera | None = None) -> None:
-        self._names = names
+    def __init__(
+        self, detector_names: Mapping[int, str], *, day_obs: int | None = None, camera: Camera | None = None
+    ) -> None:
+        self._detector_names = detector_names
         self._camera = camera
         self.day_obs = day_obs
         """The shown night; None before the first exposure."""
@@ -67,10 +71,10 @@ class LiveNight:
         self.exposures: dict[int, LiveExposure] = {}
         self._unassigned_raw: QuarantineRecord | None = None
         """The newest quarantined file that cannot be assigned to an exposure."""
-        self._detailed: set[int] = set()
-        self._highest: int | None = None
+        self._ids_with_detector_data: set[int] = set()
+        self._highest_numbered_id: int | None = None
         self._cached_rows: dict[int, tuple[AvailableRoles | None, ExposureRow]] = {}
-        self._newest: int | None = None
+        self._newest_id: int | None = None
         self._median_interval_s: float | None = None
         self._is_interval_cached = False
 
@@ -87,52 +91,55 @@ class LiveNight:
         metrics: Mapping[int, Mapping[str, Scalar]],
         at: datetime | None,
         control: Mapping[str, Any] | None = None,
-    ) -> list[DetectorCell]:
-        """Record a consistent snapshot of a batch, and return the changed cells.
+    ) -> list[LiveDetectorStatus]:
+        """Record the state of all detectors of one pipeline on an exposure, and return the statuses that changed.
 
-        A finished detector stays finished, because the snapshot may be older than an event. Detectors that are no longer
-        expected are removed, unless they have a result.
+        A finished detector stays finished, because this state may be older than an event that was already applied.
+        Detectors that are no longer expected are removed if they are still waiting for their raws.
         """
         if not self._select_night(exposure_id):
             return []
-        live_exposure = self._touch_exposure(exposure_id, at)
+        live_exposure = self._register_update(exposure_id, at)
         batch = live_exposure.batch(pipeline)
         batch.image_type = image_type
         batch.info.update(info)
         batch.control = control or batch.control
-        for unexpected in [
-            n for n, cell in batch.cells.items() if n not in detectors and cell.state is DetectorState.WAITING
+        for unexpected_detector in [
+            detector_id
+            for detector_id, detector_status in batch.detector_statuses.items()
+            if detector_id not in detectors and detector_status.state is DetectorState.WAITING
         ]:
-            del batch.cells[unexpected]
-        changed = []
+            del batch.detector_statuses[unexpected_detector]
+        changed_statuses = []
         for detector, status in detectors.items():
-            previous = batch.cells.get(detector)
+            previous = batch.detector_statuses.get(detector)
             if previous is not None and previous.state in {DetectorState.FINISHED, status.state}:
                 if not previous.metrics and (detector_metrics := metrics.get(detector)):
                     previous.metrics = add_derived_metrics(detector_metrics)
-                    changed.append(previous)
+                    changed_statuses.append(previous)
                 continue
-            cell = self._make_cell(detector, pipeline, status.state, status.reason)
-            cell.metrics = add_derived_metrics(metrics.get(detector, {}))
-            batch.cells[detector] = cell
-            changed.append(cell)
-        self._evict_old_cells(exposure_id)
-        return changed
+            detector_status = self._make_detector_status(detector, pipeline, status.state, status.reason)
+            detector_status.metrics = add_derived_metrics(metrics.get(detector, {}))
+            batch.detector_statuses[detector] = detector_status
+            changed_statuses.append(detector_status)
+        self._evict_old_detector_data(exposure_id)
+        return changed_statuses
 
-    def put_quarantined(self, raws: Iterable[QuarantineRecord]) -> dict[int, list[DetectorCell]]:
-        """Add the exposures that have only quarantined raws, and return the changed cells by exposure id."""
-        changed: dict[int, list[DetectorCell]] = {}
+    def put_quarantined(self, raws: Iterable[QuarantineRecord]) -> dict[int, list[LiveDetectorStatus]]:
+        """Add the exposures whose raws are all quarantined (unusable); return the changed statuses by exposure id."""
+        changed: dict[int, list[LiveDetectorStatus]] = {}
         self._unassigned_raw = None
         for raw in raws:
             if raw.code in NOT_A_RAW_CODES and self.exposures:
-                continue  # Files of other cameras are shown only in an empty night, as a hint at a wrong camera setting.
+                # Report files of other cameras only if the night is empty, where they suggest a wrong camera setting.
+                continue
             if raw.exposure is None or raw.detector is None:
                 self._unassigned_raw = self._unassigned_raw or raw
                 continue
             live_exposure = self.exposures.get(raw.exposure)
             if live_exposure is not None and NO_PIPELINE not in live_exposure.batches:
                 continue
-            cells = self.put_exposure(
+            detector_statuses = self.put_exposure(
                 raw.exposure,
                 NO_PIPELINE,
                 image_type="unknown",
@@ -141,8 +148,10 @@ class LiveNight:
                 metrics={},
                 at=as_utc(raw.quarantined_at),
             )
-            changed[raw.exposure] = changed.get(raw.exposure, []) + cells
-        return {exposure_id: cells for exposure_id, cells in changed.items() if cells}
+            changed[raw.exposure] = changed.get(raw.exposure, []) + detector_statuses
+        return {
+            exposure_id: detector_statuses for exposure_id, detector_statuses in changed.items() if detector_statuses
+        }
 
     def put_detector(
         self,
@@ -154,41 +163,43 @@ class LiveNight:
         reason: str | None = None,
         metrics: Mapping[str, Scalar] | None = None,
         at: datetime | None,
-    ) -> DetectorCell | None:
-        """Record a detector's new state; return its cell, or `None` if nothing changed."""
+    ) -> LiveDetectorStatus | None:
+        """Record a detector's new state; return its status, or `None` if nothing changed."""
         if not self._select_night(exposure_id):
             return None
-        live_exposure = self._touch_exposure(exposure_id, at)
+        live_exposure = self._register_update(exposure_id, at)
         batch = live_exposure.batch(pipeline)
-        if batch.summary is not None and not batch.cells:
-            # The batch's cells were dropped from memory. Restore them from the summary, because otherwise this one
-            # late detector would look like the whole exposure.
-            for number, status in batch.summary.detectors.items():
-                batch.cells[number] = self._make_cell(number, pipeline, status.state, status.reason)
-        previous = batch.cells.get(detector)
+        if batch.summary is not None and not batch.detector_statuses:
+            # The detector statuses were evicted from memory. Restore them from the summary, because otherwise this
+            # one late detector would look like the whole exposure.
+            for detector_id, status in batch.summary.detectors.items():
+                batch.detector_statuses[detector_id] = self._make_detector_status(
+                    detector_id, pipeline, status.state, status.reason
+                )
+        previous = batch.detector_statuses.get(detector)
         if previous is not None and previous.state is DetectorState.FINISHED and state is not DetectorState.FINISHED:
             return None  # A finished detector never changes its state.
-        cell = self._make_cell(detector, pipeline, state, reason)
+        detector_status = self._make_detector_status(detector, pipeline, state, reason)
         if metrics:
-            cell.metrics = add_derived_metrics(metrics)
+            detector_status.metrics = add_derived_metrics(metrics)
         elif previous is not None:
-            cell.metrics = previous.metrics
-        batch.cells[detector] = cell
-        self._evict_old_cells(exposure_id)
-        return cell
+            detector_status.metrics = previous.metrics
+        batch.detector_statuses[detector] = detector_status
+        self._evict_old_detector_data(exposure_id)
+        return detector_status
 
-    def put_summary(self, summary: ExposureSummary, *, at: datetime | None = None) -> list[DetectorCell] | None:
-        """Record a summary; return the changed cells, or `None` if it is not newer."""
+    def put_summary(self, summary: ExposureSummary, *, at: datetime | None = None) -> list[LiveDetectorStatus] | None:
+        """Record a summary; return the changed detector statuses, or `None` if it is not newer."""
         if not self._select_night(summary.exposure):
             return None
         event_time = at or summary.gathered_at
-        live_exposure = self._touch_exposure(summary.exposure, event_time)
+        live_exposure = self._register_update(summary.exposure, event_time)
         batch = live_exposure.batch(summary.pipeline)
         if batch.summary is not None and batch.summary.version == summary.version:
-            added = summary.products.keys() - batch.summary.products.keys()
-            if not added and summary.n_afterburned == batch.summary.n_afterburned:
+            added_products = summary.products.keys() - batch.summary.products.keys()
+            if not added_products and summary.n_afterburned == batch.summary.n_afterburned:
                 return None
-            # The same version may have new plots or metrics that were added after the summary.
+            # The version is the same, but later pipelines ("afterburners") or the plots have added to the summary.
             batch.summary = compact_summary(summary)
             return []
         if batch.summary is not None and batch.summary.version > summary.version:
@@ -197,39 +208,39 @@ class LiveNight:
         batch.image_type = summary.image_type
         batch.info.update(summary.info)
         batch.control = summary.control or batch.control
-        changed = []
-        if self._is_detailed(summary.exposure):
+        changed_statuses = []
+        if self._keeps_detector_data(summary.exposure):
             for detector, status in summary.detectors.items():
-                previous = batch.cells.get(detector)
+                previous = batch.detector_statuses.get(detector)
                 if previous is not None and previous.state in {DetectorState.FINISHED, status.state}:
                     continue  # If it finished after this summary, the next version will include it.
-                cell = self._make_cell(detector, summary.pipeline, status.state, status.reason)
-                cell.metrics = previous.metrics if previous is not None else {}
-                batch.cells[detector] = cell
-                changed.append(cell)
-        self._evict_old_cells(summary.exposure)
-        return changed
+                detector_status = self._make_detector_status(detector, summary.pipeline, status.state, status.reason)
+                detector_status.metrics = previous.metrics if previous is not None else {}
+                batch.detector_statuses[detector] = detector_status
+                changed_statuses.append(detector_status)
+        self._evict_old_detector_data(summary.exposure)
+        return changed_statuses
 
     # -- Queries -----------------------------------------------------------------------------------
 
     @property
     def newest(self) -> int | None:
         """Id of the newest exposure, or `None` in an empty night."""
-        if self._newest not in self.exposures:  # Cached, because every page requests it.
-            self._newest = max(self.exposures, default=None, key=self._sort_key)
-        return self._newest
+        if self._newest_id not in self.exposures:  # Cached, because every page requests it.
+            self._newest_id = max(self.exposures, default=None, key=self._sort_key)
+        return self._newest_id
 
     @property
     def median_interval_s(self) -> float | None:
         """Median time between the last exposures [s]; None if there are too few."""
         if not self._is_interval_cached:  # Cached, because each message to the browsers includes the cadence.
-            seen = (
+            arrival_times = (
                 live_exposure.first_seen
                 for live_exposure in self.exposures.values()
                 if live_exposure.first_seen is not None
             )
-            newest = heapq.nlargest(MAX_CADENCE_SAMPLES + 1, seen)
-            intervals = sorted((later - earlier).total_seconds() for later, earlier in pairwise(newest))
+            newest_times = heapq.nlargest(MAX_CADENCE_SAMPLES + 1, arrival_times)
+            intervals = sorted((later - earlier).total_seconds() for later, earlier in pairwise(newest_times))
             self._median_interval_s = intervals[len(intervals) // 2] if len(intervals) >= MIN_CADENCE_SAMPLES else None
             self._is_interval_cached = True
         return self._median_interval_s
@@ -244,11 +255,11 @@ class LiveNight:
         )
 
     @property
-    def problem(self) -> str | None:
+    def processing_problem(self) -> str | None:
         """Why the next image would not be processed, or why the newest file was not; otherwise None."""
-        problem = self.available_roles.problem if self.available_roles is not None else None
-        if problem is not None:
-            return " ".join(problem)
+        problem_and_advice = self.available_roles.problem_and_advice if self.available_roles is not None else None
+        if problem_and_advice is not None:
+            return " ".join(problem_and_advice)
         raw, newest = self._unassigned_raw, self.exposures.get(self.newest or 0)
         if raw is None or (newest and newest.first_seen and newest.first_seen > as_utc(raw.quarantined_at)):
             return None
@@ -273,45 +284,51 @@ class LiveNight:
         live_exposure = self.exposures[exposure_id]
         return make_row(
             live_exposure,
-            self._names,
+            self._detector_names,
             self._camera,
             available_roles=self.available_roles,
-            place=self._sort_key(exposure_id)[0],
+            time_order=self._sort_key(exposure_id)[0],
         )
 
     def get_cached_row(self, exposure_id: int) -> ExposureRow:
         """Return one exposure as a row. The rows of older exposures are cached until they change."""
         roles, row = self._cached_rows.get(exposure_id, (None, None))
+        # The field `place` is the row's sort key, which changes when a counter wrap is detected.
         if row is None or roles != self.available_roles or row.place != self._sort_key(exposure_id)[0]:
             row = self.row(exposure_id)
-            if exposure_id not in self._detailed:
+            if exposure_id not in self._ids_with_detector_data:
                 self._cached_rows[exposure_id] = self.available_roles, row
         return row
 
     def view(self, exposure_id: int) -> ExposureView:
-        """Return all data of one exposure; raises `KeyError` as `row` does."""
+        """Return all data of one exposure; raises `KeyError` for an exposure of another night."""
         live_exposure = self.exposures[exposure_id]
-        main = live_exposure.main
-        cells: dict[int, DetectorCell] = {}
-        for batch in sorted(live_exposure.batches.values(), key=lambda batch: (batch is not main, batch.is_build)):
-            if batch.is_build and batch is not main:
+        main_batch = live_exposure.main_batch
+        detector_statuses: dict[int, LiveDetectorStatus] = {}
+        for batch in sorted(
+            live_exposure.batches.values(), key=lambda batch: (batch is not main_batch, batch.is_calib_build)
+        ):
+            if batch.is_calib_build and batch is not main_batch:
                 continue
-            for detector, cell in batch.cells.items():
-                cells.setdefault(detector, cell)
+            for detector, detector_status in batch.detector_statuses.items():
+                detector_statuses.setdefault(detector, detector_status)
         products: dict[str, str] = {}
-        for batch in (*(other for other in live_exposure.batches.values() if other is not main), main):
+        for batch in (
+            *(other_batch for other_batch in live_exposure.batches.values() if other_batch is not main_batch),
+            main_batch,
+        ):
             products.update(batch.summary.products if batch.summary is not None else {})
         return ExposureView(
             row=make_row(
                 live_exposure,
-                self._names,
+                self._detector_names,
                 self._camera,
                 available_roles=self.available_roles,
-                place=self._sort_key(exposure_id)[0],
+                time_order=self._sort_key(exposure_id)[0],
             ),
-            info=main.info,
+            info=main_batch.info,
             products=products,
-            detectors=[cells[detector] for detector in sorted(cells)],
+            detectors=[detector_statuses[detector] for detector in sorted(detector_statuses)],
             summaries=[batch.summary for batch in live_exposure.batches.values() if batch.summary is not None],
         )
 
@@ -323,43 +340,48 @@ class LiveNight:
         if self.day_obs is None or last_night((day_obs, self.day_obs), now=self.now) != self.day_obs:
             self.day_obs = day_obs
             self.exposures.clear()  # a new night has begun; the store keeps the old one
-            self._detailed.clear()
+            self._ids_with_detector_data.clear()
             self._cached_rows.clear()
-            self._highest = None
+            self._highest_numbered_id = None
             self._is_interval_cached = False
         return day_obs == self.day_obs
 
     def _sort_key(self, exposure_id: int) -> tuple[int, int]:
         """Return a key that sorts by time: the sequence number, corrected for a counter that wrapped during the night."""
-        number, tiebreaker = order_in_night(exposure_id)
-        if self._highest is None or chronological_key(self._highest) - number < MIN_COUNTER_WRAP:
-            return number, tiebreaker
+        sequence_key, tiebreaker = order_in_night(exposure_id)
+        if (
+            self._highest_numbered_id is None
+            or chronological_key(self._highest_numbered_id) - sequence_key < MIN_DROP_AT_COUNTER_WRAP
+        ):
+            return sequence_key, tiebreaker
         begin_times = [
-            self.exposures[other_id].main.info.get("begin") if other_id in self.exposures else None
-            for other_id in (self._highest, exposure_id)
+            self.exposures[other_id].main_batch.info.get("begin") if other_id in self.exposures else None
+            for other_id in (self._highest_numbered_id, exposure_id)
         ]
-        is_later = None not in begin_times and str(begin_times[0]) < str(begin_times[1])
-        return number + 100_000 * is_later, tiebreaker
+        is_after_wrap = None not in begin_times and str(begin_times[0]) < str(begin_times[1])
+        return sequence_key + 100_000 * is_after_wrap, tiebreaker
 
-    def _is_detailed(self, exposure_id: int) -> bool:
-        newer = sum(1 for other in self._detailed if self._sort_key(other) > self._sort_key(exposure_id))
-        return newer < MAX_DETAILED_EXPOSURES
+    def _keeps_detector_data(self, exposure_id: int) -> bool:
+        n_newer = sum(
+            1 for other_id in self._ids_with_detector_data if self._sort_key(other_id) > self._sort_key(exposure_id)
+        )
+        return n_newer < MAX_EXPOSURES_WITH_DETECTOR_DATA
 
-    def _evict_old_cells(self, exposure_id: int) -> None:
-        """Keep the cells of an exposure in memory, and drop those of the oldest exposures beyond the limit."""
-        self._detailed.add(exposure_id)
-        while len(self._detailed) > MAX_DETAILED_EXPOSURES:
-            oldest = min(self._detailed, key=self._sort_key)
-            self._detailed.discard(oldest)
+    def _evict_old_detector_data(self, exposure_id: int) -> None:
+        """Keep the detector statuses of this exposure in memory, and evict those of the oldest beyond the limit."""
+        self._ids_with_detector_data.add(exposure_id)
+        while len(self._ids_with_detector_data) > MAX_EXPOSURES_WITH_DETECTOR_DATA:
+            oldest = min(self._ids_with_detector_data, key=self._sort_key)
+            self._ids_with_detector_data.discard(oldest)
             for batch in self.exposures[oldest].batches.values():
                 if batch.summary is not None:
-                    batch.cells = {}
+                    batch.detector_statuses = {}
 
-    def _touch_exposure(self, exposure_id: int, at: datetime | None) -> LiveExposure:
+    def _register_update(self, exposure_id: int, at: datetime | None) -> LiveExposure:
         live_exposure = self.exposures.setdefault(exposure_id, LiveExposure(exposure_id))
-        self._newest = None
+        self._newest_id = None
         self._cached_rows.pop(exposure_id, None)
-        self._highest = max(self._highest or exposure_id, exposure_id, key=chronological_key)
+        self._highest_numbered_id = max(self._highest_numbered_id or exposure_id, exposure_id, key=chronological_key)
         if at is not None:
             if live_exposure.first_seen is None or at < live_exposure.first_seen:
                 live_exposure.first_seen = at
@@ -367,6 +389,8 @@ class LiveNight:
             live_exposure.updated = max(live_exposure.updated or at, at)
         return live_exposure
 
-    def _make_cell(self, detector: int, pipeline: str, state: DetectorState, reason: str | None) -> DetectorCell:
-        name = self._names.get(detector, f"detector {detector}")
-        return DetectorCell(detector=detector, name=name, state=state, reason=reason, pipeline=pipeline)
+    def _make_detector_status(
+        self, detector: int, pipeline: str, state: DetectorState, reason: str | None
+    ) -> LiveDetectorStatus:
+        name = self._detector_names.get(detector, f"detector {detector}")
+        return LiveDetectorStatus(detector=detector, name=name, state=state, reason=reason, pipeline=pipeline)

@@ -1,4 +1,4 @@
-"""Make the timeline of an exposure's processing: arrival, queue, each payload, gather, plots, publishing.
+"""Make the timeline of an exposure's processing: arrival, queue, each pipeline step, summary, plots and publishing.
 
 The times come from the stored results and summaries. The exposure page draws the timeline as a Gantt chart.
 """
@@ -17,10 +17,11 @@ from rapid.documents import NoExtraFieldsModel
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 
 TOTAL_TIMINGS = frozenset({"total_s", "cpu_s", "worker_s"})
+"""The timings that cover a whole job. They get no bar, unlike those of its steps."""
 
 
 class BarKind(StrEnum):
-    """The kind of a bar."""
+    """The activity that a bar of the Gantt chart represents."""
 
     EXPOSING = "exposing"
     ARRIVAL = "arrival"
@@ -28,15 +29,17 @@ class BarKind(StrEnum):
 
     QUEUE = "queue"
     PAYLOAD = "payload"
+    """One step of the science pipeline."""
     OTHER = "other"
     """The part of a job outside its payloads: reading and writing files."""
 
     GATHER = "gather"
+    """Combining the detectors' results into the exposure's summary."""
     PLOTS = "plots"
     """Plots, drawn after the summary is published."""
 
     PUBLISH = "publish"
-    """From when the publish role saw the summary until the destination received it."""
+    """From when the publishing process saw the summary until an external system received it."""
 
 
 class Bar(NoExtraFieldsModel):
@@ -78,65 +81,71 @@ def make_timeline(
     summaries: Iterable[ExposureSummary],
     *,
     info: Mapping[str, Any],
-    posted: datetime | None,
-    sent: Iterable[SentRow] = (),
+    enqueued_at: datetime | None,
+    deliveries: Iterable[SentRow] = (),
 ) -> Timeline:
     """Return the timeline of an exposure's processing.
 
     Parameters
     ----------
-    posted
+    enqueued_at
         Time at which the exposure was enqueued. If it is None, the waiting times are omitted.
-    sent
+    deliveries
         The deliveries to other systems. Those of other exposures are ignored.
     """
-    rows = [row for row in sent if row.exposure == exposure_id]
+    exposure_deliveries = [delivery for delivery in deliveries if delivery.exposure == exposure_id]
     metadata = StoredMetadata(info)
     begin, end = tai_to_utc(metadata.begin), tai_to_utc(metadata.end)
     lanes = []
     if begin is not None and end is not None and end >= begin:
         bars = [Bar(kind=BarKind.EXPOSING, name="shutter open", begin=begin, end=end)]
-        if posted is not None and timedelta() < posted - end < timedelta(hours=1):
+        if enqueued_at is not None and timedelta() < enqueued_at - end < timedelta(hours=1):
             # In a replayed night the shutter closed long ago, and a bar of years would hide all others.
-            bars.append(Bar(kind=BarKind.ARRIVAL, name="readout, transfer, dispatch", begin=end, end=posted))
+            bars.append(Bar(kind=BarKind.ARRIVAL, name="readout, transfer, dispatch", begin=end, end=enqueued_at))
         lanes.append(Lane(name="exposure", bars=bars))
-    jobs = [lane for result in results if (lane := _make_job_lane(result, posted)) is not None]
-    lanes += sorted(jobs, key=lambda lane: (lane.bars[0].begin, lane.bars[-1].end, lane.name))
+    job_lanes = [lane for result in results if (lane := _make_job_lane(result, enqueued_at)) is not None]
+    lanes += sorted(job_lanes, key=lambda lane: (lane.bars[0].begin, lane.bars[-1].end, lane.name))
     lanes += [
         lane
-        for summary in sorted(summaries, key=lambda s: (s.pipeline, s.version))
-        if (lane := _make_gather_lane(summary, rows))
+        for summary in sorted(summaries, key=lambda candidate: (candidate.pipeline, candidate.version))
+        if (lane := _make_gather_lane(summary, exposure_deliveries))
     ]
-    has_recent_shutter = end is not None and posted is not None and timedelta() <= posted - end < timedelta(hours=1)
-    first = min((bar.begin for lane in lanes if lane.name != "exposure" for bar in lane.bars), default=None)
-    zero, origin_name = (
-        (end, "shutter closed") if has_recent_shutter else (posted or first, "posted" if posted else "first job")
+    has_recent_shutter = (
+        end is not None and enqueued_at is not None and timedelta() <= enqueued_at - end < timedelta(hours=1)
+    )
+    first_job_start = min((bar.begin for lane in lanes if lane.name != "exposure" for bar in lane.bars), default=None)
+    origin, origin_name = (
+        (end, "shutter closed")
+        if has_recent_shutter
+        else (enqueued_at or first_job_start, "posted" if enqueued_at else "first job")
     )
     if not has_recent_shutter:
         lanes = [lane for lane in lanes if lane.name != "exposure"]
-    return Timeline(exposure_id=exposure_id, zero=zero, zero_is=origin_name if zero else "", posted=posted, lanes=lanes)
+    return Timeline(
+        exposure_id=exposure_id, zero=origin, zero_is=origin_name if origin else "", posted=enqueued_at, lanes=lanes
+    )
 
 
-def _make_job_lane(result: DetectorResult, posted: datetime | None) -> Lane | None:
+def _make_job_lane(result: DetectorResult, enqueued_at: datetime | None) -> Lane | None:
     total_s = result.timings.get("total_s")
     if result.finished_at is None or total_s is None:
         return None
     end = as_utc(result.finished_at)
     begin = end - timedelta(seconds=total_s)
     bars = []
-    if posted is not None and posted < begin:
-        bars.append(Bar(kind=BarKind.QUEUE, name="in the queue", begin=posted, end=begin))
-    cursor = begin
+    if enqueued_at is not None and enqueued_at < begin:
+        bars.append(Bar(kind=BarKind.QUEUE, name="in the queue", begin=enqueued_at, end=begin))
+    step_begin = begin
     for name, seconds in result.timings.items():
         if name in TOTAL_TIMINGS or seconds <= 0:
             continue
         step = name.removesuffix("_s")
         kind = BarKind.PAYLOAD if step in result.provenance.payloads else BarKind.OTHER
-        until = min(cursor + timedelta(seconds=seconds), end)
-        bars.append(Bar(kind=kind, name=step.replace("_", " "), begin=cursor, end=until))
-        cursor = until
-    if end - cursor > timedelta(milliseconds=1):
-        bars.append(Bar(kind=BarKind.OTHER, name="other", begin=cursor, end=end))
+        step_end = min(step_begin + timedelta(seconds=seconds), end)
+        bars.append(Bar(kind=kind, name=step.replace("_", " "), begin=step_begin, end=step_end))
+        step_begin = step_end
+    if end - step_begin > timedelta(milliseconds=1):
+        bars.append(Bar(kind=BarKind.OTHER, name="other", begin=step_begin, end=end))
     return Lane(
         name=result.detector_name,
         detector=result.detector,
@@ -146,7 +155,7 @@ def _make_job_lane(result: DetectorResult, posted: datetime | None) -> Lane | No
     )
 
 
-def _make_gather_lane(summary: ExposureSummary, sent: Iterable[SentRow]) -> Lane | None:
+def _make_gather_lane(summary: ExposureSummary, deliveries: Iterable[SentRow]) -> Lane | None:
     total_s = summary.timings.get("total_s")
     if summary.gathered_at is None or total_s is None:
         return None
@@ -160,12 +169,13 @@ def _make_gather_lane(summary: ExposureSummary, sent: Iterable[SentRow]) -> Lane
     bars += [
         Bar(
             kind=BarKind.PUBLISH,
-            name=f"to {row.destination}",
-            begin=_ms_to_datetime(row.begin_ms),
-            end=_ms_to_datetime(row.end_ms),
+            name=f"to {delivery.destination}",
+            begin=_ms_to_datetime(delivery.begin_ms),
+            end=_ms_to_datetime(delivery.end_ms),
         )
-        for row in sent
-        if (row.pipeline, row.version) == (summary.pipeline, summary.version) and row.end_ms >= row.begin_ms
+        for delivery in deliveries
+        if (delivery.pipeline, delivery.version) == (summary.pipeline, summary.version)
+        and delivery.end_ms >= delivery.begin_ms
     ]
     return Lane(name=f"gather {summary.pipeline} v{summary.version}", pipeline=summary.pipeline, bars=bars)
 

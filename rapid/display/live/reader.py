@@ -1,8 +1,8 @@
-"""Read the job queue's event stream on behalf of all viewers, and keep the current night up to date.
+"""Read the job queue's event stream on behalf of all browsers, and keep the current night up to date.
 
 One task waits for events and combines them into messages for the browsers. The night in memory is only a cache: at
-startup, after a lost connection and after Redis is flushed, it is rebuilt from the results store and the job queue
-(invariant I2). Browsers are then told to reload their data.
+startup, after a lost connection and after Redis is flushed, it is rebuilt from the results store and the job queue.
+Browsers are then told to reload their data.
 """
 
 import asyncio
@@ -25,13 +25,13 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import is_on_sky
 from rapid.definitions.exposure.times import exposure_id_to_day_obs, last_night
 from rapid.display.headline import AvailableRoles, Headline
-from rapid.display.live.broadcast import Hub, ServerSentEvent
+from rapid.display.live.broadcast import EventBroadcaster, ServerSentEvent
 from rapid.display.live.exposure_state import LiveBatch
 from rapid.display.live.image_age import describe_last_image
 from rapid.display.live.night import LiveNight, ms_to_datetime
-from rapid.display.live.provisional_verdict import count_ccds_if_due, make_provisional_verdict
-from rapid.display.live.source_health import BOARD, RESULTS, SourceMonitor
-from rapid.display.models import DetectorCell, ExposureUpdate, LastImage, Source
+from rapid.display.live.provisional_verdict import count_ccds_if_verdict_due, make_provisional_verdict
+from rapid.display.live.source_health import REDIS_BACKEND, RESULTS_BACKEND, BackendMonitor
+from rapid.display.models import BackendHealth, ExposureUpdate, LastImage, LiveDetectorStatus
 from rapid.display.settings import DisplaySettings
 from rapid.errors import StoreError
 from rapid.stores.alerts.models import ALERT
@@ -46,15 +46,18 @@ READ_TIMEOUT_S = 10.0
 """Timeout of a blocking read of the event stream."""
 
 BATCH_POLL_INTERVAL_S = 1.0
-"""Interval for polling a batch that is waiting for raws, because the arrival of a raw raises no event."""
+"""Interval for polling a batch (the jobs of one pipeline on one exposure) while it waits for raw files.
+
+Polling is needed because the arrival of a raw raises no event.
+"""
 
 MIN_CADENCE_S = 10.0
 """Lower limit of the estimated cadence. Raws that are found together at startup would otherwise give one near zero."""
 
-LIVE_VIEW = "live view"
-"""Name of the source that is reported as down if this process cannot interpret the data that it reads."""
+LIVE_VIEW_BACKEND = "live view"
+"""Name of a pseudo-backend that is reported as down if this process fails to interpret the events that it reads."""
 
-ID_NOT_LOADED, ID_STORE_ONLY, ID_EMPTY_STREAM = "0-0", "0-1", "0-2"
+EVENT_ID_NOT_LOADED, EVENT_ID_STORE_ONLY, EVENT_ID_EMPTY_STREAM = "0-0", "0-1", "0-2"
 """Placeholder event ids, lower than any real one: nothing is loaded, only the store is loaded, or the stream is empty.
 A page that connects with a lower id than the current one reloads its data."""
 
@@ -62,7 +65,7 @@ MAX_ANONYMOUS_QUERIES = 4
 """Maximum number of concurrent queries for anonymous clients. Other connections are reserved for updates and changes."""
 
 N_RECENT_BATCHES = 64
-"""Number of batches read from the job queue at startup, more than are ever in progress."""
+"""Number of batches read from the job queue at startup, which is more than are ever in progress."""
 
 MAX_QUARANTINED = 2000
 """Maximum number of quarantined files that are searched for exposures without any readable file."""
@@ -86,19 +89,21 @@ _MESSAGE_BY_EVENT = {
 """Events that concern no exposure are forwarded under these names, and the pages then reload the data."""
 
 
-class _Changes:
-    """Changes from several events, by exposure."""
+class _PendingChanges:
+    """The changes that several events have made, collected so that they can be sent in one message."""
 
     def __init__(self) -> None:
-        self.cells: dict[int, dict[int, DetectorCell]] = {}
-        self.new: set[int] = set()
-        self.summarised: set[int] = set()
-        self.has_unreadable = False
+        self.detector_statuses: dict[int, dict[int, LiveDetectorStatus]] = {}
+        self.new_exposure_ids: set[int] = set()
+        self.summarised_exposure_ids: set[int] = set()
+        self.has_quarantined_raws = False
         self.notifications: list[tuple[str, dict[str, Any]]] = []
 
-    def touch(self, exposure_id: int, cells: list[DetectorCell]) -> None:
-        """Record changed cells; the latest change of each detector wins."""
-        self.cells.setdefault(exposure_id, {}).update({cell.detector: cell for cell in cells})
+    def record(self, exposure_id: int, detector_statuses: list[LiveDetectorStatus]) -> None:
+        """Record that an exposure and some of its detectors have changed; the latest status of each detector wins."""
+        self.detector_statuses.setdefault(exposure_id, {}).update(
+            {detector_status.detector: detector_status for detector_status in detector_statuses}
+        )
 
 
 class EventReader:
@@ -108,39 +113,44 @@ class EventReader:
     ----------
     board, results
         The job queue and the results store, from which the data is read.
-    hub
-        Sends changes to viewers.
+    broadcaster
+        Sends changes to the browsers.
     """
 
     def __init__(
-        self, settings: DisplaySettings, camera: Camera, board: AsyncBoard, results: ResultsStore, hub: Hub
+        self,
+        settings: DisplaySettings,
+        camera: Camera,
+        board: AsyncBoard,
+        results: ResultsStore,
+        broadcaster: EventBroadcaster,
     ) -> None:
         self._settings = settings
         self.camera = camera
         self.board = board
         self._results = results
-        self._hub = hub
-        self.names = {detector.id: detector.name for detector in camera.detectors}
-        self.night = LiveNight(self.names, camera=self.camera)
-        self.as_of = ID_NOT_LOADED
+        self._broadcaster = broadcaster
+        self.detector_names = {detector.id: detector.name for detector in camera.detectors}
+        self.night = LiveNight(self.detector_names, camera=self.camera)
+        self.last_event_id = EVENT_ID_NOT_LOADED
         """Id of the last event that `night` contains."""
-        self.source_monitor = SourceMonitor(board, results, hub)
+        self.backend_monitor = BackendMonitor(board, results, broadcaster)
         self._anonymous_queries = asyncio.Semaphore(MAX_ANONYMOUS_QUERIES)
-        self._is_built = False
+        self._is_night_loaded = False
         self._available_roles: AvailableRoles | None = None
         self._last_polled_s: dict[str, float] = {}
         self.on_request: Callable[[str | None], None] = lambda _: None
         """Called with the id of each changed request; with None if changes may have been missed."""
 
     @property
-    def sources(self) -> list[Source]:
-        """The display's sources, and whether they are available."""
-        return self.source_monitor.all
+    def backend_health(self) -> list[BackendHealth]:
+        """The backends (Redis and the stores), and whether each is available."""
+        return self.backend_monitor.backends
 
     @property
     def is_ready(self) -> bool:
         """Whether the night is loaded, and Redis and the results store were available at the last check."""
-        return self._is_built and self.source_monitor.are_up
+        return self._is_night_loaded and self.backend_monitor.are_up
 
     @property
     def cadence_s(self) -> float:
@@ -149,7 +159,7 @@ class EventReader:
         return max(median_interval_s, MIN_CADENCE_S) if median_interval_s is not None else self._settings.cadence_s
 
     @property
-    def last(self) -> LastImage | None:
+    def last_image(self) -> LastImage | None:
         """The newest image, with the time at which the next one is overdue; None in an empty night."""
         return self._describe_last_image(self.night.headline)
 
@@ -162,22 +172,22 @@ class EventReader:
             newest,
             headline.word,
             self.camera,
-            seen=live_exposure.first_seen,
-            info=live_exposure.main.info,
-            is_sky=is_on_sky(live_exposure.main.image_type, live_exposure.main.info),
+            arrived_at=live_exposure.first_seen,
+            info=live_exposure.main_batch.info,
+            is_sky=is_on_sky(live_exposure.main_batch.image_type, live_exposure.main_batch.info),
             cadence_s=self.cadence_s,
         )
 
     async def run(self) -> None:
         """Follow the event stream until the task is cancelled."""
-        outage, throttle = Outage("display lost a source"), EventThrottle()
+        outage, throttle = Outage("display lost a backend"), EventThrottle()
         while True:
             try:
-                await self._rebuild()
-                if LIVE_VIEW in self.source_monitor.local_sources:
-                    self.source_monitor.record(LIVE_VIEW, None)
+                await self._rebuild_night()
+                if LIVE_VIEW_BACKEND in self.backend_monitor.checked_backends:
+                    self.backend_monitor.record(LIVE_VIEW_BACKEND, None)
                 while True:
-                    events = await self.query_redis(self.board.events(self.as_of, timeout_s=READ_TIMEOUT_S))
+                    events = await self.query_redis(self.board.events(self.last_event_id, timeout_s=READ_TIMEOUT_S))
                     outage.record_success()
                     if events:
                         await self._apply_events(events)
@@ -185,12 +195,12 @@ class EventReader:
             except StoreError as error:
                 if not self.night.exposures:
                     with contextlib.suppress(StoreError):
-                        await self._show_stored()
+                        await self._show_stored_night()
                 await outage.back_off(error)
             except Exception as error:
                 # Report any error and try again, because a page that silently stops is worse.
                 log.exception("display cannot process events", error=repr(error))
-                self.source_monitor.record(LIVE_VIEW, f"{type(error).__name__}: {error}")
+                self.backend_monitor.record(LIVE_VIEW_BACKEND, f"{type(error).__name__}: {error}")
                 await outage.back_off(StoreError(repr(error)))
 
     async def query_results(self, query: Callable[[], T]) -> T:
@@ -201,22 +211,25 @@ class EventReader:
         StoreError
             Raised if the store is unavailable.
         """
-        probe = self.source_monitor.results_probe
+        probe = self.backend_monitor.results_probe
         async with self._anonymous_queries if is_anonymous_request() else contextlib.nullcontext():
             if probe.is_unresponsive:
-                raise StoreError(f"{RESULTS}: {probe.failure}")  # Fail fast instead of blocking another thread.
-            return await self.source_monitor.call(RESULTS, asyncio.to_thread(query))
+                raise StoreError(f"{RESULTS_BACKEND}: {probe.failure}")  # Fail fast instead of blocking another thread.
+            return await self.backend_monitor.call(RESULTS_BACKEND, asyncio.to_thread(query))
 
     async def announce(self, event: EventKind, kind: str, data: dict[str, Any]) -> None:
-        """Announce a stored change to all displays. If Redis is down, send it to this display's viewers as message ``kind``."""
+        """Announce a stored change to the browsers of all displays, as ``event`` in the job queue's stream.
+
+        If Redis is down, only this display's browsers are notified, with a server-sent event named ``kind``.
+        """
         try:
             await self.query_redis(self.board.publish(event, data=data))
         except StoreError:
-            self._hub.publish(ServerSentEvent.make(kind, data))
+            self._broadcaster.publish(ServerSentEvent.make(kind, data))
 
     async def query_redis(self, operation: Awaitable[T]) -> T:
         """Await a Redis operation and record whether Redis is available; raises `StoreError` if it is not."""
-        return await self.source_monitor.call(BOARD, operation)
+        return await self.backend_monitor.call(REDIS_BACKEND, operation)
 
     async def read_summaries(self, day_obs: int) -> list[ExposureSummary]:
         """Return the newest summaries of a night from the results store."""
@@ -227,62 +240,70 @@ class EventReader:
 
     # -- Helpers -----------------------------------------------------------------------------------
 
-    async def _rebuild(self) -> None:
+    async def _rebuild_night(self) -> None:
         # Read the last event id first. Events that are then read twice have no second effect.
-        as_of = max(await self.query_redis(self.board.last_event_id()), ID_EMPTY_STREAM, key=stream_position)
-        recent = await self.query_redis(self.board.recent(N_RECENT_BATCHES))
-        night = await self._load_stored_night(*(exposure_id_to_day_obs(key.exposure_id) for key in recent))
+        newest_event_id = max(
+            await self.query_redis(self.board.last_event_id()), EVENT_ID_EMPTY_STREAM, key=stream_position
+        )
+        recent_batch_keys = await self.query_redis(self.board.recent(N_RECENT_BATCHES))
+        night = await self._load_stored_night(*(exposure_id_to_day_obs(key.exposure_id) for key in recent_batch_keys))
         clock_offset_ms = await self.query_redis(self.board.now_ms()) - round(datetime.now(UTC).timestamp() * 1000)
-        states = [
+        batch_states = [
             await self.query_redis(self.board.state(key))
-            for key in reversed(recent)
+            for key in reversed(recent_batch_keys)
             if key.run == self._settings.run and exposure_id_to_day_obs(key.exposure_id) == night.day_obs
         ]
-        # No await between these steps: a caller must not see the night without its newest exposures.
-        self._show(night)
-        for state in filter(None, states):
+        # Do not await between these two steps, so that no request sees the night without its newest exposures.
+        self._set_current_night(night)
+        for batch_state in filter(None, batch_states):
             # Convert from the Redis clock, which tests may have set ahead, to the real time that browsers use.
-            self._put_state(state, at=ms_to_datetime(state.posted_ms) - timedelta(milliseconds=clock_offset_ms))
+            self._record_batch_state(
+                batch_state, at=ms_to_datetime(batch_state.posted_ms) - timedelta(milliseconds=clock_offset_ms)
+            )
         await self._read_quarantined()
         await self._load_metrics()
-        self.as_of = as_of
-        self._hub.start_at(as_of)
-        self._is_built = True
-        self._hub.publish(ServerSentEvent.make("reset", {"reason": "rebuilt"}))
+        self.last_event_id = newest_event_id
+        self._broadcaster.start_at(newest_event_id)
+        self._is_night_loaded = True
+        self._broadcaster.publish(ServerSentEvent.make("reset", {"reason": "rebuilt"}))
         self.on_request(None)
         log.info("night rebuilt", day_obs=night.day_obs, n_exposures=len(night.exposures))
 
     async def _load_stored_night(self, *days: int) -> LiveNight:
-        """Return the newest of the stored nights and of ``days``, with its stored summaries."""
+        """Return the newest night among the stored ones and ``days``, filled with its stored summaries."""
         nights = await self.query_results(lambda: self._results.nights(self.camera.name))
         now = datetime.now(UTC)
         day_obs_shown = last_night([*days, *(day_obs for day_obs, _ in nights)], now=now)
-        night = LiveNight(self.names, day_obs=day_obs_shown, camera=self.camera)
+        night = LiveNight(self.detector_names, day_obs=day_obs_shown, camera=self.camera)
         night.now = now
         if night.day_obs is not None:
             summaries = await self.read_summaries(night.day_obs)
             await asyncio.to_thread(lambda: [night.put_summary(summary) for summary in summaries])
         return night
 
-    def _show(self, night: LiveNight) -> None:
+    def _set_current_night(self, night: LiveNight) -> None:
         night.available_roles = self._available_roles
         self.night = night
 
-    async def _show_stored(self) -> None:
+    async def _show_stored_night(self) -> None:
         """Show the night from the results store, so that the pages are not empty while Redis is down."""
-        self._show(await self._load_stored_night())
+        self._set_current_night(await self._load_stored_night())
         if self.night.exposures:
             await self._load_metrics()
-            # A page loaded before this and connected after it must load its data again.
-            self.as_of = ID_STORE_ONLY
-            self._hub.start_at(ID_STORE_ONLY)
-            self._hub.publish(ServerSentEvent.make("reset", {"reason": "stored results only"}))
+            # A page that was loaded while the night was still empty, and connects only now, must reload its data.
+            self.last_event_id = EVENT_ID_STORE_ONLY
+            self._broadcaster.start_at(EVENT_ID_STORE_ONLY)
+            self._broadcaster.publish(ServerSentEvent.make("reset", {"reason": "stored results only"}))
             log.info("stored night shown while Redis is unavailable", day_obs=self.night.day_obs)
 
     async def _load_metrics(self) -> None:
         """Load the newest exposure's detector metrics from the store, if the job queue no longer has them."""
         for exposure_id in sorted(self.night.exposures, reverse=True)[:1]:
-            if all(cell.metrics for cell in self.night.view(exposure_id).detectors if cell.state == "finished"):
+            if all(
+                detector_status.metrics
+                for detector_status in self.night.view(exposure_id).detectors
+                if detector_status.state == "finished"
+            ):
                 continue
             results = await self.query_results(
                 lambda exposure=exposure_id: self._results.results(  # type: ignore[misc]  # mypy cannot infer a default
@@ -299,56 +320,60 @@ class EventReader:
                     at=result.finished_at,
                 )
 
-    def _put_state(self, state: BatchState, *, at: datetime | None) -> list[DetectorCell]:
+    def _record_batch_state(self, batch_state: BatchState, *, at: datetime | None) -> list[LiveDetectorStatus]:
         return self.night.put_exposure(
-            state.key.exposure_id,
-            state.key.pipeline,
-            image_type=state.image_type,
-            info=state.info,
-            detectors=state.detectors,
-            metrics=state.metrics,
+            batch_state.key.exposure_id,
+            batch_state.key.pipeline,
+            image_type=batch_state.image_type,
+            info=batch_state.info,
+            detectors=batch_state.detectors,
+            metrics=batch_state.metrics,
             at=at,
-            control=state.control,
+            control=batch_state.control,
         )
 
     async def _apply_events(self, events: list[Event]) -> None:
-        changes = _Changes()
+        changes = _PendingChanges()
         self.night.now = datetime.now(UTC)
         for event in events:
             try:
                 await self._apply_event(event, changes)
             except (ValueError, TypeError) as error:
                 log.warning("event not understood", event_id=event.event_id, kind=event.kind, error=str(error))
-        self.as_of = events[-1].event_id
-        if changes.has_unreadable or (changes.new and self.night.problem):  # a good file may have replaced a bad one
+        self.last_event_id = events[-1].event_id
+        if changes.has_quarantined_raws or (
+            changes.new_exposure_ids and self.night.processing_problem
+        ):  # a good file may have replaced a bad one
             known_exposures = set(self.night.exposures)
-            for exposure_id, quarantined_cells in (await self._read_quarantined()).items():
-                changes.touch(exposure_id, quarantined_cells)
-                changes.new |= {exposure_id} - known_exposures
+            for exposure_id, quarantined_statuses in (await self._read_quarantined()).items():
+                changes.record(exposure_id, quarantined_statuses)
+                changes.new_exposure_ids |= {exposure_id} - known_exposures
         updates = []
-        for exposure_id, cells in changes.cells.items():
+        for exposure_id, detector_statuses in changes.detector_statuses.items():
             if exposure_id not in self.night.exposures:
                 continue  # belongs to an older night than the shown one
-            await self._update_provisional_verdict(self.night.exposures[exposure_id].main)
+            await self._update_provisional_verdict(self.night.exposures[exposure_id].main_batch)
             view = self.night.view(exposure_id)
-            has_new_metadata = exposure_id in changes.new or exposure_id in changes.summarised
+            has_new_metadata = exposure_id in changes.new_exposure_ids or exposure_id in changes.summarised_exposure_ids
             update = ExposureUpdate(
                 row=view.row,
-                cells=list(cells.values()),
-                is_new=exposure_id in changes.new,
+                cells=list(detector_statuses.values()),
+                is_new=exposure_id in changes.new_exposure_ids,
                 info=view.info if has_new_metadata else None,
                 products=view.products if has_new_metadata else None,
             )
             updates.append(update)
-        # Send it even if nothing visible changed, because viewers resume from its id.
-        self._hub.publish(ServerSentEvent.make("exposures", self._make_message(updates), event_id=self.as_of))
+        # Send the message even if nothing visible changed, because browsers resume from its id after a reconnection.
+        self._broadcaster.publish(
+            ServerSentEvent.make("exposures", self._make_message(updates), event_id=self.last_event_id)
+        )
         # Give the notifications the same id, so that the history replays them to a page that connects only now.
         for kind, data in changes.notifications:
-            self._hub.publish(ServerSentEvent.make(kind, data, event_id=self.as_of))
+            self._broadcaster.publish(ServerSentEvent.make(kind, data, event_id=self.last_event_id))
 
     async def _update_provisional_verdict(self, batch: LiveBatch) -> None:
         """Update the provisional verdict of an exposure if enough new CCDs have finished."""
-        n_provisional_ccds = count_ccds_if_due(batch)
+        n_provisional_ccds = count_ccds_if_verdict_due(batch)
         if not n_provisional_ccds:
             return
         batch.n_provisional_ccds = n_provisional_ccds
@@ -362,28 +387,28 @@ class EventReader:
 
     def _make_message(self, updates: list[ExposureUpdate]) -> dict[str, Any]:
         night = self.night
-        # The row of a large focal plane takes milliseconds: make it once.
+        # Building an exposure's table row takes milliseconds with many CCDs, so reuse the headline of the update's row.
         is_newest = len(updates) == 1 and updates[0].row.exposure_id == night.newest
         headline = updates[0].row.headline if is_newest else night.headline
-        last = self._describe_last_image(headline)
+        last_image = self._describe_last_image(headline)
         return {
             "exposures": [update.model_dump(mode="json") for update in updates],
             "cadence_s": self.cadence_s,
             "headline": headline.model_dump(mode="json"),
-            "problem": night.problem,
-            "last": None if last is None else last.model_dump(mode="json"),
+            "problem": night.processing_problem,
+            "last": None if last_image is None else last_image.model_dump(mode="json"),
         }
 
     def set_available_roles(self, available_roles: AvailableRoles | None) -> None:
-        """Record the available roles, and send changes to viewers."""
+        """Record the available roles, and send changes to the browsers."""
         if available_roles == self._available_roles:
             return
         self._available_roles = self.night.available_roles = available_roles
         newest = self.night.newest
         rows = [] if newest is None else [ExposureUpdate(row=self.night.row(newest), cells=[])]
-        self._hub.publish(ServerSentEvent.make("exposures", self._make_message(rows)))
+        self._broadcaster.publish(ServerSentEvent.make("exposures", self._make_message(rows)))
 
-    async def _apply_event(self, event: Event, changes: _Changes) -> None:
+    async def _apply_event(self, event: Event, changes: _PendingChanges) -> None:
         if event.kind in _MESSAGE_BY_EVENT:
             kind = "alerts" if ALERT in event.data else _MESSAGE_BY_EVENT[event.kind]
             changes.notifications.append((kind, dict(event.data)))
@@ -392,7 +417,7 @@ class EventReader:
             return
         if event.kind is EventKind.RAW_QUARANTINED:
             changes.notifications.append(("alert", {"kind": event.kind.value, **event.data}))
-            changes.has_unreadable = True
+            changes.has_quarantined_raws = True
             return
         if event.batch_id is None:
             if event.kind is EventKind.PRODUCTS_ADDED:
@@ -404,47 +429,51 @@ class EventReader:
         # Take the time from the event id, which has the Redis server's real time. Tests may set `at_ms` ahead of that.
         at = ms_to_datetime(int(event.event_id.partition("-")[0]))
         if key.exposure_id not in self.night.exposures:
-            changes.new.add(key.exposure_id)
-        cells = await self._read_batch(key, event, at)
+            changes.new_exposure_ids.add(key.exposure_id)
+        detector_statuses = await self._read_batch(key, event, at)
         state = _STATE_BY_EVENT.get(event.kind)
         if state is not None and event.detector is not None:
-            finished = state is DetectorState.FINISHED
-            cell = self.night.put_detector(
+            is_finished = state is DetectorState.FINISHED
+            detector_status = self.night.put_detector(
                 key.exposure_id,
                 key.pipeline,
                 event.detector,
                 state,
-                reason=None if finished else event.data.get("message") or event.data.get("code"),
-                metrics=event.data if finished else None,
+                reason=None if is_finished else event.data.get("message") or event.data.get("code"),
+                metrics=event.data if is_finished else None,
                 at=at,
             )
-            cells += [cell] if cell is not None else []
+            detector_statuses += [detector_status] if detector_status is not None else []
         elif event.kind in {EventKind.SUMMARY_READY, EventKind.PRODUCTS_ADDED}:
-            cells += await self._read_summary(key, at)
-            changes.summarised.add(key.exposure_id)
-        changes.touch(key.exposure_id, cells)
+            detector_statuses += await self._read_summary(key, at)
+            changes.summarised_exposure_ids.add(key.exposure_id)
+        changes.record(key.exposure_id, detector_statuses)
 
-    async def _read_batch(self, key: BatchKey, event: Event, at: datetime) -> list[DetectorCell]:
+    async def _read_batch(self, key: BatchKey, event: Event, at: datetime) -> list[LiveDetectorStatus]:
         """Read a batch from the job queue if the event lacks data that the pages show."""
         live_exposure = self.night.exposures.get(key.exposure_id)
         batch = live_exposure.batches.get(key.pipeline) if live_exposure is not None else None
-        is_unknown = batch is None or (event.detector is not None and event.detector not in batch.cells)
-        is_waiting = batch is not None and any(cell.state is DetectorState.WAITING for cell in batch.cells.values())
+        is_unknown_batch_or_detector = batch is None or (
+            event.detector is not None and event.detector not in batch.detector_statuses
+        )
+        is_waiting = batch is not None and any(
+            detector_status.state is DetectorState.WAITING for detector_status in batch.detector_statuses.values()
+        )
         now = time.monotonic()
-        is_due = is_waiting and now - self._last_polled_s.get(key.id, 0.0) > BATCH_POLL_INTERVAL_S
-        if not (is_unknown or is_due or event.kind is EventKind.EXPOSURE_POSTED):
+        is_poll_due = is_waiting and now - self._last_polled_s.get(key.id, 0.0) > BATCH_POLL_INTERVAL_S
+        if not (is_unknown_batch_or_detector or is_poll_due or event.kind is EventKind.EXPOSURE_POSTED):
             return []
         if len(self._last_polled_s) > 4 * N_RECENT_BATCHES:
             self._last_polled_s.clear()
         self._last_polled_s[key.id] = now
-        state = await self.query_redis(self.board.state(key))
-        return self._put_state(state, at=at) if state is not None else []
+        batch_state = await self.query_redis(self.board.state(key))
+        return self._record_batch_state(batch_state, at=at) if batch_state is not None else []
 
-    async def _read_quarantined(self) -> dict[int, list[DetectorCell]]:
+    async def _read_quarantined(self) -> dict[int, list[LiveDetectorStatus]]:
         raws = await self.query_results(lambda: self._results.quarantined(self.camera.name, limit=MAX_QUARANTINED))
         return self.night.put_quarantined(raws)
 
-    async def _read_summary(self, key: BatchKey, at: datetime) -> list[DetectorCell]:
+    async def _read_summary(self, key: BatchKey, at: datetime) -> list[LiveDetectorStatus]:
         camera, run = self.camera.name, self._settings.run
         summary = await self.query_results(
             lambda: self._results.latest_summary(camera, key.exposure_id, pipeline=key.pipeline, run=run)

@@ -1,6 +1,6 @@
-"""Monitor the availability of the display's data sources: Redis and the stores.
+"""Monitor the availability of the display's backends: Redis and the stores.
 
-The display checks them itself, and also reads what other roles report about them.
+The display checks Redis and the results store itself, and reads what other processes report about their stores.
 """
 
 import asyncio
@@ -12,45 +12,46 @@ from typing import TypeVar
 from rapid.base.runtime.store_probe import PROBE_TIMEOUT_S, StoreProbe
 from rapid.board.dispatch.board import AsyncBoard
 from rapid.board.dispatch.unavailable_stores import read_unavailable_stores
-from rapid.display.live.broadcast import Hub, ServerSentEvent
-from rapid.display.models import Source
+from rapid.display.live.broadcast import EventBroadcaster, ServerSentEvent
+from rapid.display.models import BackendHealth
 from rapid.errors import StoreError
 from rapid.stores.results.store import ResultsStore
 
 T = TypeVar("T")
 
-BOARD, RESULTS = "board", "results store"
+REDIS_BACKEND, RESULTS_BACKEND = "board", "results store"
+"""The names under which the API and the metrics report Redis and the results store."""
 
 CHECK_INTERVAL_S = 2.0
 """Interval and timeout of the health checks. Kubernetes waits 3 s for ``/readyz``."""
 
 
-class SourceMonitor:
-    """Tracks which data sources are available, and sends each change to the viewers."""
+class BackendMonitor:
+    """Tracks which backends are available, and sends each change to the browsers."""
 
-    def __init__(self, board: AsyncBoard, results: ResultsStore, hub: Hub) -> None:
+    def __init__(self, board: AsyncBoard, results: ResultsStore, broadcaster: EventBroadcaster) -> None:
         self._board = board
-        self._hub = hub
-        self.results_probe = StoreProbe(RESULTS, results.ping)
-        self.local_sources: dict[str, Source] = {}
-        self._reported: dict[str, Source] = {}
-        self._board_check: asyncio.Task[None] | None = None
+        self._broadcaster = broadcaster
+        self.results_probe = StoreProbe(RESULTS_BACKEND, results.ping)
+        self.checked_backends: dict[str, BackendHealth] = {}
+        self._reported_by_others: dict[str, BackendHealth] = {}
+        self._redis_check: asyncio.Task[None] | None = None
 
     @property
-    def all(self) -> list[Source]:
-        """The display's own sources, and the stores that other roles report as unavailable."""
-        failed_sources = {name: source for name, source in self.local_sources.items() if not source.is_up}
-        return list((self.local_sources | self._reported | failed_sources).values())
+    def backends(self) -> list[BackendHealth]:
+        """The backends that the display checks itself, and the stores that other processes report as unavailable."""
+        failed_backends = {name: backend for name, backend in self.checked_backends.items() if not backend.is_up}
+        return list((self.checked_backends | self._reported_by_others | failed_backends).values())
 
     @property
     def are_up(self) -> bool:
-        """Whether all of the display's own sources were available at the last check."""
-        return {BOARD, RESULTS} <= self.local_sources.keys() and all(
-            source.is_up for source in self.local_sources.values()
+        """Whether all backends that the display checks itself were available at the last check."""
+        return {REDIS_BACKEND, RESULTS_BACKEND} <= self.checked_backends.keys() and all(
+            backend.is_up for backend in self.checked_backends.values()
         )
 
     async def call(self, name: str, operation: Awaitable[T]) -> T:
-        """Await an operation on a source and record whether it succeeded. A `StoreError` is re-raised."""
+        """Await an operation on a backend and record whether it succeeded. A `StoreError` is re-raised."""
         try:
             result = await operation
         except StoreError as error:
@@ -60,21 +61,21 @@ class SourceMonitor:
         return result
 
     def record(self, name: str, reason: str | None) -> None:
-        """Record why a source is unavailable; None if it is available."""
-        previous = self.local_sources.get(name)
+        """Record why a backend is unavailable; None if it is available."""
+        previous = self.checked_backends.get(name)
         if previous is None or previous.is_up != (reason is None):
-            self.local_sources[name] = _make_source(name, reason)
-            self._publish()  # Also after the first success, because a viewer may have connected before it.
+            self.checked_backends[name] = _make_backend_health(name, reason)
+            self._broadcast_health()  # Also after the first success, because a browser may have connected before it.
 
     async def check(self) -> None:
         """Check Redis and the results store, waiting at most `CHECK_INTERVAL_S` for them."""
-        if self._board_check is None or self._board_check.done():
-            self._board_check = asyncio.create_task(self._check_board())
+        if self._redis_check is None or self._redis_check.done():
+            self._redis_check = asyncio.create_task(self._check_redis())
         _, error = await asyncio.gather(
-            asyncio.wait({self._board_check}, timeout=CHECK_INTERVAL_S),
+            asyncio.wait({self._redis_check}, timeout=CHECK_INTERVAL_S),
             self.results_probe.check(wait_s=CHECK_INTERVAL_S),
         )
-        self.record(RESULTS, error)
+        self.record(RESULTS_BACKEND, error)
 
     async def run(self) -> None:
         """Check at intervals until cancelled."""
@@ -82,30 +83,30 @@ class SourceMonitor:
             while True:
                 await asyncio.gather(self.check(), asyncio.sleep(CHECK_INTERVAL_S))
         finally:
-            if self._board_check is not None:
-                self._board_check.cancel()
+            if self._redis_check is not None:
+                self._redis_check.cancel()
 
-    async def _check_board(self) -> None:
+    async def _check_redis(self) -> None:
         unavailable_stores = []
         try:
             with contextlib.suppress(StoreError):
                 async with asyncio.timeout(PROBE_TIMEOUT_S):
-                    unavailable_stores = await self.call(BOARD, self._board.execute(read_unavailable_stores))
+                    unavailable_stores = await self.call(REDIS_BACKEND, self._board.execute(read_unavailable_stores))
         except TimeoutError:
-            self.record(BOARD, f"no answer within {PROBE_TIMEOUT_S:g} s")
-        reported = {
-            store.name: self._reported.get(store.name) or _make_source(store.name, store.text)
+            self.record(REDIS_BACKEND, f"no answer within {PROBE_TIMEOUT_S:g} s")
+        reported_backends = {
+            store.name: self._reported_by_others.get(store.name) or _make_backend_health(store.name, store.text)
             for store in unavailable_stores
         }
-        if reported != self._reported:
-            self._reported = reported
-            self._publish()
+        if reported_backends != self._reported_by_others:
+            self._reported_by_others = reported_backends
+            self._broadcast_health()
 
-    def _publish(self) -> None:
-        self._hub.publish(
-            ServerSentEvent.make("sources", {"sources": [source.model_dump(mode="json") for source in self.all]})
+    def _broadcast_health(self) -> None:
+        self._broadcaster.publish(
+            ServerSentEvent.make("sources", {"sources": [backend.model_dump(mode="json") for backend in self.backends]})
         )
 
 
-def _make_source(name: str, reason: str | None) -> Source:
-    return Source(name=name, is_up=reason is None, since=datetime.now(UTC), reason=reason)
+def _make_backend_health(name: str, reason: str | None) -> BackendHealth:
+    return BackendHealth(name=name, is_up=reason is None, since=datetime.now(UTC), reason=reason)

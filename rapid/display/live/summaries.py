@@ -12,8 +12,8 @@ async def read_night_summaries(reader: EventReader, day_obs: int) -> list[Exposu
     StoreError
         Raised if the results store is unavailable for a past night.
     """
-    live = reader.night
-    if day_obs == live.day_obs:
-        batches = (batch for live_exposure in live.exposures.values() for batch in live_exposure.batches.values())
+    live_night = reader.night
+    if day_obs == live_night.day_obs:
+        batches = (batch for live_exposure in live_night.exposures.values() for batch in live_exposure.batches.values())
         return [batch.summary for batch in batches if batch.summary is not None]
     return await reader.read_summaries(day_obs)

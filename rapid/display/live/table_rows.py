@@ -18,10 +18,10 @@ from rapid.definitions.exposure.times import exposure_id_to_day_obs
 from rapid.display.headline import (
     AvailableRoles,
     describe_missing_detectors,
+    list_ccds_not_read_out,
     make_progress_headline,
     make_sweep_headline,
     make_verdict_headline,
-    not_read_out,
 )
 from rapid.display.live.exposure_state import LiveBatch, LiveExposure
 from rapid.display.live.metric_catalogue import add_derived_metrics
@@ -34,11 +34,11 @@ WAVEFRONT_PREFIX = "wavefront_"
 
 def make_row(
     live_exposure: LiveExposure,
-    names: Mapping[int, str],
+    detector_names: Mapping[int, str],
     camera: Camera | None = None,
     *,
     available_roles: AvailableRoles | None = None,
-    place: int = 0,
+    time_order: int = 0,
 ) -> ExposureRow:
     """Return an exposure's table row, from its newest summary or, until there is one, from the finished detectors.
 
@@ -46,71 +46,75 @@ def make_row(
     ----------
     available_roles
         The roles that are running, or None for a past exposure.
-    place
+    time_order
         The key that sorts the night's exposures by time.
     """
-    main_batch = live_exposure.main
-    cells = main_batch.cells.values()
-    info = main_batch.info
-    if main_batch.summary is not None and not main_batch.cells:
+    main_batch = live_exposure.main_batch
+    detector_statuses = main_batch.detector_statuses.values()
+    header_values = main_batch.info
+    if main_batch.summary is not None and not main_batch.detector_statuses:
         n_finished, n_expected = main_batch.summary.n_finished, main_batch.summary.n_expected
         states = [status.state for status in main_batch.summary.detectors.values()]
         n_failed, n_excluded = states.count(DetectorState.FAILED), states.count(DetectorState.EXCLUDED)
     else:
-        states = [cell.state for cell in cells]
+        states = [detector_status.state for detector_status in detector_statuses]
         n_finished, n_failed = states.count(DetectorState.FINISHED), states.count(DetectorState.FAILED)
         n_excluded = states.count(DetectorState.EXCLUDED)
         n_expected = len(states) - n_excluded - states.count(DetectorState.SUPERSEDED)
     summary = main_batch.summary
     state = get_exposure_state(main_batch, n_finished=n_finished, n_expected=n_expected)
-    missing = _list_missing(main_batch, names)
-    not_read = (
-        not_read_out(camera, main_batch.control, (number for number, _, _ in _list_detector_states(main_batch)))
+    missing_detectors = _list_missing_detectors(main_batch, detector_names)
+    names_not_read_out = (
+        list_ccds_not_read_out(
+            camera, main_batch.control, (detector_id for detector_id, _, _ in _list_detector_states(main_batch))
+        )
         if camera is not None
         else []
     )
     missing_notes = describe_missing_detectors(
-        not_read, ((detector.name, detector.state, detector.reason) for detector in missing)
+        names_not_read_out, ((detector.name, detector.state, detector.reason) for detector in missing_detectors)
     )
     if summary is not None and (summary.n_finished or not summary.n_expected):
         headline = make_verdict_headline(summary.verdict, missing_notes)
         if main_batch.image_type == ImageType.FOCUS.value:
             headline = make_sweep_headline(headline, summary.metrics, summary.info)
     else:
-        is_over = state in {ExposureState.FAILED, ExposureState.COMPLETE}
+        has_ended = state in {ExposureState.FAILED, ExposureState.COMPLETE}
         headline = make_progress_headline(
             n_finished,
             n_expected,
-            is_over=is_over,
+            has_ended=has_ended,
             available_roles=available_roles,
-            missing=missing_notes,
+            missing_detector_notes=missing_notes,
             provisional_verdict=main_batch.provisional_verdict,
         )
     summary_metrics = (
-        add_derived_metrics(summary.metrics) if summary is not None else compute_medians(cell.metrics for cell in cells)
+        add_derived_metrics(summary.metrics)
+        if summary is not None
+        else compute_medians(detector_status.metrics for detector_status in detector_statuses)
     )
-    metadata = StoredMetadata(info)
+    metadata = StoredMetadata(header_values)
     return ExposureRow(
         exposure_id=live_exposure.exposure_id,
         day_obs=exposure_id_to_day_obs(live_exposure.exposure_id),
         seq_num=live_exposure.exposure_id % 100_000,
-        place=place,
+        place=time_order,
         image_type=main_batch.image_type,
-        is_sky=is_on_sky(main_batch.image_type, info),
+        is_sky=is_on_sky(main_batch.image_type, header_values),
         physical_filter=metadata.physical_filter,
         object_name=metadata.object_name,
         file_name=metadata.file_name,
         program=metadata.program,
-        begin=info.get("begin"),
-        end=info.get("end"),
+        begin=header_values.get("begin"),
+        end=header_values.get("end"),
         exposure_time_s=metadata.exposure_time_s,
         airmass=metadata.airmass,
         azimuth_deg=metadata.azimuth_deg,
         elevation_deg=metadata.elevation_deg,
-        zenith_deg=find_zenith_direction(info, camera) if camera is not None else None,
-        focus_z_mm=number_of(info.get("focus_z_mm")),
+        zenith_deg=find_zenith_direction(header_values, camera) if camera is not None else None,
+        focus_z_mm=number_of(header_values.get("focus_z_mm")),
         headline=headline,
-        checks=_checked_values(summary),
+        checks=_collect_checked_values(summary),
         state=state,
         pipeline=main_batch.pipeline,
         pipelines=sorted(live_exposure.batches),
@@ -122,10 +126,10 @@ def make_row(
         n_later=states.count(DetectorState.SUPERSEDED),
         pattern=main_batch.control.get("pattern"),
         rows_note=describe_measured_rows(summary_metrics.get("measured_fraction"), main_batch.control),
-        not_read_out=not_read,
-        missing=missing,
-        excluded=_list_excluded(main_batch, names) if n_excluded else [],
-        n_excluded_amps=sum(len(amps) for amps in (info.get("excluded_amps") or {}).values()),
+        not_read_out=names_not_read_out,
+        missing=missing_detectors,
+        excluded=_list_excluded_detectors(main_batch, detector_names) if n_excluded else [],
+        n_excluded_amps=sum(len(amps) for amps in (header_values.get("excluded_amps") or {}).values()),
         metrics=_add_verdict_metrics(_collect_wavefront_metrics(live_exposure) | summary_metrics, summary),
         is_provisional=summary is None,
         timings=summary.timings if summary is not None else {},
@@ -136,7 +140,7 @@ def make_row(
     )
 
 
-def _checked_values(summary: ExposureSummary | None) -> dict[str, CheckedValue]:
+def _collect_checked_values(summary: ExposureSummary | None) -> dict[str, CheckedValue]:
     checks = summary.verdict.checks if summary is not None and summary.verdict is not None else ()
     return {
         check.requirement: CheckedValue(
@@ -147,10 +151,11 @@ def _checked_values(summary: ExposureSummary | None) -> dict[str, CheckedValue]:
 
 
 def _compute_latency_s(live_exposure: LiveExposure) -> float | None:
-    end = live_exposure.main.summary.gathered_at if live_exposure.main.summary is not None else None
-    summaries = (batch.summary.gathered_at for batch in live_exposure.batches.values() if batch.summary is not None)
-    if end is None or live_exposure.first_seen is None or live_exposure.first_seen in summaries:
-        return None  # For a past night, only the times of the summaries are known.
+    end = live_exposure.main_batch.summary.gathered_at if live_exposure.main_batch.summary is not None else None
+    summary_times = (batch.summary.gathered_at for batch in live_exposure.batches.values() if batch.summary is not None)
+    if end is None or live_exposure.first_seen is None or live_exposure.first_seen in summary_times:
+        # For a past night, the time of enqueuing is unknown, and first_seen is merely the time of a summary.
+        return None
     return (end - live_exposure.first_seen).total_seconds()
 
 
@@ -184,15 +189,15 @@ def _collect_wavefront_metrics(live_exposure: LiveExposure) -> dict[str, Scalar]
 
 def get_exposure_state(batch: LiveBatch, *, n_finished: int, n_expected: int) -> ExposureState:
     """Return the progress of a batch."""
-    settled = batch.is_settled if batch.cells else batch.summary is not None
-    if settled and (batch.cells or batch.summary is not None):
+    is_settled = batch.is_settled if batch.detector_statuses else batch.summary is not None
+    if is_settled and (batch.detector_statuses or batch.summary is not None):
         if n_finished >= n_expected:
             return ExposureState.COMPLETE
         return ExposureState.PARTIAL if n_finished else ExposureState.FAILED
     if batch.summary is not None:
         return ExposureState.PARTIAL
-    has_started = any(cell.state not in {DetectorState.WAITING, DetectorState.QUEUED, DetectorState.EXCLUDED}
-                for cell in batch.cells.values())  # fmt: skip
+    has_started = any(detector_status.state not in {DetectorState.WAITING, DetectorState.QUEUED, DetectorState.EXCLUDED}
+                for detector_status in batch.detector_statuses.values())  # fmt: skip
     return ExposureState.RUNNING if has_started else ExposureState.WAITING
 
 
@@ -207,35 +212,43 @@ def compute_medians(results: Iterable[Mapping[str, Scalar]]) -> dict[str, Scalar
 
 
 def _list_detector_states(batch: LiveBatch) -> list[tuple[int, DetectorState, str | None]]:
-    """Return number, state and reason of every detector, from the summary if the cells are not in memory."""
-    if batch.cells:
-        return sorted((cell.detector, cell.state, cell.reason) for cell in batch.cells.values())
+    """Return number, state and reason of every detector; from the summary if the statuses were evicted from memory."""
+    if batch.detector_statuses:
+        return sorted(
+            (detector_status.detector, detector_status.state, detector_status.reason)
+            for detector_status in batch.detector_statuses.values()
+        )
     statuses = batch.summary.detectors if batch.summary is not None else {}
-    return sorted((number, status.state, status.reason) for number, status in statuses.items())
+    return sorted((detector_id, status.state, status.reason) for detector_id, status in statuses.items())
 
 
 def _make_missing_detector(
-    number: int, state: DetectorState, reason: str | None, names: Mapping[int, str]
+    detector_id: int, state: DetectorState, reason: str | None, detector_names: Mapping[int, str]
 ) -> MissingDetector:
-    return MissingDetector(detector=number, name=names.get(number, f"detector {number}"), state=state, reason=reason)
+    return MissingDetector(
+        detector=detector_id,
+        name=detector_names.get(detector_id, f"detector {detector_id}"),
+        state=state,
+        reason=reason,
+    )
 
 
-def _list_excluded(batch: LiveBatch, names: Mapping[int, str]) -> list[MissingDetector]:
+def _list_excluded_detectors(batch: LiveBatch, detector_names: Mapping[int, str]) -> list[MissingDetector]:
     return [
-        _make_missing_detector(number, state, reason, names)
-        for number, state, reason in _list_detector_states(batch)
+        _make_missing_detector(detector_id, state, reason, detector_names)
+        for detector_id, state, reason in _list_detector_states(batch)
         if state is DetectorState.EXCLUDED
     ]
 
 
-def _list_missing(batch: LiveBatch, names: Mapping[int, str]) -> list[MissingDetector]:
+def _list_missing_detectors(batch: LiveBatch, detector_names: Mapping[int, str]) -> list[MissingDetector]:
     """Return the detectors without a result, except those that are still being processed normally."""
     normal_states = {DetectorState.FINISHED, DetectorState.EXCLUDED, DetectorState.SUPERSEDED}
     if batch.summary is None and not batch.is_settled:
         normal_states = set(DetectorState) - {DetectorState.FAILED, DetectorState.QUARANTINED}
     # A queued detector is listed if it waits to be retried after a transient error, such as a full disk.
     return [
-        _make_missing_detector(number, state, reason, names)
-        for number, state, reason in _list_detector_states(batch)
+        _make_missing_detector(detector_id, state, reason, detector_names)
+        for detector_id, state, reason in _list_detector_states(batch)
         if state not in normal_states or (state is DetectorState.QUEUED and reason not in {None, QUEUED_REASON})
     ]

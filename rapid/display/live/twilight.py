@@ -11,7 +11,7 @@ SUN_ALTITUDES_DEG = (-0.83, -12.0, -18.0)
 
 @lru_cache(maxsize=32)
 def find_sun_crossings(day_obs: int, latitude_deg: float, longitude_deg: float) -> tuple[SunCrossing, ...]:
-    """Return when the sun crosses the altitudes that it reaches; nothing for the site (0, 0), which means unknown.
+    """Return when the sun crosses each of `SUN_ALTITUDES_DEG` that it reaches; nothing for an unknown site, (0, 0).
 
     Examples
     --------

@@ -1,11 +1,11 @@
-"""The handover of a night, as JSON and as a page."""
+"""The shift handover, a summary of what the next observer needs to know about a night, as JSON and as a page."""
 
 from datetime import UTC, datetime
 
 from fastapi import APIRouter, Response
 
 from rapid.board.control.store import AsyncControlStore
-from rapid.display.api.routes import ERRORS, DayObs
+from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DayObs
 from rapid.display.live.archive import NightArchive
 from rapid.display.live.reader import EventReader
 from rapid.display.live.summaries import read_night_summaries
@@ -26,47 +26,57 @@ def handover_routes(
     archive: NightArchive,
     reader: EventReader,
     results: ResultsStore,
-    control: AsyncControlStore,
+    control_store: AsyncControlStore,
 ) -> APIRouter:
     """Return the routes of the handover."""
-    router, pages, page = APIRouter(tags=["night log"]), page_router(archive), PageRenderer(settings, archive)
+    router, html_router, render = APIRouter(tags=["night log"]), page_router(archive), PageRenderer(settings, archive)
     camera, engine = archive.camera, results.engine
 
-    @router.get("/api/nights/{day_obs}/handover", summary="What the next observer needs to know", responses=ERRORS)
+    @router.get(
+        "/api/nights/{day_obs}/handover",
+        summary="What the next observer needs to know",
+        responses=COMMON_ERROR_RESPONSES,
+    )
     async def handover(day_obs: DayObs) -> Handover:
-        """Return open alerts, exclusions, CCD patterns, the last focus, the transparency and the observers' notes."""
+        """Return open alerts, exclusions, CCD selections, the last focus, the transparency and the observers' notes."""
         summaries = await read_night_summaries(reader, day_obs)
 
-        def read() -> Handover:
-            exposures, now = select_main_pipeline_summaries(summaries), datetime.now(UTC)
-            alerts, is_current = AlertStore(engine), day_obs == reader.night.day_obs
+        def read_handover() -> Handover:
+            main_pipeline_summaries, now = (
+                select_main_pipeline_summaries(summaries),
+                datetime.now(UTC),
+            )
+            alert_store, is_current_night = AlertStore(engine), day_obs == reader.night.day_obs
             return make_handover(
                 camera,
-                exposures,
+                main_pipeline_summaries,
                 summaries,
-                alerts=alerts.list_firing(camera.name, now=now) if is_current else alerts.of_night(camera, day_obs),
-                exclusions=read_exclusions(ExclusionStore(engine), camera, day_obs, exposures, now=now),
+                alerts=alert_store.list_firing(camera.name, now=now)
+                if is_current_night
+                else alert_store.of_night(camera, day_obs),
+                exclusions=read_exclusions(ExclusionStore(engine), camera, day_obs, main_pipeline_summaries, now=now),
                 entries=NightLog(engine).entries(camera.name, day_obs=day_obs),
             )
 
-        return await reader.query_results(read)
+        return await reader.query_results(read_handover)
 
-    async def next_pattern() -> str:
+    async def read_next_ccd_selection() -> str:
+        """Return the expression that selects which CCDs of the next exposure are processed first."""
         try:
-            return (await reader.query_redis(control.read())).state.pattern
+            return (await reader.query_redis(control_store.read())).state.pattern
         except StoreError:
             return ""  # The page reports the outage and shows the stored data.
 
-    @pages.get("/handover/{day_obs}")
+    @html_router.get("/handover/{day_obs}")
     async def handover_page(day: DayParameter) -> Response:
         day_obs = read_day(day)
-        pattern = await next_pattern() if reader.night.day_obs in {None, day_obs} else ""
-        html = render_handover(await handover(day_obs), link_to=settings.base_path, next_pattern=pattern)
-        return page("handover", day_obs, shown={"handover_html": html})
+        ccd_selection = await read_next_ccd_selection() if reader.night.day_obs in {None, day_obs} else ""
+        html = render_handover(await handover(day_obs), link_to=settings.base_path, next_pattern=ccd_selection)
+        return render("handover", day_obs, template_data={"handover_html": html})
 
-    @pages.get("/handover")
+    @html_router.get("/handover")
     async def newest_handover_page() -> Response:
         return await handover_page(str(reader.night.day_obs or camera.day_obs_at(datetime.now(UTC))))
 
-    router.include_router(pages)
+    router.include_router(html_router)
     return router

@@ -4,7 +4,7 @@ from fastapi import APIRouter, Request, Response
 from starlette.responses import HTMLResponse
 
 from payloads.night.story import Chapter, make_chapters
-from rapid.display.api.routes import ERRORS, DayObs
+from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DayObs
 from rapid.display.live.reader import EventReader
 from rapid.display.live.summaries import read_night_summaries
 from rapid.display.pages.url_parameters import get_page_parameters
@@ -21,7 +21,7 @@ from rapid.stores.results.store import ResultsStore
 
 def report_routes(reader: EventReader, results: ResultsStore, products: ProductsStore, run: str) -> APIRouter:
     """Return the routes of night reports."""
-    router = APIRouter(tags=["night log"], responses=ERRORS)
+    router = APIRouter(tags=["night log"], responses=COMMON_ERROR_RESPONSES)
 
     @router.get("/api/nights/{day_obs}/report", summary="The report of a night")
     async def report(day_obs: DayObs) -> NightReport:
@@ -29,16 +29,16 @@ def report_routes(reader: EventReader, results: ResultsStore, products: Products
         return await reader.query_results(lambda: night_report(reader.camera, results, day_obs, run=run))
 
     @router.get("/api/nights/{day_obs}/story", summary="The fault periods of a night")
-    async def story(day_obs: DayObs) -> list[Chapter]:
+    async def fault_periods(day_obs: DayObs) -> list[Chapter]:
         """Return the night's fault periods in time order, with their exposures and a few thumbnails."""
         summaries = await read_night_summaries(reader, day_obs)
-        log = NightLog(results.engine)
+        night_log = NightLog(results.engine)
 
-        def read_story() -> list[Chapter]:
-            entries = log.entries(reader.camera.name, day_obs=day_obs)
+        def read_fault_periods() -> list[Chapter]:
+            entries = night_log.entries(reader.camera.name, day_obs=day_obs)
             return make_chapters(Night.of(summaries, observed=collect_overrides(entries)))
 
-        return await reader.query_results(read_story)
+        return await reader.query_results(read_fault_periods)
 
     @router.get("/night/{day_obs}/report", include_in_schema=False, response_class=HTMLResponse)
     async def report_page(request: Request, day_obs: DayObs, download: str = "") -> Response:  # noqa: ARG001 - parsed by the router's dependency
@@ -55,11 +55,11 @@ def report_routes(reader: EventReader, results: ResultsStore, products: Products
                 pictures=make_thumbnails(report_data.story, products),
             )
 
-        text = await reader.query_results(render)
+        html = await reader.query_results(render)
         headers = {"Cache-Control": "no-store"}
         if is_download:
-            name = f"{reader.camera.name}_{day_obs}_report.html"
-            headers["Content-Disposition"] = f'attachment; filename="{name}"'
-        return HTMLResponse(text, headers=headers)
+            file_name = f"{reader.camera.name}_{day_obs}_report.html"
+            headers["Content-Disposition"] = f'attachment; filename="{file_name}"'
+        return HTMLResponse(html, headers=headers)
 
     return router

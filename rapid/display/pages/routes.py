@@ -25,7 +25,7 @@ from rapid.definitions.patterns import VisitMode
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.display.api.routes import ExposureId
 from rapid.display.live.archive import NightArchive
-from rapid.display.models import ExposureView, NowView, TileView
+from rapid.display.models import DashboardTileView, ExposureView, NowView
 from rapid.display.pages.url_parameters import get_page_parameters, make_url_validator
 from rapid.display.settings import DisplaySettings
 from rapid.errors import NotFoundError, RapidError
@@ -33,19 +33,19 @@ from rapid.stores.alerts.models import Alert
 from rapid.stores.nightlog.models import Flag
 from rapid.stores.results.models import QuarantineRecord, Scalar
 
-DASH = "—"
+MISSING_VALUE_TEXT = "—"
 
 DayParameter = Annotated[str, Path(alias="day_obs")]
 """An observing day in a URL path, before it is validated."""
 
-_ENVIRONMENT = Environment(
+_JINJA_ENVIRONMENT = Environment(
     loader=FileSystemLoader(FilePath(__file__).parents[1] / "templates"),
     autoescape=select_autoescape(default=True),
     undefined=StrictUndefined,
     trim_blocks=True,
     lstrip_blocks=True,
 )
-_ENVIRONMENT.globals["leap_seconds"] = lambda: leap_seconds(datetime.now(UTC))
+_JINJA_ENVIRONMENT.globals["leap_seconds"] = lambda: leap_seconds(datetime.now(UTC))
 
 
 def format_day(day_obs: int | None) -> str:
@@ -57,7 +57,7 @@ def format_day(day_obs: int | None) -> str:
     ('2026-11-20', '—')
     """
     text = str(day_obs or "")
-    return f"{text[:4]}-{text[4:6]}-{text[6:]}" if len(text) == 8 else DASH
+    return f"{text[:4]}-{text[4:6]}-{text[6:]}" if len(text) == 8 else MISSING_VALUE_TEXT
 
 
 def read_day(text: str) -> int:
@@ -79,10 +79,10 @@ def read_day(text: str) -> int:
         raise NotFoundError("night", text) from None
 
 
-def format_tile(tile: TileView, metrics: dict[str, Scalar]) -> str:
+def format_tile_value(tile: DashboardTileView, metrics: dict[str, Scalar]) -> str:
     """Return a tile's number as text; an em dash without a measurement."""
     number = next((value for key in tile.keys if isinstance(value := metrics.get(key), int | float)), None)
-    return DASH if number is None else f"{number:.{tile.decimals}f}".replace("-", "−")
+    return MISSING_VALUE_TEXT if number is None else f"{number:.{tile.decimals}f}".replace("-", "−")
 
 
 def choose_tile_set(view: ExposureView | None) -> str:
@@ -106,10 +106,10 @@ def wants_page(request: Request) -> bool:
 
 def render_page(template: str, settings: DisplaySettings, *, status: int = 200, **data: Any) -> HTMLResponse:
     """Render a template as a page that caches must not keep."""
-    text = _ENVIRONMENT.get_template(template).render(
+    text = _JINJA_ENVIRONMENT.get_template(template).render(
         title=settings.title,
         base=settings.base_path,
-        now_address=settings.now_address,
+        now_address=settings.now_page_path,
         address=get_page_parameters(),
         has_other_cameras=settings.has_other_cameras,
         **data,
@@ -148,8 +148,8 @@ def _redirect_to_day(settings: DisplaySettings, page: str) -> Response | None:
     return RedirectResponse(f"{settings.base_path}/{page}/{day}{query}", status_code=307)
 
 
-async def _read_other_files(archive: NightArchive) -> list[QuarantineRecord]:
-    """Return the files that are not raws of the camera, or none during an outage, so that the Cluster page still opens."""
+async def _read_non_raw_files(archive: NightArchive) -> list[QuarantineRecord]:
+    """Return the quarantined files that are not raws of the camera; none during an outage, so that the page still opens."""
     try:
         return await asyncio.wait_for(archive.other_files(), 1.0)
     except (RapidError, TimeoutError):
@@ -174,9 +174,9 @@ class PageRenderer:
         name: str,
         day_obs: int | None = None,
         *,
-        since: NowView | None = None,
-        shown: Mapping[str, Any] | None = None,
-        **data: Any,
+        initial_state: NowView | None = None,
+        template_data: Mapping[str, Any] | None = None,
+        **script_data: Any,
     ) -> Response:
         """Return a page.
 
@@ -184,15 +184,15 @@ class PageRenderer:
         ----------
         day_obs
             The night that the page shows, or None for the newest one.
-        since
-            The state after which the page's scripts follow the event stream, or None for the current state.
-        shown
-            Further data for the template.
-        data
-            Further data for the scripts.
+        initial_state
+            The state that the page starts from; its scripts follow the event stream from there. Default: the current one.
+        template_data
+            Further variables for the Jinja template.
+        script_data
+            Further data for the page's scripts, which is embedded in the page as JSON (the template variable ``boot``).
         """
-        since = since or self._archive.now()
-        day_obs = day_obs or since.day_obs
+        initial_state = initial_state or self._archive.now()
+        day_obs = day_obs or initial_state.day_obs
         return render_page(
             f"{name}.html",
             self._settings,
@@ -204,26 +204,27 @@ class PageRenderer:
             boot=encode_page_data(
                 camera=self._archive.camera_view,
                 day_obs=day_obs,
-                as_of=since.as_of,
+                as_of=initial_state.as_of,
                 heartbeat_s=self._settings.heartbeat_s,
-                last=since.last,
-                **data,
+                last=initial_state.last,
+                **script_data,
             ),
-            **(shown or {}),
+            **(template_data or {}),
         )
 
 
 def page_routes(settings: DisplaySettings, archive: NightArchive) -> APIRouter:
     """Return the pages' routes."""
     router = page_router(archive)
-    page = PageRenderer(settings, archive)
+    render = PageRenderer(settings, archive)
 
+    # A camera definition that was made from a FITS header marks the values that had to be guessed.
     n_guessed_camera_values = len(load_guesses(settings.camera)[1])
 
     @router.get("/")
     async def first_page(request: Request) -> Response:
-        """Show the Now page. A multi-camera display redirects to the Cameras page, unless the URL has parameters."""
-        if settings.now_address != f"{settings.base_path}/" and not request.query_params:
+        """Show the main page, *Now*. A multi-camera display redirects to its camera list, unless the URL has parameters."""
+        if settings.now_page_path != f"{settings.base_path}/" and not request.query_params:
             return RedirectResponse(f"{settings.base_path}/cameras", status_code=307)
         return await now()
 
@@ -233,17 +234,18 @@ def page_routes(settings: DisplaySettings, archive: NightArchive) -> APIRouter:
         row = view.exposure.row if view.exposure is not None else None
         metrics = row.metrics if row is not None else {}
         tiles = [
-            (tile, format_tile(tile, metrics)) for tile in archive.camera_view.tiles[choose_tile_set(view.exposure)]
+            (tile, format_tile_value(tile, metrics))
+            for tile in archive.camera_view.tiles[choose_tile_set(view.exposure)]
         ]
-        shown = {
+        template_data = {
             "row": row,
             "headline": view.headline,
             "problem": view.problem,
             "n_guesses": n_guessed_camera_values,
             "tiles": tiles,
-            "n_tiles": sum(not tile.is_optional or value != DASH for tile, value in tiles),
+            "n_tiles": sum(not tile.is_optional or value != MISSING_VALUE_TEXT for tile, value in tiles),
         }
-        return page("now", since=view, shown=shown, now=view)
+        return render("now", initial_state=view, template_data=template_data, now=view)
 
     @router.get("/night")
     async def newest_night(request: Request) -> Response:
@@ -266,17 +268,19 @@ def page_routes(settings: DisplaySettings, archive: NightArchive) -> APIRouter:
 
     @router.get("/night/{day_obs}")
     async def night(day: DayParameter) -> Response:
-        return _redirect_to_day(settings, "night") or page("night", read_day(day))
+        return _redirect_to_day(settings, "night") or render("night", read_day(day))
 
     @router.get("/exposure/{exposure_id}")
     async def exposure(exposure_id: ExposureId) -> Response:
         state_before_read = archive.now()  # Events that occur during the read are replayed, so none is lost.
         view = await archive.exposure(exposure_id)
-        return page("exposure", view.row.day_obs, since=state_before_read, shown={"row": view.row}, view=view)
+        return render(
+            "exposure", view.row.day_obs, initial_state=state_before_read, template_data={"row": view.row}, view=view
+        )
 
     @router.get("/control")
     async def control() -> Response:
-        return page(
+        return render(
             "control",
             amps={detector.id: list(detector.amp_by_name) for detector in archive.camera.detectors},
             image_types=[kind.value for kind in ImageType],
@@ -287,7 +291,7 @@ def page_routes(settings: DisplaySettings, archive: NightArchive) -> APIRouter:
 
     @router.get("/requests")
     async def requests() -> Response:
-        return page(
+        return render(
             "requests",
             image_types=[kind.value for kind in ImageType],
             pipelines=_list_pipelines(),
@@ -302,28 +306,32 @@ def page_routes(settings: DisplaySettings, archive: NightArchive) -> APIRouter:
 def monitoring_page_routes(settings: DisplaySettings, archive: NightArchive) -> APIRouter:
     """Return the routes of the other pages: focus, calibrations, cluster, campaigns, night log."""
     router = page_router(archive)
-    page = PageRenderer(settings, archive)
-    camera_file, guesses = load_guesses(settings.camera)
-    focus_key = archive.camera.headers.focus
-    focuser = focus_key and {"unit": focus_key.unit_name, "mm": focus_key.unit_mm}
+    render = PageRenderer(settings, archive)
+    camera_file, guessed_camera_values = load_guesses(settings.camera)
+    focus_keyword = archive.camera.headers.focus
+    focuser_unit = focus_keyword and {"unit": focus_keyword.unit_name, "mm": focus_keyword.unit_mm}
 
     @router.get("/focus")
     async def newest_focus() -> Response:
         # The page of the newest night, which can stay open from night to night.
-        return _redirect_to_day(settings, "focus") or page("focus", focuser=focuser)
+        return _redirect_to_day(settings, "focus") or render("focus", focuser=focuser_unit)
 
     @router.get("/focus/{day_obs}")
     async def focus(day: DayParameter) -> Response:
-        return _redirect_to_day(settings, "focus") or page("focus", read_day(day), focuser=focuser)
+        return _redirect_to_day(settings, "focus") or render("focus", read_day(day), focuser=focuser_unit)
 
     @router.get("/cameras")
     async def cameras() -> Response:
-        return page("cameras")
+        return render("cameras")
 
     @router.get("/cluster")
     async def cluster() -> Response:
-        shown = {"camera_file": camera_file, "guesses": guesses, "other_files": await _read_other_files(archive)}
-        return page("cluster", shown=shown)
+        template_data = {
+            "camera_file": camera_file,
+            "guesses": guessed_camera_values,
+            "other_files": await _read_non_raw_files(archive),
+        }
+        return render("cluster", template_data=template_data)
 
     @router.get("/system")
     async def system(request: Request) -> Response:
@@ -331,19 +339,19 @@ def monitoring_page_routes(settings: DisplaySettings, archive: NightArchive) -> 
 
     @router.get("/calibrations")
     async def calibrations() -> Response:
-        return page("calibrations", sequences={name: kind.sequence for name, kind in CALIB_KINDS.items()})
+        return render("calibrations", sequences={name: kind.sequence for name, kind in CALIB_KINDS.items()})
 
     @router.get("/campaigns")
     async def campaigns() -> Response:
-        return page("campaigns", image_types=[kind.value for kind in ImageType], pipelines=_list_pipelines())
+        return render("campaigns", image_types=[kind.value for kind in ImageType], pipelines=_list_pipelines())
 
     @router.get("/log")
     async def newest_log() -> Response:
-        return _redirect_to_day(settings, "log") or page("log", flags=[flag.value for flag in Flag])
+        return _redirect_to_day(settings, "log") or render("log", flags=[flag.value for flag in Flag])
 
     @router.get("/log/{day_obs}")
     async def log(day: DayParameter) -> Response:
-        return _redirect_to_day(settings, "log") or page("log", read_day(day), flags=[flag.value for flag in Flag])
+        return _redirect_to_day(settings, "log") or render("log", read_day(day), flags=[flag.value for flag in Flag])
 
     return router
 
@@ -353,18 +361,20 @@ def alert_page_routes(
 ) -> APIRouter:
     """Return the routes of the alert lists and of the page of a single alert."""
     router = page_router(archive)
-    page = PageRenderer(settings, archive)
+    render = PageRenderer(settings, archive)
 
     @router.get("/alerts")
     async def alerts() -> Response:
-        return page("alerts", is_present=True)
+        return render("alerts", is_present=True)  # Show the alerts that are firing now, not those of one night.
 
     @router.get("/night/{day_obs}/alerts")
     async def alerts_of_night(day: DayParameter) -> Response:
-        return page("alerts", read_day(day))
+        return render("alerts", read_day(day))
 
     @router.get("/alerts/{alert_id}")
     async def alert(alert_id: Annotated[int, Path(gt=0, le=2**53)]) -> Response:
-        return page("alert", (await read_alert(alert_id)).day_obs, shown={"number": alert_id}, alert_id=alert_id)
+        return render(
+            "alert", (await read_alert(alert_id)).day_obs, template_data={"number": alert_id}, alert_id=alert_id
+        )
 
     return router

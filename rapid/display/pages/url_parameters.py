@@ -47,8 +47,8 @@ def _parse_detector(text: str, camera: Camera) -> str:
     return str(find_detector(text, camera).id)
 
 
-def _parse_frame(text: str, _camera: Camera) -> str:
-    return resolve_name(text, ["camera", "altaz"], what="frame")
+def _parse_coordinate_frame(text: str, _camera: Camera) -> str:
+    return resolve_name(text, ["camera", "altaz"], what="frame")  # the coordinate frame in which the field is drawn
 
 
 def _parse_request_id(text: str, _camera: Camera) -> str:
@@ -65,15 +65,15 @@ def _parse_boolean(text: str, _camera: Camera) -> str:
     raise ValueError(f"{text[:MAX_CHARS_SHOWN]!r} is neither true nor false")
 
 
-def _parse_verification(text: str, _camera: Camera) -> str:
+def _parse_exposure_and_pipeline(text: str, _camera: Camera) -> str:
     if not re.fullmatch(r"\d{13,15}:[\w-]{1,64}", text, re.ASCII):
         raise ValueError(f"{text[:MAX_CHARS_SHOWN]} is not an exposure and its pipeline (e.g. 2026112000012:bias)")
     return text
 
 
-COMMON_PARAMETERS: dict[str, ParameterParser] = {"panel": _accept_any}
-PARAMETERS: dict[str, dict[str, ParameterParser]] = {
-    "now": {"exposure": _parse_exposure, "frame": _parse_frame},
+COMMON_PARSERS: dict[str, ParameterParser] = {"panel": _accept_any}
+PARSERS_BY_PAGE: dict[str, dict[str, ParameterParser]] = {
+    "now": {"exposure": _parse_exposure, "frame": _parse_coordinate_frame},
     "night": {
         "day": _parse_day,
         "exposure": _parse_exposure,
@@ -85,7 +85,7 @@ PARAMETERS: dict[str, dict[str, ParameterParser]] = {
     "exposure": {"detector": _parse_detector},
     "focus": {"day": _parse_day, "sweep": _accept_any, "wavefront": _parse_exposure},
     "log": {"day": _parse_day},
-    "calibrations": {"day": _parse_day, "of": _parse_verification, "detector": _parse_detector},
+    "calibrations": {"day": _parse_day, "of": _parse_exposure_and_pipeline, "detector": _parse_detector},
     "requests": {"id": _parse_request_id},
     "campaigns": {"run": _accept_any},
     "report": {"download": _parse_boolean},
@@ -93,7 +93,7 @@ PARAMETERS: dict[str, dict[str, ParameterParser]] = {
 """The parameters of each page, by the first part of its path. The key "report" is for ``/night/DAY/report``."""
 
 FILTER_PREFIX = "f."
-"""Prefix of the Night page's parameters that filter a column."""
+"""Prefix of the parameters that filter the night's table by one column."""
 
 
 @dataclass(frozen=True)
@@ -128,7 +128,7 @@ def make_url_validator(archive: NightArchive) -> Callable[[Request], object]:
 
 
 async def _parse_parameters(page: str, request: Request, archive: NightArchive) -> PageParameters:
-    parsers = ({} if page == "report" else COMMON_PARAMETERS) | PARAMETERS.get(page, {})
+    parsers = ({} if page == "report" else COMMON_PARSERS) | PARSERS_BY_PAGE.get(page, {})
     values: dict[str, str] = {}
     problems: list[str] = []
     for name, text in request.query_params.multi_items():
@@ -147,12 +147,12 @@ async def _parse_parameters(page: str, request: Request, archive: NightArchive) 
             problems.append(f"{name}: {error}")
     if len(problems) > MAX_PROBLEMS:
         problems[MAX_PROBLEMS:] = [f"{len(problems) - MAX_PROBLEMS} more parameters are not valid"]
-    is_as_given = list(values.items()) == request.query_params.multi_items()
-    return PageParameters(values, tuple(problems), None if is_as_given else urlencode(values))
+    is_canonical = list(values.items()) == request.query_params.multi_items()
+    return PageParameters(values, tuple(problems), None if is_canonical else urlencode(values))
 
 
 async def _check_exists(exposure_id: int, archive: NightArchive) -> None:
-    """Raise ValueError for an exposure that does not exist, with the nearest one of its night."""
+    """Raise ValueError if an exposure does not exist. The message suggests the nearest exposure of the same night."""
     try:
         await archive.exposure(exposure_id)
     except NotFoundError:

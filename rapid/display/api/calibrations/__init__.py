@@ -1,1 +1,1 @@
-"""The API behind the Calibrations page: verification results, master calibs, and exclusions from calib builds."""
+"""The API behind the Calibrations page: verification results, master calibs, and exposures excluded from making them."""

@@ -1,4 +1,8 @@
-"""HTTP routes for exposures excluded from builds, exclusion rules, and results affected by bad inputs."""
+"""HTTP routes that keep bad exposures out of calib builds, and list the results that a bad calib or exposure affected.
+
+A calib build combines exposures into a master calibration, such as a master bias. Exposures are excluded from builds
+either by their ids or by a rule on their metrics.
+"""
 
 import asyncio
 from datetime import UTC, datetime
@@ -25,14 +29,14 @@ from rapid.stores.exclusions.decide import parse_targets
 from rapid.stores.exclusions.models import MAX_REASON_LENGTH, ExclusionError
 from rapid.stores.exclusions.rule_store import ExclusionRule, RuleStore
 
-ResponseDocs = dict[int | str, dict[str, Any]]
+OpenApiResponses = dict[int | str, dict[str, Any]]
 RecordId = Annotated[int, Path(gt=0, le=2**53)]
 Day = Annotated[int, Field(ge=19700101, le=99991231), AS_DAY]
 MAX_PREVIEW_MATCHES = 500
 
 
-class AffectedView(Affected):
-    """The results that a bad input has affected, with their counts."""
+class AffectedResultsView(Affected):
+    """The results that were computed from a bad calib or exposure, with their counts."""
 
     @computed_field  # type: ignore[prop-decorator]  # mypy does not support decorators on properties
     @property
@@ -69,8 +73,8 @@ class RuleRequest(NoExtraFieldsModel):
     last_day: Day | None = None
 
 
-class RulePreview(NoExtraFieldsModel):
-    """A rule to evaluate without saving it."""
+class RulePreviewRequest(NoExtraFieldsModel):
+    """A request to evaluate an exclusion rule without saving it."""
 
     expression: str = Field(min_length=1, max_length=MAX_LENGTH)
     first_day: Day
@@ -87,24 +91,24 @@ class RuleMatchView(BaseModel):
     found: str = Field(description="The value that matched, such as 'C00: read_noise = 12.3'.")
 
 
-class PreviewView(BaseModel):
-    """The matches of a rule."""
+class RulePreviewResponse(BaseModel):
+    """The detectors and exposures that a previewed rule would exclude."""
 
     n_found: int = Field(description="Total number of matches.")
     found: list[RuleMatchView] = Field(description="The first 500 matches.")
 
 
-class RuleView(BaseModel):
-    """A new rule, and the number of exclusions that it made at once."""
+class AddedRuleResponse(BaseModel):
+    """A newly added rule, and the number of exclusions that it created among the exposures already stored."""
 
     rule: ExclusionRule
     n_found: int = Field(description="Number of exclusions that the rule made among the stored exposures.")
 
 
-def build_exclusion_routes(
+def calib_build_exclusion_routes(
     access: Access, engine: sa.Engine, reader: EventReader, known_exposures: ExposureLookup | None = None
 ) -> APIRouter:
-    """Return the routes of excluded exposures, rules, and affected results.
+    """Return the routes for exposures excluded from calib builds, exclusion rules, and affected results.
 
     Parameters
     ----------
@@ -113,45 +117,53 @@ def build_exclusion_routes(
     """
     router = APIRouter(tags=["calibrations"])
     camera = reader.camera
-    exposures, rules, provenance = BadExposureStore(engine), RuleStore(engine), ProvenanceStore(engine)
-    change_errors: ResponseDocs = WRITE_ERROR_RESPONSES | {
+    bad_exposure_store, rule_store, provenance_store = (
+        BadExposureStore(engine),
+        RuleStore(engine),
+        ProvenanceStore(engine),
+    )
+    change_errors: OpenApiResponses = WRITE_ERROR_RESPONSES | {
         409: document_error_response("Another user has already changed it.")
     }
-    errors: ResponseDocs = {503: document_error_response("The results store is unavailable.")}
-    not_found_errors: ResponseDocs = {404: document_error_response("There is no record with this id.")}
-    validation_errors: ResponseDocs = {
+    unavailable_errors: OpenApiResponses = {503: document_error_response("The results store is unavailable.")}
+    not_found_errors: OpenApiResponses = {404: document_error_response("There is no record with this id.")}
+    validation_errors: OpenApiResponses = {
         422: document_error_response("The request is not valid; `field` names the value.")
     }
 
     async def announce_change(action: str, names: list[str]) -> None:
         await reader.announce(EventKind.EXCLUSION_CHANGED, "exclusions", {"what": action, "names": names[:100]})
 
-    async def affected_by(**source: Any) -> AffectedView:
+    async def find_affected_results(**bad_input: Any) -> AffectedResultsView:
         try:
-            new_exclusions = await reader.query_results(lambda: provenance.affected(camera.name, **source))
+            affected = await reader.query_results(lambda: provenance_store.affected(camera.name, **bad_input))
         except AffectedError as error:
             raise BadRequestError(error.field, error.reason) from error
-        return AffectedView(**dict(new_exclusions))
+        return AffectedResultsView(**dict(affected))
 
     @router.get(
-        "/api/calibs/{calib_id}/affected", summary="Results affected by a calib", responses=errors | validation_errors
+        "/api/calibs/{calib_id}/affected",
+        summary="Results affected by a calib",
+        responses=unavailable_errors | validation_errors,
     )
-    async def affected_by_calib(calib_id: Annotated[str, Path(max_length=200)]) -> AffectedView:
+    async def affected_by_calib(calib_id: Annotated[str, Path(max_length=200)]) -> AffectedResultsView:
         """Return results and calibs that used a calib directly or indirectly; ``*`` in the id is a wildcard.
 
         To reprocess them: ``POST /api/requests`` with ``{"select": {"affected": {"calib": ID}}}``.
         """
-        return await affected_by(calib=calib_id)
+        return await find_affected_results(calib=calib_id)
 
     @router.get(
-        "/api/exposures/{exposure}/affected", summary="Calibs and results affected by an exposure", responses=errors
+        "/api/exposures/{exposure}/affected",
+        summary="Calibs and results affected by an exposure",
+        responses=unavailable_errors,
     )
-    async def affected_by_exposure(exposure: Annotated[int, Path(gt=0, le=9999_12_31_99999)]) -> AffectedView:
+    async def affected_by_exposure(exposure: Annotated[int, Path(gt=0, le=9999_12_31_99999)]) -> AffectedResultsView:
         """Return calibs built from an exposure, and the results that used them."""
-        return await affected_by(exposure=exposure)
+        return await find_affected_results(exposure=exposure)
 
-    @router.get("/api/exposure-exclusions", summary="Exposures excluded from builds", responses=errors)
-    async def bad_exposures(
+    @router.get("/api/exposure-exclusions", summary="Exposures excluded from builds", responses=unavailable_errors)
+    async def list_excluded_exposures(
         history: Annotated[bool, Query(description="Include undone exclusions.")] = False,
         exposure: Annotated[int | None, Query(gt=0, le=9999_12_31_99999), AS_EXPOSURE] = None,
         day_obs: Annotated[int | None, Query(ge=19700101, le=99991231), AS_DAY] = None,
@@ -163,7 +175,7 @@ def build_exclusion_routes(
         if exposure is not None:
             check_day("exposure", exposure // 100_000)
         return await reader.query_results(
-            lambda: exposures.list_exclusions(
+            lambda: bad_exposure_store.list_exclusions(
                 camera.name, exposure=exposure, day_obs=day_obs, rule=rule, with_history=history, limit=limit
             )
         )
@@ -172,21 +184,21 @@ def build_exclusion_routes(
         "/api/exposure-exclusions",
         status_code=201,
         summary="Exclude exposures from builds",
-        responses=errors | change_errors,
+        responses=unavailable_errors | change_errors,
     )
     async def exclude(
         request: ExposureExclusionRequest, user: Annotated[Principal, Depends(access.may_change)]
     ) -> list[ExcludedExposure]:
         """Exclude the given exposures from calib builds, atomically. Existing results and calibs do not change."""
         try:
-            typed_exposures = read_exposures(request.exposures)
+            requested_exposures = read_exposures(request.exposures)
             targets = parse_targets(request.detectors, camera) if request.detectors else []
             if known_exposures is not None and not request.force:
-                await check_exposures(reader, known_exposures, typed_exposures, field="exposures")
+                await check_exposures(reader, known_exposures, requested_exposures, field="exposures")
             exclusions = await asyncio.to_thread(
-                lambda: exposures.exclude(
+                lambda: bad_exposure_store.exclude(
                     camera.name,
-                    [exposure for _, exposure_ids in typed_exposures for exposure in exposure_ids],
+                    [exposure for _, exposure_ids in requested_exposures for exposure in exposure_ids],
                     targets=targets,
                     reason=request.reason,
                     author=user.name,
@@ -202,7 +214,7 @@ def build_exclusion_routes(
     @router.delete(
         "/api/exposure-exclusions/{number}",
         summary="Include an exposure in builds again",
-        responses=errors | not_found_errors | change_errors,
+        responses=unavailable_errors | not_found_errors | change_errors,
     )
     async def include(
         number: RecordId,
@@ -211,39 +223,41 @@ def build_exclusion_routes(
     ) -> ExcludedExposure:
         """Undo an exclusion. It stays in the history, with the user who undid it."""
         try:
-            undone = await asyncio.to_thread(
-                exposures.undo, camera.name, number, by=user.name, now=datetime.now(UTC), reason=reason
+            undone_exclusion = await asyncio.to_thread(
+                bad_exposure_store.undo, camera.name, number, by=user.name, now=datetime.now(UTC), reason=reason
             )
         except ExclusionError as error:
             raise BadRequestError(error.field, error.reason) from error
-        await announce_change("exposures included", [undone.name])
-        return undone
+        await announce_change("exposures included", [undone_exclusion.name])
+        return undone_exclusion
 
-    @router.get("/api/exclusion-rules", summary="Exclusion rules", responses=errors)
-    async def all_rules(
+    @router.get("/api/exclusion-rules", summary="Exclusion rules", responses=unavailable_errors)
+    async def list_rules(
         history: Annotated[bool, Query(description="Include ended rules.")] = False,
     ) -> list[ExclusionRule]:
         """Return the rules that exclude exposures from builds."""
-        return await reader.query_results(lambda: rules.list_rules(camera.name, with_history=history))
+        return await reader.query_results(lambda: rule_store.list_rules(camera.name, with_history=history))
 
     preview_lock = asyncio.Lock()
 
     @router.post(
-        "/api/exclusion-rules/preview", summary="Preview an exclusion rule", responses=errors | validation_errors
+        "/api/exclusion-rules/preview",
+        summary="Preview an exclusion rule",
+        responses=unavailable_errors | validation_errors,
     )
-    async def preview(request: RulePreview) -> PreviewView:
+    async def preview(request: RulePreviewRequest) -> RulePreviewResponse:
         """Return the exposures that a rule would exclude, without any change."""
         try:
             async with preview_lock:  # One at a time, because a preview may read months of results.
                 matches = await asyncio.to_thread(
-                    rules.preview,
+                    rule_store.preview,
                     camera.name,
                     request.expression,
                     first_day=request.first_day,
                     last_day=request.last_day,
                 )
                 first_matches = await asyncio.to_thread(lambda: list(islice(matches, MAX_PREVIEW_MATCHES)))
-                n_others = await asyncio.to_thread(lambda: sum(1 for _ in matches))
+                n_remaining_matches = await asyncio.to_thread(lambda: sum(1 for _ in matches))
         except ExclusionError as error:
             raise BadRequestError("expression", error.reason) from error
         match_views = [
@@ -256,18 +270,21 @@ def build_exclusion_routes(
             )
             for result, finding in first_matches
         ]
-        return PreviewView(n_found=len(first_matches) + n_others, found=match_views)
+        return RulePreviewResponse(n_found=len(first_matches) + n_remaining_matches, found=match_views)
 
     @router.post(
-        "/api/exclusion-rules", status_code=201, summary="Add an exclusion rule", responses=errors | change_errors
+        "/api/exclusion-rules",
+        status_code=201,
+        summary="Add an exclusion rule",
+        responses=unavailable_errors | change_errors,
     )
     async def add_rule(
         request: RuleRequest, user: Annotated[Principal, Depends(access.may_change)], response: Response
-    ) -> RuleView:
+    ) -> AddedRuleResponse:
         """Add a rule. It is applied to stored exposures now, and to new ones before each calib build."""
         try:
             rule, new_exclusions = await asyncio.to_thread(
-                rules.add,
+                rule_store.add,
                 camera.name,
                 request.expression,
                 reason=request.reason,
@@ -281,12 +298,12 @@ def build_exclusion_routes(
             raise BadRequestError(field, error.reason) from error
         await announce_change("rule made", [exclusion.name for exclusion in new_exclusions])
         response.headers["Location"] = f"/api/exposure-exclusions?rule={rule.id}"
-        return RuleView(rule=rule, n_found=len(new_exclusions))
+        return AddedRuleResponse(rule=rule, n_found=len(new_exclusions))
 
     @router.delete(
         "/api/exclusion-rules/{number}",
         summary="End an exclusion rule",
-        responses=errors | not_found_errors | change_errors,
+        responses=unavailable_errors | not_found_errors | change_errors,
     )
     async def end_rule(
         number: RecordId,
@@ -296,12 +313,12 @@ def build_exclusion_routes(
     ) -> ExclusionRule:
         """End a rule. It stays in the history."""
         try:
-            ended = await asyncio.to_thread(
-                rules.end, camera.name, number, by=user.name, now=datetime.now(UTC), reason=reason, undo=undo
+            ended_rule = await asyncio.to_thread(
+                rule_store.end, camera.name, number, by=user.name, now=datetime.now(UTC), reason=reason, undo=undo
             )
         except ExclusionError as error:
             raise BadRequestError(error.field, error.reason) from error
         await announce_change("rule ended", [str(number)])
-        return ended
+        return ended_rule
 
     return router

@@ -1,4 +1,4 @@
-"""HTTP routes for calibs and their verification. Changing a calib's state requires a token."""
+"""HTTP routes for master calibs (bias, dark, flat, ...) and their verification. Changes require an access token."""
 
 import asyncio
 from datetime import datetime
@@ -21,7 +21,7 @@ from rapid.errors import BadRequestError
 from rapid.stores.results.models import CalibEvent, CalibRecord, CalibState
 from rapid.stores.results.store import ResultsStore
 
-ResponseDocs = dict[int | str, dict[str, Any]]
+OpenApiResponses = dict[int | str, dict[str, Any]]
 CalibId = Annotated[str, Path(min_length=1, max_length=200)]
 
 
@@ -54,14 +54,20 @@ def calib_routes(
     """Return the routes below ``/api/calibs`` and ``/api/verification``."""
     router = APIRouter(tags=["calibrations"])
     camera = reader.camera
-    errors: ResponseDocs = {503: document_error_response("The results store is unavailable.")}
-    validation_errors: ResponseDocs = {422: document_error_response("This kind, detector or filter does not exist.")}
-    not_found_errors: ResponseDocs = {404: document_error_response("This calib or verification does not exist.")}
+    unavailable_errors: OpenApiResponses = {503: document_error_response("The results store is unavailable.")}
+    validation_errors: OpenApiResponses = {
+        422: document_error_response("This kind, detector or filter does not exist.")
+    }
+    not_found_errors: OpenApiResponses = {404: document_error_response("This calib or verification does not exist.")}
 
     async def announce_change(action: str, calib_id: str) -> None:
         await reader.announce(EventKind.CALIB_CERTIFIED, "calibs", {"what": action, "calibs": [calib_id]})
 
-    @router.get("/api/calibs", summary="Calibs, the preferred one first", responses=errors | validation_errors)
+    @router.get(
+        "/api/calibs",
+        summary="Calibs, in the order in which processing prefers them",
+        responses=unavailable_errors | validation_errors,
+    )
     async def calibs(
         kind: Annotated[str | None, Query(max_length=32, description="bias, dark, flat, ptc, ...")] = None,
         detector: Annotated[int | None, Query(ge=0, le=100_000), AS_DETECTOR] = None,
@@ -70,7 +76,9 @@ def calib_routes(
             CalibState | None, Query(description="Default: any state, or certified if as_of is given.")
         ] = None,
         at: Annotated[datetime | None, Query(description="Only calibs valid at this time [TAI].")] = None,
-        as_of: Annotated[datetime | None, Query(description="State of the registry at this time [UTC].")] = None,
+        as_of: Annotated[
+            datetime | None, Query(description="List the calib registry as it was at this past time [UTC].")
+        ] = None,
         limit: Annotated[int, Query(ge=1, le=5000)] = 500,
     ) -> list[CalibRecord]:
         """List calibs. Their verification results are omitted; the route of a single calib returns those."""
@@ -95,13 +103,13 @@ def calib_routes(
         return [record.model_copy(update={"verification": None, "provenance": None}) for record in records]
 
     async def read_calib(calib_id: str) -> CalibView:
-        def read() -> tuple[CalibRecord, list[CalibEvent]]:
+        def read_record_and_history() -> tuple[CalibRecord, list[CalibEvent]]:
             return results.calib(camera.name, calib_id), results.calib_events(camera.name, calib_id)
 
-        record, history = await reader.query_results(read)
+        record, history = await reader.query_results(read_record_and_history)
         return CalibView(**record.model_dump(), history=history)
 
-    @router.get("/api/calibs/{calib_id}", summary="One calib", responses=errors | not_found_errors)
+    @router.get("/api/calibs/{calib_id}", summary="One calib", responses=unavailable_errors | not_found_errors)
     async def calib(calib_id: CalibId) -> CalibView:
         """Return a calib with inputs, provenance, verification and history."""
         return await read_calib(calib_id)
@@ -109,14 +117,14 @@ def calib_routes(
     @router.post(
         "/api/calibs/{calib_id}/state",
         summary="Certify, reject or withdraw",
-        responses=errors | not_found_errors | WRITE_ERROR_RESPONSES,
+        responses=unavailable_errors | not_found_errors | WRITE_ERROR_RESPONSES,
     )
     async def set_state(
         calib_id: CalibId, body: CalibStateRequest, user: Annotated[Principal, Depends(access.may_change)]
     ) -> CalibView:
         """Change a calib's state for future lookups. Earlier lookups can still be reproduced with ``as_of``."""
 
-        def change() -> None:
+        def change_state() -> None:
             act_on_calibs(
                 results,
                 camera,
@@ -128,7 +136,7 @@ def calib_routes(
             )
 
         try:
-            await asyncio.to_thread(change)
+            await asyncio.to_thread(change_state)
         except CalibRefusedError as error:
             field = "reason" if not body.reason.strip() else "override"
             raise BadRequestError(field, error.message) from error
@@ -138,7 +146,7 @@ def calib_routes(
     @router.post(
         "/api/calibs/{calib_id}/verification",
         summary="Verify a calib again",
-        responses=errors | not_found_errors | WRITE_ERROR_RESPONSES,
+        responses=unavailable_errors | not_found_errors | WRITE_ERROR_RESPONSES,
     )
     async def verify(calib_id: CalibId, user: Annotated[Principal, Depends(access.may_change)]) -> CalibStatus:
         """Verify a calib again with the current thresholds for its date. Its state does not change."""
@@ -154,21 +162,24 @@ def calib_routes(
 
     @router.get(
         "/api/verification/{exposure}",
-        summary="Verification results in cp_verify's layout",
-        responses=errors | not_found_errors,
+        summary="Verification results in the format of the LSST package cp_verify",
+        responses=unavailable_errors | not_found_errors,
     )
     async def verification(
         exposure: Annotated[int, Path(gt=0, le=9999_12_31_99999)],
         pipeline: Annotated[str | None, Query(max_length=64, description="bias, build_bias, ...")] = None,
-        as_text: Annotated[str, Query(alias="format", pattern="^(json|yaml)$")] = "json",
+        output_format: Annotated[str, Query(alias="format", pattern="^(json|yaml)$")] = "json",
     ) -> Response:
         """Return the verification of a calibration exposure or a master, with per-amplifier values under ``DETECTORS``."""
 
         def read_document() -> dict[str, Any]:
-            return read_verification(results, camera, exposure, run=run, pipeline=pipeline, thresholds=thresholds)[2]
+            _, _, document = read_verification(
+                results, camera, exposure, run=run, pipeline=pipeline, thresholds=thresholds
+            )
+            return document
 
         document = await reader.query_results(read_document)
-        if as_text == "yaml":
+        if output_format == "yaml":
             return Response(await asyncio.to_thread(as_yaml, document), media_type="application/yaml")
         return Response(as_json(document), media_type="application/json")
 

@@ -7,8 +7,8 @@ from pydantic import Field
 from rapid.documents import NoExtraFieldsModel
 
 
-class SubjectView(NoExtraFieldsModel):
-    """The thing that was verified (the "subject"): a calibration exposure, or a build of master calibs."""
+class VerifiedItemView(NoExtraFieldsModel):
+    """The item that was verified: a calibration exposure, or a build (the combination of exposures into master calibs)."""
 
     exposure_id: int = Field(description="The exposure; for a build, its newest input.")
     seq_num: int
@@ -17,8 +17,8 @@ class SubjectView(NoExtraFieldsModel):
     is_master: bool = Field(description="True for a build of master calibs, False for a single exposure.")
     physical_filter: str | None = None
     begin: datetime | None = Field(default=None, description="Start of the exposure, TAI.")
-    n_finished: int
-    n_expected: int
+    n_finished: int = Field(description="Number of detectors that have been processed.")
+    n_expected: int = Field(description="Number of detectors that are to be processed.")
     outcome: str | None = Field(default=None, description="pass, warn, fail or not_measured; null if not verified.")
     n_failed_amps: int | None = None
     failures: list[str] = Field(default_factory=list, description='First failures, as "R22_S11 C00 NOISE".')
@@ -40,7 +40,7 @@ class AmpTest(NoExtraFieldsModel):
     note: str = Field(default="", description="Why the value is missing, or why it passes outside its limits.")
 
 
-class DetectorVerdict(NoExtraFieldsModel):
+class DetectorVerification(NoExtraFieldsModel):
     """The verification outcome of one detector."""
 
     detector: int
@@ -52,18 +52,18 @@ class DetectorVerdict(NoExtraFieldsModel):
     tests: dict[str, str] = Field(default_factory=dict, description="Worst outcome of each test.")
 
 
-class MatrixView(NoExtraFieldsModel):
+class VerificationMatrix(NoExtraFieldsModel):
     """The verification outcomes of one exposure or calib build, as a matrix of detectors and tests."""
 
-    subject: SubjectView
+    subject: VerifiedItemView = Field(description="The exposure or calib build that was verified.")
     tests: list[str]
-    detectors: list[DetectorVerdict]
+    detectors: list[DetectorVerification]
 
 
 class DetectorTests(NoExtraFieldsModel):
     """Every test of one detector."""
 
-    subject: SubjectView
+    subject: VerifiedItemView = Field(description="The exposure or calib build that was verified.")
     detector: int
     name: str
     outcome: str | None
@@ -71,7 +71,7 @@ class DetectorTests(NoExtraFieldsModel):
     tests: list[AmpTest]
 
 
-class MasterDetector(NoExtraFieldsModel):
+class DetectorMasterCalib(NoExtraFieldsModel):
     """The master calib of one detector."""
 
     detector: int
@@ -79,11 +79,13 @@ class MasterDetector(NoExtraFieldsModel):
     calib_id: str
     state: str
     outcome: str | None = None
-    is_overridden: bool = Field(default=False, description="Whether it was certified despite its verification.")
+    is_overridden: bool = Field(
+        default=False, description="Whether it was certified although it did not pass its verification."
+    )
     failures: list[str] = Field(default_factory=list)
 
 
-class MasterView(NoExtraFieldsModel):
+class MasterCalibSet(NoExtraFieldsModel):
     """A set of master calibs of one kind and validity range, one for each detector."""
 
     kind: str
@@ -92,11 +94,11 @@ class MasterView(NoExtraFieldsModel):
     valid_to: datetime | None = None
     version: int
     created_at: datetime
-    n_inputs: int
+    n_inputs: int = Field(description="Number of exposures that were combined, for the detector with the most.")
     states: dict[str, int] = Field(description="Number of detectors by state: certified, rejected, withdrawn.")
     outcomes: dict[str, int] = Field(description="Number of detectors by verification outcome.")
     is_in_force: bool = Field(description="Whether any of these calibs would be used for an exposure taken now.")
-    detectors: list[MasterDetector]
+    detectors: list[DetectorMasterCalib]
 
 
 class CalibrationNight(NoExtraFieldsModel):
@@ -105,4 +107,4 @@ class CalibrationNight(NoExtraFieldsModel):
     day_obs: int
     previous: int | None = Field(default=None, description="Previous night with calibration exposures.")
     next: int | None = Field(default=None, description="Next night with calibration exposures.")
-    subjects: list[SubjectView]
+    subjects: list[VerifiedItemView] = Field(description="The exposures and calib builds that were verified.")

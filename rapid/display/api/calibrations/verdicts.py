@@ -9,53 +9,54 @@ from payloads.verification.models import Outcome, Verification, worst
 from rapid.definitions.exposure.times import as_utc
 from rapid.display.api.calibrations.models import (
     AmpTest,
+    DetectorMasterCalib,
     DetectorTests,
-    DetectorVerdict,
-    MasterDetector,
-    MasterView,
-    MatrixView,
-    SubjectView,
+    DetectorVerification,
+    MasterCalibSet,
+    VerificationMatrix,
+    VerifiedItemView,
 )
 from rapid.stores.results.models import CalibRecord, CalibState, DetectorResult, DetectorState, ExposureSummary
 
-BUILD_PREFIX = "build_"
+CALIB_BUILD_PIPELINE_PREFIX = "build_"
+"""Prefix of the names of the pipelines that combine exposures into master calibs, such as ``build_bias``."""
 
 
-def make_subject_view(summary: ExposureSummary) -> SubjectView | None:
+def make_verified_item_view(summary: ExposureSummary) -> VerifiedItemView | None:
     """Describe the calibration exposure or calib build of a summary. Return None for any other summary."""
-    is_master = summary.pipeline.startswith(BUILD_PREFIX)
-    if not is_master and summary.image_type != summary.pipeline and "verify_outcome" not in summary.metrics:
+    is_calib_build = summary.pipeline.startswith(CALIB_BUILD_PIPELINE_PREFIX)
+    if not is_calib_build and summary.image_type != summary.pipeline and "verify_outcome" not in summary.metrics:
         return None
-    kind = summary.pipeline.removeprefix(BUILD_PREFIX) if is_master else summary.image_type
+    kind = summary.pipeline.removeprefix(CALIB_BUILD_PIPELINE_PREFIX) if is_calib_build else summary.image_type
     outcome = summary.metrics.get("verify_outcome")
-    n_failed = summary.metrics.get("verify_n_failed_amps")
+    n_failed_amps = summary.metrics.get("verify_n_failed_amps")
     failure_list = str(summary.metrics.get("verify_failures") or "")
-    return SubjectView(
+    return VerifiedItemView(
         exposure_id=summary.exposure,
         seq_num=summary.seq_num,
         pipeline=summary.pipeline,
         kind=kind,
-        is_master=is_master,
+        is_master=is_calib_build,
         physical_filter=summary.metadata.physical_filter or None,
         begin=summary.info.get("begin"),
         n_finished=summary.n_finished,
         n_expected=summary.n_expected,
         outcome=str(outcome) if outcome else None,
-        n_failed_amps=int(n_failed) if isinstance(n_failed, int | float) else None,
-        failures=[part.strip() for part in failure_list.split(",") if part.strip()],
+        n_failed_amps=int(n_failed_amps) if isinstance(n_failed_amps, int | float) else None,
+        failures=[failure.strip() for failure in failure_list.split(",") if failure.strip()],
         warnings=str(summary.metrics.get("verify_warnings") or ""),
     )
 
 
-def add_detector_outcomes(subject: SubjectView, results: Iterable[DetectorResult]) -> SubjectView:
+def add_detector_outcomes(verified_item: VerifiedItemView, results: Iterable[DetectorResult]) -> VerifiedItemView:
     """Fill in the outcome of an exposure or calib build from its detectors' results, if its summary has none."""
     verifications = [verification for result in results if (verification := _read_verification(result)) is not None]
-    if subject.outcome is not None or not verifications:
-        return subject
+    if verified_item.outcome is not None or not verifications:
+        return verified_item
     failures = [
         f"{verification.detector_name} {failure}" for verification in verifications for failure in verification.failures
     ]
-    return subject.model_copy(
+    return verified_item.model_copy(
         update={
             "outcome": worst([verification.outcome for verification in verifications]).value,
             "n_failed_amps": sum(
@@ -78,13 +79,13 @@ def _read_verification(result: DetectorResult) -> Verification | None:
 def compute_amp_outcomes(verification: Verification) -> dict[str, str]:
     """Return the worst outcome of each amplifier, or ``excluded`` for an excluded one.
 
-    As for the whole verification, an optional test without a value is ignored.
+    An optional test without a value is ignored, as it is for the outcome of the whole detector.
     """
     outcomes = {}
-    for amp, row in verification.amps.items():
+    for amp, measurements_by_test in verification.amps.items():
         test_outcomes = [
             measurement.outcome
-            for test, measurement in row.items()
+            for test, measurement in measurements_by_test.items()
             if measurement.outcome is not Outcome.NOT_MEASURED or _is_required(verification, amp, test)
         ]
         outcomes[amp] = worst(test_outcomes).value
@@ -96,40 +97,49 @@ def _is_required(verification: Verification, amp: str, test: str) -> bool:
     return limits is not None and limits.required
 
 
-def make_matrix_view(
-    subject: SubjectView, summary: ExposureSummary | None, results: Iterable[DetectorResult], names: Mapping[int, str]
-) -> MatrixView:
-    """Return the verification of every detector; those without a result have only their state."""
-    verdicts: dict[int, DetectorVerdict] = {}
-    tests: dict[str, None] = {}
+def make_verification_matrix(
+    verified_item: VerifiedItemView,
+    summary: ExposureSummary | None,
+    results: Iterable[DetectorResult],
+    detector_names: Mapping[int, str],
+) -> VerificationMatrix:
+    """Return the verification outcomes of every detector. A detector without a result has only its processing state."""
+    verifications_by_detector: dict[int, DetectorVerification] = {}
+    test_names: dict[str, None] = {}
     for result in results:
         verification = _read_verification(result)
-        verdict = DetectorVerdict(
+        detector_verification = DetectorVerification(
             detector=result.detector, name=result.detector_name, state=DetectorState.FINISHED.value
         )
         if verification is not None:
-            by_test: dict[str, list[Outcome]] = {}
-            for row in (*verification.amps.values(), verification.tests):
-                for test, measured in row.items():
-                    by_test.setdefault(test, []).append(measured.outcome)
-            tests.update(dict.fromkeys(by_test))
-            verdict.outcome = verification.outcome.value
-            verdict.failures = list(verification.failures)
-            verdict.amps = compute_amp_outcomes(verification)
-            verdict.tests = {test: worst(outcomes).value for test, outcomes in by_test.items()}
-        verdicts[result.detector] = verdict
+            outcomes_by_test: dict[str, list[Outcome]] = {}
+            for measurements_by_test in (*verification.amps.values(), verification.tests):
+                for test, measurement in measurements_by_test.items():
+                    outcomes_by_test.setdefault(test, []).append(measurement.outcome)
+            test_names.update(dict.fromkeys(outcomes_by_test))
+            detector_verification.outcome = verification.outcome.value
+            detector_verification.failures = list(verification.failures)
+            detector_verification.amps = compute_amp_outcomes(verification)
+            detector_verification.tests = {test: worst(outcomes).value for test, outcomes in outcomes_by_test.items()}
+        verifications_by_detector[result.detector] = detector_verification
     for detector, status in (summary.detectors if summary is not None else {}).items():
-        if detector not in verdicts:
-            name = names.get(detector, f"detector {detector}")
-            verdicts[detector] = DetectorVerdict(detector=detector, name=name, state=status.state.value)
-    return MatrixView(subject=subject, tests=list(tests), detectors=[verdicts[n] for n in sorted(verdicts)])
+        if detector not in verifications_by_detector:
+            name = detector_names.get(detector, f"detector {detector}")
+            verifications_by_detector[detector] = DetectorVerification(
+                detector=detector, name=name, state=status.state.value
+            )
+    return VerificationMatrix(
+        subject=verified_item,
+        tests=list(test_names),
+        detectors=[verifications_by_detector[detector_id] for detector_id in sorted(verifications_by_detector)],
+    )
 
 
-def make_detector_tests(subject: SubjectView, result: DetectorResult) -> DetectorTests:
+def make_detector_tests(verified_item: VerifiedItemView, result: DetectorResult) -> DetectorTests:
     """Return every test of a detector, with its limits."""
     verification = _read_verification(result)
     return DetectorTests(
-        subject=subject,
+        subject=verified_item,
         detector=result.detector,
         name=result.detector_name,
         outcome=None if verification is None else verification.outcome.value,
@@ -147,14 +157,17 @@ def make_detector_tests(subject: SubjectView, result: DetectorResult) -> Detecto
                 warn=None if test.warn is None else str(test.warn),
                 error=None if test.error is None else str(test.error),
                 reason=test.reason,
-                note=test.note or test.by_chance,
+                note=test.note
+                or test.by_chance,  # by_chance explains a pass outside the limits as a statistical fluctuation
             )
             for test in verification.results()
         ],
     )
 
 
-def make_master_views(calibs: Iterable[CalibRecord], names: Mapping[int, str], *, now: datetime) -> list[MasterView]:
+def make_master_views(
+    calibs: Iterable[CalibRecord], detector_names: Mapping[int, str], *, now: datetime
+) -> list[MasterCalibSet]:
     """Return masters grouped by build, newest first.
 
     Parameters
@@ -162,48 +175,50 @@ def make_master_views(calibs: Iterable[CalibRecord], names: Mapping[int, str], *
     now
         The current time in UTC, used to find the masters that are in use.
     """
-    groups: dict[tuple[Any, ...], list[CalibRecord]] = {}
+    calibs_by_build: dict[tuple[Any, ...], list[CalibRecord]] = {}
     for calib in calibs:
         key = (calib.kind, calib.physical_filter or "", calib.valid_from, calib.version)
-        groups.setdefault(key, []).append(calib)
-    preferred: dict[tuple[str, str, int], CalibRecord] = {}
-    for calib in (calib for group in groups.values() for calib in group):
+        calibs_by_build.setdefault(key, []).append(calib)
+    newest_valid_calibs: dict[tuple[str, str, int], CalibRecord] = {}
+    for calib in (calib for build_calibs in calibs_by_build.values() for calib in build_calibs):
         is_valid = as_utc(calib.valid_from) <= now and (calib.valid_to is None or now < as_utc(calib.valid_to))
         if calib.state is not CalibState.CERTIFIED or not is_valid:
             continue
         calib_key = (calib.kind, calib.physical_filter or "", calib.detector)
-        previous = preferred.get(calib_key)
+        previous = newest_valid_calibs.get(calib_key)
         if previous is None or (calib.valid_from, calib.version) > (previous.valid_from, previous.version):
-            preferred[calib_key] = calib
-    in_use_ids = {calib.calib_id for calib in preferred.values()}
-    views = [_make_master_view(group, names, in_use_ids) for group in groups.values()]
+            newest_valid_calibs[calib_key] = calib
+    in_use_ids = {calib.calib_id for calib in newest_valid_calibs.values()}
+    views = [_make_master_view(build_calibs, detector_names, in_use_ids) for build_calibs in calibs_by_build.values()]
     return sorted(views, key=lambda view: (view.created_at, view.kind), reverse=True)
 
 
-def _make_master_view(group: list[CalibRecord], names: Mapping[int, str], in_use_ids: set[str]) -> MasterView:
-    first = group[0]
-    group = sorted(group, key=lambda calib: calib.detector)
-    return MasterView(
-        kind=first.kind,
-        physical_filter=first.physical_filter or None,
-        valid_from=first.valid_from,
-        valid_to=first.valid_to,
-        version=first.version,
-        created_at=max(calib.created_at for calib in group),
-        n_inputs=max(len(calib.inputs) for calib in group),
-        states=dict(Counter(calib.state.value for calib in group)),
-        outcomes=dict(Counter(calib.outcome or "not verified" for calib in group)),
-        is_in_force=any(calib.calib_id in in_use_ids for calib in group),
+def _make_master_view(
+    build_calibs: list[CalibRecord], detector_names: Mapping[int, str], in_use_ids: set[str]
+) -> MasterCalibSet:
+    first_calib = build_calibs[0]
+    build_calibs = sorted(build_calibs, key=lambda calib: calib.detector)
+    return MasterCalibSet(
+        kind=first_calib.kind,
+        physical_filter=first_calib.physical_filter or None,
+        valid_from=first_calib.valid_from,
+        valid_to=first_calib.valid_to,
+        version=first_calib.version,
+        created_at=max(calib.created_at for calib in build_calibs),
+        n_inputs=max(len(calib.inputs) for calib in build_calibs),
+        states=dict(Counter(calib.state.value for calib in build_calibs)),
+        outcomes=dict(Counter(calib.outcome or "not verified" for calib in build_calibs)),
+        is_in_force=any(calib.calib_id in in_use_ids for calib in build_calibs),
         detectors=[
-            MasterDetector(
+            DetectorMasterCalib(
                 detector=calib.detector,
-                name=names.get(calib.detector, f"detector {calib.detector}"),
+                name=detector_names.get(calib.detector, f"detector {calib.detector}"),
                 calib_id=calib.calib_id,
                 state=calib.state.value,
                 outcome=calib.outcome,
                 is_overridden=calib.is_overridden,
                 failures=calib.failures,
             )
-            for calib in group
+            for calib in build_calibs
         ],
     )

@@ -14,17 +14,20 @@ from rapid.display.api.campaigns.models import RunComparison
 from rapid.documents import FrozenModel
 from rapid.errors import BadRequestError, StoreError
 
-MAX_WAITING = 8
+MAX_PENDING_COMPARISONS = 8
 """Maximum number of comparisons that run or wait."""
 MAX_CACHED_REPORTS = 4
 """Number of cached HTML reports, at most 1 MB each. Users often open the report right after the comparison."""
 
 ComparisonKey = tuple[str, str, tuple[int, ...], float]
-"""The cache key of a comparison: both runs, the nights and the relative tolerance."""
+"""The cache key of a comparison: the baseline run, the compared run, the nights and the relative tolerance."""
 
 
 class CompareTask(FrozenModel):
-    """A request to the child process to compare the runs ``before`` and ``after``, with relative tolerance ``rel``."""
+    """A request to the child process to compare the run ``after`` with the baseline run ``before``.
+
+    ``rel`` is the relative tolerance: the fraction of a baseline value by which the compared value may differ.
+    """
 
     results_url: str
     camera: str
@@ -39,8 +42,11 @@ class CompareResponse(FrozenModel):
 
     comparison: RunComparison | None = None
     page: str = ""
+    """The HTML report."""
     field: str | None = None
+    """The request field that was invalid, if that caused the error."""
     reason: str = ""
+    """The error message, if there is no comparison."""
 
 
 class RunComparer:
@@ -57,23 +63,27 @@ class RunComparer:
         self._results_url = results_url
         self._timeout_s = timeout_s
         self._lock = asyncio.Lock()
-        self._n_waiting = 0
-        self._pages: LruCache[ComparisonKey, str] = LruCache(MAX_CACHED_REPORTS)
+        self._n_pending = 0
+        self._html_reports: LruCache[ComparisonKey, str] = LruCache(MAX_CACHED_REPORTS)
 
-    async def page(self, before: str, after: str, *, nights: Sequence[int], rel: float) -> str:
+    async def get_html_report(
+        self, baseline_run: str, compared_run: str, *, nights: Sequence[int], relative_tolerance: float
+    ) -> str:
         """Return the comparison as an HTML report with plots. The report of a recent comparison is reused.
 
         Raises
         ------
         BadRequestError, StoreError
-            Raised as by `compare`.
+            Raised for the same reasons as in `compare`.
         """
-        key = (before, after, tuple(nights), rel)
-        if key not in self._pages:
-            await self.compare(before, after, nights=nights, rel=rel)
-        return self._pages[key]
+        key = (baseline_run, compared_run, tuple(nights), relative_tolerance)
+        if key not in self._html_reports:
+            await self.compare(baseline_run, compared_run, nights=nights, relative_tolerance=relative_tolerance)
+        return self._html_reports[key]
 
-    async def compare(self, before: str, after: str, *, nights: Sequence[int], rel: float) -> RunComparison:
+    async def compare(
+        self, baseline_run: str, compared_run: str, *, nights: Sequence[int], relative_tolerance: float
+    ) -> RunComparison:
         """Compare two runs and return the differences.
 
         Raises
@@ -83,28 +93,29 @@ class RunComparer:
         StoreError
             Raised after a timeout, or if too many comparisons are waiting.
         """
-        if self._n_waiting >= MAX_WAITING:
-            raise StoreError(f"{MAX_WAITING} comparisons are in progress; try again later")
+        if self._n_pending >= MAX_PENDING_COMPARISONS:
+            raise StoreError(f"{MAX_PENDING_COMPARISONS} comparisons are in progress; try again later")
         task = CompareTask(
             results_url=self._results_url,
             camera=self._camera,
-            before=before,
-            after=after,
+            before=baseline_run,
+            after=compared_run,
             nights=tuple(nights),
-            rel=rel,
+            rel=relative_tolerance,
         )
-        self._n_waiting += 1
+        self._n_pending += 1
         try:
+            # While waiting, give up this HTTP request's place among the requests that the server runs concurrently.
             async with release_slot(), self._lock:
-                line = await request_once(
+                response_json = await request_once(
                     "replay.checking.compare_process", task.model_dump_json(), timeout_s=self._timeout_s
                 )
         except ChildProcessFailedError as error:
             raise StoreError(f"the comparison failed because {error.message}; select fewer nights") from error
         finally:
-            self._n_waiting -= 1
-        response = CompareResponse.model_validate_json(line)
+            self._n_pending -= 1
+        response = CompareResponse.model_validate_json(response_json)
         if response.comparison is None:
             raise BadRequestError(response.field, response.reason) if response.field else StoreError(response.reason)
-        self._pages[before, after, task.nights, rel] = response.page
+        self._html_reports[baseline_run, compared_run, task.nights, relative_tolerance] = response.page
         return response.comparison

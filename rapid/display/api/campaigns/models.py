@@ -12,15 +12,19 @@ from rapid.documents import FrozenModel
 from rapid.errors import BadRequestError
 
 REQUEST_FIELDS = ("run", "pipeline", "detectors", "config", "label", "client_key", "deadline_s")
-"""Fields of a `CampaignOrder` that are copied to the request as they are. The others form its selection."""
+"""Fields of a `CampaignRequestBody` that are copied unchanged to the processing request. The others select its exposures."""
 
 
-class CampaignOrder(CampaignSelection):
+class CampaignRequestBody(CampaignSelection):
     """A request to start a campaign: the exposures to reprocess, and the name of the run for the results."""
 
     run: str = Field(description="Name of the campaign, which is also the run of its results.")
-    pipeline: str | None = Field(default=None, description="Pipeline to run; default: chosen by the rules.")
-    detectors: Detectors | None = Field(default=None, description="A pattern expression, or numbers and names.")
+    pipeline: str | None = Field(
+        default=None, description="Pipeline to run; default: the one that the pipeline rules select for each exposure."
+    )
+    detectors: Detectors | None = Field(
+        default=None, description="A CCD selection expression, or detector numbers and names."
+    )
     config: dict[str, dict[str, Any]] = Field(default_factory=dict, description="Settings to change, by payload.")
     label: str = Field(default="", description="Description shown in the list.")
     client_key: str | None = Field(default=None, description="A repeated request with the same key has no effect.")
@@ -28,17 +32,17 @@ class CampaignOrder(CampaignSelection):
 
 
 def make_request_document(campaign_body: Any) -> dict[str, Any]:
-    """Convert the JSON body of a `CampaignOrder` to a processing request.
+    """Convert the JSON body of a `CampaignRequestBody` to a processing request.
 
     Raises
     ------
     BadRequestError
-        Raised for an invalid order or an unknown field.
+        Raised for an invalid request body or an unknown field.
     """
     if not isinstance(campaign_body, Mapping):
         raise BadRequestError("campaign", "must be a JSON object")
     for name in campaign_body:
-        if name == "resume" or name not in CampaignOrder.model_fields:
+        if name == "resume" or name not in CampaignRequestBody.model_fields:
             raise BadRequestError(str(name)[:100], "a campaign has no such field")
     if not campaign_body.get("run"):
         raise BadRequestError("run", "a campaign needs a name")
@@ -54,7 +58,7 @@ def make_request_document(campaign_body: Any) -> dict[str, Any]:
 
 
 class CampaignView(FrozenModel):
-    """The state of a campaign, from the newest of its requests."""
+    """The state of a campaign. Each resumption is a new processing request; this shows the newest one."""
 
     run: str = Field(description="Its name, under which results are stored.")
     request_id: str
@@ -75,20 +79,20 @@ class CampaignView(FrozenModel):
     error: RequestFault | None = None
 
     @classmethod
-    def of(cls, record: RequestRecord, *, with_reasons: bool = True) -> Self:
-        """Return the view of a campaign's record.
+    def of(cls, record: RequestRecord, *, with_missing_detectors: bool = True) -> Self:
+        """Return the view of a campaign, given the record of its processing request.
 
         Parameters
         ----------
-        with_reasons
+        with_missing_detectors
             Whether to include the missing detectors of each exposure.
         """
         spec = record.spec
         if spec is None or spec.select.campaign is None:
             raise BadRequestError("run", f"{record.run} is not a campaign")
-        answer = record.answer.campaign if record.answer is not None else None
-        if answer is not None and not with_reasons:
-            answer = answer.model_copy(update={"not_done": {}})
+        outcome = record.answer.campaign if record.answer is not None else None
+        if outcome is not None and not with_missing_detectors:
+            outcome = outcome.model_copy(update={"not_done": {}})
         return cls(
             run=record.run,
             request_id=record.request_id,
@@ -105,7 +109,7 @@ class CampaignView(FrozenModel):
             finished_ms=record.finished_ms,
             deadline_ms=record.deadline_ms,
             progress=record.progress,
-            answer=answer,
+            answer=outcome,
             error=record.error,
         )
 
@@ -130,7 +134,7 @@ class MetricChange(BaseModel):
     median_change: float
 
 
-class RunFinding(BaseModel):
+class RunDifference(BaseModel):
     """One difference between two runs."""
 
     kind: str
@@ -149,4 +153,4 @@ class RunComparison(BaseModel):
     n_values: int = Field(description="Number of values compared.")
     counts: dict[str, int] = Field(description="Number of differences by kind.")
     metrics: list[MetricChange] = Field(description="Metrics, largest differences first.")
-    findings: list[RunFinding] = Field(description="The first 1000 differences.")
+    findings: list[RunDifference] = Field(description="The first 1000 differences.")

@@ -28,12 +28,12 @@ from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.display.api.campaigns.compare import RunComparer
 from rapid.display.api.campaigns.models import (
     CampaignList,
-    CampaignOrder,
+    CampaignRequestBody,
     CampaignView,
     RunComparison,
     make_request_document,
 )
-from rapid.display.api.routes import ERRORS, DayObs
+from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DayObs
 from rapid.display.live.reader import EventReader
 from rapid.errors import BadRequestError, NotFoundError
 from rapid.stores.results.store import ResultsStore
@@ -41,22 +41,24 @@ from rapid.stores.results.store import ResultsStore
 MAX_NIGHTS = 31
 """Maximum number of nights in one query for missing results."""
 
-NAME_PATTERN = r"^[A-Za-z0-9][A-Za-z0-9_-]{0,62}$"
-Name = Annotated[str, Path(pattern=NAME_PATTERN, description="The campaign's name, or the id of one of its requests.")]
-Run = Annotated[str, Query(pattern=RUN_PATTERN, description="Name of a run: prompt, or a campaign's name.")]
+CAMPAIGN_NAME_REGEX = r"^[A-Za-z0-9][A-Za-z0-9_-]{0,62}$"
+CampaignName = Annotated[
+    str, Path(pattern=CAMPAIGN_NAME_REGEX, description="The campaign's name, or the id of one of its requests.")
+]
+RunName = Annotated[str, Query(pattern=RUN_PATTERN, description="Name of a run: prompt, or a campaign's name.")]
 Nights = Annotated[
     list[str] | None,
     Query(max_length=400, description="Nights or ranges FIRST-LAST; default: all nights of the campaign."),
 ]
-NOT_FOUND: dict[int | str, dict[str, Any]] = {404: document_error_response("This campaign does not exist.")}
+NOT_FOUND_RESPONSES: dict[int | str, dict[str, Any]] = {404: document_error_response("This campaign does not exist.")}
 
 
-class CampaignRoutes:
+class CampaignService:
     """Implements the campaign routes on top of the stores and the job queue.
 
     Parameters
     ----------
-    listing
+    raw_listing
         Lists the raws of a night, or None if their location is not configured.
     """
 
@@ -68,7 +70,7 @@ class CampaignRoutes:
         pipelines: PipelineRegistry,
         control: AsyncControlStore,
         *,
-        listing: Listing | None,
+        raw_listing: Listing | None,
         comparer: RunComparer,
     ) -> None:
         self._reader = reader
@@ -76,45 +78,45 @@ class CampaignRoutes:
         self._requests = requests
         self._pipelines = pipelines
         self._control = control
-        self._listing = listing
+        self._raw_listing = raw_listing
         self._archive = RequestArchive(results.engine)
         self._camera = reader.camera
-        self._listing_lock = asyncio.Lock()
+        self._raw_listing_lock = asyncio.Lock()
         self.comparer = comparer
 
-    async def all(self) -> list[CampaignView]:
+    async def list_all(self) -> list[CampaignView]:
         """Return the state of every campaign."""
         records = await self._reader.query_results(lambda: list_campaigns(self._archive, self._camera.name))
-        return [CampaignView.of(await self._read_current(record), with_reasons=False) for record in records]
+        return [CampaignView.of(await self._refresh_record(record), with_missing_detectors=False) for record in records]
 
     async def find(self, name: str) -> RequestRecord:
         """Return the state of a campaign; raises `NotFoundError`."""
-        return await self._read_current(
+        return await self._refresh_record(
             await self._reader.query_results(lambda: find_campaign(self._archive, self._camera.name, name))
         )
 
-    async def _read_current(self, record: RequestRecord) -> RequestRecord:
-        """Return the current record of a campaign. A running one is read from Redis, because only final ones are stored."""
+    async def _refresh_record(self, record: RequestRecord) -> RequestRecord:
+        """Return a campaign's current record: from Redis while it runs, from the results store once it has ended."""
         if record.state.is_final:
             return record
         try:
             return await self._reader.query_redis(self._requests.read(record.request_id))
         except NotFoundError:
-            return record  # Redis was flushed, and the head has not restored the campaign yet.
+            return record  # Redis was flushed, and the head (the role that enqueues jobs) has not restored the campaign yet.
 
-    async def nights(self, name: str, night_specs: list[str] | None) -> list[int]:
-        """Return the given nights, or all nights of a campaign."""
+    async def resolve_nights(self, name: str, night_specs: list[str] | None) -> list[int]:
+        """Return the nights that ``night_specs`` lists as days or ranges; without any, all nights of the campaign."""
         record = await self.find(name)
-        campaign = get_campaign_selection(record)
-        stored = frozenset(day for day, _ in await self._stored_nights())
+        campaign_selection = get_campaign_selection(record)
+        stored_nights = frozenset(day for day, _ in await self._read_stored_nights())
         if night_specs:
-            return _parse_nights(night_specs, stored)
-        return list(select_nights(campaign, stored)) if campaign is not None else []
+            return _parse_nights(night_specs, stored_nights)
+        return list(select_nights(campaign_selection, stored_nights)) if campaign_selection is not None else []
 
-    async def _stored_nights(self) -> list[tuple[int, int]]:
+    async def _read_stored_nights(self) -> list[tuple[int, int]]:
         return await self._reader.query_results(lambda: self._results.nights(self._camera.name))
 
-    async def holes(self, nights: list[int], run: str) -> list[MissingResultsReport]:
+    async def report_missing_results(self, nights: list[int], run: str) -> list[MissingResultsReport]:
         """Return the missing results of some nights, with the reasons.
 
         Raises
@@ -125,12 +127,12 @@ class CampaignRoutes:
         if len(nights) > MAX_NIGHTS:
             raise BadRequestError("night", f"{len(nights)} nights; at most {MAX_NIGHTS} at a time")
         # The report of each night lists a whole folder of raws, which is slow. Make only one report at a time.
-        async with self._listing_lock:
+        async with self._raw_listing_lock:
             try:
                 return [
                     await self._reader.query_results(
                         lambda day=day: find_missing_results(  # type: ignore[misc] # mypy cannot infer a default
-                            day, results=self._results, camera=self._camera, listing=self._listing, run=run
+                            day, results=self._results, camera=self._camera, listing=self._raw_listing, run=run
                         )
                     )
                     for day in nights
@@ -138,7 +140,7 @@ class CampaignRoutes:
             except BadRequestError as error:
                 raise _strip_selection_prefix(error) from error
 
-    async def post(self, document: Any, *, by: str) -> RequestRecord:
+    async def submit(self, document: Any, *, by: str) -> RequestRecord:
         """Submit a campaign's request to the head, and return its state after a short wait.
 
         Raises
@@ -147,11 +149,13 @@ class CampaignRoutes:
             Raised if the request is rejected. The message names the field.
         """
         spec = document if isinstance(document, RequestSpec) else read_spec(document)
-        patterns = (await self._control.read()).state.patterns if isinstance(spec.detectors, str) else {}
-        await asyncio.to_thread(check_spec, spec, self._camera, self._pipelines, named=patterns)
+        saved_detector_selections = (
+            (await self._control.read()).state.patterns if isinstance(spec.detectors, str) else {}
+        )
+        await asyncio.to_thread(check_spec, spec, self._camera, self._pipelines, named=saved_detector_selections)
         record = await post_and_wait(self._requests, spec, by=by, source="http")
         if record.state is not RequestState.REFUSED or record.error is None:
-            # Until a head has read the request, its record has no specification.
+            # The record has no specification until the head has read the request, so fill in the submitted one.
             return record.model_copy(update={"spec": record.spec or spec, "run": record.run or spec.run})
         if record.error.code == "queue_full":
             raise QueueFullError(record.error.message)
@@ -162,30 +166,30 @@ class CampaignRoutes:
         return await cancel_and_wait(self._requests, await self.find(name), by=by)
 
 
-def _parse_nights(night_specs: list[str], stored: frozenset[int]) -> list[int]:
+def _parse_nights(night_specs: list[str], stored_nights: frozenset[int]) -> list[int]:
     try:
-        return read_nights(night_specs, stored)
+        return read_nights(night_specs, stored_nights)
     except BadRequestError as error:
         raise _strip_selection_prefix(error) from error
 
 
 def _strip_selection_prefix(error: BadRequestError) -> BadRequestError:
-    """Return the same error with the field named as in a `CampaignOrder`."""
+    """Return the same error with its field named as in the HTTP body, not as in the processing request."""
     return BadRequestError(error.field.removeprefix("select.campaign."), error.reason)
 
 
-def campaign_routes(service: CampaignRoutes, access: Access) -> APIRouter:
-    """Return the routes below ``/api/campaigns``, and ``/api/holes``."""
-    router = APIRouter(tags=["campaigns"], responses=ERRORS)
+def campaign_routes(service: CampaignService, access: Access) -> APIRouter:
+    """Return the routes below ``/api/campaigns``, and ``/api/holes``, which lists the missing results of a night."""
+    router = APIRouter(tags=["campaigns"], responses=COMMON_ERROR_RESPONSES)
 
-    def accepted(request: Request, response: Response, record: RequestRecord) -> CampaignView:
+    def make_accepted_response(request: Request, response: Response, record: RequestRecord) -> CampaignView:
         response.headers["Location"] = str(request.url_for("show_campaign", name=record.run or record.request_id).path)
         return CampaignView.of(record)
 
     @router.get("/api/campaigns", summary="Campaigns, newest first")
     async def campaigns() -> CampaignList:
         """Return every campaign with its state and progress; for a resumed one, those of the newest request."""
-        return CampaignList(campaigns=await service.all())
+        return CampaignList(campaigns=await service.list_all())
 
     @router.post(
         "/api/campaigns",
@@ -196,24 +200,24 @@ def campaign_routes(service: CampaignRoutes, access: Access) -> APIRouter:
         openapi_extra={
             "requestBody": {
                 "required": True,
-                "content": {"application/json": {"schema": schema_for_openapi(CampaignOrder)}},
+                "content": {"application/json": {"schema": schema_for_openapi(CampaignRequestBody)}},
             }
         },
     )
-    async def begin(
+    async def start_campaign(
         request: Request, response: Response, user: Annotated[Principal, Depends(access.may_change)]
     ) -> Any:
         """Reprocess nights at low priority: `{"run": "newpsf", "nights": [20261120], "where": "airmass < 1.5"}`."""
         try:
             document = make_request_document(read_json(await request.body(), what="campaign"))
-            return accepted(request, response, await service.post(document, by=user.name))
+            return make_accepted_response(request, response, await service.submit(document, by=user.name))
         except BadRequestError as error:
             raise _strip_selection_prefix(error) from error
         except QueueFullError as error:
             return make_queue_full_response(error)
 
-    @router.get("/api/campaigns/{name}", summary="One campaign", responses=NOT_FOUND)
-    async def show_campaign(name: Name) -> CampaignView:
+    @router.get("/api/campaigns/{name}", summary="One campaign", responses=NOT_FOUND_RESPONSES)
+    async def show_campaign(name: CampaignName) -> CampaignView:
         """Return the state of a campaign; after its end, with the missing detectors of each exposure."""
         return CampaignView.of(await service.find(name))
 
@@ -222,15 +226,15 @@ def campaign_routes(service: CampaignRoutes, access: Access) -> APIRouter:
         summary="Resume a campaign",
         status_code=202,
         response_model=CampaignView,
-        responses=WRITE_ERROR_RESPONSES | FULL | NOT_FOUND,
+        responses=WRITE_ERROR_RESPONSES | FULL | NOT_FOUND_RESPONSES,
     )
     async def resume(
-        name: Name, request: Request, response: Response, user: Annotated[Principal, Depends(access.may_change)]
+        name: CampaignName, request: Request, response: Response, user: Annotated[Principal, Depends(access.may_change)]
     ) -> Any:
         """Resume a campaign that has ended. Stored results are kept, and failed detectors are retried."""
         try:
-            return accepted(
-                request, response, await service.post(make_resume_request(await service.find(name)), by=user.name)
+            return make_accepted_response(
+                request, response, await service.submit(make_resume_request(await service.find(name)), by=user.name)
             )
         except BadRequestError as error:
             if "still running" in error.message:
@@ -243,45 +247,51 @@ def campaign_routes(service: CampaignRoutes, access: Access) -> APIRouter:
         "/api/campaigns/{name}",
         summary="Cancel a campaign",
         status_code=202,
-        responses=WRITE_ERROR_RESPONSES | NOT_FOUND,
+        responses=WRITE_ERROR_RESPONSES | NOT_FOUND_RESPONSES,
     )
-    async def cancel(name: Name, user: Annotated[Principal, Depends(access.may_change)]) -> CampaignView:
+    async def cancel(name: CampaignName, user: Annotated[Principal, Depends(access.may_change)]) -> CampaignView:
         """Remove a campaign's waiting jobs from the job queue. Its results are kept. A finished campaign is not changed."""
         return CampaignView.of(await service.cancel(name, by=user.name))
 
-    @router.get("/api/campaigns/{name}/holes", summary="Missing results of a campaign", responses=NOT_FOUND)
-    async def holes(name: Name, night: Nights = None) -> list[MissingResultsReport]:
+    @router.get("/api/campaigns/{name}/holes", summary="Missing results of a campaign", responses=NOT_FOUND_RESPONSES)
+    async def campaign_missing_results(name: CampaignName, night: Nights = None) -> list[MissingResultsReport]:
         """Return the detectors without a result by night, exposure and pipeline, with reasons."""
         record = await service.find(name)
-        return await service.holes(await service.nights(name, night), record.run)
+        return await service.report_missing_results(await service.resolve_nights(name, night), record.run)
 
     @router.get("/api/holes/{day_obs}", summary="Missing results of a night")
-    async def holes_of_night(day_obs: DayObs, run: Run = PROMPT) -> MissingResultsReport:
+    async def night_missing_results(day_obs: DayObs, run: RunName = PROMPT) -> MissingResultsReport:
         """Return the detectors without a result in a run by exposure and pipeline, with reasons."""
         nights = _parse_nights([str(day_obs)], frozenset())
-        return (await service.holes(nights, run))[0]
+        return (await service.report_missing_results(nights, run))[0]
 
     @router.get(
         "/api/campaigns/{name}/compare",
         summary="Comparison of a campaign with another run",
         response_model=RunComparison,
-        responses=NOT_FOUND | {200: {"content": {"text/html": {}}}},
+        responses=NOT_FOUND_RESPONSES | {200: {"content": {"text/html": {}}}},
     )
     async def compare(
-        name: Name,
-        before: Run = PROMPT,
+        name: CampaignName,
+        before: RunName = PROMPT,
         night: Nights = None,
         rel: Annotated[
-            float, Query(ge=0, le=1e6, description="Tolerance as a fraction of the earlier value.", allow_inf_nan=False)
+            float,
+            Query(
+                ge=0,
+                le=1e6,
+                description="Tolerance as a fraction of the value in the baseline run.",
+                allow_inf_nan=False,
+            ),
         ] = 1e-3,
         page: Annotated[bool, Query(description="Return an HTML page with plots.")] = False,
     ) -> Any:
-        """Compare every metric of every detector and summary with that of another run."""
+        """Compare every metric of every detector and summary with its value in the baseline run, ``before``."""
         record = await service.find(name)
-        nights = await service.nights(name, night)
+        nights = await service.resolve_nights(name, night)
         if not page:
-            return await service.comparer.compare(before, record.run, nights=nights, rel=rel)
-        text = await service.comparer.page(before, record.run, nights=nights, rel=rel)
-        return HTMLResponse(text, headers={"Cache-Control": "no-store"})
+            return await service.comparer.compare(before, record.run, nights=nights, relative_tolerance=rel)
+        html = await service.comparer.get_html_report(before, record.run, nights=nights, relative_tolerance=rel)
+        return HTMLResponse(html, headers={"Cache-Control": "no-store"})
 
     return router

@@ -10,7 +10,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.display.api.cluster.models import (
     ClusterView,
     DeadLetterView,
-    DetectorWork,
+    DetectorWorkers,
     LatencyStatistics,
     PublishView,
     QueueView,
@@ -33,18 +33,18 @@ _CONDITIONS_BY_URGENCY = (
 def make_cluster_view(
     camera: Camera,
     status: BoardStatus,
-    worker_details: Mapping[str, WorkerStats],
+    stats_by_worker: Mapping[str, WorkerStats],
     dead_letters: Iterable[DeadLetter],
     *,
     latencies: list[LatencyStatistics],
     supervisors: list[SupervisorRecord],
     orders: list[ClusterOrder],
-    viewers: int,
-    publish: PublishStatus | None = None,
+    n_browsers: int,
+    publish_status: PublishStatus | None = None,
 ) -> ClusterView:
-    """Return the current state of the cluster."""
+    """Return the current state of the cluster. ``orders`` are the recent operator commands, such as worker restarts."""
     workers = [
-        _make_worker_view(worker, worker_details.get(worker.worker_id, WorkerStats()), camera, now_ms=status.now_ms)
+        _make_worker_view(worker, stats_by_worker.get(worker.worker_id, WorkerStats()), camera, now_ms=status.now_ms)
         for worker in sorted(status.workers, key=lambda worker: _natural_sort_key(worker.worker_id))
     ]
     return ClusterView(
@@ -56,7 +56,7 @@ def make_cluster_view(
         gathers_due=status.gathers_due,
         gathers_running=status.gathers_running,
         n_dead_letters=status.dead_letters,
-        viewers=viewers,
+        viewers=n_browsers,
         workers=workers,
         detectors=_make_detector_states(workers, camera),
         queues=[
@@ -72,8 +72,8 @@ def make_cluster_view(
         latencies=latencies,
         dead_letters=[_make_dead_letter_view(dead_letter, camera) for dead_letter in dead_letters],
         publish=None
-        if publish is None
-        else PublishView(status=publish, age_s=max(status.now_ms - publish.at_ms, 0) / 1000),
+        if publish_status is None
+        else PublishView(status=publish_status, age_s=max(status.now_ms - publish_status.at_ms, 0) / 1000),
         counters=status.counters,
         supervisors=supervisors,
         orders=orders,
@@ -82,13 +82,14 @@ def make_cluster_view(
 
 def get_worker_condition(worker: WorkerState, worker_stats: WorkerStats) -> WorkerCondition:
     """Return the condition of a worker as the Cluster page shows it."""
-    if worker.state == "silent":
+    if worker.state == "silent":  # Its heartbeats have stopped.
         return WorkerCondition.MISSING
     if worker_stats.is_restarting:
         return WorkerCondition.RESTARTING
     if worker.jobs:
         return WorkerCondition.BUSY
-    return WorkerCondition.QUEUED if worker_stats.n_own else WorkerCondition.FREE
+    has_jobs_for_pinned_detectors = worker_stats.n_own > 0
+    return WorkerCondition.QUEUED if has_jobs_for_pinned_detectors else WorkerCondition.FREE
 
 
 def _make_worker_view(worker: WorkerState, worker_stats: WorkerStats, camera: Camera, *, now_ms: int) -> WorkerView:
@@ -97,7 +98,9 @@ def _make_worker_view(worker: WorkerState, worker_stats: WorkerStats, camera: Ca
         condition=get_worker_condition(worker, worker_stats),
         jobs=[_make_job_view(job_id, camera) for job_id in worker.jobs],
         pools=[pool for pool in worker.pools.split(",") if pool],
-        pinned=sorted(int(part) for part in worker.pinned.replace(",", " ").split() if part.isdigit()),
+        pinned=sorted(
+            int(detector_id) for detector_id in worker.pinned.replace(",", " ").split() if detector_id.isdigit()
+        ),
         host=worker.host,
         heartbeat_age_s=max(now_ms - worker.seen_ms, 0) / 1000,
         memory_mb=worker_stats.memory_mb,
@@ -109,14 +112,14 @@ def _make_worker_view(worker: WorkerState, worker_stats: WorkerStats, camera: Ca
 
 def _make_job_view(job_id: str, camera: Camera) -> RunningJobView:
     batch_id, _, detector = job_id.rpartition(".")
-    key, number = BatchKey.parse(batch_id), int(detector)
+    batch_key, detector_id = BatchKey.parse(batch_id), int(detector)
     return RunningJobView(
         job_id=job_id,
-        run=key.run,
-        exposure_id=key.exposure_id,
-        detector=number,
-        detector_name=_get_detector_name(camera, number),
-        pipeline=key.pipeline,
+        run=batch_key.run,
+        exposure_id=batch_key.exposure_id,
+        detector=detector_id,
+        detector_name=_get_detector_name(camera, detector_id),
+        pipeline=batch_key.pipeline,
     )
 
 
@@ -125,25 +128,27 @@ def _get_detector_name(camera: Camera, detector: int) -> str:
     return f"detector {detector}" if definition is None else definition.name
 
 
-def _make_detector_states(workers: list[WorkerView], camera: Camera) -> list[DetectorWork]:
-    """Return the state of each detector that has a pinned or active worker. The most urgent worker decides the state.
+def _make_detector_states(workers: list[WorkerView], camera: Camera) -> list[DetectorWorkers]:
+    """Return the worker state for each detector that a worker is pinned (dedicated) to or is processing.
 
-    If all workers are pinned, a science detector without one would never be processed, so it counts as missing.
+    If a detector has several workers, the most urgent of their states is shown.
+
+    If all workers are pinned, a science detector without a worker would never be processed, so it counts as missing.
     """
-    by_detector: dict[int, list[tuple[WorkerView, str | None]]] = {}
+    assignments_by_detector: dict[int, list[tuple[WorkerView, str | None]]] = {}
     for worker in workers:
         job_by_detector = {job.detector: job.job_id for job in worker.jobs}
         for detector in {*worker.pinned, *job_by_detector}:
-            by_detector.setdefault(detector, []).append((worker, job_by_detector.get(detector)))
+            assignments_by_detector.setdefault(detector, []).append((worker, job_by_detector.get(detector)))
     detector_states = []
-    for detector, assignments in sorted(by_detector.items()):
+    for detector, assignments in sorted(assignments_by_detector.items()):
         # A worker pinned to several detectors is busy with only one of them.
         conditions = [
             WorkerCondition.QUEUED if worker.condition is WorkerCondition.BUSY and job is None else worker.condition
             for worker, job in assignments
         ]
         detector_states.append(
-            DetectorWork(
+            DetectorWorkers(
                 detector=detector,
                 condition=min(conditions, key=_CONDITIONS_BY_URGENCY.index),
                 workers=[worker.worker_id for worker, _ in assignments],
@@ -152,8 +157,8 @@ def _make_detector_states(workers: list[WorkerView], camera: Camera) -> list[Det
         )
     if workers and all(worker.pinned for worker in workers):
         detector_states += [
-            DetectorWork(detector=detector, condition=WorkerCondition.MISSING, workers=[])
-            for detector in sorted(camera.science_ids - by_detector.keys())
+            DetectorWorkers(detector=detector, condition=WorkerCondition.MISSING, workers=[])
+            for detector in sorted(camera.science_ids - assignments_by_detector.keys())
         ]
     return detector_states
 

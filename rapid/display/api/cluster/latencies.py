@@ -11,28 +11,28 @@ from rapid.display.api.cluster.models import LatencyStatistics
 MAX_SAMPLES = 2000
 """Number of samples kept per latency: enough for 20 above the 99th percentile, and few enough to cover only minutes."""
 
-MAX_PENDING = 20_000
+MAX_TRACKED_JOBS = 20_000
 """Maximum number of unfinished batches and jobs that are tracked. The event stream holds fewer events than this."""
 
 
-class Latencies:
+class LatencyTracker:
     """Collects the waiting time, run time and total latency of each pipeline."""
 
     def __init__(self) -> None:
-        self.last_id = "0-0"
+        self.last_event_id = "0-0"
         """Id of the last processed event."""
-        self._enqueued_ms: LruCache[str, int] = LruCache(MAX_PENDING)
-        self._started_ms: LruCache[tuple[str, int], int] = LruCache(MAX_PENDING)
+        self._enqueued_ms: LruCache[str, int] = LruCache(MAX_TRACKED_JOBS)
+        self._started_ms: LruCache[tuple[str, int], int] = LruCache(MAX_TRACKED_JOBS)
         self._samples: dict[tuple[str, str], deque[float]] = {}
 
     def add_events(self, events: Iterable[Event]) -> None:
         """Process events, in order."""
         for event in events:
-            self.last_id = event.event_id
+            self.last_event_id = event.event_id
             if event.batch_id is not None:
                 self._add_event(event, event.batch_id)
 
-    def spreads(self) -> list[LatencyStatistics]:
+    def compute_statistics(self) -> list[LatencyStatistics]:
         """Return median, 99th percentile and maximum by pipeline, in the order of a job's steps."""
         steps = ("wait", "run", "total")
         statistics = []
@@ -54,7 +54,8 @@ class Latencies:
         pipeline = BatchKey.parse(batch_id).pipeline
         detector = -1 if event.detector is None else event.detector
         if event.kind is EventKind.EXPOSURE_POSTED:
-            # A batch is enqueued again when more raws arrive, but the observer has been waiting since the first time.
+            # A batch (all jobs of one pipeline on one exposure) is enqueued again when more raw files arrive.
+            # Keep the first time, because the observer has been waiting since then.
             self._enqueued_ms.setdefault(batch_id, event.at_ms)
         elif event.kind is EventKind.JOB_STARTED:
             self._add_sample(pipeline, "wait", self._enqueued_ms.get(batch_id), event.at_ms)
@@ -66,9 +67,9 @@ class Latencies:
         elif event.kind is EventKind.SUMMARY_READY and event.data.get("version") == 1:
             self._add_sample(pipeline, "total", self._enqueued_ms.get(batch_id), event.at_ms)
 
-    def _add_sample(self, pipeline: str, step: str, since_ms: int | None, at_ms: int) -> None:
-        if since_ms is not None and at_ms >= since_ms:
-            self._samples.setdefault((pipeline, step), deque(maxlen=MAX_SAMPLES)).append((at_ms - since_ms) / 1000)
+    def _add_sample(self, pipeline: str, step: str, start_ms: int | None, end_ms: int) -> None:
+        if start_ms is not None and end_ms >= start_ms:
+            self._samples.setdefault((pipeline, step), deque(maxlen=MAX_SAMPLES)).append((end_ms - start_ms) / 1000)
 
 
 def percentile(values: list[float], percent: float) -> float:

@@ -18,13 +18,13 @@ class WorkerCondition(StrEnum):
 
     BUSY = "busy"
     QUEUED = "queued"
-    """Between two jobs, while jobs for the detectors that it is pinned to are waiting."""
+    """Between two jobs, while jobs are waiting for the detectors that the worker is pinned (dedicated) to."""
 
     RESTARTING = "restarting"
-    """Asked to restart its payload process, which has not happened yet."""
+    """Asked to restart its child process that runs the science code, which has not happened yet."""
 
     MISSING = "missing"
-    """It sends no heartbeats, or a detector that needs a pinned worker has none."""
+    """The worker sends no heartbeats. For a detector: all workers are pinned to other detectors."""
 
 
 class RunningJobView(NoExtraFieldsModel):
@@ -45,14 +45,16 @@ class WorkerView(NoExtraFieldsModel):
     condition: WorkerCondition
     jobs: list[RunningJobView]
     pools: list[str]
-    pinned: list[int] = Field(description="Detectors it is pinned to; any if empty.")
+    pinned: list[int] = Field(description="The only detectors that it processes; empty if it processes any.")
     host: str
     heartbeat_age_s: float = Field(description="Time since its last heartbeat.")
-    memory_mb: float | None = Field(default=None, description="Resident memory of worker and payload processes.")
+    memory_mb: float | None = Field(
+        default=None, description="Resident memory of the worker and its child process that runs the science code."
+    )
     since_s: float | None = Field(default=None, description="Time since it claimed its job.")
 
 
-class DetectorWork(NoExtraFieldsModel):
+class DetectorWorkers(NoExtraFieldsModel):
     """The workers of one detector, for the focal-plane map."""
 
     detector: int
@@ -62,7 +64,7 @@ class DetectorWork(NoExtraFieldsModel):
 
 
 class QueueView(NoExtraFieldsModel):
-    """Waiting jobs of a pool."""
+    """The waiting jobs of one worker pool."""
 
     pool: str
     current: int = Field(description="Jobs of the newest exposure.")
@@ -100,7 +102,7 @@ class DeadLetterView(NoExtraFieldsModel):
 
 
 class PublishView(NoExtraFieldsModel):
-    """The status of the publish role."""
+    """The status of the publish role, the process that sends results to external systems."""
 
     status: PublishStatus = Field(description="Latest status from the role.")
     age_s: float = Field(description="Age of that status, by the Redis server's clock [s].")
@@ -111,7 +113,7 @@ class ClusterView(NoExtraFieldsModel):
 
     as_of: datetime = Field(description="Time of the Redis server, UTC.")
     mode: str = Field(description="Worker mode: waiting, consuming, preempting.")
-    leader: str = Field(description="The head that is the leader; empty if there is none.")
+    leader: str = Field(description="The active head process, which enqueues jobs; empty if none is elected.")
     running: int = Field(description="Number of running jobs.")
     delayed: int = Field(description="Number of jobs that wait to be retried after an error.")
     gathers_due: int = Field(description="Number of summaries that wait to be made.")
@@ -119,9 +121,9 @@ class ClusterView(NoExtraFieldsModel):
     n_dead_letters: int = Field(description="Number of jobs that failed on every attempt.")
     viewers: int = Field(description="Number of connections to this display's event stream.")
     workers: list[WorkerView]
-    detectors: list[DetectorWork] = Field(description="Only detectors with a pinned or active worker.")
+    detectors: list[DetectorWorkers] = Field(description="Only detectors with a pinned or active worker.")
     queues: list[QueueView]
-    latencies: list[LatencyStatistics] = Field(description="Latencies from the recent events of the job queue.")
+    latencies: list[LatencyStatistics] = Field(description="LatencyTracker from the recent events of the job queue.")
     dead_letters: list[DeadLetterView] = Field(description="Failed jobs, newest first, at most 100.")
     publish: PublishView | None = Field(default=None, description="Null if no publish role runs.")
     counters: dict[str, int]

@@ -1,4 +1,9 @@
-"""HTTP routes for the Cluster page. Operator commands (orders) require a token; the head or a supervisor runs them."""
+"""HTTP routes for the Cluster page.
+
+An *order* is an operator command: restart a worker, change the number of workers, or retry or discard a failed job.
+Submitting one requires an access token. It is run by the head (the process that enqueues jobs) or by a supervisor (the
+process that starts workers).
+"""
 
 import asyncio
 from datetime import UTC, datetime
@@ -11,39 +16,41 @@ from rapid.board.dispatch.models import EventKind
 from rapid.board.dispatch.worker_stats import read_worker_stats
 from rapid.board.publishing.store import get_status
 from rapid.display.api.cluster.assemble import make_cluster_view
-from rapid.display.api.cluster.latencies import Latencies
+from rapid.display.api.cluster.latencies import LatencyTracker
 from rapid.display.api.cluster.models import ClusterView
-from rapid.display.api.routes import ERRORS
-from rapid.display.live.broadcast import Hub
+from rapid.display.api.routes import COMMON_ERROR_RESPONSES
+from rapid.display.live.broadcast import EventBroadcaster
 from rapid.display.live.reader import EventReader
 from rapid.errors import BadRequestError, NotFoundError
 from rapid.stores.results.orders.models import ClusterOrder, OrderError, OrderKind, OrderSpec, check_order
 from rapid.stores.results.orders.store import ClusterOrderStore
 
 MAX_DEAD_LETTERS = 100
-MAX_RECENT_COMMANDS = 30
+MAX_RECENT_ORDERS = 30
 EVENTS_PER_READ = 500
-MAX_READS = 60
+MAX_EVENT_STREAM_READS = 60
 """Maximum number of reads of the event stream per request. They cover 30,000 events, more than the stream holds."""
 
 ORDER_ERRORS: dict[int | str, dict[str, Any]] = {**WRITE_ERROR_RESPONSES}
 
 
-def cluster_routes(access: Access, store: ClusterOrderStore, reader: EventReader, hub: Hub) -> APIRouter:
+def cluster_routes(
+    access: Access, store: ClusterOrderStore, reader: EventReader, broadcaster: EventBroadcaster
+) -> APIRouter:
     """Return the routes below ``/api/cluster``."""
-    router = APIRouter(tags=["system"], responses=ERRORS)
+    router = APIRouter(tags=["system"], responses=COMMON_ERROR_RESPONSES)
     camera = reader.camera
-    latencies, events_lock = Latencies(), asyncio.Lock()
+    latency_tracker, events_lock = LatencyTracker(), asyncio.Lock()
 
     async def read_new_events() -> None:
         async with events_lock:
-            for _ in range(MAX_READS):
+            for _ in range(MAX_EVENT_STREAM_READS):
                 events = await reader.query_redis(
-                    reader.board.events(latencies.last_id, timeout_s=0.0, limit=EVENTS_PER_READ)
+                    reader.board.events(latency_tracker.last_event_id, timeout_s=0.0, limit=EVENTS_PER_READ)
                 )
                 if not events:
                     return
-                latencies.add_events(events)
+                latency_tracker.add_events(events)
 
     @router.get("/api/cluster", summary="Workers, queues, latencies, failed jobs, orders")
     async def cluster() -> ClusterView:
@@ -51,41 +58,41 @@ def cluster_routes(access: Access, store: ClusterOrderStore, reader: EventReader
         now = datetime.now(UTC)
         await read_new_events()
         status = await reader.query_redis(reader.board.status())
-        worker_details = await reader.query_redis(reader.board.execute(read_worker_stats))
+        stats_by_worker = await reader.query_redis(reader.board.execute(read_worker_stats))
         dead_letters = await reader.query_redis(reader.board.dead_letters(MAX_DEAD_LETTERS))
-        publish = await reader.query_redis(reader.board.execute(get_status))
+        publish_status = await reader.query_redis(reader.board.execute(get_status))
         supervisors = await reader.query_results(lambda: store.supervisors(camera.name, now=now))
-        orders = await reader.query_results(lambda: store.recent(camera.name, limit=MAX_RECENT_COMMANDS))
+        orders = await reader.query_results(lambda: store.recent(camera.name, limit=MAX_RECENT_ORDERS))
         return make_cluster_view(
             camera,
             status,
-            worker_details,
+            stats_by_worker,
             dead_letters,
-            latencies=latencies.spreads(),
+            latencies=latency_tracker.compute_statistics(),
             supervisors=supervisors,
             orders=orders,
-            viewers=hub.n_viewers,
-            publish=publish,
+            n_browsers=broadcaster.n_browsers,
+            publish_status=publish_status,
         )
 
     @router.get("/api/cluster/orders", summary="Orders, newest first")
-    async def orders(limit: Annotated[int, Query(ge=1, le=1000)] = 100) -> list[ClusterOrder]:
+    async def list_orders(limit: Annotated[int, Query(ge=1, le=1000)] = 100) -> list[ClusterOrder]:
         """Return the log of orders with author, reason and outcome."""
         return await reader.query_results(lambda: store.recent(camera.name, limit=limit))
 
     @router.post(
         "/api/cluster/orders", status_code=202, summary="Restart, scale, retry, discard", responses=ORDER_ERRORS
     )
-    async def order(spec: OrderSpec, user: Annotated[Principal, Depends(access.may_change)]) -> ClusterOrder:
+    async def submit_order(spec: OrderSpec, user: Annotated[Principal, Depends(access.may_change)]) -> ClusterOrder:
         """Submit an operator command. The head or the supervisor runs it and records the outcome."""
         now = datetime.now(UTC)
-        await check(spec, now)
+        await check_order_target(spec, now)
         stored_order = await asyncio.to_thread(store.add, camera.name, spec, author=user.name, now=now)
-        data = {"order": stored_order.id, "kind": stored_order.kind.value, "state": stored_order.state.value}
-        await reader.announce(EventKind.CLUSTER_CHANGED, "cluster", data)
+        event_data = {"order": stored_order.id, "kind": stored_order.kind.value, "state": stored_order.state.value}
+        await reader.announce(EventKind.CLUSTER_CHANGED, "cluster", event_data)
         return stored_order
 
-    async def check(spec: OrderSpec, now: datetime) -> None:
+    async def check_order_target(spec: OrderSpec, now: datetime) -> None:
         """Reject an operator command that cannot succeed, so that the user gets the error immediately."""
         try:
             check_order(spec)

@@ -1,1 +1,1 @@
-"""Evidence for a verdict: star stamps, maps of the field, and outlines of faulty components."""
+"""Evidence for an exposure's verdict: star cutouts, maps of the field, and outlines of faulty CCDs and amplifiers."""

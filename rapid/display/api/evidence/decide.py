@@ -1,4 +1,4 @@
-"""Choose the evidence for a verdict from the kinds of its causes."""
+"""Choose which evidence to show for an exposure's verdict (its quality grade), depending on the diagnosed causes."""
 
 from collections.abc import Iterable
 
@@ -31,7 +31,7 @@ FLUX_CAUSES = frozenset(
         CauseKind.STARS_MISSING,
     }
 )
-FOCUS_OFFSETS = ("wavefront_focus_offset_um", "star_focus_offset_um")
+FOCUS_OFFSET_METRICS = ("wavefront_focus_offset_um", "star_focus_offset_um")
 """Summary metrics with a signed focus offset, the more accurate one first."""
 
 
@@ -43,28 +43,37 @@ def decide_evidence(
     Parameters
     ----------
     summary
-        Its main summary; None if there is none yet.
+        The summary of the exposure's main pipeline, which has the verdict; None if there is none yet.
     all_summaries
-        The summaries of all its pipelines. The wavefront sensors have a separate summary.
+        The summaries of all pipelines of the exposure. The wavefront sensors have a separate summary.
     """
     verdict = summary.verdict if summary is not None else None
     if verdict is None:
         return EvidenceView(kind=EvidenceKind.CHECKS, checks=[], components=[], focus_correction_um=None)
-    causes = verdict.causes_to_correct
-    faults = (cause for cause in (*causes, *verdict.causes) if cause.kind is not CauseKind.STREAKS)
-    names = dict.fromkeys(name for cause in faults for name in cause.components)
-    components = [component for name in names if (component := locate_component(camera, name)) is not None]
+    actionable_causes = verdict.causes_to_correct
+    causes_except_streaks = (
+        cause for cause in (*actionable_causes, *verdict.causes) if cause.kind is not CauseKind.STREAKS
+    )
+    component_names = dict.fromkeys(name for cause in causes_except_streaks for name in cause.components)
+    components = [component for name in component_names if (component := locate_component(camera, name)) is not None]
     if len(camera.detectors) == 1:  # Outlining the only CCD would add no information.
         components = [component for component in components if component.amplifier]
-    if causes and causes[0].kind in PSF_CAUSES:
+    if actionable_causes and actionable_causes[0].kind in PSF_CAUSES:
         kind = EvidenceKind.STARS
-    elif causes and causes[0].kind in FLUX_CAUSES:
+    elif actionable_causes and actionable_causes[0].kind in FLUX_CAUSES:
         kind = EvidenceKind.TRANSPARENCY
     else:
         kind = EvidenceKind.COMPONENTS if components else EvidenceKind.CHECKS
-    metrics = {name: value for other in all_summaries for name, value in other.metrics.items() if value is not None}
-    offset_um = next((value for name in FOCUS_OFFSETS if (value := number_of(metrics.get(name))) is not None), None)
-    is_defocused = any(cause.kind is CauseKind.FOCUS for cause in causes)
+    metrics = {
+        name: value
+        for pipeline_summary in all_summaries
+        for name, value in pipeline_summary.metrics.items()
+        if value is not None
+    }
+    offset_um = next(
+        (value for name in FOCUS_OFFSET_METRICS if (value := number_of(metrics.get(name))) is not None), None
+    )
+    is_defocused = any(cause.kind is CauseKind.FOCUS for cause in actionable_causes)
     return EvidenceView(
         kind=kind,
         checks=list(verdict.checks),
@@ -80,10 +89,16 @@ def locate_component(camera: Camera, name: str) -> Component | None:
     if detector is None:
         return None
     amplifier = detector.amp_by_name.get(amplifier_name)
-    box = amplifier.trimmed if amplifier is not None else None
-    edges = (box.x0, box.x1, box.y0, box.y1) if box is not None else (0, detector.width, 0, detector.height)
+    amplifier_box = amplifier.trimmed if amplifier is not None else None
+    edges = (
+        (amplifier_box.x0, amplifier_box.x1, amplifier_box.y0, amplifier_box.y1)
+        if amplifier_box is not None
+        else (0, detector.width, 0, detector.height)
+    )
     outline = to_focal_plane(detector, *edges)
-    return Component(**outline.model_dump(), detector_name=detector.name, amplifier=amplifier_name if box else None)
+    return Component(
+        **outline.model_dump(), detector_name=detector.name, amplifier=amplifier_name if amplifier_box else None
+    )
 
 
 def to_focal_plane(detector: Detector, x0: float, x1: float, y0: float, y1: float) -> Rectangle:

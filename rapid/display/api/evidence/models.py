@@ -1,4 +1,4 @@
-"""Models of the evidence that the page *Now* shows beside a verdict."""
+"""Models of the evidence that the display's main page (*Now*) shows beside the verdict on an exposure's quality."""
 
 from enum import StrEnum
 
@@ -9,12 +9,16 @@ from rapid.documents import NoExtraFieldsModel
 
 
 class EvidenceKind(StrEnum):
-    """The view that best shows a cause."""
+    """The kind of view that best shows the cause of a verdict."""
 
     CHECKS = "checks"
+    """The list of quality checks with their measured values and limits."""
     STARS = "stars"
+    """Cutouts of stars across the field."""
     TRANSPARENCY = "transparency"
+    """A map of the transparency."""
     COMPONENTS = "components"
+    """The outlines of faulty CCDs and amplifiers."""
 
 
 class MapQuantity(StrEnum):
@@ -69,7 +73,7 @@ class FieldMap(NoExtraFieldsModel):
 
 
 class Stamp(NoExtraFieldsModel):
-    """The image of one star."""
+    """A postage-stamp cutout of one star."""
 
     row: int = Field(description="Row of the 3 x 3 grid over the field, from the top.")
     column: int
@@ -82,8 +86,8 @@ class Stamp(NoExtraFieldsModel):
 
 
 class StampGrid(NoExtraFieldsModel):
-    """Stars across the field."""
+    """Cutouts of stars from a 3 x 3 grid over the field."""
 
     stamps: list[Stamp]
-    side_arcsec: float = Field(description="Side of each stamp.")
+    side_arcsec: float = Field(description="Side length of each cutout.")
     problems: list[str] = Field(description="Errors for the CCDs whose images could not be made.")

@@ -1,4 +1,4 @@
-"""HTTP routes for the evidence of a verdict."""
+"""HTTP routes for the evidence that supports an exposure's verdict: checks, maps of the field and star cutouts."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -11,11 +11,11 @@ from rapid.display.api.evidence import field_map
 from rapid.display.api.evidence.decide import decide_evidence
 from rapid.display.api.evidence.models import EvidenceView, FieldMap, MapQuantity, Stamp, StampGrid
 from rapid.display.api.evidence.stamps import choose_half_side, choose_star, cut_stamp, divide_field
-from rapid.display.api.routes import ERRORS, ExposureId
-from rapid.display.headline import Mark
-from rapid.display.images.models import Correction
-from rapid.display.images.pictures import Pictures
-from rapid.display.images.sources import PictureSource
+from rapid.display.api.routes import COMMON_ERROR_RESPONSES, ExposureId
+from rapid.display.headline import HeadlineStatus
+from rapid.display.images.models import ProcessingStage
+from rapid.display.images.pictures import ImageService
+from rapid.display.images.sources import DetectorInput
 from rapid.display.live.reader import EventReader
 from rapid.display.live.single_flight import SingleFlightCache
 from rapid.display.models import ExposureRow, ExposureView
@@ -28,56 +28,60 @@ from rapid.stores.results.store import ResultsStore
 class EvidenceReader:
     """Reads the results and pixels that evidence is made from."""
 
-    def __init__(self, pictures: Pictures, reader: EventReader, results: ResultsStore) -> None:
-        self._pictures = pictures
-        self._camera = pictures.camera
+    def __init__(self, image_service: ImageService, reader: EventReader, results: ResultsStore) -> None:
+        self._image_service = image_service
+        self._camera = image_service.camera
         self._reader = reader
         self._results = results
 
     async def make_map(self, row: ExposureRow, quantity: MapQuantity) -> FieldMap:
         """Return a map. Without a catalogue, the transparency is relative to the last good exposure of the field."""
         results = await self._read_results(row)
-        measure = field_map.fwhm_by_region if quantity is MapQuantity.FWHM else field_map.catalogue_transparency
-        values = {number: measure(result) for number, result in results.items()}
-        needs_reference = quantity is MapQuantity.TRANSPARENCY and not any(map(any, values.values()))
-        reference = await self._find_reference(row) if needs_reference else None
+        get_region_values = (
+            field_map.fwhm_by_region if quantity is MapQuantity.FWHM else field_map.catalogue_transparency
+        )
+        values_by_detector = {number: get_region_values(result) for number, result in results.items()}
+        needs_reference = quantity is MapQuantity.TRANSPARENCY and not any(map(any, values_by_detector.values()))
+        reference = await self._find_reference_exposure(row) if needs_reference else None
         if reference is not None:
             reference_results = await self._read_results(reference)
             exposure_times_s = row.exposure_time_s, reference.exposure_time_s
-            compare = partial(
+            compute_relative_transparency = partial(
                 field_map.relative_transparency, time_ratio=(exposure_times_s[0] or 1.0) / (exposure_times_s[1] or 1.0)
             )
-            values = await asyncio.to_thread(
+            values_by_detector = await asyncio.to_thread(
                 lambda: {
-                    detector_id: compare(result, reference_results.get(detector_id), self._camera.by_id[detector_id])
+                    detector_id: compute_relative_transparency(
+                        result, reference_results.get(detector_id), self._camera.by_id[detector_id]
+                    )
                     for detector_id, result in results.items()
                 }
             )
-        cells = field_map.make_cells(self._camera, values)
+        cells = field_map.make_cells(self._camera, values_by_detector)
         return FieldMap(quantity=quantity, cells=cells, reference_id=reference.exposure_id if reference else None)
 
     async def make_stamps(self, row: ExposureRow) -> StampGrid:
         """Return the stamps of up to nine stars. If the image of a CCD cannot be made, only its stamps are left out."""
         results = await self._read_results(row)
-        sources = {
-            detector_id: PictureSource.of(result)
+        detector_inputs = {
+            detector_id: DetectorInput.from_result(result)
             for detector_id, result in results.items()
             if "stars" in result.products
         }
         scale_arcsec = self._camera.pixel_scale_arcsec
-        half_side = choose_half_side((number_of(row.metrics.get("psf_fwhm_arcsec_median")) or 0.0) / scale_arcsec)
-        stamps, problems = [], {}
-        for cell in divide_field([self._camera.by_id[number] for number in sources]) if sources else ():
+        half_side_px = choose_half_side((number_of(row.metrics.get("psf_fwhm_arcsec_median")) or 0.0) / scale_arcsec)
+        stamps, errors_by_detector = [], {}
+        for cell in divide_field([self._camera.by_id[number] for number in detector_inputs]) if detector_inputs else ():
             detector = cell.detector
-            stars = await asyncio.to_thread(self._pictures.stars, sources[detector.id])
-            index = choose_star(stars, cell, half_side_px=half_side)
-            if index is None or detector.id in problems:
+            stars = await asyncio.to_thread(self._image_service.stars, detector_inputs[detector.id])
+            index = choose_star(stars, cell, half_side_px=half_side_px)
+            if index is None or detector.id in errors_by_detector:
                 continue
             try:
-                source = await self._pictures.sources.with_current_uri(sources[detector.id])
-                image = await self._pictures.image(source, Correction.POST_ISR)
+                detector_input = await self._image_service.input_finder.with_current_uri(detector_inputs[detector.id])
+                image = await self._image_service.image(detector_input, ProcessingStage.POST_ISR)
             except RapidError as error:
-                problems[detector.id] = f"{detector.name}: {error.message}"
+                errors_by_detector[detector.id] = f"{detector.name}: {error.message}"
                 continue
             x, y = stars["x"][index], stars["y"][index]
             stamps.append(
@@ -89,14 +93,14 @@ class EvidenceReader:
                     x=x,
                     y=y,
                     fwhm_arcsec=stars["fwhm_arcsec"][index] if "fwhm_arcsec" in stars else None,
-                    pixels=cut_stamp(image.pixels, detector, x, y, half_side),
+                    pixels=cut_stamp(image.pixels, detector, x, y, half_side_px),
                 )
             )
-        side_arcsec = (2 * half_side + 1) * scale_arcsec
-        return StampGrid(stamps=stamps, side_arcsec=side_arcsec, problems=list(problems.values()))
+        side_arcsec = (2 * half_side_px + 1) * scale_arcsec
+        return StampGrid(stamps=stamps, side_arcsec=side_arcsec, problems=list(errors_by_detector.values()))
 
     async def _read_results(self, row: ExposureRow) -> dict[int, DetectorResult]:
-        camera, run = self._camera, self._pictures.settings.run
+        camera, run = self._camera, self._image_service.settings.run
         results = await self._reader.query_results(
             lambda: self._results.results(row.exposure_id, camera=camera.name, run=run)
         )
@@ -106,9 +110,10 @@ class EvidenceReader:
             if result.pipeline == row.pipeline and result.detector in camera.science_ids
         }
 
-    async def _find_reference(self, row: ExposureRow) -> ExposureRow | None:
-        night = await self._pictures.archive.night(row.day_obs)
-        field = row.object_name, row.physical_filter, row.pipeline
+    async def _find_reference_exposure(self, row: ExposureRow) -> ExposureRow | None:
+        """Return the night's last earlier exposure with a good verdict and the same target, filter and pipeline."""
+        night = await self._image_service.archive.night(row.day_obs)
+        target_filter_pipeline = row.object_name, row.physical_filter, row.pipeline
         earlier_rows = night.exposures[::-1]
         earlier_rows = earlier_rows[
             : next((i for i, other in enumerate(earlier_rows) if other.exposure_id == row.exposure_id), 0)
@@ -116,24 +121,27 @@ class EvidenceReader:
         good_rows = [
             other
             for other in earlier_rows
-            if other.headline.mark is Mark.GOOD and (other.object_name, other.physical_filter, other.pipeline) == field
+            if other.headline.mark is HeadlineStatus.GOOD
+            and (other.object_name, other.physical_filter, other.pipeline) == target_filter_pipeline
         ]
         return good_rows[-1] if good_rows else None
 
 
-def evidence_routes(pictures: Pictures, reader: EventReader, results: ResultsStore) -> APIRouter:
+def evidence_routes(image_service: ImageService, reader: EventReader, results: ResultsStore) -> APIRouter:
     """Return the routes of the evidence."""
-    router = APIRouter(prefix="/api/exposures/{exposure_id}/evidence", responses=ERRORS, tags=["exposures"])
-    evidence, archive = EvidenceReader(pictures, reader, results), pictures.archive
-    shared_maps, shared_stamps = SingleFlightCache(), SingleFlightCache()
+    router = APIRouter(
+        prefix="/api/exposures/{exposure_id}/evidence", responses=COMMON_ERROR_RESPONSES, tags=["exposures"]
+    )
+    evidence, archive = EvidenceReader(image_service, reader, results), image_service.archive
+    map_cache, stamp_cache = SingleFlightCache(), SingleFlightCache()
 
-    async def share(
-        cache: SingleFlightCache, view: ExposureView, name: str, make: Callable[[], Awaitable[NoExtraFieldsModel]]
+    async def respond_from_cache(
+        cache: SingleFlightCache, view: ExposureView, name: str, make_document: Callable[[], Awaitable[NoExtraFieldsModel]]
     ) -> Response:
-        """Make a response once and share it, because all open pages request it at the same moment."""
+        """Compute a response only once for each version of the exposure, because all open pages request it together."""
 
         async def make_json() -> bytes:
-            return (await make()).model_dump_json().encode()
+            return (await make_document()).model_dump_json().encode()
 
         content = await cache.get((view.row.exposure_id, name), make_json, version=view.row.version)
         return Response(content, media_type="application/json")
@@ -149,12 +157,12 @@ def evidence_routes(pictures: Pictures, reader: EventReader, results: ResultsSto
     async def quantity_map(exposure_id: ExposureId, quantity: MapQuantity) -> Response:
         """Return 4 x 4 cells for each CCD, or one cell for each CCD of a large mosaic."""
         view = await archive.exposure(exposure_id)
-        return await share(shared_maps, view, quantity, partial(evidence.make_map, view.row, quantity))
+        return await respond_from_cache(map_cache, view, quantity, partial(evidence.make_map, view.row, quantity))
 
     @router.get("/stamps", summary="Images of nine stars across the field", response_model=StampGrid)
     async def stamps(exposure_id: ExposureId) -> Response:
         """Return the brightest PSF star of each ninth of the field."""
         view = await archive.exposure(exposure_id)
-        return await share(shared_stamps, view, "stamps", partial(evidence.make_stamps, view.row))
+        return await respond_from_cache(stamp_cache, view, "stamps", partial(evidence.make_stamps, view.row))
 
     return router

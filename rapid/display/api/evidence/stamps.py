@@ -1,4 +1,4 @@
-"""Choose nine stars across the field, and cut out their images."""
+"""Choose nine stars across the field, and cut out their images (postage stamps)."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -12,7 +12,7 @@ from payloads.focal_plane.mosaic import orient_for_display
 from rapid.definitions.camera.geometry import detector_to_focal_plane
 from rapid.definitions.camera.models import Detector
 
-N_GRID = 3
+N_CELLS_PER_SIDE = 3
 SIDE_IN_FWHM = 4.0
 """Side of a stamp in units of the FWHM, so that donuts and trails fit."""
 MIN_HALF_SIDE_PX, MAX_HALF_SIDE_PX = 9, 48
@@ -36,9 +36,9 @@ def divide_field(detectors: Sequence[Detector]) -> list[GridCell]:
     centres = np.array([(detector.x_mm, detector.y_mm) for detector in detectors])
     half_sizes = np.array([detector.focal_plane_size_mm for detector in detectors]) / 2
     (left, bottom), (right, top) = (centres - half_sizes).min(axis=0), (centres + half_sizes).max(axis=0)
-    width, height = (right - left) / N_GRID, (top - bottom) / N_GRID
+    width, height = (right - left) / N_CELLS_PER_SIDE, (top - bottom) / N_CELLS_PER_SIDE
     cells = []
-    for row, column in product(range(N_GRID), repeat=2):
+    for row, column in product(range(N_CELLS_PER_SIDE), repeat=2):
         x_mm, y_mm = left + (column + 0.5) * width, top - (row + 0.5) * height
         nearest = detectors[int(np.hypot(*(centres - (x_mm, y_mm)).T).argmin())]
         cells.append(GridCell(row, column, nearest, x_mm, y_mm, width / 2, height / 2))
@@ -57,7 +57,10 @@ def choose_half_side(fwhm_px: float) -> int:
 
 
 def choose_star(stars: Mapping[str, Any], cell: GridCell, *, half_side_px: int) -> int | None:
-    """Return the index of the brightest star of a cell whose stamp is within the CCD; PSF stars have precedence."""
+    """Return the index of the star in a cell with the highest S/N whose stamp lies within the CCD.
+
+    Stars that were used to measure the PSF are preferred.
+    """
     if not stars.get("x"):
         return None
     x, y = np.array(stars["x"], dtype=float), np.array(stars["y"], dtype=float)
@@ -79,6 +82,6 @@ def cut_stamp(image: NDArray[np.float32], detector: Detector, x: float, y: float
     finite = patch[np.isfinite(patch)]
     patch = np.nan_to_num(patch - (np.median(finite) if finite.size else 0.0), posinf=0.0, neginf=0.0)
     core = slice(side // 4, side - side // 4)  # find the peak here, so that a brighter star near the edge is ignored
-    levels = np.clip(patch / max(patch[core, core].max(initial=0.0), 1e-9), 0.0, 1.0)
-    pixels: list[list[int]] = np.rint(255 * orient_for_display(levels, detector)).astype(int).tolist()
+    grey_levels = np.clip(patch / max(patch[core, core].max(initial=0.0), 1e-9), 0.0, 1.0)
+    pixels: list[list[int]] = np.rint(255 * orient_for_display(grey_levels, detector)).astype(int).tolist()
     return pixels

@@ -1,7 +1,7 @@
 """Collect the focus and wavefront results from a night's summaries, without I/O.
 
-The gather has computed these results. Only the plotted curve and the astigmatism are fitted here, with the functions
-of `payloads.focus`, which takes milliseconds.
+These results were computed when each exposure's detector results were combined into its summary. Only the plotted curve
+and the astigmatism are fitted here, with the functions of `payloads.focus`, which takes milliseconds.
 """
 
 from collections.abc import Iterable
@@ -14,12 +14,12 @@ from rapid.definitions.camera.headers import UNKNOWN_STEP_UM
 from rapid.definitions.exposure.models import ImageType
 from rapid.display.api.focus.models import (
     Astigmatism,
+    DefocusedExposure,
     DonutPair,
-    DonutSide,
+    FieldPositionWavefront,
+    FocusMeasurement,
     FocusNight,
-    FocusPoint,
     FocusSweep,
-    SiteView,
     SweepPoint,
     WavefrontDetail,
     WavefrontView,
@@ -66,22 +66,22 @@ def make_wavefront_detail(summary: ExposureSummary, report: dict[str, Any]) -> W
     Parameters
     ----------
     report
-        The stored `payloads.focus.joint.JointReport`; empty if there is none.
+        The stored fit of all field positions together (`payloads.focus.joint.JointReport`); empty if there is none.
     """
-    field = report.get("field") or {}
-    sites = [
-        SiteView(
-            name=str(site["name"]),
-            x_deg=site["thx_deg"],
-            y_deg=site["thy_deg"],
-            zernikes_um=site["zernikes_um"],
-            errors_um=site["errors_um"],
-            n_pairs=site["n_pairs"],
-            chi2_per_dof=site.get("chi2_per_dof"),
-            blur_arcsec=site.get("blur_arcsec"),
-            aberration_fwhm_arcsec=site.get("aberration_fwhm_arcsec"),
+    field_fit = report.get("field") or {}
+    field_positions = [
+        FieldPositionWavefront(
+            name=str(position["name"]),
+            x_deg=position["thx_deg"],
+            y_deg=position["thy_deg"],
+            zernikes_um=position["zernikes_um"],
+            errors_um=position["errors_um"],
+            n_pairs=position["n_pairs"],
+            chi2_per_dof=position.get("chi2_per_dof"),
+            blur_arcsec=position.get("blur_arcsec"),
+            aberration_fwhm_arcsec=position.get("aberration_fwhm_arcsec"),
         )
-        for site in report.get("sites", [])
+        for position in report.get("sites", [])
     ]
     view = _make_wavefront_view(summary).model_dump()
     if report.get("noll"):
@@ -89,7 +89,10 @@ def make_wavefront_detail(summary: ExposureSummary, report: dict[str, Any]) -> W
         view["zernikes_um"] = _read_metrics(summary, [f"wavefront_z{j}_um" for j in report["noll"]])
         view["errors_um"] = _read_metrics(summary, [f"wavefront_z{j}_error_um" for j in report["noll"]])
     return WavefrontDetail(
-        **view, sites=sites, field_terms_um=field.get("coefficients_um", []), field_errors_um=field.get("errors_um", [])
+        **view,
+        sites=field_positions,
+        field_terms_um=field_fit.get("coefficients_um", []),
+        field_errors_um=field_fit.get("errors_um", []),
     )
 
 
@@ -107,7 +110,7 @@ def _group_exposures(
     """Return the exposures of one image type, by group id.
 
     An exposure without a group id forms a group of its own, except that consecutive focus exposures form one sweep. If
-    several pipelines processed an exposure, the first by name that has ``required_metric`` is used.
+    several pipelines processed an exposure, the alphabetically first one that has ``required_metric`` is used.
     """
     groups: dict[str, dict[int, ExposureSummary]] = {}
     default_group = ""
@@ -142,35 +145,39 @@ def _make_sweep(group: str, summaries: list[ExposureSummary]) -> FocusSweep:
         )
         for summary in summaries
     ]
-    # The newest exposure's fit has the most points. Until it exists, use that of an earlier exposure.
-    fitted_summary = next((s for s in reversed(summaries) if _best_focus_mm(s)[0] is not None), None)
-    latest_note = next((note for s in reversed(summaries) if (note := _as_text(s.metrics.get("focus_note")))), None)
+    # Each exposure's summary has a fit of the sweep so far. Use the newest fit, which has the most points.
+    fitted_summary = next(
+        (candidate for candidate in reversed(summaries) if _best_focus_mm(candidate)[0] is not None), None
+    )
+    latest_note = next(
+        (note for candidate in reversed(summaries) if (note := _as_text(candidate.metrics.get("focus_note")))), None
+    )
     sweep = FocusSweep(
         group_id=group,
         physical_filter=summaries[0].metadata.physical_filter or None,
         object_name=summaries[0].metadata.object_name or None,
         points=points,
-        plot=next((key for s in reversed(summaries) if (key := s.products.get("focus_sweep"))), None),
+        plot=next((key for candidate in reversed(summaries) if (key := candidate.products.get("focus_sweep"))), None),
     )
-    measured = [point for point in points if point.z_mm is not None and point.fwhm_arcsec is not None]
+    measured_points = [point for point in points if point.z_mm is not None and point.fwhm_arcsec is not None]
     if fitted_summary is None:
-        sweep.note = latest_note or f"{len(measured)} of at least {MIN_POINTS} points measured"
+        sweep.note = latest_note or f"{len(measured_points)} of at least {MIN_POINTS} points measured"
         return sweep
     sweep.note = _as_text(fitted_summary.metrics.get("focus_note"))
     sweep.best_focus_mm, sweep.best_focus_error_mm = _best_focus_mm(fitted_summary)
     sweep.best_fwhm_arcsec = number_of(fitted_summary.metrics.get("best_fwhm_arcsec"))
     sweep.is_outside_sweep = bool(fitted_summary.metrics.get("best_focus_outside_sweep"))
-    positions = [point.z_mm or 0.0 for point in measured]
-    fwhms_arcsec = [point.fwhm_arcsec or 0.0 for point in measured]
+    positions = [point.z_mm or 0.0 for point in measured_points]
+    fwhms_arcsec = [point.fwhm_arcsec or 0.0 for point in measured_points]
     try:
         fit = fit_focus_sweep(positions, fwhms_arcsec)
     except (PayloadError, ValueError) as error:
         sweep.note = str(error)
         return sweep
-    for point, used in zip(measured, fit.used, strict=True):
-        point.is_used = bool(used)
+    for point, is_used in zip(measured_points, fit.used, strict=True):
+        point.is_used = bool(is_used)
     sweep.curve = _sample_curve(fit, positions)
-    sweep.astigmatism = _fit_astigmatism(measured)
+    sweep.astigmatism = _fit_astigmatism(measured_points)
     return sweep
 
 
@@ -199,7 +206,7 @@ def _fit_astigmatism(points: list[SweepPoint]) -> Astigmatism | None:
 
 def _make_pair(group: str, summaries: list[ExposureSummary]) -> DonutPair:
     sides = [
-        DonutSide(
+        DefocusedExposure(
             exposure_id=summary.exposure,
             seq_num=summary.seq_num,
             begin=summary.info.get("begin"),
@@ -214,7 +221,9 @@ def _make_pair(group: str, summaries: list[ExposureSummary]) -> DonutPair:
         for summary in summaries
     ]
     measured_sides = {side.z_mm > 0 for side in sides if side.z_mm and side.diameter_px is not None}
-    offsets = [value for s in summaries if (value := number_of(s.metrics.get("focus_offset_um"))) is not None]
+    offsets = [
+        value for candidate in summaries if (value := number_of(candidate.metrics.get("focus_offset_um"))) is not None
+    ]
     return DonutPair(
         group_id=group,
         physical_filter=summaries[0].metadata.physical_filter or None,
@@ -228,10 +237,10 @@ def _make_wavefront_view(summary: ExposureSummary) -> WavefrontView:
     metrics = summary.metrics
     noll = [j for j in range(2, MAX_NOLL + 1) if f"wavefront_z{j}_um" in metrics]
     counts = {name: number_of(metrics.get(f"wavefront_{name}")) for name in ("n_pairs", "n_pairs_possible", "n_sites")}
-    partner = number_of(metrics.get("wavefront_partner"))
+    partner_exposure_id = number_of(metrics.get("wavefront_partner"))
     return WavefrontView(
         exposure_id=summary.exposure,
-        partner_id=None if partner is None else int(partner),
+        partner_id=None if partner_exposure_id is None else int(partner_exposure_id),
         seq_num=summary.seq_num,
         pipeline=summary.pipeline,
         version=summary.version,
@@ -251,23 +260,30 @@ def _make_wavefront_view(summary: ExposureSummary) -> WavefrontView:
 
 
 def _best_focus_mm(summary: ExposureSummary) -> tuple[float | None, float | None]:
-    """Return the best focus and its uncertainty in the units of the sweep's points. The page converts to focuser units."""
+    """Return the best focus and its uncertainty, in mm like the sweep's points.
+
+    If the focuser's step size is unknown, the summary gives them in steps, which are scaled here by the same nominal step
+    size as the points. The page converts them back to steps.
+    """
     metrics = summary.metrics
-    steps, error = number_of(metrics.get("best_focus_position")), number_of(metrics.get("best_focus_position_error"))
-    if steps is None or "best_focus_mm" in metrics:
+    position_steps, error_steps = (
+        number_of(metrics.get("best_focus_position")),
+        number_of(metrics.get("best_focus_position_error")),
+    )
+    if position_steps is None or "best_focus_mm" in metrics:
         return number_of(metrics.get("best_focus_mm")), number_of(metrics.get("best_focus_error_mm"))
-    return steps * UNKNOWN_STEP_UM / 1000.0, error and error * UNKNOWN_STEP_UM / 1000.0
+    return position_steps * UNKNOWN_STEP_UM / 1000.0, error_steps and error_steps * UNKNOWN_STEP_UM / 1000.0
 
 
 def _make_history(
     sweeps: list[FocusSweep], pairs: list[DonutPair], wavefronts: list[WavefrontView]
-) -> list[FocusPoint]:
+) -> list[FocusMeasurement]:
     points = []
     for sweep in sweeps:
         if sweep.best_focus_mm is not None:
             error = sweep.best_focus_error_mm
             points.append(
-                FocusPoint(
+                FocusMeasurement(
                     exposure_id=sweep.points[-1].exposure_id,
                     seq_num=sweep.points[-1].seq_num,
                     begin=sweep.points[-1].begin,
@@ -280,7 +296,7 @@ def _make_history(
         if pair.focus_offset_um is not None:
             last = pair.sides[-1]
             points.append(
-                FocusPoint(
+                FocusMeasurement(
                     exposure_id=last.exposure_id,
                     seq_num=last.seq_num,
                     begin=last.begin,
@@ -289,7 +305,7 @@ def _make_history(
                 )
             )
     points += [
-        FocusPoint(
+        FocusMeasurement(
             exposure_id=wavefront.exposure_id,
             seq_num=wavefront.seq_num,
             begin=wavefront.begin,

@@ -18,8 +18,8 @@ class SweepPoint(NoExtraFieldsModel):
     fwhm_scatter_arcsec: float | None = Field(default=None, description="Scatter over the detectors.")
     e1: float | None = None
     e2: float | None = None
-    n_finished: int
-    n_expected: int
+    n_finished: int = Field(description="Number of detectors that have been processed.")
+    n_expected: int = Field(description="Number of detectors that are to be processed.")
     is_used: bool = Field(default=False, description="Whether the fit uses it; False for outliers.")
 
 
@@ -36,7 +36,7 @@ class Astigmatism(NoExtraFieldsModel):
 
 
 class FocusSweep(NoExtraFieldsModel):
-    """A focus sweep: its points, and the best focus that the gather found."""
+    """A focus sweep: its points, and the best focus fitted to them."""
 
     group_id: str
     physical_filter: str | None = None
@@ -58,7 +58,7 @@ class FocusSweep(NoExtraFieldsModel):
     plot: str | None = Field(default=None, description="Key of the plot under /products/.")
 
 
-class DonutSide(NoExtraFieldsModel):
+class DefocusedExposure(NoExtraFieldsModel):
     """One exposure of a donut pair, on the intra- or extra-focal side."""
 
     exposure_id: int
@@ -69,8 +69,8 @@ class DonutSide(NoExtraFieldsModel):
     defocus_residual_um: float | None = Field(default=None, description="Measured minus commanded defocus.")
     defocus_residual_scatter_um: float | None = None
     n_donuts: float | None = Field(default=None, description="Median number of donuts per detector.")
-    n_finished: int
-    n_expected: int
+    n_finished: int = Field(description="Number of detectors that have been processed.")
+    n_expected: int = Field(description="Number of detectors that are to be processed.")
 
 
 class DonutPair(NoExtraFieldsModel):
@@ -78,17 +78,17 @@ class DonutPair(NoExtraFieldsModel):
 
     group_id: str
     physical_filter: str | None = None
-    sides: list[DonutSide]
+    sides: list[DefocusedExposure]
     focus_offset_um: float | None = Field(
         default=None, description="Focus offset derived from the two donut diameters."
     )
     is_complete: bool = Field(description="Whether both sides are measured.")
 
 
-class SiteView(NoExtraFieldsModel):
+class FieldPositionWavefront(NoExtraFieldsModel):
     """The wavefront at one field position."""
 
-    name: str = Field(description="A corner raft, or a detector.")
+    name: str = Field(description="Name of the wavefront sensor in a corner of the field, or of the detector.")
     x_deg: float
     y_deg: float
     zernikes_um: list[float]
@@ -102,10 +102,12 @@ class SiteView(NoExtraFieldsModel):
 
 
 class WavefrontView(NoExtraFieldsModel):
-    """The joint wavefront of an exposure, or of it and its partner on the other side of focus."""
+    """The wavefront fitted to all field positions of an exposure, or of an intra- and extra-focal pair of exposures."""
 
     exposure_id: int
-    partner_id: int | None = None
+    partner_id: int | None = Field(
+        default=None, description="The exposure on the other side of focus, if there is one."
+    )
     seq_num: int
     pipeline: str
     version: int
@@ -122,7 +124,7 @@ class WavefrontView(NoExtraFieldsModel):
     noll: list[int] = Field(description="Noll indices of the Zernikes, in order.")
     zernikes_um: list[float | None] = Field(description="Zernikes of the global fit at the centre of the field.")
     errors_um: list[float | None]
-    note: str | None = Field(default=None, description="Failed pairs with the reason.")
+    note: str | None = Field(default=None, description="Donut pairs that could not be fitted, with the reason.")
     report: str | None = Field(default=None, description="Key of the full report under /products/.")
     plots: dict[str, str] = Field(default_factory=dict, description="Keys of the plots, by kind.")
 
@@ -130,14 +132,14 @@ class WavefrontView(NoExtraFieldsModel):
 class WavefrontDetail(WavefrontView):
     """A wavefront with its values at each field position."""
 
-    sites: list[SiteView]
+    sites: list[FieldPositionWavefront] = Field(description="The wavefront at each field position.")
     field_terms_um: list[list[float]] = Field(
         default_factory=list, description="Global fit: one row per term over the field, one column per Zernike."
     )
     field_errors_um: list[list[float]] = Field(default_factory=list)
 
 
-class FocusPoint(NoExtraFieldsModel):
+class FocusMeasurement(NoExtraFieldsModel):
     """A focus measurement of the night, from any method."""
 
     exposure_id: int
@@ -155,4 +157,4 @@ class FocusNight(NoExtraFieldsModel):
     sweeps: list[FocusSweep]
     pairs: list[DonutPair]
     wavefronts: list[WavefrontView]
-    history: list[FocusPoint] = Field(description="All focus measurements, oldest first.")
+    history: list[FocusMeasurement] = Field(description="All focus measurements, oldest first.")

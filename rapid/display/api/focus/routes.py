@@ -8,7 +8,7 @@ from fastapi import APIRouter
 
 from rapid.display.api.focus.assemble import has_wavefront, make_focus_night, make_wavefront_detail
 from rapid.display.api.focus.models import FocusNight, WavefrontDetail
-from rapid.display.api.routes import ERRORS, DayObs, ExposureId
+from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DayObs, ExposureId
 from rapid.display.live.reader import EventReader
 from rapid.display.live.summaries import read_night_summaries
 from rapid.errors import NotFoundError
@@ -18,7 +18,7 @@ from rapid.stores.results.store import ResultsStore
 
 def focus_routes(reader: EventReader, results: ResultsStore, products: ProductsStore, run: str) -> APIRouter:
     """Return the routes of focus and wavefront."""
-    router = APIRouter(tags=["focus"], responses=ERRORS)
+    router = APIRouter(tags=["focus"], responses=COMMON_ERROR_RESPONSES)
     camera = reader.camera.name
 
     @router.get("/api/focus/{day_obs}", summary="Focus and wavefront of a night")
@@ -29,19 +29,19 @@ def focus_routes(reader: EventReader, results: ResultsStore, products: ProductsS
 
     @router.get("/api/exposures/{exposure_id}/wavefront", summary="The wavefront of an exposure by field position")
     async def wavefront(exposure_id: ExposureId) -> WavefrontDetail:
-        """Return the newest joint wavefront of an exposure with its corners or detectors and the global fit."""
-        versions = await reader.query_results(lambda: results.summary_versions(camera, exposure_id))
-        # Use the newest version, and prefer a pipeline that has a report.
-        candidates = [summary for summary in versions if summary.run == run and has_wavefront(summary)]
-        chosen = next(
+        """Return an exposure's newest wavefront: the values at each field position, and the fit over the whole field."""
+        summary_versions = await reader.query_results(lambda: results.summary_versions(camera, exposure_id))
+        # The versions are sorted newest first. Prefer one that has the full report of the fit among its products.
+        candidates = [summary for summary in summary_versions if summary.run == run and has_wavefront(summary)]
+        wavefront_summary = next(
             (summary for summary in candidates if "wavefront" in summary.products),
             candidates[0] if candidates else None,
         )
-        if chosen is None:
+        if wavefront_summary is None:
             raise NotFoundError("wavefront of exposure", exposure_id)
         report: dict[str, Any] = {}
-        if (key := chosen.products.get("wavefront")) is not None:
-            report = json.loads(await asyncio.to_thread(products.get, key))
-        return make_wavefront_detail(chosen, report)
+        if (report_key := wavefront_summary.products.get("wavefront")) is not None:
+            report = json.loads(await asyncio.to_thread(products.get, report_key))
+        return make_wavefront_detail(wavefront_summary, report)
 
     return router

@@ -12,7 +12,7 @@ import httpx
 import pytest
 import sqlalchemy as sa
 
-from rapid.display.live.reader import ID_EMPTY_STREAM
+from rapid.display.live.reader import EVENT_ID_EMPTY_STREAM
 from rapid.errors import ConfigurationError
 from rapid.stores.results.models import QuarantineRecord
 from tests.integration.rapid.display.stage import DAY_OBS, WAIT_S, serve_display
@@ -72,7 +72,7 @@ def test_an_exposure_says_which_detectors_are_missing_and_why(stage, url):
     stage.finish(range(8))
     stage.fail(8, "no overscan")
     stage.gather()
-    with listen(url, query=f"?after={ID_EMPTY_STREAM}") as stream:
+    with listen(url, query=f"?after={EVENT_ID_EMPTY_STREAM}") as stream:
         while stream.next("exposures")[1]["exposures"][0]["row"]["version"] == 0:
             pass
     view = get(url, f"/api/exposures/{EXPOSURE}").json()

@@ -308,13 +308,13 @@ def test_a_good_exposure_with_notes_is_not_plain_green_in_any_list(open_page, st
 @pytest.mark.parametrize(("path", "shown"), [("/", "#seq"), ("/night/20261120", "tbody")])
 def test_a_page_opened_before_the_night_was_loaded_catches_up(open_page, stage, serve, monkeypatch, path, shown):
     put(stage, 12, metrics={"psf_fwhm_arcsec_median": 0.8}, verdict=Verdict(judgement=Judgement.GOOD))
-    may_read, rebuild = threading.Event(), EventReader._rebuild
+    may_read, rebuild = threading.Event(), EventReader._rebuild_night
 
     async def rebuild_later(reader):
         await asyncio.to_thread(may_read.wait, 120)
         await rebuild(reader)
 
-    monkeypatch.setattr(EventReader, "_rebuild", rebuild_later)
+    monkeypatch.setattr(EventReader, "_rebuild_night", rebuild_later)
     url = serve(stage.settings)
     early = httpx.get(url + path, timeout=60)
     may_read.set()

@@ -3,7 +3,7 @@
 import pytest
 
 from payloads.verdict.verdict import Judgement
-from rapid.display.headline import Mark, make_verdict_headline
+from rapid.display.headline import HeadlineStatus, make_verdict_headline
 from rapid.gather.decide import is_waiting_for_raws
 from rapid.gather.verdict import add_verdict
 from rapid.stores.alerts.exposures import AlertExposure
@@ -40,7 +40,7 @@ def test_the_first_summary_is_good_so_far_and_neither_raises_nor_ends_an_alert(r
     summary = gather(results, GatherReason.TIMEOUT, state=state, transparency=1.0)
     assert summary.verdict.text == "Good (provisional)."
     headline = make_verdict_headline(summary.verdict)
-    assert (headline.mark, headline.so_far, headline.is_plain) == (Mark.IN_WORK, Mark.GOOD, False)
+    assert (headline.mark, headline.so_far, headline.is_plain) == (HeadlineStatus.IN_WORK, HeadlineStatus.GOOD, False)
     assert AlertExposure.from_summary(summary).values["verdict"] is None
     assert is_waiting_for_raws(summary) is (state == "waiting")
 

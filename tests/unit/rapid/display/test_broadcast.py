@@ -6,7 +6,7 @@ import json
 import pytest
 
 from rapid.board.dispatch.redis_operation import stream_position
-from rapid.display.live.broadcast import WAKEUPS_PER_ITERATION, Hub, ServerSentEvent
+from rapid.display.live.broadcast import WAKEUPS_PER_ITERATION, EventBroadcaster, ServerSentEvent
 
 
 def message(n: int) -> ServerSentEvent:
@@ -27,8 +27,8 @@ async def next_turn() -> None:
 
 
 @pytest.fixture
-def hub() -> Hub:
-    return Hub(history=4, limit=3)
+def hub() -> EventBroadcaster:
+    return EventBroadcaster(history_length=4, max_queued_events=3)
 
 
 async def test_every_viewer_receives_every_message(hub):
@@ -36,7 +36,7 @@ async def test_every_viewer_receives_every_message(hub):
         hub.publish(message(1))
         hub.publish(message(2))
         assert numbers(await read(item)) == numbers(await read(two)) == [1, 2]
-    assert hub.n_viewers == 0
+    assert hub.n_browsers == 0
 
 
 async def test_a_reconnecting_viewer_gets_exactly_the_missed_messages(hub):
@@ -91,7 +91,7 @@ def test_stream_ids_compare_in_order_of_time():
 
 
 def test_the_hub_is_full_at_the_viewer_limit():
-    hub = Hub(history=4, limit=3, max_client_connections=2)
+    hub = EventBroadcaster(history_length=4, max_queued_events=3, max_browsers=2)
     with hub.subscribe(None):
         assert not hub.is_full
         with hub.subscribe(None):
@@ -100,7 +100,7 @@ def test_the_hub_is_full_at_the_viewer_limit():
 
 
 async def test_anonymous_viewers_do_not_delay_logged_in_viewers_or_other_requests():
-    hub, heard = Hub(history=4, limit=30), []
+    hub, heard = EventBroadcaster(history_length=4, max_queued_events=30), []
 
     async def view(name: str) -> None:
         with hub.subscribe(None, is_anonymous=name == "crowd") as viewer:
@@ -119,7 +119,7 @@ async def test_anonymous_viewers_do_not_delay_logged_in_viewers_or_other_request
 
 
 async def test_a_throttled_viewer_is_not_disconnected_as_slow():
-    hub = Hub(history=4, limit=10)
+    hub = EventBroadcaster(history_length=4, max_queued_events=10)
 
     async def view() -> list[int]:
         with hub.subscribe(None, is_anonymous=True) as viewer:

@@ -5,7 +5,7 @@ import pytest
 from rapid.board.dispatch.models import Event, EventKind, WorkerState
 from rapid.board.dispatch.worker_stats import WorkerStats
 from rapid.display.api.cluster.assemble import get_worker_condition
-from rapid.display.api.cluster.latencies import MAX_SAMPLES, Latencies
+from rapid.display.api.cluster.latencies import MAX_SAMPLES, LatencyTracker
 
 BATCH = "prompt.2026112000012.quicklook"
 
@@ -17,9 +17,9 @@ def event(kind, at_ms, detector=None, batch=BATCH, **data):
 
 
 def spreads(*events):
-    latencies = Latencies()
+    latencies = LatencyTracker()
     latencies.add_events(events)
-    return {(item.name, item.step): item for item in latencies.spreads()}
+    return {(item.name, item.step): item for item in latencies.compute_statistics()}
 
 
 def test_waiting_time_run_time_and_total_latency_are_measured():

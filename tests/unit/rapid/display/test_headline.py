@@ -11,7 +11,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.display.explanations import explain, explanations
 from rapid.display.headline import (
     AvailableRoles,
-    Mark,
+    HeadlineStatus,
     describe_missing_detectors,
     make_empty_headline,
     make_progress_headline,
@@ -51,11 +51,11 @@ def blurred() -> Verdict:
 
 def test_the_headline_has_the_reason_action_and_main_cause_of_the_verdict():
     shown = make_verdict_headline(blurred())
-    assert (shown.mark, shown.word, shown.cause) == (Mark.BAD, "Bad", "focus")
+    assert (shown.mark, shown.word, shown.cause) == (HeadlineStatus.BAD, "Bad", "focus")
     assert shown.reason == "1.6″, of which focus 1.1″."
     assert shown.advice == "Move the camera hexapod by −42 µm."
     assert [(item.requirement, item.mark, item.text) for item in shown.missed] == [
-        ("image_quality", Mark.BAD, "limit 1.2″ at the zenith")
+        ("image_quality", HeadlineStatus.BAD, "limit 1.2″ at the zenith")
     ]
 
 
@@ -101,28 +101,28 @@ def test_no_focus_change_is_advised_in_the_middle_of_a_sweep():
 
 
 def test_a_summary_without_a_verdict_is_neither_good_nor_bad():
-    assert make_verdict_headline(None).mark is Mark.NOT_JUDGED
+    assert make_verdict_headline(None).mark is HeadlineStatus.NOT_JUDGED
 
 
 @pytest.mark.parametrize(
     ("available_roles", "mark", "words"),
     [
-        (HERE, Mark.IN_WORK, "Waiting for the first CCD"),
-        (None, Mark.IN_WORK, "Waiting for the first CCD"),
-        (AvailableRoles(n_workers=0), Mark.NOT_PROCESSED, "No worker is running"),
-        (AvailableRoles(n_workers=0, n_starting=2), Mark.NOT_PROCESSED, "2 are starting"),
-        (AvailableRoles(n_workers=2, has_head=False), Mark.NOT_PROCESSED, "No head is running"),
-        (AvailableRoles(n_workers=2, has_gather=False), Mark.NOT_PROCESSED, "The gather is not responding"),
+        (HERE, HeadlineStatus.IN_WORK, "Waiting for the first CCD"),
+        (None, HeadlineStatus.IN_WORK, "Waiting for the first CCD"),
+        (AvailableRoles(n_workers=0), HeadlineStatus.NOT_PROCESSED, "No worker is running"),
+        (AvailableRoles(n_workers=0, n_starting=2), HeadlineStatus.NOT_PROCESSED, "2 are starting"),
+        (AvailableRoles(n_workers=2, has_head=False), HeadlineStatus.NOT_PROCESSED, "No head is running"),
+        (AvailableRoles(n_workers=2, has_gather=False), HeadlineStatus.NOT_PROCESSED, "The gather is not responding"),
     ],
 )
 def test_a_waiting_exposure_names_the_missing_role(available_roles, mark, words):
-    shown = make_progress_headline(0, 9, is_over=False, available_roles=available_roles)
+    shown = make_progress_headline(0, 9, has_ended=False, available_roles=available_roles)
     assert shown.mark is mark
     assert words in shown.reason
 
 
 def test_an_exposure_without_any_result_is_not_shown_as_processing():
-    assert make_progress_headline(0, 9, is_over=True, available_roles=HERE).mark is Mark.NOT_PROCESSED
+    assert make_progress_headline(0, 9, has_ended=True, available_roles=HERE).mark is HeadlineStatus.NOT_PROCESSED
     assert make_empty_headline(HERE).reason == "No exposures have been taken tonight."
 
 

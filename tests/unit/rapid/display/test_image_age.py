@@ -25,7 +25,7 @@ def test_a_missing_image_raises_a_warning_only_while_images_are_expected(end, ca
     camera = load_camera("LSSTCam") if end else None  # Without a site, the end of the night is unknown.
     info = {"end": end, "exposure_time_s": exposure_time_s}
     actual = describe_last_image(
-        2026112000412, "Good", camera, seen=SEEN, info=info, is_sky=exposure_time_s != 15.0, cadence_s=cadence_s
+        2026112000412, "Good", camera, arrived_at=SEEN, info=info, is_sky=exposure_time_s != 15.0, cadence_s=cadence_s
     )
     assert actual is not None
     assert actual.late_at - SEEN == timedelta(minutes=late)

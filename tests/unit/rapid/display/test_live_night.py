@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from rapid.definitions.exposure.times import exposure_id_to_day_obs
-from rapid.display.live.night import MAX_DETAILED_EXPOSURES, LiveNight, order_in_night
+from rapid.display.live.night import MAX_EXPOSURES_WITH_DETECTOR_DATA, LiveNight, order_in_night
 from rapid.display.live.table_rows import compute_medians
 from rapid.display.models import ExposureState
 from rapid.stores.results.models import DetectorState, DetectorStatus, GatherReason
@@ -166,7 +166,7 @@ def test_a_new_night_clears_the_page_and_an_old_one_does_not_come_back(night):
 
 
 def test_old_exposures_keep_their_counts_when_their_cells_are_evicted(night):
-    n = MAX_DETAILED_EXPOSURES + 5
+    n = MAX_EXPOSURES_WITH_DETECTOR_DATA + 5
     for seq_num in range(1, n + 1):
         night.put_summary(make_night_summary({0: S.FINISHED, 1: S.FAILED}, seq_num))
     with_cells = [seq_num for seq_num in range(1, n + 1) if night.view(DAY + seq_num).detectors]
@@ -175,7 +175,7 @@ def test_old_exposures_keep_their_counts_when_their_cells_are_evicted(night):
 
 
 def test_a_late_detector_of_an_old_exposure_does_not_replace_the_others(night):
-    for seq_num in range(1, MAX_DETAILED_EXPOSURES + 2):
+    for seq_num in range(1, MAX_EXPOSURES_WITH_DETECTOR_DATA + 2):
         night.put_summary(make_night_summary({0: S.FINISHED, 1: S.FAILED}, seq_num))
     put(night, 1, S.FINISHED, seq_num=1)
     assert night.row(DAY + 1).n_expected == 2
@@ -222,6 +222,6 @@ def test_a_counter_that_wraps_during_the_night_keeps_the_order(night):
     for seq_num, begin in begins.items():
         post(night, seq_num)
         if begin is not None:
-            night.exposures[DAY + seq_num].main.info["begin"] = f"2026-11-21T{begin}"
+            night.exposures[DAY + seq_num].main_batch.info["begin"] = f"2026-11-21T{begin}"
     assert night.newest == DAY + 2
     assert [row.seq_num for row in night.rows()] == [2, 1, 9999, 9998, 3]

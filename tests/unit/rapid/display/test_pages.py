@@ -8,9 +8,9 @@ import pytest
 from pydantic import ValidationError
 
 from rapid.display.api.night_csv import night_as_csv, spreadsheet_safe_cell
-from rapid.display.live.metric_catalogue import add_derived_metrics, make_tiles
+from rapid.display.live.metric_catalogue import add_derived_metrics, make_dashboard_tiles
 from rapid.display.models import ExposureRow, ExposureState
-from rapid.display.pages.routes import encode_page_data, format_day, format_tile
+from rapid.display.pages.routes import encode_page_data, format_day, format_tile_value
 from rapid.display.settings import Tolerance
 from rapid.errors import ConfigurationError
 from rapid.stores.nightlog.models import Flag, LogEntry
@@ -53,19 +53,19 @@ def test_data_in_a_page_cannot_end_its_script_element():
     ids=["rounded", "second choice", "not measured", "nothing", "a word"],
 )
 def test_a_tile_is_a_number_or_a_dash(metrics, text):
-    tile = next(tile for tile in make_tiles({})["sky"] if tile.id == "seeing")
-    assert format_tile(tile, metrics) == text
+    tile = next(tile for tile in make_dashboard_tiles({})["sky"] if tile.id == "seeing")
+    assert format_tile_value(tile, metrics) == text
 
 
 def test_a_tolerance_says_who_set_it_and_why():
     band = Tolerance(high=1.2, reason="beyond this the sources blend", set_by="Ann", since="2026-11-01")
-    tile = next(tile for tile in make_tiles({"seeing": band})["sky"] if tile.id == "seeing")
+    tile = next(tile for tile in make_dashboard_tiles({"seeing": band})["sky"] if tile.id == "seeing")
     assert (tile.high, tile.why, tile.set_by, tile.since) == (1.2, "beyond this the sources blend", "Ann", "2026-11-01")
 
 
 def test_a_tolerance_for_an_unknown_tile_is_rejected_by_name():
     with pytest.raises(ConfigurationError, match=r"tolerances\.seing.*known: .*seeing"):
-        make_tiles({"seing": Tolerance(high=1.2, reason="a slip of the pen")})
+        make_dashboard_tiles({"seing": Tolerance(high=1.2, reason="a slip of the pen")})
 
 
 @pytest.mark.parametrize(

@@ -5,10 +5,10 @@ import pytest
 from payloads.verdict.requirements import load_requirements
 from payloads.verdict.verdict import Judgement
 from rapid.definitions.camera.store import load_camera
-from rapid.display.headline import Mark, make_progress_headline
+from rapid.display.headline import HeadlineStatus, make_progress_headline
 from rapid.display.live.exposure_state import LiveBatch
-from rapid.display.live.provisional_verdict import count_ccds_if_due, make_provisional_verdict
-from rapid.display.models import DetectorCell
+from rapid.display.live.provisional_verdict import count_ccds_if_verdict_due, make_provisional_verdict
+from rapid.display.models import LiveDetectorStatus
 from rapid.stores.results.models import DetectorState
 
 CAMERA = load_camera("LSSTCam")
@@ -22,17 +22,19 @@ def make_batch(n_finished: int, *, fwhm_arcsec: float = 0.8) -> LiveBatch:
     batch = LiveBatch("quicklook", image_type="science", info=INFO, control={"pattern": "all"})
     for position, number in enumerate(sorted(CAMERA.science_ids)):
         state = DetectorState.FINISHED if position < n_finished else DetectorState.WAITING
-        cell = DetectorCell(detector=number, name=str(number), state=state, pipeline="quicklook")
-        cell.metrics = dict(stars) if position < n_finished else {}
-        batch.cells[number] = cell
+        detector_status = LiveDetectorStatus(detector=number, name=str(number), state=state, pipeline="quicklook")
+        detector_status.metrics = dict(stars) if position < n_finished else {}
+        batch.detector_statuses[number] = detector_status
     return batch
 
 
-@pytest.mark.parametrize(("fwhm_arcsec", "mark"), [(0.8, Mark.GOOD), (2.4, Mark.BAD)])
+@pytest.mark.parametrize(("fwhm_arcsec", "mark"), [(0.8, HeadlineStatus.GOOD), (2.4, HeadlineStatus.BAD)])
 def test_a_few_ccds_give_a_verdict_and_late_ones_are_not_missing(fwhm_arcsec, mark):
     provisional_verdict = make_provisional_verdict(make_batch(3, fwhm_arcsec=fwhm_arcsec), CAMERA, load_requirements())
-    shown = make_progress_headline(3, 189, is_over=False, available_roles=None, provisional_verdict=provisional_verdict)
-    assert (shown.mark, shown.so_far) == (Mark.IN_WORK, mark)
+    shown = make_progress_headline(
+        3, 189, has_ended=False, available_roles=None, provisional_verdict=provisional_verdict
+    )
+    assert (shown.mark, shown.so_far) == (HeadlineStatus.IN_WORK, mark)
     assert shown.word == f"{mark.value.capitalize()} (provisional)"
     assert shown.reason.endswith("3 of 189 CCDs so far.")
     assert "missing" not in str(provisional_verdict)
@@ -44,17 +46,19 @@ def test_the_verdict_is_updated_only_after_many_more_ccds():
     judged = []
     batch = make_batch(0)
     for n in range(1, 190):
-        batch.cells = make_batch(n).cells
-        if due := count_ccds_if_due(batch):
+        batch.detector_statuses = make_batch(n).detector_statuses
+        if due := count_ccds_if_verdict_due(batch):
             batch.n_provisional_ccds = due
             judged.append(due)
     assert judged == [1, 2, 4, 8, 16, 32, 64, 128, 189]
-    assert count_ccds_if_due(LiveBatch("bias", image_type="bias", cells=batch.cells)) == 0
+    assert (
+        count_ccds_if_verdict_due(LiveBatch("bias", image_type="bias", detector_statuses=batch.detector_statuses)) == 0
+    )
 
 
 def test_ccds_without_star_measurements_give_no_verdict():
     batch = make_batch(3)
-    for cell in batch.cells.values():
-        cell.metrics = {"sky_level_e": 600.0}
+    for detector_status in batch.detector_statuses.values():
+        detector_status.metrics = {"sky_level_e": 600.0}
     assert make_provisional_verdict(batch, CAMERA, load_requirements()) is None
     assert Judgement.CANNOT_TELL.word == "Cannot tell"

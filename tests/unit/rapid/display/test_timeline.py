@@ -37,7 +37,7 @@ def test_bars_follow_an_exposure_from_the_shutter_to_the_summary():
     posted = CLOSED + timedelta(seconds=2)
     job = result(6.0, read_header_s=0.1, isr_s=1.0, quality_s=0.5, checksum_s=0.2, total_s=2.0, cpu_s=1.9)
     summary = make_summary(1, timings={"total_s": 0.5}, gathered_at=CLOSED + timedelta(seconds=7))
-    actual = make_timeline(1, [job], [summary], info=INFO, posted=posted)
+    actual = make_timeline(1, [job], [summary], info=INFO, enqueued_at=posted)
     assert (actual.zero, actual.zero_is) == (CLOSED, "shutter closed")
     exposure, detector, gather = actual.lanes
     assert spans(exposure) == [
@@ -57,19 +57,21 @@ def test_bars_follow_an_exposure_from_the_shutter_to_the_summary():
 
 def test_a_replayed_night_counts_from_the_time_of_enqueuing():
     posted = CLOSED + timedelta(days=300)
-    actual = make_timeline(1, [], [], info=INFO, posted=posted)
+    actual = make_timeline(1, [], [], info=INFO, enqueued_at=posted)
     assert (actual.zero, actual.zero_is, actual.lanes) == (posted, "posted", [])
 
 
 def test_without_the_time_of_enqueuing_there_is_no_queue_bar():
-    actual = make_timeline(1, [result(6.0, isr_s=1.0, total_s=1.0)], [], info={}, posted=None)
+    actual = make_timeline(1, [result(6.0, isr_s=1.0, total_s=1.0)], [], info={}, enqueued_at=None)
     assert [bar.kind for bar in actual.lanes[0].bars] == [BarKind.PAYLOAD]
     assert actual.zero_is == "first job"
 
 
 def test_results_without_times_have_no_lane():
     assert (
-        make_timeline(1, [make_result(1, 94, finished_at=None), make_result(1, 95)], [], info={}, posted=None).lanes
+        make_timeline(
+            1, [make_result(1, 94, finished_at=None), make_result(1, 95)], [], info={}, enqueued_at=None
+        ).lanes
         == []
     )
 
@@ -91,7 +93,7 @@ def test_plots_and_publishing_follow_the_summary():
         return SentRow(**(fields | {"begin_ms": ms + 100, "end_ms": ms + 600} | changes))
 
     others = [sent(exposure=item.exposure + 1), sent(pipeline="other"), sent(version=2, begin_ms=9, end_ms=8)]
-    actual = make_timeline(item.exposure, [], [item, two], info=INFO, posted=CLOSED, sent=[sent(), *others])
+    actual = make_timeline(item.exposure, [], [item, two], info=INFO, enqueued_at=CLOSED, deliveries=[sent(), *others])
     first, second = [lane for lane in actual.lanes if lane.name.startswith("gather")]
     assert spans(first) == [
         (BarKind.GATHER, "complete, 1 of 1", 6.5, 7.0),
