@@ -56,7 +56,7 @@ from rapid.display.api.cameras import camera_routes
 from rapid.display.api.campaigns.compare import RunComparer
 from rapid.display.api.campaigns.routes import CampaignService, campaign_routes
 from rapid.display.api.cluster.routes import cluster_routes
-from rapid.display.api.drawn_patterns import detector_selection_routes
+from rapid.display.api.detector_selection import detector_selection_routes
 from rapid.display.api.evidence.routes import evidence_routes
 from rapid.display.api.exclusions import exclusion_routes
 from rapid.display.api.files import products_routes
@@ -65,14 +65,14 @@ from rapid.display.api.nightlog import log_routes
 from rapid.display.api.routes import api_routes
 from rapid.display.api.trends import trend_routes
 from rapid.display.api.unknown_parameters import check_parameters
+from rapid.display.images.detector_inputs import DetectorInputFinder
 from rapid.display.images.detector_routes import detector_routes
 from rapid.display.images.image_cache import ImageCache
-from rapid.display.images.pictures import ImageService
+from rapid.display.images.image_service import ImageService
 from rapid.display.images.position_routes import position_routes
+from rapid.display.images.prefetch import ImagePrefetcher
 from rapid.display.images.routes import image_routes
-from rapid.display.images.sources import DetectorInputFinder
 from rapid.display.images.viewer_routes import viewer_routes
-from rapid.display.images.witness import ImagePrefetcher
 from rapid.display.live.archive import NightArchive
 from rapid.display.live.available_roles import poll_available_roles
 from rapid.display.live.broadcast import EventBroadcaster

@@ -124,7 +124,9 @@ def exclusion_routes(access: Access, store: ExclusionStore, reader: EventReader)
         try:
             targets = parse_targets(request.targets, camera)
             begin = (
-                parse_validity_time(request.valid_from, "valid_from") if request.valid_from else get_next_exposure_start(now)
+                parse_validity_time(request.valid_from, "valid_from")
+                if request.valid_from
+                else get_next_exposure_start(now)
             )
             end = parse_validity_time(request.valid_to, "valid_to", is_end=True) if request.valid_to else None
             new_exclusions = await asyncio.to_thread(

@@ -14,8 +14,8 @@ from rapid.definitions.camera.models import Detector
 from rapid.definitions.exposure.fits_header import scan
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DetectorId, ExposureId
 from rapid.display.images.image_cache import CachedImage
+from rapid.display.images.image_service import ImageService
 from rapid.display.images.models import ProcessingStage
-from rapid.display.images.pictures import ImageService
 from rapid.display.images.routes import PipelineName
 from rapid.display.live.single_flight import SingleFlightCache
 from rapid.documents import NoExtraFieldsModel

@@ -6,7 +6,7 @@ from typing import Any
 
 from rapid.display.images.image_cache import ImageCache
 from rapid.display.images.models import VIEWER_MASK_PLANES, ImageTask
-from rapid.display.images.sky import TangentPlaneWcs
+from rapid.display.images.wcs import TangentPlaneWcs
 
 FITS_BLOCK_BYTES = 2880
 CHUNK_PX = 1 << 16

@@ -9,7 +9,7 @@ from pydantic import Field
 
 from payloads.focal_plane.stretch import Curve, Stretch
 from rapid.definitions.camera.models import AimPoint, Box, Detector
-from rapid.display.images.sky import TangentPlaneWcs
+from rapid.display.images.wcs import TangentPlaneWcs
 from rapid.documents import FrozenModel, NoExtraFieldsModel
 from rapid.stores.results.models import Scalar
 

@@ -15,8 +15,8 @@ from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal
 from rapid.board.dispatch.marked_positions import POSITION_KEY, MarkedPosition
 from rapid.board.dispatch.models import EventKind
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DetectorId, ExposureId
-from rapid.display.images.pictures import ImageService
-from rapid.display.images.sky import compute_aim_position_deg
+from rapid.display.images.image_service import ImageService
+from rapid.display.images.wcs import compute_aim_position_deg
 from rapid.display.live.reader import EventReader
 from rapid.errors import BadRequestError
 

@@ -15,8 +15,8 @@ from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.definitions.camera.models import Detector
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DetectorId, ExposureId
 from rapid.display.images.image_cache import CachedImage
+from rapid.display.images.image_service import ImageService
 from rapid.display.images.models import ImageResponse, ImageView, PixelsView, ProcessingStage, make_amp_areas
-from rapid.display.images.pictures import ImageService
 from rapid.errors import NotFoundError
 from rapid.stores.results.models import DetectorResult
 

@@ -9,7 +9,9 @@ from fastapi import APIRouter, Query, Request
 from starlette.responses import Response, StreamingResponse
 
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DetectorId, ExposureId
+from rapid.display.images.detector_inputs import DetectorInput
 from rapid.display.images.fits_file import stream_fits
+from rapid.display.images.image_service import ImageService
 from rapid.display.images.models import (
     VIEWER_MASK_PLANES,
     DetectorDetails,
@@ -19,11 +21,9 @@ from rapid.display.images.models import (
     ViewerExposure,
     make_amp_areas,
 )
-from rapid.display.images.pictures import ImageService
+from rapid.display.images.prefetch import ImagePrefetcher
 from rapid.display.images.routes import PipelineName, Scale, TileIndex
-from rapid.display.images.sky import compute_aim_position_deg, fit_tangent_plane_wcs
-from rapid.display.images.sources import DetectorInput
-from rapid.display.images.witness import ImagePrefetcher
+from rapid.display.images.wcs import compute_aim_position_deg, fit_tangent_plane_wcs
 from rapid.errors import NotFoundError
 from rapid.stores.results.models import DetectorState
 

@@ -61,7 +61,9 @@ def make_dashboard_tiles(tolerances: Mapping[str, Tolerance]) -> dict[str, list[
         if (tile_spec := metric.tile) is None:
             continue
         if tile_spec.is_note:  # a secondary metric, shown in small type on another metric's tile
-            secondary_metrics.append((tile_spec, _make_metric_view(metric_name_in_summary(name), metric, tile_spec.title)))
+            secondary_metrics.append(
+                (tile_spec, _make_metric_view(metric_name_in_summary(name), metric, tile_spec.title))
+            )
             continue
         # Prefer the median over the detectors, and fall back to the metric itself.
         metric_keys = list(dict.fromkeys((metric_name_in_summary(name), name, f"{name}_median")))

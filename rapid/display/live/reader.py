@@ -25,12 +25,12 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import is_on_sky
 from rapid.definitions.exposure.times import exposure_id_to_day_obs, last_night
 from rapid.display.headline import AvailableRoles, Headline
+from rapid.display.live.backend_health import REDIS_BACKEND, RESULTS_BACKEND, BackendMonitor
 from rapid.display.live.broadcast import EventBroadcaster, ServerSentEvent
 from rapid.display.live.exposure_state import LiveBatch
 from rapid.display.live.image_age import describe_last_image
 from rapid.display.live.night import LiveNight, ms_to_datetime
 from rapid.display.live.provisional_verdict import count_ccds_if_verdict_due, make_provisional_verdict
-from rapid.display.live.source_health import REDIS_BACKEND, RESULTS_BACKEND, BackendMonitor
 from rapid.display.models import BackendHealth, ExposureUpdate, LastImage, LiveDetectorStatus
 from rapid.display.settings import DisplaySettings
 from rapid.errors import StoreError

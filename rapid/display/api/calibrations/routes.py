@@ -13,7 +13,7 @@ from rapid.display.api.calibrations.models import (
     VerificationMatrix,
     VerifiedItemView,
 )
-from rapid.display.api.calibrations.verdicts import (
+from rapid.display.api.calibrations.verification_views import (
     add_detector_outcomes,
     make_detector_tests,
     make_master_views,

@@ -13,9 +13,9 @@ from rapid.display.api.evidence.models import EvidenceView, FieldMap, MapQuantit
 from rapid.display.api.evidence.stamps import choose_half_side, choose_star, cut_stamp, divide_field
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES, ExposureId
 from rapid.display.headline import HeadlineStatus
+from rapid.display.images.detector_inputs import DetectorInput
+from rapid.display.images.image_service import ImageService
 from rapid.display.images.models import ProcessingStage
-from rapid.display.images.pictures import ImageService
-from rapid.display.images.sources import DetectorInput
 from rapid.display.live.reader import EventReader
 from rapid.display.live.single_flight import SingleFlightCache
 from rapid.display.models import ExposureRow, ExposureView
@@ -136,7 +136,10 @@ def evidence_routes(image_service: ImageService, reader: EventReader, results: R
     map_cache, stamp_cache = SingleFlightCache(), SingleFlightCache()
 
     async def respond_from_cache(
-        cache: SingleFlightCache, view: ExposureView, name: str, make_document: Callable[[], Awaitable[NoExtraFieldsModel]]
+        cache: SingleFlightCache,
+        view: ExposureView,
+        name: str,
+        make_document: Callable[[], Awaitable[NoExtraFieldsModel]],
     ) -> Response:
         """Compute a response only once for each version of the exposure, because all open pages request it together."""
 

@@ -3,7 +3,7 @@
 import pytest
 
 from payloads.verification.models import Limits, Measured, Outcome, Subject, Verification
-from rapid.display.api.calibrations.verdicts import compute_amp_outcomes
+from rapid.display.api.calibrations.verification_views import compute_amp_outcomes
 
 
 def verification(outcome: Outcome, *, required: bool) -> Verification:

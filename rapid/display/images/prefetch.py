@@ -5,8 +5,8 @@ import time
 
 import structlog
 
+from rapid.display.images.image_service import ImageService
 from rapid.display.images.models import ProcessingStage
-from rapid.display.images.pictures import ImageService
 from rapid.display.live.broadcast import EventBroadcaster
 from rapid.display.live.reader import EventReader
 from rapid.errors import RapidError

@@ -22,12 +22,12 @@ from payloads.focal_plane.mosaic import BINNING
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.camera.models import Detector
 from rapid.definitions.camera.readout_modes import camera_in_mode
+from rapid.display.images.detector_inputs import DetectorInput, DetectorInputFinder
 from rapid.display.images.image_cache import CachedImage, ImageCache
 from rapid.display.images.models import ImageTask, ProcessingStage, SegmentArea
 from rapid.display.images.pyramids import Pyramids
-from rapid.display.images.sky import fit_to_stars, make_header_wcs
-from rapid.display.images.sources import DetectorInput, DetectorInputFinder
 from rapid.display.images.value_tiles import cut_tile
+from rapid.display.images.wcs import fit_to_stars, make_header_wcs
 from rapid.display.live.archive import NightArchive
 from rapid.display.live.reader import EventReader
 from rapid.display.models import ExposureView
