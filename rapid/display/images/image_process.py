@@ -35,7 +35,7 @@ from rapid.definitions.pipeline.models import Pipeline, Step
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.display.images.calibrated import calibrate
 from rapid.display.images.models import (
-    AMP_LEVELS,
+    AMP_METRIC_NAMES,
     MASK_FILE,
     PIXELS_FILE,
     VIEWER_MASK_PLANES,
@@ -119,7 +119,7 @@ class ImageMaker:
             calibs=dict(frame.calib_ids),
             notes=["the raw was replaced or compressed since the measurement"] if is_raw_replaced else [],
             cards=cards | {"BUNIT": unit.replace("e⁻", "electron"), "PICTURE": task.correction.value},
-            amps={amp: {name: levels.get(name) for name in AMP_LEVELS} for amp, levels in frame.amps.items()},
+            amps={amp: {name: levels.get(name) for name in AMP_METRIC_NAMES} for amp, levels in frame.amps.items()},
             segments=segments,
             stretch=choose_stretch([sample], is_sky_image=not exposure_info.image_type.is_calibration),
             median=median,

@@ -13,11 +13,11 @@ from rapid.display.headline import (
     AvailableRoles,
     HeadlineStatus,
     describe_missing_detectors,
+    list_ccds_not_read_out,
     make_empty_headline,
     make_progress_headline,
     make_sweep_headline,
     make_verdict_headline,
-    not_read_out,
 )
 from rapid.display.live.available_roles import STARTUP_GRACE_S, StartupGracePeriod, available_roles
 from rapid.display.settings import DisplaySettings
@@ -155,7 +155,7 @@ def test_missing_ccds_are_grouped_by_reason():
     ],
 )
 def test_a_selected_ccd_without_a_raw_counts_as_not_read_out(control, known, unread):
-    assert not_read_out(load_camera("LSSTComCam"), control, known) == unread
+    assert list_ccds_not_read_out(load_camera("LSSTComCam"), control, known) == unread
 
 
 def test_only_live_quick_look_workers_count():
