@@ -47,12 +47,12 @@ class Night(Generic[ExposureT]):
     ----------
     exposures
         In the order in which they were taken.
-    observed
-        The grades that observers have set (observer overrides), by exposure id. They replace the computed grades.
+    observer_overrides
+        The grades that observers have set, by exposure id. They replace the computed grades.
     """
 
     exposures: tuple[ExposureT, ...]
-    observed: Mapping[int, Judgement] = field(default_factory=dict)
+    observer_overrides: Mapping[int, Judgement] = field(default_factory=dict)
 
     @cached_property
     def sky(self) -> list[ExposureT]:
@@ -62,12 +62,12 @@ class Night(Generic[ExposureT]):
     def get_grade(self, exposure: NightExposure) -> Judgement | None:
         """Return the effective grade: the observer override, else the computed grade, else None."""
         computed = None if exposure.verdict is None else exposure.verdict.judgement
-        return self.observed.get(exposure.exposure, computed)
+        return self.observer_overrides.get(exposure.exposure, computed)
 
     def find_main_cause(self, exposure: NightExposure) -> str:
         """Return the main cause of an exposure that is not good, or `OBSERVER_OVERRIDE` if only an override downgraded it."""
         verdict = exposure.verdict
-        if exposure.exposure in self.observed and (verdict is None or verdict.judgement is Judgement.GOOD):
+        if exposure.exposure in self.observer_overrides and (verdict is None or verdict.judgement is Judgement.GOOD):
             return OBSERVER_OVERRIDE
         if verdict is None or verdict.main_cause is None:
             return ""

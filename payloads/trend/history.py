@@ -10,7 +10,7 @@ from payloads.trend.models import SeriesHistory, SeriesNumbers
 from rapid.definitions.metrics import find_unit
 
 
-def history_of(
+def make_detector_history(
     series: SeriesNumbers, channels: Sequence[Channel], *, first_column: int, times: Sequence[datetime | None]
 ) -> SeriesHistory | None:
     """Return the history of a detector, or None if nothing was measured.

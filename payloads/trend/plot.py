@@ -29,7 +29,7 @@ DRIFT_VALUES = {
 _CALIB_COLOUR, _EXCLUDED_COLOUR, _ALARM_COLOUR, _ACKNOWLEDGED_COLOUR = "#5aa9e6", "#8d99ae", "#d1495b", "#c9a227"
 
 
-def format_of(path: Path) -> str:
+def get_plot_format(path: Path) -> str:
     """Return the image format for a file's suffix. Raise `ConfigurationError` if it is not supported."""
     suffix = path.suffix.removeprefix(".").lower()
     if suffix not in FORMATS:

@@ -132,7 +132,7 @@ def trend(
     """
     from payloads.trend.decompose import Scale
     from payloads.trend.models import FIRST_DAY, LAST_DAY
-    from payloads.trend.plot import DRIFT_VALUES, format_of
+    from payloads.trend.plot import DRIFT_VALUES, get_plot_format
     from payloads.trend.policy import site_policy
     from rapid.stores.trends.alarms import AlarmStore
     from rapid.stores.trends.search import TrendSearch
@@ -143,7 +143,7 @@ def trend(
         raise ConfigurationError("--until", f"{until} is before {since}")
     if show and show not in DRIFT_VALUES:
         raise ConfigurationError("--show", f"{show!r} is not one of {', '.join(DRIFT_VALUES)}")
-    plot_format = format_of(plot) if plot is not None else ""
+    plot_format = get_plot_format(plot) if plot is not None else ""
     stores = Stores(camera, data=data)
     definition, engine = stores.camera, stores.results.engine
     trend_search = TrendSearch(engine)

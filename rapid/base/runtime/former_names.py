@@ -528,6 +528,7 @@ FORMER_NAMES = {
         "note_for_trends": "rapid.stores.results.trend_schema:queue_for_trends",
     },
     "rapid.stores.trends.store": {
+        "history_of": "make_detector_history",
         "ITEM": "ITEM_BYTES",
         "equal": "match_values",
         "unit_of": "find_unit",

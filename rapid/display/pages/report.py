@@ -36,7 +36,7 @@ def report_routes(reader: EventReader, results: ResultsStore, products: Products
 
         def read_fault_periods() -> list[Chapter]:
             entries = night_log.entries(reader.camera.name, day_obs=day_obs)
-            return make_chapters(Night.of(summaries, observed=collect_overrides(entries)))
+            return make_chapters(Night.of(summaries, observer_overrides=collect_overrides(entries)))
 
         return await reader.query_results(read_fault_periods)
 

@@ -25,9 +25,11 @@ class Night(totals.Night[ExposureSummary]):
     """The exposures of a night, each represented by the summary of its main pipeline."""
 
     @classmethod
-    def of(cls, summaries: Iterable[ExposureSummary], *, observed: Mapping[int, Judgement] | None = None) -> "Night":
-        """Build a night from the newest summaries of all pipelines. ``observed`` has the observer overrides."""
-        return cls(tuple(select_main_pipeline_summaries(summaries)), observed or {})
+    def of(
+        cls, summaries: Iterable[ExposureSummary], *, observer_overrides: Mapping[int, Judgement] | None = None
+    ) -> "Night":
+        """Build a night from the newest summaries of all pipelines. ``observer_overrides`` are keyed by exposure id."""
+        return cls(tuple(select_main_pipeline_summaries(summaries)), observer_overrides or {})
 
 
 def select_main_pipeline_summaries(summaries: Iterable[ExposureSummary]) -> list[ExposureSummary]:

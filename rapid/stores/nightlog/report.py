@@ -45,7 +45,7 @@ def night_report(
     comments = NightLog(results.engine).entries(camera.name, day_obs=day_obs)
     nearby_calibs = results.calibs(camera.name, state=None, near_night=day_obs)
     calibs = [calib for calib in nearby_calibs if _night_of_calib(calib) == day_obs]
-    night = Night.of(summaries, observed=collect_overrides(comments))
+    night = Night.of(summaries, observer_overrides=collect_overrides(comments))
     detector_names = {detector.id: detector.name for detector in camera.detectors}
     quality_statistics = summarize_quality(night.exposures)
     all_filter_statistics = {

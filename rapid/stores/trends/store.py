@@ -11,7 +11,7 @@ import sqlalchemy as sa
 
 from payloads.trend.channels import Channels
 from payloads.trend.drift import map_drift
-from payloads.trend.history import history_of
+from payloads.trend.history import make_detector_history
 from payloads.trend.models import (
     FIRST_DAY,
     LAST_DAY,
@@ -164,7 +164,7 @@ class TrendStore(TrendFeed):
                 days=np.array([row.day_obs for row in series_rows], np.int64),
                 values=unpack([row.part or b"" for row in series_rows], n_channels),
             )
-            history = history_of(
+            history = make_detector_history(
                 series_numbers, channels, first_column=first_position, times=[row.taken_at for row in series_rows]
             )
             if history is not None:
