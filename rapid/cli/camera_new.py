@@ -280,7 +280,7 @@ def scan_headers(path: Path) -> FitsStructure:
         data = RangedBytes(os.fstat(descriptor).st_size, lambda offset, length: os.pread(descriptor, length, offset))
         try:
             if is_compressed(data):
-                data.expand()
+                data.switch_to_decompressed()
             return scan(data)
         except RawError as error:
             raise type(error)(f"{path}: {error.message}", **error.facts) from error

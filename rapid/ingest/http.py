@@ -80,7 +80,9 @@ class NotificationEndpoint:
         StoreError
             Raised if Redis does not respond. The sender should try again.
         """
-        created, receipt = await asyncio.to_thread(parse_notification, body, secret=self._settings.secret, given=given)
+        created, receipt = await asyncio.to_thread(
+            parse_notification, body, secret=self._settings.secret, presented_secret=given
+        )
         uris = []
         n_watched = 0
         for notification in created:

@@ -29,14 +29,14 @@ def describe_measured_rows(fraction: object, control: Mapping[str, Any]) -> str:
     return f"{100 * fraction:.0f} % of the rows measured{' to keep up' if control.get('row_fraction') else ''}"
 
 
-def detectors_not_read_out(camera: Camera, control: Mapping[str, Any], known: Iterable[int]) -> list[int]:
+def detectors_not_read_out(camera: Camera, control: Mapping[str, Any], recorded_ids: Iterable[int]) -> list[int]:
     """Return the science CCDs that the camera did not read out in an exposure.
 
     Parameters
     ----------
     control
         Control settings of the exposure. A missing detector counts as not read out only if all detectors were selected.
-    known
+    recorded_ids
         Detectors for which the exposure has a record, whether they were processed or not.
 
     Examples
@@ -46,7 +46,7 @@ def detectors_not_read_out(camera: Camera, control: Mapping[str, Any], known: It
     >>> detectors_not_read_out(load_camera("LSSTComCam"), only_rows_shed, range(7))
     [7, 8]
     """
-    accounted_for = set(known)
+    accounted_for = set(recorded_ids)
     if not selects_all_detectors(control) or not accounted_for & camera.science_ids:
         return []
     return sorted(camera.science_ids - accounted_for)

@@ -138,17 +138,17 @@ class BucketSource:
                     self._watcher = None
             await watcher.stop()
 
-    def notify(self, body: bytes | str, *, given: str = "") -> NotificationReceipt:
+    def notify(self, body: bytes | str, *, presented_secret: str = "") -> NotificationReceipt:
         """Receive an S3 event notification. It may be called from any thread, and does not wait for objects to be read.
 
         If `arrivals` is not running, the notification is ignored. Nothing is lost, because `arrivals` first lists the bucket.
 
         Parameters
         ----------
-        given
+        presented_secret
             The secret that was sent in the HTTP header of the notification.
         """
-        created, receipt = parse_notification(body, secret=self._secret, given=given)
+        created, receipt = parse_notification(body, secret=self._secret, presented_secret=presented_secret)
         if receipt.n_bad or receipt.n_refused:
             log.warning("bad notification records", n_bad=receipt.n_bad, n_refused=receipt.n_refused)
         watched_events = [

@@ -86,7 +86,7 @@ def is_newer(sequencer: str, other_sequencer: str) -> bool:
 
 
 def parse_notification(
-    body: bytes | str, *, secret: str | None = None, given: str = ""
+    body: bytes | str, *, secret: str | None = None, presented_secret: str = ""
 ) -> tuple[list[ObjectCreated], NotificationReceipt]:
     """Return the objects that were created according to a notification.
 
@@ -97,7 +97,7 @@ def parse_notification(
     secret
         Required value of ``opaqueData`` (Ceph's field for a secret) in every record; None for no check. It is compared in
         constant time, and never appears in an error message.
-    given
+    presented_secret
         The secret in the request's HTTP header, where MinIO sends it. If it is correct, the records need no ``opaqueData``.
 
     Returns
@@ -117,7 +117,7 @@ def parse_notification(
     if len(records) > MAX_RECORDS:
         log.warning("notification refused", reason=f"it has more than {MAX_RECORDS} records")
         return [], NotificationReceipt(n_bad=len(records))
-    if secret is not None and _matches_secret(given, secret):
+    if secret is not None and _matches_secret(presented_secret, secret):
         secret = None
     created: list[ObjectCreated] = []
     n_ignored = n_bad = n_refused = 0
@@ -165,9 +165,9 @@ def _has_secret(record: Mapping[str, Any], secret: str) -> bool:
     return isinstance(record_secret, str) and _matches_secret(record_secret, secret)
 
 
-def _matches_secret(given: str, secret: str) -> bool:
+def _matches_secret(presented_secret: str, secret: str) -> bool:
     # JSON may contain lone surrogates, which cannot be encoded. Such a text is not the secret.
-    return hmac.compare_digest(given.encode(errors="replace"), secret.encode())
+    return hmac.compare_digest(presented_secret.encode(errors="replace"), secret.encode())
 
 
 def _parse_record(record: Mapping[str, Any]) -> ObjectCreated | None:

@@ -21,7 +21,7 @@ def notify_router(source: BucketSource, *, path: str = "/notify") -> APIRouter:
     async def notify(request: Request) -> dict[str, int]:
         """Receive a notification and return the number of its records that were used."""
         body = await read_request_body(request, MAX_BODY_BYTES)
-        receipt = await asyncio.to_thread(source.notify, body, given=extract_secret(request))
+        receipt = await asyncio.to_thread(source.notify, body, presented_secret=extract_secret(request))
         if receipt.n_refused and not receipt.n_taken:
             raise make_wrong_secret_error(request, body)
         return {"taken": receipt.n_taken, "ignored": receipt.n_ignored, "bad": receipt.n_bad}

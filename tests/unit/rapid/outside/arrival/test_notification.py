@@ -105,8 +105,12 @@ def test_a_record_without_the_secret_is_refused_and_the_others_are_taken(given_)
 
 def test_the_secret_in_the_requests_header_counts_for_all_records():
     plain = {**record("a"), "opaqueData": ""}  # MinIO sends a bearer token
-    assert parse_notification(body(plain, plain), secret="hush", given="hush")[1] == NotificationReceipt(n_taken=2)
-    assert parse_notification(body(plain), secret="hush", given="guessed")[1] == NotificationReceipt(n_refused=1)
+    assert parse_notification(body(plain, plain), secret="hush", presented_secret="hush")[1] == NotificationReceipt(
+        n_taken=2
+    )
+    assert parse_notification(body(plain), secret="hush", presented_secret="guessed")[1] == NotificationReceipt(
+        n_refused=1
+    )
 
 
 def test_sns_and_event_bridge_events_are_read_and_a_subscription_request_is_logged():
