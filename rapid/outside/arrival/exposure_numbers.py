@@ -149,7 +149,6 @@ class SequenceNumberAssigner:
             seq_num = exposure_id % N_SEQ_NUMS
             night.used_seq_nums.add(seq_num)
             for stored_raw in enqueued_raws.contents.values():
-                # In the stored record, `ends` is the fingerprint as text and `place` is the digest of the URI.
                 if (fingerprint := Fingerprint.from_text(stored_raw.fingerprint)) is None:
                     night.seq_nums_without_start.add(seq_num)
                 else:

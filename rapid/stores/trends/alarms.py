@@ -152,7 +152,7 @@ class AlarmStore(SqlStore):
             The first day of the search; alarms about earlier changes are not touched.
         outliers_from
             The first day on which the search looked for single bad exposures.
-        watched
+        first_unsearched_day
             The series' first unsearched day (the column ``unwatched_day``) before the search. The column is cleared
             unless it has changed meanwhile.
 

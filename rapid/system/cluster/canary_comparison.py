@@ -59,7 +59,7 @@ def compare_versions(
     ----------
     before, after
         The results of all detectors, including failed ones, for exposures under the old and the new version.
-    canary
+    canary_detectors
         Detectors that have the new version.
     """
     n_before, n_after = len({row.exposure for row in before}), len({row.exposure for row in after})

@@ -23,7 +23,7 @@ directory.DirectoryStore(Path(sys.argv[1])).put("a/b.fits", b"x" * 3_000_000)
 @pytest.fixture(params=["without a name first", "under a temporary name first"])
 def store(request, tmp_path, monkeypatch):
     if request.param.startswith("under"):
-        monkeypatch.setattr(directory, "_write_unnamed", lambda *_, **__: False)
+        monkeypatch.setattr(directory, "_write_via_unnamed_file", lambda *_, **__: False)
     return DirectoryStore(tmp_path / "products")
 
 

@@ -34,8 +34,10 @@ def test_nights_are_counted_again_only_after_a_change(results, monkeypatch):
         results.put_summary(summary(day, 1))
     assert results.nights("LSSTCam") == [(20261120, 1), (20261119, 1), (20261118, 1), (20261117, 1)]
     counted = []
-    count = results._night_counts._count
-    monkeypatch.setattr(results._night_counts, "_count", lambda *night: counted.append(night[1]) or count(*night))
+    count = results._night_counts._count_exposures
+    monkeypatch.setattr(
+        results._night_counts, "_count_exposures", lambda *night: counted.append(night[1]) or count(*night)
+    )
     results.put_summary(summary(20261117, 2))
     assert results.nights("LSSTCam")[-1] == (20261117, 2)
     assert counted == [20261117]

@@ -52,7 +52,7 @@ def test_an_addition_keeps_the_revision_that_earlier_releases_know(results, resu
         with again.engine.begin() as connection:
             assert connection.execute(sa.text("SELECT version_num FROM alembic_version")).scalars().all() == ["0011"]
             assert sa.inspect(connection).has_table(added.name)
-            assert migrations.find_missing(connection) == []
+            assert migrations.find_missing_additions(connection) == []
             if is_last:
                 added.drop(connection)
         again.close()
