@@ -1,8 +1,8 @@
-"""Add an afterburner's metrics to the summary of its exposure.
+"""Add the metrics of an afterburner, a slow follow-up pipeline, to the summary of its exposure.
 
 An afterburner has no summary of its own. Its metrics go into the newest version of the quick look's summary. The quick
 look may get a new version while the afterburner's metrics are being added to the old one. So that no metrics are lost,
-the gather of the afterburner and the gather of the quick look each check for the other's data after they have written.
+both summary jobs, the afterburner's and the quick look's, check for the other's data after they have written.
 """
 
 from collections.abc import Iterable
@@ -29,18 +29,18 @@ def compute_afterburner_metrics(results: Iterable[DetectorResult]) -> tuple[int,
 def add_afterburner(summary: ExposureSummary, results: ResultsStore, products: ProductsStore) -> ExposureSummary | None:
     """Add the afterburner metrics to a stored summary, and return it. Return None if there was nothing to add."""
     detector_results = results.results_of(summary)
-    included = [result for result in detector_results if result.detector in summary.detectors]
-    n_afterburned, metrics = compute_afterburner_metrics(included)
+    summarised_results = [result for result in detector_results if result.detector in summary.detectors]
+    n_afterburned, metrics = compute_afterburner_metrics(summarised_results)
     if not n_afterburned:
         return None
     updated_summary = results.add_to_summary(
-        summary, metrics=metrics, n_afterburned=n_afterburned, afterburners=collect_afterburners(included)
+        summary, metrics=metrics, n_afterburned=n_afterburned, afterburners=collect_afterburners(summarised_results)
     )
     if updated_summary is not None:
         put_summary(updated_summary, products, read_stored=results.same_summary)
     return updated_summary
 
 
-def find_base_summary(key: BatchKey, base: str, camera: str, results: ResultsStore) -> ExposureSummary | None:
-    """Return the newest summary of the batch that an afterburner extends; ``base`` names the pipeline of that batch."""
-    return results.latest_summary(camera, key.exposure_id, pipeline=base, run=key.run)
+def find_base_summary(key: BatchKey, base_pipeline: str, camera: str, results: ResultsStore) -> ExposureSummary | None:
+    """Return the newest summary of the pipeline that an afterburner extends."""
+    return results.latest_summary(camera, key.exposure_id, pipeline=base_pipeline, run=key.run)

@@ -1,6 +1,6 @@
 """Compute the contents of a focal-plane summary from the detectors' results, without I/O.
 
-The job queue decides when a summary is due (invariant I4 in ``docs/architecture.md``).
+The job queue decides when a summary is due: when every detector has a final state, or after a timeout.
 """
 
 from payloads.focal_plane.statistics import focal_plane_metrics
@@ -16,32 +16,36 @@ NOT_EXPECTED_STATES = frozenset({DetectorState.EXCLUDED, DetectorState.SUPERSEDE
 """States of the detectors from which no result is expected."""
 
 
-def summarise(gather: GatherJob, *, run: str) -> ExposureSummary:
+def summarise(gather_job: GatherJob, *, run: str) -> ExposureSummary:
     """Return the summary for a gather job, without its products."""
-    # Excluded and superseded (backlog) detectors do not count as missing. Any other detector without a result makes
-    # the summary partial, and the summary records why (invariant I10).
-    info = dict(gather.info)
-    expected = {detector for detector, status in gather.detectors.items() if status.state not in NOT_EXPECTED_STATES}
-    is_complete = all(status.state in COMPLETE_STATES for status in gather.detectors.values())
+    # Excluded detectors and superseded ones (postponed in favour of newer exposures) do not count as missing. Any other
+    # detector without a result makes the summary partial, and the summary records why.
+    info = dict(gather_job.info)
+    expected = {
+        detector for detector, status in gather_job.detectors.items() if status.state not in NOT_EXPECTED_STATES
+    }
+    is_complete = all(status.state in COMPLETE_STATES for status in gather_job.detectors.values())
     metadata = StoredMetadata(info)
     return ExposureSummary(
         run=run,
-        camera=gather.camera,
-        exposure=gather.batch.exposure_id,
-        day_obs=metadata.day_obs or gather.batch.exposure_id // 100_000,
-        seq_num=metadata.seq_num or gather.batch.exposure_id % 100_000,
-        pipeline=gather.batch.pipeline,
-        image_type=gather.image_type,
-        version=gather.version,
-        reason=gather.reason,
-        token=gather.token,
-        n_finished=len(gather.finished),
-        n_expected=len(expected | gather.finished),
+        camera=gather_job.camera,
+        exposure=gather_job.batch.exposure_id,
+        day_obs=metadata.day_obs or gather_job.batch.exposure_id // 100_000,
+        seq_num=metadata.seq_num or gather_job.batch.exposure_id % 100_000,
+        pipeline=gather_job.batch.pipeline,
+        image_type=gather_job.image_type,
+        version=gather_job.version,
+        reason=gather_job.reason,
+        token=gather_job.token,
+        n_finished=len(gather_job.finished),
+        n_expected=len(expected | gather_job.finished),
         is_complete=is_complete,
-        detectors=gather.detectors,
-        metrics=focal_plane_metrics({detector: gather.results.get(detector, {}) for detector in gather.finished}),
+        detectors=gather_job.detectors,
+        metrics=focal_plane_metrics(
+            {detector: gather_job.results.get(detector, {}) for detector in gather_job.finished}
+        ),
         info=info,
-        control=dict(gather.control),
+        control=dict(gather_job.control),
     )
 
 

@@ -12,10 +12,10 @@ from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
 
-def add_guiding(summary: ExposureSummary, results: ResultsStore, products: ProductsStore) -> None:
+def add_guider_metrics(summary: ExposureSummary, results: ResultsStore, products: ProductsStore) -> None:
     """Add the changes of pointing, rotation, flux and FWHM that the guiders measured during an exposure."""
     if "n_calibs_median" in summary.metrics:
-        return  # Only ISR writes this metric, so these are not guider files. Skip the slow read of their results.
+        return  # Only ISR writes this metric, and guider files get no ISR. Skip the slow read of the results.
     guider_results = results.results_of(summary)
     guider_results = [result for result in guider_results if STAR_TABLE in result.products]
     if not guider_results:

@@ -1,8 +1,8 @@
 """Update later exposures when an earlier one is summarised after them.
 
-Workers take the newest exposure first. After a start or an outage, an exposure is therefore judged before the earlier
-exposures from which its baselines are computed, and the last exposure of a focus sweep is fitted before the other points
-of the sweep exist.
+Workers take the newest exposure first. After a start or an outage, an exposure therefore gets its verdict before the
+earlier exposures from which its baselines (usual values) are computed. Likewise, the last exposure of a focus sweep is
+fitted before the other points of the sweep exist.
 """
 
 import asyncio
@@ -27,8 +27,8 @@ log = structlog.get_logger()
 
 MAX_SWEEP_LENGTH = 20
 """Maximum number of later exposures that are searched for the end of a focus sweep."""
-MAX_REJUDGED = 5000
-"""Maximum number of later exposures that are judged again."""
+MAX_RECOMPUTED_VERDICTS = 5000
+"""Maximum number of later exposures whose verdicts are recomputed."""
 MAX_OTHER_NIGHT_AGE = timedelta(hours=12)
 """Verdicts of later nights are recomputed only if they are this recent. Observers have already acted on older ones."""
 DEBOUNCE_S = 0.5
@@ -50,32 +50,32 @@ def refit_sweep(late_summary: ExposureSummary, results: ResultsStore, products: 
     rest_of_sweep = list(takewhile(is_same_sweep, _read_following(late_summary, results, limit=MAX_SWEEP_LENGTH)))
     if not rest_of_sweep:
         return []
-    last = rest_of_sweep[-1]
-    last.metrics["focus_note"] = None
-    add_focus_sweep(last, results, products)
-    changed = results.add_to_summary(last, metrics=last.metrics, products=last.products)
-    if changed is None:
+    last_summary = rest_of_sweep[-1]
+    last_summary.metrics["focus_note"] = None
+    add_focus_sweep(last_summary, results, products)
+    updated_summary = results.add_to_summary(last_summary, metrics=last_summary.metrics, products=last_summary.products)
+    if updated_summary is None:
         return []
-    put_summary(changed, products, read_stored=results.same_summary)
-    return [changed]
+    put_summary(updated_summary, products, read_stored=results.same_summary)
+    return [updated_summary]
 
 
-def judge_following(
+def recompute_following_verdicts(
     late_summary: ExposureSummary, results: ResultsStore, products: ProductsStore, *, requirements: Path | None = None
 ) -> Iterator[tuple[ExposureSummary, bool]]:
-    """Judge the exposures after a late one again, oldest first; yield each summary and whether its verdict has changed."""
+    """Recompute the verdicts after a late exposure, oldest first; yield each summary and whether its verdict changed."""
     cutoff_time = datetime.now(UTC) - MAX_OTHER_NIGHT_AGE
-    for summary in _read_following(late_summary, results, limit=MAX_REJUDGED):
+    for summary in _read_following(late_summary, results, limit=MAX_RECOMPUTED_VERDICTS):
         if (
             summary.day_obs != late_summary.day_obs
             and summary.gathered_at is not None
             and summary.gathered_at < cutoff_time
         ):
             return
-        changed = judge_with_new_history(summary, results, requirements=requirements)
-        if changed is not None:
-            put_summary(changed, products, read_stored=results.same_summary)
-        yield changed or summary, changed is not None
+        updated_summary = judge_with_new_history(summary, results, requirements=requirements)
+        if updated_summary is not None:
+            put_summary(updated_summary, products, read_stored=results.same_summary)
+        yield updated_summary or summary, updated_summary is not None
 
 
 def _read_following(late_summary: ExposureSummary, results: ResultsStore, *, limit: int) -> Iterator[ExposureSummary]:
@@ -108,32 +108,35 @@ class LaterVerdictUpdater:
         requirements: Path | None = None,
     ) -> None:
         self._results, self._products, self._announce, self._requirements = results, products, announce, requirements
-        self._earliest: dict[tuple[str, str, str], ExposureSummary] = {}
+        self._earliest_new_summary: dict[tuple[str, str, str], ExposureSummary] = {}
         self._new_summary = asyncio.Event()
 
-    def note(self, summary: ExposureSummary) -> None:
-        """Record a new summary. The exposures after it, if there are any, will be judged again."""
+    def record_summary(self, summary: ExposureSummary) -> None:
+        """Record a new summary, so that the verdicts of any exposures after it are recomputed."""
         if not summary.is_sky or summary.verdict is None or summary.verdict.is_provisional:
             return
-        series = (summary.camera, summary.run, summary.pipeline)
-        if series not in self._earliest or summary.exposure < self._earliest[series].exposure:
-            self._earliest[series] = summary
+        camera_run_pipeline = (summary.camera, summary.run, summary.pipeline)
+        if (
+            camera_run_pipeline not in self._earliest_new_summary
+            or summary.exposure < self._earliest_new_summary[camera_run_pipeline].exposure
+        ):
+            self._earliest_new_summary[camera_run_pipeline] = summary
         self._new_summary.set()
 
     async def run(self) -> None:
         """Recompute verdicts until the task is cancelled."""
         while True:
             await self._new_summary.wait()
-            await self._wait_for_quiet()
-            while self._earliest and not self._new_summary.is_set():
-                _, late_summary = self._earliest.popitem()
+            await self._debounce()
+            while self._earliest_new_summary and not self._new_summary.is_set():
+                _, late_summary = self._earliest_new_summary.popitem()
                 try:
                     await self._recompute(late_summary)
                 except Exception:  # The stored verdicts stay valid, and the gather must continue.
                     log.exception("Later verdicts could not be recomputed", exposure_id=late_summary.exposure)
 
-    async def _wait_for_quiet(self) -> None:
-        """Wait until no summary has arrived for `DEBOUNCE_S`, or until a timeout, because they may never stop arriving."""
+    async def _debounce(self) -> None:
+        """Wait until no summary has arrived for `DEBOUNCE_S`. The wait is limited, because summaries may keep arriving."""
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(60 * DEBOUNCE_S):
                 while True:
@@ -142,11 +145,16 @@ class LaterVerdictUpdater:
         self._new_summary.clear()
 
     async def _recompute(self, late_summary: ExposureSummary) -> None:
-        series = (late_summary.camera, late_summary.run, late_summary.pipeline)
-        rejudged = judge_following(late_summary, self._results, self._products, requirements=self._requirements)
+        camera_run_pipeline = (late_summary.camera, late_summary.run, late_summary.pipeline)
+        rejudged = recompute_following_verdicts(
+            late_summary, self._results, self._products, requirements=self._requirements
+        )
         while (outcome := await asyncio.to_thread(lambda: next(rejudged, None))) is not None:
             summary, has_changed = outcome
             if has_changed:
                 await self._announce(summary)
-            if series in self._earliest and self._earliest[series].exposure <= summary.exposure:
+            if (
+                camera_run_pipeline in self._earliest_new_summary
+                and self._earliest_new_summary[camera_run_pipeline].exposure <= summary.exposure
+            ):
                 return  # An earlier summary has arrived meanwhile, and its pass will cover the remaining exposures.

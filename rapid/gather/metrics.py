@@ -8,7 +8,7 @@ BUCKETS_S = (0.1, 0.5, 1, 2, 3, 5, 8, 12, 20, 34, 60, 120, 300, 600)
 
 
 class GatherMetrics:
-    """Counters and histograms of one gather."""
+    """Counters and histograms of one gather process, which combines the detectors' results into summaries."""
 
     def __init__(self, registry: CollectorRegistry = REGISTRY) -> None:
         self.arrival_seconds = Histogram(

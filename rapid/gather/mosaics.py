@@ -1,4 +1,4 @@
-"""Draw and store the mosaics of a summary."""
+"""Draw and store an exposure's mosaics: the binned images of all detectors, arranged as on the focal plane."""
 
 import time
 from collections.abc import Sequence
@@ -29,27 +29,30 @@ def add_mosaics(
     summary: ExposureSummary,
     detector_results: Sequence[DetectorResult],
     products: ProductsStore,
-    pool: ArrayPool | None = None,
+    array_pool: ArrayPool | None = None,
 ) -> None:
     """Draw the mosaic of the binned images. For on-sky exposures, also draw one that is sky-subtracted and flux-scaled."""
-    start, pool = time.perf_counter(), pool or ArrayPool()
+    start, array_pool = time.perf_counter(), array_pool or ArrayPool()
     camera = camera_in_mode(load_camera(summary.camera), summary.metadata.readout_mode)
     is_sky = ImageType(summary.image_type).is_sky
-    # Use coarser bins if a later version will replace the mosaic, or if load shedding skipped some rows. This leaves the
-    # CPU to the workers. The display makes finer tiles on request.
+    # Use coarser bins if a later version of the summary will replace the mosaic, or if only some rows were processed
+    # under overload. This leaves the CPU to the workers. The display makes finer tiles on request.
     is_partial = (number_of(summary.metrics.get("measured_fraction")) or 1.0) < 1.0
     binning = choose_overview_binning(camera, is_preview=summary.is_in_progress or is_partial)
     images = _load_binned(
-        [result for result in detector_results if result.detector in camera.by_id], products, binning // BINNING, pool
+        [result for result in detector_results if result.detector in camera.by_id],
+        products,
+        binning // BINNING,
+        array_pool,
     )
     summary.timings["load_s"] = time.perf_counter() - start
     if not images:
         return
 
     def draw(kind: str, flux: FluxScale) -> None:
-        out = pool.array(f"mosaic by {binning}", mosaic_shape(camera, binning=binning), np.uint8)
+        canvas = array_pool.array(f"mosaic by {binning}", mosaic_shape(camera, binning=binning), np.uint8)
         stretch = choose_stretch(images.values(), is_sky_image=is_sky)
-        grey_levels = draw_mosaic(camera, images, stretch, out=out, binning=binning)
+        grey_levels = draw_mosaic(camera, images, stretch, out=canvas, binning=binning)
         pyramid = draw_pyramid(camera, grey_levels, stretch, unit=flux.unit, factors=flux.factors, binning=binning)
         for name, extension, data, content_type in (
             (kind, "jpg", pyramid.picture, "image/jpeg"),
@@ -71,14 +74,14 @@ def add_mosaics(
 
 
 def _load_binned(
-    detector_results: Sequence[DetectorResult], products: ProductsStore, extra_binning: int, pool: ArrayPool
+    detector_results: Sequence[DetectorResult], products: ProductsStore, extra_binning: int, array_pool: ArrayPool
 ) -> dict[int, NDArray[np.float32]]:
     """Return the binned image of each detector, binned again by the given factor."""
     keys = {result.detector: key for result in detector_results if (key := result.products.get("binned")) is not None}
     images: dict[int, NDArray[np.float32]] = {}
     for detector, key in keys.items():
         allocate_output, allocate_buffer = (
-            partial(pool.array, name, dtype=np.float32) for name in (f"{detector} by {extra_binning}", "as read")
+            partial(array_pool.array, name, dtype=np.float32) for name in (f"{detector} by {extra_binning}", "as read")
         )
         try:
             images[detector] = bin_further(

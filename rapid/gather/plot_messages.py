@@ -6,8 +6,8 @@ from pydantic import Field
 
 from rapid.documents import FrozenModel, NoExtraFieldsModel
 
-PLOTS_DURATION, PLOTS_DELAY = "plots_s", "plots_after_s"
-"""Names of two timings of a summary: the time to draw its plots, and the delay between its publication and their start."""
+PLOTS_DURATION_KEY, PLOTS_DELAY_KEY = "plots_s", "plots_after_s"
+"""Keys in a summary's timings: the time to draw its plots, and the delay between its publication and their start."""
 
 
 class PlotTask(FrozenModel):
@@ -22,7 +22,7 @@ class PlotTask(FrozenModel):
 
 
 class NightTask(FrozenModel):
-    """Compute the statistics of a night (its roll-up), and make its movie if requested."""
+    """Compute the statistics of a night, and make its movie if requested."""
 
     kind: Literal["night"] = "night"
     camera: str

@@ -49,14 +49,14 @@ from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.metrics import metric_catalogue
 from rapid.errors import NotFoundError, RapidError, Retry
 from rapid.gather.plot_messages import (
-    PLOTS_DELAY,
-    PLOTS_DURATION,
+    PLOTS_DELAY_KEY,
+    PLOTS_DURATION_KEY,
     NightTask,
     PlotProcessResponse,
     PlotProcessTask,
     PlotTask,
 )
-from rapid.gather.sweep import SWEEP_POINTS
+from rapid.gather.sweep import SWEEP_POINTS_PRODUCT
 from rapid.stores.nightlog.rollup import roll_up
 from rapid.stores.products.naming import night_key, summary_key
 from rapid.stores.products.store import ProductsStore, open_products
@@ -78,8 +78,8 @@ NICENESS = 10
 
 
 @dataclass(frozen=True)
-class _FrameSource:
-    """The source of one frame of the night's movie: the key of a mosaic, and its caption."""
+class _FrameInput:
+    """The input for one frame of the night's movie: the product key of a mosaic, its caption and its detector count."""
 
     mosaic: str
     caption: str
@@ -96,11 +96,11 @@ class PlotMaker:
 
     def run(self, task: PlotTask | NightTask) -> dict[str, str]:
         """Run a task and return the keys of the new products by kind."""
-        return self._draw(task) if isinstance(task, PlotTask) else self._summarize_night(task)
+        return self._draw_plots(task) if isinstance(task, PlotTask) else self._summarize_night(task)
 
     # -- plots -------------------------------------------------------------------------------------
 
-    def _draw(self, task: PlotTask) -> dict[str, str]:
+    def _draw_plots(self, task: PlotTask) -> dict[str, str]:
         started_at, start = datetime.now(UTC), time.perf_counter()
         summary = self._results.summary_version(
             task.camera, task.exposure, run=task.run, pipeline=task.pipeline, version=task.version
@@ -121,9 +121,9 @@ class PlotMaker:
             for kind, extension, data in self._make_plots(camera, summary, psf_map, results)
         }
         if product_keys:
-            timings = {PLOTS_DURATION: round(time.perf_counter() - start, 4)}
+            timings = {PLOTS_DURATION_KEY: round(time.perf_counter() - start, 4)}
             if summary.gathered_at is not None:
-                timings[PLOTS_DELAY] = round((started_at - as_utc(summary.gathered_at)).total_seconds(), 4)
+                timings[PLOTS_DELAY_KEY] = round((started_at - as_utc(summary.gathered_at)).total_seconds(), 4)
             # Change only the row of this version; a later version gets its own plots.
             self._results.add_to_summary(summary, products=product_keys, timings=timings)
         return product_keys
@@ -131,22 +131,28 @@ class PlotMaker:
     def _make_plots(
         self, camera: Camera, summary: ExposureSummary, psf_map: PsfMap, results: Sequence[DetectorResult]
     ) -> Iterator[tuple[str, str, bytes]]:
-        name = f"{summary.day_obs} {summary.seq_num:06d}"
+        exposure_name = f"{summary.day_obs} {summary.seq_num:06d}"
         description = " ".join(str(summary.info.get(key) or "") for key in ("physical_filter", "object_name")).strip()
-        count = f"{summary.n_finished}/{summary.n_expected}" if summary.n_finished < summary.n_expected else ""
-        title = "  ".join(part for part in (camera.name, name, description, count) if part)
+        detector_count_text = (
+            f"{summary.n_finished}/{summary.n_expected}" if summary.n_finished < summary.n_expected else ""
+        )
+        title = "  ".join(part for part in (camera.name, exposure_name, description, detector_count_text) if part)
         if psf_map.whiskers:
             yield "psf_map", "json", psf_map.model_dump_json().encode()
             yield "psf_whiskers_camera", "png", plot_whiskers(camera, psf_map, title=title, is_altaz=False)
             if psf_map.zenith_deg is not None:
                 yield "psf_whiskers_altaz", "png", plot_whiskers(camera, psf_map, title=title, is_altaz=True)
         for key, metric in metric_catalogue().items():
-            values = {r.detector: float(value) for r in results if isinstance(value := r.metrics.get(key), int | float)}
+            values = {
+                result.detector: float(value)
+                for result in results
+                if isinstance(value := result.metrics.get(key), int | float)
+            }
             if metric.map and values:
                 label = f"{metric.title} [{metric.unit}]" if metric.unit else metric.title
                 yield metric.map, "png", plot_map(camera, values, title=title, label=label)
-        if SWEEP_POINTS in summary.products:
-            points = SweepPoints.model_validate_json(self._products.get(summary.products[SWEEP_POINTS]))
+        if SWEEP_POINTS_PRODUCT in summary.products:
+            points = SweepPoints.model_validate_json(self._products.get(summary.products[SWEEP_POINTS_PRODUCT]))
             heading = f"Focus sweep, {summary.day_obs} up to {summary.seq_num}"
             yield "focus_sweep", "png", plot_focus_sweep(points.z_mm, points.fwhm_arcsec, points.fit(), title=heading)
         if REPORT_PRODUCT in summary.products:
@@ -160,8 +166,8 @@ class PlotMaker:
                 )
         if spectra := [result.products["spectrum"] for result in results if "spectrum" in result.products]:
             yield "spectrum_plot", "png", plot_spectrum(json.loads(self._products.get(spectra[0])), title=title)
-        for kind, extension, make in draw_guiding(camera, summary, results, self._products, title=title):
-            yield kind, extension, make()
+        for kind, extension, render in draw_guiding(camera, summary, results, self._products, title=title):
+            yield kind, extension, render()
 
     def _put_product(self, summary: ExposureSummary, kind: str, extension: str, data: bytes) -> str:
         key = summary_key(summary, kind=kind, extension=extension)
@@ -171,29 +177,31 @@ class PlotMaker:
     # -- the night ---------------------------------------------------------------------------------
 
     def _summarize_night(self, task: NightTask) -> dict[str, str]:
-        frame_sources: dict[int, _FrameSource] = {}
+        frame_inputs: dict[int, _FrameInput] = {}
 
         def read_summaries() -> Iterator[ExposureSummary]:
             for summary in iter_summaries(self._results, task.camera, day_obs=task.day_obs, run=task.run):
-                previous = frame_sources.get(summary.exposure)  # Prefer the pipeline with the most detectors.
+                previous = frame_inputs.get(summary.exposure)  # Prefer the pipeline with the most detectors.
                 if "mosaic" in summary.products and (previous is None or summary.n_expected >= previous.n_expected):
-                    frame_sources[summary.exposure] = _FrameSource(
+                    frame_inputs[summary.exposure] = _FrameInput(
                         summary.products["mosaic"], format_caption(summary), summary.n_expected
                     )
                 yield summary
 
         rollup = roll_up(task.camera, task.day_obs, read_summaries(), run=task.run)
         product_keys = {
-            "rollup": self._put_night(task, "rollup", "json", rollup.model_dump_json().encode(), "application/json")
+            "rollup": self._put_night_product(
+                task, "rollup", "json", rollup.model_dump_json().encode(), "application/json"
+            )
         }
         if task.with_movie:
-            product_keys |= self._make_movie(task, frame_sources)
+            product_keys |= self._make_movie(task, frame_inputs)
         return product_keys
 
-    def _make_movie(self, task: NightTask, frame_sources: Mapping[int, _FrameSource]) -> dict[str, str]:
+    def _make_movie(self, task: NightTask, frame_inputs: Mapping[int, _FrameInput]) -> dict[str, str]:
         exposure_by_key: dict[str, int] = {}
-        for exposure in sorted(frame_sources)[-MAX_FRAMES:]:
-            key, caption = frame_sources[exposure].mosaic, frame_sources[exposure].caption
+        for exposure in sorted(frame_inputs)[-MAX_FRAMES:]:
+            key, caption = frame_inputs[exposure].mosaic, frame_inputs[exposure].caption
             if key not in self._frames and (frame := self._make_frame(key, caption)) is not None:
                 self._frames.put(key, frame)
             if key in self._frames:
@@ -201,17 +209,19 @@ class PlotMaker:
         self._frames.keep_only(exposure_by_key)  # Drop the frames of other nights and of older versions.
         if not exposure_by_key:
             return {}
-        rate = choose_frame_rate(len(exposure_by_key))
-        movie = encode_movie(self._frames.read(exposure_by_key), frames_per_s=rate)
+        frames_per_s = choose_frame_rate(len(exposure_by_key))
+        movie = encode_movie(self._frames.read(exposure_by_key), frames_per_s=frames_per_s)
         info = MovieInfo(
-            frames_per_s=rate,
+            frames_per_s=frames_per_s,
             exposures=list(exposure_by_key.values()),
             width=SIDE_PX,
             height=SIDE_PX + CAPTION_HEIGHT_PX,
         )
         return {
-            "movie": self._put_night(task, "movie", "mp4", movie, "video/mp4"),
-            "movie_info": self._put_night(task, "movie", "json", info.model_dump_json().encode(), "application/json"),
+            "movie": self._put_night_product(task, "movie", "mp4", movie, "video/mp4"),
+            "movie_info": self._put_night_product(
+                task, "movie", "json", info.model_dump_json().encode(), "application/json"
+            ),
         }
 
     def _make_frame(self, key: str, caption: str) -> bytes | None:
@@ -221,7 +231,7 @@ class PlotMaker:
             log.warning("movie frame skipped", key=key, error=str(error))
             return None
 
-    def _put_night(self, task: NightTask, kind: str, extension: str, data: bytes, content_type: str) -> str:
+    def _put_night_product(self, task: NightTask, kind: str, extension: str, data: bytes, content_type: str) -> str:
         key = night_key(task.camera, task.day_obs, run=task.run, kind=kind, extension=extension)
         self._products.put(key, data, content_type=content_type)
         return key

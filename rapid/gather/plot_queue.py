@@ -1,6 +1,6 @@
 """The queue for work that follows a published summary: its plots, and the night's statistics and movie.
 
-The gather adds every summary to this queue and continues; a child process does the work. The newest summary is drawn
+The gather role adds every summary to this queue and continues; a child process does the work. The newest summary is drawn
 first, unless its detectors are still being processed. If a store is unavailable, the plots are retried with backoff. If
 the queue is full, the oldest summaries are dropped and counted. Plots are added to the stored summary without changing
 its version, and announced with a ``products_added`` event. At startup, recent summaries without plots are enqueued.
@@ -27,7 +27,7 @@ from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.definitions.exposure.times import chronological_key
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import Retry, StoreError
-from rapid.gather.plot_messages import PLOTS_DURATION, NightTask, PlotProcessResponse, PlotProcessTask, PlotTask
+from rapid.gather.plot_messages import PLOTS_DURATION_KEY, NightTask, PlotProcessResponse, PlotProcessTask, PlotTask
 from rapid.stores.nightlog.night import compact_summary
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.night import iter_summaries
@@ -35,9 +35,9 @@ from rapid.stores.results.store import ResultsStore
 
 log = structlog.get_logger()
 
-MAX_WAITING = 2000
+MAX_QUEUE_LENGTH = 2000
 """Maximum length of the queue. It holds a whole night, in case a store is unavailable for that long."""
-MAX_DELAY_S = 120.0
+MAX_PLOT_DELAY_S = 120.0
 """Maximum time to wait for the remaining detectors of an exposure before its plots are drawn without them."""
 INITIAL_BACKOFF_S, MAX_BACKOFF_S = 2.0, 60.0
 """Initial and maximum backoff before failed plots are retried. The backoff doubles with each failure."""
@@ -85,13 +85,13 @@ class PlotQueue:
     ) -> None:
         self._board = board
         self._probes = probes
-        self._stores = {"results_url": results_url, "products_url": products_url}
+        self._store_urls = {"results_url": results_url, "products_url": products_url}
         self._movie_period_s = movie_period_s
         self._metrics = metrics or PlotQueueMetrics()
-        self._waiting: OrderedDict[str, PlotTask] = OrderedDict()
+        self._waiting_tasks: OrderedDict[str, PlotTask] = OrderedDict()
         self._not_before_s: dict[str, float] = {}
-        self._n_failed: Counts[str] = Counts()
-        self._nights: dict[tuple[str, int, str], float] = {}
+        self._n_failures_by_batch: Counts[str] = Counts()
+        self._movie_period_start_s: dict[tuple[str, int, str], float] = {}
         self._has_new_work = asyncio.Event()
         self._process = LineProcess("rapid.gather.plot_process", timeout_s=task_s)
 
@@ -100,21 +100,21 @@ class PlotQueue:
         if is_calib_build_pipeline(summary.pipeline):
             return
         batch = _make_batch_key(summary)
-        self._waiting.pop(batch.id, None)
-        self._waiting[batch.id] = PlotTask(
+        self._waiting_tasks.pop(batch.id, None)
+        self._waiting_tasks[batch.id] = PlotTask(
             camera=summary.camera,
             exposure=summary.exposure,
             run=summary.run,
             pipeline=summary.pipeline,
             version=summary.version,
         )
-        self._not_before_s[batch.id] = time.monotonic() + (MAX_DELAY_S if summary.is_in_progress else 0.0)
-        while len(self._waiting) > MAX_WAITING:
-            oldest, _ = self._waiting.popitem(last=False)
+        self._not_before_s[batch.id] = time.monotonic() + (MAX_PLOT_DELAY_S if summary.is_in_progress else 0.0)
+        while len(self._waiting_tasks) > MAX_QUEUE_LENGTH:
+            oldest, _ = self._waiting_tasks.popitem(last=False)
             del self._not_before_s[oldest]
             self._metrics.dropped.inc()
         # The first movie comes one period after a night's first exposure.
-        self._nights.setdefault((summary.camera, summary.day_obs, summary.run), time.monotonic())
+        self._movie_period_start_s.setdefault((summary.camera, summary.day_obs, summary.run), time.monotonic())
         self._has_new_work.set()
 
     async def enqueue_missing(self, results: ResultsStore, camera: str) -> None:
@@ -124,13 +124,13 @@ class PlotQueue:
             async with outage:
                 missing = await asyncio.to_thread(_find_summaries_without_plots, results, camera)
                 break
-        queued = list(self._waiting)
+        already_queued = list(self._waiting_tasks)
         for summary in reversed(missing):
-            if _make_batch_key(summary).id not in queued:
+            if _make_batch_key(summary).id not in already_queued:
                 self.enqueue(summary)
-        for batch_id in queued:
-            if batch_id in self._waiting:
-                self._waiting.move_to_end(batch_id)
+        for batch_id in already_queued:
+            if batch_id in self._waiting_tasks:
+                self._waiting_tasks.move_to_end(batch_id)
 
     async def run(self, stop: asyncio.Event) -> None:
         """Draw until ``stop`` is set, then abandon the current plot."""
@@ -144,9 +144,9 @@ class PlotQueue:
             try:
                 if (batch_id := self._find_newest_due_batch()) is not None:
                     del self._not_before_s[batch_id]
-                    await self._draw(BatchKey.parse(batch_id), self._waiting.pop(batch_id))
-                elif (night := self._find_due_night()) is not None:
-                    await self._summarize_night(night)
+                    await self._draw(BatchKey.parse(batch_id), self._waiting_tasks.pop(batch_id))
+                elif (night_key := self._find_due_night()) is not None:
+                    await self._summarize_night(night_key)
                 else:
                     await self._wait()
             except Exception as error:
@@ -156,18 +156,24 @@ class PlotQueue:
 
     def _find_newest_due_batch(self) -> str | None:
         now = time.monotonic()
-        return next((batch_id for batch_id in reversed(self._waiting) if self._not_before_s[batch_id] <= now), None)
+        return next(
+            (batch_id for batch_id in reversed(self._waiting_tasks) if self._not_before_s[batch_id] <= now), None
+        )
 
     async def _wait(self) -> None:
-        due_s = [period_start_s + self._movie_period_s for period_start_s in self._nights.values()]
-        remaining_s = [time_s - time.monotonic() for time_s in (*due_s, *self._not_before_s.values())]
+        movie_due_s = [period_start_s + self._movie_period_s for period_start_s in self._movie_period_start_s.values()]
+        remaining_s = [time_s - time.monotonic() for time_s in (*movie_due_s, *self._not_before_s.values())]
         await wait_for_event(self._has_new_work, max(min(remaining_s), 0.0) if remaining_s else None)
         self._has_new_work.clear()
 
     def _find_due_night(self) -> tuple[str, int, str] | None:
         now = time.monotonic()
         return next(
-            (night for night, period_start_s in self._nights.items() if now - period_start_s >= self._movie_period_s),
+            (
+                night_key
+                for night_key, period_start_s in self._movie_period_start_s.items()
+                if now - period_start_s >= self._movie_period_s
+            ),
             None,
         )
 
@@ -178,7 +184,7 @@ class PlotQueue:
             log.error("plots failed", batch=batch.id, error=response.error)
             self._schedule_retry(batch.id, task, response.error)
             return
-        del self._n_failed[batch.id]
+        del self._n_failures_by_batch[batch.id]
         if response.products:
             self._metrics.drawn.inc()
             data = {"version": task.version, "products": response.products}
@@ -186,28 +192,28 @@ class PlotQueue:
                 await self._board.publish(EventKind.PRODUCTS_ADDED, batch=batch, data=data)
 
     def _schedule_retry(self, batch_id: str, task: PlotTask, error: Mapping[str, object]) -> None:
-        self._n_failed[batch_id] += 1
-        n_failed = self._n_failed[batch_id]
+        self._n_failures_by_batch[batch_id] += 1
+        n_failed = self._n_failures_by_batch[batch_id]
         is_transient = _is_transient(error) or (error.get("code") == CRASH_CODE and n_failed < MAX_CRASHES)
-        if batch_id in self._waiting or not is_transient:  # A newer version is queued, or a retry cannot help.
-            del self._n_failed[batch_id]
+        if batch_id in self._waiting_tasks or not is_transient:  # A newer version is queued, or a retry cannot help.
+            del self._n_failures_by_batch[batch_id]
             return
-        self._waiting[batch_id] = task
-        self._waiting.move_to_end(batch_id, last=False)
+        self._waiting_tasks[batch_id] = task
+        self._waiting_tasks.move_to_end(batch_id, last=False)
         self._not_before_s[batch_id] = time.monotonic() + min(
             INITIAL_BACKOFF_S * 2 ** min(n_failed - 1, 10), MAX_BACKOFF_S
         )
 
-    async def _summarize_night(self, night: tuple[str, int, str]) -> None:
+    async def _summarize_night(self, night_key: tuple[str, int, str]) -> None:
         # Remove the night before the work starts, so that an exposure that arrives meanwhile schedules the next movie.
-        del self._nights[night]
-        camera, day_obs, run = night
+        del self._movie_period_start_s[night_key]
+        camera, day_obs, run = night_key
         response = await self._run_task(NightTask(camera=camera, day_obs=day_obs, run=run))
         if response.error is not None:
             self._metrics.failed.inc()
             log.error("night products failed", day_obs=day_obs, error=response.error)
             if _is_transient(response.error):
-                self._nights.setdefault(night, time.monotonic())
+                self._movie_period_start_s.setdefault(night_key, time.monotonic())
             return
         with contextlib.suppress(StoreError):
             data = {"day_obs": day_obs, "products": response.products}
@@ -215,7 +221,7 @@ class PlotQueue:
 
     async def _run_task(self, task: PlotTask | NightTask) -> PlotProcessResponse:
         try:
-            line = await self._process.request(PlotProcessTask(**self._stores, task=task).model_dump_json())
+            line = await self._process.request(PlotProcessTask(**self._store_urls, task=task).model_dump_json())
             return PlotProcessResponse.model_validate_json(line)
         except (ChildProcessFailedError, ValidationError) as error:
             await self._process.end()
@@ -232,7 +238,7 @@ def _find_summaries_without_plots(results: ResultsStore, camera: str) -> list[Ex
     """Return the summaries without plots of the two newest nights, newest first."""
     nights = [day_obs for day_obs, _ in results.nights(camera)[:2]]
     summaries = (summary for day_obs in nights for summary in iter_summaries(results, camera, day_obs=day_obs))
-    missing = [compact_summary(summary) for summary in summaries if PLOTS_DURATION not in summary.timings]
+    missing = [compact_summary(summary) for summary in summaries if PLOTS_DURATION_KEY not in summary.timings]
     return sorted(missing, key=lambda summary: chronological_key(summary.exposure), reverse=True)
 
 

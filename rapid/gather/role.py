@@ -1,4 +1,7 @@
-"""The gather role: wait until a summary is due, make it, store it and announce it."""
+"""The gather role: wait until an exposure's summary is due, make it from the detectors' results, store and announce it.
+
+A *gather job* is the task of making one version of one summary.
+"""
 
 import asyncio
 import contextlib
@@ -56,15 +59,15 @@ class Gatherer:
         Functions that add data to a summary, in order. If one fails, the summary gets a note. Only a transient
         `RapidError` makes the whole gather fail, which is then retried.
     n_parallel
-        Maximum number of concurrent gathers. Mosaics are drawn one at a time, but a slow step does not delay other gathers.
+        Maximum number of concurrent gather jobs. Mosaics are drawn one at a time, but a slow step delays no other job.
     on_stop
-        Called at shutdown, before waiting for the running gathers.
+        Called at shutdown, before waiting for the running gather jobs.
     on_summary
         Called with each summary after its publication, e.g. to queue its plots.
     lease_ms
-        Duration of the lease on a gather. If it is not renewed in time, another process makes the summary.
+        Duration of the lease on a gather job. If it is not renewed in time, another process makes the summary.
     requirements
-        Path of the site's requirements file, or None for the default requirements.
+        Path of the site's file of image-quality requirements for verdicts, or None for the defaults.
     """
 
     def __init__(
@@ -88,14 +91,16 @@ class Gatherer:
         self._board = board
         self._results = results
         self._products = products
-        self._maker = SummaryMaker(results, products, steps=steps, requirements=requirements)
+        self._summary_maker = SummaryMaker(results, products, steps=steps, requirements=requirements)
         self._n_parallel = n_parallel
         self._on_stop = on_stop
         self._on_summary = on_summary
-        self._wait_s = wait_s
+        self._claim_timeout_s = wait_s
         self._lease_ms = lease_ms
         self._requirements = requirements
-        self._later_verdicts = LaterVerdictUpdater(results, products, self._announce_change, requirements=requirements)
+        self._later_verdict_updater = LaterVerdictUpdater(
+            results, products, self._announce_change, requirements=requirements
+        )
 
     async def run(self, stop: asyncio.Event) -> None:
         """Gather until ``stop`` is set, then finish the current gathers."""
@@ -103,42 +108,42 @@ class Gatherer:
         log.info("gather ready")
         running: set[asyncio.Task[None]] = set()
         outage = Outage("cannot poll for gather jobs", stop=stop)
-        later_verdicts = asyncio.create_task(self._later_verdicts.run())
+        verdict_update_task = asyncio.create_task(self._later_verdict_updater.run())
         while not stop.is_set():
             if len(running) >= self._n_parallel:
                 await run_unless_set(stop, work=wait_for_first(*running))
                 continue
             async with outage:
-                claim = self._board.next_gather(self._id, timeout_s=self._wait_s, lease_ms=self._lease_ms)
-                gather = await run_unless_set(stop, work=claim)
-                if gather is not None:
-                    task = asyncio.create_task(self._gather(gather))
+                claim = self._board.next_gather(self._id, timeout_s=self._claim_timeout_s, lease_ms=self._lease_ms)
+                gather_job = await run_unless_set(stop, work=claim)
+                if gather_job is not None:
+                    task = asyncio.create_task(self._run_gather_job(gather_job))
                     running.add(task)
                     task.add_done_callback(running.discard)
         if running:
             self._on_stop()
             await asyncio.gather(*running)
-        await cancel(later_verdicts)
+        await cancel(verdict_update_task)
         log.info("gather stopped")
 
-    async def _gather(self, gather: GatherJob) -> None:
-        renewal = asyncio.create_task(self._keep_lease(gather))
+    async def _run_gather_job(self, gather_job: GatherJob) -> None:
+        renewal = asyncio.create_task(self._keep_lease(gather_job))
         try:
-            base_pipeline = base_pipeline_name(gather.batch.pipeline)
+            base_pipeline = base_pipeline_name(gather_job.batch.pipeline)
             if base_pipeline is not None:
-                await self._gather_afterburner(gather, base_pipeline)
+                await self._gather_afterburner(gather_job, base_pipeline)
                 return
-            summary = await asyncio.to_thread(self.make_summary, gather)
+            summary = await asyncio.to_thread(self.make_summary, gather_job)
             await self._board.complete_gather(
-                gather, make_event_data(summary), awaits_raws=is_waiting_for_raws(summary)
+                gather_job, make_event_data(summary), awaits_raws=is_waiting_for_raws(summary)
             )
             self._on_summary(summary)
             await self._update_related(summary)
             now_ms = await self._board.now_ms()
             self._metrics.observe(
                 summary,
-                arrival_s=(now_ms - gather.posted_ms) / 1000 + float(summary.info.get("posted_after_s") or 0.0),
-                due_s=(now_ms - gather.due_ms) / 1000,
+                arrival_s=(now_ms - gather_job.posted_ms) / 1000 + float(summary.info.get("posted_after_s") or 0.0),
+                due_s=(now_ms - gather_job.due_ms) / 1000,
             )
             log.info(
                 "summary ready",
@@ -152,16 +157,16 @@ class Gatherer:
             )
         except LeaseLostError:
             self._metrics.leases_lost.inc()
-            log.warning("lease lost; another process took over the gather", batch=gather.batch.id)
+            log.warning("lease lost; another process took over the gather", batch=gather_job.batch.id)
         except StoreError as error:
-            log.warning("summary delayed: a store is unavailable", batch=gather.batch.id, error=error.message)
+            log.warning("summary delayed: a store is unavailable", batch=gather_job.batch.id, error=error.message)
             with contextlib.suppress(RapidError):
-                await self._board.fail_gather(gather, max_failures=3 if error.retry is Retry.NEVER else 0)
+                await self._board.fail_gather(gather_job, max_failures=3 if error.retry is Retry.NEVER else 0)
         except Exception as error:
-            self._metrics.failures.labels(pipeline=gather.batch.pipeline).inc()
-            log.exception("gather failed", batch=gather.batch.id, error=str(error))
+            self._metrics.failures.labels(pipeline=gather_job.batch.pipeline).inc()
+            log.exception("gather failed", batch=gather_job.batch.id, error=str(error))
             with contextlib.suppress(RapidError):
-                await self._board.fail_gather(gather)
+                await self._board.fail_gather(gather_job)
         finally:
             await cancel(renewal)
 
@@ -176,7 +181,7 @@ class Gatherer:
         except RapidError as error:  # The summary is already published, and the older verdicts remain valid.
             log.warning("related verdicts not recomputed", exposure_id=new_summary.exposure, error=error.message)
             return
-        self._later_verdicts.note(new_summary)
+        self._later_verdict_updater.record_summary(new_summary)
         for summary in changed:
             await self._announce_change(summary)
 
@@ -186,36 +191,39 @@ class Gatherer:
             EventKind.PRODUCTS_ADDED, batch=key, data={"version": summary.version, "products": {}}
         )
 
-    async def _gather_afterburner(self, gather: GatherJob, base_pipeline: str) -> None:
-        """Add an afterburner's metrics to the summary of its exposure, and announce it."""
+    async def _gather_afterburner(self, gather_job: GatherJob, base_pipeline: str) -> None:
+        """Add the metrics of an afterburner (a slow follow-up pipeline) to its exposure's summary, and announce that."""
 
         def add() -> ExposureSummary | None:
-            summary = find_base_summary(gather.batch, base_pipeline, gather.camera, self._results)
+            summary = find_base_summary(gather_job.batch, base_pipeline, gather_job.camera, self._results)
             return None if summary is None else add_afterburner(summary, self._results, self._products)
 
         summary = await asyncio.to_thread(add)
         # The first event names the afterburner's batch; the second names the summary's own, so that readers refresh it.
-        data = {"is_complete": len(gather.finished) == len(gather.expected), "n_finished": len(gather.finished)}
-        await self._board.complete_gather(gather, {**data, "n_expected": len(gather.expected)})
+        data = {
+            "is_complete": len(gather_job.finished) == len(gather_job.expected),
+            "n_finished": len(gather_job.finished),
+        }
+        await self._board.complete_gather(gather_job, {**data, "n_expected": len(gather_job.expected)})
         if summary is not None:
-            change = {"version": summary.version, "products": {}, "n_afterburned": summary.n_afterburned}
-            key = gather.batch.model_copy(update={"pipeline": base_pipeline})
-            await self._board.publish(EventKind.PRODUCTS_ADDED, batch=key, data=change)
-        log.info("afterburner ready", batch=gather.batch.id, **data)
+            change_data = {"version": summary.version, "products": {}, "n_afterburned": summary.n_afterburned}
+            key = gather_job.batch.model_copy(update={"pipeline": base_pipeline})
+            await self._board.publish(EventKind.PRODUCTS_ADDED, batch=key, data=change_data)
+        log.info("afterburner ready", batch=gather_job.batch.id, **data)
 
-    async def _keep_lease(self, gather: GatherJob) -> None:
+    async def _keep_lease(self, gather_job: GatherJob) -> None:
         while True:
-            await asyncio.sleep(gather.lease_ms / 3000)
+            await asyncio.sleep(gather_job.lease_ms / 3000)
             with contextlib.suppress(StoreError):
-                await self._board.renew_gather(gather)
+                await self._board.renew_gather(gather_job)
 
-    def make_summary(self, gather: GatherJob) -> ExposureSummary:
+    def make_summary(self, gather_job: GatherJob) -> ExposureSummary:
         """Make and store one version of a summary."""
-        return self._maker.make_summary(gather)
+        return self._summary_maker.make_summary(gather_job)
 
 
 class SummaryMaker:
-    """Makes summaries and their verdicts from stored results. It needs no broker.
+    """Makes summaries and their verdicts from stored results. It does not need Redis.
 
     Parameters
     ----------
@@ -239,14 +247,14 @@ class SummaryMaker:
         self._draws_mosaics = draws_mosaics
         self._drawing_lock, self._array_pool = threading.Lock(), ArrayPool()
 
-    def make_summary(self, gather: GatherJob) -> ExposureSummary:
+    def make_summary(self, gather_job: GatherJob) -> ExposureSummary:
         """Make and store one version of a summary."""
         start = time.perf_counter()
-        summary = summarise(gather, run=gather.batch.run)
+        summary = summarise(gather_job, run=gather_job.batch.run)
         detector_results = self._results.results(
             summary.exposure, camera=summary.camera, run=summary.run, pipeline=summary.pipeline
         )
-        if self._draws_mosaics and not is_calib_build_pipeline(gather.batch.pipeline):
+        if self._draws_mosaics and not is_calib_build_pipeline(gather_job.batch.pipeline):
             with self._drawing_lock:  # one at a time, because the images of a whole focal plane are large
                 add_mosaics(summary, detector_results, self._products, self._array_pool)
         self._add_field_metrics(summary, detector_results)
@@ -258,7 +266,7 @@ class SummaryMaker:
         summary.gathered_at = datetime.now(UTC)
         summary.provenance = summarise_provenance(
             summary.pipeline,
-            (result for result in detector_results if result.detector in gather.finished),
+            (result for result in detector_results if result.detector in gather_job.finished),
             software_version=rapid.__version__,
             host=socket.gethostname(),
         )
@@ -298,8 +306,8 @@ class SummaryMaker:
 
 def make_event_data(summary: ExposureSummary) -> dict[str, object]:
     """Return the data of the event for a new summary."""
-    names = ("day_obs", "version", "n_finished", "n_expected", "is_complete", "image_type", "products")
-    return {name: getattr(summary, name) for name in names} | {
+    field_names = ("day_obs", "version", "n_finished", "n_expected", "is_complete", "image_type", "products")
+    return {name: getattr(summary, name) for name in field_names} | {
         "reason": summary.reason.value,
         "verdict": None if summary.verdict is None else summary.verdict.to_stored(),
     }

@@ -23,10 +23,10 @@ log = structlog.get_logger()
 
 POLL_INTERVAL_S = 15.0
 """Polling interval. Monitors measure about once a minute."""
-TIMEOUT_S = 10.0
+HTTP_TIMEOUT_S = 10.0
 MAX_BYTES = 1_000_000
 """Maximum size to read. From a longer file, only the end and the column names at the start are read."""
-HEAD_BYTES = 16_384
+HEADER_BYTES = 16_384
 """Number of bytes that are read from the start of a long file, for the column names."""
 MAX_AGE = timedelta(minutes=15)
 """Maximum time between an exposure and a usable measurement, because seeing changes within a quarter of an hour."""
@@ -55,14 +55,14 @@ class SeeingMonitor:
         scheme = source.partition("://")[0].lower() if "://" in source else ""
         if scheme not in {"", "http", "https"}:
             raise ConfigurationError("seeing_monitor", f"{source} is neither a file nor an HTTP URL")
-        self._source, self._is_url = source, bool(scheme)
-        self._values: list[tuple[datetime, float]] = []
+        self._location, self._is_url = source, bool(scheme)
+        self._samples: list[tuple[datetime, float]] = []
         self._stopped = threading.Event()
-        self._failure: type[Exception] | None = None
+        self._last_error_type: type[Exception] | None = None
 
     def start(self) -> None:
         """Poll the monitor in a background thread until `stop` is called."""
-        if self._source:
+        if self._location:
             threading.Thread(target=self._poll, name="seeing-monitor", daemon=True).start()
 
     def stop(self) -> None:
@@ -77,11 +77,11 @@ class SeeingMonitor:
     def read(self) -> None:
         """Read the newest values. If the monitor cannot be read, keep the previous ones."""
         try:
-            self._values, self._failure = sorted(parse_seeing_values(self._read_text())), None
+            self._samples, self._last_error_type = sorted(parse_seeing_values(self._read_text())), None
         except (OSError, urllib.error.URLError, ValueError) as error:
-            if self._failure is not type(error):
-                log.warning("seeing monitor cannot be read", source=self._source.partition("?")[0], reason=str(error))
-            self._failure = type(error)
+            if self._last_error_type is not type(error):
+                log.warning("seeing monitor cannot be read", source=self._location.partition("?")[0], reason=str(error))
+            self._last_error_type = type(error)
 
     def check(self) -> None:
         """Validate the format of the monitor's file. A missing file is accepted, because it may be created later.
@@ -92,32 +92,32 @@ class SeeingMonitor:
             Raised for an invalid format. The message names the file, the line and the allowed form.
         """
         try:
-            if not self._is_url and Path(self._source).is_file():
+            if not self._is_url and Path(self._location).is_file():
                 sorted(parse_seeing_values(self._read_text()))
         except (OSError, ValueError) as error:
-            raise ConfigurationError("seeing_monitor", f"{self._source}: {error}") from None
+            raise ConfigurationError("seeing_monitor", f"{self._location}: {error}") from None
 
     def _read_text(self) -> str:
         if self._is_url:
-            request = urllib.request.Request(self._source, headers={"Accept": "text/csv, text/plain, */*;q=0.1"})  # noqa: S310 - http, checked above
-            with urllib.request.urlopen(request, timeout=TIMEOUT_S) as response:  # noqa: S310 - as above
+            request = urllib.request.Request(self._location, headers={"Accept": "text/csv, text/plain, */*;q=0.1"})  # noqa: S310 - http, checked above
+            with urllib.request.urlopen(request, timeout=HTTP_TIMEOUT_S) as response:  # noqa: S310 - http, checked in __init__
                 data = response.read(MAX_BYTES + 1)
             if len(data) > MAX_BYTES:
                 raise ValueError(f"the response is larger than {MAX_BYTES} bytes; request only the last few hours")
             return _decode(data)
-        with Path(self._source).open("rb") as file:
+        with Path(self._location).open("rb") as file:
             size = file.seek(0, 2)
             file.seek(0)
-            if size <= HEAD_BYTES + MAX_BYTES:
+            if size <= HEADER_BYTES + MAX_BYTES:
                 return _decode(file.read(size))
-            head = file.read(HEAD_BYTES)
+            head = file.read(HEADER_BYTES)
             file.seek((size - MAX_BYTES) // 2 * 2)  # An even offset does not split a UTF-16 character.
             tail = (head[:2] if head[:2] in {BOM_UTF16_LE, BOM_UTF16_BE} else b"") + file.read(MAX_BYTES)
         return _decode(head).rpartition("\n")[0] + "\n" + _decode(tail).partition("\n")[2]
 
     def at(self, moment: datetime) -> float | None:
         """Return the seeing in arcsec that was measured closest to a time, or None if none is within `MAX_AGE`."""
-        samples = self._values
+        samples = self._samples
         if not samples:
             return None
         sample_time, value = min(samples, key=lambda sample: abs(sample[0] - moment))

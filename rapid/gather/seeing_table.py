@@ -1,6 +1,6 @@
 """Read the times and values in the text of a site's seeing monitor: a table, JSON, or plain lines.
 
-Columns are chosen by name and converted by their unit. Without names, the seeing is the cell after the time.
+Columns are chosen by their names and converted by their unit. Without column names, the seeing follows the time.
 """
 
 import csv
@@ -14,13 +14,13 @@ from datetime import UTC, datetime, timedelta
 from rapid.base.text.pasted_text import normalize_text
 
 MAX_SEEING_ARCSEC = 20.0
-ALLOWED_FORM = "write the columns `time` (UTC, ISO 8601) and `seeing` (arcsec), as in 2026-11-21T03:12:05Z,0.83"
+FORMAT_HINT = "write the columns `time` (UTC, ISO 8601) and `seeing` (arcsec), as in 2026-11-21T03:12:05Z,0.83"
 
-EPOCH_UNITS = (1e9, 1e6, 1e3, 1.0)
-"""Ticks per second of Unix timestamps. From 2001 on, a timestamp is at least 1e9 seconds."""
+TICKS_PER_SECOND = (1e9, 1e6, 1e3, 1.0)
+"""Ticks per second of Unix timestamps in ns, µs, ms and s. The size tells the unit: from 2001 on, a time is ≥ 1e9 s."""
 _MJD_EPOCH = datetime(1858, 11, 17, tzinfo=UTC)
 
-_DATE_AND_CLOCK = re.compile(
+_DATE_AND_TIME = re.compile(
     r"(\d{4})[-/](\d\d)[-/](\d\d)[T ]+(\d\d?:\d\d(?::\d\d(?:[.,]\d+)?)?)( ?(?:Z|UTC|[+-]\d\d(?::?\d\d)?))?"
 )
 _NUMBER = re.compile(r"[+-]?(\d+([.,]\d*)?|[.,]\d+)(e[+-]?\d+)?", re.IGNORECASE)
@@ -41,7 +41,7 @@ class _Columns:
     seeing: int
     unit_arcsec: float
 
-    def value_in(self, cells: Sequence[str]) -> tuple[datetime | None, float | None]:
+    def parse_row(self, cells: Sequence[str]) -> tuple[datetime | None, float | None]:
         if len(cells) <= max(self.seeing, *self.times):
             return None, None
         parts = [cells[index] for index in self.times]
@@ -69,36 +69,41 @@ def parse_seeing_values(text: str) -> Iterator[tuple[datetime, float]]:
     """
     text = unicodedata.normalize("NFKC", normalize_text(text).replace("″", ""))
     first_bad_line, has_time = None, False
-    for number, timestamp, seeing in _json_rows(text) if text.lstrip()[:1] in {"[", "{"} else _table_rows(text):
+    for line_number, timestamp, seeing in (
+        _parse_json_rows(text) if text.lstrip()[:1] in {"[", "{"} else _parse_table_rows(text)
+    ):
         has_time = has_time or timestamp is not None
-        first_bad_line = first_bad_line or (number if timestamp is None else None)
+        first_bad_line = first_bad_line or (line_number if timestamp is None else None)
         if timestamp is not None and seeing is not None:
             yield timestamp, seeing
     if first_bad_line is not None and not has_time:
-        raise ValueError(f"line {first_bad_line} has no time that can be read; {ALLOWED_FORM}")
+        raise ValueError(f"line {first_bad_line} has no time that can be read; {FORMAT_HINT}")
 
 
-def _table_rows(text: str) -> Iterator[tuple[int, datetime | None, float | None]]:
+def _parse_table_rows(text: str) -> Iterator[tuple[int, datetime | None, float | None]]:
     """Yield the line number, time and seeing of each row below the header, or of each line if there is no header."""
     columns, separator = None, None
-    for number, original_line in enumerate(text.splitlines(), 1):
+    for line_number, original_line in enumerate(text.splitlines(), 1):
         line = re.sub(r"^\s*#+ *", "", original_line)
         is_comment = line != original_line
         line_separator = _detect_separator(line)
-        cells = _cells(line, line_separator)
+        cells = _split_cells(line, line_separator)
         if not any(cells):
             continue
         is_header = len(cells) > 1 and not any(_NUMBER.fullmatch(cell) or _parse_time(cell) for cell in cells)
         if is_header and any(_is_time_name(cell) for cell in cells) and not re.search(r"\d:\d", line):
             is_table = not is_comment and line_separator is not None
-            if is_table or any(word in _SEEING_NAMES for cell in cells for word in _words(cell)):
-                columns, separator = _identify_columns(cells, number), line_separator
+            if is_table or any(word in _SEEING_NAMES for cell in cells for word in _split_words(cell)):
+                columns, separator = _identify_columns(cells, line_number), line_separator
                 continue
         if is_comment or (is_header and columns is None and not re.search(r"\d:\d", line)):
             continue  # a title
         if columns is not None:
-            has_clock_column = separator is None and len(columns.times) > 1
-            yield number, *columns.value_in(line.split() if has_clock_column else _cells(line, separator))
+            has_time_of_day_column = separator is None and len(columns.times) > 1
+            yield (
+                line_number,
+                *columns.parse_row(line.split() if has_time_of_day_column else _split_cells(line, separator)),
+            )
         else:
             index = next((index for index, cell in enumerate(cells) if _parse_time(cell)), None)
             seeing_cell = "" if index is None or index + 1 == len(cells) else cells[index + 1]
@@ -107,23 +112,28 @@ def _table_rows(text: str) -> Iterator[tuple[int, datetime | None, float | None]
                 and not _NUMBER.fullmatch(seeing_cell)
                 and re.search(r"\d", " ".join(cells[(index or 0) + 2 :]))
             ):
-                raise ValueError(f"line {number}: {seeing_cell[:30]!r} after the time is not a seeing; {ALLOWED_FORM}")
-            yield number, None if index is None else _parse_time(cells[index]), _parse_seeing(seeing_cell, 1.0)
+                raise ValueError(
+                    f"line {line_number}: {seeing_cell[:30]!r} after the time is not a seeing; {FORMAT_HINT}"
+                )
+            yield line_number, None if index is None else _parse_time(cells[index]), _parse_seeing(seeing_cell, 1.0)
 
 
-def _json_rows(text: str) -> Iterator[tuple[int, datetime | None, float | None]]:
+def _parse_json_rows(text: str) -> Iterator[tuple[int, datetime | None, float | None]]:
     """Yield the line number, time and seeing of each innermost object of a JSON text, whose start may be missing."""
-    position, number = 0, 1
+    position, line_number = 0, 1
     for match in re.finditer(r"\{[^{}]*\}", text):
-        position, number = match.start(), number + text.count("\n", position, match.start())
+        position, line_number = match.start(), line_number + text.count("\n", position, match.start())
         try:
             record = json.loads(match[0])
         except ValueError:
             continue
         if any(_is_time_name(name) for name in record):
-            yield number, *_identify_columns(list(record), number).value_in([str(value) for value in record.values()])
+            yield (
+                line_number,
+                *_identify_columns(list(record), line_number).parse_row([str(value) for value in record.values()]),
+            )
         else:
-            yield number, None, None
+            yield line_number, None, None
 
 
 def _detect_separator(line: str) -> str | None:
@@ -133,9 +143,9 @@ def _detect_separator(line: str) -> str | None:
     return separator or ("," if "," in line and not has_decimal_comma else None)
 
 
-def _cells(line: str, separator: str | None) -> list[str]:
+def _split_cells(line: str, separator: str | None) -> list[str]:
     if separator is None:
-        joined = _DATE_AND_CLOCK.sub(lambda match: match[0].replace(" ", "T", 1).replace(" ", ""), line)
+        joined = _DATE_AND_TIME.sub(lambda match: match[0].replace(" ", "T", 1).replace(" ", ""), line)
         return re.sub(r"\s+(?=[\[(])", "", joined).split()  # a unit in brackets belongs to its name
     try:
         return [cell.strip() for cell in next(csv.reader([line], delimiter=separator, skipinitialspace=True), [])]
@@ -143,37 +153,43 @@ def _cells(line: str, separator: str | None) -> list[str]:
         return []
 
 
-def _words(name: str) -> list[str]:
+def _split_words(name: str) -> list[str]:
     return re.findall(r"[a-z]+", re.sub(r"(?<=[a-z])(?=[A-Z])", " ", name).lower())
 
 
 def _is_time_name(name: str) -> bool:
-    words = set(_words(name))
+    words = set(_split_words(name))
     return bool(words & _TIME_NAMES) and not words & {"exposure", "exp", "integration", "coherence", "start", "stop"}
 
 
-def _identify_columns(names: Sequence[str], line: int) -> _Columns:
+def _identify_columns(names: Sequence[str], line_number: int) -> _Columns:
     time_columns = [index for index, name in enumerate(names) if _is_time_name(name)]
-    utc_columns = [index for index in time_columns if not {"local", "lt", "sidereal"} & set(_words(names[index]))]
+    utc_columns = [index for index in time_columns if not {"local", "lt", "sidereal"} & set(_split_words(names[index]))]
     if not utc_columns:
-        raise ValueError(f"line {line}: the column {names[time_columns[0]][:30]!r} is not in UTC; {ALLOWED_FORM}")
-    usable = [
+        raise ValueError(f"line {line_number}: the column {names[time_columns[0]][:30]!r} is not in UTC; {FORMAT_HINT}")
+    value_columns = [
         index
         for index, name in enumerate(names)
-        if index not in time_columns and not _STATISTIC_WORDS & set(_words(name))
+        if index not in time_columns and not _STATISTIC_WORDS & set(_split_words(name))
     ]
-    matches_by_keyword = ([index for index in usable if word in _words(names[index])] for word in _SEEING_NAMES)
-    candidates = next(filter(None, matches_by_keyword), usable if len(names) == len(time_columns) + 1 else [])
-    named_seeing = [
-        index for index in candidates if _words(names[index])[:1] == ["seeing"] and _is_single_word_name(names[index])
+    matches_by_keyword = (
+        [index for index in value_columns if word in _split_words(names[index])] for word in _SEEING_NAMES
+    )
+    candidates = next(filter(None, matches_by_keyword), value_columns if len(names) == len(time_columns) + 1 else [])
+    columns_named_seeing = [
+        index
+        for index in candidates
+        if _split_words(names[index])[:1] == ["seeing"] and _is_single_word_name(names[index])
     ]
-    if len(named_seeing) != 1 and len(candidates) != 1:
+    if len(columns_named_seeing) != 1 and len(candidates) != 1:
         problem = "several columns could be the seeing" if candidates else "no column is named seeing"
-        raise ValueError(f"line {line}: {problem} ({', '.join(names)[:120]}); {ALLOWED_FORM}")
-    (seeing,) = named_seeing if len(named_seeing) == 1 else candidates
-    words = _words(names[seeing])
+        raise ValueError(f"line {line_number}: {problem} ({', '.join(names)[:120]}); {FORMAT_HINT}")
+    (seeing,) = columns_named_seeing if len(columns_named_seeing) == 1 else candidates
+    words = _split_words(names[seeing])
     if _PIXEL_UNITS & set(words) or not {*_SEEING_NAMES, "value", "arcsec"} & set(words):
-        raise ValueError(f"line {line}: the column {names[seeing][:30]!r} is not a seeing in arcsec; {ALLOWED_FORM}")
+        raise ValueError(
+            f"line {line_number}: the column {names[seeing][:30]!r} is not a seeing in arcsec; {FORMAT_HINT}"
+        )
     return _Columns(
         utc_columns, seeing, next((_ARCSEC_PER_UNIT[word] for word in words if word in _ARCSEC_PER_UNIT), 1.0)
     )
@@ -181,7 +197,7 @@ def _identify_columns(names: Sequence[str], line: int) -> _Columns:
 
 def _is_single_word_name(name: str) -> bool:
     """Return whether a column's name is one word, with at most a unit."""
-    return set(_words(name)[1:]) <= {"arcsec", "arcseconds", *_ARCSEC_PER_UNIT}
+    return set(_split_words(name)[1:]) <= {"arcsec", "arcseconds", *_ARCSEC_PER_UNIT}
 
 
 def _parse_seeing(cell: str, unit_arcsec: float) -> float | None:
@@ -193,15 +209,15 @@ def _parse_seeing(cell: str, unit_arcsec: float) -> float | None:
 def _parse_time(text: str) -> datetime | None:
     """Return the time in a cell in UTC, or None if the cell is not a time."""
     try:
-        if match := _DATE_AND_CLOCK.fullmatch(text):
+        if match := _DATE_AND_TIME.fullmatch(text):
             zone = (match[5] or "Z").strip().replace("UTC", "Z")
-            clock = match[4] if match[4][1] != ":" else f"0{match[4]}"
-            return datetime.fromisoformat(f"{match[1]}-{match[2]}-{match[3]}T{clock}{zone}").astimezone(UTC)
+            time_of_day = match[4] if match[4][1] != ":" else f"0{match[4]}"
+            return datetime.fromisoformat(f"{match[1]}-{match[2]}-{match[3]}T{time_of_day}{zone}").astimezone(UTC)
         if match := re.fullmatch(r"(24)?([5-9]\d{4}[.,]\d+)", text):
             return _MJD_EPOCH + timedelta(days=float(match[2].replace(",", ".")) - (0.5 if match[1] else 0.0))
         if re.fullmatch(r"\d{10,19}(\.\d+)?", text):
             number = float(text)
-            return datetime.fromtimestamp(number / next(unit for unit in EPOCH_UNITS if number >= unit * 1e9), UTC)
+            return datetime.fromtimestamp(number / next(unit for unit in TICKS_PER_SECOND if number >= unit * 1e9), UTC)
     except (ValueError, OverflowError, OSError, StopIteration):
         pass
     return None

@@ -24,12 +24,12 @@ from rapid.stores.products.summary_document import put_summary
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
-SWEEP_POINTS = "focus_sweep_points"
+SWEEP_POINTS_PRODUCT = "focus_sweep_points"
 """Name of the product that holds the points of a sweep."""
 
 
 def find_group(summary: ExposureSummary, results: ResultsStore) -> list[ExposureSummary]:
-    """Return the newest summary of each exposure in a summary's group, including itself, in exposure order.
+    """Return the newest summary of each exposure with a summary's GROUPID header, including itself, in exposure order.
 
     Without a GROUPID, the group is the sequence of consecutive exposures of the same image type.
     """
@@ -37,18 +37,18 @@ def find_group(summary: ExposureSummary, results: ResultsStore) -> list[Exposure
     night_summaries = results.summaries(summary.camera, day_obs=summary.day_obs, run=summary.run, limit=None)
     if group_id is None:
         boundaries = [other.exposure for other in night_summaries if other.image_type != summary.image_type]
-        first = max((exposure for exposure in boundaries if exposure < summary.exposure), default=0)
-        last = min((exposure for exposure in boundaries if exposure > summary.exposure), default=math.inf)
-        night_summaries = [other for other in night_summaries if first < other.exposure < last]
-    members = {
+        previous_boundary = max((exposure for exposure in boundaries if exposure < summary.exposure), default=0)
+        next_boundary = min((exposure for exposure in boundaries if exposure > summary.exposure), default=math.inf)
+        night_summaries = [other for other in night_summaries if previous_boundary < other.exposure < next_boundary]
+    summary_by_exposure = {
         other.exposure: other
         for other in night_summaries
         if other.image_type == summary.image_type
         and other.metadata.group_id == group_id
         and other.pipeline == summary.pipeline
     }
-    members[summary.exposure] = summary
-    return [members[exposure] for exposure in sorted(members)]
+    summary_by_exposure[summary.exposure] = summary
+    return [summary_by_exposure[exposure] for exposure in sorted(summary_by_exposure)]
 
 
 def add_focus_sweep(summary: ExposureSummary, results: ResultsStore, products: ProductsStore) -> None:
@@ -66,9 +66,9 @@ def add_focus_sweep(summary: ExposureSummary, results: ResultsStore, products: P
         if sweep[-1] is not summary:
             cleared_note = dict.fromkeys(sweep[-1].metrics.keys() & {"focus_note"})
             _add_to_last_exposure(sweep[-1], cleared_note | metrics, results, products)
-        key = summary_key(summary, kind=SWEEP_POINTS, extension="json")
+        key = summary_key(summary, kind=SWEEP_POINTS_PRODUCT, extension="json")
         products.put(key, points.model_dump_json().encode(), content_type="application/json")
-        summary.products[SWEEP_POINTS] = key
+        summary.products[SWEEP_POINTS_PRODUCT] = key
 
 
 def add_donut_pair(summary: ExposureSummary, results: ResultsStore, products: ProductsStore) -> None:
@@ -88,8 +88,8 @@ def add_donut_pair(summary: ExposureSummary, results: ResultsStore, products: Pr
 
 
 def _add_to_last_exposure(
-    last: ExposureSummary, metrics: dict[str, Metric], results: ResultsStore, products: ProductsStore
+    last_summary: ExposureSummary, metrics: dict[str, Metric], results: ResultsStore, products: ProductsStore
 ) -> None:
-    """Add a group's result to the summary of its last exposure, where readers look for it, in any order of processing."""
-    if stored := results.add_to_summary(last, metrics=metrics):
+    """Add a group's result to the summary of its last exposure, where readers expect it, even if that was made earlier."""
+    if stored := results.add_to_summary(last_summary, metrics=metrics):
         put_summary(stored, products, read_stored=results.same_summary)

@@ -1,4 +1,4 @@
-"""Add the verdict on an exposure to its summary."""
+"""Add the verdict on an exposure (its grade, with causes and advice) to its summary."""
 
 import time
 from collections.abc import Iterable
@@ -35,11 +35,11 @@ def add_verdict(
     """
     start = time.perf_counter()
     try:
-        measured: dict[str, float] = {}
+        verdict_metrics: dict[str, float] = {}
         summary.verdict = judge_summary(
-            summary, results, found=detector_results, requirements=requirements, measured=measured
+            summary, results, found=detector_results, requirements=requirements, measured=verdict_metrics
         )
-        summary.metrics |= measured
+        summary.metrics |= verdict_metrics
     except Exception as error:
         if isinstance(error, RapidError) and error.retry is Retry.LATER:
             raise
@@ -71,8 +71,8 @@ def update_verdicts_of_exposure(
     ):
         if summary.exposure != auxiliary_summary.exposure or summary.verdict is None:
             continue
-        judged = judge_again(summary, results, requirements=requirements)
-        if judged is not None:
-            put_summary(judged, products, read_stored=results.same_summary)
-            changed.append(judged)
+        updated_summary = judge_again(summary, results, requirements=requirements)
+        if updated_summary is not None:
+            put_summary(updated_summary, products, read_stored=results.same_summary)
+            changed.append(updated_summary)
     return changed

@@ -10,7 +10,7 @@ from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
-DETECTOR_METRICS = ("verify_n_amps", "verify_n_failed_amps")
+COUNT_METRICS = ("verify_n_amps", "verify_n_failed_amps")
 """Metrics whose median and scatter over the detectors are meaningless."""
 
 
@@ -18,7 +18,7 @@ class VerificationStep:
     """The summary step that adds the verification result.
 
     It adds the metrics ``verify_outcome``, ``verify_n_amps``, ``verify_n_failed_amps``, ``verify_failures`` and
-    ``verify_warnings``, and the products ``verification`` (JSON) and ``verification_yaml`` in the layout of cp_verify.
+    ``verify_warnings``, and the products ``verification`` (JSON) and ``verification_yaml`` (as Rubin's cp_verify writes it).
     Both products contain the exposure's verdict. The JSON also has the values of every amplifier, under ``DETECTORS``.
 
     Parameters
@@ -31,7 +31,7 @@ class VerificationStep:
         self._thresholds = thresholds
 
     def __call__(self, summary: ExposureSummary, results: ResultsStore, products: ProductsStore) -> None:
-        """Add the verdict if the pipeline has a verification."""
+        """Add the verification result if the exposure's pipeline has a verification step."""
         if "verify_n_amps_median" not in summary.metrics:
             return  # This check avoids reading the results of a whole focal plane.
         detector_results = results.results_of(summary)
@@ -39,18 +39,20 @@ class VerificationStep:
         if not verified:
             return
         camera = load_camera(summary.camera)
-        names = {result.detector_name for result in detector_results}
-        missing = {
+        detectors_with_result = {result.detector_name for result in detector_results}
+        unverified_reasons = {
             camera.by_id[detector].name: status.reason or status.state.value
             for detector, status in summary.detectors.items()
             if status.state in {DetectorState.FAILED, DetectorState.QUARANTINED, DetectorState.WAITING}
             and detector in camera.by_id
-            and camera.by_id[detector].name not in names
+            and camera.by_id[detector].name not in detectors_with_result
         }
-        report = report_exposure(verified, camera=camera, thresholds=load_thresholds(self._thresholds), without=missing)
+        report = report_exposure(
+            verified, camera=camera, thresholds=load_thresholds(self._thresholds), without=unverified_reasons
+        )
         if report is None:
             return
-        for name in DETECTOR_METRICS:
+        for name in COUNT_METRICS:
             for suffix in ("_median", "_scatter"):
                 summary.metrics.pop(f"{name}{suffix}", None)
         summary.metrics |= report.metrics

@@ -1,6 +1,7 @@
 """Add the results of a visit-level pipeline of the LSST Science Pipelines to a summary.
 
-The tasks run in the child process `rapid.gather.visit_process`, so that a crash or a hang loses only their own results.
+A visit-level pipeline works on all detectors of an exposure together. Its tasks run in the child process
+`rapid.gather.visit_process`, so that a crash or a hang loses only their own results.
 """
 
 import asyncio
@@ -16,8 +17,8 @@ from rapid.stores.results.store import ResultsStore
 NOTE_METRIC = "visit_pipeline_note"
 """Name of the metric that reports a failed task and its error."""
 
-MAX_EXPOSURES = 3
-"""Maximum number of running or waiting exposures. It leaves one of the gather's threads free for the quick look."""
+MAX_PENDING_EXPOSURES = 3
+"""Maximum number of running or waiting exposures. This leaves one summary thread free for other pipelines."""
 
 PROCESS_TIMEOUT_S = 3600.0
 """Timeout of the child process. The pipeline's ``time_limit_s``, which includes the time in the queue, is usually shorter."""
@@ -33,7 +34,7 @@ class VisitPipelineStep:
         self._products_url = products_url
         self._loop = asyncio.get_running_loop()
         self._process = LineProcess("rapid.gather.visit_process", timeout_s=PROCESS_TIMEOUT_S)
-        self._slots = asyncio.Semaphore(MAX_EXPOSURES)
+        self._slots = asyncio.Semaphore(MAX_PENDING_EXPOSURES)
         self._process_lock = asyncio.Lock()
 
     def __call__(self, summary: ExposureSummary, _results: ResultsStore, _products: ProductsStore) -> None:
@@ -52,7 +53,9 @@ class VisitPipelineStep:
     async def _run_task(self, request: str, timeout_s: float) -> Any:
         if self._slots.locked():
             return {
-                "metrics": {NOTE_METRIC: f"skipped, because {MAX_EXPOSURES} exposures were waiting: start more gathers"}
+                "metrics": {
+                    NOTE_METRIC: f"skipped, because {MAX_PENDING_EXPOSURES} exposures were waiting: start more gathers"
+                }
             }
         try:
             async with asyncio.timeout(timeout_s), self._slots, self._process_lock:

@@ -4,17 +4,19 @@ import asyncio
 
 from rapid.base.runtime.line_process import LineProcess, request_once
 
-IDLE_S = 900.0
-"""Time without a request after which the process ends and frees its memory. It is longer than a filter change."""
+IDLE_TIMEOUT_S = 900.0
+"""Time without a request after which the process ends and frees its memory. It outlasts a filter change's pause."""
 
 
 class WarmProcess:
-    """A `LineProcess` for several callers. Create it in the role's event loop; call `request` from any other event loop.
+    """A child process that exchanges lines of text (`LineProcess`) with several callers.
+
+    Create it in the role's event loop; call `request` from any other event loop.
 
     A request that arrives while the process is busy gets a temporary process, so that no caller waits for another.
     """
 
-    def __init__(self, module: str, *, idle_s: float = IDLE_S) -> None:
+    def __init__(self, module: str, *, idle_s: float = IDLE_TIMEOUT_S) -> None:
         self._module, self._idle_s = module, idle_s
         self._loop = asyncio.get_running_loop()
         self._process = LineProcess(module, timeout_s=None)
@@ -27,7 +29,7 @@ class WarmProcess:
         return self._process.pid
 
     async def request(self, line: str, *, timeout_s: float) -> bytes:
-        """Send a request and return the response. Raises as `LineProcess.request`."""
+        """Send a request and return the response. Raises the same errors as `LineProcess.request`."""
         return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(self._request(line, timeout_s), self._loop))
 
     async def close(self) -> None:

@@ -1,4 +1,4 @@
-"""Add the joint wavefront to a summary: from the corners of one exposure, or from an intra/extra pair of exposures.
+"""Add the jointly fitted wavefront to a summary: from an exposure's corner sensors, or an intra/extra-focal pair.
 
 The fits of an exposure take seconds. They run in a child process with a timeout, so that other gathers continue. Their
 inputs are the donut stamps that the workers have cut out, fitted individually and saved in the products store. A *site*
@@ -30,7 +30,7 @@ from rapid.stores.results.store import ResultsStore
 log = structlog.get_logger()
 
 FIT_MODULE = "payloads.focus.joint"
-"""The module that the process of the fits runs."""
+"""The module that the fitting process runs."""
 TIMEOUT_MARGIN_S = 60.0
 """Time allowed beyond the budget of the fits, for starting Python, finishing the last pair and drawing the plots."""
 STOP_POLL_INTERVAL_S = 0.1
@@ -55,8 +55,8 @@ def find_later_partners(summary: ExposureSummary, results: ResultsStore) -> list
 def _find_partner(summary: ExposureSummary, results: ResultsStore) -> ExposureSummary | None:
     if summary.image_type != ImageType.CWFS.value:
         return None
-    night = results.summaries(summary.camera, day_obs=summary.day_obs, run=summary.run, limit=None)
-    return choose_partner(summary, (other for other in night if other.pipeline == summary.pipeline))
+    night_summaries = results.summaries(summary.camera, day_obs=summary.day_obs, run=summary.run, limit=None)
+    return choose_partner(summary, (other for other in night_summaries if other.pipeline == summary.pipeline))
 
 
 def _find_sites(
@@ -64,20 +64,18 @@ def _find_sites(
 ) -> dict[str, tuple[str, str]]:
     """Return the product keys of the extra- and intra-focal donut stamps for each site of an exposure or a pair."""
 
-    def stamps(exposure: int) -> StampKeys:
+    def read_donut_stamps(exposure: int) -> StampKeys:
         return find_stamp_keys(
             results.results(exposure, camera=summary.camera, run=summary.run, pipeline=summary.pipeline)
         )
 
     if summary.image_type != ImageType.CWFS.value:
-        return corner_sites(summary.camera, stamps(summary.exposure))
+        return corner_sites(summary.camera, read_donut_stamps(summary.exposure))
     if partner is None:
         return {}
-    these_stamps, partner_stamps = stamps(summary.exposure), stamps(partner.exposure)
+    own_stamps, partner_stamps = read_donut_stamps(summary.exposure), read_donut_stamps(partner.exposure)
     extra, intra = (
-        (these_stamps, partner_stamps)
-        if find_focus_side(summary) is FocusSide.EXTRA
-        else (partner_stamps, these_stamps)
+        (own_stamps, partner_stamps) if find_focus_side(summary) is FocusSide.EXTRA else (partner_stamps, own_stamps)
     )
     return pair_sites(summary.camera, extra, intra)
 
@@ -123,9 +121,11 @@ class WavefrontStep:
             return
         # Workers take the newest exposure first, so the earlier exposure of a pair may finish last. The result is always
         # stored with the later exposure.
-        added = partner.model_copy(update={"metrics": {PARTNER_METRIC: summary.exposure}, "products": {}})
-        self._fit(added, sites, products)
-        if stored := results.add_to_summary(partner, metrics=added.metrics, products=added.products):
+        partner_additions = partner.model_copy(update={"metrics": {PARTNER_METRIC: summary.exposure}, "products": {}})
+        self._fit(partner_additions, sites, products)
+        if stored := results.add_to_summary(
+            partner, metrics=partner_additions.metrics, products=partner_additions.products
+        ):
             put_summary(stored, products, read_stored=results.same_summary)
 
     def _fit(self, summary: ExposureSummary, sites: dict[str, tuple[str, str]], products: ProductsStore) -> None:
@@ -150,7 +150,7 @@ class WavefrontStep:
             self._store_results(summary, products, report, folder)
 
     def stop(self) -> None:
-        """Kill the running fits and release their gathers for other processes. Call this from any thread."""
+        """Kill the running fits, so that other processes take over their summaries. Call this from any thread."""
         self._stopped = True
 
     async def _run(self, request: JointInput) -> JointReport | None:

@@ -1,1 +1,1 @@
-"""The ingest role: put every new raw, and other files, into a Butler repository."""
+"""The ingest role: register every new raw, and other files, in a Butler repository (Rubin's data repository)."""

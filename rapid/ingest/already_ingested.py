@@ -2,7 +2,7 @@
 
 The name of a raw gives its exposure and detector, and the repository records the path and size of its file, so no other
 record is needed. A raw counts as ingested only if it was also announced in Redis. If a process was killed between the
-two steps, the next process must still find the raw and announce it (invariant I1).
+two steps, the next process must still find the raw and announce it, so that no raw is lost.
 """
 
 import threading
@@ -42,7 +42,7 @@ class IngestedFiles:
     run
         RUN collection of the raws.
     read_announced
-        Returns the detectors of an exposure recently announced for a dataset type. May raise `RapidError`.
+        Given an exposure id and a dataset type, returns the detectors announced as ingested. May raise `RapidError`.
     """
 
     def __init__(
@@ -52,7 +52,7 @@ class IngestedFiles:
         self._camera = camera
         self._run = run
         self._read_announced = read_announced
-        self._exposures: LruCache[int, _FileSizes] = LruCache(CACHE_SIZE)
+        self._sizes_by_exposure: LruCache[int, _FileSizes] = LruCache(CACHE_SIZE)
         self._lock = threading.Lock()
         self._butler: Any = None
 
@@ -62,14 +62,14 @@ class IngestedFiles:
         if name is None or name.exposure_id is None:
             return False
         with self._lock:
-            files = self._exposures.get(name.exposure_id)
+            files = self._sizes_by_exposure.get(name.exposure_id)
             if files is None:
                 try:
                     files = self._read_exposure(name.exposure_id)
                 except RapidError as error:
                     log.info("the repository does not list its files; headers are read", error=error.message)
                     return False
-                self._exposures[name.exposure_id] = files
+                self._sizes_by_exposure[name.exposure_id] = files
         return files.get(raw.uri) == raw.size_bytes
 
     def close(self) -> None:
@@ -97,9 +97,9 @@ class IngestedFiles:
         before = datetime.now(UTC) - timedelta(seconds=ANNOUNCED_EXPIRE_S)
         expired_ids = {ref.id for ref in self._find_refs(dataset_type, exposure_id, before=before)}
         announced = self._read_announced(exposure_id, dataset_type) if len(expired_ids) < len(refs) else frozenset()
-        finished_refs = {ref.id: ref for ref in refs if ref.id in expired_ids or ref.dataId["detector"] in announced}
+        announced_refs = {ref.id: ref for ref in refs if ref.id in expired_ids or ref.dataId["detector"] in announced}
         # This private method needs one query for all files, whereas the public one reads each file.
-        records = self._butler._datastore._get_stored_records_associated_with_refs(list(finished_refs.values()))
+        records = self._butler._datastore._get_stored_records_associated_with_refs(list(announced_refs.values()))
         # Skip paths without a scheme: those files were copied into the repository, and their original URI is unknown.
         return {
             from_butler(str(info.path)): int(info.file_size)

@@ -1,4 +1,4 @@
-"""A Butler repository as the source of raws, for a head that processes them only after they are ingested.
+"""A Butler repository as the provider of raws, for a head that processes them only after they are ingested.
 
 Messages of the ingest role (`rapid.ingest.store`) say which exposures to query. A query of the newest days, at the
 start and every minute, finds raws whose message was missed. Only raws found in the repository count.
@@ -37,7 +37,7 @@ DATASET_TYPES = ("raw", "guider_raw")
 
 
 class ButlerSource:
-    """The raws of a repository.
+    """Reports the raws of a Butler repository to the head as they are ingested.
 
     Parameters
     ----------
@@ -70,8 +70,8 @@ class ButlerSource:
         self._board = board
         self._run = run
         self._n_days = n_days
-        self._sweep_s = sweep_s
-        self._filter = ArrivalFilter()
+        self._full_query_interval_s = sweep_s
+        self._arrival_filter = ArrivalFilter()
         self._butler: Any = None
 
     async def arrivals(self) -> AsyncIterator[Arrival]:
@@ -79,15 +79,15 @@ class ButlerSource:
 
         Every call starts again with all raws. It keeps retrying while the repository or Redis does not respond.
         """
-        self._filter = ArrivalFilter()
+        self._arrival_filter = ArrivalFilter()
         seen_uris: set[str] = set()
         loop = asyncio.get_running_loop()
-        thread = ThreadPoolExecutor(1, thread_name_prefix="butler")
+        butler_thread = ThreadPoolExecutor(1, thread_name_prefix="butler")
         header_pool = ThreadPoolExecutor(N_HEADER_THREADS, thread_name_prefix="header")
-        last_id = "0-0"
+        last_message_id = "0-0"
         full_query_at = loop.time()
         uris_to_retry: list[str] = []
-        retry_at, retry_s = math.inf, INITIAL_BACKOFF_S
+        retry_at, backoff_s = math.inf, INITIAL_BACKOFF_S
         outage = Outage("the repository cannot be read at present", errors=RapidError, first_s=INITIAL_BACKOFF_S)
         try:
             while True:
@@ -98,24 +98,24 @@ class ButlerSource:
                         retry_at = math.inf
                     elif loop.time() >= full_query_at:
                         # Note the last message id before the query, so that a raw ingested meanwhile cannot be missed.
-                        last_id = await self._board.execute(store.last_ingested_id)
+                        last_message_id = await self._board.execute(store.last_ingested_id)
                     else:
                         messages = await self._board.execute(
                             store.follow_ingested,
-                            last_id,
+                            last_message_id,
                             timeout_s=min(max(min(full_query_at, retry_at) - loop.time(), 0.001), store.BLOCK_S),
                         )
                         if not messages:
                             continue
-                        last_id = messages[-1][0]
+                        last_message_id = messages[-1][0]
                         exposures = sorted({message.exposure_id for _, message in messages}, reverse=True)
                     if is_retry:
                         uris, uris_to_retry = uris_to_retry, []
                     else:
-                        uris = await loop.run_in_executor(thread, self._query, exposures)
+                        uris = await loop.run_in_executor(butler_thread, self._query, exposures)
                         outage.record_success()
                         if exposures is None:
-                            full_query_at = loop.time() + self._sweep_s
+                            full_query_at = loop.time() + self._full_query_interval_s
                     arrivals, unreadable_uris = await self._read_arrivals(
                         [uri for uri in uris if uri not in seen_uris], header_pool
                     )
@@ -126,21 +126,21 @@ class ButlerSource:
                         # Retry unreadable files separately, so that they do not delay the others.
                         log.warning("raws cannot be read at present", n=len(unreadable_uris), uri=unreadable_uris[0])
                         uris_to_retry = list(dict.fromkeys([*uris_to_retry, *unreadable_uris]))
-                        retry_s = min(2.0 * retry_s, MAX_BACKOFF_S) if is_retry else INITIAL_BACKOFF_S
-                        retry_at = loop.time() + retry_s
+                        backoff_s = min(2.0 * backoff_s, MAX_BACKOFF_S) if is_retry else INITIAL_BACKOFF_S
+                        retry_at = loop.time() + backoff_s
                 except (StoreError, ConfigurationError) as error:
                     # Before the first raw is ingested there is no repository.
                     full_query_at = loop.time()
                     await outage.back_off(error)
         finally:
-            await loop.run_in_executor(thread, self._close)
-            thread.shutdown(wait=False)
+            await loop.run_in_executor(butler_thread, self._close)
+            butler_thread.shutdown(wait=False)
             header_pool.shutdown(wait=False, cancel_futures=True)
 
     async def _read_arrivals(
         self, uris: Sequence[str], header_pool: ThreadPoolExecutor
     ) -> tuple[list[Arrival], list[str]]:
-        """Return the arrivals, and the files that their server did not deliver."""
+        """Return the arrivals, and the URIs of the files whose server did not respond."""
         loop = asyncio.get_running_loop()
         arrivals: list[Arrival] = []
         unreadable_uris: list[str] = []
@@ -165,7 +165,7 @@ class ButlerSource:
         except StoreError as error:
             log.info("a raw of the repository cannot be read at present", uri=uri, error=error.message)
             return uri
-        return self._filter.admit(header, RawVersion(uri, size, str(size)))
+        return self._arrival_filter.admit(header, RawVersion(uri, size, str(size)))
 
     def _query(self, exposures: Iterable[int] | None) -> list[str]:
         """Return the URIs of raws, of some exposures or of the newest days, newest exposure first."""
@@ -187,10 +187,12 @@ class ButlerSource:
             uris = [
                 uri
                 for constraint in constraints
-                for kind in DATASET_TYPES
+                for dataset_type in DATASET_TYPES
                 for uri in read_uris(
                     self._butler,
-                    find_raws(self._butler, kind, run=self._run, data_id={**instrument, **constraint}, order_by=order),
+                    find_raws(
+                        self._butler, dataset_type, run=self._run, data_id={**instrument, **constraint}, order_by=order
+                    ),
                 ).values()
             ]
         if not uris:
@@ -209,5 +211,5 @@ class ButlerSource:
         return read_raw(uri)
 
     def read_header(self, uri: str) -> RawHeader:
-        """Return the identity of a raw; see `rapid.outside.arrival.source.RawSource`."""
+        """Return the header and metadata of a raw; see `rapid.outside.arrival.source.RawSource`."""
         return inspect_raw(uri, self._camera)[0]

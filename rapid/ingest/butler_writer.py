@@ -12,7 +12,7 @@ import structlog
 from rapid.definitions.camera.models import Camera
 from rapid.errors import NotFoundError, PayloadError, RapidError, RawError, Retry, StoreError, WrongCameraError
 from rapid.ingest.decide import Failure
-from rapid.ingest.files import FileHandler, FileRule, FoundFile, fill_template, find_rule, is_day, load_handler
+from rapid.ingest.files import FileHandler, FileRule, FoundFile, fill_template, find_rule, is_day_obs, load_handler
 from rapid.ingest.inspect_raw import inspect_raw, read_size
 from rapid.ingest.models import FinalState, IngestItem
 from rapid.outside.butler.files import PlainFile, ingest_file
@@ -23,7 +23,7 @@ log = structlog.get_logger()
 
 _FINAL_STATES = {
     IngestResult.NEW: FinalState.INGESTED,
-    IngestResult.ALREADY: FinalState.ALREADY,
+    IngestResult.ALREADY: FinalState.ALREADY_INGESTED,
     IngestResult.REPLACED: FinalState.REPLACED,
 }
 
@@ -66,7 +66,7 @@ class ButlerWriter:
         self._rules = rules
         self._handlers: dict[str, FileHandler | None] = {rule.pattern: load_handler(rule) for rule in rules}
         self._repository: Repository | None = None
-        self._stored_datasets: RawDatasets | None = None
+        self._raw_datasets: RawDatasets | None = None
 
     @property
     def run(self) -> str:
@@ -83,10 +83,10 @@ class ButlerWriter:
         ConfigurationError
             Raised if it cannot be used.
         """
-        if self._stored_datasets is None:
+        if self._raw_datasets is None:
             if self._repository is None:
                 self._repository = self._open_repository()
-            self._stored_datasets = RawDatasets(
+            self._raw_datasets = RawDatasets(
                 self._repository, run=self._run, transfer=self._transfer, formatter=self._formatter
             )
 
@@ -94,14 +94,14 @@ class ButlerWriter:
         """Close the repository."""
         if self._repository is not None:
             self._repository.close()
-        self._repository = self._stored_datasets = None
+        self._repository = self._raw_datasets = None
 
     def inspect(self, item: IngestItem) -> IngestOutcome | None:
-        """Read an item's size and header. Return an outcome if it cannot be ingested. This method is thread-safe."""
+        """Read an item's size and header. Return a failed outcome if it cannot be ingested, else None. Thread-safe."""
         try:
-            rule = find_rule(item.uri, self._rules, self._camera.name)
-            if rule is not None:
-                if item.size_bytes is None and rule[0].handler != "ignore":
+            rule_match = find_rule(item.uri, self._rules, self._camera.name)
+            if rule_match is not None:
+                if item.size_bytes is None and rule_match[0].handler != "ignore":
                     item.size_bytes = read_size(item.uri)
                 return None
             if item.header is None:
@@ -131,11 +131,11 @@ class ButlerWriter:
         duplicates: list[IngestItem] = []
         for item in items:
             if find_rule(item.uri, self._rules, self._camera.name) is not None:
-                outcomes.append(self._handle(item))
+                outcomes.append(self._ingest_non_raw(item))
             elif item.header is not None:
                 info = item.header.info
                 if raws.setdefault((info.exposure_id, info.detector, info.is_guider), item) is not item:
-                    duplicates.append(item)  # the same raw from two sources: ingest one after the other
+                    duplicates.append(item)  # the same raw was reported twice: ingest it again afterwards
         outcomes += self._ingest_raws(list(raws.values()))
         for item in duplicates:
             outcomes += self._ingest_raws([item])
@@ -151,8 +151,8 @@ class ButlerWriter:
         ]
         try:
             self.open()
-            assert self._stored_datasets is not None  # noqa: S101 - set by open()
-            ingested = self._stored_datasets.ingest(files)
+            assert self._raw_datasets is not None  # noqa: S101 - set by open()
+            ingested = self._raw_datasets.ingest(files)
         except StoreError as error:
             return [
                 IngestOutcome(item, failure=Failure.OUTAGE, code=error.code, reason=error.message) for item in items
@@ -167,7 +167,7 @@ class ButlerWriter:
             IngestOutcome(item, final_state=_FINAL_STATES[result]) for item, result in zip(items, ingested, strict=True)
         ]
 
-    def _handle(self, item: IngestItem) -> IngestOutcome:
+    def _ingest_non_raw(self, item: IngestItem) -> IngestOutcome:
         """Pass a file that is not a raw to its rule's handler."""
         match = find_rule(item.uri, self._rules, self._camera.name)
         assert match is not None  # noqa: S101 - checked by the caller
@@ -176,13 +176,13 @@ class ButlerWriter:
             return IngestOutcome(item, final_state=FinalState.IGNORED)
         try:
             if rule.handler == "dataset":
-                fields = {**fields, "day_obs": fill_template(rule.day_obs, fields, what="day_obs")}
+                fields = {**fields, "day_obs": fill_template(rule.day_obs, fields, template_name="day_obs")}
                 self.open()
                 assert self._repository is not None  # noqa: S101 - set by open()
                 is_new = ingest_file(
                     self._repository, _make_plain_file(item.uri, rule, fields), transfer=self._transfer
                 )
-                return IngestOutcome(item, final_state=FinalState.HANDLED if is_new else FinalState.ALREADY)
+                return IngestOutcome(item, final_state=FinalState.HANDLED if is_new else FinalState.ALREADY_INGESTED)
             handler = self._handlers[rule.pattern]
             assert handler is not None  # noqa: S101 - neither dataset nor ignore
             handler(FoundFile(item.uri, item.size_bytes or 0, rule, fields))
@@ -205,16 +205,16 @@ class ButlerWriter:
 
 def _make_plain_file(uri: str, rule: FileRule, fields: dict[str, str]) -> PlainFile:
     day_obs = fields["day_obs"]
-    if not is_day(day_obs):
+    if not is_day_obs(day_obs):
         raise PayloadError(f"day_obs {day_obs!r} is not a day as YYYYMMDD")
     return PlainFile(
         uri=uri,
-        dataset_type=fill_template(rule.dataset_type, fields, what="dataset_type"),
+        dataset_type=fill_template(rule.dataset_type, fields, template_name="dataset_type"),
         storage_class=rule.storage_class,
         formatter=rule.formatter,
-        run=fill_template(rule.run, fields, what="run"),
+        run=fill_template(rule.run, fields, template_name="run"),
         day_obs=int(day_obs),
-        group=fill_template(rule.group, fields, what="group"),
+        group=fill_template(rule.group, fields, template_name="group"),
     )
 
 

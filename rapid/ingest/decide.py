@@ -17,7 +17,7 @@ class Failure(StrEnum):
     """The repository rejected it, perhaps transiently: the file is not visible yet, or another process writes its exposure."""
 
     UNREACHABLE = "unreachable"
-    """The store of the file does not respond. This does not count against the file, and other files continue."""
+    """The file's server does not respond. This does not count as an attempt, and other files continue."""
 
     OUTAGE = "outage"
     """The repository does not respond: nothing can be ingested."""
@@ -37,9 +37,9 @@ class RetryPolicy:
     Attributes
     ----------
     max_attempts
-        A file has failed after this many rejections.
+        A file is given up after this many rejections by the repository.
     max_age_s
-        A file has also failed after this time, whatever the reason [s].
+        A file is also given up after this time, whatever the reason [s].
     backoff_s, max_backoff_s
         Initial and maximum delay before a retry [s]. The delay doubles after each failure.
     """

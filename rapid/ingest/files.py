@@ -1,4 +1,4 @@
-r"""Rules for files other than raws, such as those of the summit's Large File Annex. A pattern selects a handler.
+r"""Rules for files other than raws, such as those in Rubin's Large File Annex. A regular expression selects a handler.
 
 The rules are in a YAML file. The first rule whose pattern is found in the file's path applies::
 
@@ -97,7 +97,7 @@ class FileRule(FrozenModel):
             available.add("day_obs")
 
 
-class _Rules(NoExtraFieldsModel):
+class _RulesFile(NoExtraFieldsModel):
     rules: tuple[FileRule, ...] = ()
 
 
@@ -118,7 +118,7 @@ class FoundFile:
 
 
 FileHandler = Callable[[FoundFile], None]
-"""Handles a file in a thread; it may be called twice for one file. If it raises `RapidError`, its ``retry`` is obeyed."""
+"""Handles a file in a thread, possibly twice. If it raises `RapidError`, that error's ``retry`` decides on a retry."""
 
 
 def load_rules(path: Path | None) -> tuple[FileRule, ...]:
@@ -133,9 +133,9 @@ def load_rules(path: Path | None) -> tuple[FileRule, ...]:
         return ()
     try:
         document = read_yaml(path, field="ingest_rules")
-        return _Rules.model_validate({} if document is None else document).rules
+        return _RulesFile.model_validate({} if document is None else document).rules
     except ValidationError as error:
-        location, reason = describe_file_error(error, path, _Rules)
+        location, reason = describe_file_error(error, path, _RulesFile)
         raise ConfigurationError("ingest_rules", f"{path}: {location or 'document'}: {reason}") from None
 
 
@@ -156,7 +156,7 @@ def find_rule(uri: str, rules: tuple[FileRule, ...], camera: str) -> tuple[FileR
     return None
 
 
-def fill_template(template: str, fields: dict[str, str], *, what: str) -> str:
+def fill_template(template: str, fields: dict[str, str], *, template_name: str) -> str:
     """Return a template with its fields filled in.
 
     Raises
@@ -167,15 +167,15 @@ def fill_template(template: str, fields: dict[str, str], *, what: str) -> str:
     try:
         return template.format(**fields)
     except (KeyError, IndexError, ValueError) as error:
-        raise PayloadError(f"{what} {template!r}: the pattern has no field {error}") from None
+        raise PayloadError(f"{template_name} {template!r}: the pattern has no field {error}") from None
 
 
-def is_day(text: str) -> bool:
+def is_day_obs(text: str) -> bool:
     """Return whether a text is a valid day as YYYYMMDD.
 
     Examples
     --------
-    >>> is_day("20261120"), is_day("20269920")
+    >>> is_day_obs("20261120"), is_day_obs("20269920")
     (True, False)
     """
     try:

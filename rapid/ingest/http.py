@@ -1,6 +1,6 @@
 """Bucket notifications over HTTP for the ingest role: single ones, or batches from a Kafka REST proxy.
 
-After a 200 response no accepted file can be lost: it is either queued in Redis, or in a bucket that is listed regularly.
+After a 200 response no accepted file can be lost: it is either queued in Redis, or in a bucket that is scanned regularly.
 """
 
 import asyncio
@@ -42,11 +42,11 @@ class NotificationSettings:
     Attributes
     ----------
     buckets
-        Buckets accepted in notifications, in addition to the source's own.
+        Buckets accepted in notifications, in addition to the watched bucket.
     endpoint_url
-        Server of those buckets; None for the one of the environment.
+        S3 server of those buckets; None for the server that the environment variables name.
     secret
-        Required value of ``opaqueData``.
+        Required value of a notification's ``opaqueData`` field, which serves as a shared secret.
     """
 
     buckets: frozenset[str] = frozenset()
@@ -70,7 +70,7 @@ class NotificationEndpoint:
         self._camera = camera
         self._board = board
         self._settings = settings
-        self._source = source
+        self._watched_bucket = source
 
     async def accept(self, body: bytes | str, *, given: str = "") -> NotificationReceipt:
         """Accept one notification. ``given`` is the secret from the request's header, if it has one.
@@ -80,44 +80,51 @@ class NotificationEndpoint:
         StoreError
             Raised if Redis does not respond. The sender should try again.
         """
-        created, receipt = await asyncio.to_thread(
+        created_objects, receipt = await asyncio.to_thread(
             parse_notification, body, secret=self._settings.secret, presented_secret=given
         )
         uris = []
         n_watched = 0
-        for notification in created:
-            if self._is_watched(notification):
+        for notification in created_objects:
+            if self._is_in_watched_bucket(notification):
                 n_watched += 1
             elif (uri := self._make_uri(notification)) is not None:
                 uris.append(uri)
-        if n_watched and self._source is not None:
-            await asyncio.to_thread(self._source.notify, body)
+        if n_watched and self._watched_bucket is not None:
+            await asyncio.to_thread(self._watched_bucket.notify, body)
         await self._board.execute(store.queue_files, uris)
-        n_unrelated = len(created) - n_watched - len(uris)
+        n_unrelated = len(created_objects) - n_watched - len(uris)
         return NotificationReceipt(
             receipt.n_taken - n_unrelated, receipt.n_ignored + n_unrelated, receipt.n_bad, receipt.n_refused
         )
 
-    def _is_watched(self, created: ObjectCreated) -> bool:
-        source = self._source
-        if source is None or created.bucket != source.location.bucket or self._has_rule(created.key):
+    def _is_in_watched_bucket(self, created_object: ObjectCreated) -> bool:
+        source = self._watched_bucket
+        if source is None or created_object.bucket != source.location.bucket or self._has_rule(created_object.key):
             return False
         prefix = f"{source.location.path}/" if source.location.path else ""
-        return created.key.startswith(prefix) and classify_file(created.key, self._camera) is not FileKind.OTHER
+        return (
+            created_object.key.startswith(prefix)
+            and classify_file(created_object.key, self._camera) is not FileKind.OTHER
+        )
 
     def _has_rule(self, key: str) -> bool:
         return find_rule(key, self._settings.rules, self._camera.name) is not None
 
-    def _make_uri(self, created: ObjectCreated) -> str | None:
+    def _make_uri(self, created_object: ObjectCreated) -> str | None:
         """Return the URI of an object to ingest; None if its bucket is not accepted, or it is no raw and matches no rule."""
-        watched_bucket = self._source.location.bucket if self._source is not None else None
-        if created.bucket not in self._settings.buckets and created.bucket != watched_bucket:
+        watched_bucket = self._watched_bucket.location.bucket if self._watched_bucket is not None else None
+        if created_object.bucket not in self._settings.buckets and created_object.bucket != watched_bucket:
             return None
-        is_raw = classify_file(created.key, self._camera) is FileKind.RAW
-        if "\n" in created.key or not (is_raw or self._has_rule(created.key)):
+        is_raw = classify_file(created_object.key, self._camera) is FileKind.RAW
+        if "\n" in created_object.key or not (is_raw or self._has_rule(created_object.key)):
             return None
-        endpoint = self._source.location.endpoint_url if self._source is not None else self._settings.endpoint_url
-        return S3Location(created.bucket, endpoint_url=endpoint).uri(created.key)
+        endpoint = (
+            self._watched_bucket.location.endpoint_url
+            if self._watched_bucket is not None
+            else self._settings.endpoint_url
+        )
+        return S3Location(created_object.bucket, endpoint_url=endpoint).uri(created_object.key)
 
     async def accept_batch(self, body: bytes, *, given: str = "") -> NotificationReceipt:
         """Accept a batch of Kafka records with notifications; bad ones are counted and skipped.
@@ -125,7 +132,7 @@ class NotificationEndpoint:
         Raises
         ------
         StoreError
-            Raised as by `accept`.
+            Raised if Redis does not respond.
         ValueError
             Raised if the body is not a batch.
         """

@@ -31,9 +31,9 @@ class Inbox:
         return len(self._ready) + len(self._delayed)
 
     @property
-    def oldest_since_s(self) -> float | None:
+    def oldest_arrival_s(self) -> float | None:
         """Arrival time of the oldest waiting file, monotonic clock."""
-        waiting = [item.since_s for item in self._ready] + [entry[2].since_s for entry in self._delayed]
+        waiting = [item.arrived_s for item in self._ready] + [entry[2].arrived_s for entry in self._delayed]
         return min(waiting, default=None)
 
     async def put(self, item: IngestItem) -> None:
@@ -45,7 +45,7 @@ class Inbox:
         self._changed.set()
 
     def put_back(self, item: IngestItem, delay_s: float = 0.0) -> None:
-        """Return a file to the queue. `take` yields it again after the delay."""
+        """Return a file to the queue. `take` returns it again after the delay."""
         if delay_s <= 0.0:
             self._ready.appendleft(item)
         else:

@@ -47,7 +47,7 @@ def read_size(uri: str) -> int:
 
 
 def inspect_raw(uri: str, camera: Camera, size_bytes: int | None = None) -> tuple[RawHeader, int]:
-    """Return the identity of a raw and its size [bytes].
+    """Return the header and metadata of a raw, and its size [bytes].
 
     Raises
     ------

@@ -16,11 +16,11 @@ class QueueEntry:
 
     Attributes
     ----------
-    taken_list
+    claimed_list
         Key of the Redis list that holds the entries which this process has claimed.
     """
 
-    taken_list: str
+    claimed_list: str
     entry: bytes
 
 
@@ -33,22 +33,22 @@ class IngestItem:
     header
         The header of a raw; None before it is read.
     replaces
-        Whether the raw source reported this file as the replacement of an earlier raw.
-    since_s
-        Arrival time, monotonic clock.
-        receipts
-            The Redis list entries that named this file. They are removed when it is finished.
+        Whether this file was reported as the replacement of an earlier raw.
+    arrived_s
+        Arrival time on the monotonic clock [s].
+    queue_entries
+        The Redis list entries that named this file. They are removed when it is finished.
     """
 
     uri: str
-    since_s: float
+    arrived_s: float
     size_bytes: int | None = None
     header: RawHeader | None = None
     replaces: bool = False
-    receipts: list[QueueEntry] = field(default_factory=list)
+    queue_entries: list[QueueEntry] = field(default_factory=list)
     attempts: int = 0
     """Number of times that the repository rejected it."""
-    waits: int = 0
+    n_unreachable_attempts: int = 0
     """Number of attempts that failed because the file's server did not respond."""
 
 
@@ -56,7 +56,7 @@ class FinalState(StrEnum):
     """The final state of a file. The values are labels of the metric ``rapid_ingest_files``."""
 
     INGESTED = "ingested"
-    ALREADY = "already"
+    ALREADY_INGESTED = "already"
     """The file was already in the repository."""
 
     REPLACED = "replaced"
@@ -111,6 +111,8 @@ class IngestStatus(BaseModel):
     n_waiting: int = Field(description="Files waiting or being ingested in this process.")
     n_queued: int = Field(default=0, description="Files announced over HTTP or Redis that no process has taken yet.")
     oldest_s: float = 0.0
+    """Age of the oldest waiting file [s]."""
+
     counts: dict[str, int] = Field(default_factory=dict, description="Files finished since the start, by outcome.")
     n_set_aside: int = Field(default=0, description="Failed files, of any process.")
 

@@ -26,7 +26,7 @@ from rapid.stores.products.store import url_to_path
 
 log = structlog.get_logger()
 
-SETTLE_S = 2.0
+SETTLE_TIME_S = 2.0
 
 
 class NonRawFileSource:
@@ -41,18 +41,24 @@ class NonRawFileSource:
     """
 
     def __init__(
-        self, url: str, rules: tuple[FileRule, ...], camera: str, *, sweep_s: float = 30.0, settle_s: float = SETTLE_S
+        self,
+        url: str,
+        rules: tuple[FileRule, ...],
+        camera: str,
+        *,
+        sweep_s: float = 30.0,
+        settle_s: float = SETTLE_TIME_S,
     ) -> None:
         self._location = parse_store_url(url) if is_s3_uri(url) else None
         self._root = None if self._location is not None else url_to_path(url).absolute()
         self._rules = rules
         self._camera = camera
-        self._sweep_s = sweep_s
+        self._listing_interval_s = sweep_s
         self._settle_s = settle_s
-        self._seen: dict[str, str] = {}
+        self._fingerprint_by_uri: dict[str, str] = {}
 
     async def follow(self, inbox: Inbox) -> None:
-        """Put every file with a rule into the inbox, once for each content, until cancelled.
+        """Put every file that matches a rule into the inbox, and again whenever it changes, until cancelled.
 
         Raises
         ------
@@ -63,15 +69,15 @@ class NonRawFileSource:
         with self._watch(wake):
             while True:
                 wake.clear()
-                listed, due_s = await asyncio.to_thread(self._list)
-                for uri, size, fingerprint in listed:
-                    self._seen[uri] = fingerprint
-                    await inbox.put(IngestItem(uri, since_s=time.monotonic(), size_bytes=size))
-                if due_s is not None:
+                new_files, next_complete_in_s = await asyncio.to_thread(self._list)
+                for uri, size, fingerprint in new_files:
+                    self._fingerprint_by_uri[uri] = fingerprint
+                    await inbox.put(IngestItem(uri, arrived_s=time.monotonic(), size_bytes=size))
+                if next_complete_in_s is not None:
                     # A file changed recently: list again when it will have been unchanged for the settling time.
-                    await asyncio.sleep(min(due_s + 0.01, self._sweep_s))
+                    await asyncio.sleep(min(next_complete_in_s + 0.01, self._listing_interval_s))
                 else:
-                    await wait_for_event(wake, self._sweep_s)
+                    await wait_for_event(wake, self._listing_interval_s)
 
     @contextlib.contextmanager
     def _watch(self, wake: asyncio.Event) -> Iterator[None]:
@@ -108,19 +114,19 @@ class NonRawFileSource:
     def _list(self) -> tuple[list[tuple[str, int, str]], float | None]:
         """Return the URI, size and fingerprint of new files, and the time until the next file can be complete [s]."""
         new_files: list[tuple[str, int, str]] = []
-        due_s: float | None = None
+        next_complete_in_s: float | None = None
         now_s = datetime.now(UTC).timestamp()
         for uri, size, fingerprint, changed_s in (
             self._list_objects(self._location) if self._location else self._list_files()
         ):
-            if self._seen.get(uri) == fingerprint or find_rule(uri, self._rules, self._camera) is None:
+            if self._fingerprint_by_uri.get(uri) == fingerprint or find_rule(uri, self._rules, self._camera) is None:
                 continue
             remaining_s = changed_s + self._settle_s - now_s
             if remaining_s > 0:
-                due_s = min(due_s or remaining_s, remaining_s)
+                next_complete_in_s = min(next_complete_in_s or remaining_s, remaining_s)
             else:
                 new_files.append((uri, size, fingerprint))
-        return new_files, due_s
+        return new_files, next_complete_in_s
 
     def _list_files(self) -> Iterator[tuple[str, int, str, float]]:
         root = self._root

@@ -1,4 +1,4 @@
-"""Finish files: announce ingested ones, record failed ones, remove them from the Redis lists, and count them.
+"""Record ingest outcomes: announce ingested files, record failed ones, remove them from the Redis lists, count them.
 
 A file is removed from its list last, so that if the process is killed midway, the steps are repeated rather than lost.
 """
@@ -21,7 +21,7 @@ from rapid.outside.arrival.models import RawQuarantined
 
 log = structlog.get_logger()
 
-IN_REPOSITORY = frozenset({FinalState.INGESTED, FinalState.ALREADY, FinalState.REPLACED})
+IN_REPOSITORY_STATES = frozenset({FinalState.INGESTED, FinalState.ALREADY_INGESTED, FinalState.REPLACED})
 
 
 class OutcomeRecorder:
@@ -46,14 +46,14 @@ class OutcomeRecorder:
         records = await self._board.execute(store.get_failed_files)
         self._failed_uris = {record.uri for record in records}
 
-    async def settle(self, outcomes: Sequence[IngestOutcome]) -> list[IngestItem]:
+    async def record_outcomes(self, outcomes: Sequence[IngestOutcome]) -> list[IngestItem]:
         """Record finished files. Return those that must be retried because Redis did not respond."""
         to_retry: list[IngestItem] = []
         by_exposure: dict[tuple[int, str], list[IngestOutcome]] = defaultdict(list)
         unannounced_outcomes: list[IngestOutcome] = []
         for outcome in outcomes:
             header = outcome.item.header
-            if outcome.final_state in IN_REPOSITORY and header is not None:
+            if outcome.final_state in IN_REPOSITORY_STATES and header is not None:
                 dataset_type = "guider_raw" if header.info.is_guider else "raw"
                 by_exposure[header.info.exposure_id, dataset_type].append(outcome)
             else:
@@ -76,10 +76,12 @@ class OutcomeRecorder:
 
     async def _announce(self, exposure_id: int, dataset_type: str, outcomes: Iterable[IngestOutcome]) -> None:
         to_announce = {
-            self._get_detector(outcome) for outcome in outcomes if outcome.final_state is not FinalState.ALREADY
+            self._get_detector(outcome)
+            for outcome in outcomes
+            if outcome.final_state is not FinalState.ALREADY_INGESTED
         }
         already_ingested = {
-            self._get_detector(outcome) for outcome in outcomes if outcome.final_state is FinalState.ALREADY
+            self._get_detector(outcome) for outcome in outcomes if outcome.final_state is FinalState.ALREADY_INGESTED
         } - to_announce
         if already_ingested:
             # These may never have been announced: the process that ingested them was killed, or it was other software.
@@ -117,14 +119,14 @@ class OutcomeRecorder:
             )
             await self._record_failure(record)
         elif item.uri in self._failed_uris:
-            await self._board.execute(store.release, [item.uri])
+            await self._board.execute(store.delete_failed_file_records, [item.uri])
             self._failed_uris.discard(item.uri)
-        for receipt in item.receipts:
-            await self._board.connection.run(store.remove_claimed(receipt.taken_list, receipt.entry))
+        for queue_entry in item.queue_entries:
+            await self._board.connection.run(store.remove_claimed(queue_entry.claimed_list, queue_entry.entry))
         self.counts[final_state.value] += 1
         self._metrics.files.labels(fate=final_state.value).inc()
-        if final_state in IN_REPOSITORY:
-            self._metrics.seconds.observe(time.monotonic() - item.since_s)
+        if final_state in IN_REPOSITORY_STATES:
+            self._metrics.seconds.observe(time.monotonic() - item.arrived_s)
 
     async def quarantine(self, raw: RawQuarantined) -> None:
         """Record a quarantined raw as a failed file."""
@@ -137,9 +139,9 @@ class OutcomeRecorder:
             detector=detector.id if detector is not None else None,
             at=raw.quarantined_at,
         )
-        await self.refuse(record)
+        await self.record_invalid_entry(record)
 
-    async def refuse(self, record: FailedFileRecord) -> None:
+    async def record_invalid_entry(self, record: FailedFileRecord) -> None:
         """Record a failure that happened before the ingest, such as a list entry that names no file."""
         await self._record_failure(record)
         self.counts[FinalState.FAILED.value] += 1

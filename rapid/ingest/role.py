@@ -1,9 +1,8 @@
 """The ingest role: collect new files, ingest them in batches, and announce them.
 
-A file comes from a raw source (a directory, or a bucket's notifications and listings) or from a list in Redis. This
-process may be killed at any moment without losing a file (invariant I1): a source reports all existing files again at
-each start, and a list keeps an entry until its file is finished. "Already ingested" counts as success. A file that
-cannot be ingested is recorded as failed,
+A file is reported by a watched directory or bucket, or by a list in Redis. This process may be killed at any moment
+without losing a file: a directory or bucket reports all existing files again at each start, and a list keeps an entry
+until its file is finished. "Already ingested" counts as success. A file that cannot be ingested is recorded as failed,
 with the reason, for a person to check.
 """
 
@@ -37,7 +36,7 @@ log = structlog.get_logger()
 
 STATUS_INTERVAL_S = 5.0
 ORPHAN_CHECK_INTERVAL_S = 30.0
-RETRY_S = 1.0
+RESTART_DELAY_S = 1.0
 N_HEADER_THREADS = 8
 """Number of threads that read the headers of files from the lists."""
 
@@ -70,8 +69,8 @@ class Ingester:
     repository
         Name of the repository, for logs and the status.
     sources
-        Sources of raws; each yields all existing raws, then new ones.
-    trees
+        Watched directories or buckets; each yields all existing raws, then new ones.
+    non_raw_sources
         Directories or buckets with files other than raws.
     queues
         Further lists in Redis with files to ingest, in addition to our own.
@@ -86,8 +85,8 @@ class Ingester:
         *,
         repository: str,
         sources: Sequence[RawSource] = (),
-        trees: Sequence[NonRawFileSource] = (),
-        queues: Sequence[store.QueueNames] = (),
+        non_raw_sources: Sequence[NonRawFileSource] = (),
+        queues: Sequence[store.QueueKeys] = (),
         policy: RetryPolicy | None = None,
         batching: Batching | None = None,
         metrics: IngestMetrics | None = None,
@@ -98,7 +97,7 @@ class Ingester:
         self._writer = writer
         self._repository = repository
         self._sources = sources
-        self._trees = trees
+        self._non_raw_sources = non_raw_sources
         self._queues = (store.own_queue(board.prefix, name), *queues)
         self._policy = policy or RetryPolicy()
         self._batching = batching or Batching()
@@ -139,11 +138,14 @@ class Ingester:
                 partial(follow_source, source, self._inbox, self._recorder.quarantine) for source in self._sources
             ]
             inputs += [
-                partial(read_list, self._board, names, self._inbox, self._recorder.refuse) for names in self._queues
+                partial(read_list, self._board, names, self._inbox, self._recorder.record_invalid_entry)
+                for names in self._queues
             ]
-            inputs += [partial(tree.follow, self._inbox) for tree in self._trees]
-            tasks += [asyncio.create_task(self._run_forever(follow)) for follow in (*inputs, self._adopt_orphans)]
-            work = asyncio.create_task(self._work(stop))
+            inputs += [partial(non_raw_source.follow, self._inbox) for non_raw_source in self._non_raw_sources]
+            tasks += [
+                asyncio.create_task(self._run_forever(follow)) for follow in (*inputs, self._requeue_orphaned_files)
+            ]
+            work = asyncio.create_task(self._ingest_batches(stop))
             self.ready.set()
             log.info("ingest started", repository=self._repository, n_sources=len(self._sources))
             await wait_for_first(stopped, work, *tasks)  # the tasks end only with an error
@@ -172,23 +174,23 @@ class Ingester:
 
     async def _run_forever(self, task: Callable[[], Awaitable[None]]) -> None:
         """Run an endless task; restart it after an outage of a store."""
-        outage = Outage("ingest waits for a store")
+        outage = Outage("ingest paused: a store is unavailable")
         while True:
             async with outage:
                 await task()
-            await asyncio.sleep(RETRY_S)
+            await asyncio.sleep(RESTART_DELAY_S)
 
-    async def _adopt_orphans(self) -> None:
+    async def _requeue_orphaned_files(self) -> None:
         """Regularly requeue the files that were claimed by ingest processes which have died."""
         while True:
-            n_requeued = await self._board.execute(store.adopt_orphans)
+            n_requeued = await self._board.execute(store.requeue_orphaned_files)
             if n_requeued:
                 log.warning("files of a dead ingest process are taken over", n=n_requeued)
             await asyncio.sleep(ORPHAN_CHECK_INTERVAL_S)
 
     # Work
 
-    async def _work(self, stop: asyncio.Event) -> None:
+    async def _ingest_batches(self, stop: asyncio.Event) -> None:
         while not stop.is_set():
             items = await self._inbox.take(self._batching.limit, linger_s=self._batching.linger_s, timeout_s=0.5)
             if not items:
@@ -197,7 +199,7 @@ class Ingester:
             begin_s = time.monotonic()
             outcomes = await self._ingest(items)
             self._metrics.batch_seconds.observe(time.monotonic() - begin_s)
-            is_outage = await self._settle(outcomes)
+            is_outage = await self._record_or_retry(outcomes)
             self._current_batch = []
             self._changed.set()
             if is_outage:
@@ -218,18 +220,18 @@ class Ingester:
                     decided_ids.add(id(item))
                     continue
                 if was_handled:
-                    outcomes.append(IngestOutcome(item, final_state=FinalState.ALREADY))
+                    outcomes.append(IngestOutcome(item, final_state=FinalState.ALREADY_INGESTED))
                     decided_ids.add(id(item))
         remaining = [item for item in items if id(item) not in decided_ids]
         if remaining:
             outcomes += await loop.run_in_executor(self._butler_thread, self._writer.ingest, remaining)
         return outcomes
 
-    async def _settle(self, outcomes: Sequence[IngestOutcome]) -> bool:
+    async def _record_or_retry(self, outcomes: Sequence[IngestOutcome]) -> bool:
         """Record finished files and queue the others for a retry. Return whether a store is unavailable."""
         finished: list[IngestOutcome] = []
-        outage: str | None = None
-        unreachable: str | None = None
+        outage_reason: str | None = None
+        unreachable_reason: str | None = None
         for outcome in outcomes:
             if outcome.failure is None:
                 finished.append(outcome)
@@ -237,14 +239,14 @@ class Ingester:
             item = outcome.item
             attempts = 0
             if outcome.failure is Failure.OUTAGE:
-                outage = outcome.reason
+                outage_reason = outcome.reason
             elif outcome.failure is Failure.UNREACHABLE:
-                unreachable = outcome.reason
-                attempts = item.waits = item.waits + 1
+                unreachable_reason = outcome.reason
+                attempts = item.n_unreachable_attempts = item.n_unreachable_attempts + 1
             else:
                 attempts = item.attempts = item.attempts + 1
             step, delay_s = decide_retry(
-                outcome.failure, attempts=attempts, age_s=time.monotonic() - item.since_s, policy=self._policy
+                outcome.failure, attempts=attempts, age_s=time.monotonic() - item.arrived_s, policy=self._policy
             )
             if step is RetryStep.GIVE_UP:
                 finished.append(outcome)
@@ -260,21 +262,21 @@ class Ingester:
                     await self._board.execute(
                         store.record_handled, outcome.item.uri, _make_fingerprint(outcome.item), at_s=at_s
                     )
-        for item in await self._recorder.settle(finished):
-            outage = outage or "Redis does not respond"
+        for item in await self._recorder.record_outcomes(finished):
+            outage_reason = outage_reason or "Redis does not respond"
             self._inbox.put_back(item)
-        if outage is not None:
-            self._record_outage(outage)
+        if outage_reason is not None:
+            self._record_outage(outage_reason)
         elif any(outcome.final_state is not None for outcome in outcomes):
             self._record_recovery()
-        elif unreachable is not None:
-            self._record_outage(unreachable)
-        return outage is not None
+        elif unreachable_reason is not None:
+            self._record_outage(unreachable_reason)
+        return outage_reason is not None
 
     def _record_outage(self, message: str) -> None:
         self._n_outages += 1
         if self._error is None:
-            log.error("ingest waits for a store that does not respond", error=message)
+            log.error("ingest paused: a store does not respond", error=message)
         self._error = message
         self._metrics.is_up.set(0)
         self._changed.set()
@@ -299,7 +301,9 @@ class Ingester:
     async def _status(self) -> IngestStatus:
         n_queued = sum([await self._board.connection.run(store.n_queued(names)) for names in self._queues])
         n_failed = await self._board.execute(store.count_failed_files)
-        oldest = min([item.since_s for item in self._current_batch] + [self._inbox.oldest_since_s or time.monotonic()])
+        oldest = min(
+            [item.arrived_s for item in self._current_batch] + [self._inbox.oldest_arrival_s or time.monotonic()]
+        )
         n_waiting = len(self._inbox) + len(self._current_batch)
         self._metrics.waiting.set(n_waiting)
         self._metrics.queued.set(n_queued)

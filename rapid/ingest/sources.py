@@ -1,4 +1,4 @@
-"""The inputs of the ingest role: sources of raws, and lists in Redis with names of files."""
+"""The inputs of the ingest role: watched directories or buckets of raws, and lists in Redis with names of files."""
 
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable
@@ -23,7 +23,7 @@ MAX_SHOWN_BYTES = 1024
 
 
 class RawSource(Protocol):
-    """A source of raws, as this role uses it."""
+    """Reports the raw files that arrive in a directory or bucket."""
 
     def arrivals(self) -> AsyncIterator[Arrival]:
         """Yield all existing raws, then new ones."""
@@ -46,7 +46,7 @@ async def follow_source(
         elif isinstance(arrival, RawArrived):
             item = IngestItem(
                 arrival.uri,
-                since_s=arrival.arrived_monotonic_s,
+                arrived_s=arrival.arrived_monotonic_s,
                 size_bytes=arrival.size_bytes,
                 header=arrival.header,
                 replaces=arrival.replaces is not None,
@@ -55,28 +55,33 @@ async def follow_source(
 
 
 async def read_list(
-    board: AsyncBoard, names: store.QueueNames, inbox: Inbox, refuse: Callable[[FailedFileRecord], Awaitable[None]]
+    board: AsyncBoard,
+    queue_keys: store.QueueKeys,
+    inbox: Inbox,
+    on_invalid_entry: Callable[[FailedFileRecord], Awaitable[None]],
 ) -> None:
     """Put the files of a Redis list into the inbox until cancelled, starting with those claimed before a restart.
 
     Parameters
     ----------
-    refuse
+    on_invalid_entry
         Called with entries that name no file.
     """
-    entries = await board.connection.run(store.unfinished_files(names))
+    entries = await board.connection.run(store.unfinished_files(queue_keys))
     if entries:
-        log.info("resuming files claimed before the restart", queue=names.queue, n=len(entries))
+        log.info("resuming files claimed before the restart", queue=queue_keys.queue, n=len(entries))
     while True:
         for entry in entries:
-            uri = store.entry_uri(entry, is_foreign=names.is_foreign)
+            uri = store.entry_uri(entry, is_embargo_butler=queue_keys.is_embargo_butler)
             if uri is None:
                 text = entry[:MAX_SHOWN_BYTES].decode(errors="backslashreplace")
-                reason = f"an entry of {names.queue} that names no file"
-                await refuse(
+                reason = f"an entry of {queue_keys.queue} that names no file"
+                await on_invalid_entry(
                     FailedFileRecord(uri=text or "(empty)", code="bad_entry", reason=reason, at=datetime.now(UTC))
                 )
-                await board.connection.run(store.remove_claimed(names.taken, entry))
+                await board.connection.run(store.remove_claimed(queue_keys.claimed_list, entry))
                 continue
-            await inbox.put(IngestItem(uri, since_s=time.monotonic(), receipts=[QueueEntry(names.taken, entry)]))
-        entries = await board.connection.run(store.claim_files(names, MAX_CLAIMED))
+            await inbox.put(
+                IngestItem(uri, arrived_s=time.monotonic(), queue_entries=[QueueEntry(queue_keys.claimed_list, entry)])
+            )
+        entries = await board.connection.run(store.claim_files(queue_keys, MAX_CLAIMED))

@@ -1,4 +1,4 @@
-"""Read bucket notifications from Kafka topics, as Ceph and MinIO send them."""
+"""Read bucket notifications from Kafka topics, as the S3 servers Ceph and MinIO send them."""
 
 from rapid.errors import PayloadError
 from rapid.ingest.http import NotificationEndpoint

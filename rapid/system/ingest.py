@@ -138,7 +138,9 @@ async def run_ingest(settings: RoleSettings, stop: asyncio.Event | None = None) 
             writer,
             repository=settings.butler,
             sources=() if source is None else (source,),
-            trees=(NonRawFileSource(settings.ingest_files, rules, camera.name),) if settings.ingest_files else (),
+            non_raw_sources=(NonRawFileSource(settings.ingest_files, rules, camera.name),)
+            if settings.ingest_files
+            else (),
             queues=[embargo_butler_queue(bucket, name) for bucket in queues],
             policy=RetryPolicy(max_attempts=settings.ingest_attempts, max_age_s=settings.ingest_max_age_s),
             batching=Batching(settings.ingest_batch, settings.ingest_linger_s),

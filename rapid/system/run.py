@@ -321,7 +321,7 @@ def _preload_summary_libraries() -> None:
 
 async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) -> None:
     """Run a gather."""
-    from rapid.gather.guiders import add_guiding
+    from rapid.gather.guiders import add_guider_metrics
     from rapid.gather.installed import load_plugin_steps
     from rapid.gather.plot_queue import PlotQueue
     from rapid.gather.role import Gatherer
@@ -367,7 +367,7 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
                 monitor,
                 add_focus_sweep,
                 add_donut_pair,
-                add_guiding,
+                add_guider_metrics,
                 VerificationStep(check_thresholds(settings)),
                 wavefront,
                 visits,

@@ -21,7 +21,7 @@ from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import RapidError
 from rapid.gather.decide import summarise
-from rapid.gather.guiders import add_guiding
+from rapid.gather.guiders import add_guider_metrics
 from rapid.gather.installed import load_plugin_steps
 from rapid.gather.role import SummaryMaker, SummaryStep
 from rapid.gather.sweep import add_donut_pair, add_focus_sweep
@@ -113,7 +113,7 @@ async def judge_exposures(
     steps: tuple[SummaryStep, ...] = (
         add_focus_sweep,
         add_donut_pair,
-        add_guiding,
+        add_guider_metrics,
         VerificationStep(child_settings.thresholds),
         WavefrontStep(budget_s=settings.wavefront_budget_s, n_pairs=settings.wavefront_pairs),
         *load_plugin_steps(),

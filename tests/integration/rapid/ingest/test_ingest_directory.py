@@ -69,7 +69,7 @@ async def test_a_raw_that_was_ingested_but_not_announced_is_announced_by_the_nex
     from rapid.ingest.models import IngestItem
 
     def ingest_and_die() -> list:
-        item = IngestItem(str(path), since_s=0.0)
+        item = IngestItem(str(path), arrived_s=0.0)
         assert writer.inspect(item) is None
         outcomes = writer.ingest([item])
         writer.close()

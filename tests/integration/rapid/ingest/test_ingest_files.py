@@ -97,7 +97,7 @@ async def test_each_kind_of_file_goes_to_its_handler_and_a_restart_handles_nothi
     for n_start in range(2):
         tree = NonRawFileSource(str(folder), rules, "LSSTCam", sweep_s=0.5, settle_s=0.1)
         writer = make_writer(stage.repo, rules=rules)
-        process = await stage.start(f"ingest.{n_start}", writer=writer, sources=(), trees=(tree,))
+        process = await stage.start(f"ingest.{n_start}", writer=writer, sources=(), non_raw_sources=(tree,))
         n_handled = 4 if n_start == 0 else 0
 
         def all_done(process=process, n_handled=n_handled) -> bool:
@@ -127,7 +127,7 @@ async def test_each_kind_of_file_goes_to_its_handler_and_a_restart_handles_nothi
 async def test_a_file_with_an_invalid_day_fails(stage, rules, tmp_path) -> None:
     write(tmp_path / "lfa", "A/b/2026/99/20/forces_1.ecsv", TABLE.encode())
     tree = NonRawFileSource(str(tmp_path / "lfa"), rules, "LSSTCam", sweep_s=0.5, settle_s=0.1)
-    await stage.start(writer=make_writer(stage.repo, rules=rules), sources=(), trees=(tree,))
+    await stage.start(writer=make_writer(stage.repo, rules=rules), sources=(), non_raw_sources=(tree,))
     (record,) = await stage.wait_for_failed(1)
     assert "20269920" in record.reason
 

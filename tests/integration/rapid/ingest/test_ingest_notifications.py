@@ -166,13 +166,13 @@ async def test_embargo_butlers_lists_are_emptied_and_a_dead_workers_files_go_fir
     nonsense = [b"\xff\xfe", b"", bucket.bucket.encode(), f"{bucket.bucket}/".encode(), b"/x.fits"]
     with redis.Redis.from_url(stage.url) as client:
         client.lpush(queue.queue, f"{bucket.bucket}/{keys[0]}", *nonsense, f"embargo@{bucket.bucket}/{keys[1]}")
-        client.lpush(queue.taken, f"{bucket.bucket}/{keys[2]}")
+        client.lpush(queue.claimed_list, f"{bucket.bucket}/{keys[2]}")
         await stage.start(sources=(), queues=(queue,))
         assert len(await stage.wait_for_announced(4, 3)) == 3
         assert {failed.code for failed in await stage.wait_for_failed(len(nonsense))} == {"bad_entry"}
 
         async def all_empty() -> bool:
-            return not client.exists(queue.queue, queue.taken)
+            return not client.exists(queue.queue, queue.claimed_list)
 
         await stage.wait_until(all_empty, "both lists are empty")
 
@@ -215,11 +215,11 @@ async def test_the_files_that_a_dead_process_took_from_embargo_butlers_list_go_t
     )  # its last status before it was killed while ingesting
     await stage.board.execute(store.put_status, status, [dead])
     with redis.Redis.from_url(stage.url) as client:
-        client.lpush(dead.taken, f"{bucket.bucket}/{key}")
-        client.delete(f"{stage.board.prefix}{store.STATUS}ingest.dead")  # as if its status had expired
+        client.lpush(dead.claimed_list, f"{bucket.bucket}/{key}")
+        client.delete(f"{stage.board.prefix}{store.STATUS_KEY_PREFIX}ingest.dead")  # as if its status had expired
         await stage.start(sources=(), queues=(store.embargo_butler_queue(bucket.bucket, "ingest.test"),))
         assert len(await stage.wait_for_announced(8, 1)) == 1
-        assert not client.exists(dead.taken)
+        assert not client.exists(dead.claimed_list)
 
 
 async def test_a_file_whose_server_does_not_respond_does_not_delay_others(stage, s3, bucket) -> None:

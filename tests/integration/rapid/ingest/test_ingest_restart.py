@@ -85,7 +85,7 @@ async def test_a_raw_that_was_ingested_but_not_announced_is_not_skipped(stage: S
     await stage.wait_for_announced(1, 2)
     await first.end()
     unannounced = CAMERA.by_name[NAMES[0]].id
-    key = f"{stage.board.prefix}{store.ANNOUNCED}{exposure_id(1)}"
+    key = f"{stage.board.prefix}{store.ANNOUNCED_KEY_PREFIX}{exposure_id(1)}"
     await stage.board.connection.run(_forget(key, unannounced))
     archive = make_archive()
     await stage.start(sources=make_sources(stage, archive))
@@ -105,7 +105,7 @@ async def test_a_raw_whose_announcement_has_expired_is_skipped(
     await stage.wait_for_announced(1, 1)
     await first.end()
     size = path.stat().st_size
-    await stage.board.connection.run(_delete(f"{stage.board.prefix}{store.ANNOUNCED}{exposure_id(1)}"))
+    await stage.board.connection.run(_delete(f"{stage.board.prefix}{store.ANNOUNCED_KEY_PREFIX}{exposure_id(1)}"))
     assert not await asyncio.to_thread(make_archive().contains, RawVersion(str(path), size, ""))
     monkeypatch.setattr(already_ingested, "ANNOUNCED_EXPIRE_S", -timedelta(days=1).total_seconds())
     archive = make_archive()

@@ -73,7 +73,7 @@ async def test_verdicts_are_renewed_when_the_clear_exposure_is_summarised_last(r
     later = LaterVerdictUpdater(results, open_products(str(tmp_path / "products")), announced.put)
     for summary, result in (take(3, loss_mag=1.0), take(2, loss_mag=1.0), take(1)):
         add(results, summary, result)
-        later.note(summary)
+        later.record_summary(summary)
     task = asyncio.create_task(later.run())
     changed = [await asyncio.wait_for(announced.get(), 60) for _ in range(2)]
     task.cancel()

@@ -7,7 +7,7 @@ from payloads.quality.area_grid import find_area
 from payloads.verdict.judge import judge
 from payloads.verdict.verdict import Judgement
 from rapid.definitions.camera.store import load_camera
-from rapid.gather.late_exposures import judge_following, refit_sweep
+from rapid.gather.late_exposures import recompute_following_verdicts, refit_sweep
 from rapid.gather.sweep import add_focus_sweep
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorState, DetectorStatus
@@ -155,7 +155,7 @@ def newest_first(exposures, results, products):
         summary.verdict = judge_summary(summary, results)
         results.put_summary(summary)
         refit_sweep(summary, results, products)
-        list(judge_following(summary, results, products))
+        list(recompute_following_verdicts(summary, results, products))
     return [results.same_summary(summary) for summary, _ in exposures]
 
 

@@ -7,7 +7,7 @@ import pytest
 
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import load_pipeline
-from rapid.gather.guiders import add_guiding
+from rapid.gather.guiders import add_guider_metrics
 from rapid.gather.plot_messages import PlotTask
 from rapid.gather.plot_process import PlotMaker
 from rapid.publish.rubintv.channels import load_catalogue
@@ -55,7 +55,7 @@ def guided(tmp_path):
         results.put_result(run.result)
         states[run.result.detector] = DetectorStatus(state=DetectorState.FINISHED)
     summary = make_summary(1, pipeline="guider", detectors=states, metrics={}, products={}, info=INFO)
-    add_guiding(summary, results, products)
+    add_guider_metrics(summary, results, products)
     results.put_summary(summary)
     yield summary, results, products
     results.close()
@@ -82,5 +82,5 @@ def test_the_guiders_of_an_exposure_fill_rubintvs_guider_page(guided):
 def test_a_summary_without_guiders_is_unchanged(guided):
     _, results, products = guided
     summary = make_summary(1, metrics={"a": 1.0})
-    add_guiding(summary, results, products)
+    add_guider_metrics(summary, results, products)
     assert summary.metrics == {"a": 1.0}

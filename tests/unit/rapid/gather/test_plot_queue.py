@@ -8,7 +8,7 @@ from rapid.base.runtime.line_process import ChildProcessFailedError
 from rapid.base.runtime.store_probe import StoreProbe
 from rapid.errors import PayloadError, StoreError
 from rapid.gather import plot_queue
-from rapid.gather.plot_messages import PLOTS_DURATION, PlotProcessResponse, PlotProcessTask
+from rapid.gather.plot_messages import PLOTS_DURATION_KEY, PlotProcessResponse, PlotProcessTask
 from rapid.gather.plot_queue import PlotQueue, PlotQueueMetrics
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary, GatherReason
 from rapid.stores.results.store import open_results
@@ -69,7 +69,7 @@ def test_an_exposure_in_progress_waits_for_its_next_version():
 
 
 def test_an_exposure_that_never_completes_is_drawn_after_the_maximum_delay(monkeypatch):
-    monkeypatch.setattr(plot_queue, "MAX_DELAY_S", 0.2)
+    monkeypatch.setattr(plot_queue, "MAX_PLOT_DELAY_S", 0.2)
     unfinished = make_summary(1, 1, DetectorState.FINISHED, DetectorState.QUEUED)
 
     async def scenario() -> list[tuple[int, int]]:
@@ -109,7 +109,7 @@ def test_at_startup_the_newest_summaries_without_plots_are_enqueued(tmp_path):
     results = open_results(str(tmp_path / "results.sqlite"))
     for number in (1, 2, 3):
         summary = make_summary(number, 1, DetectorState.FINISHED)
-        results.put_summary(summary.model_copy(update={"timings": {PLOTS_DURATION: 1.0} if number == 2 else {}}))
+        results.put_summary(summary.model_copy(update={"timings": {PLOTS_DURATION_KEY: 1.0} if number == 2 else {}}))
 
     async def scenario() -> list[tuple[int, int]]:
         drawn = RecordingPlotQueue()

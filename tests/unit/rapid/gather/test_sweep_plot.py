@@ -11,7 +11,7 @@ from rapid.display.api.focus.assemble import _best_focus_mm
 from rapid.errors import NotFoundError
 from rapid.gather.plot_messages import PlotTask
 from rapid.gather.plot_process import PlotMaker
-from rapid.gather.sweep import SWEEP_POINTS, SweepPoints, add_focus_sweep
+from rapid.gather.sweep import SWEEP_POINTS_PRODUCT, SweepPoints, add_focus_sweep
 from rapid.stores.products.store import open_products
 from rapid.stores.results.store import open_results
 from tests.support.records import make_summary
@@ -49,8 +49,8 @@ def test_the_summary_has_the_fit_but_no_plot_yet(stores):
     results, products = stores
     summary = take_sweep(results, products, 5)
     assert summary.metrics["best_focus_mm"] == pytest.approx(BEST_MM, abs=1e-6)
-    assert list(summary.products) == [SWEEP_POINTS]
-    kept = SweepPoints.model_validate_json(products.get(summary.products[SWEEP_POINTS]))
+    assert list(summary.products) == [SWEEP_POINTS_PRODUCT]
+    kept = SweepPoints.model_validate_json(products.get(summary.products[SWEEP_POINTS_PRODUCT]))
     assert kept.exposures == [2026112000000 + n for n in range(1, 6)]
     assert kept.z_mm == list(Z_MM)
 
@@ -123,7 +123,7 @@ def test_a_sweep_without_a_group_that_is_processed_newest_first_has_its_fit_at_t
 def test_a_plot_with_missing_points_raises_an_error_that_names_them(stores):
     results, products = stores
     summary = take_sweep(results, products, 4)
-    products.delete(summary.products[SWEEP_POINTS])
+    products.delete(summary.products[SWEEP_POINTS_PRODUCT])
     task = PlotTask(camera="LSSTCam", exposure=summary.exposure, run="prompt", pipeline="quicklook", version=1)
     with pytest.raises(NotFoundError, match="focus_sweep_points"):
         PlotMaker(results, products).run(task)
@@ -142,5 +142,5 @@ def test_focuser_steps_are_converted_to_mm_only_if_their_size_is_known(stores, m
     monkeypatch.setattr("rapid.gather.sweep.load_camera", lambda _: camera)
     summary = take_sweep(*stores, 5)
     assert (summary.metrics["best_focus_position"], summary.metrics.get("best_focus_mm")) == (pytest.approx(30), in_mm)
-    assert SWEEP_POINTS in summary.products
+    assert SWEEP_POINTS_PRODUCT in summary.products
     assert _best_focus_mm(summary)[0] == pytest.approx(BEST_MM)

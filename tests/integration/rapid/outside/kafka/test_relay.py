@@ -101,7 +101,7 @@ async def queued(board: AsyncBoard) -> list[str]:
     """Return the ingest role's queue, oldest first."""
 
     def ask():
-        items = yield store.Command(("LRANGE", f"{board.prefix}{store.QUEUE}", 0, -1))
+        items = yield store.Command(("LRANGE", f"{board.prefix}{store.QUEUE_KEY}", 0, -1))
         return [bytes(item).decode() for item in reversed(items)]
 
     return await board.connection.run(ask())
