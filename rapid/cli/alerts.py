@@ -283,7 +283,7 @@ def send_test(rules: RulesFile = None, camera: CameraName = None) -> None:
     """
     from rapid.definitions.camera.store import camera_name
     from rapid.publish.alerts.compose import Composer
-    from rapid.publish.alerts.decide import RESOLVED, Notification
+    from rapid.publish.alerts.decide import RESOLVED_STATE, Notification
     from rapid.publish.alerts.sender import send_safely
     from rapid.stores.alerts.messages import Status
     from rapid.stores.alerts.models import Alert, AlertCondition, Severity
@@ -303,7 +303,7 @@ def send_test(rules: RulesFile = None, camera: CameraName = None) -> None:
     composer, n_failed = Composer(display_url(settings)), 0
     notifications = [
         (Notification(Status.TRIGGER, condition.severity), None),
-        (Notification(Status.RESOLVE, RESOLVED), condition.severity),
+        (Notification(Status.RESOLVE, RESOLVED_STATE), condition.severity),
     ]
     for receiver in receivers:
         failures: dict[str, str] = {}

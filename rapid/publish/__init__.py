@@ -1,1 +1,1 @@
-"""Publish results to other systems: RubinTV's bucket and cluster status, ConsDB, the Butler, metric sinks."""
+"""Publish results to other systems: RubinTV (web pages), ConsDB (database), Butler repositories and metric stores."""

@@ -1,4 +1,4 @@
-"""Send our wavefront fits to the Butler chain that the observatory's active optics (MTAOS) polls.
+"""Send our wavefront fits to the chained Butler collection that the observatory's active optics system (MTAOS) polls.
 
 It is separate from the destination `rapid.publish.butler`, so that the tables are not queued behind large images.
 """
@@ -22,12 +22,12 @@ from rapid.publish.messages import DeferredError, OutboxMessage
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import CalibRecord, DetectorResult, ExposureSummary
 
-MAX_AGE = timedelta(hours=1)
-"""Maximum age of a wavefront that is sent. Tables of older exposures would shadow those that the chain already has."""
+MAX_WAVEFRONT_AGE = timedelta(hours=1)
+"""Maximum age of a wavefront that is sent. Tables of older exposures would hide those that the collection already has."""
 
 
 class ActiveOptics(ResultsDestination):
-    """The ``zernikes`` tables of a repository, which is opened at its first use.
+    """The destination that writes ``zernikes`` tables to a Butler repository, which is opened at its first use.
 
     Parameters
     ----------
@@ -41,18 +41,18 @@ class ActiveOptics(ResultsDestination):
     run = ""  # all runs: MTAOS may request an exposure that the prompt run skipped
 
     def __init__(self, root: str, chain: str, products: ProductsStore) -> None:
-        self.outbox = {"n_parallel": 1, "pause_max_s": 5.0, "max_age_s": MAX_AGE.total_seconds()}
+        self.outbox = {"n_parallel": 1, "pause_max_s": 5.0, "max_age_s": MAX_WAVEFRONT_AGE.total_seconds()}
         self._root, self._chain, self._products = root, chain, products
         self._tables: ZernikeTables | None = None
         # The Butler is not thread-safe, and an outbox uses several threads.
-        self._thread = ThreadPoolExecutor(1, thread_name_prefix="active-optics")
+        self._butler_thread = ThreadPoolExecutor(1, thread_name_prefix="active-optics")
 
     def payload(self, summary: ExposureSummary, results: list[DetectorResult]) -> bytes | None:  # noqa: ARG002 - required by the interface
-        """Return the joint wavefront fit of a recent summary of the prompt run or of a request; None for a campaign."""
+        """Return the wavefront fit of a recent summary of the night's processing or of a request; None for reprocessing."""
         key = summary.products.get(REPORT_PRODUCT)
         if key is None or not (summary.run == PROMPT or summary.run.startswith("request-")):
             return None
-        if summary.gathered_at is None or datetime.now(UTC) - as_utc(summary.gathered_at) > MAX_AGE:
+        if summary.gathered_at is None or datetime.now(UTC) - as_utc(summary.gathered_at) > MAX_WAVEFRONT_AGE:
             return None
         # MTAOS looks for the tables of a pair under its extra-focal exposure.
         is_intra_focal = find_focus_side(summary) is FocusSide.INTRA
@@ -73,18 +73,18 @@ class ActiveOptics(ResultsDestination):
         StoreError
             Raised if the repository is unavailable.
         """
-        self._thread.submit(self._put, data).result()
+        self._butler_thread.submit(self._put, data).result()
 
     def prepare(self, camera: str) -> None:  # noqa: ARG002 - the repository has all cameras
-        """Open the repository before the first exposure, and create the chain, which MTAOS needs at once."""
-        self._thread.submit(self._open).result()
+        """Open the repository before the first exposure, and create the chained collection, which MTAOS needs at once."""
+        self._butler_thread.submit(self._open).result()
 
     def close(self) -> None:
         """Close the repository."""
         if self._tables is not None:
-            self._thread.submit(close_butler, self._tables.butler).result()
+            self._butler_thread.submit(close_butler, self._tables.butler).result()
             self._tables = None
-        self._thread.shutdown()
+        self._butler_thread.shutdown()
 
     def _open(self) -> ZernikeTables:
         with convert_transient_errors():

@@ -12,7 +12,7 @@ class OutageBackoff:
     n_failures
         Number of failures since the destination last responded.
     resume_at, resume_untried_at
-        Earliest time of a probe with a message that has failed before, and with an untried one [s].
+        Earliest time to test the destination with a message that has failed before, and with one never tried [s].
     """
 
     def __init__(self, *, initial_s: float, max_s: float) -> None:

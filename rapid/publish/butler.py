@@ -29,7 +29,7 @@ MAX_LEDGER_NAME_LENGTH = 200
 
 
 def make_ledger_name(root: str) -> str:
-    """Return the name under which the results store records the contents of a repository."""
+    """Return a repository's name in the delivery ledger, the table that records which results it has received."""
     name = f"butler {root}"
     return name if len(name) <= MAX_LEDGER_NAME_LENGTH else f"butler {hashlib.sha256(root.encode()).hexdigest()}"
 
@@ -62,14 +62,14 @@ class ButlerDestination(ResultsDestination):
         self._open_repository = open_repository
         self._results = results
         self._products = products
-        self._calibs = calibs
-        self._changes = DeliveryLedger(results.engine)
+        self._calibs_folder = calibs
+        self._ledger = DeliveryLedger(results.engine)
         self._ledger_name = make_ledger_name(root)
-        self._stored_datasets: ResultDatasets | None = None
+        self._result_datasets: ResultDatasets | None = None
         self._calib_datasets: CalibDatasets | None = None
         self._repository: Repository | None = None
         # The Butler is not thread-safe, and an outbox uses several threads.
-        self._thread = ThreadPoolExecutor(1, thread_name_prefix="butler")
+        self._butler_thread = ThreadPoolExecutor(1, thread_name_prefix="butler")
         self._published_calibs: set[str] = set()
 
     @property
@@ -88,7 +88,10 @@ class ButlerDestination(ResultsDestination):
         return json.dumps(document, sort_keys=True).encode()
 
     def calib_payload(self, records: list[CalibRecord]) -> bytes | None:
-        """Return the certified calibs of a detector and kind as JSON. Its key ``line`` has one calib that names the group."""
+        """Return the certified calibs of a detector and kind as JSON.
+
+        The key ``line`` holds one calib in any state, which identifies the detector and kind even if none is certified.
+        """
         accepted = [record for record in records if record.state is not CalibState.REJECTED]
         if not accepted:
             return None  # rejected calibs were never published
@@ -98,7 +101,7 @@ class ButlerDestination(ResultsDestination):
     def send(self, parcel: OutboxMessage, data: bytes) -> None:  # noqa: ARG002 - the exposure is given in `data`
         """Put an exposure's datasets, or certify calibs."""
         # The Butler's errors do not show whether they are transient, so the outbox retries a limited number of times.
-        self._thread.submit(self._put, json.loads(data)).result()
+        self._butler_thread.submit(self._put, json.loads(data)).result()
 
     def prepare(self, camera: str) -> None:
         """Open the repository. If it is new, reset its entries in the delivery ledger.
@@ -108,33 +111,33 @@ class ButlerDestination(ResultsDestination):
         StoreError
             Raised if the repository is unavailable.
         """
-        self._thread.submit(self._open, camera).result()
+        self._butler_thread.submit(self._open, camera).result()
 
     def close(self) -> None:
         """Close the repository."""
         if self._repository is not None:
-            self._thread.submit(self._repository.close).result()
-        self._thread.shutdown()
+            self._butler_thread.submit(self._repository.close).result()
+        self._butler_thread.shutdown()
 
     def _open(self, camera: str) -> tuple[ResultDatasets, CalibDatasets]:
-        if self._stored_datasets is None or self._calib_datasets is None:
+        if self._result_datasets is None or self._calib_datasets is None:
             self._repository = self._open_repository()
             if self._repository.is_new:
-                self._changes.forget(self._ledger_name, camera)
+                self._ledger.forget(self._ledger_name, camera)
                 self._repository.is_new = False
-            self._stored_datasets = ResultDatasets(self._repository)
-            self._calib_datasets = CalibDatasets(self._stored_datasets, self._load_calib)
-        return self._stored_datasets, self._calib_datasets
+            self._result_datasets = ResultDatasets(self._repository)
+            self._calib_datasets = CalibDatasets(self._result_datasets, self._load_calib)
+        return self._result_datasets, self._calib_datasets
 
     def _put(self, document: dict[str, Any]) -> None:
         if "line" in document:
             self._certify_calibs(document)
             return
         summary = ExposureSummary.model_validate(document["summary"])
-        stored_datasets, calibs = self._open(summary.camera)
+        result_datasets, calibs = self._open(summary.camera)
         results = [DetectorResult.model_validate(fields) for fields in document["results"]]
-        stored_datasets.register(summary, [result.provenance.raw for result in results])
-        n_new = stored_datasets.put_exposure(summary, list_output_datasets(summary, results, self._products.get))
+        result_datasets.register(summary, [result.provenance.raw for result in results])
+        n_new = result_datasets.put_exposure(summary, list_output_datasets(summary, results, self._products.get))
         for result in results:
             for calib_id in (*result.provenance.calibs.values(), *_get_built_calibs(result)):
                 self._put_calib(calibs, summary.camera, calib_id)
@@ -158,17 +161,20 @@ class ButlerDestination(ResultsDestination):
         self._published_calibs.add(calib_id)
 
     def _certify_calibs(self, document: dict[str, Any]) -> None:
-        example = CalibRecord.model_validate(document["line"])
-        _, calibs = self._open(example.camera)
+        identifying_record = CalibRecord.model_validate(document["line"])
+        _, calibs = self._open(identifying_record.camera)
         records = [CalibRecord.model_validate(record) for record in document["records"]]
-        if calibs.certify(records, example):
+        if calibs.certify(records, identifying_record):
             log.info(
-                "calibs certified in the Butler", kind=example.kind, detector=example.detector, n_calibs=len(records)
+                "calibs certified in the Butler",
+                kind=identifying_record.kind,
+                detector=identifying_record.detector,
+                n_calibs=len(records),
             )
 
     def _load_calib(self, record: CalibRecord) -> bytes:
         try:
-            return (self._calibs / record.path).read_bytes()
+            return (self._calibs_folder / record.path).read_bytes()
         except FileNotFoundError as error:
             raise NotFoundError("calib file", record.path) from error
 

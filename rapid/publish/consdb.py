@@ -1,4 +1,4 @@
-"""Send rows to ConsDB over its REST interface, without delaying other work.
+"""Send rows to ConsDB, Rubin's database of measurements per exposure, over its REST interface.
 
 The formats are those of ``handlers/external.py`` and ``models.py`` in lsst-dm/consdb (87b5eeb). Each row is posted to
 ``/insert/{instrument}/{table}/by_seq_num/{day_obs}/{seq_num}[/{detector}]?u=1``, which changes only the columns that it
@@ -35,12 +35,12 @@ log = structlog.get_logger()
 SCHEMA_CACHE_S = 3600.0
 """Time for which a table's schema is cached [s]."""
 
-NO_SUCH_ROUTE = {"detail": "Not Found"}
+ROUTE_NOT_FOUND_BODY = {"detail": "Not Found"}
 """Response of a server without ConsDB's routes, for example if the URL lacks ``/consdb``."""
 
 INTEGER_TYPES = frozenset({"INTEGER", "BIGINT", "SMALLINT"})
 
-UNKNOWN_EXPOSURE = frozenset({"Invalid exposure_id", "Invalid ccdexposure_id"})
+UNKNOWN_EXPOSURE_MESSAGES = frozenset({"Invalid exposure_id", "Invalid ccdexposure_id"})
 """Messages about an exposure that the observatory has not registered yet."""
 
 
@@ -56,7 +56,7 @@ class ConsDBClient(ResultsDestination):
     instrument
         ConsDB's name of the camera.
     products
-        The store with the wavefronts; without it, no Zernikes are sent.
+        The products store with the wavefront fits; without it, no Zernike coefficients are sent.
     """
 
     name = "consdb"
@@ -76,14 +76,14 @@ class ConsDBClient(ResultsDestination):
         if token:
             self._headers["Authorization"] = f"Bearer {token}"
         self._schemas: dict[str, tuple[float, Mapping[str, str] | None]] = {}
-        self._dropped: dict[str, set[str]] = {}
+        self._dropped_columns: dict[str, set[str]] = {}
         self._lock = threading.Lock()
 
     @property
     def dropped(self) -> dict[str, list[str]]:
         """Columns that the server does not have, by table."""
         with self._lock:
-            return {table: sorted(columns) for table, columns in self._dropped.items()}
+            return {table: sorted(columns) for table, columns in self._dropped_columns.items()}
 
     @property
     def notes(self) -> list[str]:
@@ -142,23 +142,25 @@ class ConsDBClient(ResultsDestination):
 
     def _find_outdated(self, table: str, day_obs: int, seq_num: int, rows: Mapping[str, Row]) -> dict[str, Row]:
         """Return, by detector, NaN or 0 for each column that has a value on the server but none in the new rows."""
-        types = self._read_schema(table) or {}
-        names = sorted({name for row in rows.values() for name, value in row.items() if value is None} & types.keys())
+        column_types = self._read_schema(table) or {}
+        names = sorted(
+            {name for row in rows.values() for name, value in row.items() if value is None} & column_types.keys()
+        )
         if not names:
             return {}
         # Ask only whether the columns are filled, because the server cannot serialise a NaN.
-        selection = ", ".join([f'"{name}" IS NOT NULL' for name in names] + ["detector"] * ("detector" in types))
+        selection = ", ".join([f'"{name}" IS NOT NULL' for name in names] + ["detector"] * ("detector" in column_types))
         where = f"day_obs = {int(day_obs)} AND seq_num = {int(seq_num)}"
         sql = f'SELECT {selection} FROM "cdb_{self.instrument}"."{table}" WHERE {where}'  # noqa: S608 - names from the schema
         status, response = self._request("POST", "query", {"query": sql})
         if status >= 300 or not isinstance(response, dict):
             raise RefusedError(f"{status} {json.dumps(response)[:200]}")
-        cleared = {name: 0 if types[name] in INTEGER_TYPES else math.nan for name in names}
+        cleared = {name: 0 if column_types[name] in INTEGER_TYPES else math.nan for name in names}
         return {
-            str(flags[len(names)]) if len(flags) > len(names) else "": {
-                name: cleared[name] for name, is_filled in zip(names, flags, strict=False) if is_filled
+            str(filled_flags[len(names)]) if len(filled_flags) > len(names) else "": {
+                name: cleared[name] for name, is_filled in zip(names, filled_flags, strict=False) if is_filled
             }
-            for flags in response.get("data", [])
+            for filled_flags in response.get("data", [])
         }
 
     def _insert(self, table: str, path: str, values: Row) -> None:
@@ -171,7 +173,7 @@ class ConsDBClient(ResultsDestination):
             status, response = self._request("POST", f"insert/{path}?u=1", {"values": row})
             if status < 300:
                 return
-            if response == NO_SUCH_ROUTE:
+            if response == ROUTE_NOT_FOUND_BODY:
                 raise StoreError(f"there is no ConsDB at {strip_credentials(self._url)}")
             unknown_columns = _parse_unknown_columns(response) if status in {400, 404, 422} else set()
             if not unknown_columns & row.keys():
@@ -181,7 +183,7 @@ class ConsDBClient(ResultsDestination):
         raise RefusedError(f"the columns of {table} change with every response")
 
     def _write_flexdata(self, exposure: str, values: Row) -> None:
-        """Write the flexible metadata of an exposure, and register its keys if the server does not know them."""
+        """Write an exposure's flexible (key-value) metadata, and register the keys if the server does not know them."""
         path = f"flex/{quote(self.instrument)}/exposure"
         status, response = self._request("POST", f"{path}/obs/{exposure}?u=1", {"values": values})
         if status in {400, 404, 422}:
@@ -203,7 +205,7 @@ class ConsDBClient(ResultsDestination):
 
     def _report_dropped(self, table: str, columns: set[str]) -> None:
         with self._lock:
-            reported = self._dropped.setdefault(table, set())
+            reported = self._dropped_columns.setdefault(table, set())
             new_columns = columns - reported
             reported |= columns
         if new_columns:
@@ -235,7 +237,7 @@ class ConsDBClient(ResultsDestination):
         if response.is_html:
             raise StoreError(f"ConsDB's address answers {response.status} with a web page")
         document = response.json()
-        if isinstance(document, dict) and document.get("message") in UNKNOWN_EXPOSURE:
+        if isinstance(document, dict) and document.get("message") in UNKNOWN_EXPOSURE_MESSAGES:
             raise DeferredError(f"ConsDB answers {response.description}")
         return response.status, response.text[:200] if document is None else document
 

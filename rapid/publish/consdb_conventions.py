@@ -1,4 +1,4 @@
-"""The columns of ConsDB whose definitions differ from our metrics: effective exposure time and Zernikes."""
+"""Convert our metrics for the ConsDB columns that are defined differently: effective exposure time and Zernikes."""
 
 import statistics
 from collections.abc import Mapping
@@ -13,7 +13,7 @@ from rapid.definitions.camera.models import Camera
 
 
 class Fiducial(NamedTuple):
-    """The nominal conditions in one band. The zero point is that of one electron per second."""
+    """The nominal conditions in one band. The zero point is the magnitude that gives one electron per second."""
 
     psf_sigma_px: float
     sky_e_per_s: float

@@ -35,7 +35,7 @@ DEFOCUSED_IMAGE_TYPE = "cwfs"
 """The image type of defocused exposures for wavefront sensing. They have no useful PSF, and do not count as visits."""
 
 VERDICT_TABLE = "exposure_flexdata"
-"""The table of flexible metadata. Its keys need no schema change, so every server accepts the verdict there."""
+"""The table of key-value metadata. Its keys need no schema change, so every server accepts the verdict there."""
 
 VERDICT_KEYS = {
     "rapid_verdict": "Whether the exposure is good: good, usable, bad or cannot_tell",
@@ -43,7 +43,7 @@ VERDICT_KEYS = {
 }
 
 ZERO_POINTS_PER_SECOND = frozenset({"zero_point_mag"})
-"""Metrics that are zero points for one electron per second. ConsDB's are for one electron in the whole exposure."""
+"""Metrics that are zero points for one electron per second. ConsDB's zero points are for one electron per exposure."""
 
 Value = float | int | str | bool | None
 """None for a number that was not measured."""
@@ -63,7 +63,8 @@ class ConsDBColumns(FrozenModel):
     exposure
         Columns of a detector's row of any exposure. The exposure's row has their median, mean and maximum.
     whole, whole_exposure
-        Columns of a visit's row and of an exposure's row, respectively, that are copied from the summary's metrics.
+        Columns of a visit's row and of an exposure's row, respectively, whose values are measured on the whole focal
+        plane and so are copied from the summary's metrics.
     """
 
     detector: dict[str, str] = Field(default_factory=dict)
@@ -96,7 +97,7 @@ def _convert_metric(metrics: Mapping[str, object], metric: str, *, exposure_s: f
 
 
 def ccd_id(camera: str, exposure: int, detector: int) -> int:
-    """Return the observatory's number for a detector's image: exposure id and three digits; for LATISS only the id.
+    """Return the observatory's id of a detector's image: exposure id plus three digits; for LATISS (one CCD) only the id.
 
     Examples
     --------
@@ -197,14 +198,16 @@ def add_effective_time(
     exposure_s = summary.metadata.exposure_time_s
     if fiducial is None or not exposure_s:
         return results, columns
-    extended = [
+    extended_results = [
         result.model_copy(
             update={"metrics": {**result.metrics, **effective_time(result.metrics, fiducial, exposure_s=exposure_s)}}
         )
         for result in results
     ]
-    added = {name: name for name in EFFECTIVE_TIME}
-    return extended, columns.model_copy(update={"detector": columns.detector | added, "visit": columns.visit | added})
+    effective_time_columns = {name: name for name in EFFECTIVE_TIME}
+    return extended_results, columns.model_copy(
+        update={"detector": columns.detector | effective_time_columns, "visit": columns.visit | effective_time_columns}
+    )
 
 
 def is_science_summary(summary: ExposureSummary) -> bool:
@@ -226,7 +229,7 @@ def make_tables(
     exposure_time_s = summary.metadata.exposure_time_s
     exposure_s = exposure_time_s if exposure_time_s is not None and exposure_time_s > 0 else None
     is_visit = summary.is_sky and summary.image_type != DEFOCUSED_IMAGE_TYPE
-    visit = summary_values(summary, columns) if is_visit else {}
+    visit_row = summary_values(summary, columns) if is_visit else {}
     tables: dict[str, dict[str, Row]] = {VERDICT_TABLE: {"": verdict_values(summary)}}
     if is_science_summary(summary):
         tables["exposure_quicklook"] = {"": exposure_values(summary, results, columns)}
@@ -234,20 +237,21 @@ def make_tables(
         visit_statistics = visit_values(
             exposure, results, columns if is_visit else ConsDBColumns(), exposure_s=exposure_s
         )
-        visit = visit_statistics | visit
-    tables["visit1_quicklook"] = {"": visit}
-    imaging = [result for result in results if not _is_guider(result)]
+        visit_row = visit_statistics | visit_row
+    tables["visit1_quicklook"] = {"": visit_row}
+    non_guider_results = [result for result in results if not _is_guider(result)]
     without_result = [str(detector) for detector in summary.detectors.keys() - {result.detector for result in results}]
     tables["ccdexposure_quicklook"] = {
         str(result.detector): {
             "ccdexposure_id": ccd_id(summary.camera, exposure, result.detector),
             **{column: _convert_metric(result.metrics, metric) for column, metric in columns.exposure.items()},
         }
-        for result in imaging
+        for result in non_guider_results
     } | dict.fromkeys(without_result, dict.fromkeys(columns.exposure))
     if is_visit:
         tables["ccdvisit1_quicklook"] = {
-            str(result.detector): detector_values(result, columns, exposure_s=exposure_s) for result in imaging
+            str(result.detector): detector_values(result, columns, exposure_s=exposure_s)
+            for result in non_guider_results
         } | dict.fromkeys(without_result, dict.fromkeys(columns.detector))
         _add_optics(summary, tables, products)
     return {table: {key: row for key, row in rows.items() if row} for table, rows in tables.items()}

@@ -48,7 +48,7 @@ class ResultsDestination:
 
     name: str
     run = "prompt"
-    """The run whose results the destination gets. If empty, it gets all runs and the calibs."""
+    """The run whose results the destination gets ("prompt": the night's own). If empty, it gets all runs and the calibs."""
 
     outbox: Mapping[str, Any] = {"n_parallel": 1}
     """Keyword arguments for the destination's `Outbox`."""
@@ -64,15 +64,15 @@ class ResultsDestination:
         return []
 
     def payload(self, summary: ExposureSummary, results: list[DetectorResult]) -> bytes | None:
-        """Return the contents for a summary and the results behind it; None if the destination gets nothing."""
+        """Return the message body for a summary and its detector results; None if the destination gets nothing."""
         raise NotImplementedError
 
     def calib_payload(self, records: list[CalibRecord]) -> bytes | None:
-        """Return the contents for all calibs of a detector and kind, in any state."""
+        """Return the message body for all calibs of a detector and kind, whether certified or not."""
         raise NotImplementedError
 
     def send(self, parcel: OutboxMessage, data: bytes) -> None:
-        """Deliver contents; see `rapid.publish.messages.Destination`."""
+        """Deliver a message's body ``data``; see `rapid.publish.messages.Destination`."""
         raise NotImplementedError
 
     def remove(self, key: str) -> None:
@@ -142,19 +142,19 @@ class Delivery:
         self._results = results
         self._ledger = DeliveryLedger(results.engine)
         self.here = (destination.place, camera)
-        """The key of the destination in the ledger: its name there, and the camera."""
+        """The key of this delivery in the ledger: the destination's name there, and the camera."""
 
         self.has_calibs = not destination.run
-        self._former = None if self.has_calibs else former
+        self._legacy_state = None if self.has_calibs else former
         self._poll_s = look_s
         self._metrics = metrics or PublishMetrics()
         settings = {"max_waiting": MAX_WAITING, "max_age_s": float("inf"), **destination.outbox, **outbox}
         self._outbox = Outbox(destination, metrics=self._metrics, **settings)
         self._wakeup = asyncio.Event()
-        self._finished: dict[str, tuple[DueSummary, str | None]] = {}
+        self._unrecorded_outcomes: dict[str, tuple[DueSummary, str | None]] = {}
         """Results that were delivered or have failed but are not yet recorded in the ledger, with their errors."""
 
-        self._n_behind = 0
+        self._n_undelivered = 0
         self._counted_at = -COUNT_INTERVAL_S
 
     async def run(self, stop: asyncio.Event) -> None:
@@ -163,7 +163,7 @@ class Delivery:
             await self._outbox.run(stop)
         finally:
             with contextlib.suppress(StoreError):  # unrecorded results are sent again
-                await in_thread(self._record_finished)
+                await in_thread(self._record_outcomes)
             await in_thread(self._destination.close)
 
     def put(self, summary: ExposureSummary) -> None:  # noqa: ARG002 - the summary is found through the ledger
@@ -203,11 +203,13 @@ class Delivery:
             log.warning("destination cannot be prepared yet", destination=self.name, error=str(error)[:300])
         if (ledger_name, camera) not in await in_thread(self._ledger.places):
             checkpoint = (
-                await self._former.delivered_to(self.name) if self._former is not None else DeliveryCheckpoint()
+                await self._legacy_state.delivered_to(self.name)
+                if self._legacy_state is not None
+                else DeliveryCheckpoint()
             )
             await in_thread(lambda: self._ledger.begin(ledger_name, camera, **vars(checkpoint)))
-        if self._former is not None:
-            await in_thread(partial(self._import_legacy_state, self._former))
+        if self._legacy_state is not None:
+            await in_thread(partial(self._import_legacy_state, self._legacy_state))
         await in_thread(lambda: self._ledger.retry_rejected(ledger_name, camera, limit=MAX_RETRIED))
 
     def _import_legacy_state(self, former: LegacyDeliveryState) -> None:
@@ -215,7 +217,7 @@ class Delivery:
         former.forget(self.name)
 
     async def offer_due(self) -> int:
-        """Put the most urgent missing results into the outbox; return their number.
+        """Put the most urgent undelivered results into the outbox; return their number.
 
         Raises
         ------
@@ -223,69 +225,72 @@ class Delivery:
             Raised if the results store is unavailable.
         """
         limit = CHUNK_SIZE + self._outbox.status.n_waiting
-        due = await in_thread(lambda: self._search(limit))
+        due = await in_thread(lambda: self._find_undelivered(limit))
         newest_night = max((result.day_obs for result in due), default=0)
         unqueued = [
-            result for result in due if not self._outbox.holds(result.name) and result.name not in self._finished
+            result
+            for result in due
+            if not self._outbox.holds(result.name) and result.name not in self._unrecorded_outcomes
         ][:CHUNK_SIZE]
         for result in unqueued:
-            # Calibs come after the newest night.
+            # Send the newest night first. Calibs have no night, and rank after the newest night's prompt results.
             rank = (-(result.day_obs or newest_night), int(result.run != "prompt"), -result.exposure)
             self._outbox.offer(self._make_message(result, rank))
         self._outbox.is_incomplete = self._outbox.is_incomplete and bool(unqueued)
         return len(unqueued)
 
-    def _search(self, limit: int) -> list[DueSummary]:
-        self._record_finished()
+    def _find_undelivered(self, limit: int) -> list[DueSummary]:
+        self._record_outcomes()
         due = self._ledger.due(*self.here, limit=limit, calibs=self.has_calibs)
         if len(due) < limit:
-            self._n_behind = len(due)
+            self._n_undelivered = len(due)
         elif time.monotonic() - self._counted_at > COUNT_INTERVAL_S:
-            self._n_behind = self._ledger.n_due(*self.here)
+            self._n_undelivered = self._ledger.n_due(*self.here)
             self._counted_at = time.monotonic()
-        self._metrics.missing.labels(destination=self.name).set(self._n_behind)
+        self._metrics.missing.labels(destination=self.name).set(self._n_undelivered)
         return due
 
-    def _record_finished(self) -> None:
-        finished = dict(self._finished)
+    def _record_outcomes(self) -> None:
+        finished = dict(self._unrecorded_outcomes)
         self._ledger.record_outcomes(*self.here, finished.values())
         for key, outcome in finished.items():
             # Leave an entry that changed meanwhile: the result was sent again, or another thread has already recorded it.
-            if self._finished.get(key) is outcome:
-                self._finished.pop(key, None)
+            if self._unrecorded_outcomes.get(key) is outcome:
+                self._unrecorded_outcomes.pop(key, None)
 
     def _make_message(self, due: DueSummary, rank: tuple[int, ...]) -> OutboxMessage:
         sent_rows: list[SentRow | None] = []
         now = datetime.now(UTC)
 
-        def make() -> bytes | None:
+        def build_body() -> bytes | None:
             results, camera = self._results, self.here[1]
             if due.day_obs == NO_NIGHT:
+                # For calibs, the ledger reuses its columns: pipeline is the kind, exposure the detector, run the filter.
                 selection: dict[str, Any] = {"kind": due.pipeline, "detector": due.exposure, "physical_filter": due.run}
                 return self._destination.calib_payload(results.calibs(camera, **selection, state=None))
             if self._destination.run not in {"", due.run}:
                 return None
-            batch: dict[str, Any] = {"pipeline": due.pipeline, "run": due.run}
-            summary = results.latest_summary(camera, due.exposure, **batch)
+            batch_filter: dict[str, Any] = {"pipeline": due.pipeline, "run": due.run}
+            summary = results.latest_summary(camera, due.exposure, **batch_filter)
             if summary is None:
                 return None  # it was deleted
             sent_rows[:] = [SentRow.seen(self.name, summary, now)]
-            return self._destination.payload(summary, results.results(due.exposure, camera=camera, **batch))
+            return self._destination.payload(summary, results.results(due.exposure, camera=camera, **batch_filter))
 
-        def end(get_error: Callable[[], str | None]) -> None:
-            self._finished[due.name] = (due, get_error())
+        def record_outcome(get_error: Callable[[], str | None]) -> None:
+            self._unrecorded_outcomes[due.name] = (due, get_error())
             self._wakeup.set()
 
         def mark_sent() -> None:
-            end(lambda: None)
+            record_outcome(lambda: None)
             for row in filter(None, sent_rows):
                 self.on_row(row.sent_now())
 
-        give_up = partial(end, lambda: self._outbox.status.dead[-1].error)
-        return OutboxMessage(due.name, make, rank=rank, on_sent=mark_sent, on_given_up=give_up)
+        give_up = partial(record_outcome, lambda: self._outbox.status.dead[-1].error)
+        return OutboxMessage(due.name, build_body, rank=rank, on_sent=mark_sent, on_given_up=give_up)
 
     @property
     def status(self) -> DestinationStatus:
         """The current state of the destination."""
-        additions = {"n_behind": self._n_behind, "notes": self._destination.notes}
+        additions = {"n_behind": self._n_undelivered, "notes": self._destination.notes}
         return self._outbox.status.model_copy(update=additions)

@@ -8,7 +8,7 @@ from rapid.stores.results.models import ExposureSummary
 
 
 class RowSink(Protocol):
-    """A destination that is handed every new summary."""
+    """A destination that is handed every new summary, usually to store it as a table row."""
 
     name: str
 

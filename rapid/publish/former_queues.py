@@ -1,6 +1,6 @@
 """Read the delivery state of releases that had no delivery ledger, so that an upgrade neither loses nor repeats results.
 
-Those releases stored in Redis the time up to which each destination was complete, and kept unsent metrics in files.
+Those releases stored in Redis the time up to which each destination had all results, and kept unsent metrics in files.
 """
 
 import re
@@ -14,13 +14,13 @@ from rapid.publish.delivery import DeliveryCheckpoint
 from rapid.publish.threads import in_thread
 from rapid.stores.results.store import ResultsStore
 
-MARGIN = timedelta(minutes=1)
+RESEND_MARGIN = timedelta(minutes=1)
 """Summaries from this long before the recorded time are sent again, because the earlier release may have missed them."""
 
 LAST_DAY_OBS = 99_999_999
 """A ``day_obs`` later than any real one."""
 
-_NAME = re.compile(r'"name": ?"(\d+) (\S+) (\S+) version \d+"')
+_SUMMARY_NAME = re.compile(r'"name": ?"(\d+) (\S+) (\S+) version \d+"')
 
 
 class LegacyQueues:
@@ -45,14 +45,14 @@ class LegacyQueues:
         """Return what a destination has received."""
         delivered_until = await self._board.connection.run(get_marks(self._board.prefix))
         if destination in delivered_until:
-            return DeliveryCheckpoint(since=delivered_until[destination] - MARGIN)
+            return DeliveryCheckpoint(since=delivered_until[destination] - RESEND_MARGIN)
         nights = await in_thread(lambda: self._results.nights(self._camera))
         return DeliveryCheckpoint(first_night=min((day for day, _ in nights[: self._n_nights]), default=LAST_DAY_OBS))
 
     def unsent(self, destination: str) -> list[tuple[int, str, str]]:
         """Return exposure, pipeline and run of the summaries whose metrics wait on this host or were refused."""
         files = (self._folder / destination).glob("*/*.json")
-        names = [match.groups() for file in files if (match := _NAME.search(file.read_bytes().decode()))]
+        names = [match.groups() for file in files if (match := _SUMMARY_NAME.search(file.read_bytes().decode()))]
         return [(int(exposure), pipeline, run) for exposure, pipeline, run in names]
 
     def forget(self, destination: str) -> None:

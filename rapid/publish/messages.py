@@ -14,7 +14,7 @@ def checksum(data: bytes) -> str:
 
 
 class DeferredError(RapidError):
-    """The destination does not accept this message yet, although it accepts others."""
+    """The destination cannot accept this message yet, although it accepts others."""
 
     code = "accepted_later"
     retry = Retry.WAIT
@@ -27,7 +27,7 @@ class OutboxMessage:
     Attributes
     ----------
     key
-        Its address at the destination. Messages of one key are sent one after the other.
+        The message's address at the destination, such as an object key. Messages of one key are sent one after the other.
     version
         Orders the messages of a key. A message replaces those of the same or a lower version.
     make

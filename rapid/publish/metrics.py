@@ -2,7 +2,7 @@
 
 from prometheus_client import REGISTRY, CollectorRegistry, Counter, Gauge, Histogram
 
-SECONDS = (0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 30, 60, 300, 1800)
+BUCKETS_S = (0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 30, 60, 300, 1800)
 
 
 class PublishMetrics:
@@ -15,29 +15,38 @@ class PublishMetrics:
     """
 
     def __init__(self, registry: CollectorRegistry | None = None) -> None:
-        target = registry if registry is not None else CollectorRegistry()
+        metrics_registry = registry if registry is not None else CollectorRegistry()
         labels = ["destination"]
-        self._up = Gauge("rapid_publish_up", "Whether a destination accepts data", labels, registry=target)
-        self._sent = Counter("rapid_published", "Objects or rows sent", labels, registry=target)
-        self._bytes = Counter("rapid_published_bytes", "Bytes sent", labels, registry=target)
+        self._up = Gauge("rapid_publish_up", "Whether a destination accepts data", labels, registry=metrics_registry)
+        self._sent = Counter("rapid_published", "Objects or rows sent", labels, registry=metrics_registry)
+        self._bytes = Counter("rapid_published_bytes", "Bytes sent", labels, registry=metrics_registry)
         self._seconds = Histogram(
-            "rapid_publish_seconds", "Time to build and send one message", labels, buckets=SECONDS, registry=target
+            "rapid_publish_seconds",
+            "Time to build and send one message",
+            labels,
+            buckets=BUCKETS_S,
+            registry=metrics_registry,
         )
-        self.failures = Counter("rapid_publish_failures", "Attempts that failed", labels, registry=target)
-        self.dead = Counter("rapid_publish_dead", "Messages that failed permanently", labels, registry=target)
+        self.failures = Counter("rapid_publish_failures", "Attempts that failed", labels, registry=metrics_registry)
+        self.dead = Counter("rapid_publish_dead", "Messages that failed permanently", labels, registry=metrics_registry)
         self.left_out = Counter(
-            "rapid_publish_left_out", "Messages dropped from a full outbox, to be queued again", labels, registry=target
+            "rapid_publish_left_out",
+            "Messages dropped from a full outbox, to be queued again",
+            labels,
+            registry=metrics_registry,
         )
-        self.waiting = Gauge("rapid_publish_waiting", "Messages waiting to be sent", labels, registry=target)
-        self.missing = Gauge("rapid_publish_missing", "Results that the destination lacks", labels, registry=target)
+        self.waiting = Gauge("rapid_publish_waiting", "Messages waiting to be sent", labels, registry=metrics_registry)
+        self.missing = Gauge(
+            "rapid_publish_missing", "Results that the destination lacks", labels, registry=metrics_registry
+        )
         self.behind = Histogram(
             "rapid_publish_behind_seconds",
             "Time from a summary to its row and images in the bucket",
-            buckets=SECONDS,
-            registry=target,
+            buckets=BUCKETS_S,
+            registry=metrics_registry,
         )
         self.unreadable = Counter(
-            "rapid_publish_unreadable", "Invalid events or rows that were skipped", registry=target
+            "rapid_publish_unreadable", "Invalid events or rows that were skipped", registry=metrics_registry
         )
 
     def sent(self, destination: str, n_bytes: int, seconds: float) -> None:
@@ -47,7 +56,7 @@ class PublishMetrics:
         self._seconds.labels(destination=destination).observe(seconds)
 
     def is_up(self, destination: str, *, up: bool) -> None:
-        """Record whether a destination is available."""
+        """Set the gauge that shows whether a destination is available."""
         self._up.labels(destination=destination).set(float(up))
 
 

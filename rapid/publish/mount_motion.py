@@ -1,6 +1,6 @@
 """Add the mount's motion to summaries once the telemetry is available. Processing does not wait for this.
 
-The publish role treats this as one more destination of results. If a summary is gathered again, the values are added again.
+The publish role treats this as one more destination of results. Each new version of a summary gets the values again.
 """
 
 import time
@@ -24,11 +24,11 @@ from rapid.stores.results.verdicts import judge_again
 
 log = structlog.get_logger()
 
-PLOT = "mount_plot"
+MOUNT_PLOT_PRODUCT = "mount_plot"
 """Name of the summary's product with the plot."""
 
 CACHE_SIZE = 200
-"""Number of exposures whose values and plots are cached, because a summary may be regathered within an hour."""
+"""Number of exposures whose values and plots are cached, because a summary may get a new version within an hour."""
 
 SummaryCallback = Callable[[ExposureSummary], None]
 
@@ -41,7 +41,7 @@ class MountMotionDestination(ResultsDestination):
     notify
         Called with each extended summary, to notify the displays.
     requirements
-        The gather's requirements file, which is needed to recompute the verdict with the mount's motion.
+        The site's file of image-quality requirements, which is needed to recompute the verdict with the mount's motion.
     products
         The store for the plot; without it, none is drawn.
     """
@@ -61,7 +61,7 @@ class MountMotionDestination(ResultsDestination):
         self._reader = TelemetryReader(config)
         self._measure = lru_cache(CACHE_SIZE)(self._measure_and_draw)
         self._products = products
-        self._give_up_s = config.give_up_s
+        self._telemetry_timeout_s = config.give_up_s
         self._requirements = requirements
         self._results = results
         self._notify = notify
@@ -85,7 +85,7 @@ class MountMotionDestination(ResultsDestination):
         return record.metrics, plot_mount(record.axes, record.hexapods, title=title)
 
     def payload(self, summary: ExposureSummary, results: list[DetectorResult]) -> bytes | None:  # noqa: ARG002 - required by the interface
-        """Return the summary if it is of a tracked exposure and lacks the mount's motion."""
+        """Return the summary if the telescope tracked during its exposure and it lacks the mount's motion."""
         if IMAGE_MOTION_METRIC in summary.metrics or get_time_span(summary) is None:
             return None
         return summary.model_dump_json().encode()
@@ -107,15 +107,15 @@ class MountMotionDestination(ResultsDestination):
             if span is not None:
                 metrics, plot = self._measure(f"{summary.camera} {summary.day_obs} {summary.seq_num}", *span)
         except TelemetryError as error:
-            if time.monotonic() - first_query_s < self._give_up_s:
+            if time.monotonic() - first_query_s < self._telemetry_timeout_s:
                 raise DeferredError(error.message) from error
             self._n_timeouts += 1
             log.warning(
                 "no mount telemetry arrived before the timeout", exposure_id=summary.exposure, error=error.message
             )
         if plot is not None and self._products is not None:
-            products[PLOT] = summary_key(summary, kind=PLOT, extension="png")
-            self._products.put(products[PLOT], plot, content_type="image/png")
+            products[MOUNT_PLOT_PRODUCT] = summary_key(summary, kind=MOUNT_PLOT_PRODUCT, extension="png")
+            self._products.put(products[MOUNT_PLOT_PRODUCT], plot, content_type="image/png")
         updated_summary = self._results.add_to_summary(
             summary, metrics=add_fwhm_share(metrics, summary), products=products
         )

@@ -47,17 +47,17 @@ DEFERRED_BACKOFF_FRACTION = 0.1
 
 @dataclass(order=True)
 class _QueueEntry:
-    """A queued message. Entries are ordered by ``rank``, then by ``number``, the order in which they were queued."""
+    """A queued message. Entries are ordered by ``rank``, then by the order in which they were queued."""
 
     rank: tuple[int, ...]
-    number: int
+    sequence_number: int
     message: OutboxMessage = field(compare=False)
-    since: float = field(compare=False, default_factory=time.monotonic)
+    queued_at_s: float = field(compare=False, default_factory=time.monotonic)
     failures: int = field(compare=False, default=0)
     n_sent_at_failure: int = field(compare=False, default=-1)
     """The outbox's count of sent messages when this message last failed; -1 if it has not failed."""
 
-    due_s: float = field(compare=False, default=0.0)
+    retry_at_s: float = field(compare=False, default=0.0)
     """End of the backoff after a failure, on the monotonic clock."""
 
     @property
@@ -67,7 +67,7 @@ class _QueueEntry:
 
     def inherit_failures(self, earlier: "_QueueEntry") -> None:
         """Take over age and failures of a message with the same key."""
-        self.since, self.failures = earlier.since, earlier.failures
+        self.queued_at_s, self.failures = earlier.queued_at_s, earlier.failures
         self.n_sent_at_failure = earlier.n_sent_at_failure
 
 
@@ -79,8 +79,8 @@ class Outbox:
     n_parallel
         Number of messages sent in parallel.
     max_waiting
-        Maximum number of waiting messages. Beyond it, the least urgent are dropped and `is_incomplete` is set. The caller then
-        offers them again from the stores.
+        Maximum number of waiting messages. Beyond it, the least urgent are dropped and `is_incomplete` is set. The caller
+        then queues them again from the stores.
     max_failures
         Number of failures, while others succeed, after which a message becomes a dead letter.
     counts_outages
@@ -120,24 +120,24 @@ class Outbox:
         self._counts_outages = counts_outages
         self._max_age_s = max_age_s
         self._backoff = OutageBackoff(initial_s=pause_s, max_s=pause_max_s)
-        self._stop_s = stop_s
+        self._stop_timeout_s = stop_s
         self._may_send = may_send
         self._metrics = metrics or PublishMetrics()
         self._waiting: dict[str, _QueueEntry] = {}
         self._heap: list[_QueueEntry] = []
-        self._numbers = itertools.count()
+        self._sequence_numbers = itertools.count()
         self._in_flight: set[str] = set()
         self._versions: LruCache[str, int] = LruCache(remember)
         self._checksums: LruCache[str, str] = LruCache(remember)
         self._changed = asyncio.Event()
         self._n_untried_probes = 0
         self._n_sent = 0
-        self._n_dead = 0
+        self._n_dead_letters = 0
         self._is_probing = False
         self._down_since: datetime | None = None
         self._last_error: str | None = None
         self._last_sent: datetime | None = None
-        self._dead: LruCache[str, UndeliveredMessage] = LruCache(MAX_DEAD_LETTERS)
+        self._dead_letters: LruCache[str, UndeliveredMessage] = LruCache(MAX_DEAD_LETTERS)
         self.is_incomplete = False
         """Whether messages were dropped because the queue was full."""
 
@@ -156,7 +156,7 @@ class Outbox:
         if parcel.version < self._versions.get(parcel.key, parcel.version):
             return False
         self._versions[parcel.key] = parcel.version
-        entry = _QueueEntry(parcel.rank, next(self._numbers), parcel)
+        entry = _QueueEntry(parcel.rank, next(self._sequence_numbers), parcel)
         if previous := self._waiting.get(parcel.key):
             entry.inherit_failures(previous)
             obsolete = dict.fromkeys((*previous.message.obsolete, *parcel.obsolete))
@@ -168,7 +168,7 @@ class Outbox:
         if len(self._heap) > 2 * len(self._waiting) + 64:
             self._heap = list(self._waiting.values())
             heapq.heapify(self._heap)
-        self._dead.pop(parcel.key, None)
+        self._dead_letters.pop(parcel.key, None)
         self._metrics.waiting.labels(destination=self._destination.name).set(len(self._waiting))
         self._changed.set()
         return True
@@ -182,7 +182,7 @@ class Outbox:
         self._metrics.left_out.labels(destination=self._destination.name).inc()
 
     def holds(self, key: str) -> bool:
-        """Whether a message of a key waits, or is being sent."""
+        """Return whether a message with this key is waiting or being sent."""
         return key in self._waiting or key in self._in_flight
 
     def clear(self) -> None:
@@ -190,7 +190,7 @@ class Outbox:
         self._waiting.clear()
 
     def wake(self) -> None:
-        """Check `may_send` again."""
+        """Wake the sending tasks, so that they call ``may_send`` again."""
         self._changed.set()
 
     # Sending
@@ -202,12 +202,14 @@ class Outbox:
         try:
             await asyncio.wait({*senders, stopped}, return_when=asyncio.FIRST_COMPLETED)
             self._changed.set()
-            ended, hanging = await asyncio.wait(senders, timeout=self._stop_s)
+            ended, hanging = await asyncio.wait(senders, timeout=self._stop_timeout_s)
             for sender in ended:
                 sender.result()
             if hanging:
                 log.warning(
-                    "abandoned calls that hang", destination=self._destination.name, keys=sorted(self._in_flight)
+                    "abandoned send calls that did not return",
+                    destination=self._destination.name,
+                    keys=sorted(self._in_flight),
                 )
         finally:
             await cancel(*senders, stopped)
@@ -246,7 +248,7 @@ class Outbox:
 
     def _seconds_until_due(self, now: float) -> float:
         """Return the time until the next message can be sent [s], unless something changes."""
-        due = [entry.due_s for entry in self._waiting.values() if entry.due_s > now]
+        due = [entry.retry_at_s for entry in self._waiting.values() if entry.retry_at_s > now]
         if self._backoff.n_failures and not self._is_probing and self._waiting:
             due.extend(end for end in (self._backoff.resume_at, self._backoff.resume_untried_at) if end > now)
         return min(max(min(due) - now, 0.01), 5.0) if due else 5.0
@@ -265,12 +267,14 @@ class Outbox:
         """
         if self._is_probing or now < self._backoff.resume_untried_at:
             return None
-        ready = [entry for key, entry in self._waiting.items() if key not in self._in_flight and entry.due_s <= now]
+        ready = [
+            entry for key, entry in self._waiting.items() if key not in self._in_flight and entry.retry_at_s <= now
+        ]
         if untried := [entry for entry in ready if not entry.has_failed]:
             self._n_untried_probes += 1
             probe = min(untried) if self._n_untried_probes % 2 else max(untried)
         elif ready and now >= self._backoff.resume_at:
-            probe = min(ready, key=lambda entry: entry.number)
+            probe = min(ready, key=lambda entry: entry.sequence_number)
         else:
             return None
         return self._waiting.pop(probe.message.key)
@@ -284,7 +288,7 @@ class Outbox:
             key = entry.message.key
             if self._waiting.get(key) is not entry:
                 continue  # replaced, sent or dropped
-            if key in self._in_flight or entry.due_s > now:
+            if key in self._in_flight or entry.retry_at_s > now:
                 not_ready.append(entry)
             else:
                 chosen = self._waiting.pop(key)
@@ -311,7 +315,7 @@ class Outbox:
                 await in_thread(lambda key=key: self._destination.remove(key))  # type: ignore[misc]  # a default binds it
             message.on_sent()
         except Exception as error:  # noqa: BLE001 - any error concerns only this message, which is retried or fails
-            self._record_failure(entry, error, is_remote=is_built)
+            self._record_failure(entry, error, is_destination_error=is_built)
             return
         self._metrics.waiting.labels(destination=self._destination.name).set(len(self._waiting))
 
@@ -324,44 +328,44 @@ class Outbox:
             self.on_change()
         self._metrics.is_up(self._destination.name, up=True)
 
-    def _record_failure(self, entry: _QueueEntry, error: Exception, *, is_remote: bool) -> None:
+    def _record_failure(self, entry: _QueueEntry, error: Exception, *, is_destination_error: bool) -> None:
         """Schedule a retry of a failed message, or make it a dead letter."""
         message = entry.message
         reason = error.message if isinstance(error, RapidError) else f"{type(error).__name__}: {error}"[:300]
         self._metrics.failures.labels(destination=self._destination.name).inc()
         self._checksums.pop(message.key, None)  # it may have arrived nevertheless, or in part
-        retry = error.retry if isinstance(error, RapidError) else None if is_remote else Retry.NEVER
-        self._last_error = reason if is_remote else self._last_error
+        retry = error.retry if isinstance(error, RapidError) else None if is_destination_error else Retry.NEVER
+        self._last_error = reason if is_destination_error else self._last_error
         # If nothing was sent since this message last failed, the destination is presumably down.
-        is_outage = is_remote and retry is Retry.LATER and self._n_sent <= entry.n_sent_at_failure
-        if is_remote and retry is Retry.LATER:
+        is_outage = is_destination_error and retry is Retry.LATER and self._n_sent <= entry.n_sent_at_failure
+        if is_destination_error and retry is Retry.LATER:
             retry_after_s = getattr(error, "facts", {}).get("wait_s") or 0.0
             # A message that fails again after others were accepted is itself at fault, and must not delay them.
             if is_outage or retry_after_s or not entry.has_failed:
                 self._record_outage(retry_after_s, is_first_failure=not entry.has_failed)
-        elif is_remote and retry is not None:
+        elif is_destination_error and retry is not None:
             self._record_available()
         if self._counts_outages or not is_outage:
             entry.failures += 1
         entry.n_sent_at_failure = self._n_sent
-        age_s = time.monotonic() - entry.since
+        age_s = time.monotonic() - entry.queued_at_s
         if newer := self._waiting.get(message.key):
             newer.inherit_failures(entry)
             return
         # Allow more attempts if building the message failed: an outage of our own stores looks like a broken product.
-        limit = self._max_failures if is_remote else 5 * self._max_failures
+        limit = self._max_failures if is_destination_error else 5 * self._max_failures
         is_exhausted = retry is not Retry.WAIT and entry.failures >= limit
         if retry is Retry.NEVER or is_exhausted or age_s > self._max_age_s:
-            self._dead_letter(entry, reason)
+            self._make_dead_letter(entry, reason)
             return
-        requeued = _QueueEntry(entry.rank, next(self._numbers), message)
+        requeued = _QueueEntry(entry.rank, next(self._sequence_numbers), message)
         requeued.inherit_failures(entry)
         self._waiting[message.key] = requeued
         # The message has a backoff of its own, so that it does not use up its attempts while others are sent.
         backoff_s = max(
             self._backoff.delay_s(entry.failures), DEFERRED_BACKOFF_FRACTION * age_s if retry is Retry.WAIT else 0.0
         )
-        requeued.due_s = time.monotonic() + backoff_s
+        requeued.retry_at_s = time.monotonic() + backoff_s
         heapq.heappush(self._heap, requeued)
 
     def _record_outage(self, retry_after_s: float, *, is_first_failure: bool) -> None:
@@ -373,13 +377,13 @@ class Outbox:
             self._metrics.is_up(self._destination.name, up=False)
             self.on_change()
 
-    def _dead_letter(self, entry: _QueueEntry, reason: str) -> None:
+    def _make_dead_letter(self, entry: _QueueEntry, reason: str) -> None:
         key = entry.message.key
-        self._n_dead += 1
+        self._n_dead_letters += 1
         failed_message = UndeliveredMessage(
             key=key, error=reason, failures=max(entry.failures, 1), at=datetime.now(UTC)
         )
-        self._dead[key] = failed_message
+        self._dead_letters[key] = failed_message
         self._versions.pop(key, None)  # if offered again, it gets new attempts
         self._metrics.dead.labels(destination=self._destination.name).inc()
         log.error("not published", destination=self._destination.name, key=key, error=reason)
@@ -389,7 +393,7 @@ class Outbox:
     @property
     def status(self) -> DestinationStatus:
         """The current state of the destination."""
-        oldest = min((entry.since for entry in self._waiting.values()), default=None)
+        oldest = min((entry.queued_at_s for entry in self._waiting.values()), default=None)
         return DestinationStatus(
             name=self._destination.name,
             is_up=self._down_since is None,
@@ -398,8 +402,8 @@ class Outbox:
             n_waiting=len(self._waiting) + len(self._in_flight),
             oldest_s=round(time.monotonic() - oldest, 1) if oldest is not None else 0.0,
             n_sent=self._n_sent,
-            n_dead=self._n_dead,
+            n_dead=self._n_dead_letters,
             last_sent=self._last_sent,
             is_incomplete=self.is_incomplete,
-            dead=list(self._dead.values()),
+            dead=list(self._dead_letters.values()),
         )

@@ -2,7 +2,7 @@
 
 It follows the event stream in Redis and reads everything else from the results store, so it needs no state. At its start,
 after a lost connection and after a flush of Redis, it reads the last nights from the results store, compares them with
-the bucket, and sends the differences (invariants I2 and I10).
+the bucket, and sends the differences.
 """
 
 import asyncio
@@ -39,15 +39,15 @@ from rapid.stores.results.store import ResultsStore
 
 log = structlog.get_logger()
 
-WAIT_S = 10.0
+EVENT_READ_TIMEOUT_S = 10.0
 """Timeout of a blocking read of events [s]. The status is written at least this often."""
 
-RETRY_S = 1.0
+DEFAULT_STATUS_INTERVAL_S = 1.0
 
 LEASE_S = 15.0
 """Duration of the leader's lease, after which a killed publisher is replaced [s]."""
 
-SETTLE_S = 240.0
+BUCKET_RECHECK_DELAY_S = 240.0
 """Maximum time for which an upload by the previous leader may still be in progress [s]: three attempts of about a minute."""
 
 N_RECENT_BATCHES = 64
@@ -58,8 +58,8 @@ N_CLUSTER_BATCHES = 4
 
 MAX_PROBLEMS = 20
 
-_CHANGES_SUMMARY = frozenset({EventKind.SUMMARY_READY, EventKind.PRODUCTS_ADDED})
-_CHANGES_RESULTS = _CHANGES_SUMMARY | {EventKind.CALIB_CERTIFIED}
+_SUMMARY_CHANGE_EVENTS = frozenset({EventKind.SUMMARY_READY, EventKind.PRODUCTS_ADDED})
+_RESULT_CHANGE_EVENTS = _SUMMARY_CHANGE_EVENTS | {EventKind.CALIB_CERTIFIED}
 
 
 class Publisher:
@@ -68,7 +68,7 @@ class Publisher:
     Parameters
     ----------
     rubintv, outbox
-        RubinTV's bucket, if there is one.
+        The builder of the messages for RubinTV's S3 bucket, and their outbox; None if there is no such bucket.
     sinks
         The other destinations of new summaries.
     campaign_sinks
@@ -103,7 +103,7 @@ class Publisher:
         cluster_s: float | None = 1.0,
         drain_s: float = 20.0,
         lead: Leadership | None = None,
-        settle_s: float = SETTLE_S,
+        settle_s: float = BUCKET_RECHECK_DELAY_S,
         metrics: PublishMetrics | None = None,
         today: Callable[[], int] | None = None,
     ) -> None:
@@ -114,37 +114,37 @@ class Publisher:
         self._rubintv = rubintv
         self._outbox = outbox
         self._sinks = sinks
-        self._campaign_sinks = campaign_sinks
+        self._catching_up_sinks = campaign_sinks
         self._run = run
         self._n_nights = n_nights
-        self._report_s = report_s
-        self._cluster_s = cluster_s
-        self._drain_s = drain_s
+        self._report_interval_s = report_s
+        self._cluster_status_interval_s = cluster_s
+        self._drain_timeout_s = drain_s
         self._leadership = lead or Leadership(board, name, of="publish", ttl_s=LEASE_S)
-        self._settle_s = settle_s
+        self._bucket_recheck_delay_s = settle_s
         self._sent_rows: list[SentRow] = []
         self._metrics = metrics or PublishMetrics()
         self._today = today or (lambda: load_camera(camera).day_obs_at(datetime.now(UTC)))
         self._last_event_id = "0-0"
         self._problems: deque[str] = deque(maxlen=MAX_PROBLEMS)
-        self._newest: int | None = None
+        self._newest_day_obs: int | None = None
         self._changed_nights: set[int] = set()
-        self._cluster_due = asyncio.Event()
+        self._status_update_due = asyncio.Event()
         self._report_due = asyncio.Event()
-        self._behind_s: float | None = None
-        self._steps: list[asyncio.Task[None]] = []
+        self._publish_latency_s: float | None = None
+        self._leader_tasks: list[asyncio.Task[None]] = []
         self.ready = asyncio.Event()
         """Set once the nights are read, or once the role stands by because another one publishes."""
 
     def record_published(self, seconds: float) -> None:
         """Record the time from a summary to its row in the bucket."""
-        self._behind_s = round(seconds, 3)
+        self._publish_latency_s = round(seconds, 3)
         self._metrics.behind.observe(seconds)
 
     def record_row(self, row: SentRow) -> None:
         """Record that a row was sent."""
         self._sent_rows.append(row)
-        self._cluster_due.set()
+        self._status_update_due.set()
 
     async def run(self, stop: asyncio.Event) -> None:
         """Publish until ``stop`` is set, then send waiting messages for some more seconds."""
@@ -158,9 +158,13 @@ class Publisher:
         try:
             await run_unless_set(stop, work=wait_for_first(election_task, *senders))  # they end only with an error
         finally:
-            await cancel(*self._steps)
+            await cancel(*self._leader_tasks)
             # Remain the leader until the waiting messages are sent.
-            if self._outbox is not None and self._leadership.is_held() and not await self._outbox.drain(self._drain_s):
+            if (
+                self._outbox is not None
+                and self._leadership.is_held()
+                and not await self._outbox.drain(self._drain_timeout_s)
+            ):
                 log.warning("stopped before everything was sent; the next start sends the rest", **self._count_unsent())
             stop_sending.set()
             election_task.cancel()
@@ -183,21 +187,20 @@ class Publisher:
             if is_leader:
                 log.info("publishing")
                 async with background_tasks(self._leadership.keep(), *self._make_leader_tasks()) as tasks:
-                    lease_task, *self._steps = tasks
+                    lease_task, *self._leader_tasks = tasks
                     await wait_for_first(*tasks)
-                    await (
-                        lease_task
-                    )  # at a stop the steps are cancelled first; keep the lease until the waiting messages are sent
+                    # At a stop the other tasks are cancelled first. Keep the lease until the waiting messages are sent.
+                    await lease_task
 
     def _make_leader_tasks(self) -> list[Coroutine[Any, Any, None]]:
         if self._outbox is not None:
             self._outbox.wake()
-        steps = [self._follow_events(), self._make_reports(), self._write_status(), self._recheck_bucket()]
-        return steps + [sink.catch_up() for sink in self._campaign_sinks]
+        leader_tasks = [self._follow_events(), self._make_reports(), self._write_status(), self._recheck_bucket()]
+        return leader_tasks + [sink.catch_up() for sink in self._catching_up_sinks]
 
     async def _recheck_bucket(self) -> None:
         """Compare with the bucket a second time, in case a late upload by the previous leader overwrote one of ours."""
-        await asyncio.sleep(self._settle_s)
+        await asyncio.sleep(self._bucket_recheck_delay_s)
         try:
             await self._read_nights()
         except StoreError as error:
@@ -216,10 +219,10 @@ class Publisher:
                 await self._rebuild()
                 self.ready.set()
                 while True:
-                    events = await self._board.events(self._last_event_id, timeout_s=WAIT_S)
+                    events = await self._board.events(self._last_event_id, timeout_s=EVENT_READ_TIMEOUT_S)
                     outage.record_success()
                     if events:
-                        await self._apply(events)
+                        await self._handle_events(events)
                     if self._outbox is not None and self._outbox.is_incomplete and self._outbox.status.n_waiting == 0:
                         self._outbox.is_incomplete = False
                         await self._read_nights()
@@ -238,10 +241,10 @@ class Publisher:
         for key in reversed(await self._board.recent(N_RECENT_BATCHES)):
             await self._publish_queued(key)
         self._last_event_id = last_event_id
-        self._cluster_due.set()
+        self._status_update_due.set()
 
     async def _read_nights(self) -> None:
-        """Read the newest nights from the results store and offer the parts that the bucket lacks."""
+        """Read the newest nights from the results store, and queue the objects that RubinTV's bucket lacks."""
         nights = await asyncio.to_thread(self._results.nights, self._camera)
         for day_obs, _ in nights[: self._n_nights]:
             await self.read_night(day_obs)
@@ -264,22 +267,22 @@ class Publisher:
                 self._report_problem(f"the bucket cannot be listed: {error.message}")
         summaries = await asyncio.to_thread(self._read_summaries, day_obs)
         for summary in summaries:
-            self._publish(summary, is_stored=True)
+            self._publish(summary, is_catch_up=True)
         log.info("night read", day_obs=day_obs, n_summaries=len(summaries))
         return len(summaries)
 
     def _read_summaries(self, day_obs: int) -> list[ExposureSummary]:
         return self._results.summaries(self._camera, day_obs=day_obs, limit=None, run=self._run)
 
-    async def _apply(self, events: Sequence[Event]) -> None:
+    async def _handle_events(self, events: Sequence[Event]) -> None:
         changes: dict[BatchKey, str] = {}
         for event in events:
             self._last_event_id = event.event_id
-            if event.kind in _CHANGES_RESULTS:
-                for sink in self._campaign_sinks:
+            if event.kind in _RESULT_CHANGE_EVENTS:
+                for sink in self._catching_up_sinks:
                     sink.search_now()
             if ALERT in event.data and event.data.get("status") != "update":
-                for sink in self._campaign_sinks:
+                for sink in self._catching_up_sinks:
                     sink.search_now()
             if event.batch_id is None:
                 if event.kind is EventKind.PRODUCTS_ADDED:  # products of a whole night: its movie
@@ -292,11 +295,11 @@ class Publisher:
                 continue
             if key.run != self._run:
                 continue
-            if event.kind in _CHANGES_SUMMARY:
+            if event.kind in _SUMMARY_CHANGE_EVENTS:
                 changes[key] = "summary"
             elif event.kind is EventKind.EXPOSURE_POSTED:
                 changes.setdefault(key, "queued")
-        self._cluster_due.set()
+        self._status_update_due.set()
         for key, kind in changes.items():
             try:
                 if kind == "summary":
@@ -322,13 +325,13 @@ class Publisher:
         if summary is not None:
             self._publish(summary)
 
-    def _publish(self, summary: ExposureSummary, *, is_stored: bool = False) -> None:
-        self._newest = max(self._newest or 0, summary.day_obs)
+    def _publish(self, summary: ExposureSummary, *, is_catch_up: bool = False) -> None:
+        self._newest_day_obs = max(self._newest_day_obs or 0, summary.day_obs)
         try:
             if self._rubintv is not None and self._rubintv.put(summary, day_obs=summary.day_obs):
                 self._changed_nights.add(summary.day_obs)
                 self._report_due.set()
-            for sink in () if is_stored else self._sinks:
+            for sink in () if is_catch_up else self._sinks:
                 sink.put(summary)
         except (ValueError, TypeError, AttributeError, KeyError) as error:
             log.exception("invalid summary is skipped", exposure_id=summary.exposure, pipeline=summary.pipeline)
@@ -342,7 +345,7 @@ class Publisher:
             return
         queued = make_queued_exposure(state)
         day_obs = StoredMetadata(queued.info).day_obs or exposure_id_to_day_obs(key.exposure_id)
-        self._newest = max(self._newest or 0, day_obs)
+        self._newest_day_obs = max(self._newest_day_obs or 0, day_obs)
         try:
             self._rubintv.put(queued, day_obs=day_obs)
         except (ValueError, TypeError, AttributeError, KeyError) as error:
@@ -366,17 +369,17 @@ class Publisher:
                 is_over = day_obs < today
                 try:
                     rubintv = self._rubintv
-                    last = await in_thread(lambda: rubintv.last_frame(day_obs))  # noqa: B023 - called within the same iteration
-                    self._rubintv.offer_report(day_obs, is_over=is_over, last_frame=last)
+                    last_seq_num = await in_thread(lambda: rubintv.last_frame(day_obs))  # noqa: B023 - called within the same iteration
+                    self._rubintv.offer_report(day_obs, is_over=is_over, last_frame=last_seq_num)
                 except RapidError as error:
                     self._report_problem(f"report of {day_obs}: {error.message}")
                     continue
                 if is_over:
                     finalised_nights.add(day_obs)
             begin = time.monotonic()
-            await wait_for_event(self._report_due, WAIT_S)
+            await wait_for_event(self._report_due, EVENT_READ_TIMEOUT_S)
             if self._changed_nights:
-                await asyncio.sleep(max(self._report_s - (time.monotonic() - begin), 0.0))
+                await asyncio.sleep(max(self._report_interval_s - (time.monotonic() - begin), 0.0))
         await asyncio.Event().wait()
 
     # Cluster and status
@@ -386,17 +389,17 @@ class Publisher:
 
         camera = load_camera(self._camera)
         if self._outbox is not None:
-            self._outbox.on_change = self._cluster_due.set
+            self._outbox.on_change = self._status_update_due.set
         outage = Outage("cluster status cannot be written to Redis")
         has_active_jobs = False
         while True:
             try:
-                if self._cluster_s is not None:
+                if self._cluster_status_interval_s is not None:
                     view = ClusterView(
                         await self._board.status(), await self._newest_batches(), tuple(self._destinations())
                     )
                     await self._board.connection.run(put_streams(decide_streams(camera, view)))
-                    has_active_jobs = view.is_at_work
+                    has_active_jobs = view.has_active_jobs
                 await self._board.connection.run(put_status(self._board.prefix, await self._status()))
                 await self._store_sent_rows()
                 outage.record_success()
@@ -405,16 +408,15 @@ class Publisher:
             except Exception as error:
                 log.exception("cluster status failed", error=repr(error))
                 self._report_problem(f"cluster status: {type(error).__name__}: {error}")
-                await asyncio.sleep(WAIT_S)
-            await asyncio.sleep(self._cluster_s or RETRY_S)
-            if (
-                not has_active_jobs
-            ):  # while jobs run, poll: events come only when work ends, so the page would never show "busy"
-                await wait_for_event(self._cluster_due, WAIT_S)
-            self._cluster_due.clear()
+                await asyncio.sleep(EVENT_READ_TIMEOUT_S)
+            await asyncio.sleep(self._cluster_status_interval_s or DEFAULT_STATUS_INTERVAL_S)
+            # While jobs run, poll instead: events come only when work ends, so the page would never show "busy".
+            if not has_active_jobs:
+                await wait_for_event(self._status_update_due, EVENT_READ_TIMEOUT_S)
+            self._status_update_due.clear()
 
     async def _store_sent_rows(self) -> None:
-        """Record in Redis when rows were sent."""
+        """Record in Redis when each exposure's table row reached each destination."""
         rows, self._sent_rows = self._sent_rows, []
         for day_obs in {exposure_id_to_day_obs(row.exposure) for row in rows}:
             night_rows = [row for row in rows if exposure_id_to_day_obs(row.exposure) == day_obs]
@@ -433,14 +435,18 @@ class Publisher:
         return bucket_status + [sink.status for sink in self._sinks]
 
     async def _status(self) -> PublishStatus:
-        night = self._rubintv.nights.get(self._newest) if self._rubintv is not None and self._newest else None
+        night = (
+            self._rubintv.nights.get(self._newest_day_obs)
+            if self._rubintv is not None and self._newest_day_obs
+            else None
+        )
         return PublishStatus(
             name=self._name,
             camera=self._camera,
             at_ms=await self._board.now_ms(),
-            night=self._newest,
+            night=self._newest_day_obs,
             n_exposures=night.n_exposures if night is not None else 0,
-            behind_s=self._behind_s,
+            behind_s=self._publish_latency_s,
             destinations=self._destinations(),
             troubles=list(self._problems),
         )

@@ -1,7 +1,7 @@
 """Run calls that may hang in threads, so that a bucket that never responds does not delay a stop.
 
 `asyncio.to_thread` is not suitable, because Python joins the threads of its executors at exit. This module uses daemon
-threads, so a hanging call is abandoned when the process ends. The next start compares the destination with the results.
+threads, so a hanging call is abandoned when the process ends. The next start sends whatever the destination lacks.
 """
 
 import asyncio

@@ -1,4 +1,4 @@
-"""Write the message about an alert: subject, cause, action, key numbers, link and picture."""
+"""Write the message about an alert: subject, cause, action, key metrics, link and the exposure's image."""
 
 import hashlib
 import io
@@ -22,11 +22,11 @@ from rapid.stores.results.store import ResultsStore
 
 log = structlog.get_logger()
 
-MAX_TITLE = 50
+MAX_TITLE_LENGTH = 50
 """Maximum length of the problem's title in a subject line. A phone shows about 75 characters of the whole line."""
 
-PICTURE_PX = 1024
-"""Maximum side of an attached picture, which keeps it at a few hundred kilobytes."""
+MAX_IMAGE_SIDE_PX = 1024
+"""Maximum side length of an attached image, which keeps it at a few hundred kilobytes."""
 
 KEY_METRICS = ("psf_fwhm_arcsec", "psf_e", "transparency", "sky_level_e")
 
@@ -38,14 +38,14 @@ RESOLUTION_TEXTS = {
 
 
 class Composer:
-    """Writes messages.
+    """Composes the notification messages about alerts.
 
     Parameters
     ----------
     display_url
         Address of the display, for links; empty for none.
     results, open_products
-        The sources of numbers and pictures. Without them, a message has only the alert's own text.
+        The stores with metrics and images. Without them, a message has only the alert's own text.
     """
 
     def __init__(
@@ -59,35 +59,35 @@ class Composer:
         self._open_products = open_products
 
     def compose(self, alert: Alert, notification: Notification, *, receiver_key: str, sent: str | None) -> Message:
-        """Return the message for a notification, given the last state that the receiver was sent."""
+        """Return the message for a notification. ``sent`` is the receiver's last state; see `rapid.publish.alerts.decide`."""
         condition, status = alert.trouble, notification.status
         summary = self.read_summary(alert)
         verdict = summary.verdict if summary and condition.quantity == "verdict" else None
         action = condition.action or (verdict.advice if verdict and verdict.advice in condition.text else "")
         cause = _remove_action(condition.text, action)
-        title = _shorten(verdict.reason if verdict and verdict.reason and summary and summary.is_sky else cause)
-        sentence, state = condition.text, f"{condition.severity}{', final verdict' * (status is Status.UPDATE)}"
+        title = _make_title(verdict.reason if verdict and verdict.reason and summary and summary.is_sky else cause)
+        sentence, state_text = condition.text, f"{condition.severity}{', final verdict' * (status is Status.UPDATE)}"
         if not status.is_firing:
             may_persist = alert.resolution in {Resolution.EXPIRED, Resolution.NOT_OBSERVING}
-            state = ("closed" if may_persist else "resolved") if status is Status.RESOLVE else "acknowledged"
+            state_text = ("closed" if may_persist else "resolved") if status is Status.RESOLVE else "acknowledged"
             sentence = cause = _describe_status_change(alert, status, title)
             action, summary = "", None
-        picture = summary.products.get("mosaic", "") if summary else ""
+        mosaic_key = summary.products.get("mosaic", "") if summary else ""
         incident = f"{alert.camera} {alert.id} {alert.begun_at.isoformat()}"
-        repetition = f" {alert.reopened_at.isoformat()}" if alert.reopened_at else ""
+        reopened_suffix = f" {alert.reopened_at.isoformat()}" if alert.reopened_at else ""
         return Message(
             alert=alert,
             status=status,
-            id=_digest(f"{receiver_key} {incident} {notification.state}{repetition}"),
+            id=_digest(f"{receiver_key} {incident} {notification.state}{reopened_suffix}"),
             incident_id=_digest(incident),
-            subject=f"[{alert.camera}, {state}] {title}",
+            subject=f"[{alert.camera}, {state_text}] {title}",
             sentence=sentence,
             cause=cause,
             action=action,
-            numbers=_list_numbers(alert, summary) if status.is_firing else {},
+            numbers=_format_key_metrics(alert, summary) if status.is_firing else {},
             url=f"{self._display_url}/alerts/{alert.id or ''}".rstrip("/") if self._display_url else "",
-            picture_url=f"{self._display_url}/products/{quote(picture)}" if picture and self._display_url else "",
-            read_picture=partial(self._read_picture, picture),
+            picture_url=f"{self._display_url}/products/{quote(mosaic_key)}" if mosaic_key and self._display_url else "",
+            read_picture=partial(self._read_picture, mosaic_key),
             previous_severity=read_severity(sent),
         )
 
@@ -102,13 +102,13 @@ class Composer:
         return with_verdict[0] if with_verdict else None
 
     def _read_picture(self, key: str) -> bytes | None:
-        from PIL import Image  # only channels that carry a picture need it
+        from PIL import Image  # deferred, because only channels that attach an image need it
 
         if not key or self._open_products is None:
             return None
         try:
             with Image.open(io.BytesIO(self._open_products().get(key))) as picture:
-                picture.thumbnail((PICTURE_PX, PICTURE_PX))
+                picture.thumbnail((MAX_IMAGE_SIDE_PX, MAX_IMAGE_SIDE_PX))
                 picture.save(thumbnail := io.BytesIO(), "JPEG", quality=80)
         except (RapidError, OSError) as error:  # the message matters more than its picture
             log.warning("alert is sent without its picture", key=key, error=str(error))
@@ -125,29 +125,29 @@ def _remove_action(text: str, action: str) -> str:
     return " ".join(f"{before.rstrip().removesuffix('Action:')} {after}".split())
 
 
-def _shorten(text: str) -> str:
+def _make_title(text: str) -> str:
     """Return the first sentence of a text, or its first clause if the sentence is too long for a subject.
 
     Examples
     --------
-    >>> _shorten("Out of focus since 05:53 UTC: FWHM 1.65″ (limit 1.10″), 1.3″ of it from defocus. Move.")
+    >>> _make_title("Out of focus since 05:53 UTC: FWHM 1.65″ (limit 1.10″), 1.3″ of it from defocus. Move.")
     'Out of focus since 05:53 UTC'
     """
     title = re.split(r"\.(?:\s|$)", " ".join(text.split()))[0]
-    if len(title) > MAX_TITLE:
+    if len(title) > MAX_TITLE_LENGTH:
         title = re.split(r"[:,;] | \(", re.sub(r"^\d+: ", "", title))[0]
     title = title[:1].upper() + title[1:]
-    return title if len(title) <= MAX_TITLE else f"{title[: MAX_TITLE - 1].rstrip()}…"
+    return title if len(title) <= MAX_TITLE_LENGTH else f"{title[: MAX_TITLE_LENGTH - 1].rstrip()}…"
 
 
 def _describe_status_change(alert: Alert, status: Status, title: str) -> str:
-    start = f"Alert {alert.id} of {alert.begun_at:%H:%M} UTC ({title})"
+    prefix = f"Alert {alert.id} of {alert.begun_at:%H:%M} UTC ({title})"
     if status is Status.ACKNOWLEDGE:
-        return f"{start} was acknowledged by {alert.seen_by}."
-    return f"{start} {RESOLUTION_TEXTS.get(alert.resolution or Resolution.RECOVERED, 'is resolved.')}"
+        return f"{prefix} was acknowledged by {alert.seen_by}."
+    return f"{prefix} {RESOLUTION_TEXTS.get(alert.resolution or Resolution.RECOVERED, 'is resolved.')}"
 
 
-def _list_numbers(alert: Alert, summary: ExposureSummary | None) -> dict[str, str]:
+def _format_key_metrics(alert: Alert, summary: ExposureSummary | None) -> dict[str, str]:
     numbers = {}
     if alert.trouble.limits and alert.trouble.readings and isinstance(alert.trouble.readings[-1].value, float):
         limits = " and ".join(f"{limit:g}" for limit in alert.trouble.limits)

@@ -1,7 +1,7 @@
 """Send each receiver the notifications that it has not received yet.
 
-Deliveries are recorded beside the alerts, so they continue after an outage or a restart. Each receiver has its own task,
-so an unavailable one delays no other. Within a receiver, a refused recipient delays no other either.
+Deliveries are recorded in the alert store, so they continue after an outage or a restart. Each receiver (a chat, pager
+or mailing list) has its own task, so an unavailable one delays no other. Nor does a refused address delay the others.
 """
 
 import asyncio
@@ -36,8 +36,8 @@ POLL_INTERVAL_S = 15.0
 SHUTDOWN_WAIT_S = 5.0
 """Time for which a shutdown waits for a delivery in progress [s]. An unconfirmed message is sent again after the restart."""
 
-FIRST_RETRY, MAX_RETRY = timedelta(seconds=30), timedelta(minutes=15)
-"""The backoff for a refused recipient. Greylisting usually ends after one to five minutes."""
+INITIAL_BACKOFF, MAX_BACKOFF = timedelta(seconds=30), timedelta(minutes=15)
+"""Initial and maximum backoff for a refused recipient. A mail server's greylisting usually ends within five minutes."""
 
 
 @dataclass
@@ -48,7 +48,7 @@ class _DueNotification:
     notification: Notification
     sent: str | None
     """The state that these recipients were last sent; see `rapid.publish.alerts.decide`."""
-    has_own_states: bool
+    has_per_recipient_states: bool
     """Whether this alert's delivery state is recorded for each recipient, instead of once for the whole receiver."""
     recipients: list[str] = field(default_factory=list)
 
@@ -92,8 +92,8 @@ class AlertSender:
         self._camera = camera
         self._may_send = may_send
         self._wakeup = asyncio.Event()
-        self._sending = threading.Lock()
-        self._unrecorded: list[Callable[[], None]] = []
+        self._send_lock = threading.Lock()
+        self._unrecorded_deliveries: list[Callable[[], None]] = []
         self._refusals: dict[tuple[int, str], _Refusal] = {}
         self._sent_at: dict[int, datetime] = {}
 
@@ -121,27 +121,27 @@ class AlertSender:
                 await cancel(sending)
                 raise
             except StoreError as error:
-                self._report_down(error.message)
+                self._mark_unavailable(error.message)
                 await outage.back_off(error)
                 await asyncio.sleep(error.facts.get("wait_s") or 0.0)
                 continue
             outage.record_success()
             if not self._refusals:
-                self._report(is_up=True, down_since=None)
+                self._update_status(is_up=True, down_since=None)
             if not has_sent:
                 await wait_for_event(self._wakeup, POLL_INTERVAL_S)
 
     def send_next(self, now: datetime) -> bool:
         """Send the oldest message that is due; return whether there was one. Raises `StoreError` in an outage."""
-        with self._sending:  # a thread from an earlier term as leader may still be sending
+        with self._send_lock:  # a thread from an earlier term as leader may still be sending
             self._flush_deliveries()
             deliveries = self._store.deliveries(self._camera, self._destination, now=now)
             due = self._list_due(deliveries, now)
-            self._report(n_waiting=len(due) + len(self._refusals), n_behind=len(due) + len(self._refusals))
+            self._update_status(n_waiting=len(due) + len(self._refusals), n_behind=len(due) + len(self._refusals))
             if not self._may_send():
                 return False
             if not due:
-                return self._remind(deliveries, now)
+                return self._repeat_firing_alert(deliveries, now)
             self._deliver(due[0], now)
             self._flush_deliveries()
             return True
@@ -163,7 +163,7 @@ class AlertSender:
                     if refusal := self._refusals.get((alert.id, recipient)):
                         refusals[alert.id, recipient] = refusal
                     if refusal is None or refusal.retry_at <= now:
-                        entry = _DueNotification(alert, notification, sent, has_own_states=bool(states))
+                        entry = _DueNotification(alert, notification, sent, has_per_recipient_states=bool(states))
                         due.setdefault((alert.id, notification), entry).recipients.append(recipient)
         self._refusals = refusals
         return list(due.values())
@@ -181,57 +181,65 @@ class AlertSender:
         except RefusedError as error:
             refused = {}
             log.error("alert refused", receiver=self._receiver.name, alert=alert.id, error=error.message)
-            self._report(error=error.message, n_dead=self.status.n_dead + 1)
+            self._update_status(error=error.message, n_dead=self.status.n_dead + 1)
         else:
             self._record_refusals(alert.id, due.recipients, refused, now)
             if not self._refusals:
-                self._report(error=None, n_sent=self.status.n_sent + 1, last_sent=now)
+                self._update_status(error=None, n_sent=self.status.n_sent + 1, last_sent=now)
         self._sent_at[alert.id] = now
         delivered_to = [recipient for recipient in due.recipients if recipient not in refused]
-        is_shared = not due.has_own_states and len(delivered_to) == len(self._receiver.recipients)
+        is_shared = not due.has_per_recipient_states and len(delivered_to) == len(self._receiver.recipients)
         destinations = (
             [self._destination] if is_shared else [f"{self._destination} {_digest(name)}" for name in delivered_to]
         )
         record, state = self._store.record_delivery, due.notification.state
-        self._unrecorded += [partial(record, alert.id, destination, state, now=now) for destination in destinations]
+        self._unrecorded_deliveries += [
+            partial(record, alert.id, destination, state, now=now) for destination in destinations
+        ]
 
-    def _record_refusals(self, alert_id: int, tried: Sequence[str], refused: dict[str, str], now: datetime) -> None:
-        for recipient in tried:
-            last = self._refusals.pop((alert_id, recipient), None)
+    def _record_refusals(
+        self, alert_id: int, attempted_recipients: Sequence[str], refused: dict[str, str], now: datetime
+    ) -> None:
+        for recipient in attempted_recipients:
+            previous_refusal = self._refusals.pop((alert_id, recipient), None)
             if recipient in refused:
-                backoff = min(2 * last.backoff, MAX_RETRY) if last else FIRST_RETRY
+                backoff = min(2 * previous_refusal.backoff, MAX_BACKOFF) if previous_refusal else INITIAL_BACKOFF
                 self._refusals[alert_id, recipient] = _Refusal(refused[recipient], backoff, now + backoff)
                 log.error("alert not delivered", alert=alert_id, recipient=recipient, error=refused[recipient])
-                self._report_down(f"{recipient}: {refused[recipient]}")
+                self._mark_unavailable(f"{recipient}: {refused[recipient]}")
 
-    def _remind(self, deliveries: Sequence[tuple[Alert, str | None]], now: datetime) -> bool:
+    def _repeat_firing_alert(self, deliveries: Sequence[tuple[Alert, str | None]], now: datetime) -> bool:
         """Repeat one firing alert to a service that would otherwise forget it; return whether there was one."""
         self._sent_at = {alert.id: self._sent_at[alert.id] for alert, _ in deliveries if alert.id in self._sent_at}
         for alert, sent in deliveries if (repeat_s := self._receiver.repeat_s) else ():
-            last, severity = self._sent_at.get(alert.id), read_severity(sent)
-            if severity and alert.is_open and (last is None or (now - last).total_seconds() >= (repeat_s or 0.0)):
-                as_notified = alert.model_copy(
+            last_sent_at, severity = self._sent_at.get(alert.id), read_severity(sent)
+            if (
+                severity
+                and alert.is_open
+                and (last_sent_at is None or (now - last_sent_at).total_seconds() >= (repeat_s or 0.0))
+            ):
+                alert_as_notified = alert.model_copy(
                     update={"trouble": alert.trouble.model_copy(update={"severity": severity})}
                 )
                 self._sent_at[alert.id] = now
-                message = self._compose(as_notified, Notification(Status.TRIGGER, severity), sent)
+                message = self._compose(alert_as_notified, Notification(Status.TRIGGER, severity), sent)
                 try:
                     send_safely(self._receiver, message, self._receiver.recipients)
                 except RefusedError as error:
-                    self._report(error=error.message)
+                    self._update_status(error=error.message)
                 return True
         return False
 
     def _flush_deliveries(self) -> None:
         """Record finished deliveries in the store. During an outage they stay in memory, so that they are not sent again."""
-        while self._unrecorded:
-            self._unrecorded[0]()
-            del self._unrecorded[0]
+        while self._unrecorded_deliveries:
+            self._unrecorded_deliveries[0]()
+            del self._unrecorded_deliveries[0]
 
-    def _report_down(self, error: str) -> None:
-        self._report(is_up=False, error=error, down_since=self.status.down_since or datetime.now(UTC))
+    def _mark_unavailable(self, error: str) -> None:
+        self._update_status(is_up=False, error=error, down_since=self.status.down_since or datetime.now(UTC))
 
-    def _report(self, **changes: object) -> None:
+    def _update_status(self, **changes: object) -> None:
         self.status = self.status.model_copy(update=changes)
 
 

@@ -1,4 +1,4 @@
-"""The webhook of ``RAPID_PUBLISH_WEBHOOK``, which is only notified of series of poor exposures."""
+"""The webhook of ``RAPID_PUBLISH_WEBHOOK``, which is notified only when several poor exposures follow each other."""
 
 from collections.abc import Callable
 from datetime import datetime
@@ -13,9 +13,9 @@ from rapid.stores.alerts.messages import Message, Status
 from rapid.stores.alerts.models import Alert, Severity
 from rapid.stores.results.models import ExposureSummary
 
-RULE = "poor_exposures"
-N_FIRST, N_MORE = 3, 20
-"""A message is due when a series has `N_FIRST` poor exposures, and after every `N_MORE` more: at 3, 23, 43 and so on."""
+POOR_EXPOSURES_RULE = "poor_exposures"
+FIRST_MESSAGE_AT, MESSAGE_INTERVAL = 3, 20
+"""A message is due at `FIRST_MESSAGE_AT` poor exposures, and after every `MESSAGE_INTERVAL` more: at 3, 23, 43, ..."""
 
 
 class SeriesWebhook(Webhook):
@@ -41,10 +41,16 @@ class SeriesWebhook(Webhook):
 
 
 class SeriesSender(AlertSender):
-    """Sends a message when a series reaches a length that is due. The stored state is the index of that message."""
+    """Sends a message when the series of poor exposures reaches certain lengths. The stored state is the message index."""
 
     def _find_due(self, alert: Alert, sent: str | None, now: datetime) -> list[Notification]:  # noqa: ARG002 - overrides
         condition = alert.trouble
-        number = max(len(condition.exposures) - N_FIRST, 0) // N_MORE
-        is_firing_series = condition.rule == RULE and condition.severity is not Severity.NONE and not alert.silence
-        return [Notification(Status.TRIGGER, str(number))] if is_firing_series and number > int(sent or -1) else []
+        message_index = max(len(condition.exposures) - FIRST_MESSAGE_AT, 0) // MESSAGE_INTERVAL
+        is_firing_series = (
+            condition.rule == POOR_EXPOSURES_RULE and condition.severity is not Severity.NONE and not alert.silence
+        )
+        return (
+            [Notification(Status.TRIGGER, str(message_index))]
+            if is_firing_series and message_index > int(sent or -1)
+            else []
+        )

@@ -14,12 +14,12 @@ from rapid.publish.metric_stores.models import MetricDocument, Sink, Withdrawing
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 
 MAX_DOCUMENTS_PER_REQUEST = 500
-"""Maximum number of documents per request. An LSSTCam exposure has 3400, including those of amplifiers."""
+"""Maximum number of documents (sets of metrics) per request. An LSSTCam exposure has 3400, with its amplifiers."""
 
 MAX_PARTIAL_DELIVERIES = 1000
 """Maximum number of partly accepted messages that are remembered. Others are sent again in full, which is idempotent."""
 
-DOCUMENTS = TypeAdapter(list[MetricDocument])
+DOCUMENTS_ADAPTER = TypeAdapter(list[MetricDocument])
 
 
 @dataclass
@@ -39,7 +39,7 @@ class MetricDestination(ResultsDestination):
     def __init__(self, sink: Sink) -> None:
         self.name = sink.name
         self._sink = sink
-        self._partial: LruCache[str, _PartialDelivery] = LruCache(MAX_PARTIAL_DELIVERIES)
+        self._partial_deliveries: LruCache[str, _PartialDelivery] = LruCache(MAX_PARTIAL_DELIVERIES)
 
     @property
     def notes(self) -> list[str]:
@@ -48,7 +48,7 @@ class MetricDestination(ResultsDestination):
 
     def payload(self, summary: ExposureSummary, results: list[DetectorResult]) -> bytes:
         """Return the documents of an exposure, its detectors and amps."""
-        return DOCUMENTS.dump_json(make_documents(summary, results))
+        return DOCUMENTS_ADAPTER.dump_json(make_documents(summary, results))
 
     def send(self, parcel: OutboxMessage, data: bytes) -> None:
         """Send the documents of a message, except those that an earlier attempt has delivered.
@@ -62,8 +62,8 @@ class MetricDestination(ResultsDestination):
         RefusedError
             Raised if the sink refuses some documents. The others were delivered.
         """
-        documents = DOCUMENTS.validate_json(data)
-        progress = self._partial.pop(parcel.key, None)
+        documents = DOCUMENTS_ADAPTER.validate_json(data)
+        progress = self._partial_deliveries.pop(parcel.key, None)
         if progress is None or progress.checksum != checksum(data):
             progress = _PartialDelivery(checksum(data), list(range(len(documents))))
             if isinstance(self._sink, WithdrawingSink) and documents and documents[0].version > 1:
@@ -82,11 +82,11 @@ class MetricDestination(ResultsDestination):
                     + [indices[n] for n in send_result.retry]
                     + progress.pending[start + len(indices) :]
                 )
-                self._partial[parcel.key] = progress
+                self._partial_deliveries[parcel.key] = progress
                 raise StoreError(send_result.why, wait_s=send_result.wait_s)
         if deferred_indices:
             progress.pending = deferred_indices
-            self._partial[parcel.key] = progress
+            self._partial_deliveries[parcel.key] = progress
             raise DeferredError(error)
         if progress.refused:
             reason, _ = progress.refused.most_common(1)[0]

@@ -1,4 +1,4 @@
-"""Build the documents for sinks from results and summaries. Pure functions."""
+"""Build the metric documents that are sent to InfluxDB and similar stores, from results and summaries. Pure functions."""
 
 import math
 from collections.abc import Iterable, Mapping, Sequence
@@ -15,7 +15,7 @@ NOT_FINITE = "not a finite number"
 
 
 def make_documents(summary: ExposureSummary, results: Iterable[DetectorResult]) -> list[MetricDocument]:
-    """Return the documents of one batch: the exposure, its detectors, and their amps.
+    """Return the metric documents of one pipeline on one exposure: for the exposure, each detector and each amplifier.
 
     Parameters
     ----------
@@ -24,9 +24,9 @@ def make_documents(summary: ExposureSummary, results: Iterable[DetectorResult]) 
         replaces the earlier documents.
     """
     begin = tai_to_utc(summary.metadata.begin)
-    shared = {name: getattr(summary, name) for name in IDENTITY}
-    shared["version"] = summary.version
-    shared["physical_filter"] = summary.metadata.physical_filter or ""
+    common_fields = {name: getattr(summary, name) for name in IDENTITY}
+    common_fields["version"] = summary.version
+    common_fields["physical_filter"] = summary.metadata.physical_filter or ""
     timestamp = begin or summary.gathered_at or datetime(1970, 1, 1, tzinfo=UTC)
     values: dict[str, Scalar] = {"n_finished": summary.n_finished, "n_expected": summary.n_expected, **summary.metrics}
     if (verdict := summary.verdict) is not None:
@@ -36,9 +36,9 @@ def make_documents(summary: ExposureSummary, results: Iterable[DetectorResult]) 
             "verdict_text": verdict.text,
         }
         values |= {name: text for name, text in verdict_fields.items() if text}
-    documents = [_make_document("exposure", shared, timestamp, values, _format_summary_provenance(summary))]
+    documents = [_make_document("exposure", common_fields, timestamp, values, _format_summary_provenance(summary))]
     for result in results:
-        identity = {**shared, "detector": result.detector, "detector_name": result.detector_name}
+        identity = {**common_fields, "detector": result.detector, "detector_name": result.detector_name}
         provenance = _format_result_provenance(result)
         result_time = begin or result.finished_at or timestamp
         documents.append(_make_document("detector", identity, result_time, result.metrics, provenance))

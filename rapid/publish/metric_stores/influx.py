@@ -24,7 +24,7 @@ from rapid.stores.results.models import Scalar
 
 log = structlog.get_logger()
 
-DAY = timedelta(days=1)
+ONE_DAY = timedelta(days=1)
 LEVELS = ("exposure", "detector", "amp")
 BATCH_TAGS = ("camera", "run", "pipeline")
 """The tags that all points of an exposure share, and that reprocessing does not change."""
@@ -85,7 +85,7 @@ def _nanoseconds(moment: datetime) -> int:
 
 
 def _clean_tag(text: str) -> str:
-    # A line ends with a line break, and a backslash at the end of a tag would escape what follows.
+    # A line break would end the record, and a backslash at the end of a tag would escape what follows.
     return " ".join(text.split()).rstrip("\\") or "none"
 
 
@@ -118,15 +118,15 @@ class InfluxSink:
     def __init__(self, config: InfluxConfig, *, caller: HttpClient | None = None) -> None:
         self._config = config
         self._http = caller or HttpClient()
-        base = self._base = config.url.rstrip("/")
+        base_url = self._base_url = config.url.rstrip("/")
         self._headers = {"Content-Type": "text/plain; charset=utf-8"}
         if config.bucket:
             query = urlencode({"org": config.org, "bucket": config.bucket, "precision": "ns"})
-            self._url = f"{base}/api/v2/write?{query}"
+            self._url = f"{base_url}/api/v2/write?{query}"
             if config.token is not None:
                 self._headers["Authorization"] = f"Token {config.token.get_secret_value()}"
         else:
-            self._url = f"{base}/write?{urlencode({'db': config.database, 'precision': 'ns'})}"
+            self._url = f"{base_url}/write?{urlencode({'db': config.database, 'precision': 'ns'})}"
             if config.user and config.password is not None:
                 text = f"{config.user}:{config.password.get_secret_value()}"
                 self._headers |= urllib3.make_headers(basic_auth=text)
@@ -138,7 +138,7 @@ class InfluxSink:
         return self._send(lines, indices)
 
     def withdraw(self, document: MetricDocument) -> None:
-        """Delete the points of an exposure's batch; see `rapid.publish.metric_stores.models.WithdrawingSink`."""
+        """Delete the points of one pipeline on one exposure; see `rapid.publish.metric_stores.models.WithdrawingSink`."""
         if self._config.bucket:
             tags = " AND ".join(f'{name}="{_escape_for_query(getattr(document, name))}"' for name in BATCH_TAGS)
             span = {"start": document.time, "stop": document.time + timedelta(microseconds=1)}
@@ -146,15 +146,17 @@ class InfluxSink:
             query = urlencode({"org": self._config.org, "bucket": self._config.bucket})
             for level in LEVELS:
                 predicate = f'_measurement="{self._config.prefix}_{level}" AND {tags}'
-                self._post_command(f"{self._base}/api/v2/delete?{query}", json.dumps(body | {"predicate": predicate}))
+                self._post_command(
+                    f"{self._base_url}/api/v2/delete?{query}", json.dumps(body | {"predicate": predicate})
+                )
             return
         tags = " AND ".join(f"\"{name}\" = '{_escape_for_query(getattr(document, name))}'" for name in BATCH_TAGS)
         noon = datetime.strptime(str(document.day_obs), "%Y%m%d").replace(hour=12, tzinfo=UTC)
-        night = f"time >= {_nanoseconds(noon - DAY)} AND time < {_nanoseconds(noon + 2 * DAY)}"
-        where = f"{tags} AND exposure = {document.exposure} AND {night}"
+        night_condition = f"time >= {_nanoseconds(noon - ONE_DAY)} AND time < {_nanoseconds(noon + 2 * ONE_DAY)}"
+        where = f"{tags} AND exposure = {document.exposure} AND {night_condition}"
         # A deletion must give the points' timestamp. The old points may have a different one than the new, so look it up.
-        points = self._query(f'SELECT exposure FROM "{self._config.prefix}_exposure" WHERE {where}')  # noqa: S608 - quoted
-        for time_ns in points:
+        point_times_ns = self._query(f'SELECT exposure FROM "{self._config.prefix}_exposure" WHERE {where}')  # noqa: S608 - quoted
+        for time_ns in point_times_ns:
             for level in LEVELS:
                 condition = f"{tags} AND time = {time_ns}"
                 self._query(f'DELETE FROM "{self._config.prefix}_{level}" WHERE {condition}')  # noqa: S608 - quoted
@@ -162,7 +164,7 @@ class InfluxSink:
     def _query(self, text: str) -> list[int]:
         """Run a query on InfluxDB 1, and return the times of its points [ns]."""
         query = urlencode({"db": self._config.database, "epoch": "ns", "q": text})
-        response = self._post_command(f"{self._base}/query?{query}", "")
+        response = self._post_command(f"{self._base_url}/query?{query}", "")
         results = (response.json() or {}).get("results", [])
         return [values[0] for result in results for series in result.get("series", []) for values in series["values"]]
 

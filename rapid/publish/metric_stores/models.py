@@ -1,4 +1,4 @@
-"""The documents that metrics sinks receive, and the interface that sinks implement."""
+"""The metric documents that are sent to a *sink* (a store such as InfluxDB), and the interface that sinks implement."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field

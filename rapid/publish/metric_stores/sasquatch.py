@@ -1,6 +1,6 @@
-"""Send metrics to Sasquatch: Kafka through its REST proxy, with Avro as JSON.
+"""Send metrics to Sasquatch, Rubin's time-series service: to Kafka through its REST proxy, as JSON-encoded Avro.
 
-Rules of the proxy and of the topics' readers:
+The proxy and the readers of the topics impose these rules:
 
 * A topic has one schema, and its fields must not change with the measurements. Every field ever sent to a topic stays
   in its schema, and is null in records without a value.
@@ -34,10 +34,10 @@ from rapid.publish.metric_stores.models import MetricDocument, SendResult
 from rapid.stores.results.models import Scalar
 
 CONTENT_TYPE = "application/vnd.kafka.avro.v2+json"
-RETRIABLE_ERROR = 50003
+RETRIABLE_ERROR_CODE = 50003
 """The proxy's error code for a record that may be accepted later, e.g. while a broker restarts."""
 
-SCHEMA_ERRORS = frozenset({40801, 42207})
+SCHEMA_ERROR_CODES = frozenset({40801, 42207})
 """The proxy's error codes for a schema that it could not look up or register: before and since version 7.1. The first
 comes with status 408, which does not mean a time-out here. The second is also used for a record that cannot be
 serialised."""
@@ -49,11 +49,11 @@ _REGISTRY_CODE = re.compile(r"; error code: (\d+)\s*$")
 _REGISTRY_REFUSALS = frozenset({"409", "422"})
 """First digits of the registry's codes for a refused schema: incompatible with the previous one, or not valid."""
 
-NOT_PERMITTED = frozenset({40101, 40301})
+NOT_PERMITTED_CODES = frozenset({40101, 40301})
 """The proxy's error codes for a topic without write permission. An administrator can fix that; other topics
 continue."""
 
-NO_TOPIC = 40401
+UNKNOWN_TOPIC_CODE = 40401
 """The proxy's error code for a topic that does not exist."""
 
 MAX_FIELDS = 3000
@@ -110,14 +110,14 @@ class TopicFields:
         self._file_version = (status.st_ino, status.st_mtime_ns)
         self._types = stored if isinstance(stored, dict) else {}
 
-    def of(self, topic: str) -> Mapping[str, str]:
+    def get_types(self, topic: str) -> Mapping[str, str]:
         """Return the types of a topic's fields, in the order of their first use."""
         return self._types.get(topic, {})
 
     def add(self, topic: str, fields: Mapping[str, str]) -> None:
         """Add new fields."""
         types = self._types.setdefault(topic, {})
-        new_fields = {name: kind for name, kind in fields.items() if name not in types}
+        new_fields = {name: avro_type for name, avro_type in fields.items() if name not in types}
         if not new_fields:
             return
         types.update(new_fields)
@@ -155,7 +155,10 @@ def make_schema(topic: str, fields: Mapping[str, str]) -> dict[str, Any]:
             *({"name": field_name, "type": "string", "default": ""} for field_name in IDENTITY_FIELDS),
             {"name": "day_obs", "type": "long"},
             {"name": "seq_num", "type": "long"},
-            *({"name": field_name, "type": ["null", kind], "default": None} for field_name, kind in fields.items()),
+            *(
+                {"name": field_name, "type": ["null", avro_type], "default": None}
+                for field_name, avro_type in fields.items()
+            ),
         ],
     }
 
@@ -176,14 +179,14 @@ def make_record(document: MetricDocument, fields: Mapping[str, str]) -> dict[str
         "day_obs": document.day_obs,
         "seq_num": document.seq_num,
     }
-    for name, kind in fields.items():
+    for name, avro_type in fields.items():
         value = values.get(name)
         if value is None:
             record[name] = None
             continue
-        if _avro_type(value) != kind:
-            raise ValueError(f"{name} is a {_avro_type(value)}, and the topic has it as {kind}")
-        record[name] = {kind: float(value) if kind == "double" else value}
+        if _avro_type(value) != avro_type:
+            raise ValueError(f"{name} is a {_avro_type(value)}, and the topic has it as {avro_type}")
+        record[name] = {avro_type: float(value) if avro_type == "double" else value}
     return record
 
 
@@ -211,7 +214,7 @@ class SasquatchSink:
     def __init__(self, config: SasquatchConfig, folder: Path, *, caller: HttpClient | None = None) -> None:
         self._config = config
         self._http = caller or HttpClient()
-        self._missing: set[str] = set()
+        self._missing_topics: set[str] = set()
         self._fields = TopicFields(folder / "sasquatch_fields.json")
         self._headers = {"Content-Type": CONTENT_TYPE, "Accept": "application/vnd.kafka.v2+json"}
         if config.token is not None:
@@ -220,7 +223,7 @@ class SasquatchSink:
     @property
     def notes(self) -> list[str]:
         """Messages for the status about missing topics."""
-        return [f"create the topic {name}" for name in sorted(self._missing)]
+        return [f"create the topic {name}" for name in sorted(self._missing_topics)]
 
     def send(self, documents: Sequence[MetricDocument]) -> SendResult:
         """Send documents, with one call per topic."""
@@ -233,17 +236,17 @@ class SasquatchSink:
         deferred: list[int] = []
         wait_s: float | None = None
         error = ""
-        accepted: set[str] = set()
+        accepted_topics: set[str] = set()
         for topic, indices in topics.items():
             send_result = self._send_topic(topic, documents, indices)
             rejected |= send_result.rejected
             if len(indices) > len(send_result.rejected) + len(send_result.retry) + len(send_result.held):
-                accepted.add(topic)
-                self._missing.discard(topic)
+                accepted_topics.add(topic)
+                self._missing_topics.discard(topic)
             retry += send_result.retry
             deferred += send_result.held
             wait_s, error = wait_s or send_result.wait_s, error or send_result.why
-        if accepted - {self._choose_topic(documents[index]) for index in retry}:
+        if accepted_topics - {self._choose_topic(documents[index]) for index in retry}:
             retry, deferred = [], sorted(deferred + retry)  # the proxy is available, so only these topics have to wait
         return SendResult(rejected, tuple(retry), wait_s, error, tuple(deferred))
 
@@ -255,10 +258,14 @@ class SasquatchSink:
         records: dict[int, dict[str, Any]] = {}
         for index in indices:
             avro_types = {
-                name: kind for name, value in _flatten_values(documents[index]).items() if (kind := _avro_type(value))
+                name: avro_type
+                for name, value in _flatten_values(documents[index]).items()
+                if (avro_type := _avro_type(value))
             }
-            types = self._fields.of(topic)
-            mismatched_field = next((name for name, kind in avro_types.items() if types.get(name, kind) != kind), None)
+            types = self._fields.get_types(topic)
+            mismatched_field = next(
+                (name for name, avro_type in avro_types.items() if types.get(name, avro_type) != avro_type), None
+            )
             if mismatched_field is not None:
                 rejected[index] = (
                     f"{mismatched_field} is a {avro_types[mismatched_field]}, and {topic} has it as {types[mismatched_field]}"
@@ -267,7 +274,7 @@ class SasquatchSink:
                 rejected[index] = f"{topic} would have more than {MAX_FIELDS} fields"
             else:
                 self._fields.add(topic, avro_types)
-        fields = self._fields.of(topic)  # includes the fields of all documents, so that they share one schema
+        fields = self._fields.get_types(topic)  # includes the fields of all documents, so that they share one schema
         for index in indices:
             if index not in rejected:
                 records[index] = make_record(documents[index], fields)
@@ -285,15 +292,15 @@ class SasquatchSink:
         response = self._http.post(url, json.dumps(body, allow_nan=False).encode(), self._headers)
         indices = list(records)
         if response.is_ok and not response.is_html:
-            return _read_offsets(response, indices)
+            return _parse_record_outcomes(response, indices)
         if is_schema_error(response):
             if does_registry_refuse(response):
                 return SendResult(rejected=dict.fromkeys(indices, _registry_reason(response)))
             return SendResult(held=tuple(indices), why=f"{topic}: {_registry_reason(response)}")
-        if _parse_error(response)[0] == NO_TOPIC:
-            self._missing.add(topic)
+        if _parse_error(response)[0] == UNKNOWN_TOPIC_CODE:
+            self._missing_topics.add(topic)
             return SendResult(held=tuple(indices), why=f"{topic}: {response.description}")
-        if response.is_retryable and _parse_error(response)[0] in NOT_PERMITTED:
+        if response.is_retryable and _parse_error(response)[0] in NOT_PERMITTED_CODES:
             return SendResult(held=tuple(indices), why=f"{topic}: {response.description}")
         if response.is_retryable:
             return SendResult(retry=tuple(indices), wait_s=response.wait_s, why=response.description)
@@ -324,7 +331,7 @@ def _parse_error(response: HttpResponse) -> tuple[int | None, str]:
 def is_schema_error(response: HttpResponse) -> bool:
     """Whether the proxy failed to register or look up the request's schema, and so did not look at its records."""
     code, message = _parse_error(response)
-    return code in SCHEMA_ERRORS and (code == 40801 or _SCHEMA_MESSAGE.search(message) is not None)
+    return code in SCHEMA_ERROR_CODES and (code == 40801 or _SCHEMA_MESSAGE.search(message) is not None)
 
 
 def does_registry_refuse(response: HttpResponse) -> bool:
@@ -340,7 +347,7 @@ def _registry_reason(response: HttpResponse) -> str:
     return f"{code}: {' '.join((reason if first else message).split())}"[:MAX_DESCRIPTION_LENGTH]
 
 
-def _read_offsets(response: HttpResponse, indices: list[int]) -> SendResult:
+def _parse_record_outcomes(response: HttpResponse, indices: list[int]) -> SendResult:
     """Return the outcome for each record of an accepted body."""
     document = response.json()
     offsets = document.get("offsets") if isinstance(document, dict) else None
@@ -353,9 +360,9 @@ def _read_offsets(response: HttpResponse, indices: list[int]) -> SendResult:
         code = offset.get("error_code") if isinstance(offset, dict) else None
         if code is None:
             continue
-        if code == RETRIABLE_ERROR:
+        if code == RETRIABLE_ERROR_CODE:
             retry.append(index)
-        elif code in NOT_PERMITTED:
+        elif code in NOT_PERMITTED_CODES:
             deferred.append(index)
         else:
             rejected[index] = f"{code}: {offset.get('error') or 'no reason given'}"[:300]

@@ -1,4 +1,4 @@
-"""Write documents in the format of `lsst.verify`: a job with its measurements, metrics and metadata.
+"""Write metric documents as `lsst.verify` jobs, Rubin's JSON format for measurements, metrics and metadata.
 
 Source: `lsst.verify`'s ``Measurement.json`` and ``Job.json``. A missing number is null. Its reason is in the job's
 ``meta``, because a measurement has no field for it.
@@ -15,7 +15,7 @@ from rapid.publish.metric_stores.models import IDENTITY, MetricDocument
 PACKAGE = "rapid"
 """Prefix of every metric's name, as in ``rapid.psf_fwhm_arcsec``."""
 
-_NAMESPACE = uuid.UUID("6f1c8d4e-2f0a-4a55-9d0a-7f6d2b3f9a10")
+_UUID_NAMESPACE = uuid.UUID("6f1c8d4e-2f0a-4a55-9d0a-7f6d2b3f9a10")
 
 
 def to_verify_job(document: MetricDocument) -> dict[str, Any]:
@@ -32,12 +32,12 @@ def to_verify_job(document: MetricDocument) -> dict[str, Any]:
             continue
         full_name = f"{PACKAGE}.{name}"
         unit = document.units.get(name, "")
-        subject = f"{document.camera} {document.run} {document.name} {full_name}"
+        measurement_name = f"{document.camera} {document.run} {document.name} {full_name}"
         number = None if value is None else float(value)
         measurements.append(
             {
                 "metric": full_name,
-                "identifier": uuid.uuid5(_NAMESPACE, subject).hex,
+                "identifier": uuid.uuid5(_UUID_NAMESPACE, measurement_name).hex,
                 "value": number,
                 "unit": unit,
                 "blob_refs": [],

@@ -1,1 +1,1 @@
-"""Write RubinTV's bucket and cluster status: tables, channels and pictures in the layout of its pollers."""
+"""Write the tables, images and cluster status of RubinTV, the observatory's web pages, in the layout that it polls."""

@@ -1,4 +1,4 @@
-"""Read the channels and columns of a camera from packaged data or a site's own file."""
+"""Read a camera's RubinTV channels (series of images) and table columns from packaged data or a site's own file."""
 
 from importlib import resources
 from pathlib import Path
@@ -12,8 +12,8 @@ from rapid.definitions.metrics import metric_catalogue, metric_name_in_summary
 from rapid.errors import ConfigurationError
 from rapid.publish.rubintv.models import Catalogue
 
-PACKAGED = "rubintv.yaml"
-MEASURED = "measured"
+PACKAGED_FILE = "rubintv.yaml"
+MEASURED_PLACEHOLDER = "measured"
 """Placeholder in a group of columns for the metrics that `rapid.definitions.metrics` assigns to it."""
 
 
@@ -23,18 +23,18 @@ def load_catalogue(camera: str, base: str | None = None, file: Path | None = Non
     Parameters
     ----------
     camera, base
-        The camera's name here. A camera that is not listed uses the entry of its ``base``, otherwise the general entry with
-        its own name in lower case.
+        The name of our camera, and of the camera from which it is derived. A camera that is not listed uses the entry of its
+        ``base``, or else the entry ``ANY``, under its own name in lower case.
     file
-        A site's own table, which replaces the packaged one.
+        A site's own YAML file, which replaces the packaged one.
 
     Raises
     ------
     ConfigurationError
         Raised, naming the file and field, if it cannot be used.
     """
-    name = str(file) if file is not None else PACKAGED
-    document = read_yaml(file or Path(str(resources.files("rapid.publish") / "data" / PACKAGED)))
+    name = str(file) if file is not None else PACKAGED_FILE
+    document = read_yaml(file or Path(str(resources.files("rapid.publish") / "data" / PACKAGED_FILE)))
     if not isinstance(document, dict) or not isinstance(document.get("cameras"), dict):
         raise ConfigurationError(name, "has no mapping 'cameras'")
     cameras: dict[str, Any] = document["cameras"]
@@ -62,7 +62,7 @@ def _expand_measured(groups: dict[str, Any]) -> dict[str, Any]:
         group: [
             spec
             for column in columns
-            for spec in (measured.get(group, {}).values() if column == MEASURED else [column])
+            for spec in (measured.get(group, {}).values() if column == MEASURED_PLACEHOLDER else [column])
         ]
         if isinstance(columns, list)
         else columns

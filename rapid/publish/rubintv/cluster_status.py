@@ -1,9 +1,9 @@
 """Write the cluster status for RubinTV's page: streams of JSON documents in Redis.
 
-Formats: ``background/clusterstatushandler.py`` of lsst-ts/rubintv. A stream ``stream:CLUSTER_STATUS_*`` has entries with
-one field ``data``: by the id of a cell, ``{"type": "worker_status", "status": "free|busy|missing|restarting"}``
-or a queue's length as text; ``worker_count`` is the number of cells, ``text_status`` fills the table of other
-queues. The page reads only the last entry, so two are enough.
+The formats are those of ``background/clusterstatushandler.py`` in lsst-ts/rubintv. The page draws a grid with one
+*cell* for each detector or worker. Each entry of a stream ``stream:CLUSTER_STATUS_*`` has one field, ``data``, which maps
+a cell's id to ``{"type": "worker_status", "status": "free|busy|missing|restarting"}``; the status may also be a queue's
+length as text. The type ``worker_count`` gives the number of cells, and ``text_status`` fills the table of other queues.
 
 The names do not contain the camera, so only one camera per Redis database may write them.
 """
@@ -20,13 +20,14 @@ from rapid.definitions.camera.models import Camera, Purpose
 from rapid.stores.results.models import DetectorState
 
 STREAM = "stream:CLUSTER_STATUS_"
+"""Prefix of the Redis keys of the streams."""
 MAX_STREAM_LENGTH = 2
 """Length of the streams: the page reads only the last entry."""
 
 EXPIRE_S = 900
 """Expiry of the streams [s]. A running publisher rewrites them every few seconds, so they expire only after it stops."""
 
-SILENT = "silent"
+SILENT_WORKER_STATE = "silent"
 """The state of a worker whose heartbeats have stopped."""
 
 
@@ -46,7 +47,7 @@ class ClusterView:
     """Workers that were asked to restart and have not reported since."""
 
     @property
-    def is_at_work(self) -> bool:
+    def has_active_jobs(self) -> bool:
         """Whether jobs run or wait, so that the status will change soon."""
         status = self.status
         return bool(
@@ -64,17 +65,17 @@ def decide_streams(camera: Camera, view: ClusterView) -> dict[str, Document]:
         detector.id for detector in camera.detectors if detector.purpose not in {Purpose.WAVEFRONT, Purpose.GUIDER}
     ]
     workers = view.status.workers
-    science = [worker for worker in workers if _serves(worker, "science")]
-    wavefront = [worker for worker in workers if _serves(worker, "wavefront")]
-    unpinned = [worker for worker in workers if not worker.pinned]
+    science_workers = [worker for worker in workers if _serves(worker, "science")]
+    wavefront_workers = [worker for worker in workers if _serves(worker, "wavefront")]
+    unpinned_workers = [worker for worker in workers if not worker.pinned]
     streams = {
-        "SFM_SET_0": _detector_cells(imaging_ids, science, view),
-        "SPAREWORKERS_SET_0": _worker_cells(unpinned, view),
+        "SFM_SET_0": _detector_cells(imaging_ids, science_workers, view),
+        "SPAREWORKERS_SET_0": _worker_cells(unpinned_workers, view),
         "SFM_STEP1B_SET_0": _gather_cells(view),
         "OTHER_QUEUES": _queue_rows(view),
     }
     if wavefront_ids:
-        streams["AOS_SET_0"] = _detector_cells(wavefront_ids, wavefront or science, view)
+        streams["AOS_SET_0"] = _detector_cells(wavefront_ids, wavefront_workers or science_workers, view)
     return streams
 
 
@@ -85,37 +86,37 @@ def _serves(worker: WorkerState, pool: str) -> bool:
 def _detector_cells(detectors: Sequence[int], workers: Sequence[WorkerState], view: ClusterView) -> Document:
     """Return the state of each detector's cell.
 
-    A detector with a pinned worker has that worker's state. Any other detector is busy while a worker runs it. While
+    A detector with a worker pinned (dedicated) to it has that worker's state. Any other is busy while it is processed. While
     jobs wait, it shows their number. Otherwise it is free if a worker could run it, and missing if not.
     """
-    running: set[int] = set()
+    running_detectors: set[int] = set()
     pinned: dict[int, list[WorkerState]] = {}
     for worker in workers:
         for token in worker.pinned.replace(",", " ").split():
             if token.isdigit():
                 pinned.setdefault(int(token), []).append(worker)
-        for job in worker.jobs if worker.state != SILENT else ():
-            last = job.rpartition(".")[2]
-            if last.isdigit():
-                running.add(int(last))
-    queued = Counter(
+        for job in worker.jobs if worker.state != SILENT_WORKER_STATE else ():
+            job_id_suffix = job.rpartition(".")[2]
+            if job_id_suffix.isdigit():
+                running_detectors.add(int(job_id_suffix))
+    n_queued_by_detector = Counter(
         detector
         for batch in view.batches
         for detector, status in batch.detectors.items()
         if status.state is DetectorState.QUEUED
     )
-    has_unpinned_worker = any(worker.state != SILENT and not worker.pinned for worker in workers)
+    has_unpinned_worker = any(worker.state != SILENT_WORKER_STATE and not worker.pinned for worker in workers)
     document: Document = {}
     for detector in detectors:
-        live_pinned = [worker for worker in pinned.get(detector, ()) if worker.state != SILENT]
-        if detector in running:
+        live_pinned_workers = [worker for worker in pinned.get(detector, ()) if worker.state != SILENT_WORKER_STATE]
+        if detector in running_detectors:
             state = "busy"
-        elif queued[detector]:
-            state = str(queued[detector])
+        elif n_queued_by_detector[detector]:
+            state = str(n_queued_by_detector[detector])
         elif any(worker.worker_id in view.restarting for worker in pinned.get(detector, ())):
             state = "restarting"
         else:
-            state = "free" if live_pinned or (has_unpinned_worker and detector not in pinned) else "missing"
+            state = "free" if live_pinned_workers or (has_unpinned_worker and detector not in pinned) else "missing"
         document[str(detector)] = _worker_status(state)
     return document
 
@@ -126,7 +127,7 @@ def _worker_cells(workers: Sequence[WorkerState], view: ClusterView) -> Document
     for number, worker in enumerate(sorted(workers, key=lambda worker: worker.worker_id)):
         if worker.worker_id in view.restarting:
             state = "restarting"
-        elif worker.state == SILENT:
+        elif worker.state == SILENT_WORKER_STATE:
             state = "missing"
         elif worker.jobs:
             # Backlog jobs also count as "busy": the page would draw any other status, even "guest", as "missing".

@@ -1,4 +1,4 @@
-"""Build RubinTV's table row of an exposure, and choose the products for its channels.
+"""Build RubinTV's table row of an exposure, and choose the products for its channels (series of images).
 
 The functions are pure. RubinTV renders every value in ``metadata.json``, and one that it cannot render breaks the whole
 page. So a row has only scalars, fold-outs (expandable cells with a flat table of scalars), and null for missing numbers.
@@ -23,14 +23,14 @@ FlatValue = float | int | str | bool | None
 Cell = FlatValue | dict[str, FlatValue]
 Row = dict[str, Cell]
 
-MAX_TEXT = 400
+MAX_TEXT_LENGTH = 400
 """Maximum length of a cell's text. A longer one, such as a traceback, would push the others off the screen."""
 
-MAX_FOLD_OUT = 400
+MAX_FOLD_OUT_ENTRIES = 400
 """Maximum number of entries in a fold-out (an expandable cell), which is more than a camera has detectors."""
 
 WAITING, FAILED, PARTIAL = "…", "✗", "–"
-"""Signs in an empty channel's cell: still to come; failed; missing. Every font has these characters, while emoji may
+"""Symbols in a channel's cell without an image: still to come; failed; missing. Every font has them, while emoji may
 appear as boxes in a control room's browser."""
 
 _FAILED_STATES = frozenset({DetectorState.FAILED, DetectorState.QUARANTINED})
@@ -39,7 +39,7 @@ _PENDING_STATES = frozenset(
 )
 """States of detectors that may still have a result."""
 
-_STRIPES = {"flat": "r_stripes", "dark": "b_stripes"}
+_STRIPE_CLASS_BY_IMAGE_TYPE = {"flat": "r_stripes", "dark": "b_stripes"}
 
 
 @dataclass(frozen=True)
@@ -74,7 +74,7 @@ def to_scalar(value: object, *, digits: int | None = None) -> FlatValue:
     text = str(getattr(value, "value", value))
     # A lone surrogate cannot be written as UTF-8.
     text = text.encode("utf-8", "replace").decode("utf-8")
-    return text if len(text) <= MAX_TEXT else f"{text[: MAX_TEXT - 1]}…"
+    return text if len(text) <= MAX_TEXT_LENGTH else f"{text[: MAX_TEXT_LENGTH - 1]}…"
 
 
 def fold_out(shown: str, entries: Mapping[str, object]) -> dict[str, FlatValue]:
@@ -83,11 +83,11 @@ def fold_out(shown: str, entries: Mapping[str, object]) -> dict[str, FlatValue]:
     RubinTV shows booleans in a fold-out as blanks, so they are converted to text.
     """
     cell: dict[str, FlatValue] = {"DISPLAY_VALUE": shown}
-    for name, value in list(entries.items())[:MAX_FOLD_OUT]:
+    for name, value in list(entries.items())[:MAX_FOLD_OUT_ENTRIES]:
         flattened = to_scalar(value, digits=6)
         cell[str(to_scalar(name)) or "-"] = str(flattened) if isinstance(flattened, bool) else flattened
-    if len(entries) > MAX_FOLD_OUT:
-        cell["…"] = f"{len(entries) - MAX_FOLD_OUT} more"
+    if len(entries) > MAX_FOLD_OUT_ENTRIES:
+        cell["…"] = f"{len(entries) - MAX_FOLD_OUT_ENTRIES} more"
     return cell
 
 
@@ -100,16 +100,16 @@ def make_row(catalogue: Catalogue, camera: CameraSpec, exposure: ExposureSummary
     for column in catalogue.get_columns(camera):
         if column.image_types and exposure.image_type not in column.image_types:
             continue
-        value, indicator = _make_cell(column, exposure)
+        value, colour_class = _make_cell(column, exposure)
         if value is None and column.kind != "detectors":
             continue
         row[column.name] = value
-        if indicator is not None and indicator in INDICATORS:
-            row[f"_{column.name}"] = indicator
+        if colour_class is not None and colour_class in INDICATORS:
+            row[f"_{column.name}"] = colour_class
     for channel, spec in camera.channels.items():
         if isinstance(exposure, ExposureSummary) and find_product(spec, exposure) is not None:
             continue
-        text = _channel_text(spec, exposure)
+        text = _choose_placeholder_symbol(spec, exposure)
         if text is not None:
             row[f"@{channel}"] = text
     return row
@@ -131,9 +131,9 @@ def merge_rows(rows: Mapping[str, Row]) -> Row:
                 merged[name] = _merge_fold_outs(existing, value, pipeline)
             elif existing is None:
                 merged[name] = value
-                indicator = rows[pipeline].get(f"_{name}")
-                if indicator is not None:
-                    merged[f"_{name}"] = indicator
+                colour_class = rows[pipeline].get(f"_{name}")
+                if colour_class is not None:
+                    merged[f"_{name}"] = colour_class
     return merged
 
 
@@ -145,7 +145,7 @@ def _merge_fold_outs(
         if name == "DISPLAY_VALUE":
             continue
         joined[name if name not in joined else f"{name} ({pipeline})"] = value
-    return dict(list(joined.items())[: MAX_FOLD_OUT + 2])
+    return dict(list(joined.items())[: MAX_FOLD_OUT_ENTRIES + 2])
 
 
 def find_product(spec: ChannelSpec, summary: ExposureSummary) -> tuple[str, str] | None:
@@ -160,7 +160,7 @@ def find_product(spec: ChannelSpec, summary: ExposureSummary) -> tuple[str, str]
 
 
 def make_queued_exposure(state: BatchState) -> QueuedExposure:
-    """Return the columns known before an exposure has a summary."""
+    """Return the values that are known before an exposure has a summary."""
     return QueuedExposure(
         exposure=state.key.exposure_id,
         seq_num=StoredMetadata(state.info).seq_num or state.key.exposure_id % 100_000,
@@ -183,8 +183,8 @@ def get_extension(key: str) -> str | None:
     return extension if extension in {"jpg", "jpeg", "png", "mp4"} else None
 
 
-def _channel_text(spec: ChannelSpec, exposure: ExposureSummary | QueuedExposure) -> str | None:
-    """Return the sign for an empty channel's cell; None if no product is expected."""
+def _choose_placeholder_symbol(spec: ChannelSpec, exposure: ExposureSummary | QueuedExposure) -> str | None:
+    """Return the symbol for a channel's cell that has no image; None if no product is expected."""
     if spec.make in MOVIES or (spec.pipelines and exposure.pipeline not in spec.pipelines):
         return None
     if spec.image_types is not None and exposure.image_type not in spec.image_types:
@@ -216,7 +216,7 @@ def _not_read_out(summary: ExposureSummary) -> list[int]:
 def _make_cell(column: ColumnSpec, exposure: ExposureSummary | QueuedExposure) -> tuple[Cell, str | None]:
     match column.kind:
         case "image_type":
-            return exposure.image_type, _STRIPES.get(exposure.image_type)
+            return exposure.image_type, _STRIPE_CLASS_BY_IMAGE_TYPE.get(exposure.image_type)
         case "filter":
             return _filter_cell(column, exposure)
         case "time":
@@ -236,9 +236,8 @@ def _make_cell(column: ColumnSpec, exposure: ExposureSummary | QueuedExposure) -
             shown_metrics = {
                 name: value for name, value in sorted(exposure.metrics.items()) if not name.endswith("_scatter")
             }
-            return fold_out(
-                str(len(shown_metrics)), shown_metrics
-            ), None  # the label is the count, as the button fits only three characters
+            # The label is the count, because the button fits only three characters.
+            return fold_out(str(len(shown_metrics)), shown_metrics), None
         case _:
             value = _read_first_available_value(column, exposure)
             if isinstance(value, int | float) and not isinstance(value, bool) and column.scale != 1.0:
@@ -296,10 +295,10 @@ def _detectors_cell(exposure: ExposureSummary | QueuedExposure) -> tuple[Cell, s
     # Count all detectors of the camera: if 2 of 189 were not read out, show "187/189" and not "187/187".
     n_detectors = exposure.n_expected + len(_not_read_out(exposure))
     if exposure.n_finished >= n_detectors:
-        indicator = "ok" if exposure.is_complete else "warning"
+        colour_class = "ok" if exposure.is_complete else "warning"
     else:
-        indicator = "bad" if exposure.n_finished == 0 else "warning"
-    return f"{exposure.n_finished}/{n_detectors}", indicator
+        colour_class = "bad" if exposure.n_finished == 0 else "warning"
+    return f"{exposure.n_finished}/{n_detectors}", colour_class
 
 
 def _state_cell(exposure: ExposureSummary | QueuedExposure) -> tuple[Cell, str | None]:
@@ -328,7 +327,7 @@ def _verdict_cell(exposure: ExposureSummary | QueuedExposure) -> tuple[Cell, str
 
 
 def _missing_cell(exposure: ExposureSummary | QueuedExposure) -> Cell:
-    """Return a fold-out that lists each unfinished detector with the reason (invariant I10)."""
+    """Return a fold-out that lists each unfinished detector with the reason."""
     if isinstance(exposure, QueuedExposure):
         return None
     missing = {

@@ -1,4 +1,4 @@
-r"""Build keys of RubinTV's bucket, exactly as its pollers and proxies parse them.
+r"""Build the object keys of RubinTV's S3 bucket, exactly as its pollers and proxies parse them.
 
 Sources in lsst-ts/rubintv (revision in `docs/howto/publishing.md`): ``models/models.py`` (``Event``, ``NightReportData``),
 ``handlers/proxies.py`` (builds a key from a file's name), ``background/currentpoller.py`` (recognises metadata and
@@ -66,9 +66,9 @@ day_obs_of = day_obs_of_text
 """An alias of `day_obs_of_text`, for compatibility."""
 
 
-def _check(pattern: re.Pattern[str], text: str, what: str) -> str:
+def _require_match(pattern: re.Pattern[str], text: str, description: str) -> str:
     if not pattern.fullmatch(text):
-        raise ValueError(f"RubinTV cannot read {text!r} as {what}")
+        raise ValueError(f"RubinTV cannot read {text!r} as {description}")
     return text
 
 
@@ -90,9 +90,9 @@ def image_key(camera: str, day_obs: int, channel: str, seq_num: int | str, exten
     ValueError
         Raised for a part that RubinTV would misread.
     """
-    _check(_WORD, camera, "a camera")
-    _check(_WORD, channel, "a channel")
-    _check(_EXTENSION, extension, "a file extension")
+    _require_match(_WORD, camera, "a camera")
+    _require_match(_WORD, channel, "a channel")
+    _require_match(_EXTENSION, extension, "a file extension")
     if "night_report" in channel:
         raise ValueError(f"RubinTV would take this channel for a night report: {channel!r}")
     if isinstance(seq_num, int):
@@ -100,7 +100,7 @@ def image_key(camera: str, day_obs: int, channel: str, seq_num: int | str, exten
             raise ValueError(f"RubinTV cannot read {seq_num} as a sequence number")
         number = f"{seq_num:06d}"
     else:
-        number = _check(re.compile(FINAL), seq_num, "a sequence number")
+        number = _require_match(re.compile(FINAL), seq_num, "a sequence number")
     day = format_day_obs(day_obs)
     return f"{camera}/{day}/{channel}/{number}/{camera}_{channel}_{day}_{number}.{extension}"
 
@@ -113,7 +113,7 @@ def metadata_key(camera: str, day_obs: int) -> str:
     >>> metadata_key("lsstcam", 20261120)
     'lsstcam/2026-11-20/metadata.json'
     """
-    return f"{_check(_WORD, camera, 'a camera')}/{format_day_obs(day_obs)}/metadata.json"
+    return f"{_require_match(_WORD, camera, 'a camera')}/{format_day_obs(day_obs)}/metadata.json"
 
 
 def report_text_key(camera: str, day_obs: int) -> str:
@@ -125,7 +125,7 @@ def report_text_key(camera: str, day_obs: int) -> str:
     'lsstcam/2026-11-20/night_report/lsstcam_night_report_2026-11-20_md.json'
     """
     day = format_day_obs(day_obs)
-    return f"{_check(_WORD, camera, 'a camera')}/{day}/night_report/{camera}_night_report_{day}_md.json"
+    return f"{_require_match(_WORD, camera, 'a camera')}/{day}/night_report/{camera}_night_report_{day}_md.json"
 
 
 def report_plot_key(camera: str, day_obs: int, group: str, name: str, extension: str = "png") -> str:
@@ -146,10 +146,10 @@ def report_plot_key(camera: str, day_obs: int, group: str, name: str, extension:
     ValueError
         Raised for a part that RubinTV would misread.
     """
-    _check(_WORD, camera, "a camera")
-    _check(_NAME, group, "a group of plots")
-    _check(_NAME, name, "a plot's name")
-    _check(_EXTENSION, extension, "a file extension")
+    _require_match(_WORD, camera, "a camera")
+    _require_match(_NAME, group, "a group of plots")
+    _require_match(_NAME, name, "a plot's name")
+    _require_match(_EXTENSION, extension, "a file extension")
     if name.endswith("md") and extension == "json":
         raise ValueError("RubinTV would take this plot for the report's texts")
     day = format_day_obs(day_obs)
@@ -157,7 +157,7 @@ def report_plot_key(camera: str, day_obs: int, group: str, name: str, extension:
 
 
 def is_readable(key: str) -> bool:
-    """Return whether RubinTV's poller takes a key for metadata, a part of a night report, or a channel's event."""
+    """Return whether RubinTV's poller recognises a key as metadata, a part of a night report, or a channel's image."""
     if key.endswith("metadata.json"):
         return re.fullmatch(r"\w+/[\d-]+/metadata\.json", key) is not None
     if "night_report" in key:

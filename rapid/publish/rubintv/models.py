@@ -1,4 +1,4 @@
-"""Models of RubinTV's channels and columns for each camera."""
+"""Models of RubinTV's channels (series of images) and table columns for each camera."""
 
 from typing import Literal
 
@@ -10,7 +10,7 @@ INDICATORS = frozenset(
     {"bad", "warning", "ok", "measured", "white_color", "rainbow_color", "r_stripes", "b_stripes"}
     | {f"{band}_color" for band in "ugrizy"}
 )
-"""Classes of cells for which RubinTV has colours (``_filter_colours.scss``, ``_colours.sass``)."""
+"""The CSS classes of table cells for which RubinTV has colours (``_filter_colours.scss``, ``_colours.sass``)."""
 
 
 class ColourThresholds(FrozenModel):
@@ -24,7 +24,7 @@ class ColourThresholds(FrozenModel):
 
 
 MOVIES = frozenset({"movie", "last_movie"})
-"""Products of a whole night rather than of each exposure."""
+"""The values of `ChannelSpec.make` that are movies, which belong to a whole night rather than to one exposure."""
 
 
 class ColumnSpec(FrozenModel):
@@ -42,7 +42,7 @@ class ColumnSpec(FrozenModel):
     part: int | None = Field(
         default=None,
         ge=0,
-        description="For a filter: which of the names joined by ~ it shows, as filter and disperser.",
+        description="For a filter named FILTER~DISPERSER: the index of the part to show.",
     )
     scale: float = Field(default=1.0, description="Factor for the shown number.")
     digits: int = Field(default=6, ge=1, description="Significant digits.")

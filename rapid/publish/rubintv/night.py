@@ -12,7 +12,7 @@ from rapid.stores.results.models import ExposureSummary
 
 
 @dataclass
-class _Exposure:
+class _ExposureRows:
     seq_num: int
     versions: dict[str, int] = field(default_factory=dict)
     """Version of the summary behind its rows, by pipeline; 0 before the first summary."""
@@ -34,13 +34,13 @@ class PublishedNight:
     def __init__(self, catalogue: Catalogue, day_obs: int) -> None:
         self.day_obs = day_obs
         self._catalogue = catalogue
-        self._exposures: dict[int, _Exposure] = {}
+        self._exposures: dict[int, _ExposureRows] = {}
         self._lock = threading.Lock()
 
     def put(self, update: ExposureSummary | QueuedExposure) -> bool:
         """Add a summary, or an exposure without one; return whether anything changed.
 
-        An older version than the stored one is ignored (invariant I10). The same version is applied, as it may have new products.
+        An older version than the stored one is ignored. The same version is applied, because it may have new products.
         """
         is_queued = isinstance(update, QueuedExposure)
         version = 0 if isinstance(update, QueuedExposure) else update.version
@@ -50,7 +50,7 @@ class PublishedNight:
             if camera.rows == "all" or (isinstance(update, ExposureSummary) and has_channel_product(camera, update))
         }
         with self._lock:
-            exposure = self._exposures.setdefault(update.exposure, _Exposure(update.seq_num))
+            exposure = self._exposures.setdefault(update.exposure, _ExposureRows(update.seq_num))
             stored_version = exposure.versions.get(update.pipeline)
             if stored_version is not None and (stored_version > version or (is_queued and stored_version == version)):
                 return False

@@ -14,7 +14,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.stores.nightlog.night import Night
 from rapid.stores.results.models import DetectorState, ExposureSummary
 
-MAX_LINES = 40
+MAX_LISTED_EXPOSURES = 40
 """Maximum number of exposures with missing detectors that the report lists."""
 
 
@@ -58,10 +58,12 @@ def _describe_quality(night: Night) -> str:
         values = sorted(value for filter_values in by_filter.values() for value in filter_values)
         if values:
             title = (definition.report.title if definition.report else "") or definition.title
-            shown = [f"{value:.{definition.decimals}f}" for value in (statistics.median(values), values[0], values[-1])]
+            median_min_max = [
+                f"{value:.{definition.decimals}f}" for value in (statistics.median(values), values[0], values[-1])
+            ]
             lines.append(
-                f"{title}: median {shown[0]} {definition.symbol}".rstrip()
-                + f", from {shown[1]} to {shown[2]} ({len(values)})"
+                f"{title}: median {median_min_max[0]} {definition.symbol}".rstrip()
+                + f", from {median_min_max[1]} to {median_min_max[2]} ({len(values)})"
             )
     return "\n".join(lines)
 
@@ -76,7 +78,7 @@ def _describe_processing(night: Night) -> str:
             n_failed = states.count(DetectorState.FAILED) + states.count(DetectorState.QUARANTINED)
             failed = f", {n_failed} failed" if n_failed else ""
             lines.append(f"  {summary.seq_num}: {summary.n_finished} of {summary.n_expected} detectors{failed}")
-        if len(lines) > MAX_LINES:
+        if len(lines) > MAX_LISTED_EXPOSURES:
             lines.append("  ...")
             break
     return "\n".join(lines)
@@ -109,8 +111,8 @@ class NightFigure:
                     by_exposure.setdefault(summary.exposure, (summary, begin, value))
         return list(by_exposure.values())
 
-    def is_due(self, night: Night) -> bool:
-        """Whether a night has anything to plot."""
+    def has_enough_points(self, night: Night) -> bool:
+        """Return whether a night has enough points to draw this plot."""
         return len(self.get_points(night)) >= 2
 
 

@@ -38,19 +38,20 @@ log = structlog.get_logger()
 
 CONTENT_TYPES = {"jpg": "image/jpeg", "jpeg": "image/jpeg", "png": "image/png", "mp4": "video/mp4"}
 
-RANK_TABLE, RANK_PICTURE, RANK_DRAWING, RANK_NIGHT = 0, 1, 2, 3
+RANK_TABLE, RANK_STORED_IMAGE, RANK_DRAWN_IMAGE, RANK_NIGHT = 0, 1, 2, 3
 """Priorities, most urgent first: the table, stored pictures, pictures to be drawn, and products of the whole night."""
 
 VERSIONS_PER_EPOCH = 1_000_000
-"""Larger than any summary version. A message's version is epoch times this plus the summary's; see `_claim_key`."""
+"""Larger than any summary version. A message's version is this times the key's epoch (see `_claim_key`), plus the
+summary's version."""
 
 MAX_SEEN_VERSIONS = 5000
 """Number of summary versions that are remembered. A night has about three thousand."""
 
 N_RECENT_MOVIE_FRAMES = 50
-"""Number of exposures in the movie of the latest ones, which is half an hour of a survey."""
+"""Number of frames in the movie of the latest exposures, which is half an hour of a survey."""
 
-N_NIGHTS = 3
+N_NIGHTS_IN_MEMORY = 3
 """Nights kept in memory; an older one is read again if it changes."""
 
 
@@ -72,7 +73,7 @@ class BucketDestination:
 
 
 class RubinTVPublisher:
-    """Builds the messages of one camera.
+    """Builds the outbox messages that put one camera's tables, images and night reports into RubinTV's bucket.
 
     Parameters
     ----------
@@ -103,7 +104,7 @@ class RubinTVPublisher:
         self._bucket = bucket
         self._outbox = outbox
         self._run = run
-        self._witness = witness or (lambda: camera.witness_detector)
+        self._get_witness_detector = witness or (lambda: camera.witness_detector)
         self._links = dict(links or {})
         self.on_published: Callable[[float], None] = lambda _seconds: None
         """Called with the time from an exposure's first summary to its row in the bucket [s]."""
@@ -111,13 +112,13 @@ class RubinTVPublisher:
         self.on_row: Callable[[SentRow], None] = lambda _row: None
         """Called with every version of a summary once the table in the bucket has it."""
 
-        self._unsent: LruCache[str, SentRow] = LruCache(MAX_SEEN_VERSIONS)
-        self._seen: LruCache[str, None] = LruCache(MAX_SEEN_VERSIONS)
-        self._counter = itertools.count(1)
-        self._owners: dict[str, tuple[str, int]] = {}
-        self._movies: dict[str, str] = {}
-        self._drawing = threading.Lock()
-        self._drawn: tuple[tuple[object, ...], bytes | None] | None = None
+        self._unsent_rows: LruCache[str, SentRow] = LruCache(MAX_SEEN_VERSIONS)
+        self._seen_versions: LruCache[str, None] = LruCache(MAX_SEEN_VERSIONS)
+        self._version_counter = itertools.count(1)
+        self._pipeline_and_epoch_by_key: dict[str, tuple[str, int]] = {}
+        self._movie_key_by_folder: dict[str, str] = {}
+        self._timeline_lock = threading.Lock()
+        self._cached_timeline: tuple[tuple[object, ...], bytes | None] | None = None
 
     # Events
 
@@ -136,14 +137,16 @@ class RubinTVPublisher:
         night = self.nights.get(day_obs)
         if night is None:
             night = self.nights[day_obs] = PublishedNight(self.catalogue, day_obs)
-            while len(self.nights) > N_NIGHTS:
+            while len(self.nights) > N_NIGHTS_IN_MEMORY:
                 self._evict_night(min(self.nights, key=lambda day: (day == day_obs, day)))
         return night
 
     def _evict_night(self, day_obs: int) -> None:
         del self.nights[day_obs]
         day = f"/{format_day_obs(day_obs)}/"
-        self._owners = {key: owner for key, owner in self._owners.items() if day not in key}
+        self._pipeline_and_epoch_by_key = {
+            key: owner for key, owner in self._pipeline_and_epoch_by_key.items() if day not in key
+        }
 
     def list_checksums(self, day_obs: int) -> dict[str, str]:
         """Return the checksums of a night's objects in the bucket, by key. This call blocks.
@@ -163,7 +166,7 @@ class RubinTVPublisher:
         self._outbox.know(dict(checksums))
         for key in sorted(checksums):
             if key.endswith(".mp4"):
-                self._movies[key.rsplit("/", 2)[0]] = key
+                self._movie_key_by_folder[key.rsplit("/", 2)[0]] = key
 
     # The table
 
@@ -174,36 +177,38 @@ class RubinTVPublisher:
         for number, camera in enumerate(self.catalogue.cameras):
             if not camera.columns or (camera.rows == "with_products" and not night.get_rows(camera.name)):
                 continue
-            included: list[SentRow] = []  # the versions in the document when it was built
+            included_rows: list[SentRow] = []  # the versions in the document when it was built
             self._outbox.offer(
                 OutboxMessage(
                     metadata_key(camera.name, night.day_obs),
-                    self._table_builder(night, camera.name, included),
-                    version=next(self._counter),
+                    self._table_builder(night, camera.name, included_rows),
+                    version=next(self._version_counter),
                     rank=(RANK_TABLE, -night.day_obs, number),
                     content_type="application/json",
-                    on_sent=self._on_sent(gathered_at, included) if number == 0 else (lambda: None),
+                    on_sent=self._on_sent(gathered_at, included_rows) if number == 0 else (lambda: None),
                 )
             )
 
     def _record_unsent(self, update: ExposureSummary) -> None:
         """Record when a version was first seen. The same version with added plots does not count."""
         row = SentRow.seen(BucketDestination.name, update, datetime.now(UTC))
-        if row is not None and row.field not in self._seen:
-            self._seen[row.field] = None
-            self._unsent[row.field] = row
+        if row is not None and row.field not in self._seen_versions:
+            self._seen_versions[row.field] = None
+            self._unsent_rows[row.field] = row
 
-    def _table_builder(self, night: PublishedNight, name: str, included: list[SentRow]) -> Callable[[], bytes]:
+    def _table_builder(self, night: PublishedNight, name: str, included_rows: list[SentRow]) -> Callable[[], bytes]:
         def make() -> bytes:
-            included[:] = [row for row in list(self._unsent.values()) if night.has(row.exposure, row.pipeline)]
+            included_rows[:] = [
+                row for row in list(self._unsent_rows.values()) if night.has(row.exposure, row.pipeline)
+            ]
             return night.document(name)
 
         return make
 
-    def _on_sent(self, gathered_at: datetime | None, included: list[SentRow]) -> Callable[[], None]:
+    def _on_sent(self, gathered_at: datetime | None, included_rows: list[SentRow]) -> Callable[[], None]:
         def mark_sent() -> None:
-            for row in included:
-                if self._unsent.pop(row.field, None) is not None:
+            for row in included_rows:
+                if self._unsent_rows.pop(row.field, None) is not None:
                     self.on_row(row.sent_now())
             if gathered_at is not None:
                 self.on_published(max((datetime.now(UTC) - gathered_at).total_seconds(), 0.0))
@@ -227,14 +232,14 @@ class RubinTVPublisher:
         if (match := find_product(spec, summary)) is not None:
             _, product = match
             extension = get_extension(product) or "png"
-            rank = RANK_PICTURE
+            rank = RANK_STORED_IMAGE
             make = lambda: self._products.get(product)  # noqa: E731 - as in the other branches
         elif spec.make == "witness" and summary.n_finished and not is_calib_build_pipeline(summary.pipeline):
-            extension, rank, make = "jpg", RANK_DRAWING, lambda: self._draw_witness(summary)
+            extension, rank, make = "jpg", RANK_DRAWN_IMAGE, lambda: self._draw_witness(summary)
         elif spec.make == "stars" and summary.metrics.get("n_psf_stars_median"):
-            extension, rank, make = "png", RANK_DRAWING, lambda: self._draw_stars(summary)
+            extension, rank, make = "png", RANK_DRAWN_IMAGE, lambda: self._draw_stars(summary)
         elif spec.make == "timeline" and summary.n_finished and not is_calib_build_pipeline(summary.pipeline):
-            extension, rank, make = "png", RANK_DRAWING, lambda: self._draw_timeline(summary)
+            extension, rank, make = "png", RANK_DRAWN_IMAGE, lambda: self._draw_timeline(summary)
         else:
             return
         key = image_key(camera.name, summary.day_obs, channel, summary.seq_num, extension)
@@ -257,21 +262,21 @@ class RubinTVPublisher:
         often another pipeline has taken over the key, so that its picture gets a higher version than all earlier ones.
         """
         candidate = summary.pipeline
-        owner = self._owners.get(key)
+        owner = self._pipeline_and_epoch_by_key.get(key)
         if owner is None:
-            self._owners[key] = (candidate, 0)
+            self._pipeline_and_epoch_by_key[key] = (candidate, 0)
             return 0
         pipeline, epoch = owner
         if pipeline == candidate:
             return epoch
         if pipeline < candidate:
             return None
-        self._owners[key] = (candidate, epoch + 1)
+        self._pipeline_and_epoch_by_key[key] = (candidate, epoch + 1)
         return epoch + 1
 
     def _read_witness_product(self, summary: ExposureSummary, kind: str) -> tuple[bytes, str] | None:
         """Return a product of the witness detector and a title for its picture, or None if there is no such product."""
-        detector = self._witness()
+        detector = self._get_witness_detector()
         results = self._results.results(
             summary.exposure, camera=summary.camera, run=summary.run, pipeline=summary.pipeline, detector=detector
         )
@@ -292,23 +297,23 @@ class RubinTVPublisher:
 
     def _draw_timeline(self, summary: ExposureSummary) -> bytes | None:
         cache_key = (summary.exposure, summary.pipeline, summary.version, summary.gathered_at)
-        with self._drawing:  # two cameras show the same picture, so draw it once
-            if self._drawn is None or self._drawn[0] != cache_key:
+        with self._timeline_lock:  # two cameras show the same picture, so draw it once
+            if self._cached_timeline is None or self._cached_timeline[0] != cache_key:
                 results = self._results.results(
                     summary.exposure, camera=summary.camera, run=summary.run, pipeline=summary.pipeline
                 )
-                self._drawn = (cache_key, timeline_picture(summary, results))
-            return self._drawn[1]
+                self._cached_timeline = (cache_key, timeline_picture(summary, results))
+            return self._cached_timeline[1]
 
     # The night as a whole
 
     def offer_report(self, day_obs: int, *, is_over: bool, last_frame: int | None) -> None:
-        """Offer the present report, plots and movie of a night.
+        """Queue the current report, plots and movie of a night.
 
         Parameters
         ----------
         last_frame
-            See `last_frame`.
+            Sequence number of the last frame of the night's movie; None if there is no movie.
         is_over
             Whether the night has ended and its movie is final.
         """
@@ -318,21 +323,21 @@ class RubinTVPublisher:
         night_summary = night.summarise()
         for camera in self.catalogue.cameras:
             if camera.night_report and night_summary.exposures:
-                self._offer(
+                self._enqueue_night_object(
                     report_text_key(camera.name, day_obs), lambda: self._make_report_texts(night), "application/json"
                 )
                 for figure in list_figures():
-                    if figure.is_due(night_summary):
+                    if figure.has_enough_points(night_summary):
                         key = report_plot_key(camera.name, day_obs, figure.group, figure.name)
-                        self._offer(key, self._figure_builder(figure, night), "image/png")
+                        self._enqueue_night_object(key, self._figure_builder(figure, night), "image/png")
             for channel, spec in camera.channels.items():
                 if spec.make in MOVIES and last_frame is not None:
                     n_frames = N_RECENT_MOVIE_FRAMES if spec.make == "last_movie" else None
                     self._enqueue_movie(camera, channel, night, FINAL if is_over else last_frame, n_frames=n_frames)
 
-    def _offer(self, key: str, make: Callable[[], bytes | None], content_type: str) -> None:
+    def _enqueue_night_object(self, key: str, make: Callable[[], bytes | None], content_type: str) -> None:
         self._outbox.offer(
-            OutboxMessage(key, make, version=next(self._counter), rank=(RANK_NIGHT,), content_type=content_type)
+            OutboxMessage(key, make, version=next(self._version_counter), rank=(RANK_NIGHT,), content_type=content_type)
         )
 
     def _make_report_texts(self, night: PublishedNight) -> bytes:
@@ -347,11 +352,11 @@ class RubinTVPublisher:
         camera: CameraSpec,
         channel: str,
         night: PublishedNight,
-        last: int | str | None,
+        last_seq_num: int | str | None,
         *,
         n_frames: int | None = None,
     ) -> None:
-        """Offer the movie of a night under the number of its last frame, and as final once the night is over.
+        """Queue the movie of a night under the number of its last frame, and as final once the night is over.
 
         RubinTV's players load a movie again only if its file name changes.
 
@@ -360,23 +365,23 @@ class RubinTVPublisher:
         n_frames
             Number of frames at its end to show; None for all.
         """
-        if last is None:
+        if last_seq_num is None:
             return
-        key = image_key(camera.name, night.day_obs, channel, last, "mp4")
+        key = image_key(camera.name, night.day_obs, channel, last_seq_num, "mp4")
         folder = key.rsplit("/", 2)[0]
-        previous_key = self._movies.get(folder)
-        if previous_key is not None and previous_key.endswith(f"_{FINAL}.mp4") and last != FINAL:
+        previous_key = self._movie_key_by_folder.get(folder)
+        if previous_key is not None and previous_key.endswith(f"_{FINAL}.mp4") and last_seq_num != FINAL:
             return
         obsolete = (previous_key,) if previous_key is not None and previous_key != key else ()
         self._outbox.offer(
             OutboxMessage(
                 key,
                 lambda: self._read_movie(night.day_obs, n_frames),
-                version=next(self._counter),
+                version=next(self._version_counter),
                 rank=(RANK_NIGHT, 1),
                 content_type="video/mp4",
                 obsolete=obsolete,
-                on_sent=lambda: self._movies.__setitem__(folder, key),
+                on_sent=lambda: self._movie_key_by_folder.__setitem__(folder, key),
             )
         )
 

@@ -86,7 +86,7 @@ def test_rubintv_and_consdb_receive_it(summaries):
     assert make_row(catalogue, catalogue.cameras[0], summaries[0])["Clouds"] == 2.5
     night = Night.of(summaries)
     assert f"{TITLE}: median 3.8 Jy" in report_texts(night, camera=CAMERA, day_obs=DAY, links={})["text_020_quality"]
-    (figure,) = [figure for figure in list_figures() if figure.is_due(night)]
+    (figure,) = [figure for figure in list_figures() if figure.has_enough_points(night)]
     assert (figure.group, figure.name) == ("Sky", "clouds")
     assert draw_figure(figure, night, camera="LSSTCam", day_obs=DAY).startswith(b"\x89PNG")
     assert detector_values(make_result(metrics={NAME: 2.5}), load_columns())["cloud_light"] == 2.5

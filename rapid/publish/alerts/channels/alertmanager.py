@@ -1,4 +1,4 @@
-"""The API v2 of Prometheus Alertmanager."""
+"""Send alerts to Prometheus Alertmanager, through its API v2."""
 
 from datetime import UTC, datetime, timedelta
 from typing import Annotated, Any, ClassVar
@@ -11,10 +11,10 @@ from rapid.stores.alerts.messages import Message, Status
 from rapid.stores.alerts.models import Severity
 from rapid.stores.alerts.receivers import WebAddress
 
-LIFETIME = timedelta(minutes=15)
-"""Time after our last repetition at which Alertmanager resolves an alert itself. It is longer than a publisher's restart."""
+ALERT_LIFETIME = timedelta(minutes=15)
+"""Time after which Alertmanager resolves an alert unless we send it again. It outlasts a restart of the publish role."""
 
-ACKNOWLEDGEMENT = timedelta(hours=12)
+ACKNOWLEDGEMENT_SILENCE = timedelta(hours=12)
 """Duration of the silence that is created when an alert is acknowledged, because Alertmanager has no acknowledgements."""
 
 
@@ -31,23 +31,23 @@ class Alertmanager(WebReceiver):
     acknowledge: bool = True
 
     @property
-    def _api(self) -> str:
+    def _api_url(self) -> str:
         return self.alertmanager.rstrip("/").removesuffix("/alerts").removesuffix("/api/v2") + "/api/v2"
 
     def send(self, message: Message) -> None:
         """Post the alert, or silence it if it is acknowledged."""
-        now, previous = datetime.now(UTC), message.previous_severity
+        now, previous_severity = datetime.now(UTC), message.previous_severity
         if message.status is Status.ACKNOWLEDGE:
             self._silence(message, now)
             return
         alerts = []
-        if message.status is Status.RESOLVE or previous not in {None, message.severity}:
+        if message.status is Status.RESOLVE or previous_severity not in {None, message.severity}:
             if message.status is Status.RESOLVE and self.acknowledge and message.alert.seen_by:
                 self._expire_silences(message)  # a silence would suppress the resolved notification
-            alerts.append(self._make_alert(message, previous or message.severity, ends_at=now))
+            alerts.append(self._make_alert(message, previous_severity or message.severity, ends_at=now))
         if message.status.is_firing:
-            alerts.append(self._make_alert(message, message.severity, ends_at=now + LIFETIME))
-        self.post(f"{self._api}/alerts", alerts, message)
+            alerts.append(self._make_alert(message, message.severity, ends_at=now + ALERT_LIFETIME))
+        self.post(f"{self._api_url}/alerts", alerts, message)
 
     def _make_labels(self, message: Message, severity: Severity) -> dict[str, str]:
         alert = message.alert
@@ -71,14 +71,14 @@ class Alertmanager(WebReceiver):
                 {"name": name, "value": labels[name], "isRegex": False} for name in ("incident_id", "severity")
             ],
             "startsAt": now.isoformat(),
-            "endsAt": (now + ACKNOWLEDGEMENT).isoformat(),
+            "endsAt": (now + ACKNOWLEDGEMENT_SILENCE).isoformat(),
             "createdBy": message.alert.seen_by,
             "comment": message.sentence,
         }
-        self.post(f"{self._api}/silences", silence, message)
+        self.post(f"{self._api_url}/silences", silence, message)
 
     def _expire_silences(self, message: Message) -> None:
         query = urlencode({"filter": f'incident_id="{message.incident_id}"'})
-        for silence in self.request("GET", f"{self._api}/silences?{query}", None, message).json() or ():
+        for silence in self.request("GET", f"{self._api_url}/silences?{query}", None, message).json() or ():
             if silence["status"]["state"] != "expired":
-                self.request("DELETE", f"{self._api}/silence/{quote(silence['id'])}", None, message)
+                self.request("DELETE", f"{self._api_url}/silence/{quote(silence['id'])}", None, message)

@@ -34,9 +34,11 @@ class AppriseService(Receiver):
         return f"apprise {self.apprise.partition(':')[0]}"
 
     def send(self, message: Message) -> None:
-        """Send subject and body, and the picture if the service takes attachments."""
-        if bundle := os.environ.get(CA_VARIABLES[0]):
-            os.environ.setdefault("REQUESTS_CA_BUNDLE", bundle)  # the only variable that Apprise's HTTP library reads
+        """Send subject and body, and the exposure's image if the service accepts attachments."""
+        if ca_bundle := os.environ.get(CA_VARIABLES[0]):
+            os.environ.setdefault(
+                "REQUESTS_CA_BUNDLE", ca_bundle
+            )  # the only variable that Apprise's HTTP library reads
         service = apprise.Apprise(self.apprise)
         picture = message.read_picture() if service[0].attachment_support else None
         with tempfile.TemporaryDirectory(prefix="rapid-alert-") as folder:

@@ -1,4 +1,4 @@
-"""Mail by SMTP."""
+"""Send alerts as email, by SMTP."""
 
 import contextlib
 import re
@@ -24,11 +24,11 @@ TLS_PORT = 465
 SMTP_MESSAGE_TOO_LARGE = 552
 """The only SMTP error that is not retried. Errors about the sender, login or recipients can be fixed in the settings."""
 
-_MAILBOX = re.compile(r"[!#-+\--9=?A-Z^-~]+@[A-Za-z0-9.-]+")
+_EMAIL_ADDRESS = re.compile(r"[!#-+\--9=?A-Z^-~]+@[A-Za-z0-9.-]+")
 
 
 class Mail(Receiver):
-    """One or more mailboxes. A message is sent again to those that the server has refused."""
+    """One or more email addresses. A message is retried for each address that the server has refused."""
 
     email: str = Field(description="Mail addresses, as a list or separated by commas.")
     smtp: str = Field(
@@ -40,7 +40,7 @@ class Mail(Receiver):
     @classmethod
     def _check_addresses(cls, value: object) -> str:
         addresses = [str(part).strip() for part in (value if isinstance(value, list) else str(value).split(","))]
-        if not all(_MAILBOX.fullmatch(address) for address in addresses):
+        if not all(_EMAIL_ADDRESS.fullmatch(address) for address in addresses):
             raise ValueError("must be an address like observers@example.org")
         return ", ".join(addresses)
 
@@ -66,7 +66,7 @@ class Mail(Receiver):
     @property
     def _from_address(self) -> str:
         login = unquote(urlsplit(self.smtp).username or "")
-        return self.sender or (login if _MAILBOX.fullmatch(login) else "rapid@localhost")
+        return self.sender or (login if _EMAIL_ADDRESS.fullmatch(login) else "rapid@localhost")
 
     def send_to(self, message: Message, recipients: Sequence[str]) -> Mapping[str, str]:
         """Send one mail to some mailboxes; return the server's reply for each one that it has refused."""

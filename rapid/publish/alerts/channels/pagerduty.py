@@ -1,4 +1,4 @@
-"""PagerDuty's Events API v2."""
+"""Send alerts to PagerDuty, through its Events API v2."""
 
 from typing import Any, ClassVar
 
@@ -24,7 +24,7 @@ class PagerDuty(WebReceiver):
     acknowledge: bool = True
 
     def model_post_init(self, context: Any) -> None:
-        """Check the key, without showing it."""
+        """Validate the integration key, without including it in the error message."""
         super().model_post_init(context)
         if not self.pagerduty.replace("-", "").replace("_", "").isalnum():
             raise ValueError("`pagerduty` must be the integration key; another endpoint goes into `url`")

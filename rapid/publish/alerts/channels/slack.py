@@ -1,4 +1,4 @@
-"""The incoming webhooks of Slack and Mattermost."""
+"""Send alerts to the incoming webhooks of Slack and Mattermost."""
 
 import html
 from typing import Any
@@ -16,7 +16,7 @@ class Slack(WebReceiver):
     slack: WebAddress = Field(repr=False)
 
     def send(self, message: Message) -> None:
-        """Post the text, with numbers and picture as an attachment, which both services understand."""
+        """Post the text, with the key metrics and the exposure's image as an attachment, which both services understand."""
         document: dict[str, Any] = {"text": f"{_escape(message.text)} {message.url}".strip()}
         if message.numbers:
             fields = [

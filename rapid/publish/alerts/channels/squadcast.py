@@ -1,4 +1,4 @@
-"""Squadcast's Incident Webhook."""
+"""Send alerts to Squadcast's Incident Webhook."""
 
 from typing import ClassVar
 
@@ -19,7 +19,7 @@ class Squadcast(WebReceiver):
     """A service of Squadcast.
 
     The webhook can only trigger and resolve. An acknowledgement therefore resolves the incident, which stops its
-    escalation; the Rubin Observatory's Watcher de-escalates its alarms in the same way.
+    escalation; the Rubin Observatory's alarm system (the Watcher) de-escalates its alarms in the same way.
     """
 
     keeps_incidents: ClassVar[bool] = True

@@ -1,4 +1,4 @@
-"""A site's bridge to the Watcher of the Rubin Observatory, which has no HTTP input of its own."""
+"""Send alerts to a site's bridge to the Watcher, Rubin Observatory's alarm system, which has no HTTP input itself."""
 
 from typing import ClassVar
 

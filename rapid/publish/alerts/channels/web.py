@@ -23,18 +23,18 @@ class WebReceiver(Receiver):
     accept_html: bool = Field(default=False, description="Accept an HTML response as success.")
 
     def model_post_init(self, context: Any) -> None:
-        """Check the headers, without showing their values, which are often secrets."""
+        """Validate the headers, without including their values, which are often secrets, in the error message."""
         super().model_post_init(context)
         for name, value in self.headers.items():
             if not (value.isascii() and value.isprintable()):
                 raise ValueError(f"the header {name} must be one line of ASCII text")
 
     def post(self, url: str, document: Any, message: Message) -> HttpResponse:
-        """Post a document as JSON; raises as `Receiver.send`."""
+        """Post a document as JSON. Raises the same errors as `Receiver.send`."""
         return self.request("POST", url, json.dumps(document).encode(), message)
 
     def request(self, method: str, url: str, body: bytes | None, message: Message) -> HttpResponse:
-        """Make one request, and return the response if it confirms the delivery; raises as `Receiver.send`."""
+        """Make one request, and return the response if it confirms the delivery. Raises like `Receiver.send`."""
         defaults = {"Content-Type": "application/json", "Idempotency-Key": message.id}
         headers = {name.title(): value for name, value in (*defaults.items(), *self.headers.items())}
         response = HttpClient().request(method, url, body, headers)

@@ -12,7 +12,7 @@ from rapid.publish.alerts.channels.web import WebReceiver
 from rapid.stores.alerts.messages import Message
 from rapid.stores.alerts.receivers import WebAddress
 
-FIELDS: dict[str, Callable[[Message], Any]] = {
+FIELD_GETTERS: dict[str, Callable[[Message], Any]] = {
     "text": lambda message: message.text,
     "url": lambda message: message.url,
     "alert_id": lambda message: message.alert.id,
@@ -33,7 +33,7 @@ FIELDS: dict[str, Callable[[Message], Any]] = {
 
 
 class Webhook(WebReceiver):
-    """A service that takes a POST."""
+    """A service that receives each alert as an HTTP POST."""
 
     keeps_incidents: ClassVar[bool] = True
 
@@ -44,14 +44,14 @@ class Webhook(WebReceiver):
 
     @field_validator("template")
     @classmethod
-    def _has_known_placeholders(cls, template: JsonValue) -> JsonValue:
+    def _validate_placeholders(cls, template: JsonValue) -> JsonValue:
         def check(text: str) -> str:
             if not Template(text).is_valid():
                 raise ValueError("has a $ without a name; write $$ for the sign itself")
             if "{{" in text:
                 raise ValueError("has {{ }}; write a placeholder as $subject or ${subject}")
             for name in Template(text).get_identifiers():
-                resolve_name(name, list(FIELDS), what="placeholder")
+                resolve_name(name, list(FIELD_GETTERS), what="placeholder")
             return text
 
         if isinstance(template, str) and template.lstrip().startswith(('{"', "{ ", "{\n", "[{")):
@@ -61,12 +61,12 @@ class Webhook(WebReceiver):
                 raise ValueError(
                     'is not valid JSON; put each placeholder in quotes, as in {"id": "$alert_id"}'
                 ) from None
-        _map_texts(template, check)
+        _map_strings(template, check)
         return template
 
     def make_document(self, message: Message) -> dict[str, Any]:
         """Return the fields of the message."""
-        return {name: read(message) for name, read in FIELDS.items()}
+        return {name: read(message) for name, read in FIELD_GETTERS.items()}
 
     def send(self, message: Message) -> None:
         """Post the document, or the filled template."""
@@ -76,24 +76,28 @@ class Webhook(WebReceiver):
             body = Template(self.template).substitute(fields).encode()
             self.model_copy(update={"headers": headers}).request("POST", self.webhook, body, message)
         else:
-            document = fields if self.template is None else _map_texts(self.template, lambda text: _fill(text, fields))
+            document = (
+                fields
+                if self.template is None
+                else _map_strings(self.template, lambda text: _fill_placeholders(text, fields))
+            )
             self.post(self.webhook, document, message)
 
 
-def _fill(text: str, fields: dict[str, Any]) -> Any:
+def _fill_placeholders(text: str, fields: dict[str, Any]) -> Any:
     """Return a text with its placeholders filled. A placeholder that stands alone keeps the type of its field.
 
     Examples
     --------
-    >>> _fill("$alert_id", {"alert_id": 7}), _fill("rapid-${alert_id}", {"alert_id": 7})
+    >>> _fill_placeholders("$alert_id", {"alert_id": 7}), _fill_placeholders("rapid-${alert_id}", {"alert_id": 7})
     (7, 'rapid-7')
     """
     return fields[text[1:]] if text.startswith("$") and text[1:] in fields else Template(text).substitute(fields)
 
 
-def _map_texts(node: JsonValue, convert: Callable[[str], Any]) -> Any:
+def _map_strings(node: JsonValue, convert: Callable[[str], Any]) -> Any:
     if isinstance(node, dict):
-        return {key: _map_texts(value, convert) for key, value in node.items()}
+        return {key: _map_strings(value, convert) for key, value in node.items()}
     if isinstance(node, list):
-        return [_map_texts(value, convert) for value in node]
+        return [_map_strings(value, convert) for value in node]
     return convert(node) if isinstance(node, str) else node
