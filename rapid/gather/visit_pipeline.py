@@ -21,7 +21,10 @@ MAX_PENDING_EXPOSURES = 3
 """Maximum number of running or waiting exposures. This leaves one summary thread free for other pipelines."""
 
 PROCESS_TIMEOUT_S = 3600.0
-"""Timeout of the child process. The pipeline's ``time_limit_s``, which includes the time in the queue, is usually shorter."""
+"""Timeout of the child process.
+
+The pipeline's ``time_limit_s``, which includes the time in the queue, is usually shorter.
+"""
 
 
 class VisitPipelineStep:

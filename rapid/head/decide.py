@@ -390,8 +390,8 @@ def plan_batches(
     excluded
         Detectors that are excluded, with the reason.
     pipelines
-        The operator's overrides of the science detectors' pipelines, by image type. The key `WAVEFRONT_PIPELINE_KEY` replaces the
-        pipeline that runs on wavefront sensors in addition to their quick look.
+        The operator's overrides of the science detectors' pipelines, by image type. The key `WAVEFRONT_PIPELINE_KEY`
+        replaces the pipeline that runs on wavefront sensors in addition to their quick look.
     """
     backlog_reasons, excluded, pipelines = backlog_reasons or {}, excluded or {}, pipelines or {}
     raws_by_pipeline: dict[tuple[str, bool], list[RawHeader]] = {}

@@ -258,7 +258,10 @@ def make_tables(
 
 
 def _add_optics(summary: ExposureSummary, tables: dict[str, dict[str, Row]], products: ProductsStore | None) -> None:
-    """Add the rotator angle and the Zernikes to a visit's rows. Without the angle, the Zernikes cannot be rotated or sent."""
+    """Add the rotator angle and the Zernikes to a visit's rows.
+
+    Without the angle, the Zernikes cannot be rotated or sent.
+    """
     if summary.camera not in OPTICS:
         return
     camera = load_camera(summary.camera)

@@ -87,7 +87,7 @@ class ResultsDestination:
 
 @dataclass(frozen=True)
 class DeliveryCheckpoint:
-    """What a destination had received before it entered the ledger; see `rapid.stores.results.changes.DeliveryLedger.begin`."""
+    """What a destination had already received when it was added to the ledger; see `DeliveryLedger.begin`."""
 
     since: datetime | None = None
     first_night: int = 0

@@ -33,7 +33,10 @@ class IdleCleanup(LeaderService):
         self._camera, self._results = context.camera, context.results
         self._make_cleanup = context.settings.make_cleanup
         self._state_at_last_cleanup: dict[int, object] = {}
-        """Each night's `Cleanup.read_night_signature` at its last full cleanup. Its files are listed again only if that changes."""
+        """Each night's `Cleanup.read_night_signature` at its last full cleanup.
+
+        Its files are listed again only if that changes.
+        """
         self._calibs_cleaned_on: date | None = None
 
     @classmethod

@@ -59,7 +59,10 @@ class Composer:
         self._open_products = open_products
 
     def compose(self, alert: Alert, notification: Notification, *, receiver_key: str, sent: str | None) -> Message:
-        """Return the message for a notification. ``sent`` is the receiver's last state; see `rapid.publish.alerts.decide`."""
+        """Return the message for a notification.
+
+        ``sent`` is the receiver's last state; see `rapid.publish.alerts.decide`.
+        """
         condition, status = alert.trouble, notification.status
         summary = self.read_summary(alert)
         verdict = summary.verdict if summary and condition.quantity == "verdict" else None

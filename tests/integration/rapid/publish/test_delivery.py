@@ -113,15 +113,15 @@ def test_a_search_that_outlives_its_role_may_record_the_same_result(tmp_path, mo
     ledger = DeliveryLedger(results.engine)
     ledger.begin("place", "LSSTCam")
     (due,) = ledger.due("place", "LSSTCam", limit=1)
-    delivery._finished[due.name] = (due, None)
+    delivery._unrecorded_outcomes[due.name] = (due, None)
     note = delivery._ledger.note
 
     def note_beside(*fields) -> None:
         monkeypatch.setattr(delivery._ledger, "note", note)
-        delivery._record_finished()  # the other thread does all of it in the meantime
+        delivery._record_outcomes()  # the other thread does all of it in the meantime
         note(*fields)
 
     monkeypatch.setattr(delivery._ledger, "note", note_beside)
-    delivery._record_finished()
+    delivery._record_outcomes()
     assert ledger.waiting("place", "LSSTCam") == (0, None)
     results.close()
