@@ -3,7 +3,7 @@
 A function tests only the evidence for its cause. If two causes look alike, ``suppressed_by`` in the table decides.
 """
 
-from payloads.verdict.signatures import background, camera, flux, shape, trends
+from payloads.verdict.signatures import background, camera, flux, focus, motion, shape, trends
 from payloads.verdict.signatures.finding import SIGNATURE_TESTS, Finding
 
-__all__ = ["SIGNATURE_TESTS", "Finding", "background", "camera", "flux", "shape", "trends"]
+__all__ = ["SIGNATURE_TESTS", "Finding", "background", "camera", "flux", "focus", "motion", "shape", "trends"]
