@@ -302,6 +302,20 @@ def learn_tonight_baseline(quantity: Quantity, features: Features, history: Hist
     )
 
 
+def learn_series_baseline(values: Sequence[float]) -> Baseline:
+    """Return the median and the robust scatter of a quantity in repeated exposures of one field. There is no prior.
+
+    Examples
+    --------
+    >>> baseline = learn_series_baseline([2.0, 2.1, 2.2, 2.1, 1.0])
+    >>> baseline.value, round(baseline.scatter, 2)
+    (2.1, 0.23)
+    """
+    median = statistics.median(values)
+    scatter = MAD_TO_SIGMA * statistics.median(abs(value - median) for value in values)
+    return Baseline(value=median, scatter=scatter * (1.0 + SMALL_SAMPLE_INFLATION / (len(values) + 2)), n=len(values))
+
+
 def _blend_with_prior(
     spec: QuantitySpec, value: float, scatter: float, n: int, n_effective: int, prior_scatter: float
 ) -> Baseline:

@@ -4,11 +4,11 @@ import math
 import statistics
 from dataclasses import replace
 
-from payloads.verdict.baselines import MIN_EXPOSURES, Quantity
+from payloads.verdict.baselines import MIN_EXPOSURES, Quantity, learn_series_baseline
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.comparison import MIN_RING_OR_TRAIL_FRACTION, Comparison
 from payloads.verdict.features.blur_budget import GAUSSIAN_KURTOSIS
-from payloads.verdict.features.models import RegionKind
+from payloads.verdict.features.models import Estimate, Psf, RegionKind
 from payloads.verdict.formatting import format_arcsec
 from payloads.verdict.grades import Require
 from payloads.verdict.models import Evidence
@@ -33,6 +33,10 @@ MAX_ROUND_MOTION = 0.17
 """Maximum fraction of the PSF's area from motion for stars to count as round: an axis ratio of 1.2."""
 MIN_SWEEP_LOSS = 0.3
 """Loss of effective exposure time above which a focus sweep is worth its time."""
+MIN_SERIES_LENGTH = 5
+"""Minimum number of earlier exposures of a field from which the scatter of their kurtosis is estimated."""
+SERIES_ERROR_FRACTION = 0.3
+"""Fraction of the kurtosis error that remains between exposures of one field, because they measure the same stars."""
 FIT_DISTURBING_REGIONS = frozenset({RegionKind.SHADOW, RegionKind.GLOW, RegionKind.EMPTY, RegionKind.SATURATED})
 
 
@@ -41,7 +45,8 @@ def find_defocus(comparison: Comparison) -> Finding | None:
     """Find defocus from the fit of the optics, from rings, or from a change of the stars that seeing cannot cause."""
     if comparison.setup.is_defocused:
         return None
-    return _find_fitted_defocus(comparison) or _find_rings(comparison) or _find_new_defocus(comparison)
+    tests = (_find_fitted_defocus, _find_rings, _find_new_defocus, _find_flattening_in_series)
+    return next(filter(None, (test(comparison) for test in tests)), None)
 
 
 def _find_fitted_defocus(comparison: Comparison) -> Finding | None:
@@ -135,15 +140,55 @@ def _find_new_defocus(comparison: Comparison) -> Finding | None:
     )
     if finding.is_significant and kurtosis.is_significant and (finding.loss or 0.0) >= MIN_SWEEP_LOSS:
         return replace(finding, variant="flatter")
-    # Fourth cumulants add, and that of a Gaussian is zero. This gives the fraction of the PSF's area that is new.
-    usual_excess_kurtosis = max(kurtosis.baseline.value - GAUSSIAN_KURTOSIS, 0.1)
-    new_fraction = 1.0 - math.sqrt(max(1.0 + kurtosis.excess / usual_excess_kurtosis, 0.25))
-    loss = (
-        finding.loss
-        if finding.is_significant
-        else min(new_fraction, 1.0 - math.exp(-2.0 * (growth.excess + growth.error)))
+    max_loss = 1.0 - math.exp(-2.0 * (growth.excess + growth.error))
+    loss = min(_estimate_loss_from_kurtosis(kurtosis.value, kurtosis.baseline.value), max_loss)
+    return replace(
+        finding, variant="slight", loss=finding.loss if finding.is_significant else loss, is_significant=True
     )
-    return replace(finding, variant="slight", loss=loss, is_significant=True)
+
+
+def _find_flattening_in_series(comparison: Comparison) -> Finding | None:
+    """Find stars that are flatter than in the recent exposures of the same field, even if the seeing hides their growth.
+
+    Better seeing also flattens the profile. It is ruled out by the exposures of the series that were at least as sharp.
+    """
+    psf = comparison.features.psf
+    if psf is None or (kurtosis := _read_round_kurtosis(psf)) is None or is_seeing_confirmed(comparison):
+        return None
+    series = [
+        (record.psf.fwhm_arcsec.value, earlier.value)
+        for record in comparison.recent_repeats
+        if record.psf and (earlier := _read_round_kurtosis(record.psf))
+    ]
+    sharper = [value for fwhm, value in series if fwhm <= psf.fwhm_arcsec.value]
+    if len(series) < MIN_SERIES_LENGTH or not sharper:
+        return None
+    baseline = learn_series_baseline([value for _, value in series])
+    expected = min(baseline.value, statistics.median(sharper))
+    error = math.hypot(baseline.scatter, SERIES_ERROR_FRACTION * kurtosis.error)
+    if not comparison.is_significant(expected - kurtosis.value, error):
+        return None
+    evidence = (
+        make_evidence("Kurtosis of the PSF", kurtosis.value, error),
+        make_evidence("Its value in earlier exposures of this field", expected),
+    )
+    return Finding(variant="slight", evidence=evidence, loss=_estimate_loss_from_kurtosis(kurtosis.value, expected))
+
+
+def _read_round_kurtosis(psf: Psf) -> Estimate | None:
+    """Return the kurtosis of round stars, unless a fit of the optics has already used it. Trails have flat tops too."""
+    budget = psf.budget
+    is_usable = budget and not budget.is_fitted and budget.fraction(budget.motion) <= MAX_ROUND_MOTION
+    return psf.kurtosis if is_usable and psf.is_certain else None
+
+
+def _estimate_loss_from_kurtosis(kurtosis: float, usual: float) -> float:
+    """Return the fraction of the PSF's area that a new Gaussian blur must add to lower the kurtosis from its usual value.
+
+    Fourth cumulants add under convolution, and that of a Gaussian is zero.
+    """
+    usual_excess_kurtosis = max(usual - GAUSSIAN_KURTOSIS, 0.1)
+    return 1.0 - math.sqrt(max(1.0 + (kurtosis - usual) / usual_excess_kurtosis, 0.25))
 
 
 def _has_focuser_moved(comparison: Comparison) -> bool:

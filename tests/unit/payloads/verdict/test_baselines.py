@@ -248,3 +248,25 @@ def test_with_guessed_electronics_an_amplifier_is_noisy_only_if_it_was_quiet_bef
     noisy = quiet | {"noisy": ("CCD A",)}
     assert judge_last(steady(electronics=noisy)).is_plain
     assert judge_last([*steady(electronics=quiet), make_features(12, electronics=noisy)]).main_cause == "noisy_amps"
+
+
+def make_series_with_changing_seeing(kurtosis_by_fwhm):
+    """Return a night with two fields. The stars of the first are flatter, and the seeing of the second changes."""
+    other_field = [make_features(index, fwhm=3.0, kurtosis=2.1, setup={"ra_deg": 90.0}) for index in range(20)]
+    fwhms = (2.9, 2.3, 2.6, 2.2, 2.8, 2.5, 2.7)
+    return other_field + [
+        make_features(20 + index, fwhm=fwhm, kurtosis=kurtosis_by_fwhm(fwhm)) for index, fwhm in enumerate(fwhms)
+    ]
+
+
+@pytest.mark.parametrize(
+    ("kurtosis_by_fwhm", "fwhm", "kinds"),
+    [
+        pytest.param(lambda _: 2.15, 2.5, ["focus"], id="flatter than sharper exposures"),
+        pytest.param(lambda _: 2.15, 2.0, [], id="the best seeing so far"),
+        pytest.param(lambda fwhm: 2.15 if fwhm > 2.4 else 2.11, 2.35, [], id="as flat as the other sharp exposures"),
+    ],
+)
+def test_a_defocus_that_the_seeing_hides_is_found_by_the_profile(kurtosis_by_fwhm, fwhm, kinds):
+    records = [*make_series_with_changing_seeing(kurtosis_by_fwhm), make_features(27, fwhm=fwhm, kurtosis=2.11)]
+    assert reported(judge_last(records)) == kinds
