@@ -1,3 +1,3 @@
-"""The science code: pure functions of arrays, and small plugin classes that call them."""
+"""The science code: pure functions of arrays, and small plugin classes (*payloads*) that call them."""
 
-import rapid as _rapid  # noqa: F401 - enables imports by former names
+import rapid as _rapid  # noqa: F401 - installs the import hook that keeps the old names of moved modules working

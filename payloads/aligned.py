@@ -1,6 +1,7 @@
 """Allocate arrays that are aligned to a cache line of the processor.
 
-Numpy only aligns to 16 bytes. Then half of the vector loads and stores of a kernel span two lines and take twice as long.
+Numpy only aligns to 16 bytes. Then half of the vector loads and stores of a kernel span two cache lines and
+take twice as long.
 """
 
 import math
@@ -28,5 +29,5 @@ def aligned(shape: tuple[int, ...], dtype: type, memory: NDArray[np.uint8] | Non
     """
     if memory is None:
         memory = np.empty(required_bytes(shape, dtype), dtype=np.uint8)
-    begin = -memory.ctypes.data % CACHE_LINE
-    return memory[begin : begin + len(memory) - CACHE_LINE].view(dtype).reshape(shape)
+    aligned_start = -memory.ctypes.data % CACHE_LINE
+    return memory[aligned_start : aligned_start + len(memory) - CACHE_LINE].view(dtype).reshape(shape)

@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 from payloads.aligned import aligned, required_bytes
 
 HEADROOM_DIVISOR = 64
-"""A buffer has 1/64 of headroom, because an e2v CCD has 0.7 % more pixels than an ITL one."""
+"""A buffer has 1/64 of headroom, because LSSTCam's CCDs from the vendor e2v have 0.7 % more pixels than those from ITL."""
 
 
 class ArrayPool:

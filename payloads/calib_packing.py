@@ -2,7 +2,7 @@
 
 An image becomes 16-bit integers if their rounding is far below the calib's own noise, and stays float32 otherwise, as
 for a dark with very hot pixels. No value is clipped. The variance of a single pixel is estimated from a few exposures
-and is mostly noise, so only the median of each block is kept.
+and is mostly noise, so only the median of each block of 16 by 16 pixels is kept.
 """
 
 import math
@@ -22,20 +22,20 @@ A calibrated image contains the noise of its calibs, so rounding raises its nois
 time and sky level.
 """
 
-QUIET_PERCENTILE = 1.0
-"""Percentile of the blocks' variances that the rounding is compared with, so that the limit holds for the quietest amp."""
+LOW_VARIANCE_PERCENTILE = 1.0
+"""Percentile of the blocks' variances to compare the rounding with, so that the limit holds for the least noisy amp."""
 
 MIN_PACKED_PIXELS = 10_000
-"""Minimum size of a calib that is packed. Smaller ones, such as kernels, are stored exactly."""
+"""Minimum size of a calib that is packed. Smaller ones, such as brighter-fatter kernels, are stored exactly."""
 
 SAMPLED_ROWS = (3, 12)
-"""Rows of a block that give its median. Odd and even rows differ in colour sensors, so both are used."""
+"""Rows of a block that are sampled for its median. Odd and even rows differ in colour sensors, so both are used."""
 
-MAX_CODE = 32_766
+MAX_STORED_INTEGER = 32_766
 """Maximum magnitude of a stored integer before rounding."""
 
 MAX_EXACT_STEPS = 1 << 23
-"""Maximum offset in steps. Up to it, float32 represents every value exactly, so all FITS readers agree."""
+"""Maximum offset (BZERO) in steps (BSCALE). Up to it, float32 represents every value exactly, so FITS readers agree."""
 
 STRIP_ROWS = 32
 """Number of rows that are converted together, so that they stay in the processor's cache."""
@@ -90,16 +90,16 @@ def pack_calib(
             None if variance is None else CalibPixels(variance.astype(">f4")),
             counts=None if counts is None else counts.astype(">i2"),
         )
-    blocks = None if variance is None else _measure_block_medians(variance)
+    block_variances = None if variance is None else _measure_block_medians(variance)
     pixels = None
     if kind == "defects" and low >= 0 and high <= np.iinfo(np.uint8).max:
-        bits = image.astype(np.uint8)
-        pixels = CalibPixels(bits) if np.array_equal(bits, image) else None
-    elif blocks is not None and (scaling := choose_scaling(low, high, blocks)):
+        defect_bits = image.astype(np.uint8)
+        pixels = CalibPixels(defect_bits) if np.array_equal(defect_bits, image) else None
+    elif block_variances is not None and (scaling := choose_scaling(low, high, block_variances)):
         pixels = _quantise(image, *scaling)
     return PackedCalib(
         pixels or CalibPixels(image.astype(">f4")),
-        None if blocks is None else BlockPixels(blocks, plane_shape=image.shape),
+        None if block_variances is None else BlockPixels(block_variances, plane_shape=image.shape),
         missing_bits=None if counts is None else np.packbits(counts == 0, axis=1),
     )
 
@@ -116,22 +116,24 @@ def choose_scaling(low: float, high: float, variances: NDArray[np.float32]) -> t
     >>> choose_scaling(-1.0, 5000.0, np.array([0.01], np.float32)) is None
     True
     """
-    (quiet_variance,) = quantiles.percentiles(variances[variances > 0], QUIET_PERCENTILE)
+    (low_variance,) = quantiles.percentiles(variances[variances > 0], LOW_VARIANCE_PERCENTILE)
     middle = (low + high) / 2
-    min_step = max((high - low) / (2 * MAX_CODE), abs(middle) / MAX_EXACT_STEPS, float(np.finfo(np.float32).eps) ** 2)
+    min_step = max(
+        (high - low) / (2 * MAX_STORED_INTEGER), abs(middle) / MAX_EXACT_STEPS, float(np.finfo(np.float32).eps) ** 2
+    )
     step = 2.0 ** math.ceil(math.log2(min_step))
-    is_fine_enough = step**2 / 12 <= MAX_ROUNDING_VARIANCE * quiet_variance
+    is_fine_enough = step**2 / 12 <= MAX_ROUNDING_VARIANCE * low_variance
     return (step, step * round(middle / step)) if is_fine_enough and step <= 1 else None
 
 
 def _quantise(image: NDArray[np.float32], step: float, offset: float) -> CalibPixels:
-    codes = np.empty(image.shape, dtype=">i2")
+    integers = np.empty(image.shape, dtype=">i2")
     for first in range(0, len(image), STRIP_ROWS):
         strip = image[first : first + STRIP_ROWS] * np.float32(1 / step)
         np.rint(strip, out=strip)
         strip -= np.float32(offset / step)
-        codes[first : first + STRIP_ROWS] = strip.astype(np.int16)
-    return CalibPixels(codes, step, offset)
+        integers[first : first + STRIP_ROWS] = strip.astype(np.int16)
+    return CalibPixels(integers, step, offset)
 
 
 def _measure_block_medians(variance: NDArray[np.float32]) -> NDArray[np.float32]:
@@ -144,8 +146,15 @@ def _measure_block_medians(variance: NDArray[np.float32]) -> NDArray[np.float32]
         rows[:, :width] = variance[np.minimum(np.arange(0, height, BLOCK_PX) + row, height - 1)]
         rows[~((rows > 0) & (rows < np.inf))] = 0
         samples[:, :, index] = rows.reshape(n_rows, n_columns, BLOCK_PX)
-    ranked = samples.reshape(n_rows * n_columns, -1)
-    ranked.sort(axis=1)
-    blocks, last, n_valid = np.arange(len(ranked)), ranked.shape[1] - 1, np.count_nonzero(ranked, axis=1)
-    medians = (ranked[blocks, last - n_valid // 2] + ranked[blocks, last - (n_valid - 1).clip(0) // 2]) / 2
+    sorted_samples = samples.reshape(n_rows * n_columns, -1)
+    sorted_samples.sort(axis=1)
+    block_indices, last, n_valid = (
+        np.arange(len(sorted_samples)),
+        sorted_samples.shape[1] - 1,
+        np.count_nonzero(sorted_samples, axis=1),
+    )
+    medians = (
+        sorted_samples[block_indices, last - n_valid // 2]
+        + sorted_samples[block_indices, last - (n_valid - 1).clip(0) // 2]
+    ) / 2
     return np.asarray(medians, dtype=np.float32).reshape(n_rows, n_columns)

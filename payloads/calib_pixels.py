@@ -1,6 +1,6 @@
 """The planes of a calib in their stored form, which are converted to float32 only where they are used.
 
-A focal plane's calibs are too large to keep as converted copies, so workers map the FITS files and read rows from
+A focal plane's calibs are too large to keep as converted copies, so workers memory-map the FITS files and read rows from
 them. `payloads.calib_packing` chooses the stored form of a new calib.
 """
 
@@ -20,7 +20,7 @@ MEDIAN_ROW_STEP = 16
 """Step between the rows that are sampled for the median of a region."""
 
 MAX_DECODED_PLANES = 4
-"""Number of whole planes that stay converted for payloads that ask for them, 65 MB each for an LSSTCam CCD."""
+"""Number of whole planes that are cached after their conversion to float32, 65 MB each for an LSSTCam CCD."""
 
 
 @dataclass(frozen=True, eq=False)

@@ -23,8 +23,11 @@ from typing import Any, Generic, NoReturn, TypeVar
 from payloads.measured import Metric
 
 MAX_LENGTH = 1000
+"""Maximum number of characters of an expression."""
 MAX_DEPTH = 20
-MAX_LISTED = 300
+"""Maximum nesting of parentheses and negations."""
+MAX_LIST_ITEMS = 300
+"""Maximum number of names in the list after ``in``."""
 
 _TOKEN = re.compile(
     r"(?P<NUMBER>-?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?(?![A-Za-z_]))"
@@ -59,31 +62,31 @@ class Expression:
 
     text: str
     names: tuple[str, ...]
-    _test: _Predicate
+    _predicate: _Predicate
 
     @property
     def metrics(self) -> tuple[str, ...]:
         """The metrics that the expression names."""
         return tuple(name for name in self.names if name not in METADATA_NAMES and name != "detector_number")
 
-    def meets(self, values: Values) -> bool:
+    def matches(self, values: Values) -> bool:
         """Return whether the values, for example those of an exposure, match the expression."""
-        return self._test(values)
+        return self._predicate(values)
 
 
-Kind = TypeVar("Kind", bound=Expression)
+ExpressionT = TypeVar("ExpressionT", bound=Expression)
 
 
-def parse_expression(text: str, kind: type[Kind]) -> Kind:
-    """Return an expression; raises `ExpressionError`, with the column, for an invalid one."""
+def parse_expression(text: str, kind: type[ExpressionT]) -> ExpressionT:
+    """Parse a text into an instance of the class ``kind``; raise `ExpressionError`, with the column, if it is invalid."""
     return _Parser(text, kind).parse()
 
 
-class _Parser(Generic[Kind]):
+class _Parser(Generic[ExpressionT]):
     """A single-pass recursive descent parser for one expression."""
 
-    def __init__(self, text: str, kind: type[Kind]) -> None:
-        self._kind = kind
+    def __init__(self, text: str, kind: type[ExpressionT]) -> None:
+        self._expression_class = kind
         self._text = text
         if len(text) > MAX_LENGTH:
             raise ExpressionError(f"has {len(text)} characters; {MAX_LENGTH} at most")
@@ -112,58 +115,62 @@ class _Parser(Generic[Kind]):
         raise ExpressionError(f"{reason} (column {column})")
 
     @property
-    def _next(self) -> tuple[str, str, int]:
+    def _lookahead(self) -> tuple[str, str, int]:
         return self._tokens[self._position]
 
-    def _next_token(self) -> tuple[str, str, int]:
-        token = self._next
+    def _consume_token(self) -> tuple[str, str, int]:
+        token = self._lookahead
         self._position += token[0] != "END"
         return token
 
-    def _at(self, *texts: str) -> bool:
-        return self._next[0] in {"WORD", "SIGN"} and self._next[1] in texts
+    def _lookahead_is(self, *texts: str) -> bool:
+        return self._lookahead[0] in {"WORD", "SIGN"} and self._lookahead[1] in texts
 
-    def parse(self) -> Kind:
-        if self._next[0] == "END":
+    def parse(self) -> ExpressionT:
+        if self._lookahead[0] == "END":
             self._fail("is empty", 1)
-        test = self._parse_or()
-        kind, text, column = self._next
+        predicate = self._parse_or()
+        kind, text, column = self._lookahead
         if kind != "END":
             self._fail(f"expected and, or, or the end, not {text[:40]!r}", column)
-        return self._kind(self._text.strip(), tuple(self._names), test)
+        return self._expression_class(self._text.strip(), tuple(self._names), predicate)
 
     def _parse_or(self) -> _Predicate:
-        tests = [self._parse_and()]
-        while self._at("or"):
-            self._next_token()
-            tests.append(self._parse_and())
-        return tests[0] if len(tests) == 1 else lambda values: any(test(values) for test in tests)
+        predicates = [self._parse_and()]
+        while self._lookahead_is("or"):
+            self._consume_token()
+            predicates.append(self._parse_and())
+        return (
+            predicates[0] if len(predicates) == 1 else lambda values: any(predicate(values) for predicate in predicates)
+        )
 
     def _parse_and(self) -> _Predicate:
-        tests = [self._parse_not()]
-        while self._at("and"):
-            self._next_token()
-            tests.append(self._parse_not())
-        return tests[0] if len(tests) == 1 else lambda values: all(test(values) for test in tests)
+        predicates = [self._parse_not()]
+        while self._lookahead_is("and"):
+            self._consume_token()
+            predicates.append(self._parse_not())
+        return (
+            predicates[0] if len(predicates) == 1 else lambda values: all(predicate(values) for predicate in predicates)
+        )
 
     def _parse_not(self) -> _Predicate:
-        if not self._at("not", "("):
+        if not self._lookahead_is("not", "("):
             return self._parse_comparison()
-        _, symbol, column = self._next_token()
+        _, symbol, column = self._consume_token()
         self._depth += 1
         if self._depth > MAX_DEPTH:
             self._fail(f"more than {MAX_DEPTH} parentheses and negations within each other", column)
-        test = self._parse_not() if symbol == "not" else self._parse_or()
+        predicate = self._parse_not() if symbol == "not" else self._parse_or()
         self._depth -= 1
         if symbol == "not":
-            return lambda values: not test(values)
-        if not self._at(")"):
-            self._fail(f"expected ) to close the ( of column {column}", self._next[2])
-        self._next_token()
-        return test
+            return lambda values: not predicate(values)
+        if not self._lookahead_is(")"):
+            self._fail(f"expected ) to close the ( of column {column}", self._lookahead[2])
+        self._consume_token()
+        return predicate
 
     def _parse_operand(self) -> Callable[[Values], Metric]:
-        kind, text, column = self._next_token()
+        kind, text, column = self._consume_token()
         if kind == "NUMBER":
             number = float(text)
             return lambda values: number  # noqa: ARG005 - a constant does not depend on the values
@@ -175,62 +182,62 @@ class _Parser(Generic[Kind]):
         return self._fail(f"expected a metric or a number, not {text[:40]!r}" if text else "it ends too soon", column)
 
     def _parse_comparison(self) -> _Predicate:
-        name = self._next[1]
+        name = self._lookahead[1]
         left = self._parse_operand()
-        kind, symbol, column = self._next_token()
+        kind, symbol, column = self._consume_token()
         if symbol == "is" and kind == "WORD":
             return self._parse_null(left)
         if kind == "WORD" and symbol in {"in", "not"}:
-            if symbol == "not" and not self._at("in"):
-                self._fail("expected in", self._next[2])
+            if symbol == "not" and not self._lookahead_is("in"):
+                self._fail("expected in", self._lookahead[2])
             if symbol == "not":
-                self._next_token()
+                self._consume_token()
             if name not in {"detector", "raft", "image_type", "pipeline", "amp"}:
                 self._fail(f"in is for detector, raft, amp, image_type and pipeline, not {name[:40]!r}", column)
-            listed = self._parse_list()
+            listed_names = self._parse_list()
 
-            def is_among(values: Values) -> bool:
-                return bool(_list_aliases(name, values) & listed) is (symbol == "in")
+            def matches_list(values: Values) -> bool:
+                return bool(_list_aliases(name, values) & listed_names) is (symbol == "in")
 
-            return is_among
+            return matches_list
         if symbol == "=":
             self._fail("to compare write ==", column)
         compare = _COMPARE.get(symbol)
         if compare is None:
             self._fail(f"expected a comparison after {name[:40]!r}", column)
         # In `image_type == bias`, a bare word is a string, because the left side names metadata.
-        if name in METADATA_NAMES and self._next[0] == "NAME":
-            word = self._next_token()[1]
+        if name in METADATA_NAMES and self._lookahead[0] == "NAME":
+            word = self._consume_token()[1]
             return lambda values: _compare(compare, left(values), word)
         right = self._parse_operand()
         return lambda values: _compare(compare, left(values), right(values))
 
     def _parse_null(self, left: Callable[[Values], Metric]) -> _Predicate:
-        negated = self._at("not")
+        negated = self._lookahead_is("not")
         if negated:
-            self._next_token()
-        if not self._at("null"):
-            self._fail("expected null", self._next[2])
-        self._next_token()
+            self._consume_token()
+        if not self._lookahead_is("null"):
+            self._fail("expected null", self._lookahead[2])
+        self._consume_token()
         return lambda values: (left(values) is None) is not negated
 
     def _parse_list(self) -> frozenset[str]:
-        if not self._at("("):
+        if not self._lookahead_is("("):
             return frozenset({self._parse_item()})
-        self._next_token()
+        self._consume_token()
         items = [self._parse_item()]
-        while self._at(","):
-            self._next_token()
+        while self._lookahead_is(","):
+            self._consume_token()
             items.append(self._parse_item())
-            if len(items) > MAX_LISTED:
-                self._fail(f"more than {MAX_LISTED} names", self._next[2])
-        if not self._at(")"):
-            self._fail("expected , or ) in the list", self._next[2])
-        self._next_token()
+            if len(items) > MAX_LIST_ITEMS:
+                self._fail(f"more than {MAX_LIST_ITEMS} names", self._lookahead[2])
+        if not self._lookahead_is(")"):
+            self._fail("expected , or ) in the list", self._lookahead[2])
+        self._consume_token()
         return frozenset(items)
 
     def _parse_item(self) -> str:
-        kind, text, column = self._next_token()
+        kind, text, column = self._consume_token()
         if kind not in {"NAME", "NUMBER", "TEXT"}:
             self._fail(f"expected a name, not {text[:40]!r}", column)
         return text.strip("'\"").upper()

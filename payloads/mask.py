@@ -1,4 +1,8 @@
-"""Mask planes, with the usual names and bits of the LSST software."""
+"""Mask planes, with the usual names and bits of the LSST software.
+
+SAT is saturated, INTRP interpolated, CR a cosmic ray, SUSPECT nearly saturated, and UNMASKEDNAN not a finite number.
+ITL_DIP marks the dark columns that bright stars cause in CCDs from the vendor ITL.
+"""
 
 MASK_PLANES: dict[str, int] = {
     "BAD": 0,

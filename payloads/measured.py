@@ -1,4 +1,4 @@
-"""One detector's measurements, as read by science code for the whole focal plane."""
+"""Protocols for the stored results of detectors and exposures, as science code for the whole focal plane reads them."""
 
 import math
 from datetime import datetime
@@ -10,7 +10,7 @@ Metric = float | int | str | bool | None
 """A number, text or boolean in a result; None if it could not be measured."""
 
 
-def number_of(value: object) -> float | None:
+def as_finite_float(value: object) -> float | None:
     """Return a measured value as a float, or None for a boolean, a string, NaN and infinity."""
     if isinstance(value, bool) or not isinstance(value, int | float) or not math.isfinite(value):
         return None
@@ -18,7 +18,7 @@ def number_of(value: object) -> float | None:
 
 
 class MeasuredDetector(Protocol):
-    """The result of a detector: its metrics, the keys of its products, and its verification if it has one."""
+    """The result of a detector: its metrics, the keys of its product files, and any verification of a calibration."""
 
     detector: int
     detector_name: str
@@ -53,7 +53,7 @@ class MeasuredExposure(Protocol):
 
 
 class Products(Protocol):
-    """A store with the products of results."""
+    """A store of the files (*products*) that processing has created, such as binned images."""
 
     def get(self, key: str) -> bytes:
         """Return a product; raises `RapidError` if that is impossible."""

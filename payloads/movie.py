@@ -1,4 +1,4 @@
-"""Encode greyscale movies as H.264 in MP4, which browsers and RubinTV can play while it loads."""
+"""Encode greyscale movies as H.264 in MP4, which browsers can play while the file is still loading."""
 
 import io
 from collections.abc import Iterable
@@ -8,11 +8,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 FAST_START = {"movflags": "faststart"}
-"""Puts the index at the front. To do so, FFmpeg reads its output again through a second reader."""
+"""Option that puts the MP4 index at the front. To do so, FFmpeg reads its own output again, through `_OutputReader`."""
 
 
 class _OutputReader(io.RawIOBase):
-    """A second reader of a file in memory that is still being written."""
+    """A reader with its own position for an in-memory file that is still being written."""
 
     def __init__(self, file: io.BytesIO) -> None:
         self._file = file
@@ -46,24 +46,28 @@ def extract_tail(movie: bytes, *, n_frames: int) -> bytes:
         av.open(file, "w", format="mp4", options=FAST_START, io_open=lambda *_: _OutputReader(file)) as target,
     ):
         packets = [packet for packet in source.demux(video=0) if packet.dts is not None]
-        last = max(len(packets) - n_frames, 0)
-        first = max(index for index, packet in enumerate(packets[: last + 1]) if packet.is_keyframe)
+        latest_start = max(len(packets) - n_frames, 0)
+        first_keyframe = max(index for index, packet in enumerate(packets[: latest_start + 1]) if packet.is_keyframe)
         stream = target.add_stream_from_template(source.streams.video[0])
-        begin = packets[first].dts or 0
-        for packet in packets[first:]:
-            packet.pts, packet.dts, packet.stream = (packet.pts or 0) - begin, (packet.dts or 0) - begin, stream
+        start_time = packets[first_keyframe].dts or 0
+        for packet in packets[first_keyframe:]:
+            packet.pts, packet.dts, packet.stream = (
+                (packet.pts or 0) - start_time,
+                (packet.dts or 0) - start_time,
+                stream,
+            )
             target.mux(packet)
     return file.getvalue()
 
 
 def encode(
-    pictures: Iterable[NDArray[np.uint8]], *, height: int, width: int, frames_per_s: int = 10, quality: int = 22
+    images: Iterable[NDArray[np.uint8]], *, height: int, width: int, frames_per_s: int = 10, quality: int = 22
 ) -> bytes:
-    """Encode pictures of one size as a movie, with a key frame every second so that seeking is instant.
+    """Encode images of one size as a movie, with a key frame every second so that seeking is instant.
 
     Parameters
     ----------
-    pictures
+    images
         Read one at a time.
     height, width
         Their size [px]; both even.
@@ -73,7 +77,7 @@ def encode(
     Raises
     ------
     ValueError
-        Raised if there are no pictures.
+        Raised if there are no images.
     """
     import av  # here, because every worker loads this module, and few make movies
 
@@ -87,8 +91,8 @@ def encode(
         stream.gop_size = frames_per_s
         stream.thread_count = 1
         index = -1
-        for index, picture in enumerate(pictures):
-            frame = av.VideoFrame.from_ndarray(picture, format="gray")
+        for index, image in enumerate(images):
+            frame = av.VideoFrame.from_ndarray(image, format="gray")
             frame.pts = index
             frame.time_base = Fraction(1, frames_per_s)
             for packet in stream.encode(frame):

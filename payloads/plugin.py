@@ -28,10 +28,10 @@ class PayloadConfig(FrozenModel):
 
 
 class Calibs(Protocol):
-    """The source of calibs for a payload. The framework supplies it."""
+    """The provider of calibs (calibration products, such as a master bias) for a payload. The framework supplies it."""
 
     def get(self, kind: str) -> "CalibPlane | None":
-        """Return the certified calib of a kind ("bias", "dark", "flat", ...) for this frame, or None."""
+        """Return the certified (approved for use) calib of a kind ("bias", "dark", ...) for this frame, or None."""
         ...
 
 
@@ -109,7 +109,7 @@ class CalibPlane:
 
 @dataclass(frozen=True)
 class ProductFile:
-    """A file to store with a payload's result, such as a picture.
+    """A file to store with a payload's result, such as a plot.
 
     Attributes
     ----------
@@ -125,7 +125,7 @@ class ProductFile:
 
 
 class NoCalibs:
-    """A source without calibs, for `rapid process` without a store."""
+    """A provider without any calibs, for `rapid process` without a calib store."""
 
     def get(self, kind: str) -> CalibPlane | None:  # noqa: ARG002 - the interface's argument
         """Return None for every kind."""
@@ -147,11 +147,11 @@ class Frame:
         Bits as in `payloads.mask.MASK_PLANES`.
     variance : ndarray of shape (height, width), float32, unit squared
     counts : ndarray of shape (height, width), int32
-        In a build, the number of exposures in the mean of each pixel.
+        When a calib is built: the number of exposures in the mean of each pixel.
     binned : ndarray of shape (height // 8, width // 8), float32
         Mean of 8x8 blocks, for mosaics; in the detector frame.
     blocks
-        Means of 4x4 blocks. Only the next payload may use them, because it may change the image or the mask.
+        Means of 4x4 blocks from the ISR. Only the next payload may use them, because it may change the image or mask.
     metrics
         Metrics of the detector; the key carries the unit (``psf_fwhm_arcsec``).
     amps
@@ -159,7 +159,7 @@ class Frame:
     tables
         Row-wise results by name (e.g. ``"stars"``): lists of equal length by column.
     areas
-        Metrics of equal areas of the detector, and of its brightest stars, by column: see `payloads.quality.areas`.
+        Metrics on a 4 x 4 grid of regions of the detector, and of its brightest stars; see `payloads.quality.areas`.
     files
         Files to keep, by name (e.g. ``"preview"``); the worker puts them into the products store.
     applied
@@ -189,9 +189,9 @@ class Frame:
     applied: list[str] = field(default_factory=list)
     calib_ids: dict[str, str] = field(default_factory=dict)
     calib_table: dict[str, dict[str, float]] | None = None
-    """In a build, the calib's table by amp name. If None, the amps' metrics are used."""
+    """When a calib is built: its table by amp name. If None, the amps' metrics are used."""
     valid_from: datetime | None = field(default=None, kw_only=True)
-    """In a build, the start of the calib's validity [TAI]; None for that of its newest exposure."""
+    """When a calib is built: the start of its validity [TAI]; None for that of its newest exposure."""
     inputs: "list[Callable[[], Frame]]" = field(default_factory=list)
     """For a payload that combines exposures: functions that load the other frames, one at a time."""
     input_ids: tuple[int, ...] = field(default=(), kw_only=True)
@@ -199,7 +199,7 @@ class Frame:
     excluded_amps: Mapping[str, str] = field(default_factory=dict)
     """Amplifiers that were excluded during the exposure, with the reason. They are masked and not measured."""
     strips: RowStrips | None = field(default=None, kw_only=True)
-    """The rows of image, mask and variance if ``isr`` has calibrated only some; None for all."""
+    """The detector rows in image, mask and variance if ``isr`` has calibrated only strips of them; None for all."""
     needs_all_rows: bool = field(default=False, kw_only=True)
     """Makes ``isr`` ignore its ``row_fraction``."""
     calibrate_again: "Callable[[Frame], None] | None" = field(default=None, kw_only=True, repr=False)
@@ -218,7 +218,7 @@ class Frame:
         return 1.0 if self.unit == "electron" else float(np.median([amp.gain for amp in self.detector.amps]))
 
     def assembled(self, payload: str) -> NDArray[np.float32]:
-        """Return the image, for a payload that needs it.
+        """Return the image, or raise an error that names the calling ``payload`` if there is none yet.
 
         Raises
         ------

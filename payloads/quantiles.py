@@ -1,6 +1,6 @@
 """Fast medians and percentiles of short arrays.
 
-NumPy's functions spend most of their time on checks, and a quick look needs dozens of calls.
+NumPy's functions spend most of their time on checks, and processing one image needs dozens of calls.
 """
 
 from typing import Any
@@ -28,11 +28,11 @@ def medians(values: NDArray[Any]) -> NDArray[Any]:
     >>> medians(np.array([[4.0, 1.0, 2.0], [4.0, np.nan, 2.0]])).tolist()
     [2.0, nan]
     """
-    ordered, n = np.sort(values), values.shape[-1]
-    if ordered.dtype.kind != "f":
-        ordered = ordered.astype(np.float64)
-    middle = ordered[..., n // 2] if n % 2 else (ordered[..., n // 2 - 1] + ordered[..., n // 2]) / 2
-    return np.asarray(np.minimum(middle, ordered[..., -1]))  # NaN is sorted last
+    sorted_values, n = np.sort(values), values.shape[-1]
+    if sorted_values.dtype.kind != "f":
+        sorted_values = sorted_values.astype(np.float64)
+    middle = sorted_values[..., n // 2] if n % 2 else (sorted_values[..., n // 2 - 1] + sorted_values[..., n // 2]) / 2
+    return np.asarray(np.minimum(middle, sorted_values[..., -1]))  # NaN is sorted last
 
 
 def percentiles(values: NDArray[Any], *percents: float) -> list[float]:
@@ -43,12 +43,12 @@ def percentiles(values: NDArray[Any], *percents: float) -> list[float]:
     >>> percentiles(np.array([4.0, np.nan, 0.0, 2.0]), 25, 100)
     [1.0, 4.0]
     """
-    ordered = np.sort(values[np.isfinite(values)])
-    if not len(ordered):
+    sorted_values = np.sort(values[np.isfinite(values)])
+    if not len(sorted_values):
         return [np.nan] * len(percents)
     results = []
     for percent in percents:
-        rank, fraction = divmod(percent / 100 * (len(ordered) - 1), 1)
-        below, above = float(ordered[int(rank)]), float(ordered[int(rank) + (fraction > 0)])
+        rank, fraction = divmod(percent / 100 * (len(sorted_values) - 1), 1)
+        below, above = float(sorted_values[int(rank)]), float(sorted_values[int(rank) + (fraction > 0)])
         results.append(below + fraction * (above - below))
     return results

@@ -1,4 +1,4 @@
-"""Sort numbers and find medians within kernels.
+"""Sort numbers and find medians inside functions that numba compiles (*kernels*).
 
 Numba's built-in functions take seconds to compile in each kernel that uses them. These compile ten times faster, and run
 as fast.
@@ -8,19 +8,19 @@ import numpy as np
 
 from payloads.kernel import kernel
 
-FEW = 16
+MAX_INSERTION_SORT_SIZE = 16
 """Maximum number of values for which an insertion sort is faster."""
 
 
 @kernel(allocates=False)
-def _part(values, first, last):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _partition(values, first, last):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     """Partition the values around a pivot and return the ends of both parts. Values between them equal the pivot."""
     a, b, c = values[first], values[(first + last) // 2], values[last]
-    middle = max(min(a, b), min(max(a, b), c))
+    pivot = max(min(a, b), min(max(a, b), c))
     while first <= last:
-        while values[first] < middle:
+        while values[first] < pivot:
             first += 1
-        while values[last] > middle:
+        while values[last] > pivot:
             last -= 1
         if first <= last:
             values[first], values[last] = values[last], values[first]
@@ -39,28 +39,28 @@ def sort(values):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
         Without NaN.
     """
     # The smaller partition is sorted first, so that the stack of pending partitions stays short.
-    waiting = np.empty((64, 2), dtype=np.int64)
-    waiting[0, 0], waiting[0, 1] = 0, values.shape[0] - 1
-    n_waiting = 1
-    while n_waiting > 0:
-        n_waiting -= 1
-        first, last = waiting[n_waiting, 0], waiting[n_waiting, 1]
-        while last - first >= FEW:
-            below, above = _part(values, first, last)
-            if below - first > last - above:
-                waiting[n_waiting, 0], waiting[n_waiting, 1] = first, below
-                first = above
+    pending = np.empty((64, 2), dtype=np.int64)
+    pending[0, 0], pending[0, 1] = 0, values.shape[0] - 1
+    n_pending = 1
+    while n_pending > 0:
+        n_pending -= 1
+        first, last = pending[n_pending, 0], pending[n_pending, 1]
+        while last - first >= MAX_INSERTION_SORT_SIZE:
+            lower_end, upper_start = _partition(values, first, last)
+            if lower_end - first > last - upper_start:
+                pending[n_pending, 0], pending[n_pending, 1] = first, lower_end
+                first = upper_start
             else:
-                waiting[n_waiting, 0], waiting[n_waiting, 1] = above, last
-                last = below
-            n_waiting += 1
+                pending[n_pending, 0], pending[n_pending, 1] = upper_start, last
+                last = lower_end
+            n_pending += 1
     for i in range(1, values.shape[0]):
         value = values[i]
-        place = i
-        while place > 0 and values[place - 1] > value:
-            values[place] = values[place - 1]
-            place -= 1
-        values[place] = value
+        index = i
+        while index > 0 and values[index - 1] > value:
+            values[index] = values[index - 1]
+            index -= 1
+        values[index] = value
 
 
 @kernel(allocates=False)
@@ -80,11 +80,11 @@ def mean_of_ranks(values, rank, next_rank):  # type: ignore[no-untyped-def] # no
     """
     first, last = 0, values.shape[0] - 1
     while first < last:
-        below, above = _part(values, first, last)
-        if next_rank <= below:
-            last = below
-        elif next_rank >= above:
-            first = above
+        lower_end, upper_start = _partition(values, first, last)
+        if next_rank <= lower_end:
+            last = lower_end
+        elif next_rank >= upper_start:
+            first = upper_start
         else:
             break
     upper = np.float64(values[next_rank])

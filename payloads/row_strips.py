@@ -1,7 +1,7 @@
 """An image that consists of strips of a detector's rows, joined without their gaps.
 
-The kernels treat it as the image of a shorter CCD. Results are converted back: positions are those on the detector, and
-counts are estimates for all its rows.
+Processing only some rows saves time. The compiled code treats them as the image of a shorter CCD. Results are converted
+back: positions are those on the detector, and counts are estimates for all its rows.
 """
 
 from collections.abc import Iterable, MutableMapping
@@ -70,13 +70,13 @@ class RowStrips:
         return np.where(is_inside, strip * self.strip_height + row_in_strip, np.nan)
 
     def spread_binned(self, binned: NDArray[np.float32]) -> NDArray[np.float32]:
-        """Return a binned image at the size of the detector's, with NaN in the gaps."""
+        """Expand the binned image of the strips to the size of the whole detector's, with NaN in the gaps."""
         full_size = np.full((self.detector_height // STRIP_ALIGNMENT_ROWS, binned.shape[1]), np.nan, dtype=np.float32)
         full_size[self.rows[STRIP_ALIGNMENT_ROWS // 2 :: STRIP_ALIGNMENT_ROWS] // STRIP_ALIGNMENT_ROWS] = binned
         return full_size
 
     def scale_counts(self, metrics: MutableMapping[str, Metric], names: Iterable[str]) -> None:
-        """Replace some counts by estimates for all rows."""
+        """Replace the named metrics, which are counts in the strips, by estimates for all rows."""
         for name in names:
             if isinstance(count := metrics.get(name), int):
                 metrics[name] = round(count / self.fraction)

@@ -1,6 +1,7 @@
-"""Means of blocks of 4x4 pixels, made while the pixels are in the processor's cache for their calibration.
+"""Means of blocks of 4x4 pixels, which the ISR computes while the pixels are in the processor's cache.
 
-Sky and detection work on such blocks. Without these means they would read the whole image and its mask again.
+The sky measurement and the source detection work on such blocks. Without these means they would have to read the whole
+image and its mask again.
 """
 
 from dataclasses import dataclass
@@ -8,7 +9,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-SIDE = 4
+BLOCK_SIDE_PX = 4
 """Pixels along each side of a block."""
 
 
@@ -32,11 +33,11 @@ class SmallBlocks:
     flagged: NDArray[np.uint8]
 
     def flag_pixels(self, places: NDArray[np.int64]) -> None:
-        """Flag the blocks of pixels; ``places`` of shape (n, 2): y and x."""
-        rows, columns = places.T // SIDE
+        """Flag the blocks that contain some pixels. ``places`` has shape (n, 2) and holds their y and x."""
+        rows, columns = places.T // BLOCK_SIDE_PX
         is_inside = (rows < self.flagged.shape[0]) & (columns < self.flagged.shape[1])
         self.flagged[rows[is_inside], columns[is_inside]] = 1
 
     def flag_box(self, x0: int, y0: int, x1: int, y1: int) -> None:
         """Flag the blocks that a box of pixels touches."""
-        self.flagged[y0 // SIDE : -(-y1 // SIDE), x0 // SIDE : -(-x1 // SIDE)] = 1
+        self.flagged[y0 // BLOCK_SIDE_PX : -(-y1 // BLOCK_SIDE_PX), x0 // BLOCK_SIDE_PX : -(-x1 // BLOCK_SIDE_PX)] = 1

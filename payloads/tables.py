@@ -24,14 +24,14 @@ def make_table(rows: list[dict[str, Any]], *, first: Iterable[str], units: Mappi
     return table_of_rows(rows, first, with_units(units, {}))
 
 
-def table_of_rows(rows: list[dict[str, Any]], first: Iterable[str], known: MetricTable) -> Table:
-    """Return rows as a table, with the units of a table of metrics; otherwise as `make_table`."""
-    leading = list(first)
-    other_names = sorted({name for row in rows for name in row} - set(leading))
+def table_of_rows(rows: list[dict[str, Any]], first: Iterable[str], metric_descriptions: MetricTable) -> Table:
+    """Return rows as a table like `make_table`, but take the units from the descriptions of the metrics."""
+    first_names = list(first)
+    other_names = sorted({name for row in rows for name in row} - set(first_names))
     columns = []
-    for name in [*leading, *other_names]:
+    for name in [*first_names, *other_names]:
         values = [row.get(name) for row in rows]
-        columns.append(_column(name, values, known.describe(name).unit or None))
+        columns.append(_column(name, values, metric_descriptions.describe(name).unit or None))
     return Table(columns, copy=False)
 
 
@@ -54,47 +54,48 @@ def as_frame(table: Table) -> Any:
 def _column(name: str, values: list[Any], unit: Any) -> MaskedColumn:
     mask = [value is None or (isinstance(value, float) and not math.isfinite(value)) for value in values]
     present = [value for value, is_missing in zip(values, mask, strict=True) if not is_missing]
-    kinds = {type(value) for value in present}
-    blank: Any
+    value_types = {type(value) for value in present}
+    fill_value: Any
     dtype: np.dtype[Any]
-    if kinds == {bool}:
-        blank, dtype = False, np.dtype(bool)
-    elif kinds == {int}:
-        blank, dtype = 0, np.dtype(np.int64)
-    elif kinds and kinds <= {int, float}:
-        blank, dtype = math.nan, np.dtype(np.float64)
+    if value_types == {bool}:
+        fill_value, dtype = False, np.dtype(bool)
+    elif value_types == {int}:
+        fill_value, dtype = 0, np.dtype(np.int64)
+    elif value_types and value_types <= {int, float}:
+        fill_value, dtype = math.nan, np.dtype(np.float64)
     elif present and all(_is_time(value) for value in present):
         values = [
             value if is_masked else _parse_naive_time(value) for value, is_masked in zip(values, mask, strict=True)
         ]
-        blank, dtype, unit = datetime(1970, 1, 1), np.dtype("datetime64[us]"), None  # noqa: DTZ001 - as numpy keeps them
+        fill_value, dtype, unit = datetime(1970, 1, 1), np.dtype("datetime64[us]"), None  # noqa: DTZ001 - as numpy keeps them
     else:
         values = [value if is_masked else _to_text(value) for value, is_masked in zip(values, mask, strict=True)]
         width = max([1, *(len(value) for value, is_masked in zip(values, mask, strict=True) if not is_masked)])
-        blank, dtype, unit = "", np.dtype(f"U{width}"), None
-    filled = [blank if is_masked else value for value, is_masked in zip(values, mask, strict=True)]
+        fill_value, dtype, unit = "", np.dtype(f"U{width}"), None
+    filled = [fill_value if is_masked else value for value, is_masked in zip(values, mask, strict=True)]
     return MaskedColumn(np.array(filled, dtype=dtype), name=name, mask=mask, unit=unit)
 
 
-def with_units(units: Mapping[str, str], endings: Mapping[str, str]) -> MetricTable:
-    """Return the table of metrics with other units.
+def with_units(units: Mapping[str, str], units_by_suffix: Mapping[str, str]) -> MetricTable:
+    """Return the descriptions of all metrics, with some units overridden.
 
     Parameters
     ----------
     units
-        Symbols by metric.
-    endings
-        Symbols by the end of a name.
+        Unit symbols by metric name.
+    units_by_suffix
+        Unit symbols by the suffix of a metric's name.
     """
     units_by_symbol = {unit_to_symbol(unit): unit for unit in metric_table().units.values()}
-    listed = {name: units_by_symbol.get(symbol, symbol) for name, symbol in units.items()}
-    # For an entry with a pattern, the end of the metric's name gives the unit.
+    units_by_metric = {name: units_by_symbol.get(symbol, symbol) for name, symbol in units.items()}
+    # For a name with a wildcard and no unit, the suffix of the metric's name gives the unit.
     metrics = {
         name: MetricDescription(unit=unit) if unit or "*" not in name else MetricDescription()
-        for name, unit in listed.items()
+        for name, unit in units_by_metric.items()
     }
     overrides = MetricTable(
-        units={end: units_by_symbol.get(symbol, symbol) for end, symbol in endings.items()}, metrics=metrics
+        units={suffix: units_by_symbol.get(symbol, symbol) for suffix, symbol in units_by_suffix.items()},
+        metrics=metrics,
     )
     return metric_table().updated_with(overrides)
 

@@ -24,7 +24,7 @@ from rich.live import Live
 from rich.table import Table
 from rich.text import Text
 
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 from payloads.verdict.verdict import Judgement, Verdict
 from rapid.base.text.plain_text import get_raw_stdout
 from rapid.board.control.store import AsyncControlStore
@@ -126,7 +126,7 @@ def verdict_lines(summary: ExposureSummary) -> Table:
     if verdict is None:
         lines.add_row(f"{summary.seq_num:06d}", "NOT JUDGED", Text(summary.image_type))
         return lines
-    fwhm = number_of(summary.metrics.get("psf_fwhm_arcsec_median"))
+    fwhm = as_finite_float(summary.metrics.get("psf_fwhm_arcsec_median"))
     reason = verdict.reason or (f"{summary.image_type.upper()} exposure." if fwhm is None else f"FWHM {fwhm:.2f}″.")
     unchecked = f" Not checked: {', '.join(verdict.unchecked)}." if verdict.unchecked else ""
     grade = Text(verdict.judgement.word.upper(), style=GRADE_STYLES[verdict.judgement])
@@ -240,7 +240,7 @@ class Demo:
         """Act as the observer: return the hexapod move that cancels the measured focus offset [µm]."""
         self._wait_until(lambda: defocused.exposure_id in self._summaries)
         summary = self._summaries.get(defocused.exposure_id)
-        offset_um = number_of(summary.metrics.get("star_focus_offset_um")) if summary is not None else None
+        offset_um = as_finite_float(summary.metrics.get("star_focus_offset_um")) if summary is not None else None
         if offset_um is None:
             self.console.print("No focus offset was measured, so the observer cannot correct the focus.", style="cyan")
             return 0.0

@@ -11,15 +11,17 @@ from payloads.kernel import kernel
 from payloads.mask import NOT_FOR_STATISTICS
 from payloads.quality.sky import NO_MASK
 
-__all__ = ["MIN_PIXELS", "NO_MASK", "RegionStatistics", "count_above", "measure_region", "moments"]
+__all__ = ["MIN_PIXELS", "NO_MASK", "RegionStatistics", "count_above", "measure_region", "sum_moments"]
 
 MIN_PIXELS = 100
 """Minimum number of good pixels for statistics."""
 
 CORE_FRACTION = 0.75
-"""Half-width of the range of values that is summed once for all iterations, as a fraction of the first clipping limit."""
+"""Half-width of the *core*, the range of values around the median that is summed once for all iterations, as a
+fraction of the first clipping limit.
+"""
 MAX_TAIL_FRACTION = 1 / 16
-"""Maximum fraction of the pixels outside that range. With more, every iteration reads the image again."""
+"""Maximum fraction of the pixels outside the core (the *tail*). With more, every iteration reads the image again."""
 FLOAT_MAX = float(np.finfo(np.float32).max)
 
 
@@ -41,7 +43,7 @@ class RegionStatistics:
 
 
 @kernel(fastmath={"reassoc"})
-def moments(
+def sum_moments(
     image: NDArray[np.float32],
     mask: NDArray[np.int32],
     reject_bits: int,
@@ -82,29 +84,29 @@ def moments(
         for x in range(row.shape[0]):
             value = np.float64(row[x])
             is_good = (value >= low) & (value <= high) & ((flags[x] & reject) == 0)
-            away = value - centre if is_good else 0.0
+            deviation = value - centre if is_good else 0.0
             n += int(is_good)
-            total += away
-            squares += away * away
+            total += deviation
+            squares += deviation * deviation
     return n, total, squares
 
 
 @kernel(allocates=False, fastmath={"reassoc"})
 def _sum_core_row(
-    row: NDArray[np.float32], flags: NDArray[np.int32], centre: np.float32, reach: np.float32
+    row: NDArray[np.float32], flags: NDArray[np.int32], centre: np.float32, core_half_width: np.float32
 ) -> tuple[np.int32, np.int32, np.float32, np.float32]:
-    """Return the number of unflagged pixels, and number, sum and sum of squares of those within reach of the centre."""
+    """Return the number of unflagged pixels, and the number, sum and sum of squares of those in the core."""
     n_unflagged = n_core = np.int32(0)
     total = squares = np.float32(0)
     for x in range(row.shape[0]):
-        away = row[x] - centre
+        deviation = row[x] - centre
         is_unflagged = np.int32(flags[x] & np.int32(NOT_FOR_STATISTICS)) == 0
-        is_core = is_unflagged & (abs(away) <= reach)
-        away = away if is_core else np.float32(0)
+        is_core = is_unflagged & (abs(deviation) <= core_half_width)
+        deviation = deviation if is_core else np.float32(0)
         n_unflagged = np.int32(n_unflagged + np.int32(is_unflagged))
         n_core = np.int32(n_core + np.int32(is_core))
-        total += away
-        squares += away * away
+        total += deviation
+        squares += deviation * deviation
     return n_unflagged, n_core, total, squares
 
 
@@ -114,15 +116,15 @@ def _split_core(
     mask: NDArray[np.int32],
     box: tuple[int, int, int, int],
     centre: np.float32,
-    reach: np.float32,
+    core_half_width: np.float32,
     tail: NDArray[np.float64],
 ) -> tuple[int, float, float, int]:
-    """Sum the good pixels within reach of the centre, and copy the other good pixels to ``tail`` as far as they fit.
+    """Sum the good pixels in the core, and copy the other good pixels to ``tail`` as far as they fit.
 
     Returns
     -------
     n, total, squares
-        As from `moments`, for the pixels within reach.
+        As from `sum_moments`, for the pixels within ``core_half_width`` of ``centre``.
     n_tail
         Number of the other good pixels.
     """
@@ -134,14 +136,18 @@ def _split_core(
         row = image[y, x0:x1]
         flags = mask[y, x0:x1] if mask.shape[0] > 0 else no_flags
         # Single precision is enough for one row of values near the centre.
-        n_unflagged, n_core, row_total, row_squares = _sum_core_row(row, flags, centre, reach)
+        n_unflagged, n_core, row_total, row_squares = _sum_core_row(row, flags, centre, core_half_width)
         n += int(n_core)
         total += float(row_total)
         squares += float(row_squares)
         if n_core == n_unflagged:
             continue
         for x in range(row.shape[0]):
-            if abs(row[x] - centre) > reach and math.isfinite(row[x]) and (flags[x] & NOT_FOR_STATISTICS) == 0:
+            if (
+                abs(row[x] - centre) > core_half_width
+                and math.isfinite(row[x])
+                and (flags[x] & NOT_FOR_STATISTICS) == 0
+            ):
                 if n_tail < tail.shape[0]:
                     tail[n_tail] = row[x]
                 n_tail += 1
@@ -236,23 +242,25 @@ def measure_region(
     image is usually read only once: the pixels near the median (the *core*) are summed once, and the few others (the
     *tail*) are copied, because only these can be clipped differently in each iteration.
     """
-    planes = NO_MASK if mask is None else mask
+    mask_bits = NO_MASK if mask is None else mask
     x0, y0, x1, y1 = box
     sample = image[y0:y1:8, x0:x1:8]
     if mask is not None:
         sample = sample[(mask[y0:y1:8, x0:x1:8] & NOT_FOR_STATISTICS) == 0]
     sample = sample[np.isfinite(sample)]
     if not sample.size:
-        sample = np.array(_find_extremes(image, planes, box))
+        sample = np.array(_find_extremes(image, mask_bits, box))
         if not np.isfinite(sample).all():
             return None
     centre = float(np.float32(quantiles.median(sample)))
     # If more than half of the pixels are equal (an ADU image of a quiet amp), the MAD is 0 and not the scatter.
-    spread = 1.4826 * quantiles.median(np.abs(sample - centre)) or float(sample.std(dtype=np.float64))
-    reach = float(np.float32(min(CORE_FRACTION * clip_sigma * spread, math.sqrt(FLOAT_MAX / image.shape[1]) / 2)))
+    initial_sigma = 1.4826 * quantiles.median(np.abs(sample - centre)) or float(sample.std(dtype=np.float64))
+    core_half_width = float(
+        np.float32(min(CORE_FRACTION * clip_sigma * initial_sigma, math.sqrt(FLOAT_MAX / image.shape[1]) / 2))
+    )
     tail = np.empty(int(MAX_TAIL_FRACTION * (x1 - x0) * (y1 - y0)))
     n_core, core_total, core_squares, n_tail = _split_core(
-        image, planes, box, np.float32(centre), np.float32(reach), tail
+        image, mask_bits, box, np.float32(centre), np.float32(core_half_width), tail
     )
     n_good = n_core + n_tail
     if n_good < MIN_PIXELS:
@@ -262,19 +270,23 @@ def measure_region(
     if has_whole_tail and n_tail and tail.min() < centre < tail.max():
         minimum, maximum = float(tail.min()), float(tail.max())
     else:
-        minimum, maximum = _find_extremes(image, planes, box)
-    mean, stdev, n_used = centre, spread, n_good
+        minimum, maximum = _find_extremes(image, mask_bits, box)
+    mean, stdev, n_used = centre, initial_sigma, n_good
     for _ in range(n_iterations):
         low, high = mean - clip_sigma * stdev, mean + clip_sigma * stdev
-        if has_whole_tail and low <= max(centre - reach, minimum) and high >= min(centre + reach, maximum):
-            kept = tail[(tail >= low) & (tail <= high)] - centre
+        if (
+            has_whole_tail
+            and low <= max(centre - core_half_width, minimum)
+            and high >= min(centre + core_half_width, maximum)
+        ):
+            kept_tail = tail[(tail >= low) & (tail <= high)] - centre
             n, total, squares = (
-                n_core + len(kept),
-                core_total + float(kept.sum()),
-                core_squares + float((kept**2).sum()),
+                n_core + len(kept_tail),
+                core_total + float(kept_tail.sum()),
+                core_squares + float((kept_tail**2).sum()),
             )
         else:
-            n, total, squares = moments(image, planes, NOT_FOR_STATISTICS, box, low, high, centre)
+            n, total, squares = sum_moments(image, mask_bits, NOT_FOR_STATISTICS, box, low, high, centre)
         if n < 2:
             break
         shift = total / n

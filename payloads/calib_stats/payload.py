@@ -1,6 +1,6 @@
 """The payload ``calib_stats``: statistics of a bias, dark or flat exposure, per amp and detector.
 
-It only measures. The verification of calibs decides whether an exposure passes.
+It only measures. `payloads.verification` decides whether an exposure passes.
 """
 
 import math
@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 from pydantic import Field
 
 from payloads.calib_pixels import CalibPixels
-from payloads.calib_stats.kernels import NO_MASK, RegionStatistics, count_above, measure_region, moments
+from payloads.calib_stats.kernels import NO_MASK, RegionStatistics, count_above, measure_region, sum_moments
 from payloads.calib_stats.residuals import add_residuals, apply_calib
 from payloads.isr.colours import grey_sample, has_colour_filters
 from payloads.isr.statistics import clipped_statistics
@@ -60,7 +60,7 @@ class CalibrationStatistics:
         """Load or compile the kernels, including those that only exposures with calibs need."""
         image, mask, box = np.zeros((16, 16), np.float32), np.zeros((16, 16), np.int32), (0, 0, 16, 16)
         measure_region(apply_calib(image, CalibPixels(image), factor=1.0, is_flat=False), mask, box)
-        moments(image, mask, NOT_FOR_STATISTICS, box, 0.0, 0.0, 0.0)
+        sum_moments(image, mask, NOT_FOR_STATISTICS, box, 0.0, 0.0, 0.0)
         count_above(image, mask, NOT_FOR_STATISTICS, box, 0.0)
 
     def run(self, frame: Frame) -> None:
@@ -72,56 +72,56 @@ class CalibrationStatistics:
             Raised if no payload has assembled the image yet.
         """
         image = frame.assembled("calib_stats")
-        rows: dict[str, dict[str, Metric]] = {}
+        metrics_by_amp: dict[str, dict[str, Metric]] = {}
         for amp in frame.detector.amps:
             gain = 1.0 if frame.unit == "electron" else amp.gain
             box = (amp.trimmed.x0, amp.trimmed.y0, amp.trimmed.x1, amp.trimmed.y1)
             statistics = measure_region(
                 image, frame.mask, box, clip_sigma=self.config.clip_sigma, n_iterations=self.config.n_iterations
             )
-            row = rows[amp.name] = _amp_metrics(statistics, gain)
-            kind = frame.info.image_type
+            amp_metrics = metrics_by_amp[amp.name] = _amp_metrics(statistics, gain)
+            image_type = frame.info.image_type
             # Without an overscan or a master bias, the mean includes the offset of the analogue-to-digital converter.
             is_offset_removed = amp.has_overscan or "bias" in frame.applied
-            if kind is ImageType.BIAS:
+            if image_type is ImageType.BIAS:
                 error = statistics.standard_error if statistics else 0.0
-                row["bias_mean_pull"] = (
+                amp_metrics["bias_mean_pull"] = (
                     statistics.mean / error if statistics and error > 0.0 and is_offset_removed else None
                 )
                 nominal = amp.read_noise / gain
-                row["noise_over_nominal"] = statistics.stdev / nominal if statistics and nominal > 0.0 else None
-            elif kind is ImageType.DARK:
-                row |= self._dark(frame, statistics, gain, box)
-                row["dark_current_e_per_s"] = row["dark_current_e_per_s"] if is_offset_removed else None
-            elif kind is ImageType.FLAT:
+                amp_metrics["noise_over_nominal"] = statistics.stdev / nominal if statistics and nominal > 0.0 else None
+            elif image_type is ImageType.DARK:
+                amp_metrics |= self._dark_metrics(frame, statistics, gain, box)
+                amp_metrics["dark_current_e_per_s"] = amp_metrics["dark_current_e_per_s"] if is_offset_removed else None
+            elif image_type is ImageType.FLAT:
                 if statistics is not None and has_colour_filters(frame.header):
-                    grey = clipped_statistics(grey_sample(image[amp.trimmed.slices]))
-                    row["mean_e"] = grey[1] * gain if grey else None
-                row["flat_level_e"] = row["mean_e"]
+                    grey_statistics = clipped_statistics(grey_sample(image[amp.trimmed.slices]))
+                    amp_metrics["mean_e"] = grey_statistics[1] * gain if grey_statistics else None
+                amp_metrics["flat_level_e"] = amp_metrics["mean_e"]
                 has_light = statistics is not None and statistics.mean > 0.0
-                row["flat_scatter"] = statistics.stdev / statistics.mean if statistics and has_light else None
-                row["flat_noise_over_expected"] = (
+                amp_metrics["flat_scatter"] = statistics.stdev / statistics.mean if statistics and has_light else None
+                amp_metrics["flat_noise_over_expected"] = (
                     statistics.stdev * gain / math.sqrt(statistics.mean * gain + amp.read_noise**2)
                     if statistics and has_light
                     else None
                 )
-        add_residuals(frame, rows, clip_sigma=self.config.clip_sigma, n_iterations=self.config.n_iterations)
-        for name, row in rows.items():
-            frame.amps.setdefault(name, {}).update(row)
-        frame.metrics.update(_detector_metrics(frame.info.image_type, rows, image.size))
+        add_residuals(frame, metrics_by_amp, clip_sigma=self.config.clip_sigma, n_iterations=self.config.n_iterations)
+        for name, amp_metrics in metrics_by_amp.items():
+            frame.amps.setdefault(name, {}).update(amp_metrics)
+        frame.metrics.update(_detector_metrics(frame.info.image_type, metrics_by_amp, image.size))
 
-    def _dark(
+    def _dark_metrics(
         self, frame: Frame, statistics: RegionStatistics | None, gain: float, box: tuple[int, int, int, int]
     ) -> dict[str, Metric]:
         # The dark time runs from the clearing of the CCD to its readout. If it is unknown, the exposure time is used.
         time_s = frame.info.dark_time_s or frame.info.exposure_time_s
         if statistics is None or frame.image is None or not time_s:
             return {"dark_current_e_per_s": None, "n_hot_px": None}
-        planes = NO_MASK if frame.mask is None else frame.mask
+        mask_bits = NO_MASK if frame.mask is None else frame.mask
         threshold = self.config.hot_e_per_s * time_s / gain + statistics.mean
         return {
             "dark_current_e_per_s": statistics.mean * gain / time_s,
-            "n_hot_px": int(count_above(frame.image, planes, NOT_FOR_STATISTICS, box, threshold)),
+            "n_hot_px": int(count_above(frame.image, mask_bits, NOT_FOR_STATISTICS, box, threshold)),
         }
 
 
@@ -133,20 +133,27 @@ def _amp_metrics(statistics: RegionStatistics | None, gain: float) -> dict[str, 
     return {**{key: value * gain for key, value in zip(keys, values, strict=True)}, "n_used_px": statistics.n_used}
 
 
-def _column(rows: dict[str, dict[str, Metric]], key: str) -> NDArray[np.float64]:
-    return np.array([float(v) for row in rows.values() if isinstance(v := row.get(key), int | float)])
+def _values_over_amps(metrics_by_amp: dict[str, dict[str, Metric]], key: str) -> NDArray[np.float64]:
+    return np.array(
+        [float(v) for amp_metrics in metrics_by_amp.values() if isinstance(v := amp_metrics.get(key), int | float)]
+    )
 
 
 def _median(values: NDArray[np.float64]) -> float | None:
     return float(np.median(values)) if len(values) else None
 
 
-def _detector_metrics(kind: ImageType, rows: dict[str, dict[str, Metric]], n_px: int) -> dict[str, Metric]:
-    means = _column(rows, "mean_e")
-    metrics: dict[str, Metric] = {"mean_e": _median(means), "stdev_e": _median(_column(rows, "stdev_e"))}
-    if kind is ImageType.BIAS:
-        pulls = np.abs(_column(rows, "bias_mean_pull"))
-        ratios = _column(rows, "noise_over_nominal")
+def _detector_metrics(
+    image_type: ImageType, metrics_by_amp: dict[str, dict[str, Metric]], n_px: int
+) -> dict[str, Metric]:
+    means = _values_over_amps(metrics_by_amp, "mean_e")
+    metrics: dict[str, Metric] = {
+        "mean_e": _median(means),
+        "stdev_e": _median(_values_over_amps(metrics_by_amp, "stdev_e")),
+    }
+    if image_type is ImageType.BIAS:
+        pulls = np.abs(_values_over_amps(metrics_by_amp, "bias_mean_pull"))
+        ratios = _values_over_amps(metrics_by_amp, "noise_over_nominal")
         metrics |= {
             "bias_mean_e": metrics["mean_e"],
             "bias_stdev_e": metrics["stdev_e"],
@@ -154,19 +161,19 @@ def _detector_metrics(kind: ImageType, rows: dict[str, dict[str, Metric]], n_px:
             "noise_over_nominal_min": float(ratios.min()) if len(ratios) else None,
             "noise_over_nominal_max": float(ratios.max()) if len(ratios) else None,
         }
-    elif kind is ImageType.DARK:
-        hot = _column(rows, "n_hot_px")
+    elif image_type is ImageType.DARK:
+        hot_pixel_counts = _values_over_amps(metrics_by_amp, "n_hot_px")
         metrics |= {
-            "dark_current_e_per_s": _median(_column(rows, "dark_current_e_per_s")),
-            "n_hot_px": int(hot.sum()) if len(hot) else None,
-            "hot_px_fraction": float(hot.sum() / n_px) if len(hot) else None,
+            "dark_current_e_per_s": _median(_values_over_amps(metrics_by_amp, "dark_current_e_per_s")),
+            "n_hot_px": int(hot_pixel_counts.sum()) if len(hot_pixel_counts) else None,
+            "hot_px_fraction": float(hot_pixel_counts.sum() / n_px) if len(hot_pixel_counts) else None,
         }
-    elif kind is ImageType.FLAT:
+    elif image_type is ImageType.FLAT:
         average = float(means.mean()) if len(means) else 0.0
         metrics |= {
             "flat_level_e": metrics["mean_e"],
-            "flat_scatter": _median(_column(rows, "flat_scatter")),
-            "flat_noise_over_expected": _median(_column(rows, "flat_noise_over_expected")),
+            "flat_scatter": _median(_values_over_amps(metrics_by_amp, "flat_scatter")),
+            "flat_noise_over_expected": _median(_values_over_amps(metrics_by_amp, "flat_noise_over_expected")),
             "flat_amp_scatter": float(means.std() / average) if average > 0.0 else None,
         }
     return metrics

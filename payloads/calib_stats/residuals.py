@@ -1,7 +1,7 @@
 """Measure the residuals of a bias, dark or flat after correction with the certified calib, for its verification.
 
-Trends are measured on exposures without that correction. This module checks whether the calib still fits the camera,
-without running ISR a second time.
+The long-term trends of a camera are measured on exposures without that correction. This module applies it separately
+to check whether the calib still fits the camera, without running ISR a second time.
 """
 
 import math
@@ -10,7 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.calib_pixels import CalibPixels
-from payloads.calib_stats.kernels import MIN_PIXELS, NO_MASK, measure_region, moments
+from payloads.calib_stats.kernels import MIN_PIXELS, NO_MASK, measure_region, sum_moments
 from payloads.combine.kernels import N_SIGMA
 from payloads.isr.calib_rows import CalibRows, make_calib_rows, read_calib_row
 from payloads.isr.colours import has_colour_filters
@@ -23,7 +23,7 @@ from rapid.definitions.exposure.models import ImageType
 from rapid.errors import PayloadError
 
 CORNER_PX = 200
-"""Side of the measured corner [px], as in cp_verify; half the amp if that is smaller."""
+"""Side of the measured readout corner [px], as in the LSST package cp_verify; half the amp if that is smaller."""
 
 ROW_STEP = 16
 """Step between the rows that are used for the level of a flat."""
@@ -58,10 +58,10 @@ def residual_image(frame: Frame) -> NDArray[np.float32] | None:
     PayloadError
         Raised if the calib has another size than the detector.
     """
-    residual = _corrected(frame)
+    residual = _apply_certified_calib(frame)
     calib = frame.calibs.get(frame.info.image_type.value)
     variance = None if calib is None else calib.variance_pixels
-    if residual is None or calib is None or variance is None or not _is_input(frame, calib):
+    if residual is None or calib is None or variance is None or not _is_input_of_calib(frame, calib):
         return residual
     n = len(calib.inputs)
     if n < 2:
@@ -73,23 +73,23 @@ def residual_image(frame: Frame) -> NDArray[np.float32] | None:
     for first in range(0, len(restored), STRIP_ROWS):
         rows = slice(first, first + STRIP_ROWS)
         deviation = restored[rows] - np.float32(level)
-        is_in_calib = np.abs(deviation) <= N_SIGMA * _scale(frame, level) * np.sqrt(n * variance[rows])
+        is_in_calib = np.abs(deviation) <= N_SIGMA * _calib_to_electrons(frame, level) * np.sqrt(n * variance[rows])
         restored[rows] += np.where(is_in_calib, deviation / np.float32(n - 1), np.float32(0))
     return restored
 
 
-def _is_input(frame: Frame, calib: CalibPlane) -> bool:
+def _is_input_of_calib(frame: Frame, calib: CalibPlane) -> bool:
     return frame.info.exposure_id in calib.inputs
 
 
-def _scale(frame: Frame, level: float) -> float:
+def _calib_to_electrons(frame: Frame, level: float) -> float:
     """Return the factor from the calib's unit to electrons in the image."""
     if frame.info.image_type is ImageType.DARK:
         return frame.info.dark_time_s or frame.info.exposure_time_s or 0.0
     return level if frame.info.image_type is ImageType.FLAT else 1.0
 
 
-def _corrected(frame: Frame) -> NDArray[np.float32] | None:
+def _apply_certified_calib(frame: Frame) -> NDArray[np.float32] | None:
     kind = frame.info.image_type.value
     if frame.image is None or kind in frame.applied:
         return frame.image
@@ -154,13 +154,13 @@ def _equalise_colour_noise(frame: Frame, residual: NDArray[np.float32] | None) -
     return np.asarray(level + (residual - level) * np.sqrt(np.maximum(calib.pixels[:, :], 0)), dtype=np.float32)
 
 
-def _corner(amp: Amp) -> tuple[int, int, int, int]:
+def _readout_corner(amp: Amp) -> tuple[int, int, int, int]:
     """Return the box of the pixels that are read first."""
     box = amp.trimmed
-    w, h = min(CORNER_PX, box.width // 2), min(CORNER_PX, box.height // 2)
-    x0 = box.x1 - w if amp.flip_x else box.x0
-    y0 = box.y1 - h if amp.flip_y else box.y0
-    return x0, y0, x0 + w, y0 + h
+    width, height = min(CORNER_PX, box.width // 2), min(CORNER_PX, box.height // 2)
+    x0 = box.x1 - width if amp.flip_x else box.x0
+    y0 = box.y1 - height if amp.flip_y else box.y0
+    return x0, y0, x0 + width, y0 + height
 
 
 def _calib_variance(frame: Frame, amp: Amp, level: float) -> float | None:
@@ -169,19 +169,21 @@ def _calib_variance(frame: Frame, amp: Amp, level: float) -> float | None:
     calib_variance = None if calib is None else calib.variance_pixels
     if calib is None or calib_variance is None or frame.image is None or calib_variance.shape != frame.image.shape:
         return None
-    variance = calib_variance.measure_median(*amp.trimmed.slices) * _scale(frame, level) ** 2
-    if _is_input(frame, calib):
+    variance = calib_variance.measure_median(*amp.trimmed.slices) * _calib_to_electrons(frame, level) ** 2
+    if _is_input_of_calib(frame, calib):
         variance *= len(calib.inputs) / (len(calib.inputs) - 1)  # the variance of the mean of the other inputs
     bias = frame.calibs.get("bias") if "bias" in frame.applied else None
     if bias is not None and bias.variance_pixels is not None and bias.inputs and calib.bias_inputs:
         # The master bias's noise cancels if the dark was built with the same bias, and partly if the two share inputs.
         n_common = len(set(bias.inputs) & set(calib.bias_inputs))
-        change = 1.0 + (len(bias.inputs) - 2 * n_common) / len(calib.bias_inputs)
-        variance += change * bias.variance_pixels.measure_median(*amp.trimmed.slices)
+        bias_variance_factor = 1.0 + (len(bias.inputs) - 2 * n_common) / len(calib.bias_inputs)
+        variance += bias_variance_factor * bias.variance_pixels.measure_median(*amp.trimmed.slices)
     return variance if math.isfinite(variance) else None
 
 
-def add_residuals(frame: Frame, rows: dict[str, dict[str, Metric]], *, clip_sigma: float, n_iterations: int) -> None:
+def add_residuals(
+    frame: Frame, metrics_by_amp: dict[str, dict[str, Metric]], *, clip_sigma: float, n_iterations: int
+) -> None:
     """Add the metrics for verification to every amp.
 
     ``residual_mean_e``, ``residual_stdev_e`` and ``residual_n_px`` (clipped), ``residual_calib_variance_e2`` (what the calib
@@ -195,33 +197,35 @@ def add_residuals(frame: Frame, rows: dict[str, dict[str, Metric]], *, clip_sigm
     mask = frame.mask
     ptc, bias = frame.calibs.get("ptc"), frame.calibs.get("bias")
     for amp in frame.detector.amps:
-        row = rows.setdefault(amp.name, {})
+        amp_metrics = metrics_by_amp.setdefault(amp.name, {})
         if frame.amps.get(amp.name, {}).get("excluded"):
-            row |= dict.fromkeys(RESIDUAL_METRICS)
+            amp_metrics |= dict.fromkeys(RESIDUAL_METRICS)
             continue
         ptc_noise = ptc.table.get(amp.name, {}).get("read_noise") if ptc else None
         if ptc_noise is not None and math.isfinite(ptc_noise) and ptc_noise > 0:
-            row |= {"read_noise_expected_e": float(ptc_noise), "read_noise_source": "ptc"}
+            amp_metrics |= {"read_noise_expected_e": float(ptc_noise), "read_noise_source": "ptc"}
         elif (
             not amp.has_overscan
             and bias is not None
             and (scatter := bias.table.get(amp.name, {}).get(BIAS_SCATTER_KEY))
         ):
-            row |= {"read_noise_expected_e": float(scatter), "read_noise_source": "bias"}
+            amp_metrics |= {"read_noise_expected_e": float(scatter), "read_noise_source": "bias"}
         else:
-            row |= {"read_noise_expected_e": amp.read_noise, "read_noise_source": "camera"}
+            amp_metrics |= {"read_noise_expected_e": amp.read_noise, "read_noise_source": "camera"}
         gain = 1.0 if frame.unit == "electron" else amp.gain
         corner = measure_region(
             frame.image if residual is None else residual,
             mask,
-            _corner(amp),
+            _readout_corner(amp),
             clip_sigma=clip_sigma,
             n_iterations=n_iterations,
         )
         # Without an overscan or a master bias, the corner's mean includes the offset of the analogue-to-digital converter.
         is_offset_removed = amp.has_overscan or "bias" in frame.applied or residual is not None
-        row["amp_corner_e"] = corner.mean * gain if corner and is_offset_removed else None
-        row |= dict.fromkeys(name for name in RESIDUAL_METRICS if name.startswith("residual_") or name == "cr_noise_e")
+        amp_metrics["amp_corner_e"] = corner.mean * gain if corner and is_offset_removed else None
+        amp_metrics |= dict.fromkeys(
+            name for name in RESIDUAL_METRICS if name.startswith("residual_") or name == "cr_noise_e"
+        )
         box = (amp.trimmed.x0, amp.trimmed.y0, amp.trimmed.x1, amp.trimmed.y1)
         if residual is None:
             if corner and is_offset_removed and frame.info.image_type is ImageType.DARK:
@@ -229,18 +233,18 @@ def add_residuals(frame: Frame, rows: dict[str, dict[str, Metric]], *, clip_sigm
                 amp_statistics = measure_region(
                     frame.image, mask, box, clip_sigma=clip_sigma, n_iterations=n_iterations
                 )
-                row["amp_corner_e"] = (corner.mean - amp_statistics.mean) * gain if amp_statistics else None
+                amp_metrics["amp_corner_e"] = (corner.mean - amp_statistics.mean) * gain if amp_statistics else None
             continue
         statistics = measure_region(residual, mask, box, clip_sigma=clip_sigma, n_iterations=n_iterations)
-        row["residual_mean_e"] = statistics.mean * gain if statistics else None
-        row["residual_stdev_e"] = statistics.stdev * gain if statistics else None
-        row["residual_n_px"] = statistics.n_used if statistics else 0
-        row["residual_calib_variance_e2"] = _calib_variance(frame, amp, statistics.mean if statistics else 0.0)
+        amp_metrics["residual_mean_e"] = statistics.mean * gain if statistics else None
+        amp_metrics["residual_stdev_e"] = statistics.stdev * gain if statistics else None
+        amp_metrics["residual_n_px"] = statistics.n_used if statistics else 0
+        amp_metrics["residual_calib_variance_e2"] = _calib_variance(frame, amp, statistics.mean if statistics else 0.0)
         if statistics is not None:
             float_max = float(np.finfo(np.float32).max)
-            planes = NO_MASK if mask is None else mask
-            n, total, squares = moments(
-                residual, planes, NOT_FOR_STATISTICS | CR, box, -float_max, float_max, statistics.mean
+            mask_bits = NO_MASK if mask is None else mask
+            n, total, squares = sum_moments(
+                residual, mask_bits, NOT_FOR_STATISTICS | CR, box, -float_max, float_max, statistics.mean
             )
             if n >= MIN_PIXELS:
-                row["cr_noise_e"] = math.sqrt(max(squares - total * total / n, 0.0) / (n - 1)) * gain
+                amp_metrics["cr_noise_e"] = math.sqrt(max(squares - total * total / n, 0.0) / (n - 1)) * gain

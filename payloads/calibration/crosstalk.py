@@ -12,7 +12,7 @@ from pydantic import Field
 
 from payloads.calibration.crosstalk_fit import THRESHOLD_ELECTRON, Crosstalk, measure_crosstalk
 from payloads.calibration.ptc import TABLE_IMAGE
-from payloads.calibration.sequence import CalibsWithReplacement, Member, calibrated, load_members
+from payloads.calibration.sequence import CalibsWithReplacement, InputExposure, calibrate_each, load_input_exposures
 from payloads.isr.inputs import make_amp_layout
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.plugin import CalibPlane, Frame, PayloadConfig
@@ -64,8 +64,8 @@ class BuildCrosstalk:
     def __init__(self, config: CrosstalkConfig) -> None:
         self.config = config
         isr_options = {"linearity": config.linearity, "flat": False, "interpolate": False, "cosmic_rays": False}
-        self._plain = Isr(IsrConfig(crosstalk=False, **isr_options))
-        self._corrected = Isr(IsrConfig(crosstalk=True, **isr_options))
+        self._isr_without_crosstalk = Isr(IsrConfig(crosstalk=False, **isr_options))
+        self._isr_with_crosstalk = Isr(IsrConfig(crosstalk=True, **isr_options))
 
     def run(self, frame: Frame) -> None:
         """Measure ``frame.inputs``.
@@ -75,70 +75,76 @@ class BuildCrosstalk:
         PayloadError
             Raised if no amp has bright light in any exposure.
         """
-        members = load_members(frame, what="a crosstalk", kinds=INPUT_IMAGE_TYPES, min_count=1)
-        mean_values = average_crosstalk(
-            [self._measure(exposure) for exposure in calibrated(frame, self._plain, members)]
+        inputs = load_input_exposures(frame, calib_name="a crosstalk", image_types=INPUT_IMAGE_TYPES, min_count=1)
+        mean_crosstalk = average_crosstalk(
+            [self._measure(exposure) for exposure in calibrate_each(frame, self._isr_without_crosstalk, inputs)]
         )
         names = [amp.name for amp in frame.detector.amps]
         table = {
             target: {
-                source: float(mean_values.coefficient[i, j])
+                source: float(mean_crosstalk.coefficient[i, j])
                 for j, source in enumerate(names)
-                if np.isfinite(mean_values.coefficient[i, j])
+                if np.isfinite(mean_crosstalk.coefficient[i, j])
             }
             for i, target in enumerate(names)
         }
         if not any(table.values()):
             raise PayloadError("no exposure has bright enough light opposite quiet pixels of another amp")
-        plane = CalibPlane("candidate", TABLE_IMAGE, table=table)
-        residuals = average_crosstalk([self._measure(exposure) for exposure in self._apply_candidate(members, plane)])
+        candidate_calib = CalibPlane("candidate", TABLE_IMAGE, table=table)
+        residuals = average_crosstalk(
+            [self._measure(exposure) for exposure in self._apply_candidate(inputs, candidate_calib)]
+        )
         frame.image, frame.variance, frame.mask, frame.unit = TABLE_IMAGE, None, None, ""
         frame.applied.append("measure_crosstalk")
         frame.calib_table, frame.amps = table, {}
         for i, target in enumerate(names):
-            row, error, residual = mean_values.coefficient[i], mean_values.error[i], residuals.coefficient[i]
-            is_measured = np.isfinite(row)
+            coefficients, error, residual = (
+                mean_crosstalk.coefficient[i],
+                mean_crosstalk.error[i],
+                residuals.coefficient[i],
+            )
+            is_measured = np.isfinite(coefficients)
             if not is_measured.any():
                 frame.amps[target] = dict.fromkeys(("coefficient_max", "coefficient_error_median", "n_residual"))
                 frame.amps[target]["n_sources"] = 0
                 continue
             limit = np.maximum(self.config.significant_sigma * residuals.error[i], self.config.significant)
             frame.amps[target] = {
-                "coefficient_max": float(np.max(np.abs(row[is_measured]))),
+                "coefficient_max": float(np.max(np.abs(coefficients[is_measured]))),
                 "coefficient_error_median": float(np.median(error[is_measured])),
                 "n_sources": int(is_measured.sum()),
                 "n_residual": int(np.sum(np.abs(residual[np.isfinite(residual)]) > limit[np.isfinite(residual)])),
             }
         frame.metrics.update(
             {
-                "n_inputs": len(members),
-                "n_coefficients": int(np.isfinite(mean_values.coefficient).sum()),
-                "crosstalk_max": float(np.nanmax(np.abs(mean_values.coefficient))),
+                "n_inputs": len(inputs),
+                "n_coefficients": int(np.isfinite(mean_crosstalk.coefficient).sum()),
+                "crosstalk_max": float(np.nanmax(np.abs(mean_crosstalk.coefficient))),
             }
         )
         frame.tables["crosstalk"] = _make_table(
-            names, mean_values.coefficient, mean_values.error, residuals.coefficient
+            names, mean_crosstalk.coefficient, mean_crosstalk.error, residuals.coefficient
         )
 
     def _measure(self, exposure: Frame) -> Crosstalk:
         if exposure.image is None or exposure.mask is None:
             raise PayloadError(f"exposure {exposure.info.exposure_id} has no image", exposure=exposure.info.exposure_id)
-        det = exposure.detector
-        layout = make_amp_layout(det.amps, height=det.height, width=det.width)
+        detector = exposure.detector
+        layout = make_amp_layout(detector.amps, height=detector.height, width=detector.width)
         return measure_crosstalk(
             exposure.image, exposure.mask, layout, threshold_electron=self.config.threshold_electron
         )
 
-    def _apply_candidate(self, members: list[Member], plane: CalibPlane) -> Iterator[Frame]:
+    def _apply_candidate(self, inputs: list[InputExposure], candidate_calib: CalibPlane) -> Iterator[Frame]:
         """Yield the exposures one at a time, corrected with the new coefficients."""
 
-        def load(member: Member) -> Frame:
-            exposure = member.load()
-            exposure.calibs = CalibsWithReplacement(exposure.calibs, "crosstalk", plane)
+        def load(input_exposure: InputExposure) -> Frame:
+            exposure = input_exposure.load()
+            exposure.calibs = CalibsWithReplacement(exposure.calibs, "crosstalk", candidate_calib)
             return exposure
 
-        reloaded = [Member(member.info, lambda m=member: load(m)) for member in members]  # type: ignore[misc] # binds the loop variable
-        return calibrated(members[0].load(), self._corrected, reloaded)
+        reloaded = [InputExposure(input_exposure.info, lambda m=input_exposure: load(m)) for input_exposure in inputs]  # type: ignore[misc] # binds the loop variable
+        return calibrate_each(inputs[0].load(), self._isr_with_crosstalk, reloaded)
 
 
 def _make_table(

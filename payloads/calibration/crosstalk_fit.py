@@ -16,8 +16,10 @@ from payloads.mask import CR, NOT_FOR_STATISTICS
 THRESHOLD_ELECTRON = 10_000.0
 """Minimum brightness of source pixels [electron]. A coefficient of 1e-4 then gives one electron."""
 BACKGROUND_PX = 64
+"""Side of the boxes in which the background is estimated [px]."""
 CLIP_SIGMA = 4.0
 MIN_PIXELS = 10
+"""Minimum number of pixels for a background or a coefficient."""
 
 
 @dataclass(frozen=True)
@@ -39,17 +41,17 @@ def to_readout_order(plane: NDArray[np.generic], layout: AmpLayout) -> NDArray[n
     -------
     stack : ndarray of shape (n_amps, height, width)
     """
-    parts = []
+    amp_images = []
     for x0, y0, flip_x, flip_y in layout.placements:
-        part = plane[y0 : y0 + layout.data.height, x0 : x0 + layout.data.width]
-        parts.append(part[:: -1 if flip_y else 1, :: -1 if flip_x else 1])
-    return np.stack(parts)
+        amp_image = plane[y0 : y0 + layout.data.height, x0 : x0 + layout.data.width]
+        amp_images.append(amp_image[:: -1 if flip_y else 1, :: -1 if flip_x else 1])
+    return np.stack(amp_images)
 
 
 def _weighted_median(values: NDArray[np.float64], weights: NDArray[np.float64]) -> float:
     order = np.argsort(values)
-    total = np.cumsum(weights[order])
-    return float(values[order[int(np.searchsorted(total, 0.5 * total[-1]))]])
+    cumulative_weight = np.cumsum(weights[order])
+    return float(values[order[int(np.searchsorted(cumulative_weight, 0.5 * cumulative_weight[-1]))]])
 
 
 def measure_crosstalk(
@@ -101,8 +103,8 @@ def measure_crosstalk(
         if statistics is not None:
             sigma[amp] = max(statistics[2], 1e-6)
             # Subtract the mean of these pixels, including the wings of stars, with the same clipping as in the fit.
-            near = is_background & (np.abs(amp_images[amp]) < CLIP_SIGMA * sigma[amp])
-            amp_images[amp] -= amp_images[amp][near].mean()
+            is_unclipped = is_background & (np.abs(amp_images[amp]) < CLIP_SIGMA * sigma[amp])
+            amp_images[amp] -= amp_images[amp][is_unclipped].mean()
     coefficient = np.full((n_amps, n_amps), np.nan)
     error = np.full((n_amps, n_amps), np.nan)
     n_pixels = np.zeros((n_amps, n_amps), dtype=np.int64)
@@ -116,15 +118,15 @@ def measure_crosstalk(
             if np.count_nonzero(good) < MIN_PIXELS:
                 continue
             # Start from a median, because the target amp may have a real star at the position of a ghost.
-            value = _weighted_median(target_values[good] / source_values[good], source_values[good])
+            slope = _weighted_median(target_values[good] / source_values[good], source_values[good])
             keep = good
             for _ in range(3):
-                keep = good & (np.abs(target_values - value * source_values) < CLIP_SIGMA * sigma[target])
+                keep = good & (np.abs(target_values - slope * source_values) < CLIP_SIGMA * sigma[target])
                 if np.count_nonzero(keep) < MIN_PIXELS:
                     break
-                value = float(np.sum(source_values[keep] * target_values[keep]) / np.sum(source_values[keep] ** 2))
+                slope = float(np.sum(source_values[keep] * target_values[keep]) / np.sum(source_values[keep] ** 2))
             n_pixels[target, source] = np.count_nonzero(keep)
             if n_pixels[target, source] >= MIN_PIXELS:
-                coefficient[target, source] = value
+                coefficient[target, source] = slope
                 error[target, source] = sigma[target] / np.sqrt(np.sum(source_values[keep] ** 2))
     return Crosstalk(coefficient, error, n_pixels)

@@ -11,7 +11,7 @@ from pydantic import Field
 
 from payloads import quantiles
 from payloads.calib_pixels import CalibPixels
-from payloads.calibration.sequence import Member, load_members
+from payloads.calibration.sequence import InputExposure, load_input_exposures
 from payloads.combine.payload import BuildConfig, BuildDark, BuildFlat
 from payloads.isr.assemble import bin_image
 from payloads.plugin import EXCLUDED, CalibPlane, Frame, PayloadConfig
@@ -55,7 +55,7 @@ class DefectsConfig(PayloadConfig):
 
 @dataclass(frozen=True)
 class _Master:
-    """A combined dark or flat, with its pixels that have no value, its excluded amplifiers and its calibs."""
+    """A master dark or flat, with its pixels that have no value, its excluded amplifiers and the calibs applied to it."""
 
     pixels: CalibPixels
     missing: NDArray[np.bool_]
@@ -64,8 +64,11 @@ class _Master:
     calib_ids: Mapping[str, str]
 
 
-def _blocks_along(n_pixels: int) -> Iterator[tuple[int, slice, slice]]:
-    """Yield the size, block slice and pixel slice of the longer blocks, then of those that are one pixel shorter."""
+def _split_axis(n_pixels: int) -> Iterator[tuple[int, slice, slice]]:
+    """Split an axis into blocks whose sizes differ by at most one pixel.
+
+    For the longer blocks and then the shorter ones, yield their size, their slice of the blocks and of the pixels.
+    """
     n_blocks = max(n_pixels // SMOOTHING_PX, 1)
     size, n_longer = divmod(n_pixels, n_blocks)
     begin = n_longer * (size + 1)
@@ -79,8 +82,8 @@ def _block_medians(image: NDArray[np.float32]) -> NDArray[np.float32]:
     together.
     """
     medians = np.empty([max(n // SMOOTHING_PX, 1) for n in image.shape], dtype=np.float32)
-    for height, rows, y in _blocks_along(image.shape[0]):
-        for width, columns, x in _blocks_along(image.shape[1]):
+    for height, rows, y in _split_axis(image.shape[0]):
+        for width, columns, x in _split_axis(image.shape[1]):
             region = image[y, x].reshape(rows.stop - rows.start, height, columns.stop - columns.start, width)
             blocks = region.swapaxes(1, 2).reshape(*medians[rows, columns].shape, height * width)
             medians[rows, columns] = quantiles.medians(blocks)
@@ -107,8 +110,8 @@ def _median_and_scatter(values: NDArray[np.floating[Any]]) -> tuple[float, float
     return median, 1.4826 * quantiles.median(np.abs(sample - median))
 
 
-def block_columns(bad: NDArray[np.bool_], *, min_count: int, gap: int) -> tuple[NDArray[np.bool_], int]:
-    """Return the pixels of bad columns, and the number of bad columns.
+def mask_bad_columns(bad: NDArray[np.bool_], *, min_count: int, gap: int) -> tuple[NDArray[np.bool_], int]:
+    """Return the pixels to mask in bad columns, and the number of bad columns.
 
     Parameters
     ----------
@@ -120,16 +123,16 @@ def block_columns(bad: NDArray[np.bool_], *, min_count: int, gap: int) -> tuple[
     gap
         Minimum length of a good run that stays unmasked [px].
     """
-    blocked = np.zeros_like(bad)
+    is_masked = np.zeros_like(bad)
     counts = np.bincount(np.flatnonzero(bad) % bad.shape[1], minlength=bad.shape[1])
-    chosen = np.flatnonzero(counts >= min_count)
-    for column in chosen:
+    bad_columns = np.flatnonzero(counts >= min_count)
+    for column in bad_columns:
         rows = np.flatnonzero(bad[:, column])
         gaps = np.diff(rows)
         for index in np.flatnonzero((gaps > 1) & (gaps <= gap)):
-            blocked[rows[index] : rows[index + 1], column] = True
-        blocked[rows, column] = True
-    return blocked, len(chosen)
+            is_masked[rows[index] : rows[index + 1], column] = True
+        is_masked[rows, column] = True
+    return is_masked, len(bad_columns)
 
 
 def _mark_amp(
@@ -146,11 +149,11 @@ def _mark_amp(
     """
     marginal = np.zeros(bits.shape, dtype=np.bool_)
     if dark is not None:
-        current = dark.pixels[amp.trimmed.slices]
-        level, scatter = _median_and_scatter(current)
+        dark_current = dark.pixels[amp.trimmed.slices]
+        level, scatter = _median_and_scatter(dark_current)
         noise_limit = config.bright_sigma * scatter
-        bits[current > level + max(config.bright_e_per_s, noise_limit)] |= HOT
-        marginal |= current > level + MARGINAL_FRACTION * max(config.bright_e_per_s, 2 * noise_limit)
+        bits[dark_current > level + max(config.bright_e_per_s, noise_limit)] |= HOT
+        marginal |= dark_current > level + MARGINAL_FRACTION * max(config.bright_e_per_s, 2 * noise_limit)
     if flat is not None:
         image = flat.pixels[amp.trimmed.slices]
         response = image / np.maximum(smooth_amp(image), np.float32(1e-6))
@@ -161,23 +164,25 @@ def _mark_amp(
         marginal |= (response < 1.0 - limit) | (response > 1.0 + limit)
     # In a small amp, half of a column's pixels are enough to make it bad.
     min_pixels = min(config.column_pixels, max(amp.trimmed.height // 2, 2))
-    blocked, n_columns = block_columns(bits != 0, min_count=min_pixels, gap=config.column_gap)
-    bits[blocked] |= COLUMN
+    is_masked, n_columns = mask_bad_columns(bits != 0, min_count=min_pixels, gap=config.column_gap)
+    bits[is_masked] |= COLUMN
     return n_columns, np.count_nonzero(marginal & (bits == 0)) / bits.size
 
 
 def _is_up_to_date(frame: Frame, kind: str, calib: CalibPlane) -> bool:
     """Return whether combining a master's exposures again would give the same image."""
-    needed = {name: other.calib_id for name in calib_kind(kind).needs if (other := frame.calibs.get(name))}
+    current_calib_ids = {
+        name: dependency.calib_id for name in calib_kind(kind).needs if (dependency := frame.calibs.get(name))
+    }
     return (
-        needed.items() <= calib.calib_ids.items()
+        current_calib_ids.items() <= calib.calib_ids.items()
         and calib.pixels.shape == (frame.detector.height, frame.detector.width)
         and not any(row.get(EXCLUDED) for row in calib.table.values())  # the amplifier may have been included again
     )
 
 
-def _use_certified(frame: Frame, kind: str) -> _Master | None:
-    """Return the certified master of a kind if it is up to date and consists of the frame's inputs."""
+def _reusable_master(frame: Frame, kind: str) -> _Master | None:
+    """Return the certified master of a kind if it is up to date and was built from the frame's input exposures."""
     calib = frame.calibs.get(kind)
     # Masters of earlier releases have no ``missing_bits``, and no values at known defects, so they cannot be used.
     if calib is None or calib.missing_bits is None or len(calib.inputs) < 2:
@@ -213,13 +218,15 @@ class BuildDefects:
         PayloadError
             Raised if there are neither two darks nor two flats.
         """
-        dark, flat = _use_certified(frame, "dark"), _use_certified(frame, "flat")
+        dark, flat = _reusable_master(frame, "dark"), _reusable_master(frame, "flat")
         if dark is not None and flat is not None and dark.n_inputs + flat.n_inputs == len(frame.inputs):
             n_darks, n_flats = dark.n_inputs, flat.n_inputs
         else:
-            members = load_members(frame, what="defects", kinds={ImageType.DARK, ImageType.FLAT}, min_count=2)
-            darks = [member for member in members if member.info.image_type is ImageType.DARK]
-            flats = [member for member in members if member.info.image_type is ImageType.FLAT]
+            inputs = load_input_exposures(
+                frame, calib_name="defects", image_types={ImageType.DARK, ImageType.FLAT}, min_count=2
+            )
+            darks = [input_exposure for input_exposure in inputs if input_exposure.info.image_type is ImageType.DARK]
+            flats = [input_exposure for input_exposure in inputs if input_exposure.info.image_type is ImageType.FLAT]
             n_darks, n_flats = len(darks), len(flats)
             if n_darks < 2 and n_flats < 2:
                 raise PayloadError(f"{n_darks} dark and {n_flats} flat exposures: two of a kind are needed")
@@ -262,12 +269,14 @@ class BuildDefects:
             n_defects=n_defects, n_bad_columns=n_bad_columns, defect_fraction=n_defects / n_pixels if n_pixels else None
         )
 
-    def _combine(self, frame: Frame, build: Callable[[BuildConfig], Any], members: list[Member]) -> _Master | None:
+    def _combine(
+        self, frame: Frame, build: Callable[[BuildConfig], Any], inputs: list[InputExposure]
+    ) -> _Master | None:
         """Return the combined dark or flat; None for fewer than two exposures."""
-        if len(members) < 2:
+        if len(inputs) < 2:
             return None
-        combined = members[-1].load()
-        combined.inputs = [member.load for member in members]
+        combined = inputs[-1].load()
+        combined.inputs = [input_exposure.load for input_exposure in inputs]
         combined.raw = None
         build(BuildConfig()).run(combined)
         frame.detector = combined.detector
@@ -277,6 +286,6 @@ class BuildDefects:
             CalibPixels(image),
             np.asarray(combined.counts) == 0,
             combined.excluded_amps,
-            len(members),
+            len(inputs),
             combined.calib_ids,
         )

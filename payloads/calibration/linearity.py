@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 from pydantic import Field
 
 from payloads.calibration.ptc import TABLE_IMAGE
-from payloads.calibration.sequence import calibrated, load_members
+from payloads.calibration.sequence import calibrate_each, load_input_exposures
 from payloads.isr.linearity import correct, make_linearity_splines
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.isr.statistics import clipped_statistics
@@ -40,7 +40,7 @@ class LinearityConfig(PayloadConfig):
 
 
 @dataclass(frozen=True)
-class Curve:
+class LinearityCurve:
     """One amp's non-linearity.
 
     Attributes
@@ -59,11 +59,11 @@ class Curve:
     residual_percent: float | None
 
 
-def fit_rate(times_s: NDArray[np.float64], measured: NDArray[np.float64]) -> NDArray[np.float64]:
+def fit_linear_signal(times_s: NDArray[np.float64], measured: NDArray[np.float64]) -> NDArray[np.float64]:
     """Return the signal of each exposure for a linear amp [electron]: rate times exposure time.
 
-    The rate is that of faint light: a polynomial of the measured rate against level (a line below six levels, otherwise a
-    parabola), at level zero. Outliers of five times the median deviation are removed once.
+    The rate is that of faint light: a polynomial is fitted to the measured rate against level (a line with fewer than six
+    levels, otherwise a parabola), and evaluated at level zero. Outliers beyond five standard deviations are removed once.
 
     Parameters
     ----------
@@ -101,7 +101,7 @@ def _make_nodes(
     return levels, np.array([np.median(deviations[group]) for group in groups])
 
 
-def fit_curves(times_s: NDArray[np.float64], measured: NDArray[np.float64]) -> list[Curve | None]:
+def fit_curves(times_s: NDArray[np.float64], measured: NDArray[np.float64]) -> list[LinearityCurve | None]:
     """Return every amp's curve.
 
     Parameters
@@ -121,41 +121,41 @@ def fit_curves(times_s: NDArray[np.float64], measured: NDArray[np.float64]) -> l
     flicker of the lamp, and removed. A smooth deviation that is common to all amps counts as non-linearity, and is kept.
     """
     n_amps = len(measured)
-    ideal = np.full_like(measured, np.nan)
+    linear_signal = np.full_like(measured, np.nan)
     for amp in range(n_amps):
         good = np.isfinite(measured[amp]) & (measured[amp] > 0)
         if len(np.unique(np.round(times_s[good], 6))) >= MIN_LEVELS:
-            ideal[amp, good] = fit_rate(times_s[good], measured[amp, good])
-    flicker = _estimate_flicker(times_s, measured, ideal)
-    curves: list[Curve | None] = []
+            linear_signal[amp, good] = fit_linear_signal(times_s[good], measured[amp, good])
+    flicker = _estimate_flicker(times_s, measured, linear_signal)
+    curves: list[LinearityCurve | None] = []
     for amp in range(n_amps):
-        good = np.isfinite(ideal[amp])
+        good = np.isfinite(linear_signal[amp])
         if not good.any():
             curves.append(None)
             continue
-        levels, expected = measured[amp, good], ideal[amp, good] * (1.0 + flicker[good])
-        rate = float(ideal[amp, good][0] / times_s[good][0])
+        levels, expected = measured[amp, good], linear_signal[amp, good] * (1.0 + flicker[good])
+        rate = float(linear_signal[amp, good][0] / times_s[good][0])
         nodes, corrections = _make_nodes(levels, levels - expected)
-        curves.append(Curve(rate, nodes, corrections, _measure_residual(times_s[good], levels, expected)))
+        curves.append(LinearityCurve(rate, nodes, corrections, _measure_residual(times_s[good], levels, expected)))
     return curves
 
 
 def _estimate_flicker(
-    times_s: NDArray[np.float64], measured: NDArray[np.float64], ideal: NDArray[np.float64]
+    times_s: NDArray[np.float64], measured: NDArray[np.float64], linear_signal: NDArray[np.float64]
 ) -> NDArray[np.float64]:
     """Return the fractional excess of light in each exposure, relative to its exposure time."""
-    relative = np.full_like(measured, np.nan)
+    deviation_from_trend = np.full_like(measured, np.nan)
     for amp in range(len(measured)):
-        good = np.isfinite(ideal[amp])
+        good = np.isfinite(linear_signal[amp])
         if np.count_nonzero(good) < 2 * MIN_LEVELS:
             continue
-        deviations = measured[amp, good] / ideal[amp, good] - 1.0
+        deviations = measured[amp, good] / linear_signal[amp, good] - 1.0
         smooth = np.polyval(np.polyfit(times_s[good] / times_s.max(), deviations, 3), times_s[good] / times_s.max())
-        relative[amp, good] = deviations - smooth
+        deviation_from_trend[amp, good] = deviations - smooth
     flicker = np.zeros(measured.shape[1])
-    has_estimate = np.count_nonzero(np.isfinite(relative), axis=0) >= 2
+    has_estimate = np.count_nonzero(np.isfinite(deviation_from_trend), axis=0) >= 2
     if has_estimate.any():
-        flicker[has_estimate] = np.nanmedian(relative[:, has_estimate], axis=0)
+        flicker[has_estimate] = np.nanmedian(deviation_from_trend[:, has_estimate], axis=0)
     return flicker
 
 
@@ -179,7 +179,7 @@ def _measure_residual(
 
 
 class BuildLinearity:
-    """Builds the curves of all amps, in electrons by the certified gains.
+    """Measures the non-linearity curves of all amps, in electrons according to the certified gains.
 
     The calib is a table ``{amp: {level: correction}}``, both in electron, as `payloads.isr.linearity` reads it. Writes per
     amp ``correction_max_percent``, ``residual_max_percent`` and ``rate_electron_per_s``. Exposure times come from the
@@ -204,22 +204,25 @@ class BuildLinearity:
         PayloadError
             Raised if there are too few levels, or if an exposure has no exposure time.
         """
-        members = load_members(frame, what="a linearity", kinds={ImageType.FLAT}, min_count=self.config.min_levels)
+        inputs = load_input_exposures(
+            frame, calib_name="a linearity", image_types={ImageType.FLAT}, min_count=self.config.min_levels
+        )
         times = []
-        for member in members:
-            if not member.info.exposure_time_s:
+        for input_exposure in inputs:
+            if not input_exposure.info.exposure_time_s:
                 raise PayloadError(
-                    f"exposure {member.info.exposure_id} has no exposure time", exposure=member.info.exposure_id
+                    f"exposure {input_exposure.info.exposure_id} has no exposure time",
+                    exposure=input_exposure.info.exposure_id,
                 )
-            times.append(member.info.exposure_time_s)
-        if len({member.info.physical_filter for member in members}) > 1:
+            times.append(input_exposure.info.exposure_time_s)
+        if len({input_exposure.info.physical_filter for input_exposure in inputs}) > 1:
             raise PayloadError("the flats are in several filters: their fluxes cannot be compared")
         n_levels = len(set(np.round(times, 6)))
         if n_levels < self.config.min_levels:
             raise PayloadError(f"{n_levels} exposure times; {self.config.min_levels} are needed", n_levels=n_levels)
-        columns = [self._measure_levels(exposure) for exposure in calibrated(frame, self._isr, members)]
+        levels_by_exposure = [self._measure_levels(exposure) for exposure in calibrate_each(frame, self._isr, inputs)]
         names = [amp.name for amp in frame.detector.amps]
-        measured = np.array([[column.get(name, np.nan) for column in columns] for name in names])
+        measured = np.array([[amp_levels.get(name, np.nan) for amp_levels in levels_by_exposure] for name in names])
         curves = fit_curves(np.array(times), measured)
         frame.image, frame.variance, frame.mask, frame.unit = TABLE_IMAGE, None, None, "electron"
         frame.applied.append("fit_linearity")
@@ -239,9 +242,9 @@ class BuildLinearity:
             frame.calib_table[name] = {
                 f"{level:.7g}": float(value) for level, value in zip(curve.levels, curve.corrections, strict=True)
             }
-        frame.metrics.update({"n_inputs": len(members), "n_levels": n_levels, "n_amps_fitted": len(frame.calib_table)})
+        frame.metrics.update({"n_inputs": len(inputs), "n_levels": n_levels, "n_amps_fitted": len(frame.calib_table)})
         frame.tables["ramp"] = {
-            "exposure": [member.info.exposure_id for member in members],
+            "exposure": [input_exposure.info.exposure_id for input_exposure in inputs],
             "exposure_time_s": times,
             **{f"level_{name}_electron": list(map(float, row)) for name, row in zip(names, measured, strict=True)},
         }

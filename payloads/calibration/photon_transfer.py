@@ -12,7 +12,9 @@ from payloads.isr.statistics import clipped_statistics
 from payloads.kernel import kernel
 
 N_SIGMA = 5.0
+"""Clipping threshold for pixels, and for points of the fit, in standard deviations."""
 MIN_PIXELS = 1000
+"""Minimum number of good pixels for a point."""
 MAX_LEVEL_DIFFERENCE = 0.05
 """Maximum fractional difference between the levels of a pair of flats."""
 
@@ -26,7 +28,7 @@ MODEL_ERROR = 1e-3
 
 @dataclass(frozen=True)
 class PairPoint:
-    """One pair of flats in one amp.
+    """One point of the photon transfer curve: the statistics of one pair of flats in one amp.
 
     Attributes
     ----------
@@ -44,7 +46,7 @@ class PairPoint:
 
 @kernel
 def covariances(difference, good, n_lags):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
-    """Return the mean product of good pixels at some distance in rows and columns, for both directions of columns."""
+    """Return the mean product of good pixels for each lag in rows and columns; lags to the left and right are averaged."""
     height, width = difference.shape
     covariance = np.zeros((n_lags, n_lags))
     for j in range(n_lags):
@@ -99,22 +101,22 @@ def measure_pair(
         return None
     difference = (np.float64(second_level) * first - np.float64(first_level) * second) / mean
     used = good.copy()
-    centre, spread = 0.0, float("inf")
+    centre, stdev = 0.0, float("inf")
     statistics = clipped_statistics(difference[good].astype(np.float32))
     if statistics is None:
         return None
-    centre, spread = statistics[1], statistics[2]
+    centre, stdev = statistics[1], statistics[2]
     for _ in range(3):
-        used = good & (np.abs(difference - centre) <= N_SIGMA * spread)
+        used = good & (np.abs(difference - centre) <= N_SIGMA * stdev)
         if np.count_nonzero(used) < MIN_PIXELS:
             return None
         values = difference[used]
-        centre, spread = float(values.mean()), float(values.std(ddof=1))
-        if spread <= 0:
+        centre, stdev = float(values.mean()), float(values.std(ddof=1))
+        if stdev <= 0:
             break  # a dead amp has no noise; keep the point and leave it to the fit
     difference -= centre
     covariance = 0.5 * covariances(difference, used, n_lags)
-    return PairPoint(mean, 0.5 * spread**2, int(np.count_nonzero(used)), covariance)
+    return PairPoint(mean, 0.5 * stdev**2, int(np.count_nonzero(used)), covariance)
 
 
 @dataclass(frozen=True)
@@ -169,14 +171,14 @@ def _below_turnoff(mean: NDArray[np.float64], variance: NDArray[np.float64]) -> 
     """Return the points below the turn-off, and whether there is a turn-off."""
     order = np.argsort(mean)
     keep = np.ones(len(mean), dtype=bool)
-    highest = -np.inf
+    max_variance = -np.inf
     for rank, index in enumerate(order):
         remaining = variance[order[rank:]]
         # A single low pair is an outlier of the fit; if all following pairs are low, it is the turn-off.
-        if highest > 0 and (remaining < (1.0 - TURNOFF_DROP_FRACTION) * highest).all():
+        if max_variance > 0 and (remaining < (1.0 - TURNOFF_DROP_FRACTION) * max_variance).all():
             keep[order[rank:]] = False
             return keep, True
-        highest = max(highest, float(variance[index]))
+        max_variance = max(max_variance, float(variance[index]))
     return keep, False
 
 
@@ -203,20 +205,20 @@ def fit_photon_transfer(
 
     mean = np.array([point.mean_adu for point in points])
     variance = np.array([point.variance_adu2 for point in points])
-    pixels = np.array([point.n_pixels for point in points], dtype=np.float64)
+    n_pixels = np.array([point.n_pixels for point in points], dtype=np.float64)
     if len(points) < MIN_POINTS:
         return None
     keep, has_turnoff = _below_turnoff(mean, variance)
     noise_guess = read_noise_adu**2 if read_noise_adu else 25.0
     a00_scale = 1e-6
 
-    def residuals(parameters: NDArray[np.float64], use: NDArray[np.bool_]) -> NDArray[np.float64]:
+    def residuals(parameters: NDArray[np.float64], is_used: NDArray[np.bool_]) -> NDArray[np.float64]:
         gain, a00, noise = np.exp(parameters[0]), parameters[1] * a00_scale, parameters[2] * noise_guess
-        expected = model_variance(mean[use], gain, a00, noise)
+        expected = model_variance(mean[is_used], gain, a00, noise)
         # Use the error of the expected variance. The error of the measured one would favour pairs that are low by
         # chance.
-        error = np.abs(expected) * np.sqrt(2.0 / pixels[use] + MODEL_ERROR**2) + 1e-12
-        normalised = (variance[use] - expected) / error
+        error = np.abs(expected) * np.sqrt(2.0 / n_pixels[is_used] + MODEL_ERROR**2) + 1e-12
+        normalised = (variance[is_used] - expected) / error
         if read_noise_adu:
             # The overscan's noise is only a prior (5 % in variance): it is inexact, and misses a part of the read noise.
             normalised = np.append(normalised, (noise - noise_guess) / (0.05 * noise_guess))
@@ -248,9 +250,15 @@ def fit_photon_transfer(
         return None
     # To second order C_ij = a_ij mu^2 (1 + 4/3 a00 mu g): charge that has moved once moves again.
     model_term = mean[keep] ** 2 * (1.0 + 4.0 / 3.0 * a00 * mean[keep] * gain)
-    weights = pixels[keep] / np.maximum(variance[keep], 1e-9) ** 2
-    neighbours = [
-        float(np.sum(weights * model_term * [p.covariance_adu2[j, i] for p, k in zip(points, keep, strict=True) if k]))
+    weights = n_pixels[keep] / np.maximum(variance[keep], 1e-9) ** 2
+    neighbour_coefficients = [
+        float(
+            np.sum(
+                weights
+                * model_term
+                * [p.covariance_adu2[j, i] for p, is_kept in zip(points, keep, strict=True) if is_kept]
+            )
+        )
         / float(np.sum(weights * model_term**2))
         for j, i in ((0, 1), (1, 0))
     ]
@@ -261,8 +269,8 @@ def fit_photon_transfer(
         gain_error=gain * float(np.sqrt(covariance[0, 0])) * scale,
         a00=a00,
         a00_error=float(np.sqrt(covariance[1, 1])) * a00_scale * scale,
-        a10=neighbours[0],
-        a01=neighbours[1],
+        a10=neighbour_coefficients[0],
+        a01=neighbour_coefficients[1],
         noise_electron=float(np.sqrt(max(fit.x[2] * noise_guess, 0.0))) * gain,
         turnoff_electron=brightest if has_turnoff else None,
         brightest_electron=brightest,

@@ -1,4 +1,7 @@
-"""Payload ``build_ptc``: gain, read noise, a00 and turn-off of every amp, from pairs of flats at many levels."""
+"""Payload ``build_ptc``: fit the photon transfer curve (PTC) of every amp to pairs of flats at many levels.
+
+The fit gives the gain, the read noise, the brighter-fatter coefficient a00 and the turn-off level.
+"""
 
 import math
 from typing import ClassVar
@@ -13,11 +16,11 @@ from payloads.calibration.photon_transfer import (
     fit_photon_transfer,
     measure_pair,
 )
-from payloads.calibration.sequence import Member, calibrated, find_flat_pairs, load_members
+from payloads.calibration.sequence import InputExposure, calibrate_each, find_flat_pairs, load_input_exposures
 from payloads.isr.overscan_noise import overscan_variance_factor
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.mask import CR, NOT_FOR_STATISTICS
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 from payloads.plugin import Frame, PayloadConfig
 from rapid.definitions.camera.models import Amp
 from rapid.definitions.exposure.models import ImageType
@@ -77,32 +80,34 @@ class BuildPtc:
             Raised if there are too few pairs, or if the exposures are not flats of this detector.
         """
         config = self.config
-        members = load_members(frame, what="gains", kinds={ImageType.FLAT}, min_count=2 * config.min_pairs)
-        pairs = find_flat_pairs(members)
+        inputs = load_input_exposures(
+            frame, calib_name="gains", image_types={ImageType.FLAT}, min_count=2 * config.min_pairs
+        )
+        pairs = find_flat_pairs(inputs)
         if len(pairs) < config.min_pairs:
             raise PayloadError(
                 f"{len(pairs)} pairs of flats of equal exposure time; {config.min_pairs} are needed", n_pairs=len(pairs)
             )
         points: dict[str, list[PairPoint]] = {}
-        noises: dict[str, list[float]] = {}
+        read_noises_adu: dict[str, list[float]] = {}
         n_used = 0
         for pair in pairs:
-            n_used += self._add_pair(frame, pair, points, noises)
+            n_used += self._add_pair(frame, pair, points, read_noises_adu)
         frame.image, frame.variance, frame.mask, frame.unit = TABLE_IMAGE, None, None, "electron/ADU"
         frame.applied.append("photon_transfer")
         frame.amps, frame.calib_table = {}, {}
-        rows: dict[str, list[float | str | bool]] = {
+        table_columns: dict[str, list[float | str | bool]] = {
             name: []
             for name in ("amp", "mean_adu", "variance_adu2", "covariance_10_adu2", "covariance_01_adu2", "used")
         }
         for amp in frame.detector.amps:
-            self._fit_amp(frame, amp, points.get(amp.name, []), noises.get(amp.name, []), rows)
-        frame.tables["photon_transfer"] = dict(rows)
+            self._fit_amp(frame, amp, points.get(amp.name, []), read_noises_adu.get(amp.name, []), table_columns)
+        frame.tables["photon_transfer"] = dict(table_columns)
         gains = [row["gain"] for row in frame.calib_table.values() if "gain" in row]
         frame.metrics.update(
             {
                 "n_pairs": n_used,
-                "n_inputs": len(members),
+                "n_inputs": len(inputs),
                 "n_amps_fitted": len(gains),
                 "gain_median_electron_per_adu": float(np.median(gains)) if gains else None,
             }
@@ -111,22 +116,24 @@ class BuildPtc:
     def _add_pair(
         self,
         frame: Frame,
-        pair: tuple[Member, Member],
+        pair: tuple[InputExposure, InputExposure],
         points: dict[str, list[PairPoint]],
-        noises: dict[str, list[float]],
+        read_noises_adu: dict[str, list[float]],
     ) -> bool:
         """Measure one pair; return whether any amp has a value."""
-        first, second = calibrated(frame, self._isr, list(pair))
+        first, second = calibrate_each(frame, self._isr, list(pair))
         if first.image is None or second.image is None or first.mask is None or second.mask is None:
             return False
         edge, has_point = self.config.edge_px, False
         for amp in frame.detector.amps:
-            gains = [number_of(exposure.amps[amp.name].get("gain_electron_per_adu")) for exposure in (first, second)]
+            gains = [
+                as_finite_float(exposure.amps[amp.name].get("gain_electron_per_adu")) for exposure in (first, second)
+            ]
             if gains[0] is None or gains[1] is None:
                 continue  # the amplifier is excluded
             box = amp.trimmed
-            inner_x, inner_y = min(edge, box.width // 8), min(edge, box.height // 8)
-            region = (slice(box.y0 + inner_y, box.y1 - inner_y), slice(box.x0 + inner_x, box.x1 - inner_x))
+            margin_x, margin_y = min(edge, box.width // 8), min(edge, box.height // 8)
+            region = (slice(box.y0 + margin_y, box.y1 - margin_y), slice(box.x0 + margin_x, box.x1 - margin_x))
             bad = (first.mask[region] | second.mask[region]) & (NOT_FOR_STATISTICS | CR)
             point = measure_pair(
                 first.image[region] / np.float32(gains[0]),
@@ -139,9 +146,9 @@ class BuildPtc:
             has_point = True
             points.setdefault(amp.name, []).append(point)
             for exposure, gain in zip((first, second), gains, strict=True):
-                noise = number_of(exposure.amps[amp.name].get("read_noise_electron"))
+                noise = as_finite_float(exposure.amps[amp.name].get("read_noise_electron"))
                 if noise is not None and gain:
-                    noises.setdefault(amp.name, []).append(noise / gain)
+                    read_noises_adu.setdefault(amp.name, []).append(noise / gain)
         return has_point
 
     def _fit_amp(
@@ -149,10 +156,10 @@ class BuildPtc:
         frame: Frame,
         amp: Amp,
         points: list[PairPoint],
-        noises: list[float],
-        rows: dict[str, list[float | str | bool]],
+        read_noises_adu: list[float],
+        table_columns: dict[str, list[float | str | bool]],
     ) -> None:
-        noise_adu = float(np.median(noises)) if noises else None
+        noise_adu = float(np.median(read_noises_adu)) if read_noises_adu else None
         # The variance of pairs includes the noise added by the overscan subtraction; the reported read noise does not.
         overscan_noise_factor = math.sqrt(overscan_variance_factor(amp))
         fit = fit_photon_transfer(
@@ -170,8 +177,8 @@ class BuildPtc:
                 float(point.covariance_adu2[1, 0]),
                 bool(is_used),
             )
-            for column, value in zip(rows, values, strict=True):
-                rows[column].append(value)
+            for column, value in zip(table_columns, values, strict=True):
+                table_columns[column].append(value)
         metrics = _make_metrics(fit, noise_adu, overscan_noise_factor)
         frame.amps[amp.name] = {**dict.fromkeys(_METRIC_NAMES), **metrics, "n_pairs": int(used.sum())}
         if fit is not None and frame.calib_table is not None:

@@ -14,7 +14,7 @@ EXPOSURE_TIME_TOLERANCE = 1e-3
 
 
 @dataclass(frozen=True)
-class Member:
+class InputExposure:
     """One input exposure of a calib, and the function that loads it."""
 
     info: ExposureInfo
@@ -46,14 +46,16 @@ class CalibsWithReplacement:
         return self._plane if kind == self._kind else self._calibs.get(kind)
 
 
-def load_members(frame: Frame, *, what: str, kinds: Collection[ImageType], min_count: int) -> list[Member]:
-    """Return the input exposures of a build.
+def load_input_exposures(
+    frame: Frame, *, calib_name: str, image_types: Collection[ImageType], min_count: int
+) -> list[InputExposure]:
+    """Return the input exposures from which a calib is built.
 
     Parameters
     ----------
-    what
+    calib_name
         Name of the calib, for messages.
-    kinds
+    image_types
         Allowed image types.
     min_count
         Minimum number of exposures.
@@ -63,7 +65,7 @@ def load_members(frame: Frame, *, what: str, kinds: Collection[ImageType], min_c
     PayloadError
         Raised if there are too few, or one is of another detector or kind.
     """
-    members = []
+    inputs = []
     for load in frame.inputs:
         info = load().info
         if info.is_guider or (info.camera, info.detector) != (frame.info.camera, frame.info.detector):
@@ -72,48 +74,48 @@ def load_members(frame: Frame, *, what: str, kinds: Collection[ImageType], min_c
                 f"not {frame.info.camera} {frame.info.detector_name}",
                 exposure=info.exposure_id,
             )
-        if info.image_type not in kinds:
-            allowed = " or ".join(sorted(kind.value for kind in kinds))
+        if info.image_type not in image_types:
+            allowed = " or ".join(sorted(image_type.value for image_type in image_types))
             raise PayloadError(
                 f"exposure {info.exposure_id} is a {info.image_type.value}, not a {allowed}: "
-                f"it cannot be used to build {what}",
+                f"it cannot be used to build {calib_name}",
                 exposure=info.exposure_id,
             )
-        members.append(Member(info, load))
-    if len(members) < min_count:
+        inputs.append(InputExposure(info, load))
+    if len(inputs) < min_count:
         raise PayloadError(
-            f"{len(members)} exposures to build {what} from; {min_count} are needed", n_inputs=len(members)
+            f"{len(inputs)} exposures to build {calib_name} from; {min_count} are needed", n_inputs=len(inputs)
         )
-    return members
+    return inputs
 
 
-def find_flat_pairs(members: list[Member]) -> list[tuple[Member, Member]]:
+def find_flat_pairs(inputs: list[InputExposure]) -> list[tuple[InputExposure, InputExposure]]:
     """Return pairs of flats: successive ones with equal exposure time and filter."""
-    unpaired: list[Member] = []
+    unpaired: list[InputExposure] = []
     pairs = []
-    for member in members:
-        time_s = member.info.exposure_time_s or 0.0
+    for input_exposure in inputs:
+        time_s = input_exposure.info.exposure_time_s or 0.0
         for index, other in enumerate(unpaired):
-            other_s = other.info.exposure_time_s or 0.0
-            is_same = abs(time_s - other_s) <= EXPOSURE_TIME_TOLERANCE * max(time_s, other_s)
-            if is_same and member.info.physical_filter == other.info.physical_filter:
-                pairs.append((unpaired.pop(index), member))
+            other_time_s = other.info.exposure_time_s or 0.0
+            is_same_time = abs(time_s - other_time_s) <= EXPOSURE_TIME_TOLERANCE * max(time_s, other_time_s)
+            if is_same_time and input_exposure.info.physical_filter == other.info.physical_filter:
+                pairs.append((unpaired.pop(index), input_exposure))
                 break
         else:
-            unpaired.append(member)
+            unpaired.append(input_exposure)
     return pairs
 
 
-def calibrated(frame: Frame, isr: Isr, members: list[Member]) -> Iterator[Frame]:
-    """Yield each exposure after ISR, and copy the calibration metadata of the first to the build's frame.
+def calibrate_each(frame: Frame, isr: Isr, inputs: list[InputExposure]) -> Iterator[Frame]:
+    """Yield each exposure after ISR, and copy the calibration metadata of the first to ``frame``, the new calib's frame.
 
     Raises
     ------
     PayloadError
         Raised if an exposure would be calibrated differently from the first, or has a different size.
     """
-    for index, member in enumerate(members):
-        exposure = member.load()
+    for index, input_exposure in enumerate(inputs):
+        exposure = input_exposure.load()
         isr.run(exposure)
         if exposure.image is None or exposure.mask is None:
             raise PayloadError(f"exposure {exposure.info.exposure_id} has no image", exposure=exposure.info.exposure_id)
@@ -133,7 +135,7 @@ def calibrated(frame: Frame, isr: Isr, members: list[Member]) -> Iterator[Frame]
 
 
 def copy_calibration_metadata(frame: Frame, exposure: Frame) -> None:
-    """Copy the calibration metadata of an input to the build's frame."""
+    """Copy the detector, the applied corrections and the calib ids of an input exposure to the new calib's frame."""
     frame.detector = exposure.detector
     frame.applied = list(exposure.applied)
     frame.calib_ids = dict(exposure.calib_ids)

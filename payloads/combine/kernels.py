@@ -1,4 +1,7 @@
-"""Combine exposures pixel by pixel: a robust clipped mean."""
+"""Combine exposures pixel by pixel: a robust clipped mean.
+
+In the work arrays, a *column* holds the values of one pixel in all exposures.
+"""
 
 import numpy as np
 from numpy.typing import NDArray
@@ -9,6 +12,7 @@ from payloads.kernel import kernel
 from payloads.mask import BAD
 
 N_SIGMA = 3.0
+"""Clipping threshold in standard deviations."""
 N_ITERATIONS = 3
 MIN_FOR_QUARTILES = 4
 """Minimum number of values for using quartiles. With three, an outlier widens them so much that it is never clipped."""
@@ -20,14 +24,14 @@ MIN_FOR_SCATTER = 5
 """Minimum number of values for which their scatter estimates the variance better than the expected noise does."""
 
 
-BLOCK = 256
+CHUNK_PIXELS = 256
 """Number of pixels processed together, so that they fit into the processor's fastest caches and loops are
 vectorised.
 """
 
 
 @kernel(allocates=False)
-def _swap_keys(bits):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _toggle_sortable_bits(bits):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     """Turn the bits of float32 numbers into integers of the same order, or back: sorting integers is four times faster."""
     for row in range(bits.shape[0]):
         line = bits[row]
@@ -36,9 +40,9 @@ def _swap_keys(bits):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
 
 
 @kernel(allocates=False)
-def _start_columns(ranked, n, noise, centre, sigma):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _initialise_estimates(sorted_values, n, noise, centre, sigma):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     """Set the initial centre and deviation of sorted columns, using the first ``n`` values of each."""
-    lower, upper = ranked[(n - 1) // 2], ranked[n // 2]
+    lower, upper = sorted_values[(n - 1) // 2], sorted_values[n // 2]
     for pixel in range(centre.shape[0]):
         centre[pixel] = np.float32(0.5) * (lower[pixel] + upper[pixel])
         sigma[pixel] = noise[pixel]
@@ -46,46 +50,46 @@ def _start_columns(ranked, n, noise, centre, sigma):  # type: ignore[no-untyped-
         return
     low, high = 0.25 * (n - 1), 0.75 * (n - 1)
     i, j = int(low), int(high)
-    to_next, to_last = np.float32(low - i), np.float32(high - j)
-    a, b, c, d = ranked[i], ranked[i + 1], ranked[j], ranked[min(j + 1, n - 1)]
+    low_fraction, high_fraction = np.float32(low - i), np.float32(high - j)
+    a, b, c, d = sorted_values[i], sorted_values[i + 1], sorted_values[j], sorted_values[min(j + 1, n - 1)]
     for pixel in range(centre.shape[0]):
-        first_quartile = a[pixel] + to_next * (b[pixel] - a[pixel])
-        last_quartile = c[pixel] + to_last * (d[pixel] - c[pixel])
-        sigma[pixel] = max(noise[pixel], np.float32(SIGMA_PER_IQR) * (last_quartile - first_quartile))
+        first_quartile = a[pixel] + low_fraction * (b[pixel] - a[pixel])
+        third_quartile = c[pixel] + high_fraction * (d[pixel] - c[pixel])
+        sigma[pixel] = max(noise[pixel], np.float32(SIGMA_PER_IQR) * (third_quartile - first_quartile))
 
 
 @kernel(allocates=False)
-def _sum_columns(ranked, centre, sigma, kept, total, squares):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _sum_unclipped(sorted_values, centre, sigma, n_kept, total, squares):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     """Sum up the values within `N_SIGMA` of the centre, relative to it."""
     zero, one = np.float32(0), np.float32(1)
-    kept[:] = zero
+    n_kept[:] = zero
     total[:] = zero
     squares[:] = zero
-    for i in range(ranked.shape[0]):
-        row = ranked[i]
+    for i in range(sorted_values.shape[0]):
+        row = sorted_values[i]
         for pixel in range(row.shape[0]):
-            off = row[pixel] - centre[pixel]
-            inside = abs(off) <= np.float32(N_SIGMA) * sigma[pixel]
-            used = off if inside else zero
-            kept[pixel] += one if inside else zero
+            deviation = row[pixel] - centre[pixel]
+            inside = abs(deviation) <= np.float32(N_SIGMA) * sigma[pixel]
+            used = deviation if inside else zero
+            n_kept[pixel] += one if inside else zero
             total[pixel] += used
             squares[pixel] += used * used
 
 
 @kernel(allocates=False, error_model="numpy")
-def _centre_columns(lowest, noise, centre, sigma, kept, total, spread):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Update centre and deviation after `_sum_columns`, and turn the sum of squares into that about the new centre."""
+def _update_estimates(lowest, noise, centre, sigma, n_kept, total, sum_of_squares):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+    """Update centre and deviation after `_sum_unclipped`, and turn the sum of squares into that about the new centre."""
     zero, one = np.float32(0), np.float32(1)
     for pixel in range(centre.shape[0]):
-        none = kept[pixel] == zero
-        number = max(kept[pixel], one)
-        shift = total[pixel] / number
-        around = max(zero, spread[pixel] - number * shift * shift)
-        scatter = max(noise[pixel], np.sqrt(around / max(number - one, one)))
-        spread[pixel] = around
-        centre[pixel] = lowest[pixel] if none else centre[pixel] + shift
-        sigma[pixel] = zero if none else scatter  # if none was kept, only the lowest value is used from now on
-        kept[pixel] = number
+        is_empty = n_kept[pixel] == zero
+        n_values = max(n_kept[pixel], one)
+        shift = total[pixel] / n_values
+        squares_about_mean = max(zero, sum_of_squares[pixel] - n_values * shift * shift)
+        scatter = max(noise[pixel], np.sqrt(squares_about_mean / max(n_values - one, one)))
+        sum_of_squares[pixel] = squares_about_mean
+        centre[pixel] = lowest[pixel] if is_empty else centre[pixel] + shift
+        sigma[pixel] = zero if is_empty else scatter  # if none was kept, only the lowest value is used from now on
+        n_kept[pixel] = n_values
 
 
 @kernel(error_model="numpy")
@@ -93,50 +97,52 @@ def _combine(values, noise_by_pixel, network, n_iterations, mean, variance, coun
     """Do the work of `combine_clipped`, with the sorting network for the number of exposures."""
     n_exposures, n_pixels = values.shape
     infinite, one = np.float32(np.inf), np.float32(1)
-    ranked = np.full((n_exposures, BLOCK), infinite)
-    bits = ranked.view(np.int32)
-    noise, centre, sigma, kept, total, spread = np.zeros((6, BLOCK), dtype=np.float32)
-    valid = np.zeros(BLOCK, dtype=np.int32)
-    for first in range(0, n_pixels, BLOCK):
-        size = min(BLOCK, n_pixels - first)
+    sorted_values = np.full((n_exposures, CHUNK_PIXELS), infinite)
+    bits = sorted_values.view(np.int32)
+    noise, centre, sigma, n_kept, total, sum_of_squares = np.zeros((6, CHUNK_PIXELS), dtype=np.float32)
+    n_valid = np.zeros(CHUNK_PIXELS, dtype=np.int32)
+    for first in range(0, n_pixels, CHUNK_PIXELS):
+        size = min(CHUNK_PIXELS, n_pixels - first)
         # Always process complete rows of the block, even if its last pixels are unused: a narrower view is not
         # contiguous.
-        for pixel in range(BLOCK):
-            valid[pixel] = 0
+        for pixel in range(CHUNK_PIXELS):
+            n_valid[pixel] = 0
         block_noise = noise_by_pixel[first : first + size]
         for pixel in range(size):
             noise[pixel] = block_noise[pixel]
         for exposure in range(n_exposures):
-            row, target = values[exposure, first : first + size], ranked[exposure]
+            row, target = values[exposure, first : first + size], sorted_values[exposure]
             for pixel in range(size):
                 finite = row[pixel] - row[pixel] == np.float32(0)
                 target[pixel] = row[pixel] if finite else infinite  # sorted after all others
-                valid[pixel] += np.int32(finite)
-        _swap_keys(bits)
+                n_valid[pixel] += np.int32(finite)
+        _toggle_sortable_bits(bits)
         sort_columns(bits, network)
-        _swap_keys(bits)
+        _toggle_sortable_bits(bits)
         min_valid = np.int32(n_exposures)
         for pixel in range(size):
-            min_valid = min(min_valid, valid[pixel])
+            min_valid = min(min_valid, n_valid[pixel])
         if min_valid == n_exposures:
-            _start_columns(ranked, n_exposures, noise, centre, sigma)
+            _initialise_estimates(sorted_values, n_exposures, noise, centre, sigma)
         else:
             for pixel in range(size):
                 column = slice(pixel, pixel + 1)
-                _start_columns(ranked[:, column], max(valid[pixel], 1), noise[column], centre[column], sigma[column])
+                _initialise_estimates(
+                    sorted_values[:, column], max(n_valid[pixel], 1), noise[column], centre[column], sigma[column]
+                )
         for _ in range(n_iterations):
-            _sum_columns(ranked, centre, sigma, kept, total, spread)
-            _centre_columns(ranked[0], noise, centre, sigma, kept, total, spread)
+            _sum_unclipped(sorted_values, centre, sigma, n_kept, total, sum_of_squares)
+            _update_estimates(sorted_values[0], noise, centre, sigma, n_kept, total, sum_of_squares)
         last = first + size
         block_mean, block_variance, block_counts = mean[first:last], variance[first:last], counts[first:last]
         for pixel in range(size):
-            number = kept[pixel]
-            has_value = valid[pixel] > 0
-            scatter = spread[pixel] / max(number - one, one)
-            of_mean = (scatter if number >= MIN_FOR_SCATTER else noise[pixel] * noise[pixel]) / number
+            n_values = n_kept[pixel]
+            has_value = n_valid[pixel] > 0
+            scatter = sum_of_squares[pixel] / max(n_values - one, one)
+            variance_of_mean = (scatter if n_values >= MIN_FOR_SCATTER else noise[pixel] * noise[pixel]) / n_values
             block_mean[pixel] = centre[pixel] if has_value else np.float32(np.nan)
-            block_variance[pixel] = of_mean if has_value else np.float32(np.nan)
-            block_counts[pixel] = np.int32(number) if has_value else np.int32(0)
+            block_variance[pixel] = variance_of_mean if has_value else np.float32(np.nan)
+            block_counts[pixel] = np.int32(n_values) if has_value else np.int32(0)
 
 
 @kernel(allocates=False, error_model="numpy")

@@ -17,8 +17,8 @@ def _select_pixels(
 ) -> tuple[NDArray[np.float32], NDArray[np.float32]]:
     """Return an amplifier's pixels that are finite in both images."""
     x0, y0 = (int(value) for value in layout.placements[amp, :2])
-    low, high = -(-y0 // ROW_STEP), -(-(y0 + layout.data.height) // ROW_STEP)
-    a, b = (plane[low:high, x0 : x0 + layout.data.width] for plane in pair)
+    first_row, end_row = -(-y0 // ROW_STEP), -(-(y0 + layout.data.height) // ROW_STEP)
+    a, b = (plane[first_row:end_row, x0 : x0 + layout.data.width] for plane in pair)
     good = np.isfinite(a) & np.isfinite(b)
     return a[good], b[good]
 
@@ -36,8 +36,8 @@ def measure_pair_scatter(stack: ImageStack, layout: AmpLayout) -> NDArray[np.flo
         pair = stack.read_pair(2 * index, ROW_STEP)
         for amp in range(len(layout.names)):
             a, b = _select_pixels(pair, layout, amp)
-            difference = clipped_statistics(a - b)
-            scatters[index, amp] = difference[2] / np.sqrt(2.0) if difference else np.nan
+            difference_statistics = clipped_statistics(a - b)
+            scatters[index, amp] = difference_statistics[2] / np.sqrt(2.0) if difference_statistics else np.nan
     is_measured = np.isfinite(scatters).any(axis=0)
     noise = np.full(len(layout.names), np.nan)
     noise[is_measured] = np.nanmedian(scatters[:, is_measured], axis=0)
@@ -77,22 +77,22 @@ def measure_pair_gains(
         if abs(first_scale - second_scale) > MAX_LEVEL_DIFFERENCE * max(first_scale, second_scale):
             continue
         pair = stack.read_pair(first, ROW_STEP)
-        gains = np.full(n_amps, np.nan)
+        gain_ratios = np.full(n_amps, np.nan)
         for amp in range(n_amps):
             a, b = _select_pixels(pair, layout, amp)
-            level = clipped_statistics(0.5 * (a + b))
+            level_statistics = clipped_statistics(0.5 * (a + b))
             # The flats are already divided by their scales, so that drift of the lamp does not count as noise.
-            difference = clipped_statistics(a - b)
-            if level is None or difference is None or level[1] <= 0:
+            difference_statistics = clipped_statistics(a - b)
+            if level_statistics is None or difference_statistics is None or level_statistics[1] <= 0:
                 continue
-            mean_level = level[1]
+            mean_level = level_statistics[1]
             # The expected variance is the scaled photon noise plus the read noise of both images.
             photon_variance = mean_level * (1.0 / first_scale + 1.0 / second_scale)
             read_variance = max(0.0, noise[first, amp] ** 2 + noise[first + 1, amp] ** 2 - photon_variance)
-            measured = difference[2] ** 2 - read_variance
-            if measured > 0:
-                gains[amp] = photon_variance / measured
-        ratios.append(gains)
+            measured_photon_variance = difference_statistics[2] ** 2 - read_variance
+            if measured_photon_variance > 0:
+                gain_ratios[amp] = photon_variance / measured_photon_variance
+        ratios.append(gain_ratios)
     if not ratios:
         return np.full(n_amps, np.nan)
     stacked = np.array(ratios)

@@ -1,8 +1,8 @@
 """Payloads ``build_bias``, ``build_dark`` and ``build_flat``: combine one detector's exposures into a calib.
 
 `payloads.isr` calibrates each input with the steps for its kind, and `payloads.combine.stack` combines the pixels with
-a value. The method follows cp_pipe, for one detector. A flat is normalised by the level of its detector, so it does not
-contain the relative throughput of detectors. The levels are kept as metrics, from which a later step can derive that.
+a value. The method follows the LSST package cp_pipe, for one detector. A flat is normalised by the level of its detector,
+so it does not contain the relative throughput of detectors. A later step can derive that from the levels in the metrics.
 The clipping removes cosmic rays. Charge-transfer inefficiency and the brighter-fatter effect are not corrected.
 
 Known defects are combined like other pixels and only left out of the metrics, so that ``build_defects`` can find the
@@ -29,7 +29,7 @@ from payloads.isr.payload import Isr, IsrConfig
 from payloads.isr.statistics import clipped_statistics, measure_region
 from payloads.isr.steps import INVALID_PIXEL_PLANES
 from payloads.mask import BAD, NO_DATA
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 from payloads.plugin import EXCLUDED, CalibPlane, Calibs, Frame, PayloadConfig
 from rapid.definitions.calib_kinds import calib_kind
 from rapid.errors import PayloadError
@@ -65,17 +65,19 @@ class _InputStatistics:
         """Record the amplifiers that are excluded in an input."""
         excluded = {amp: str(row[EXCLUDED]) for amp, row in exposure.amps.items() if row.get(EXCLUDED)}
         self.excluded = (
-            excluded if self.excluded is None else {a: reason for a, reason in self.excluded.items() if a in excluded}
+            excluded
+            if self.excluded is None
+            else {amp_name: reason for amp_name, reason in self.excluded.items() if amp_name in excluded}
         )
 
 
-class _Build:
+class _BuildBase:
     """The base class of the bias, dark and flat builds."""
 
     version: ClassVar[str] = "1"
     kind: ClassVar[str]
     unit: ClassVar[str]
-    empty: ClassVar[float]
+    neutral_value: ClassVar[float]
     """Value of a pixel without any measurement, chosen so that it changes nothing when the calib is applied."""
     Config = BuildConfig
 
@@ -130,7 +132,7 @@ class _Build:
         with ExitStack() as cleanup:
             for load in frame.inputs:
                 exposure = load()
-                self._check(frame, exposure)
+                self._check_input(frame, exposure)
                 self._isr.run(exposure)
                 if exposure.image is None or exposure.mask is None:
                     raise PayloadError(f"exposure {exposure.info.exposure_id} has no image to combine")
@@ -148,12 +150,12 @@ class _Build:
                         f"({exposure.calib_ids}, not {frame.calib_ids})",
                         exposure=exposure.info.exposure_id,
                     )
-                self._add(stack, exposure, layout, inputs)
+                self._add_input(stack, exposure, layout, inputs)
             if stack is None or layout is None:
                 raise PayloadError(f"no exposures to build a {self.kind} from")
             self._combine(frame, stack, layout, inputs, exposure)
 
-    def _check(self, frame: Frame, exposure: Frame) -> None:
+    def _check_input(self, frame: Frame, exposure: Frame) -> None:
         if exposure.info.is_guider:
             raise PayloadError(
                 f"exposure {exposure.info.exposure_id} is a guider file", exposure=exposure.info.exposure_id
@@ -165,7 +167,7 @@ class _Build:
                 exposure=exposure.info.exposure_id,
             )
 
-    def _add(self, stack: ImageStack, exposure: Frame, layout: AmpLayout, inputs: _InputStatistics) -> None:
+    def _add_input(self, stack: ImageStack, exposure: Frame, layout: AmpLayout, inputs: _InputStatistics) -> None:
         image, mask = exposure.image, exposure.mask
         if image is None or mask is None:
             return
@@ -187,14 +189,14 @@ class _Build:
         scale = self._compute_scale(exposure, statistics[1])
         amps = [exposure.amps[name] for name in layout.names]
         # Use the measured noise, or that of the camera's definition if the overscan gave none.
-        nominal = {amp.name: amp.read_noise for amp in exposure.detector.amps}
+        nominal_read_noise = {amp.name: amp.read_noise for amp in exposure.detector.amps}
         noise = np.array(
             [
-                number_of(amp["read_noise_electron"]) or nominal[name]
+                as_finite_float(amp["read_noise_electron"]) or nominal_read_noise[name]
                 for name, amp in zip(layout.names, amps, strict=True)
             ]
         )
-        levels = np.array([number_of(amp["image_mean_electron"]) or 0.0 for amp in amps])
+        levels = np.array([as_finite_float(amp["image_mean_electron"]) or 0.0 for amp in amps])
         levels = np.full_like(levels, statistics[1]) if is_colour else levels
         inputs.exposures.append(exposure.info.exposure_id)
         inputs.levels.append(statistics[1])
@@ -207,41 +209,41 @@ class _Build:
         stack.append(image)
 
     def _combine(
-        self, frame: Frame, stack: ImageStack, layout: AmpLayout, inputs: _InputStatistics, last: Frame
+        self, frame: Frame, stack: ImageStack, layout: AmpLayout, inputs: _InputStatistics, last_input: Frame
     ) -> None:
-        """Fill the frame with the combined image. The arrays of the ``last`` input are reused, to save memory."""
+        """Fill the frame with the combined image. The arrays of the last input are reused, to save memory."""
         noise = np.sqrt(np.mean(np.square(inputs.noise), axis=0))
         # Without overscan, or with guessed gains, the expected noise may be far from the true one.
         is_uncertain = np.array([amp.is_guess or not amp.has_overscan for amp in frame.detector.amps])
         if is_uncertain.any():
             measured = measure_pair_scatter(stack, layout)
             noise = np.where(is_uncertain & (measured > 0), measured, noise)
-        if last.image is None or last.variance is None or last.mask is None:
-            raise PayloadError(f"exposure {last.info.exposure_id} has no image to combine")
-        mean, variance, counts = stack.combine(layout, noise, out=(last.image, last.variance))
+        if last_input.image is None or last_input.variance is None or last_input.mask is None:
+            raise PayloadError(f"exposure {last_input.info.exposure_id} has no image to combine")
+        mean, variance, counts = stack.combine(layout, noise, out=(last_input.image, last_input.variance))
         norm = self._normalise(frame, mean, variance)
         missing = counts == 0
         excluded = inputs.excluded or {}
         frame.excluded_amps = excluded
         known_bad = self._find_known_bad(frame, inputs)
-        unexpected = missing & ~known_bad
+        is_unexpectedly_missing = missing & ~known_bad
         missing_indices = np.flatnonzero(missing)
-        mean.put(missing_indices, self.empty)
+        mean.put(missing_indices, self.neutral_value)
         variance.put(missing_indices, 0.0)
         self._clear_invalid(mean, counts)
         frame.image, frame.variance = mean, variance
-        frame.mask = np.multiply(known_bad, np.int32(BAD), out=last.mask)
+        frame.mask = np.multiply(known_bad, np.int32(BAD), out=last_input.mask)
         frame.mask.put(missing_indices, NO_DATA)
         frame.counts = counts
         frame.unit = self.unit
         frame.binned = bin_image(mean, 8)
         frame.applied.append("combine")
         unit = self.unit.replace("/", "_per_") or "ratio"
-        box = layout.data
+        imaging_box = layout.data
         scatters = []
         for index, name in enumerate(layout.names):
             x0, y0 = (int(value) for value in layout.placements[index, :2])
-            region = (slice(y0, y0 + box.height), slice(x0, x0 + box.width))
+            region = (slice(y0, y0 + imaging_box.height), slice(x0, x0 + imaging_box.width))
             if name in excluded:
                 frame.amps[name] = {EXCLUDED: excluded[name]}
                 continue
@@ -258,20 +260,20 @@ class _Build:
                     f"calib_stdev_{unit}": statistics[2] if statistics else None,
                     f"input_scatter_{unit}": scatter,
                     f"expected_scatter_{unit}": float(noise[index]) / norm,
-                    "n_pixels_without_input": int(np.count_nonzero(unexpected[region])),
+                    "n_pixels_without_input": int(np.count_nonzero(is_unexpectedly_missing[region])),
                 }
             )
-        overall = measure_region(mean, frame.mask, (slice(0, layout.height), slice(0, layout.width)))
+        detector_statistics = measure_region(mean, frame.mask, (slice(0, layout.height), slice(0, layout.width)))
         valid_scatters = [scatter for scatter in scatters if scatter is not None]
         frame.metrics.update(
             {
                 "n_inputs": stack.n_images,
-                f"calib_mean_{unit}": overall[1] if overall else None,
-                f"calib_stdev_{unit}": overall[2] if overall else None,
+                f"calib_mean_{unit}": detector_statistics[1] if detector_statistics else None,
+                f"calib_stdev_{unit}": detector_statistics[2] if detector_statistics else None,
                 f"input_scatter_{unit}": float(np.median(valid_scatters)) if valid_scatters else None,
                 "input_level_mean_electron": float(np.mean(inputs.levels)),
                 "input_level_scatter_electron": float(np.std(inputs.levels)),
-                "n_pixels_without_input": int(np.count_nonzero(unexpected)),
+                "n_pixels_without_input": int(np.count_nonzero(is_unexpectedly_missing)),
                 "n_clipped_fraction": _clipped_fraction(counts[::16], stack.n_images, known_bad),
             }
         )
@@ -308,25 +310,25 @@ class _Build:
         """Add the metrics that only this kind has."""
 
 
-class BuildBias(_Build):
+class BuildBias(_BuildBase):
     """Payload ``build_bias``: combined bias [electron] from zero-second exposures."""
 
     name: ClassVar[str] = "build_bias"
     kind = "bias"
     unit = "electron"
-    empty = 0.0
+    neutral_value = 0.0
 
     def _compute_scale(self, frame: Frame, level: float) -> float:  # noqa: ARG002 - a bias is not scaled
         return 1.0
 
 
-class BuildDark(_Build):
+class BuildDark(_BuildBase):
     """Payload ``build_dark``: combined dark [electron/s] from bias-subtracted exposures with the shutter closed."""
 
     name: ClassVar[str] = "build_dark"
     kind = "dark"
     unit = "electron/s"
-    empty = 0.0
+    neutral_value = 0.0
 
     def _compute_scale(self, frame: Frame, level: float) -> float:  # noqa: ARG002 - a dark is scaled by time
         time_s = frame.info.dark_time_s or frame.info.exposure_time_s
@@ -342,50 +344,55 @@ class FlatConfig(BuildConfig):
 
 
 class _WithoutGains:
-    """The certified calibs without the PTC. The nominal gains are then applied, and pairs of flats measure their error."""
+    """The certified calibs without the photon transfer curve (PTC), which holds the measured gains.
 
-    def __init__(self, others: Calibs) -> None:
-        self._others = others
+    The nominal gains are then applied, and pairs of flats measure their error.
+    """
+
+    def __init__(self, calibs: Calibs) -> None:
+        self._calibs = calibs
 
     def get(self, kind: str) -> CalibPlane | None:
         """Return the certified calib of a kind; None for the gains."""
-        return None if kind == "ptc" else self._others.get(kind)
+        return None if kind == "ptc" else self._calibs.get(kind)
 
 
-class BuildFlat(_Build):
+class BuildFlat(_BuildBase):
     """Payload ``build_flat``: combined flat (mean 1) from bias- and dark-subtracted exposures of one filter."""
 
     name: ClassVar[str] = "build_flat"
     Config = FlatConfig
     kind = "flat"
     unit = ""
-    empty = 1.0
+    neutral_value = 1.0
 
-    def _check(self, frame: Frame, exposure: Frame) -> None:
-        super()._check(frame, exposure)
+    def _check_input(self, frame: Frame, exposure: Frame) -> None:
+        super()._check_input(frame, exposure)
         if exposure.info.physical_filter != frame.info.physical_filter:
             raise PayloadError(
                 f"exposure {exposure.info.exposure_id} is in filter {exposure.info.physical_filter}, "
                 f"not {frame.info.physical_filter}",
                 exposure=exposure.info.exposure_id,
             )
-        if self._is_for_gains:
+        if self._measures_gains_only:
             exposure.calibs = _WithoutGains(exposure.calibs)
 
     @property
-    def _is_for_gains(self) -> bool:
+    def _measures_gains_only(self) -> bool:
         return isinstance(self.config, FlatConfig) and self.config.gains_only
 
     def _combine(
-        self, frame: Frame, stack: ImageStack, layout: AmpLayout, inputs: _InputStatistics, last: Frame
+        self, frame: Frame, stack: ImageStack, layout: AmpLayout, inputs: _InputStatistics, last_input: Frame
     ) -> None:
-        if not self._is_for_gains:
-            super()._combine(frame, stack, layout, inputs, last)
+        if not self._measures_gains_only:
+            super()._combine(frame, stack, layout, inputs, last_input)
             return
         frame.excluded_amps = excluded = inputs.excluded or {}
         frame.amps |= {name: {EXCLUDED: excluded[name]} if name in excluded else {} for name in layout.names}
         self._add_extra_metrics(frame, stack, layout, inputs)
-        gains = [gain for row in frame.amps.values() if (gain := number_of(row.get("gain_pair_electron_per_adu")))]
+        gains = [
+            gain for row in frame.amps.values() if (gain := as_finite_float(row.get("gain_pair_electron_per_adu")))
+        ]
         frame.metrics.update(
             n_inputs=stack.n_images,
             input_level_mean_electron=float(np.mean(inputs.levels)),
@@ -410,20 +417,20 @@ class BuildFlat(_Build):
 
     def _clear_invalid(self, mean: NDArray[np.float32], counts: NDArray[np.int32]) -> None:
         # An image cannot be divided by a pixel without response. Missing pixels become defects.
-        dead = np.flatnonzero(mean <= 0)
-        mean.put(dead, self.empty)
-        counts.put(dead, 0)
+        unresponsive = np.flatnonzero(mean <= 0)
+        mean.put(unresponsive, self.neutral_value)
+        counts.put(unresponsive, 0)
 
     def _add_extra_metrics(self, frame: Frame, stack: ImageStack, layout: AmpLayout, inputs: _InputStatistics) -> None:
         gains = measure_pair_gains(stack, layout, np.array(inputs.scales), np.array(inputs.noise))
-        used = {amp.name: amp.gain for amp in frame.detector.amps}
+        nominal_gains = {amp.name: amp.gain for amp in frame.detector.amps}
         for index, name in enumerate(layout.names):
             if name in (inputs.excluded or {}):
                 continue
             ratio = gains[index]
             frame.amps[name]["gain_pair_ratio"] = float(ratio) if np.isfinite(ratio) else None
             frame.amps[name]["gain_pair_electron_per_adu"] = (
-                float(ratio * used[name]) if np.isfinite(ratio) and "ptc" not in frame.calib_ids else None
+                float(ratio * nominal_gains[name]) if np.isfinite(ratio) and "ptc" not in frame.calib_ids else None
             )
 
 

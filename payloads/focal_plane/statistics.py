@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from payloads.measured import Metric, number_of
+from payloads.measured import Metric, as_finite_float
 
 
 def _median(ordered: list[float]) -> float:
@@ -29,7 +29,7 @@ def focal_plane_metrics(results: Mapping[int, Mapping[str, Metric]]) -> dict[str
     values: dict[str, list[float]] = {}
     for metrics in results.values():
         for name, value in metrics.items():
-            if (number := number_of(value)) is not None:
+            if (number := as_finite_float(value)) is not None:
                 values.setdefault(name, []).append(number)
     summary: dict[str, Metric] = {}
     for name, samples in sorted(values.items()):

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from payloads.focus.defocus import focus_offset_um
 from payloads.focus.pairs import FocusSide, focus_side
 from payloads.focus.sweep import ASSUMED_SCATTER, MIN_POINTS, FocusFit, fit_focus_sweep
-from payloads.measured import MeasuredExposure, Metric, number_of
+from payloads.measured import MeasuredExposure, Metric, as_finite_float
 from rapid.definitions.camera.headers import FocusKey
 from rapid.definitions.camera.models import Camera
 from rapid.documents import NoExtraFieldsModel
@@ -36,7 +36,7 @@ class SweepPoints(NoExtraFieldsModel):
         """Return the points of all exposures that have both a focus position and a FWHM."""
         points = cls(exposures=[], z_mm=[], fwhm_arcsec=[])
         for summary in summaries:
-            z, fwhm = focus_position_mm(summary), number_of(summary.metrics.get("psf_fwhm_arcsec_median"))
+            z, fwhm = focus_position_mm(summary), as_finite_float(summary.metrics.get("psf_fwhm_arcsec_median"))
             if z is not None and fwhm is not None:
                 points.exposures.append(summary.exposure)
                 points.z_mm.append(z)
@@ -84,8 +84,8 @@ def convert_to_focuser_unit(metrics: Mapping[str, Metric], focuser: FocusKey | N
         {"best_focus_mm", "best_focus_error_mm"} if focuser.unit == "step" and not focuser.step_um else set()
     )
     return {name: value for name, value in metrics.items() if name not in omitted_names} | {
-        "best_focus_position": (number_of(metrics["best_focus_mm"]) or 0.0) / focuser.unit_mm,
-        "best_focus_position_error": (number_of(metrics["best_focus_error_mm"]) or 0.0) / focuser.unit_mm,
+        "best_focus_position": (as_finite_float(metrics["best_focus_mm"]) or 0.0) / focuser.unit_mm,
+        "best_focus_position_error": (as_finite_float(metrics["best_focus_error_mm"]) or 0.0) / focuser.unit_mm,
         "focuser_unit": focuser.unit_name,
     }
 
@@ -141,7 +141,7 @@ def compare_pair(summaries: Iterable[MeasuredExposure], camera: Camera) -> dict[
     exposure_and_diameter_by_side: dict[FocusSide, tuple[int, float]] = {}
     for summary in summaries:
         side = find_focus_side(summary)
-        diameter = number_of(summary.metrics.get(DIAMETER_METRIC))
+        diameter = as_finite_float(summary.metrics.get(DIAMETER_METRIC))
         if side is None:
             raise PayloadError(
                 f"exposure {summary.exposure} is neither intra- nor extra-focal", exposure=summary.exposure

@@ -209,7 +209,7 @@ def _is_hit(  # type: ignore[no-untyped-def] # noqa: ANN202
 ):  # fmt: skip
     """Test whether one pixel is a hit; see `find_cosmic_rays`.
 
-    ``side`` and ``diagonal`` are the neighbour fractions from `star_neighbour_fractions`; ``scratch`` holds the ring's pixels.
+    ``side`` and ``diagonal`` come from `star_neighbour_fractions`; ``scratch`` holds the ring's pixels.
     """
     value = np.float64(image[y, x])
     pixel_variance = np.float64(variance[y, x])
@@ -508,9 +508,9 @@ def find_cosmic_rays(
     A pixel is a hit if it is ``min_sigma`` above the local background (the lower quartile of a ring) and, for one of
     the four pairs of opposite neighbours with mean m, ``f p - m`` exceeds ``contrast_sigma`` times its noise. Here p is
     the height of the pixel, and f is the minimum neighbour fraction of a star of ``sharpest_fwhm_arcsec``
-    (`star_neighbour_fractions`). Then, up to ``n_grow`` times, hits are replaced by their neighbours' value, and the pixels around
-    them are tested with ``grow_sigma``. Hot pixels that are missing from the defect map are also flagged, because one
-    image cannot distinguish them. The outermost rows and columns are not tested.
+    (`star_neighbour_fractions`). Then, up to ``n_grow`` times, hits are replaced by their neighbours' value, and the
+    pixels around them are tested with ``grow_sigma``. Hot pixels that are missing from the defect map are also
+    flagged, because one image cannot distinguish them. The outermost rows and columns are not tested.
 
     If the hits include stars, because the seeing is better than expected or the pixel scale is wrong, the search is
     repeated for the sharpest stars that can still be distinguished from hits.
@@ -526,7 +526,8 @@ def find_cosmic_rays(
         side, diagonal = star_neighbour_fractions(fwhm_px, min_fwhm_px)
         n = _search_hits(
             image, variance, mask, side, diagonal, variance_per_unit, config.min_sigma, config.contrast_sigma,
-            config.grow_sigma, config.n_grow, hits, original_values, _preselection_coefficients(side, diagonal, variance_per_unit, config),
+            config.grow_sigma, config.n_grow, hits, original_values,
+            _preselection_coefficients(side, diagonal, variance_per_unit, config),
         )  # fmt: skip
         if n < 0:
             return CosmicRays(n_max, 0, has_too_many_hits=True)

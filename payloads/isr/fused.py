@@ -31,7 +31,7 @@ from payloads.isr.steps import (
 from payloads.isr.trails import fix_trailed_levels, measure_trail_excess
 from payloads.mask import NO_DATA
 from payloads.raw.bit_intrinsics import N_STREAMS
-from payloads.small_blocks import SIDE, SmallBlocks
+from payloads.small_blocks import BLOCK_SIDE_PX, SmallBlocks
 
 
 def _readonly(values: NDArray | None, dtype: type, ndim: int) -> NDArray:  # type: ignore[type-arg]
@@ -51,7 +51,7 @@ class PlanePool(ArrayPool):
         shape = (layout.height, layout.width)
         n_amps = len(layout.names)
         image = self.array("image", shape, np.float32)
-        block_grid_shape = shape[0] // SIDE, shape[1] // SIDE
+        block_grid_shape = shape[0] // BLOCK_SIDE_PX, shape[1] // BLOCK_SIDE_PX
         planes = IsrPlanes(
             image=image,
             mask=self.array("mask", shape, np.int32),

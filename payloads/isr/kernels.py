@@ -23,7 +23,7 @@ from payloads.isr.row_filling import CHUNK_PX, clear_flags, fill_columns, fill_r
 from payloads.isr.steps import INVALID_PIXEL_PLANES, NO_DATA_VARIANCE
 from payloads.kernel import kernel
 from payloads.mask import BAD, SAT, SUSPECT, UNMASKEDNAN
-from payloads.small_blocks import SIDE
+from payloads.small_blocks import BLOCK_SIDE_PX
 
 BIN_FACTOR = 8
 """Binning factor of the binned image."""
@@ -150,8 +150,8 @@ def _flag_blocks(flagged, row, defect_columns):  # type: ignore[no-untyped-def] 
     """Flag the blocks in one row of blocks that contain these pixel columns, except incomplete ones at the edges."""
     if row < flagged.shape[0]:
         for i in range(defect_columns.shape[0]):
-            if defect_columns[i] // SIDE < flagged.shape[1]:
-                flagged[row, defect_columns[i] // SIDE] = np.uint8(1)
+            if defect_columns[i] // BLOCK_SIDE_PX < flagged.shape[1]:
+                flagged[row, defect_columns[i] // BLOCK_SIDE_PX] = np.uint8(1)
 
 
 @kernel(allocates=False)
@@ -169,7 +169,7 @@ def _add_flags(column_flags, mask):  # type: ignore[no-untyped-def] # noqa: ANN0
 @kernel(allocates=False)
 def _add_to_block_means(column_sums, scale, means):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     for column in range(means.shape[0]):
-        x = np.uint64(SIDE * column)  # unsigned, so that the compiler processes whole registers
+        x = np.uint64(BLOCK_SIDE_PX * column)  # unsigned, so that the compiler processes whole registers
         means[column] += scale * (
             (column_sums[x] + column_sums[x + np.uint64(1)])
             + (column_sums[x + np.uint64(2)] + column_sums[x + np.uint64(3)])
@@ -179,7 +179,7 @@ def _add_to_block_means(column_sums, scale, means):  # type: ignore[no-untyped-d
 @kernel(allocates=False)
 def _flag_masked_blocks(column_flags, flagged):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     for column in range(flagged.shape[0]):
-        x = np.uint64(SIDE * column)
+        x = np.uint64(BLOCK_SIDE_PX * column)
         block_flags = (column_flags[x] | column_flags[x + np.uint64(1)]) | (
             column_flags[x + np.uint64(2)] | column_flags[x + np.uint64(3)]
         )
@@ -190,7 +190,7 @@ def _flag_masked_blocks(column_flags, flagged):  # type: ignore[no-untyped-def] 
 def _flush_block_row(column_sums, column_flags, has_flags, means, flagged, row):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     """Add the accumulated column sums and mask bits to a row of blocks, if that row exists, and reset them."""
     if 0 <= row < means.shape[0]:
-        _add_to_block_means(column_sums, np.float32(1.0 / (SIDE * SIDE)), means[row])
+        _add_to_block_means(column_sums, np.float32(1.0 / (BLOCK_SIDE_PX * BLOCK_SIDE_PX)), means[row])
         if has_flags:
             _flag_masked_blocks(column_flags, flagged[row])
     column_sums[:] = np.float32(0)
@@ -288,7 +288,7 @@ def make_buffers(
 
 @kernel(allocates=False, error_model="numpy")
 def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
-    raw_counts, levels, parallel, placements, amp_order, bands, amp_size, amp_parameters, adc_max, decrosstalk, knots, pieces, nearby, bins_per_unit,  # noqa: ANN001
+    raw_counts, levels, parallel, placements, amp_order, bands, amp_size, amp_parameters, adc_max, decrosstalk, knots, pieces, piece_lookup, bins_per_unit,  # noqa: ANN001
     bias, dark, dark_scale, defects, flat, calib_rows, interpolate, image, mask, variance, binned, flag_counts, runs,  # noqa: ANN001
     means, flagged, buffers,  # noqa: ANN001
 ):  # fmt: skip
@@ -318,7 +318,7 @@ def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
         For each amp: gain, variance per unit of signal, read noise variance, saturation level and suspect level.
     decrosstalk : ndarray of shape (n_amps, n_amps or 2 n_amps), float32
         As from `payloads.isr.overscan.make_decrosstalk_matrix`.
-    knots, pieces, nearby, bins_per_unit
+    knots, pieces, piece_lookup, bins_per_unit
         As in `payloads.isr.linearity.Linearity`.
     bias, dark, flat
         As from `payloads.isr.calib_rows.make_calib_rows`.
@@ -370,7 +370,7 @@ def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
             if parallel.shape[0] > 0:
                 _subtract_row(row, parallel[amp])
             if knots.shape[0] > 0:
-                correct_row(row, knots[amp], pieces[amp], nearby[amp], bins_per_unit[amp], buffers.scratch)
+                correct_row(row, knots[amp], pieces[amp], piece_lookup[amp], bins_per_unit[amp], buffers.scratch)
             if placements[amp, 2] != 0:
                 _reverse_row(row, flipped)
                 row = flipped
@@ -414,12 +414,12 @@ def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
                 n_runs = fill_row(image[y], variance[y], mask[y], y, runs, n_runs)
             elif interpolate:
                 n_runs = fill_columns(image[y], variance[y], mask[y], row_defect_columns, y, runs, n_runs)
-            _flag_blocks(flagged, y // SIDE, row_defect_columns)
-            if block_row[band] != y // SIDE:
+            _flag_blocks(flagged, y // BLOCK_SIDE_PX, row_defect_columns)
+            if block_row[band] != y // BLOCK_SIDE_PX:
                 _flush_block_row(
                     column_sums[band], column_flags[band], band_flags[band], means, flagged, block_row[band]
                 )
-                block_row[band] = y // SIDE
+                block_row[band] = y // BLOCK_SIDE_PX
                 band_flags[band] = 0
             _add_row(column_sums[band], image[y])
             if (band_mask_bits & INVALID_PIXEL_PLANES) != 0:
@@ -433,14 +433,14 @@ def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
                 n_runs = fill_row(image[y], variance[y], mask[y], y, runs, n_runs)
             _add_row(column_sums[0], image[y])
             _add_flags(column_flags[0], mask[y])
-            if y % SIDE == SIDE - 1:
-                _flush_block_row(column_sums[0], column_flags[0], 1, means, flagged, y // SIDE)
+            if y % BLOCK_SIDE_PX == BLOCK_SIDE_PX - 1:
+                _flush_block_row(column_sums[0], column_flags[0], 1, means, flagged, y // BLOCK_SIDE_PX)
     _bin_block_means(means, binned)
     return n_runs
 
 
 def calibrate(  # type: ignore[no-untyped-def] # noqa: ANN201
-    raw_counts, levels, parallel, placements, amp_order, bands, amp_size, amp_parameters, adc_max, decrosstalk, knots, pieces, nearby, bins_per_unit,  # noqa: ANN001
+    raw_counts, levels, parallel, placements, amp_order, bands, amp_size, amp_parameters, adc_max, decrosstalk, knots, pieces, piece_lookup, bins_per_unit,  # noqa: ANN001
     bias, dark, dark_scale, defects, flat, calib_rows, interpolate, image, mask, variance, binned, flag_counts, runs,  # noqa: ANN001
     means=None, flagged=None,  # noqa: ANN001
 ):  # fmt: skip
@@ -450,10 +450,10 @@ def calibrate(  # type: ignore[no-untyped-def] # noqa: ANN201
         defects.flags.writeable = False  # the same numba type as a calib's
     buffers = make_buffers(placements, bands, decrosstalk, amp_width=int(amp_size[0]), width=image.shape[1])
     if means is None or flagged is None:
-        shape = image.shape[0] // SIDE, image.shape[1] // SIDE
+        shape = image.shape[0] // BLOCK_SIDE_PX, image.shape[1] // BLOCK_SIDE_PX
         means, flagged = np.zeros(shape, np.float32), np.zeros(shape, np.uint8)
     return calibrate_rows(
-        raw_counts, levels, parallel, placements, amp_order, bands, amp_size, amp_parameters, adc_max, decrosstalk, knots, pieces, nearby, bins_per_unit,
-        bias, dark, dark_scale, defects, flat,
+        raw_counts, levels, parallel, placements, amp_order, bands, amp_size, amp_parameters, adc_max, decrosstalk,
+        knots, pieces, piece_lookup, bins_per_unit, bias, dark, dark_scale, defects, flat,
         calib_rows, interpolate, image, mask, variance, binned, flag_counts, runs, means, flagged, buffers,
     )  # fmt: skip

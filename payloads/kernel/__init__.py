@@ -17,7 +17,7 @@ __all__ = ["Compilation", "Kernel", "kernel", "watch_compilations"]
 
 
 def __getattr__(name: str) -> Any:
-    # Importing numba takes half a second, and the supervisor, which only counts kernels, does not need it.
+    # Importing numba takes half a second. The supervisor process only counts cached kernels, and does not need it.
     if name in {"Kernel", "kernel"}:
         from payloads.kernel import dispatcher
 

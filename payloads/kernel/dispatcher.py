@@ -42,13 +42,13 @@ class CacheMissError(Exception):
 class CacheMissListener(event.Listener):  # type: ignore[misc] # numba has no types
     """Interrupts numba before it compiles a kernel, so that `Kernel` can take the lock first."""
 
-    def on_start(self, started: Any) -> None:
+    def on_start(self, compile_event: Any) -> None:
         """Raise `CacheMissError` with the argument types, unless the compilation may proceed."""
-        dispatcher = started.data["dispatcher"]
+        dispatcher = compile_event.data["dispatcher"]
         if getattr(dispatcher, "is_kernel", False) and not getattr(_thread_state, "may_compile", False):
-            raise CacheMissError(started.data["args"])
+            raise CacheMissError(compile_event.data["args"])
 
-    def on_end(self, ended: Any) -> None:
+    def on_end(self, compile_event: Any) -> None:
         """Do nothing."""
 
 

@@ -1,4 +1,4 @@
-"""Report the compilation of kernels, so that terminals and pages can show it and time limits can pause.
+"""Report the compilation of kernels, so that terminals and web pages can show it and timeouts can be suspended.
 
 The reports cover compilations in this process, and those in other processes for which this one waits.
 """
@@ -21,24 +21,24 @@ class Compilation:
         The qualified name of the kernel.
     n_compiled
         The number of kernels that this process has compiled so far.
-    is_elsewhere
+    is_in_other_process
         Whether another process is compiling it.
     """
 
     kernel: str
     n_compiled: int
-    is_elsewhere: bool = False
+    is_in_other_process: bool = False
 
 
-Watcher = Callable[[Compilation | None], None]
+CompilationCallback = Callable[[Compilation | None], None]
 """Called when a compilation starts, about every second during a wait for another process, and with None at the end."""
 
-_watchers: list[Watcher] = []
+_callbacks: list[CompilationCallback] = []
 _n_compiled = 0
 
 
 @contextlib.contextmanager
-def watch_compilations(watcher: Watcher) -> Iterator[None]:
+def watch_compilations(callback: CompilationCallback) -> Iterator[None]:
     """Call a function for every compilation within the context.
 
     The function is called in the thread that needs the kernel, and blocks that thread until it returns.
@@ -48,16 +48,16 @@ def watch_compilations(watcher: Watcher) -> Iterator[None]:
     >>> with watch_compilations(print):
     ...     pass  # code that may need a kernel
     """
-    _watchers.append(watcher)
+    _callbacks.append(callback)
     try:
         yield
     finally:
-        _watchers.remove(watcher)
+        _callbacks.remove(callback)
 
 
 def _report(compilation: Compilation | None) -> None:
-    for watcher in tuple(_watchers):
-        watcher(compilation)
+    for callback in tuple(_callbacks):
+        callback(compilation)
 
 
 @contextlib.contextmanager
@@ -80,7 +80,7 @@ def report_waiting(kernel: str) -> Iterator[Callable[[], None]]:
     def on_wait() -> None:
         nonlocal has_waited
         has_waited = True
-        _report(Compilation(kernel, _n_compiled, is_elsewhere=True))
+        _report(Compilation(kernel, _n_compiled, is_in_other_process=True))
 
     try:
         yield on_wait
@@ -89,13 +89,15 @@ def report_waiting(kernel: str) -> Iterator[Callable[[], None]]:
             _report(None)
 
 
-def time_left(n_done: int, n_total: int, elapsed_s: float) -> str:
+def format_time_left(n_done: int, n_total: int, elapsed_s: float) -> str:
     """Return an estimate of the time for the remaining kernels, as the end of a sentence.
 
     Examples
     --------
-    >>> time_left(20, 50, elapsed_s=12.0), time_left(10, 55, elapsed_s=40.0), time_left(1, 55, elapsed_s=9.0)
-    (', about 20 s left', ', about 3 min left', '')
+    >>> format_time_left(20, 50, elapsed_s=12.0), format_time_left(10, 55, elapsed_s=40.0)
+    (', about 20 s left', ', about 3 min left')
+    >>> format_time_left(1, 55, elapsed_s=9.0)
+    ''
     """
     if n_done < MIN_KERNELS_FOR_ESTIMATE or n_done >= n_total:
         return ""

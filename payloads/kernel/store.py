@@ -36,7 +36,7 @@ def _is_writable(folder: Path, mode: int) -> bool:
 
 
 def _configured_folder() -> Path | None:
-    """Return the cache that the environment names, or None for a user without a home folder."""
+    """Return the cache folder that the environment names or the default one; None for a user without a home folder."""
     parent = os.environ.get("NUMBA_CACHE_DIR") or os.environ.get("XDG_CACHE_HOME")
     try:
         return Path(parent or Path.home() / ".cache").absolute() / CACHE_NAME
@@ -45,8 +45,8 @@ def _configured_folder() -> Path | None:
 
 
 @cache
-def folders() -> tuple[Path, ...]:
-    """Return the caches. New kernels are written to the last one, if possible.
+def cache_folders() -> tuple[Path, ...]:
+    """Return the cache folders. New kernels are written to the last one, if possible.
 
     The result is empty if the user has neither a home folder nor a private temporary folder.
     """
@@ -66,9 +66,9 @@ def find_kernel_folder(name: str) -> Path | None:
 
     A kernel in a read-only cache is first copied to the writable one, so that more signatures can be added to it.
     """
-    if not folders():
+    if not cache_folders():
         return None
-    original, folder = folders()[0] / name, folders()[-1] / name
+    original, folder = cache_folders()[0] / name, cache_folders()[-1] / name
     if not folder.exists() and original.exists():
         try:
             with tempfile.TemporaryDirectory(dir=folder.parent, prefix=".") as temporary:
@@ -132,13 +132,13 @@ def clear(folder: Path) -> bool:
 @cache
 def _delete_unused(cache_folder: Path) -> None:
     """Delete the kernels of old versions. Each process that compiles does this once."""
-    oldest = time.time() - MAX_UNUSED_DAYS * DAY_S  # noqa: TID251 - compared with modification times
+    oldest_allowed_mtime = time.time() - MAX_UNUSED_DAYS * DAY_S  # noqa: TID251 - compared with modification times
     for path in cache_folder.iterdir():
         with contextlib.suppress(OSError):
-            if path.stat().st_mtime < oldest:
+            if path.stat().st_mtime < oldest_allowed_mtime:
                 shutil.rmtree(path) if path.is_dir() else path.unlink()
 
 
 def count_kernels() -> int:
     """Return the number of cached kernels. It grows while any process compiles."""
-    return len({index.parent.name for folder in folders() for index in folder.glob("*/*.nbi")})
+    return len({index.parent.name for folder in cache_folders() for index in folder.glob("*/*.nbi")})

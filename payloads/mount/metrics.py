@@ -8,7 +8,7 @@ from datetime import datetime
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.measured import MeasuredExposure, Metric, number_of
+from payloads.measured import MeasuredExposure, Metric, as_finite_float
 from payloads.mount.kernels import axis_motion, mount_motion
 from rapid.definitions.exposure.models import is_on_sky
 
@@ -109,8 +109,8 @@ def mount_metrics(
 def add_fwhm_share(metrics: dict[str, Metric], summary: MeasuredExposure) -> dict[str, Metric]:
     """Add the mount's percentage of the squared FWHM to the metrics, if the FWHM is known."""
     psf_fwhm, motion_fwhm = (
-        number_of(summary.metrics.get(FWHM_METRIC)),
-        number_of(metrics.get("mount_motion_fwhm_arcsec")),
+        as_finite_float(summary.metrics.get(FWHM_METRIC)),
+        as_finite_float(metrics.get("mount_motion_fwhm_arcsec")),
     )
     if psf_fwhm is None or motion_fwhm is None or psf_fwhm <= 0:
         return metrics

@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from datetime import datetime
 from typing import Any
 
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 from payloads.night.exposures import NightExposure, begin_utc, get_exposure_time, get_filter
 from payloads.night.models import Count, Series, SeriesPoint, Spread
 from payloads.night.totals import DEFOCUSED_IMAGE_TYPES, Night
@@ -115,13 +115,18 @@ def _make_focus_series(summaries: Iterable[NightExposure]) -> Series:
         start_time, metrics = begin_utc(summary), summary.metrics
         if start_time is None:
             continue
-        best, offset = number_of(metrics.get("best_focus_mm")), number_of(metrics.get("wavefront_focus_offset_um"))
+        best, offset = (
+            as_finite_float(metrics.get("best_focus_mm")),
+            as_finite_float(metrics.get("wavefront_focus_offset_um")),
+        )
         if best is not None:
-            error = number_of(metrics.get("best_focus_error_mm"))
+            error = as_finite_float(metrics.get("best_focus_error_mm"))
             points.append(_make_point(summary, start_time, 1000.0 * best, None if error is None else 1000.0 * error))
         elif offset is not None:
             points.append(
-                _make_point(summary, start_time, offset, number_of(metrics.get("wavefront_focus_offset_error_um")))
+                _make_point(
+                    summary, start_time, offset, as_finite_float(metrics.get("wavefront_focus_offset_error_um"))
+                )
             )
     title = "Best focus against command"
     return Series(quantity="focus", title=title, unit=unit_to_symbol("um"), decimals=1, points=points)

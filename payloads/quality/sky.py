@@ -20,7 +20,7 @@ from payloads.quality.binning import BAD_BLOCK, GOOD_BLOCK, bin_image
 from payloads.quality.detect import SearchPlanes, detect
 from payloads.quality.kernels import MAD_TO_SIGMA, sample_residuals, subtract_level
 from payloads.quantiles import median, percentiles
-from payloads.small_blocks import SIDE, SmallBlocks
+from payloads.small_blocks import BLOCK_SIDE_PX, SmallBlocks
 
 UNDETECTABLE_PLANES = BAD | CR | NO_DATA | UNMASKEDNAN
 """Mask planes of unusable pixels. Saturated pixels are used, so that a saturated star is one source and not a ring."""
@@ -194,7 +194,7 @@ def measure_sky(
     height, width = image.shape[0] // factor, image.shape[1] // factor
     buffers.allocate(height, width)
     mask_bits = NO_MASK if mask is None else mask
-    is_prebinned = blocks is not None and blocks.image is image and factor == SIDE
+    is_prebinned = blocks is not None and blocks.image is image and factor == BLOCK_SIDE_PX
     if blocks is not None and is_prebinned:
         np.copyto(buffers.binned, blocks.means)
         np.copyto(buffers.block_status, blocks.flagged)

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 import cv2
 import numpy as np
 
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 from payloads.plugin import Frame
 from payloads.quality.sky import Sky
 from payloads.quality.streaks import MAX_AXIS_SLOPE
@@ -42,7 +42,7 @@ def full_frame_reason(frame: Frame, sky: Sky) -> str | None:
     scale_arcsec = frame.camera.plate_scale_arcsec_per_mm * frame.detector.pixel_mm
 
     def metric_or_zero(name: str) -> float:
-        return number_of(frame.metrics.get(name)) or 0.0
+        return as_finite_float(frame.metrics.get(name)) or 0.0
 
     if metric_or_zero("source_length_arcsec") > MAX_SOURCE_LENGTH_FRACTION * strip_height * scale_arcsec:
         return "wide or trailed stars"

@@ -7,7 +7,7 @@ from typing import Any, Protocol
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.measured import MeasuredDetector, Metric, number_of
+from payloads.measured import MeasuredDetector, Metric, as_finite_float
 from payloads.trend.channels import Channels
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 
@@ -81,7 +81,7 @@ def extract_trended_values(result: TrendedResult, info: Mapping[str, Any], *, is
     )
     for amp, row in {"": result.metrics, **result.amps}.items():
         for name, value in row.items():
-            number = number_of(value)
+            number = as_finite_float(value)
             if number is not None and name not in UNTRENDED_METRICS and len(name) <= 128:
                 numbers.metrics.setdefault(name, {})[amp] = number
     return numbers

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Judgement, NotMeasured, Verdict
 
@@ -38,7 +38,7 @@ def judge_verification(metrics: Mapping[str, Any], *, image_type: str = "") -> V
     n_failed, n_amps = metrics.get("verify_n_failed_amps") or 0, metrics.get("verify_n_amps") or 0
     variant = "failed" if judgement is Judgement.BAD else "warning"
     text = f"{n_failed} of {n_amps} amplifiers failed verification" if n_failed else _describe_test(failures, warnings)
-    median_level_e = number_of(metrics.get("image_median_electron_median"))
+    median_level_e = as_finite_float(metrics.get("image_median_electron_median"))
     if judgement is Judgement.BAD and image_type == "flat" and 2 * n_failed > n_amps:
         if median_level_e is not None and median_level_e < MIN_LIT_LEVEL_E:
             variant, text = "unlit", "The flat has almost no light"

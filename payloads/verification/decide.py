@@ -17,19 +17,19 @@ from payloads.verification.measures import (
     AmpInputs,
     DetectorInputs,
     ExposureInputs,
-    Value,
-    number,
+    Statistic,
+    get_number,
 )
 from payloads.verification.models import (
-    DetectorVerdict,
-    ExposureVerdict,
+    DetectorOutcome,
+    ExposureVerification,
     Limits,
-    Measured,
+    Measurement,
     Outcome,
     Scope,
     Subject,
     Verification,
-    worst,
+    worst_outcome,
 )
 from payloads.verification.thresholds import Threshold, Thresholds, to_date
 from rapid.definitions.camera.models import Camera, Detector
@@ -45,15 +45,17 @@ MAX_FAILURES_LISTED = 20
 
 
 @dataclass(frozen=True)
-class Job:
+class VerificationTarget:
     """The detector, and the exposure or new calib, that a verification is for.
 
     Attributes
     ----------
     detector
-        The detector as it was read out; on a test stand it may be another CCD.
-    n_inputs
-        For a calib: number of its exposures, including the one that it is checked with.
+        The detector as it was read out. On a test stand, its CCD type may differ from the camera's default.
+    subject
+        Whether a single calibration exposure or a new calib is verified.
+    inputs
+        For a calib: the ids of its exposures, including the one that it is checked with.
     """
 
     camera: str
@@ -72,34 +74,36 @@ class Job:
         return len(self.inputs)
 
 
-def judge(value: Value, threshold: Threshold) -> Measured:
+def compare_with_limits(value: Statistic, threshold: Threshold) -> Measurement:
     """Compare one value with its limits.
 
     Examples
     --------
-    >>> from payloads.verification.models import Band
-    >>> limit = Threshold(test="NOISE", kinds=["bias"], error=Band(low=-0.05, high=0.05), reason="x", valid_from="2026-01-01")
-    >>> judge(Value(0.06, 0.001), limit).outcome.value, judge(Value(0.06, 0.01), limit).outcome.value
-    ('fail', 'pass')
+    >>> from payloads.verification.models import Interval
+    >>> limit = Threshold(test="NOISE", kinds=["bias"], error=Interval(low=-0.05, high=0.05), reason="x", valid_from="2026-01-01")
+    >>> compare_with_limits(Statistic(0.06, 0.001), limit).outcome.value
+    'fail'
+    >>> compare_with_limits(Statistic(0.06, 0.01), limit).outcome.value
+    'pass'
     """
     if value.value is None or not math.isfinite(value.value):
-        return Measured(outcome=Outcome.NOT_MEASURED, note=value.note or "not a finite number")
+        return Measurement(outcome=Outcome.NOT_MEASURED, note=value.note or "not a finite number")
     statistic, error = value.value, value.error
-    if value.in_errors:
-        spread = math.hypot(error or 0.0, threshold.floor)
-        if spread <= 0:
-            return Measured(outcome=Outcome.NOT_MEASURED, note="its error is not known")
-        statistic, error = statistic / spread, None
+    if value.is_in_standard_errors:
+        total_error = math.hypot(error or 0.0, threshold.floor)
+        if total_error <= 0:
+            return Measurement(outcome=Outcome.NOT_MEASURED, note="its error is not known")
+        statistic, error = statistic / total_error, None
     allowance = threshold.chance_sigma * error if error is not None and math.isfinite(error) else 0.0
     outcome = Outcome.PASS
     if threshold.error is not None and threshold.error.excess(statistic) > allowance:
         outcome = Outcome.FAIL
     elif threshold.warn is not None and threshold.warn.excess(statistic) > allowance:
         outcome = Outcome.WARN
-    return Measured(value=_round_value(statistic), uncertainty=_round_value(error), outcome=outcome)
+    return Measurement(value=_round_value(statistic), uncertainty=_round_value(error), outcome=outcome)
 
 
-def _as_warning(measured: Measured) -> Measured:
+def _as_warning(measured: Measurement) -> Measurement:
     if measured.outcome is not Outcome.FAIL:
         return measured
     return measured.model_copy(update={"outcome": Outcome.WARN, "note": "the camera's definition has only a guess"})
@@ -110,7 +114,7 @@ def _round_value(value: float | None) -> float | None:
 
 
 def verify_detector(
-    job: Job,
+    target: VerificationTarget,
     metrics: Mapping[str, Metric],
     amps: Mapping[str, Mapping[str, Metric]],
     thresholds: Thresholds,
@@ -123,67 +127,73 @@ def verify_detector(
         Metrics of the detector and its amplifiers. For a new calib, these are the metrics of its build, and of its
         newest exposure after correction with it.
     """
-    observing_day = to_date(job.day_obs)
+    observing_day = to_date(target.day_obs)
 
     def limits_for(scope: Scope, **selection: object) -> dict[str, Threshold]:
-        return thresholds.of(
-            kind=job.kind, subject=job.subject, scope=scope, camera=job.camera, at=observing_day, detector=job.detector, **selection,  # type: ignore[arg-type] # amp, or nothing
+        return thresholds.applicable(
+            kind=target.kind, subject=target.subject, scope=scope, camera=target.camera, at=observing_day, detector=target.detector, **selection,  # type: ignore[arg-type] # amp, or nothing
         )  # fmt: skip
 
     excluded = {name: str(row["excluded"]) for name, row in amps.items() if row.get("excluded")}
-    levels = [level for name, row in amps.items() if name not in excluded and (level := number(row, "residual_mean_e"))]
-    measured_values: dict[str, dict[str, Measured]] = {}
+    levels = [
+        level for name, row in amps.items() if name not in excluded and (level := get_number(row, "residual_mean_e"))
+    ]
+    measured_values: dict[str, dict[str, Measurement]] = {}
     limits: dict[str, Limits] = {}
     amp_limits: dict[str, Limits] = {}
     outcomes: list[Outcome] = []
-    for amp in job.detector.amps:
+    for amp in target.detector.amps:
         if amp.name in excluded:
             continue
         amp_inputs = AmpInputs(
-            row=amps.get(amp.name, {}),
+            metrics=amps.get(amp.name, {}),
             amp=amp,
-            subject=job.subject,
-            kind=job.kind,
-            dark_time_s=job.dark_time_s,
+            subject=target.subject,
+            kind=target.kind,
+            dark_time_s=target.dark_time_s,
             level_e=math.fsum(levels) / len(levels) if levels else None,
-            n_inputs=job.n_inputs,
+            n_inputs=target.n_inputs,
         )
         row = measured_values[amp.name] = {}
         for test, threshold in limits_for(Scope.AMP, amp=amp).items():
             measurement, test_limits = (
-                judge(AMP_MEASURES[job.kind][test](amp_inputs), threshold),
-                threshold.limits(job.subject),
+                compare_with_limits(AMP_MEASURES[target.kind][test](amp_inputs), threshold),
+                threshold.limits(target.subject),
             )
-            if amp.is_guess and test in ELECTRONICS_TESTS.get(job.kind, ()):
+            if amp.is_guess and test in ELECTRONICS_TESTS.get(target.kind, ()):
                 measurement, test_limits = _as_warning(measurement), test_limits.model_copy(update={"required": False})
             row[test] = measurement
             if limits.setdefault(test, test_limits) != test_limits:
                 amp_limits[f"{amp.name} {test}"] = test_limits
             if measurement.outcome is not Outcome.NOT_MEASURED or test_limits.required:
                 outcomes.append(measurement.outcome)
-    tests: dict[str, Measured] = {}
-    rows = {name: row for name, row in amps.items() if name not in excluded}
-    detector_inputs = DetectorInputs(metrics=metrics, rows=rows, subject=job.subject, kind=job.kind)
+    tests: dict[str, Measurement] = {}
+    included_amp_metrics = {name: row for name, row in amps.items() if name not in excluded}
+    detector_inputs = DetectorInputs(
+        metrics=metrics, metrics_by_amp=included_amp_metrics, subject=target.subject, kind=target.kind
+    )
     detector_thresholds = limits_for(Scope.DETECTOR)
     if len(measured_values) < MIN_AMPS_FOR_SCATTER:
         detector_thresholds.pop("SCATTER", None)  # this test compares amplifiers
     for test, threshold in detector_thresholds.items():
-        tests[test] = measurement = judge(DETECTOR_MEASURES[job.kind][test](detector_inputs), threshold)
-        test_limits = threshold.limits(job.subject)
+        tests[test] = measurement = compare_with_limits(
+            DETECTOR_MEASURES[target.kind][test](detector_inputs), threshold
+        )
+        test_limits = threshold.limits(target.subject)
         if limits.setdefault(test, test_limits) != test_limits:
             amp_limits[f"DET {test}"] = test_limits
         if measurement.outcome is not Outcome.NOT_MEASURED or test_limits.required:
             outcomes.append(measurement.outcome)
     return Verification(
-        camera=job.camera,
-        kind=job.kind,
-        subject=job.subject,
-        exposure=job.exposure,
-        detector=job.detector.id,
-        detector_name=job.detector.name,
-        physical_filter=job.physical_filter,
-        inputs=job.inputs,
-        outcome=worst(outcomes),
+        camera=target.camera,
+        kind=target.kind,
+        subject=target.subject,
+        exposure=target.exposure,
+        detector=target.detector.id,
+        detector_name=target.detector.name,
+        physical_filter=target.physical_filter,
+        inputs=target.inputs,
+        outcome=worst_outcome(outcomes),
         thresholds=thresholds.digest,
         amps=measured_values,
         tests=tests,
@@ -193,101 +203,106 @@ def verify_detector(
     )
 
 
-def verdict_metrics(verification: Verification) -> dict[str, Metric]:
+def verification_metrics(verification: Verification) -> dict[str, Metric]:
     """Return the metrics of a verification."""
     failures = verification.failures
-    listed = ", ".join(failures[:MAX_FAILURES_LISTED])
+    listed_failures = ", ".join(failures[:MAX_FAILURES_LISTED])
     return {
         "verify_outcome": verification.outcome.value,
         "verify_n_amps": len(verification.amps),
         "verify_n_failed_amps": len(verification.failing_amps),
-        "verify_failures": listed
+        "verify_failures": listed_failures
         + (f" and {len(failures) - MAX_FAILURES_LISTED} more" if len(failures) > MAX_FAILURES_LISTED else ""),
     }
 
 
-def roll_up(
+def combine_verifications(
     verifications: Iterable[Verification],
     *,
     camera: Camera,
     levels_e: Mapping[str, float] | None = None,
-    without: Mapping[str, str] | None = None,
+    unverified_detectors: Mapping[str, str] | None = None,
     thresholds: Thresholds,
     calib_ids: Mapping[str, str] | None = None,
-) -> ExposureVerdict | None:
+) -> ExposureVerification | None:
     """Return the verdict on an exposure or build over all its detectors, or None if there is no verification.
 
     Parameters
     ----------
     levels_e
         Mean level of each detector [electron] by name, for the tests that compare detectors.
-    without
+    unverified_detectors
         The reason for each detector that has no verification. If there are any, the exposure does not pass.
     """
-    ordered = sorted(verifications, key=lambda verification: verification.detector)
-    if not ordered:
+    by_detector = sorted(verifications, key=lambda verification: verification.detector)
+    if not by_detector:
         return None
-    first = ordered[0]
+    first = by_detector[0]
     limits: dict[str, Limits] = {}
-    tests: dict[str, Measured] = {}
-    entries = thresholds.of(
+    tests: dict[str, Measurement] = {}
+    exposure_thresholds = thresholds.applicable(
         kind=first.kind,
         subject=first.subject,
         scope=Scope.EXPOSURE,
         camera=camera.name,
         at=to_date(first.exposure // 100_000),
     )
-    outcomes = [verification.outcome for verification in ordered]
-    for test, threshold in entries.items():
+    outcomes = [verification.outcome for verification in by_detector]
+    for test, threshold in exposure_thresholds.items():
         exposure_inputs = ExposureInputs(levels_e=levels_e or {})
-        tests[test] = judge(EXPOSURE_MEASURES[first.kind][test](exposure_inputs), threshold)
+        tests[test] = compare_with_limits(EXPOSURE_MEASURES[first.kind][test](exposure_inputs), threshold)
         limits[test] = threshold.limits(first.subject)
         if tests[test].outcome is not Outcome.NOT_MEASURED or limits[test].required:
             outcomes.append(tests[test].outcome)
-    if without:
+    if unverified_detectors:
         outcomes.append(Outcome.NOT_MEASURED)
-    return ExposureVerdict(
+    return ExposureVerification(
         camera=camera.name,
         exposure=first.exposure,
         kind=first.kind,
         subject=first.subject,
         physical_filter=first.physical_filter,
-        outcome=worst(outcomes),
-        n_amps=sum(len(verification.amps) for verification in ordered),
-        n_failed_amps=sum(len(verification.failing_amps) for verification in ordered),
+        outcome=worst_outcome(outcomes),
+        n_amps=sum(len(verification.amps) for verification in by_detector),
+        n_failed_amps=sum(len(verification.failing_amps) for verification in by_detector),
         detectors={
-            verification.detector_name: DetectorVerdict(
+            verification.detector_name: DetectorOutcome(
                 outcome=verification.outcome,
                 failures=verification.failures,
                 warnings=verification.warnings,
                 calib_id=(calib_ids or {}).get(verification.detector_name),
             )
-            for verification in ordered
+            for verification in by_detector
         },
         tests=tests,
         limits=limits,
-        without=dict(without or {}),
+        without=dict(unverified_detectors or {}),
     )
 
 
-def roll_up_results(
+def combine_detector_results(
     results: Iterable[MeasuredDetector],
     *,
     camera: Camera,
     thresholds: Thresholds,
-    without: Mapping[str, str] | None = None,
+    unverified_detectors: Mapping[str, str] | None = None,
     calib_ids: Mapping[str, str] | None = None,
-) -> ExposureVerdict | None:
-    """Return the verdict on the results of an exposure under one pipeline, or of a build."""
-    verifications, levels, unverified = [], {}, dict(without or {})
+) -> ExposureVerification | None:
+    """Return the verification of a whole exposure, or of a new calib for all detectors, from the detectors' results."""
+    verifications, levels, unverified = [], {}, dict(unverified_detectors or {})
     for result in results:
         if result.verification is None:
             unverified[result.detector_name] = "its result has no verification"
             continue
         verifications.append(Verification.from_stored(result.verification))
-        level = number(result.metrics, "mean_e")
+        level = get_number(result.metrics, "mean_e")
         if level is not None:
             levels[result.detector_name] = level
-    return roll_up(
-        verifications, camera=camera, levels_e=levels, without=unverified, thresholds=thresholds, calib_ids=calib_ids
+    return combine_verifications(
+        verifications,
+        camera=camera,
+        levels_e=levels,
+        unverified_detectors=unverified,
+        thresholds=thresholds,
+        calib_ids=calib_ids,
     )

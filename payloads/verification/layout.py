@@ -1,4 +1,4 @@
-"""Verifications in the layout of cp_verify, as JSON and YAML.
+"""Write verifications as JSON and YAML, in the document layout of cp_verify, the LSST package for verifying calibs.
 
 * Detector: ``{AMP: {C00: {MEAN: ...}}, DET: {...}, METADATA: {...}, VERIFY: {AMP: {C00: {MEAN: true, SUCCESS: true}},
   DET: {...}}, SUCCESS: true}``
@@ -12,10 +12,10 @@ from typing import Any
 
 import yaml
 
-from payloads.verification.models import ExposureVerdict, Measured, Outcome, Verification
+from payloads.verification.models import ExposureVerification, Measurement, Outcome, Verification
 
 
-def _has_passed(measurement: Measured) -> bool | None:
+def _has_passed(measurement: Measurement) -> bool | None:
     return None if measurement.outcome is Outcome.NOT_MEASURED else measurement.outcome.is_success
 
 
@@ -75,15 +75,15 @@ def detector_layout(verification: Verification, *, calib_id: str | None = None) 
     return document
 
 
-def _all_passed(measurements: list[Measured]) -> bool | None:
+def _all_passed(measurements: list[Measurement]) -> bool | None:
     """Return whether no test failed, or None if there are tests but none was measured."""
-    with_value = [measurement for measurement in measurements if measurement.outcome is not Outcome.NOT_MEASURED]
-    if not with_value:
+    measured = [measurement for measurement in measurements if measurement.outcome is not Outcome.NOT_MEASURED]
+    if not measured:
         return None if measurements else True
-    return all(measurement.outcome.is_success for measurement in with_value)
+    return all(measurement.outcome.is_success for measurement in measured)
 
 
-def exposure_layout(verdict: ExposureVerdict) -> dict[str, Any]:
+def exposure_layout(verdict: ExposureVerification) -> dict[str, Any]:
     """Return an exposure's verdict in the layout of cp_verify."""
     document: dict[str, Any] = {
         name: {

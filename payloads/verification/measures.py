@@ -1,8 +1,8 @@
 """Compute the value of each verification test from the metrics of a pipeline.
 
-The tests and their names follow cp_verify (DMTN-101), but the statistics differ: a mean is compared with its own
-standard error; noise also has a lower limit, to find dead amplifiers; the expected noise of a flat includes the read
-noise; and scatter is relative to the mean. The functions are pure. The limits are data; see
+The tests and their names follow the LSST package cp_verify (technical note DMTN-101), but the statistics differ: a mean
+is compared with its own standard error; noise also has a lower limit, to find dead amplifiers; the expected noise of a
+flat includes the read noise; and scatter is relative to the mean. The functions are pure. The limits are data; see
 `payloads.verification.thresholds`.
 """
 
@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from payloads.combine.sampling import PAIR_ROW_STEP
-from payloads.measured import Metric, number_of
+from payloads.measured import Metric, as_finite_float
 from payloads.verification.models import Scope, Subject
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.definitions.camera.models import Amp, Box
@@ -21,7 +21,7 @@ from rapid.definitions.camera.models import Amp, Box
 if TYPE_CHECKING:
     from payloads.isr import overscan_noise
 else:
-    overscan_noise = lazy_module("payloads.isr.overscan_noise")  # the head does not need the array libraries
+    overscan_noise = lazy_module("payloads.isr.overscan_noise")  # so that scheduling code need not load numpy
 
 OVERSCAN_NOISE_UNCERTAINTY = 0.25
 """Fractional uncertainty of the noise that subtracting the overscan adds.
@@ -43,7 +43,7 @@ ELECTRONICS_TESTS = {
 
 
 @dataclass(frozen=True)
-class Value:
+class Statistic:
     """The value of a test.
 
     Attributes
@@ -52,13 +52,13 @@ class Value:
         The value, or None if it could not be measured. ``note`` then gives the reason.
     error
         Standard error of the value, if it is known.
-    in_errors
+    is_in_standard_errors
         Whether the limits are in standard errors, so that the value is divided by its error.
     """
 
     value: float | None = None
     error: float | None = None
-    in_errors: bool = False
+    is_in_standard_errors: bool = False
     note: str = ""
 
 
@@ -68,7 +68,7 @@ class AmpInputs:
 
     Attributes
     ----------
-    row
+    metrics
         Metrics of the amp from `payloads.calib_stats.payload`; for a new calib, also the metrics of its build.
     level_e
         Mean of all amps' levels in the detector [electron]; None if unknown.
@@ -76,7 +76,7 @@ class AmpInputs:
         Number of exposures in the calib if this exposure is one of them; otherwise 0.
     """
 
-    row: Mapping[str, Metric]
+    metrics: Mapping[str, Metric]
     amp: Amp
     subject: Subject
     kind: str
@@ -86,7 +86,7 @@ class AmpInputs:
 
     def number(self, name: str) -> float | None:
         """Return a metric if it is a finite number."""
-        return number(self.row, name)
+        return get_number(self.metrics, name)
 
 
 @dataclass(frozen=True)
@@ -94,7 +94,7 @@ class DetectorInputs:
     """The metrics of one detector."""
 
     metrics: Mapping[str, Metric]
-    rows: Mapping[str, Mapping[str, Metric]]
+    metrics_by_amp: Mapping[str, Mapping[str, Metric]]
     subject: Subject
     kind: str
 
@@ -106,9 +106,9 @@ class ExposureInputs:
     levels_e: Mapping[str, float] = field(default_factory=dict)
 
 
-def number(row: Mapping[str, Metric], name: str) -> float | None:
+def get_number(amp_metrics: Mapping[str, Metric], name: str) -> float | None:
     """Return a metric if it is a finite number."""
-    return number_of(row.get(name))
+    return as_finite_float(amp_metrics.get(name))
 
 
 def _overscans(amp: Amp) -> list[tuple[Box, int, int]]:
@@ -118,7 +118,7 @@ def _overscans(amp: Amp) -> list[tuple[Box, int, int]]:
         overscans.append((amp.serial_overscan, amp.serial_overscan.width, amp.trimmed.height))
     if amp.parallel_overscan is not None:
         overscans.append((amp.parallel_overscan, amp.parallel_overscan.height, amp.trimmed.width))
-    return [(box, overscan_noise.n_used_pixels(size), lines) for box, size, lines in overscans]
+    return [(box, overscan_noise.n_used_pixels(size), n_lines) for box, size, n_lines in overscans]
 
 
 def mean_error(amp: Amp, stdev: float, n_px: float) -> float:
@@ -130,9 +130,9 @@ def mean_error(amp: Amp, stdev: float, n_px: float) -> float:
     """
     overscans = _overscans(amp)
     variance = 1.0 / max(n_px, 1.0)
-    variance += sum(overscan_noise.median_variance_ratio(pixels) / lines for _, pixels, lines in overscans)
+    variance += sum(overscan_noise.median_variance_ratio(n_pixels) / n_lines for _, n_pixels, n_lines in overscans)
     if amp.serial_overscan is not None and amp.parallel_overscan is not None:
-        variance += math.prod(overscan_noise.median_variance_ratio(pixels) for _, pixels, _ in overscans)
+        variance += math.prod(overscan_noise.median_variance_ratio(n_pixels) for _, n_pixels, _ in overscans)
     return stdev * math.sqrt(variance)
 
 
@@ -147,16 +147,16 @@ def _variance_after_subtraction(inputs: AmpInputs, variance: float) -> float:
     return variance + (inputs.number("residual_calib_variance_e2") or 0.0)
 
 
-def _read_noise(inputs: AmpInputs) -> float | None:
+def _expected_read_noise(inputs: AmpInputs) -> float | None:
     """Return the expected read noise [electron]: the certified value, else the measured one, else the nominal one.
 
     Without certified gains, it is the larger of the last two, because the camera definition may be out of date. A
     guessed nominal value is ignored if there is a measurement.
     """
     expected, measured = inputs.number("read_noise_expected_e"), _measured_noise(inputs)
-    if expected is not None and inputs.row.get("read_noise_source") == "ptc":
+    if expected is not None and inputs.metrics.get("read_noise_source") == "ptc":
         return expected
-    if inputs.row.get("read_noise_source") == "bias" and inputs.number("input_scatter_electron") is None:
+    if inputs.metrics.get("read_noise_source") == "bias" and inputs.number("input_scatter_electron") is None:
         return expected  # the scatter of a single bias would also include the noise of the subtracted master bias
     if measured is not None and (inputs.amp.is_guess or not inputs.amp.has_overscan):
         return measured
@@ -172,7 +172,7 @@ def _measured_noise(inputs: AmpInputs) -> float | None:
     if inputs.amp.has_overscan:
         return inputs.number("read_noise_electron")
     if inputs.kind != "bias":
-        is_from_bias = inputs.row.get("read_noise_source") == "bias"
+        is_from_bias = inputs.metrics.get("read_noise_source") == "bias"
         return inputs.number("read_noise_expected_e") if is_from_bias else None
     names = ("input_scatter_electron", "residual_stdev_e", "stdev_e")
     return next((value for name in names if (value := inputs.number(name)) is not None), None)
@@ -181,21 +181,21 @@ def _measured_noise(inputs: AmpInputs) -> float | None:
 _NO_CALIB_NOTE = "there is no certified calib to subtract"
 
 
-def _mean(inputs: AmpInputs) -> Value:
+def _residual_mean(inputs: AmpInputs) -> Statistic:
     mean, stdev, n_px = (inputs.number(name) for name in ("residual_mean_e", "residual_stdev_e", "residual_n_px"))
     if mean is None or stdev is None or n_px is None:
-        return Value(note=_NO_CALIB_NOTE)
+        return Statistic(note=_NO_CALIB_NOTE)
     # The measured scatter already includes that of the calib's pixels and overscan levels.
-    return Value(mean, mean_error(inputs.amp, stdev, n_px), in_errors=True)
+    return Statistic(mean, mean_error(inputs.amp, stdev, n_px), is_in_standard_errors=True)
 
 
-def _noise(inputs: AmpInputs) -> Value:
+def _excess_noise(inputs: AmpInputs) -> Statistic:
     stdev, mean, n_px = (inputs.number(name) for name in ("residual_stdev_e", "residual_mean_e", "residual_n_px"))
-    read_noise = _read_noise(inputs)
+    read_noise = _expected_read_noise(inputs)
     if stdev is None or mean is None or n_px is None:
-        return Value(note=_NO_CALIB_NOTE)
+        return Statistic(note=_NO_CALIB_NOTE)
     if read_noise is None or read_noise <= 0:
-        return Value(note="the read noise is not known")
+        return Statistic(note="the read noise is not known")
     signal_e = 0.0
     if inputs.kind == "flat":
         signal_e = max(mean, 0.0)
@@ -208,81 +208,83 @@ def _noise(inputs: AmpInputs) -> Value:
     error = 1.0 / math.sqrt(2.0 * n_px) + OVERSCAN_NOISE_UNCERTAINTY / 3.0 * (math.sqrt(factor) - 1.0)
     if inputs.amp.has_overscan and (inputs.amp.is_guess or inputs.amp.serial_overscan is None):
         # The read noise is then estimated from the overscan alone, so the sampling error of that estimate is added.
-        error += read_noise**2 / (read_noise**2 + signal_e) / math.sqrt(_n_overscan(inputs.amp))
-    return Value(stdev / expected - 1.0, error)
+        error += read_noise**2 / (read_noise**2 + signal_e) / math.sqrt(_n_read_noise_pixels(inputs.amp))
+    return Statistic(stdev / expected - 1.0, error)
 
 
-def _cr_noise(inputs: AmpInputs) -> Value:
+def _cosmic_ray_noise(inputs: AmpInputs) -> Statistic:
     stdev, stdev_without_cr = inputs.number("residual_stdev_e"), inputs.number("cr_noise_e")
     if stdev is None or stdev_without_cr is None or stdev_without_cr <= 0:
-        return Value(note=_NO_CALIB_NOTE)
-    return Value((stdev - stdev_without_cr) / stdev_without_cr)
+        return Statistic(note=_NO_CALIB_NOTE)
+    return Statistic((stdev - stdev_without_cr) / stdev_without_cr)
 
 
-def _read_noise_ratio(inputs: AmpInputs) -> Value:
+def _read_noise_ratio(inputs: AmpInputs) -> Statistic:
     measured = _measured_noise(inputs)
     if measured is None:
-        return Value(note="there is no overscan")
+        return Statistic(note="there is no overscan")
     if inputs.amp.read_noise <= 0:
-        return Value(note="the camera's definition has no nominal value")
+        return Statistic(note="the camera's definition has no nominal value")
     ratio = measured / inputs.amp.read_noise
-    return Value(ratio, ratio / math.sqrt(2.0 * _n_overscan(inputs.amp)))
+    return Statistic(ratio, ratio / math.sqrt(2.0 * _n_read_noise_pixels(inputs.amp)))
 
 
-def _read_noise_consistent(inputs: AmpInputs) -> Value:
+def _read_noise_consistent(inputs: AmpInputs) -> Statistic:
     measured, expected = _measured_noise(inputs), inputs.number("read_noise_expected_e")
     if measured is None:
-        return Value(note="there is no overscan")
-    if inputs.row.get("read_noise_source") != "ptc" or not expected:
-        return Value(note="there are no certified gains and read noises")
-    return Value(measured / expected - 1.0, 1.0 / math.sqrt(2.0 * _n_overscan(inputs.amp)))
+        return Statistic(note="there is no overscan")
+    if inputs.metrics.get("read_noise_source") != "ptc" or not expected:
+        return Statistic(note="there are no certified gains and read noises")
+    return Statistic(measured / expected - 1.0, 1.0 / math.sqrt(2.0 * _n_read_noise_pixels(inputs.amp)))
 
 
-def _n_overscan(amp: Amp) -> int:
+def _n_read_noise_pixels(amp: Amp) -> int:
     """Return the number of pixels used to measure the read noise: those of the first overscan, or of the image."""
-    return next((pixels * lines for _, pixels, lines in _overscans(amp)), amp.trimmed.width * amp.trimmed.height)
+    return next(
+        (n_pixels * n_lines for _, n_pixels, n_lines in _overscans(amp)), amp.trimmed.width * amp.trimmed.height
+    )
 
 
-def _amp_corner(inputs: AmpInputs) -> Value:
+def _amp_corner(inputs: AmpInputs) -> Statistic:
     value = inputs.number("amp_corner_e")
-    return Value(value) if value is not None else Value(note="too few good pixels in the corner")
+    return Statistic(value) if value is not None else Statistic(note="too few good pixels in the corner")
 
 
-def _amp_metric(name: str, note: str = "not measured") -> Callable[["AmpInputs"], Value]:
-    def measure(inputs: AmpInputs) -> Value:
+def _amp_metric(name: str, note: str = "not measured") -> Callable[["AmpInputs"], Statistic]:
+    def measure(inputs: AmpInputs) -> Statistic:
         value = inputs.number(name)
-        return Value(value) if value is not None else Value(note=note)
+        return Statistic(value) if value is not None else Statistic(note=note)
 
     return measure
 
 
-def _pair_gain(inputs: AmpInputs) -> Value:
+def _pair_gain(inputs: AmpInputs) -> Statistic:
     value = inputs.number("gain_pair_ratio")
     if value is None:
-        return Value(note="there are no pairs of flats")
+        return Statistic(note="there are no pairs of flats")
     n_px = inputs.amp.trimmed.width * inputs.amp.trimmed.height / PAIR_ROW_STEP
-    return Value(value - 1.0, value * math.sqrt(2.0 / n_px))
+    return Statistic(value - 1.0, value * math.sqrt(2.0 / n_px))
 
 
-def _relative(name: str, nominal: str, error: str = "") -> Callable[["AmpInputs"], Value]:
+def _difference_from_nominal(name: str, nominal: str, error: str = "") -> Callable[["AmpInputs"], Statistic]:
     """Return a function that gives a metric's fractional difference from its nominal value in the camera definition."""
 
-    def measure(inputs: AmpInputs) -> Value:
+    def measure(inputs: AmpInputs) -> Statistic:
         value, expected = inputs.number(name), float(getattr(inputs.amp, nominal))
         if value is None or expected <= 0:
-            return Value(note="the fit has no value" if value is None else "the camera's definition has no value")
+            return Statistic(note="the fit has no value" if value is None else "the camera's definition has no value")
         uncertainty = inputs.number(error)
-        return Value(value / expected - 1.0, uncertainty / expected if uncertainty is not None else None)
+        return Statistic(value / expected - 1.0, uncertainty / expected if uncertainty is not None else None)
 
     return measure
 
 
-def _per_pixel(name: str) -> Callable[["AmpInputs"], Value]:
-    def measure(inputs: AmpInputs) -> Value:
+def _fraction_of_pixels(name: str) -> Callable[["AmpInputs"], Statistic]:
+    def measure(inputs: AmpInputs) -> Statistic:
         value = inputs.number(name)
         if value is None:
-            return Value(note="not measured")
-        return Value(value / (inputs.amp.trimmed.width * inputs.amp.trimmed.height))
+            return Statistic(note="not measured")
+        return Statistic(value / (inputs.amp.trimmed.width * inputs.amp.trimmed.height))
 
     return measure
 
@@ -292,85 +294,85 @@ MIN_EXPOSURES_FOR_SCATTER = 5
 """
 
 
-def _input_scatter(inputs: AmpInputs) -> Value:
+def _input_scatter(inputs: AmpInputs) -> Statistic:
     if inputs.n_inputs < MIN_EXPOSURES_FOR_SCATTER:
-        return Value(note="too few exposures")
+        return Statistic(note="too few exposures")
     for unit in ("electron", "electron_per_s", "ratio"):
         scatter, expected = inputs.number(f"input_scatter_{unit}"), inputs.number(f"expected_scatter_{unit}")
         if scatter is not None and expected:
             # The subtracted overscan levels of rows and columns add to the scatter between exposures. This matters in
             # biases and darks, and is negligible beside the photon noise of a flat.
             factor = 1.0 if unit == "ratio" else overscan_noise.overscan_variance_factor(inputs.amp)
-            return Value(scatter / (expected * math.sqrt(factor)) - 1.0)
-    return Value(note="too few exposures")
+            return Statistic(scatter / (expected * math.sqrt(factor)) - 1.0)
+    return Statistic(note="too few exposures")
 
 
-def _dark_current(inputs: AmpInputs) -> Value:
+def _dark_current(inputs: AmpInputs) -> Statistic:
     name = "calib_mean_electron_per_s" if inputs.subject is Subject.MASTER else "dark_current_e_per_s"
     value = inputs.number(name)
     if value is None:
-        return Value(note="there is no dark time")
+        return Statistic(note="there is no dark time")
     # Without overscan, the level drifts between the biases and the darks.
     drift = 0.0 if inputs.amp.has_overscan else OFFSET_DRIFT_E / max(inputs.dark_time_s or 1.0, 0.1)
-    return Value(value, drift or None)
+    return Statistic(value, drift or None)
 
 
-def _ratio(inputs: AmpInputs) -> Value:
+def _level_relative_to_detector(inputs: AmpInputs) -> Statistic:
     mean = inputs.number("residual_mean_e")
     if mean is None:
-        return Value(note=_NO_CALIB_NOTE)
+        return Statistic(note=_NO_CALIB_NOTE)
     if not inputs.level_e or inputs.level_e <= 0:
-        return Value(note="there is no light")
-    return Value(mean / inputs.level_e - 1.0)
+        return Statistic(note="there is no light")
+    return Statistic(mean / inputs.level_e - 1.0)
 
 
-def _turnoff(inputs: AmpInputs) -> Value:
+def _turnoff(inputs: AmpInputs) -> Statistic:
     value = inputs.number("turnoff_electron")
     if value is None:
-        return Value(note="the fit has no value")
-    return Value(value)
+        return Statistic(note="the fit has no value")
+    return Statistic(value)
 
 
-AMP_MEASURES: dict[str, dict[str, Callable[[AmpInputs], Value]]] = {
+AMP_MEASURES: dict[str, dict[str, Callable[[AmpInputs], Statistic]]] = {
     "bias": {
-        "MEAN": _mean,
-        "NOISE": _noise,
-        "CR_NOISE": _cr_noise,
+        "MEAN": _residual_mean,
+        "NOISE": _excess_noise,
+        "CR_NOISE": _cosmic_ray_noise,
         "READ_NOISE": _read_noise_ratio,
         "READ_NOISE_CONSISTENT": _read_noise_consistent,
         "AMP_CORNER": _amp_corner,
         "BIAS_SHIFTS": _amp_metric("n_bias_shifts"),
         "LEVEL": _amp_metric("calib_mean_electron"),
         "INPUT_SCATTER": _input_scatter,
-        "PIXELS": _per_pixel("n_pixels_without_input"),
+        "PIXELS": _fraction_of_pixels("n_pixels_without_input"),
     },
     "dark": {
-        "MEAN": _mean,
-        "NOISE": _noise,
-        "CR_NOISE": _cr_noise,
+        "MEAN": _residual_mean,
+        "NOISE": _excess_noise,
+        "CR_NOISE": _cosmic_ray_noise,
         "READ_NOISE": _read_noise_ratio,
         "READ_NOISE_CONSISTENT": _read_noise_consistent,
         "AMP_CORNER": _amp_corner,
         "BIAS_SHIFTS": _amp_metric("n_bias_shifts"),
         "DARK_CURRENT": _dark_current,
-        "HOT_PIXELS": _per_pixel("n_hot_px"),
+        "HOT_PIXELS": _fraction_of_pixels("n_hot_px"),
         "INPUT_SCATTER": _input_scatter,
-        "PIXELS": _per_pixel("n_pixels_without_input"),
+        "PIXELS": _fraction_of_pixels("n_pixels_without_input"),
     },
     "flat": {
-        "NOISE": _noise,
-        "RATIO": _ratio,
+        "NOISE": _excess_noise,
+        "RATIO": _level_relative_to_detector,
         "LEVEL": _amp_metric("mean_e"),
-        "SATURATED": _per_pixel("n_saturated"),
+        "SATURATED": _fraction_of_pixels("n_saturated"),
         "READ_NOISE": _read_noise_ratio,
         "READ_NOISE_CONSISTENT": _read_noise_consistent,
         "GAIN": _pair_gain,
         "INPUT_SCATTER": _input_scatter,
-        "PIXELS": _per_pixel("n_pixels_without_input"),
+        "PIXELS": _fraction_of_pixels("n_pixels_without_input"),
     },
     "ptc": {
-        "GAIN": _relative("gain", "gain", "gain_error"),
-        "NOISE": _relative("read_noise", "read_noise"),
+        "GAIN": _difference_from_nominal("gain", "gain", "gain_error"),
+        "NOISE": _difference_from_nominal("read_noise", "read_noise"),
         "TURNOFF": _turnoff,
         "A00": _amp_metric("a00_per_electron", "the fit has no value"),
         "CHI2": _amp_metric("chi2_per_dof", "the fit has no value"),
@@ -390,38 +392,42 @@ AMP_MEASURES: dict[str, dict[str, Callable[[AmpInputs], Value]]] = {
 }
 
 
-def _scatter(inputs: DetectorInputs) -> Value:
-    means = [mean for row in inputs.rows.values() if (mean := number(row, "residual_mean_e")) is not None]
+def _amp_level_scatter(inputs: DetectorInputs) -> Statistic:
+    means = [
+        mean
+        for amp_metrics in inputs.metrics_by_amp.values()
+        if (mean := get_number(amp_metrics, "residual_mean_e")) is not None
+    ]
     average = statistics.fmean(means) if means else 0.0
     if len(means) < 2 or average <= 0:
-        return Value(note="fewer than two amps have light" if means else _NO_CALIB_NOTE)
-    return Value(statistics.pstdev(means) / average)
+        return Statistic(note="fewer than two amps have light" if means else _NO_CALIB_NOTE)
+    return Statistic(statistics.pstdev(means) / average)
 
 
-def _levels(inputs: DetectorInputs) -> Value:
-    scatter = number(inputs.metrics, "input_level_scatter_electron")
+def _input_level_scatter(inputs: DetectorInputs) -> Statistic:
+    scatter = get_number(inputs.metrics, "input_level_scatter_electron")
     if scatter is None:
-        return Value(note="not measured")
+        return Statistic(note="not measured")
     if inputs.kind != "flat":
-        return Value(scatter)
-    mean = number(inputs.metrics, "input_level_mean_electron")
-    return Value(scatter / mean) if mean and mean > 0 else Value(note="there is no light")
+        return Statistic(scatter)
+    mean = get_number(inputs.metrics, "input_level_mean_electron")
+    return Statistic(scatter / mean) if mean and mean > 0 else Statistic(note="there is no light")
 
 
-def _detector_metric(name: str) -> Callable[[DetectorInputs], Value]:
-    def measure(inputs: DetectorInputs) -> Value:
-        value = number(inputs.metrics, name)
-        return Value(value) if value is not None else Value(note="not measured")
+def _detector_metric(name: str) -> Callable[[DetectorInputs], Statistic]:
+    def measure(inputs: DetectorInputs) -> Statistic:
+        value = get_number(inputs.metrics, name)
+        return Statistic(value) if value is not None else Statistic(note="not measured")
 
     return measure
 
 
-_BUILD_MEASURES = {"LEVELS": _levels, "CLIPPED": _detector_metric("n_clipped_fraction")}
+_BUILD_MEASURES = {"LEVELS": _input_level_scatter, "CLIPPED": _detector_metric("n_clipped_fraction")}
 
-DETECTOR_MEASURES: dict[str, dict[str, Callable[[DetectorInputs], Value]]] = {
+DETECTOR_MEASURES: dict[str, dict[str, Callable[[DetectorInputs], Statistic]]] = {
     "bias": dict(_BUILD_MEASURES),
     "dark": dict(_BUILD_MEASURES),
-    "flat": {**_BUILD_MEASURES, "SCATTER": _scatter},
+    "flat": {**_BUILD_MEASURES, "SCATTER": _amp_level_scatter},
     "ptc": {"N_PAIRS": _detector_metric("n_pairs")},
     "linearity": {"N_LEVELS": _detector_metric("n_levels")},
     "crosstalk": {},
@@ -429,15 +435,17 @@ DETECTOR_MEASURES: dict[str, dict[str, Callable[[DetectorInputs], Value]]] = {
 }
 
 
-def _exposure_scatter(inputs: ExposureInputs) -> Value:
+def _exposure_scatter(inputs: ExposureInputs) -> Statistic:
     levels = list(inputs.levels_e.values())
     average = statistics.fmean(levels) if levels else 0.0
     if len(levels) < 2 or average <= 0:
-        return Value(note="fewer than two detectors have light")
-    return Value(statistics.pstdev(levels) / average)
+        return Statistic(note="fewer than two detectors have light")
+    return Statistic(statistics.pstdev(levels) / average)
 
 
-EXPOSURE_MEASURES: dict[str, dict[str, Callable[[ExposureInputs], Value]]] = {"flat": {"SCATTER": _exposure_scatter}}
+EXPOSURE_MEASURES: dict[str, dict[str, Callable[[ExposureInputs], Statistic]]] = {
+    "flat": {"SCATTER": _exposure_scatter}
+}
 
 
 def known_tests(kind: str, scope: Scope) -> frozenset[str]:

@@ -1,7 +1,7 @@
 """Verifications: value, limits and outcome of every test, amp by amp.
 
-A `Verification` is for one detector of a calibration exposure, or for a new calib. `ExposureVerdict` combines
-them. `payloads.verification.layout` writes them in the layout of cp_verify.
+A `Verification` is for one detector of a calibration exposure, or for a new calib. `ExposureVerification` combines
+them. `payloads.verification.layout` writes them in the layout of the LSST package cp_verify.
 """
 
 from collections.abc import Iterator
@@ -33,12 +33,12 @@ class Outcome(StrEnum):
 _SEVERITY = (Outcome.PASS, Outcome.WARN, Outcome.NOT_MEASURED, Outcome.FAIL)
 
 
-def worst(outcomes: "Iterator[Outcome] | list[Outcome]") -> Outcome:
+def worst_outcome(outcomes: "Iterator[Outcome] | list[Outcome]") -> Outcome:
     """Return the worst outcome: fail before not measured before warn; not measured if there is none.
 
     Examples
     --------
-    >>> worst([Outcome.PASS, Outcome.WARN]).value
+    >>> worst_outcome([Outcome.PASS, Outcome.WARN]).value
     'warn'
     """
     return max(outcomes, key=_SEVERITY.index, default=Outcome.NOT_MEASURED)
@@ -62,14 +62,14 @@ class Subject(StrEnum):
     """A new calib, before it is certified."""
 
 
-class Band(FrozenModel):
-    """A closed interval of allowed values (not a photometric band). A bound that is None means no limit."""
+class Interval(FrozenModel):
+    """A closed interval of allowed values. A bound that is None means no limit."""
 
     low: float | None = None
     high: float | None = None
 
     @model_validator(mode="after")
-    def _check_bounds(self) -> "Band":
+    def _check_bounds(self) -> "Interval":
         if self.low is None and self.high is None:
             raise ValueError("needs low, high, or both")
         if self.low is not None and self.high is not None and self.low > self.high:
@@ -92,18 +92,19 @@ class Band(FrozenModel):
 class Limits(FrozenModel):
     """The limits of a test."""
 
-    unit: str = Field(default="", description="Unit of value and bands; empty for a ratio.")
-    warn: Band | None = Field(default=None, description="Values outside this band give a warning.")
-    error: Band | None = Field(default=None, description="Values outside this band fail.")
+    unit: str = Field(default="", description="Unit of value and intervals; empty for a ratio.")
+    warn: Interval | None = Field(default=None, description="Values outside this interval give a warning.")
+    error: Interval | None = Field(default=None, description="Values outside this interval fail.")
     required: bool = Field(default=True, description="Whether a calib without this value is not certified.")
     chance_sigma: float = Field(
-        default=3.0, description="A value exceeds a band if it is outside by more than this number of standard errors."
+        default=3.0,
+        description="A value exceeds an interval if it is outside by more than this number of standard errors.",
     )
     reason: str = Field(default="", description="Reason for these limits.")
     valid_from: str = Field(default="", description="Date of the entry in the thresholds.")
 
 
-class Measured(FrozenModel):
+class Measurement(FrozenModel):
     """The value and outcome of one test of one amp, detector or exposure."""
 
     value: float | None = Field(default=None, description="None if it could not be measured.")
@@ -124,19 +125,21 @@ class TestResult(FrozenModel):
     uncertainty: float | None
     unit: str
     outcome: Outcome
-    warn: Band | None
-    error: Band | None
+    warn: Interval | None
+    error: Interval | None
     reason: str
     note: str
     chance_sigma: float = 3.0
 
     @property
-    def by_chance(self) -> str:
+    def within_uncertainty_note(self) -> str:
         """A note that the value is outside a limit by less than its uncertainty allows; empty for other values."""
-        passed = {Outcome.PASS: (self.warn, self.error), Outcome.WARN: (self.error,)}.get(self.outcome, ())
+        passed_intervals = {Outcome.PASS: (self.warn, self.error), Outcome.WARN: (self.error,)}.get(self.outcome, ())
         if self.value is None or not self.uncertainty:
             return ""
-        excess = max((band.excess(self.value) for band in passed if band is not None), default=0.0)
+        excess = max(
+            (interval.excess(self.value) for interval in passed_intervals if interval is not None), default=0.0
+        )
         if excess <= 0.0:
             return ""
         prefix = "outside" if self.outcome is Outcome.PASS else f"outside of {self.error}"
@@ -147,10 +150,14 @@ class TestResult(FrozenModel):
         location = f"{self.detector} {self.amp}" if self.amp else self.detector
         error = f" ± {self.uncertainty:.2g}" if self.uncertainty else ""
         value = "" if self.value is None else f"{self.value:.4g}{error} {self.unit}".rstrip()
-        shown = value or self.note or "not measured"
-        band = self.error if self.outcome is Outcome.FAIL else self.warn or self.error
-        limit = "; ".join(part for part in (str(band), self.by_chance) if part) if band is not None and value else ""
-        return f"{location} {self.test}: {self.outcome.value}, {shown}{f' ({limit})' if limit else ''}"
+        value_text = value or self.note or "not measured"
+        interval = self.error if self.outcome is Outcome.FAIL else self.warn or self.error
+        limit = (
+            "; ".join(part for part in (str(interval), self.within_uncertainty_note) if part)
+            if interval is not None and value
+            else ""
+        )
+        return f"{location} {self.test}: {self.outcome.value}, {value_text}{f' ({limit})' if limit else ''}"
 
 
 class Verification(FrozenModel):
@@ -180,8 +187,8 @@ class Verification(FrozenModel):
     inputs: tuple[int, ...] = Field(default=(), description="Exposures from which a calib was built.")
     outcome: Outcome
     thresholds: str = Field(default="", description="Digest of the thresholds in force.")
-    amps: dict[str, dict[str, Measured]] = Field(default_factory=dict)
-    tests: dict[str, Measured] = Field(default_factory=dict)
+    amps: dict[str, dict[str, Measurement]] = Field(default_factory=dict)
+    tests: dict[str, Measurement] = Field(default_factory=dict)
     limits: dict[str, Limits] = Field(default_factory=dict)
     amp_limits: dict[str, Limits] = Field(default_factory=dict)
     excluded: dict[str, str] = Field(default_factory=dict)
@@ -194,7 +201,7 @@ class Verification(FrozenModel):
         for test, measurement in self.tests.items():
             yield self._result(None, test, measurement)
 
-    def _result(self, amp: str | None, test: str, measurement: Measured) -> TestResult:
+    def _result(self, amp: str | None, test: str, measurement: Measurement) -> TestResult:
         limits = self.amp_limits.get(f"{amp or 'DET'} {test}") or self.limits.get(test) or Limits()
         return TestResult(
             detector=self.detector_name,
@@ -211,7 +218,7 @@ class Verification(FrozenModel):
             chance_sigma=limits.chance_sigma,
         )
 
-    def named(self, *outcomes: Outcome) -> tuple[str, ...]:
+    def tests_with_outcome(self, *outcomes: Outcome) -> tuple[str, ...]:
         """Return the tests with these outcomes, as ``"C00 NOISE"``; tests of the detector as ``"DET SCATTER"``."""
         rows = (*self.amps.items(), ("DET", self.tests))
         return tuple(
@@ -224,22 +231,26 @@ class Verification(FrozenModel):
     @property
     def failures(self) -> tuple[str, ...]:
         """Failed tests: ``"C00 NOISE"``."""
-        return self.named(Outcome.FAIL)
+        return self.tests_with_outcome(Outcome.FAIL)
 
     @property
     def warnings(self) -> tuple[str, ...]:
         """Tests with a warning."""
-        return self.named(Outcome.WARN)
+        return self.tests_with_outcome(Outcome.WARN)
 
     @property
     def not_measured(self) -> tuple[str, ...]:
         """Tests without a value, required or not."""
-        return self.named(Outcome.NOT_MEASURED)
+        return self.tests_with_outcome(Outcome.NOT_MEASURED)
 
     @property
     def failing_amps(self) -> tuple[str, ...]:
         """Amps with a test that failed."""
-        return tuple(amp for amp, row in self.amps.items() if any(m.outcome is Outcome.FAIL for m in row.values()))
+        return tuple(
+            amp
+            for amp, row in self.amps.items()
+            if any(measurement.outcome is Outcome.FAIL for measurement in row.values())
+        )
 
     def to_stored(self) -> dict[str, object]:
         """Return the document for the results store, without default values."""
@@ -251,8 +262,8 @@ class Verification(FrozenModel):
         return cls.model_validate(document)
 
 
-class DetectorVerdict(FrozenModel):
-    """One detector in an exposure's verdict."""
+class DetectorOutcome(FrozenModel):
+    """The outcome of one detector in an `ExposureVerification`."""
 
     outcome: Outcome
     failures: tuple[str, ...] = ()
@@ -260,8 +271,8 @@ class DetectorVerdict(FrozenModel):
     calib_id: str | None = None
 
 
-class ExposureVerdict(FrozenModel):
-    """The verdict on a calibration exposure or a build, over all detectors."""
+class ExposureVerification(FrozenModel):
+    """The verification of a calibration exposure or a new calib, combined over all detectors."""
 
     camera: str
     exposure: int
@@ -271,17 +282,21 @@ class ExposureVerdict(FrozenModel):
     outcome: Outcome
     n_amps: int
     n_failed_amps: int
-    detectors: dict[str, DetectorVerdict] = Field(default_factory=dict)
-    tests: dict[str, Measured] = Field(default_factory=dict, description="Tests over all detectors.")
+    detectors: dict[str, DetectorOutcome] = Field(default_factory=dict)
+    tests: dict[str, Measurement] = Field(default_factory=dict, description="Tests over all detectors.")
     limits: dict[str, Limits] = Field(default_factory=dict)
-    without: dict[str, str] = Field(default_factory=dict, description="Reasons by detector without a verification.")
+    without: dict[str, str] = Field(
+        default_factory=dict, description="The detectors without a verification, each with the reason."
+    )
 
     @property
     def failures(self) -> tuple[str, ...]:
         """Failed tests, as ``"R22_S11 C00 NOISE"``; tests of all detectors as ``"EXP SCATTER"``."""
         exposure_failures = tuple(
-            f"EXP {test}" for test, outcome in self.tests.items() if outcome.outcome is Outcome.FAIL
+            f"EXP {test}" for test, measurement in self.tests.items() if measurement.outcome is Outcome.FAIL
         )
         return exposure_failures + tuple(
-            f"{name} {failure}" for name, verdict in self.detectors.items() for failure in verdict.failures
+            f"{name} {failure}"
+            for name, detector_outcome in self.detectors.items()
+            for failure in detector_outcome.failures
         )

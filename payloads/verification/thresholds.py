@@ -16,7 +16,7 @@ from typing import Annotated, Any
 
 from pydantic import Field, ValidationError, field_validator, model_validator
 
-from payloads.verification.models import Band, Limits, Scope, Subject
+from payloads.verification.models import Interval, Limits, Scope, Subject
 from rapid.base.text.known_names import find_closest, suggest_names
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_error, find_line
@@ -28,7 +28,7 @@ from rapid.definitions.exposure.site_fields import ONE_OR_MANY, CameraName, Day
 from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError, RapidError
 
-BUILT_IN = Path(__file__).parent / "data" / "thresholds.yaml"
+BUILT_IN_PATH = Path(__file__).parent / "data" / "thresholds.yaml"
 
 MAX_BYTES = 4 * 1024 * 1024
 """Maximum file size: four times what an entry with a reason for every amplifier of the largest camera needs."""
@@ -47,9 +47,9 @@ class Threshold(FrozenModel):
         min_length=1,
         description="Whether the entry applies to incoming exposures, to calibs (master), or to both.",
     )
-    unit: str = Field(default="", description="Unit of the bands; empty for a ratio.")
-    warn: Band | None = Field(default=None, description="Values outside this band give a warning.")
-    error: Band | None = Field(default=None, description="Values outside this band fail.")
+    unit: str = Field(default="", description="Unit of the intervals; empty for a ratio.")
+    warn: Interval | None = Field(default=None, description="Values outside this interval give a warning.")
+    error: Interval | None = Field(default=None, description="Values outside this interval fail.")
     floor: float = Field(
         default=0.0,
         ge=0,
@@ -88,17 +88,17 @@ class Threshold(FrozenModel):
         return tuple(name.strip().upper() for name in names)
 
     @model_validator(mode="after")
-    def _consistent(self) -> "Threshold":
+    def _check_consistency(self) -> "Threshold":
         for kind in self.kinds:
             if kind not in CALIB_KINDS:
                 raise ValueError(f"kinds: {kind!r} is none of {', '.join(CALIB_KINDS)}")
-        for band in (self.warn, self.error):
-            if band and not all(math.isfinite(end) for end in (band.low, band.high) if end is not None):
+        for interval in (self.warn, self.error):
+            if interval and not all(math.isfinite(end) for end in (interval.low, interval.high) if end is not None):
                 raise ValueError("warn, error: an end is not a finite number; leave it out for no limit")
         if self.warn is None and self.error is None:
             raise ValueError("needs a band: warn, error, or both")
         for end in ("low", "high"):
-            inner, outer = (getattr(band, end) if band else None for band in (self.warn, self.error))
+            inner, outer = (getattr(interval, end) if interval else None for interval in (self.warn, self.error))
             if inner is not None and outer is not None and (inner < outer if end == "low" else inner > outer):
                 raise ValueError(f"warn.{end} is outside of error.{end}: no value could be a warning")
         if self.valid_to is not None and self.valid_to <= self.valid_from:
@@ -108,7 +108,7 @@ class Threshold(FrozenModel):
         return self
 
     @property
-    def particularity(self) -> tuple[bool, bool, bool, bool]:
+    def specificity(self) -> tuple[bool, bool, bool, bool]:
         """The specificity of the entry: amplifiers rank above detectors, then CCD types, then cameras."""
         return bool(self.amps), bool(self.detectors), bool(self.physical_types), bool(self.cameras)
 
@@ -137,7 +137,7 @@ class Thresholds:
             for kind in entry.kinds:
                 self._by_kind.setdefault((kind, entry.scope), []).append((index, entry))
 
-    def of(
+    def applicable(
         self,
         *,
         kind: str,
@@ -157,7 +157,7 @@ class Thresholds:
         detector, amp
             If None, entries for specific detectors or amplifiers are ignored.
         """
-        best: dict[str, tuple[Any, Threshold]] = {}
+        best_by_test: dict[str, tuple[Any, Threshold]] = {}
         for index, entry in self._by_kind.get((kind, scope), ()):
             if (
                 subject not in entry.subjects
@@ -173,10 +173,10 @@ class Thresholds:
                 or (entry.amps and (amp is None or amp.name.upper() not in entry.amps))
             ):
                 continue
-            rank = (entry.particularity, entry.valid_from, index)
-            if entry.test not in best or rank > best[entry.test][0]:
-                best[entry.test] = (rank, entry)
-        return {test: entry for test, (_, entry) in best.items()}
+            rank = (entry.specificity, entry.valid_from, index)
+            if entry.test not in best_by_test or rank > best_by_test[entry.test][0]:
+                best_by_test[entry.test] = (rank, entry)
+        return {test: entry for test, (_, entry) in best_by_test.items()}
 
 
 def _has_overscan(detector: Detector | None, amp: Amp | None) -> bool:
@@ -210,12 +210,12 @@ def read_thresholds(path: Path) -> tuple[Threshold, ...]:
         try:
             entries.append(Threshold.model_validate(entry))
         except ValidationError as error:
-            first = error.errors(include_url=False)[0]
-            field = ".".join(str(part) for part in (f"thresholds.{index}", *first["loc"]))
-            line = find_line(path, ("thresholds", index, *first["loc"]))
+            first_error = error.errors(include_url=False)[0]
+            field = ".".join(str(part) for part in (f"thresholds.{index}", *first_error["loc"]))
+            line = find_line(path, ("thresholds", index, *first_error["loc"]))
             test_label = f" ({entry['test']})" if isinstance(entry, dict) and "test" in entry else ""
             raise ConfigurationError(
-                field, f"{path} line {line}{test_label}: {describe_error(first, Threshold)}"
+                field, f"{path} line {line}{test_label}: {describe_error(first_error, Threshold)}"
             ) from error
     return tuple(entries)
 
@@ -228,21 +228,21 @@ def load_thresholds(path: Path | None = None) -> Thresholds:
     ConfigurationError
         Raised, naming file and entry, for anything that is not valid, and for an unknown test.
     """
-    stamp = None
+    mtime_and_size = None
     if path is not None:
         try:
             stat = path.stat()
         except OSError as error:
             raise ConfigurationError("thresholds", f"{path}: {error.strerror}") from error
-        stamp = (stat.st_mtime_ns, stat.st_size)
-    return _load(path, stamp)
+        mtime_and_size = (stat.st_mtime_ns, stat.st_size)
+    return _load(path, mtime_and_size)
 
 
 @lru_cache(maxsize=4)
-def _load(path: Path | None, stamp: tuple[int, int] | None) -> Thresholds:  # noqa: ARG001 - the stamp is for the cache
+def _load(path: Path | None, file_version: tuple[int, int] | None) -> Thresholds:  # noqa: ARG001 - only a cache key
     from payloads.verification.measures import known_tests
 
-    entries = read_thresholds(BUILT_IN)
+    entries = read_thresholds(BUILT_IN_PATH)
     if path is not None:
         entries += read_thresholds(path)
     for index, entry in enumerate(entries):
@@ -258,7 +258,7 @@ def _load(path: Path | None, stamp: tuple[int, int] | None) -> Thresholds:  # no
 
 
 def check_detector_names(thresholds: Thresholds, camera: Camera, *, file: Path | None = None) -> None:
-    """Refuse entries for unknown detectors or amps, because they would never apply.
+    """Raise an error for entries that name unknown detectors or amps, because they would never apply.
 
     One of the entry's cameras must have them; without ``cameras``, any known camera.
 

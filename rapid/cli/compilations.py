@@ -18,7 +18,7 @@ def showing_compilations(*, n_usual: int = 0) -> Iterator[None]:
         The expected total number of kernels; 0 if it is unknown.
     """
     from payloads.kernel import Compilation, store, watch_compilations
-    from payloads.kernel.progress import time_left
+    from payloads.kernel.progress import format_time_left
 
     is_terminal = sys.stderr.isatty()
     is_cache_empty = store.count_kernels() == 0
@@ -41,11 +41,11 @@ def showing_compilations(*, n_usual: int = 0) -> Iterator[None]:
             print(f"Compiling {subject}", file=sys.stderr, flush=True)
             return
         name = compilation.kernel.rpartition(".")[2].strip("_")
-        activity = "another process compiles" if compilation.is_elsewhere else "compiling"
+        activity = "another process compiles" if compilation.is_in_other_process else "compiling"
         n_done = store.count_kernels() if is_cache_empty else compilation.n_compiled
         progress = f"{n_done} kernels done"
         if n_usual and is_cache_empty and n_done <= n_usual:
-            time_left_note = time_left(n_done, n_usual, time.monotonic() - begin)
+            time_left_note = format_time_left(n_done, n_usual, time.monotonic() - begin)
             progress = f"{n_done} of about {n_usual} kernels done{time_left_note}"
         print(f"Once on this machine: {activity} {name} ({progress})", end="", file=sys.stderr, flush=True)
 

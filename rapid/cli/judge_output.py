@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 from payloads.verdict.verdict import Judgement
 from rapid.base.text.plain_text import get_raw_stdout, one_line, spreadsheet_safe_cell
 from rapid.cli.judge_cameras import CameraFiles
@@ -48,7 +48,7 @@ def describe_exposure(judged: JudgedExposure) -> Row:
     """Return the row of an exposure."""
     summary, verdict = judged.summary, judged.verdict
     fwhm_arcsec, sigma_px = (
-        number_of(summary.metrics.get(f"psf_{name}_median")) for name in ("fwhm_arcsec", "sigma_px")
+        as_finite_float(summary.metrics.get(f"psf_{name}_median")) for name in ("fwhm_arcsec", "sigma_px")
     )
     other_causes = [f"Also: {cause.text.removesuffix('.')}." for cause in verdict.further_causes]
     unchecked = [

@@ -37,7 +37,7 @@ def _detector_names(camera: str | None) -> dict[int, str]:
 
 def _read_newest_exposure(board: Any) -> dict[str, Any]:
     """Return the newest exposure's progress, excluded detectors and verdict; empty if there is no exposure."""
-    from payloads.measured import number_of
+    from payloads.measured import as_finite_float
     from rapid.board.dispatch.verdicts import read_last_verdict
     from rapid.definitions.exposure.skipped_detectors import describe_measured_rows
 
@@ -49,7 +49,9 @@ def _read_newest_exposure(board: Any) -> dict[str, Any]:
     by_state: dict[str, list[int]] = {}
     for detector, status in sorted(state.detectors.items()):
         by_state.setdefault(status.state.value, []).append(detector)
-    measured_fractions = [number_of(metrics.get("measured_fraction")) or 1.0 for metrics in state.metrics.values()]
+    measured_fractions = [
+        as_finite_float(metrics.get("measured_fraction")) or 1.0 for metrics in state.metrics.values()
+    ]
     return {
         "exposure_id": state.key.exposure_id,
         "pipeline": state.key.pipeline,

@@ -12,7 +12,7 @@ from typing import Any
 
 from pydantic import Field, model_validator
 
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 from payloads.verdict.models import CauseKind
 from payloads.verdict.verdict import UNCHECKED, Check, Judgement, Require, Verdict
 from rapid.definitions.camera.models import Camera
@@ -257,14 +257,16 @@ def make_sweep_headline(
     header_values
         The exposure's metadata. If it says that more exposures of the sweep will follow, no focus change is advised.
     """
-    group_index, group_size = (number_of((header_values or {}).get(name)) for name in ("group_index", "group_size"))
+    group_index, group_size = (
+        as_finite_float((header_values or {}).get(name)) for name in ("group_index", "group_size")
+    )
     if group_index and group_size and group_index < group_size:
         return headline.model_copy(
             update={"reason": headline.reason or f"Focus sweep, exposure {group_index:.0f} of {group_size:.0f}."}
         )
     best_focus_mm, best_focus_error_mm = (
-        number_of(metrics.get("best_focus_mm")),
-        number_of(metrics.get("best_focus_error_mm")),
+        as_finite_float(metrics.get("best_focus_mm")),
+        as_finite_float(metrics.get("best_focus_error_mm")),
     )
     note, unit = metrics.get("focus_note"), metrics.get("focuser_unit")
     if best_focus_mm is None and not unit:
@@ -277,7 +279,7 @@ def make_sweep_headline(
             f"{metrics[name]:.0f} {unit}" for name in ("best_focus_position", "best_focus_position_error")
         )
     position = position.replace("-", "−")
-    fwhm, n_points = number_of(metrics.get("best_fwhm_arcsec")), number_of(metrics.get("n_sweep_points"))
+    fwhm, n_points = as_finite_float(metrics.get("best_fwhm_arcsec")), as_finite_float(metrics.get("n_sweep_points"))
     n_points_note = f" From {n_points:.0f} exposures." if n_points else ""
     if metrics.get("best_focus_outside_sweep"):
         title, reason = "Focus not reached", f"Best focus is outside the sweep, near {position}.{n_points_note}"

@@ -14,7 +14,7 @@ from payloads.focus.exposures import (
     convert_to_focuser_unit,
     find_focus_side,
 )
-from payloads.measured import Metric, number_of
+from payloads.measured import Metric, as_finite_float
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import PayloadError
@@ -78,7 +78,7 @@ def add_donut_pair(summary: ExposureSummary, results: ResultsStore, products: Pr
     pair = [
         member
         for member in find_group(summary, results)
-        if find_focus_side(member) and number_of(member.metrics.get(DIAMETER_METRIC))
+        if find_focus_side(member) and as_finite_float(member.metrics.get(DIAMETER_METRIC))
     ]
     with contextlib.suppress(PayloadError):  # The image on the other side of focus has not arrived yet.
         offset = {"focus_offset_um": compare_pair(pair, load_camera(summary.camera))["focus_offset_um"]}

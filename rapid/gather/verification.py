@@ -48,7 +48,10 @@ class VerificationStep:
             and camera.by_id[detector].name not in detectors_with_result
         }
         report = report_exposure(
-            verified, camera=camera, thresholds=load_thresholds(self._thresholds), without=unverified_reasons
+            verified,
+            camera=camera,
+            thresholds=load_thresholds(self._thresholds),
+            unverified_detectors=unverified_reasons,
         )
         if report is None:
             return
@@ -57,8 +60,8 @@ class VerificationStep:
                 summary.metrics.pop(f"{name}{suffix}", None)
         summary.metrics |= report.metrics
         for kind, extension, data, content_type in (
-            ("verification_yaml", "yaml", report.as_yaml, "application/yaml"),
-            ("verification", "json", report.as_json, "application/json"),
+            ("verification_yaml", "yaml", report.yaml_document, "application/yaml"),
+            ("verification", "json", report.json_document, "application/json"),
         ):
             key = summary_key(summary, kind=kind, extension=extension)
             products.put(key, data, content_type=content_type)

@@ -66,7 +66,7 @@ class WorkerStartup:
             # The total is known only at the first start. After an upgrade, an unknown number of kernels must be compiled.
             text += f"; compiling kernels, once on this machine: {n_cached - self._n_kernels_at_start}"
             if self._n_kernels_at_start == 0 and n_cached <= TYPICAL_KERNEL_COUNT:
-                time_left = progress.time_left(n_cached, TYPICAL_KERNEL_COUNT, self.elapsed_s())
+                time_left = progress.format_time_left(n_cached, TYPICAL_KERNEL_COUNT, self.elapsed_s())
                 return f"{text} of about {TYPICAL_KERNEL_COUNT} done{time_left}"
             text += " done"
         return text

@@ -11,7 +11,7 @@ import structlog
 
 from payloads.calib_packing import PackedCalib
 from payloads.plugin import CalibPlane, Calibs
-from payloads.verification.decide import Job, verdict_metrics, verify_detector
+from payloads.verification.decide import VerificationTarget, verification_metrics, verify_detector
 from payloads.verification.models import Subject, Verification
 from payloads.verification.thresholds import Thresholds, load_thresholds
 from rapid.definitions.calib_kinds import calib_kind
@@ -162,10 +162,12 @@ class Verifier:
         )
 
     @staticmethod
-    def _describe_verification_target(run: PipelineRun, kind: str, subject: Subject, inputs: tuple[int, ...]) -> Job:
+    def _describe_verification_target(
+        run: PipelineRun, kind: str, subject: Subject, inputs: tuple[int, ...]
+    ) -> VerificationTarget:
         info = run.info
         detector: Detector = run.frame.detector
-        return Job(
+        return VerificationTarget(
             camera=info.camera,
             kind=kind,
             subject=subject,
@@ -180,5 +182,5 @@ class Verifier:
     @staticmethod
     def _record_verification(run: PipelineRun, verification: Verification) -> Verification:
         run.result.verification = verification.to_stored()
-        run.result.metrics.update(verdict_metrics(verification))
+        run.result.metrics.update(verification_metrics(verification))
         return verification

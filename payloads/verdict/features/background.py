@@ -6,7 +6,7 @@ from typing import Any
 
 import numpy as np
 
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 from payloads.verdict.features.inputs import DetectorLike, finite_median, read_column
 from payloads.verdict.features.models import Background, Estimate, Setup, Structure
 from payloads.verdict.sky_model import predict_moon_ratio
@@ -30,11 +30,13 @@ def measure_background(
     dark_sky_e_s
         The level of a dark sky for this camera and band, if it is known [electron/s].
     """
-    level = finite_median(read_column(rows, "sky_level_e")) if rows else number_of(metrics.get("sky_level_e_median"))
+    level = (
+        finite_median(read_column(rows, "sky_level_e")) if rows else as_finite_float(metrics.get("sky_level_e_median"))
+    )
     if level is None:
         return None
     illuminated_fraction, separation, moon_altitude, sun_altitude = (
-        number_of(metrics.get(name))
+        as_finite_float(metrics.get(name))
         for name in ("moon_illuminated_fraction", "moon_separation_deg", "moon_altitude_deg", "sun_altitude_deg")
     )
     moon_ratio = None
@@ -47,7 +49,7 @@ def measure_background(
         )
     return Background(
         level_e=level,
-        noise_e=number_of(metrics.get("sky_noise_e_median")),
+        noise_e=as_finite_float(metrics.get("sky_noise_e_median")),
         dark_level_e=dark_sky_e_s * setup.exposure_time_s if dark_sky_e_s and setup.exposure_time_s else None,
         moon_ratio=moon_ratio,
         moon_altitude_deg=moon_altitude,

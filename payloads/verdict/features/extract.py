@@ -6,7 +6,7 @@ from typing import Any
 
 import numpy as np
 
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 from payloads.quality.bands import find_band, find_wavelength_nm, standardise_fwhm
 from payloads.verdict.features.areas import compare_areas, read_areas
 from payloads.verdict.features.background import measure_background
@@ -84,7 +84,7 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
         field_arcsec=min(x_max - x_min, y_max - y_min) * camera.plate_scale_arcsec_per_mm,
         has_hexapod=camera.has_hexapod,
         corrections=None if provenance is None else tuple(sorted(provenance.calibs)),
-        limits={name: limit for name in Require if (limit := number_of(limits.get(name))) is not None},
+        limits={name: limit for name in Require if (limit := as_finite_float(limits.get(name))) is not None},
         header_conflicts={conflict.code: conflict.message for conflict in header.header_conflicts},
     )
 
@@ -172,7 +172,7 @@ def extract_features(
 
 def _read_median_transparency(metrics: Mapping[str, Any]) -> FluxMeasurement:
     """Return the photometry of a summary whose detector results are not available."""
-    transparency = number_of(metrics.get("transparency_median"))
+    transparency = as_finite_float(metrics.get("transparency_median"))
     if transparency is None:
         return FluxMeasurement((), reason="no CCD has measured it")
     dimming = Estimate(value=-2.5 * math.log10(max(transparency, 1e-3)))

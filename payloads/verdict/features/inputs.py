@@ -7,7 +7,7 @@ from typing import Any, Protocol
 
 import numpy as np
 
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 from payloads.quality.area_grid import Array
 from payloads.verdict.features.models import Features
 
@@ -66,7 +66,7 @@ class Reference:
 
 def read_column(rows: Sequence[DetectorLike], metric: str) -> Array:
     """Return a metric of all detectors; NaN where it is missing."""
-    values = (number_of(row.metrics.get(metric)) for row in rows)
+    values = (as_finite_float(row.metrics.get(metric)) for row in rows)
     return np.array([math.nan if value is None else value for value in values], dtype=np.float64)
 
 

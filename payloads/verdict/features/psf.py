@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 from payloads.verdict.contributions import AuxiliaryMeasurements, FieldShapes, GuideStar
 from payloads.verdict.features.blur_budget import interpret_fit, split_elongation
 from payloads.verdict.features.inputs import DetectorLike, finite_median, read_column
@@ -34,17 +34,19 @@ N_SOURCES_FOR_DOUBLES, MAX_CHANCE_PAIRS = 100, 6.5
 
 def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup: Setup) -> Psf | None:
     """Return the median PSF, without its blur budget; None if no star was measured."""
-    fwhm = number_of(metrics.get("psf_fwhm_arcsec_median"))
+    fwhm = as_finite_float(metrics.get("psf_fwhm_arcsec_median"))
     if fwhm is None or fwhm <= 0:
         return None
     fwhm_px = fwhm / setup.pixel_arcsec
-    n_stars = float(np.nansum(read_column(rows, "n_psf_stars"))) or number_of(metrics.get("n_psf_stars_median")) or 1.0
+    n_stars = (
+        float(np.nansum(read_column(rows, "n_psf_stars"))) or as_finite_float(metrics.get("n_psf_stars_median")) or 1.0
+    )
     error_factor = (
         1.25 / math.sqrt(min(n_stars, 400.0)) * (FEW_STARS_ERROR_FACTOR if n_stars < MIN_RELIABLE_STARS else 1.0)
     )
 
     def estimate(name: str, scatter: float, scatter_name: str = "") -> Estimate | None:
-        value, measured = (number_of(metrics.get(f"{key}_median")) for key in (name, scatter_name))
+        value, measured = (as_finite_float(metrics.get(f"{key}_median")) for key in (name, scatter_name))
         return (
             None
             if value is None
@@ -59,7 +61,7 @@ def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup:
         is_certain=n_stars >= MIN_RELIABLE_STARS,
         ellipticity=estimate("psf_e", STAR_SCATTER["ellipticity"], "psf_e1_scatter"),
         kurtosis=estimate("psf_kurtosis", STAR_SCATTER["kurtosis"]) if fwhm_px >= MIN_KURTOSIS_PX else None,
-        half_flux_radius_arcsec=number_of(metrics.get("psf_hfr_arcsec_median")),
+        half_flux_radius_arcsec=as_finite_float(metrics.get("psf_hfr_arcsec_median")),
         halo=None if halo is None or n_stars < MIN_HALO_STARS else Estimate(value=halo, error=halo_error or 0.0),
     )
 
@@ -103,9 +105,9 @@ def measure_budget(
     """Return the contributions to the FWHM, from the shapes of the stars and from any telemetry."""
     auxiliary = AuxiliaryMeasurements(
         monitor_arcsec=setup.monitor_arcsec,
-        focus_um=number_of(metrics.get("wavefront_focus_offset_um")),
-        focus_error_um=number_of(metrics.get("wavefront_focus_offset_error_um")),
-        mount_fwhm_arcsec=number_of(metrics.get("mount_motion_fwhm_arcsec")),
+        focus_um=as_finite_float(metrics.get("wavefront_focus_offset_um")),
+        focus_error_um=as_finite_float(metrics.get("wavefront_focus_offset_error_um")),
+        mount_fwhm_arcsec=as_finite_float(metrics.get("mount_motion_fwhm_arcsec")),
         guide_star=_read_guide_star(metrics),
     )
     if rows and has_optical_design(camera.name) and psf.fwhm_px >= MIN_SAMPLED_PX:
@@ -124,7 +126,7 @@ def measure_budget(
 
 def _read_guide_star(metrics: Mapping[str, Any]) -> GuideStar | None:
     motion, jitter_x, jitter_y = (
-        number_of(metrics.get(f"guider_{name}_arcsec_median")) for name in ("motion_fwhm", "jitter_x", "jitter_y")
+        as_finite_float(metrics.get(f"guider_{name}_arcsec_median")) for name in ("motion_fwhm", "jitter_x", "jitter_y")
     )
     if motion is None or jitter_x is None or jitter_y is None:
         return None

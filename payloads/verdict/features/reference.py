@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.astrometry.matching import Pointing, match_points, pixels_to_field_angle, project, unproject
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 from payloads.quality import area_grid
 from payloads.quality.area_grid import EDGE_PX, MIN_STARS, Array
 from payloads.quantiles import median
@@ -259,7 +259,7 @@ class StarComparison:
             on_ccd = np.flatnonzero(self.current_stars.detector == row.detector)
             if not len(on_ccd):
                 continue
-            fwhm = number_of(row.metrics.get("psf_fwhm_arcsec")) or 0.0
+            fwhm = as_finite_float(row.metrics.get("psf_fwhm_arcsec")) or 0.0
             distance2 = area_grid.squared_distances(
                 self.current_stars.plane[on_ccd], self.expected_positions[reference_indices]
             )
@@ -289,7 +289,7 @@ class StarComparison:
         on_ccd = np.flatnonzero(current_stars.detector == row.detector)
         if not len(on_ccd) or not len(expected_indices):
             return _with_flux(row, None, n_known=len(expected_indices))
-        fwhm = number_of(row.metrics.get("psf_fwhm_arcsec")) or 0.0
+        fwhm = as_finite_float(row.metrics.get("psf_fwhm_arcsec")) or 0.0
         distance2 = area_grid.squared_distances(self.expected_positions[expected_indices], current_stars.plane[on_ccd])
         partner = on_ccd[distance2.argmin(axis=1)]
         is_found = distance2.min(axis=1) <= max(area_grid.MATCH_RADIUS_ARCSEC, fwhm) ** 2
@@ -322,7 +322,7 @@ class StarComparison:
 
 def _predict_errors(row: DetectorLike, mag: Array, exposure_time_s: float | None) -> Array:
     """Return the errors of aperture magnitudes, from the noise of the background."""
-    noise_e, sigma_px = (number_of(row.metrics.get(name)) or 0.0 for name in ("sky_noise_e", "psf_sigma_px"))
+    noise_e, sigma_px = (as_finite_float(row.metrics.get(name)) or 0.0 for name in ("sky_noise_e", "psf_sigma_px"))
     flux_e = 10.0 ** (-0.4 * mag) * (exposure_time_s or 1.0)
     return np.asarray(
         np.hypot(1.3 * noise_e * math.sqrt(math.pi) * APERTURE_SIGMAS * sigma_px / flux_e, SINGLE_STAR_ERROR_MAG)
@@ -331,7 +331,9 @@ def _predict_errors(row: DetectorLike, mag: Array, exposure_time_s: float | None
 
 def _measured_fraction(rows: Sequence[DetectorLike]) -> float:
     """Return the fraction of the detectors' rows that were measured."""
-    return sum(number_of(row.metrics.get("measured_fraction")) or 1.0 for row in rows) / len(rows) if rows else 1.0
+    return (
+        sum(as_finite_float(row.metrics.get("measured_fraction")) or 1.0 for row in rows) / len(rows) if rows else 1.0
+    )
 
 
 def _read_pointing(info: Mapping[str, Any], camera: Camera) -> Pointing:

@@ -86,7 +86,7 @@ def is_chosen(candidate: CampaignExposure, select: CampaignSelection, rule: Metr
         return False
     if select.image_types and candidate.image_type not in {kind.value for kind in select.image_types}:
         return False
-    return rule is None or rule.meets(candidate.variables)
+    return rule is None or rule.matches(candidate.variables)
 
 
 def read_rule(select: CampaignSelection) -> MetricRule | None:

@@ -7,9 +7,9 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
-from payloads.verification.decide import Job, roll_up_results, verify_detector
+from payloads.verification.decide import VerificationTarget, combine_detector_results, verify_detector
 from payloads.verification.layout import detector_layout, exposure_layout
-from payloads.verification.models import ExposureVerdict, Outcome, Subject, Verification
+from payloads.verification.models import ExposureVerification, Outcome, Subject, Verification
 from payloads.verification.thresholds import load_thresholds
 from rapid.board.requests.calib_actions import MAX_CALIBS as MAX_CALIBS  # others import it from here
 from rapid.board.requests.calib_actions import CalibAction, CalibStatus
@@ -142,7 +142,7 @@ def read_verification(
     run: str,
     pipeline: str | None = None,
     thresholds: Path | None = None,
-) -> tuple[ExposureVerdict, list[DetectorResult], dict[str, Any]]:
+) -> tuple[ExposureVerification, list[DetectorResult], dict[str, Any]]:
     """Return the verdict on a calibration exposure or a build, its results, and both in cp_verify's layout.
 
     Parameters
@@ -164,7 +164,7 @@ def read_verification(
         ((is_calib_build_pipeline(result.pipeline), result.pipeline) for result in verified), default=(False, "")
     )[1]
     verified = [result for result in verified if result.pipeline == chosen]
-    verdict = roll_up_results(verified, camera=camera, thresholds=load_thresholds(thresholds))
+    verdict = combine_detector_results(verified, camera=camera, thresholds=load_thresholds(thresholds))
     if verdict is None:
         raise NotFoundError("verification of exposure", exposure, owner=camera.name)
     document = exposure_layout(verdict)
@@ -211,7 +211,7 @@ def verify_calibs(
         built = read_build_result(results, record)
         previous = Verification.from_stored(record.verification) if record.verification else None
         excluded = previous.excluded if previous else {}
-        job = Job(
+        job = VerificationTarget(
             camera=camera.name,
             kind=record.kind,
             subject=Subject.MASTER,

@@ -5,8 +5,8 @@ The job that built the calib has verified it (`rapid.worker.verify`). This modul
 
 from collections.abc import Iterable, Mapping
 
-from payloads.measured import number_of
-from payloads.verification.models import Outcome, TestResult, Verification, worst
+from payloads.measured import as_finite_float
+from payloads.verification.models import Outcome, TestResult, Verification, worst_outcome
 from rapid.board.requests.answers import AmpTest, CalibAnswer
 from rapid.stores.results.models import DetectorResult
 
@@ -54,7 +54,7 @@ def make_calib_answer(
             if test.outcome is Outcome.FAIL:
                 failing.setdefault(name, {})[test.amp or "DET"] = None
                 failures.append(_as_failure(test))
-    outcome = worst(outcomes)
+    outcome = worst_outcome(outcomes)
     return CalibAnswer(
         kind=kind,
         inputs=inputs,
@@ -73,7 +73,9 @@ def extract_gains(built: Iterable[DetectorResult]) -> dict[str, dict[str, float]
     """Return the gains that pairs of flats gave [electron/ADU], by detector and amp; amps without any are left out."""
     by_detector = {
         result.detector_name: {
-            amp: gain for amp, row in result.amps.items() if (gain := number_of(row.get("gain_pair_electron_per_adu")))
+            amp: gain
+            for amp, row in result.amps.items()
+            if (gain := as_finite_float(row.get("gain_pair_electron_per_adu")))
         }
         for result in built
     }

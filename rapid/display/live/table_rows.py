@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from payloads.focal_plane.sky_angles import find_zenith_direction
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 from payloads.verdict.models import CauseKind
 from payloads.verdict.verdict import Require
 from rapid.board.dispatch.replies import QUEUED_REASON
@@ -112,7 +112,7 @@ def make_row(
         azimuth_deg=metadata.azimuth_deg,
         elevation_deg=metadata.elevation_deg,
         zenith_deg=find_zenith_direction(header_values, camera) if camera is not None else None,
-        focus_z_mm=number_of(header_values.get("focus_z_mm")),
+        focus_z_mm=as_finite_float(header_values.get("focus_z_mm")),
         headline=headline,
         checks=_collect_checked_values(summary),
         state=state,
@@ -165,12 +165,12 @@ def _add_verdict_metrics(metrics: dict[str, Scalar], summary: ExposureSummary | 
         return metrics
     evidence = (item for cause in summary.verdict.causes if cause.kind is CauseKind.FOCUS for item in cause.evidence)
     transparencies = (check.value for check in summary.verdict.checks if check.requirement == Require.TRANSPARENCY)
-    verdict_metrics: dict[str, Scalar] = {
+    verification_metrics: dict[str, Scalar] = {
         "star_focus_offset_um": next((item.value for item in evidence if item.unit == "µm"), None),
         "transparency_median": next(transparencies, None),
     }
     return metrics | {
-        name: value for name, value in verdict_metrics.items() if value is not None and metrics.get(name) is None
+        name: value for name, value in verification_metrics.items() if value is not None and metrics.get(name) is None
     }
 
 

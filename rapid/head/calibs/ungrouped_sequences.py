@@ -8,7 +8,7 @@ another exposure has followed it, or when the next one is overdue. The functions
 from collections.abc import Collection, Iterable, Iterator
 from datetime import UTC, datetime, timedelta
 
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 from rapid.definitions.calib_kinds import kinds_built_after
 from rapid.definitions.exposure.calib_keys import calib_key
 from rapid.definitions.exposure.models import ImageType
@@ -164,7 +164,8 @@ def _select_similar_levels(flats: list[ExposureSummary]) -> list[ExposureSummary
     Levels differ within a sequence because twilight fades and because test flats are faint.
     """
     level_by_exposure = {
-        summary.exposure: number_of(summary.metrics.get("image_median_electron_median")) or 0.0 for summary in flats
+        summary.exposure: as_finite_float(summary.metrics.get("image_median_electron_median")) or 0.0
+        for summary in flats
     }
     candidate_sets = [
         [

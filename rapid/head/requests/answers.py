@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Mapping
 
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 from payloads.verdict.decide import regrade_with_limits
 from payloads.verdict.verdict import Require, Verdict
 from rapid.board.requests.answers import ExposureAnswer
@@ -19,7 +19,7 @@ def _apply_requirements(summary: ExposureSummary | None, requirements: Mapping[R
     if summary is None or summary.verdict is None:
         return None
     fwhm, zenith_fwhm = (
-        number_of(summary.metrics.get(f"psf_fwhm{suffix}_arcsec_median")) for suffix in ("", "_zenith")
+        as_finite_float(summary.metrics.get(f"psf_fwhm{suffix}_arcsec_median")) for suffix in ("", "_zenith")
     )
     return regrade_with_limits(summary.verdict, requirements, fwhm_arcsec=fwhm, zenith_arcsec=zenith_fwhm)
 

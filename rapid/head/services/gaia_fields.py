@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 
 import structlog
 
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.definitions.exposure.models import is_on_sky
 from rapid.errors import StoreError
@@ -66,7 +66,7 @@ class GaiaPrefetcher(LeaderService):
 
     async def fetch_field(self, summary: ExposureSummary) -> None:
         """Fetch the missing sky tiles of an exposure's field, around its plate-solved position or else its header's."""
-        ra_deg, dec_deg = (number_of(summary.metrics.get(f"solved_{axis}_deg_median")) for axis in ("ra", "dec"))
+        ra_deg, dec_deg = (as_finite_float(summary.metrics.get(f"solved_{axis}_deg_median")) for axis in ("ra", "dec"))
         if ra_deg is None or dec_deg is None:
             ra_deg, dec_deg = summary.metadata.ra_deg, summary.metadata.dec_deg
         if ra_deg is None or dec_deg is None or time.monotonic() < self._paused_until_s:

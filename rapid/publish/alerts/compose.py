@@ -9,7 +9,7 @@ from urllib.parse import quote
 
 import structlog
 
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 from rapid.definitions.metrics import describe
 from rapid.errors import RapidError
 from rapid.publish.alerts.decide import Notification, read_severity
@@ -163,7 +163,7 @@ def _format_key_metrics(alert: Alert, summary: ExposureSummary | None) -> dict[s
     if header.file_name:
         numbers["File"] = header.file_name
     for name in KEY_METRICS:
-        if (value := number_of(summary.metrics.get(f"{name}_median", summary.metrics.get(name)))) is not None:
+        if (value := as_finite_float(summary.metrics.get(f"{name}_median", summary.metrics.get(name)))) is not None:
             metric = describe(name)
             numbers[metric.title] = f"{value:.{metric.decimals or 0}f} {metric.symbol}".strip().replace(" ″", "″")
     return numbers | ({"Airmass": f"{header.airmass:.2f}"} if header.airmass else {})

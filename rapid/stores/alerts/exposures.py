@@ -6,7 +6,7 @@ from itertools import pairwise
 from statistics import median
 from typing import Any
 
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 from payloads.night.sun import NAUTICAL_TWILIGHT_DEG, sun_altitude_deg
 from payloads.verdict.verdict import Judgement
 from rapid.definitions.camera.models import Camera
@@ -113,7 +113,7 @@ class AlertExposure:
     @property
     def duration_s(self) -> float:
         """The exposure time in seconds; 0 if it is unknown."""
-        return number_of(self.values.get("exposure_time_s")) or 0.0
+        return as_finite_float(self.values.get("exposure_time_s")) or 0.0
 
     def find_grade(self, group: str) -> str | None:
         """Return the exposure's grade with regard to one group of causes; None if it gives no evidence on that group."""

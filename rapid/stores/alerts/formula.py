@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping
 from functools import lru_cache
 from typing import Any
 
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 
 _OPERATORS: dict[type[ast.AST], Callable[..., float]] = {
     ast.Add: operator.add,
@@ -48,10 +48,10 @@ def evaluate(formula: str, values: Mapping[str, Any]) -> Any:
 
 def _evaluate(node: ast.expr, look_up: Callable[[str], Any]) -> Any:
     def apply(function: Callable[..., Any], *operands: ast.expr) -> float | None:
-        numbers = [number_of(_evaluate(operand, look_up)) for operand in operands]
+        numbers = [as_finite_float(_evaluate(operand, look_up)) for operand in operands]
         try:
             # Rounded, so that 1.2 - 0.8 meets a limit of 0.4.
-            return None if None in numbers else number_of(float(f"{function(*numbers):.14g}"))
+            return None if None in numbers else as_finite_float(float(f"{function(*numbers):.14g}"))
         except ZeroDivisionError:
             return None
 

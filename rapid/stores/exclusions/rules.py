@@ -48,7 +48,7 @@ class MetricRule(Expression):
     def find(self, result: DetectorResult) -> RuleMatch | None:
         """Return the rule's match in a result, or None."""
         for amp, variables in _iter_variables(result):
-            if self._test(variables):
+            if self.matches(variables):
                 compared_values = {name: variables.get(name) for name in self.names if name not in METADATA_NAMES}
                 return RuleMatch(
                     amp if any(name in result.amps.get(amp or "", {}) for name in self.names) else None, compared_values

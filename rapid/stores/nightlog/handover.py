@@ -7,7 +7,7 @@ from statistics import median
 
 from pydantic import Field
 
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 from payloads.night.exposures import begin_utc
 from payloads.night.models import ReportModel
 from payloads.verdict.verdict import Require
@@ -64,7 +64,7 @@ def measured_transparency(summary: ExposureSummary) -> float | None:
     """Return an exposure's transparency: from the catalogue, or else from its verdict, which uses earlier exposures."""
     checks = summary.verdict.checks if summary.verdict is not None else ()
     from_verdict = next((check.value for check in checks if check.requirement == Require.TRANSPARENCY), None)
-    from_catalogue = number_of(summary.metrics.get("transparency_median"))
+    from_catalogue = as_finite_float(summary.metrics.get("transparency_median"))
     return from_verdict if from_catalogue is None else from_catalogue
 
 
@@ -135,7 +135,7 @@ def make_handover(
         focus_position_mm=_last(
             _measurements(
                 {
-                    exposure_summary.exposure: number_of(exposure_summary.info.get("focus_z_mm"))
+                    exposure_summary.exposure: as_finite_float(exposure_summary.info.get("focus_z_mm"))
                     for exposure_summary in sky_exposures
                 },
                 sky_exposures,
@@ -170,7 +170,7 @@ def _last_metric(summaries: Sequence[ExposureSummary], *names: str) -> Measureme
         summary.exposure: value
         for name in reversed(names)
         for summary in summaries
-        if (value := number_of(summary.metrics.get(name))) is not None
+        if (value := as_finite_float(summary.metrics.get(name))) is not None
     }
     return _last(_measurements(values, summaries))
 

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping
 from datetime import datetime
 from typing import Any
 
-from payloads.verification.models import Outcome, Verification, worst
+from payloads.verification.models import Outcome, Verification, worst_outcome
 from rapid.definitions.exposure.times import as_utc
 from rapid.display.api.calibrations.models import (
     AmpTest,
@@ -58,7 +58,7 @@ def add_detector_outcomes(verified_item: VerifiedItemView, results: Iterable[Det
     ]
     return verified_item.model_copy(
         update={
-            "outcome": worst([verification.outcome for verification in verifications]).value,
+            "outcome": worst_outcome([verification.outcome for verification in verifications]).value,
             "n_failed_amps": sum(
                 1
                 for verification in verifications
@@ -88,7 +88,7 @@ def compute_amp_outcomes(verification: Verification) -> dict[str, str]:
             for test, measurement in measurements_by_test.items()
             if measurement.outcome is not Outcome.NOT_MEASURED or _is_required(verification, amp, test)
         ]
-        outcomes[amp] = worst(test_outcomes).value
+        outcomes[amp] = worst_outcome(test_outcomes).value
     return outcomes | dict.fromkeys(verification.excluded, "excluded")
 
 
@@ -120,7 +120,9 @@ def make_verification_matrix(
             detector_verification.outcome = verification.outcome.value
             detector_verification.failures = list(verification.failures)
             detector_verification.amps = compute_amp_outcomes(verification)
-            detector_verification.tests = {test: worst(outcomes).value for test, outcomes in outcomes_by_test.items()}
+            detector_verification.tests = {
+                test: worst_outcome(outcomes).value for test, outcomes in outcomes_by_test.items()
+            }
         verifications_by_detector[result.detector] = detector_verification
     for detector, status in (summary.detectors if summary is not None else {}).items():
         if detector not in verifications_by_detector:
@@ -158,7 +160,7 @@ def make_detector_tests(verified_item: VerifiedItemView, result: DetectorResult)
                 error=None if test.error is None else str(test.error),
                 reason=test.reason,
                 note=test.note
-                or test.by_chance,  # by_chance explains a pass outside the limits as a statistical fluctuation
+                or test.within_uncertainty_note,  # by_chance explains a pass outside the limits as a statistical fluctuation
             )
             for test in verification.results()
         ],

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 from payloads.verdict.models import CauseKind
 from rapid.definitions.camera.geometry import detector_to_focal_plane
 from rapid.definitions.camera.models import Camera, Detector
@@ -71,7 +71,7 @@ def decide_evidence(
         if value is not None
     }
     offset_um = next(
-        (value for name in FOCUS_OFFSET_METRICS if (value := number_of(metrics.get(name))) is not None), None
+        (value for name in FOCUS_OFFSET_METRICS if (value := as_finite_float(metrics.get(name))) is not None), None
     )
     is_defocused = any(cause.kind is CauseKind.FOCUS for cause in actionable_causes)
     return EvidenceView(

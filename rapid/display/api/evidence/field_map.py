@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 from payloads.quality.area_grid import AREAS_PER_SIDE, N_AREAS, find_area, median_by_area, squared_distances, to_column
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.display.api.evidence.decide import to_focal_plane
@@ -47,7 +47,7 @@ def fwhm_by_region(result: DetectorResult) -> RegionValues:
 
 def catalogue_transparency(result: DetectorResult) -> RegionValues:
     """Return the transparency in each region of a CCD whose stars were matched to a catalogue."""
-    transparency = number_of(result.metrics.get("transparency"))
+    transparency = as_finite_float(result.metrics.get("transparency"))
     if transparency is None:
         return NOT_MEASURED
     relative_flux = result.areas.get("light") or (1.0,) * N_AREAS

@@ -6,7 +6,7 @@ from functools import partial
 
 from fastapi import APIRouter, Response
 
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 from rapid.display.api.evidence import field_map
 from rapid.display.api.evidence.decide import decide_evidence
 from rapid.display.api.evidence.models import EvidenceView, FieldMap, MapQuantity, Stamp, StampGrid
@@ -69,7 +69,9 @@ class EvidenceReader:
             if "stars" in result.products
         }
         scale_arcsec = self._camera.pixel_scale_arcsec
-        half_side_px = choose_half_side((number_of(row.metrics.get("psf_fwhm_arcsec_median")) or 0.0) / scale_arcsec)
+        half_side_px = choose_half_side(
+            (as_finite_float(row.metrics.get("psf_fwhm_arcsec_median")) or 0.0) / scale_arcsec
+        )
         stamps, errors_by_detector = [], {}
         for cell in divide_field([self._camera.by_id[number] for number in detector_inputs]) if detector_inputs else ():
             detector = cell.detector

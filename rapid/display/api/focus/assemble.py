@@ -9,7 +9,7 @@ from typing import Any
 
 from payloads.focus.astigmatism import fit_astigmatism
 from payloads.focus.sweep import MIN_POINTS, FocusFit, fit_focus_sweep
-from payloads.measured import number_of
+from payloads.measured import as_finite_float
 from rapid.definitions.camera.headers import UNKNOWN_STEP_UM
 from rapid.definitions.exposure.models import ImageType
 from rapid.display.api.focus.models import (
@@ -97,7 +97,7 @@ def make_wavefront_detail(summary: ExposureSummary, report: dict[str, Any]) -> W
 
 
 def _read_metrics(summary: ExposureSummary, keys: Iterable[str]) -> list[float | None]:
-    return [number_of(summary.metrics.get(key)) for key in keys]
+    return [as_finite_float(summary.metrics.get(key)) for key in keys]
 
 
 def _as_text(value: object) -> str | None:
@@ -136,10 +136,10 @@ def _make_sweep(group: str, summaries: list[ExposureSummary]) -> FocusSweep:
             seq_num=summary.seq_num,
             begin=summary.info.get("begin"),
             z_mm=summary.metadata.focus_z_mm,
-            fwhm_arcsec=number_of(summary.metrics.get("psf_fwhm_arcsec_median")),
-            fwhm_scatter_arcsec=number_of(summary.metrics.get("psf_fwhm_arcsec_scatter")),
-            e1=number_of(summary.metrics.get("psf_e1_median")),
-            e2=number_of(summary.metrics.get("psf_e2_median")),
+            fwhm_arcsec=as_finite_float(summary.metrics.get("psf_fwhm_arcsec_median")),
+            fwhm_scatter_arcsec=as_finite_float(summary.metrics.get("psf_fwhm_arcsec_scatter")),
+            e1=as_finite_float(summary.metrics.get("psf_e1_median")),
+            e2=as_finite_float(summary.metrics.get("psf_e2_median")),
             n_finished=summary.n_finished,
             n_expected=summary.n_expected,
         )
@@ -165,7 +165,7 @@ def _make_sweep(group: str, summaries: list[ExposureSummary]) -> FocusSweep:
         return sweep
     sweep.note = _as_text(fitted_summary.metrics.get("focus_note"))
     sweep.best_focus_mm, sweep.best_focus_error_mm = _best_focus_mm(fitted_summary)
-    sweep.best_fwhm_arcsec = number_of(fitted_summary.metrics.get("best_fwhm_arcsec"))
+    sweep.best_fwhm_arcsec = as_finite_float(fitted_summary.metrics.get("best_fwhm_arcsec"))
     sweep.is_outside_sweep = bool(fitted_summary.metrics.get("best_focus_outside_sweep"))
     positions = [point.z_mm or 0.0 for point in measured_points]
     fwhms_arcsec = [point.fwhm_arcsec or 0.0 for point in measured_points]
@@ -211,10 +211,10 @@ def _make_pair(group: str, summaries: list[ExposureSummary]) -> DonutPair:
             seq_num=summary.seq_num,
             begin=summary.info.get("begin"),
             z_mm=summary.metadata.focus_z_mm,
-            diameter_px=number_of(summary.metrics.get("donut_diameter_px_median")),
-            defocus_residual_um=number_of(summary.metrics.get("defocus_residual_um_median")),
-            defocus_residual_scatter_um=number_of(summary.metrics.get("defocus_residual_um_scatter")),
-            n_donuts=number_of(summary.metrics.get("n_donuts_median")),
+            diameter_px=as_finite_float(summary.metrics.get("donut_diameter_px_median")),
+            defocus_residual_um=as_finite_float(summary.metrics.get("defocus_residual_um_median")),
+            defocus_residual_scatter_um=as_finite_float(summary.metrics.get("defocus_residual_um_scatter")),
+            n_donuts=as_finite_float(summary.metrics.get("n_donuts_median")),
             n_finished=summary.n_finished,
             n_expected=summary.n_expected,
         )
@@ -222,7 +222,9 @@ def _make_pair(group: str, summaries: list[ExposureSummary]) -> DonutPair:
     ]
     measured_sides = {side.z_mm > 0 for side in sides if side.z_mm and side.diameter_px is not None}
     offsets = [
-        value for candidate in summaries if (value := number_of(candidate.metrics.get("focus_offset_um"))) is not None
+        value
+        for candidate in summaries
+        if (value := as_finite_float(candidate.metrics.get("focus_offset_um"))) is not None
     ]
     return DonutPair(
         group_id=group,
@@ -236,8 +238,10 @@ def _make_pair(group: str, summaries: list[ExposureSummary]) -> DonutPair:
 def _make_wavefront_view(summary: ExposureSummary) -> WavefrontView:
     metrics = summary.metrics
     noll = [j for j in range(2, MAX_NOLL + 1) if f"wavefront_z{j}_um" in metrics]
-    counts = {name: number_of(metrics.get(f"wavefront_{name}")) for name in ("n_pairs", "n_pairs_possible", "n_sites")}
-    partner_exposure_id = number_of(metrics.get("wavefront_partner"))
+    counts = {
+        name: as_finite_float(metrics.get(f"wavefront_{name}")) for name in ("n_pairs", "n_pairs_possible", "n_sites")
+    }
+    partner_exposure_id = as_finite_float(metrics.get("wavefront_partner"))
     return WavefrontView(
         exposure_id=summary.exposure,
         partner_id=None if partner_exposure_id is None else int(partner_exposure_id),
@@ -246,9 +250,9 @@ def _make_wavefront_view(summary: ExposureSummary) -> WavefrontView:
         version=summary.version,
         begin=summary.info.get("begin"),
         physical_filter=summary.metadata.physical_filter or None,
-        focus_offset_um=number_of(metrics.get("wavefront_focus_offset_um")),
-        focus_offset_error_um=number_of(metrics.get("wavefront_focus_offset_error_um")),
-        aberration_fwhm_arcsec=number_of(metrics.get("wavefront_field_fwhm_arcsec")),
+        focus_offset_um=as_finite_float(metrics.get("wavefront_focus_offset_um")),
+        focus_offset_error_um=as_finite_float(metrics.get("wavefront_focus_offset_error_um")),
+        aberration_fwhm_arcsec=as_finite_float(metrics.get("wavefront_field_fwhm_arcsec")),
         **{name: None if value is None else int(value) for name, value in counts.items()},
         noll=noll,
         zernikes_um=_read_metrics(summary, [f"wavefront_z{j}_um" for j in noll]),
@@ -267,11 +271,11 @@ def _best_focus_mm(summary: ExposureSummary) -> tuple[float | None, float | None
     """
     metrics = summary.metrics
     position_steps, error_steps = (
-        number_of(metrics.get("best_focus_position")),
-        number_of(metrics.get("best_focus_position_error")),
+        as_finite_float(metrics.get("best_focus_position")),
+        as_finite_float(metrics.get("best_focus_position_error")),
     )
     if position_steps is None or "best_focus_mm" in metrics:
-        return number_of(metrics.get("best_focus_mm")), number_of(metrics.get("best_focus_error_mm"))
+        return as_finite_float(metrics.get("best_focus_mm")), as_finite_float(metrics.get("best_focus_error_mm"))
     return position_steps * UNKNOWN_STEP_UM / 1000.0, error_steps and error_steps * UNKNOWN_STEP_UM / 1000.0
 
 

@@ -3,7 +3,7 @@
 import json
 from datetime import datetime, timedelta
 
-from payloads.verification.models import Band, Limits, Measured, Outcome, Subject, Verification
+from payloads.verification.models import Interval, Limits, Measurement, Outcome, Subject, Verification
 from rapid.definitions.camera.models import Camera
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary, GatherReason
 from tests.integration.rapid.display.stage import BEGIN, DAY_OBS, Stage
@@ -143,8 +143,8 @@ def verify(camera: Camera, detector: int, exposure: int, *, is_bad: bool) -> Ver
         outcomes |= {"C03": Outcome.FAIL, "C04": Outcome.NOT_MEASURED}
     amps = {
         name: {
-            "MEAN": Measured(value=0.01),
-            "NOISE": Measured(value={Outcome.FAIL: 12.5, Outcome.PASS: 5.5}.get(outcome), outcome=outcome),
+            "MEAN": Measurement(value=0.01),
+            "NOISE": Measurement(value={Outcome.FAIL: 12.5, Outcome.PASS: 5.5}.get(outcome), outcome=outcome),
         }
         for name, outcome in outcomes.items()
     }
@@ -157,7 +157,7 @@ def verify(camera: Camera, detector: int, exposure: int, *, is_bad: bool) -> Ver
         detector_name=position.name,
         outcome=Outcome.FAIL if is_bad else Outcome.PASS,
         amps=amps,
-        limits={"NOISE": Limits(unit="electron", error=Band(high=9.0), reason="twice the specification")},
+        limits={"NOISE": Limits(unit="electron", error=Interval(high=9.0), reason="twice the specification")},
     )
 
 

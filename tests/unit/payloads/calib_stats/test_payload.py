@@ -5,7 +5,7 @@ import json
 import numpy as np
 import pytest
 
-from payloads.calib_stats.kernels import NO_MASK, moments
+from payloads.calib_stats.kernels import NO_MASK, sum_moments
 from payloads.calib_stats.payload import CalibrationStatistics, CalibrationStatisticsConfig, measure_region
 from payloads.mask import BAD
 from rapid.definitions.camera.store import load_camera
@@ -136,7 +136,7 @@ def test_sums_agree_with_numpy():
         good = (part >= low) & (part <= high) & ((planes[1:33, 2:47] == 0) if len(planes) else True)
         away = part[good] - 100.0
         expected = (len(away), away.sum(), (away**2).sum())
-        assert moments(image, planes, BAD, box, low, high, 100.0) == pytest.approx(expected, rel=1e-12)
+        assert sum_moments(image, planes, BAD, box, low, high, 100.0) == pytest.approx(expected, rel=1e-12)
 
 
 @pytest.mark.parametrize("clip_sigma", [1.5, 3.0, 5.0])

@@ -11,7 +11,7 @@ from payloads.isr.linearity import Linearity, make_linearity_splines
 from payloads.isr.readout import read_stack
 from payloads.isr.steps import INVALID_PIXEL_PLANES, run_steps
 from payloads.mask import BAD, INTRP, NO_DATA, SAT, UNMASKEDNAN
-from payloads.small_blocks import SIDE
+from payloads.small_blocks import BLOCK_SIDE_PX
 from tests.unit.payloads.raw.amp_raws import detector, expose
 
 
@@ -86,8 +86,8 @@ def compare(stack, inputs):
     np.testing.assert_allclose(fast.variance, slow.variance, rtol=2e-5, atol=1e-2)
     np.testing.assert_allclose(fast.binned, slow.binned, rtol=2e-5, atol=1e-2)
     height, width = fast.blocks.flagged.shape
-    without = (slow.mask[: SIDE * height, : SIDE * width] & INVALID_PIXEL_PLANES) != 0
-    blocks = without.reshape(height, SIDE, width, SIDE).any(axis=(1, 3))
+    without = (slow.mask[: BLOCK_SIDE_PX * height, : BLOCK_SIDE_PX * width] & INVALID_PIXEL_PLANES) != 0
+    blocks = without.reshape(height, BLOCK_SIDE_PX, width, BLOCK_SIDE_PX).any(axis=(1, 3))
     np.testing.assert_array_equal(fast.blocks.flagged != 0, blocks)
     assert np.isfinite(fast.image).all()
     assert np.isfinite(fast.variance).all()

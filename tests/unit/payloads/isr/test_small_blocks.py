@@ -10,7 +10,7 @@ from payloads.mask import CR, SAT
 from payloads.plugin import CalibPlane
 from payloads.quality.binning import bin_image
 from payloads.quality.sky import UNDETECTABLE_PLANES, measure_sky
-from payloads.small_blocks import SIDE
+from payloads.small_blocks import BLOCK_SIDE_PX
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.worker.run import PipelineRunner, RawInput
 from replay.simulated.night import NightSimulator
@@ -46,11 +46,13 @@ def test_blocks_of_the_pass_are_those_of_the_finished_image(detector_id, dead):
     frame = blemished_frame(det, dead=dead, defects=bad)
     assert ((frame.mask & CR) != 0).any()
     assert ((frame.mask & SAT) != 0).any()
-    shape = det.height // SIDE, det.width // SIDE
+    shape = det.height // BLOCK_SIDE_PX, det.width // BLOCK_SIDE_PX
     expected, quality = np.empty(shape, np.float32), np.empty(shape, np.uint8)
-    counts = bin_image(frame.image, frame.mask, UNDETECTABLE_PLANES, SAT, SIDE, expected, quality)
+    counts = bin_image(frame.image, frame.mask, UNDETECTABLE_PLANES, SAT, BLOCK_SIDE_PX, expected, quality)
     means, flagged = frame.blocks.means.copy(), frame.blocks.flagged.copy()
-    found = bin_image(frame.image, frame.mask, UNDETECTABLE_PLANES, SAT, SIDE, means, flagged, is_prebinned=True)
+    found = bin_image(
+        frame.image, frame.mask, UNDETECTABLE_PLANES, SAT, BLOCK_SIDE_PX, means, flagged, is_prebinned=True
+    )
     assert found == counts
     np.testing.assert_array_equal(flagged, quality)
     np.testing.assert_allclose(means, expected, rtol=1e-5)
@@ -58,12 +60,14 @@ def test_blocks_of_the_pass_are_those_of_the_finished_image(detector_id, dead):
 
 def test_the_sky_is_the_same_with_known_blocks():
     frame = blemished_frame(detector())
-    sky = measure_sky(frame.image, frame.mask, factor=SIDE)
-    known = measure_sky(frame.image, frame.mask, factor=SIDE, blocks=frame.blocks)
+    sky = measure_sky(frame.image, frame.mask, factor=BLOCK_SIDE_PX)
+    known = measure_sky(frame.image, frame.mask, factor=BLOCK_SIDE_PX, blocks=frame.blocks)
     assert (known.n_bad_px, known.n_saturated_px) == (sky.n_bad_px, sky.n_saturated_px)
     assert (known.level, known.noise) == pytest.approx((sky.level, sky.noise), rel=1e-5)
     other = frame.image + 100
-    assert measure_sky(other, frame.mask, factor=SIDE, blocks=frame.blocks).level > sky.level + 90, "of another image"
+    assert measure_sky(other, frame.mask, factor=BLOCK_SIDE_PX, blocks=frame.blocks).level > sky.level + 90, (
+        "of another image"
+    )
 
 
 class Spoiler:

@@ -29,7 +29,7 @@ def outer(values):
 
 def report(compilation):
     if compilation is not None:
-        print("waiting" if compilation.is_elsewhere else "compiling", flush=True)
+        print("waiting" if compilation.is_in_other_process else "compiling", flush=True)
         if "stop" in sys.argv:
             sys.stdin.read()
 
@@ -41,7 +41,7 @@ with watch_compilations(report):
 @pytest.fixture
 def cache(tmp_path, monkeypatch):
     """An empty kernel cache for this test alone."""
-    monkeypatch.setattr(store, "folders", lambda: (tmp_path,))
+    monkeypatch.setattr(store, "cache_folders", lambda: (tmp_path,))
     return tmp_path
 
 
@@ -57,9 +57,9 @@ def reports():
 def temporary_folder(tmp_path, monkeypatch):
     """The folder for temporary files; the caches are chosen again from the test's environment."""
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
-    store.folders.cache_clear()
+    store.cache_folders.cache_clear()
     yield tmp_path
-    store.folders.cache_clear()
+    store.cache_folders.cache_clear()
 
 
 def make_kernel():
@@ -106,9 +106,9 @@ def test_a_kernel_with_an_unreadable_cache_file_is_compiled_again(cache, reports
 def test_a_read_only_cache_is_used_and_new_signatures_go_elsewhere(tmp_path, monkeypatch, reports):
     shipped, writable = tmp_path / "shipped", tmp_path / "writable"
     writable.mkdir()
-    monkeypatch.setattr(store, "folders", lambda: (shipped,))
+    monkeypatch.setattr(store, "cache_folders", lambda: (shipped,))
     make_kernel()(np.ones(1))
-    monkeypatch.setattr(store, "folders", lambda: (shipped, writable))
+    monkeypatch.setattr(store, "cache_folders", lambda: (shipped, writable))
     assert make_kernel()(np.ones(1)) == 4.0
     assert reports.count(None) == 1
     assert make_kernel()(np.ones(1, dtype=np.float32)) == 4.0
@@ -118,7 +118,7 @@ def test_a_read_only_cache_is_used_and_new_signatures_go_elsewhere(tmp_path, mon
 def test_a_cache_that_cannot_be_written_is_followed_by_a_temporary_one(temporary_folder, monkeypatch):
     (temporary_folder / "file").touch()
     monkeypatch.setenv("NUMBA_CACHE_DIR", str(temporary_folder / "file"))
-    assert [folder.parent for folder in store.folders()] == [temporary_folder / "file", temporary_folder]
+    assert [folder.parent for folder in store.cache_folders()] == [temporary_folder / "file", temporary_folder]
     assert make_kernel()(np.ones(1)) == 4.0
     assert store.count_kernels() == 1
 
@@ -127,13 +127,13 @@ def test_a_user_without_a_home_caches_kernels_in_the_temporary_folder(temporary_
     for name in ("HOME", "XDG_CACHE_HOME", "NUMBA_CACHE_DIR"):
         monkeypatch.delenv(name, raising=False)
     monkeypatch.setattr(pwd, "getpwuid", {}.__getitem__)  # No user has an account.
-    assert [folder.parent for folder in store.folders()] == [temporary_folder]
+    assert [folder.parent for folder in store.cache_folders()] == [temporary_folder]
     assert make_kernel()(np.ones(1)) == 4.0
     assert store.count_kernels() == 1
 
 
 def test_a_kernel_runs_without_any_cache(monkeypatch):
-    monkeypatch.setattr(store, "folders", tuple)
+    monkeypatch.setattr(store, "cache_folders", tuple)
     assert make_kernel()(np.ones(1)) == 4.0
 
 

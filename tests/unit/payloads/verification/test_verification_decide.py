@@ -9,10 +9,16 @@ import pytest
 import yaml
 
 from payloads.isr.overscan_noise import overscan_variance_factor
-from payloads.verification.decide import Job, judge, roll_up, verdict_metrics, verify_detector
+from payloads.verification.decide import (
+    VerificationTarget,
+    combine_verifications,
+    compare_with_limits,
+    verification_metrics,
+    verify_detector,
+)
 from payloads.verification.layout import as_json, as_yaml, detector_layout, exposure_layout
-from payloads.verification.measures import Value, mean_error
-from payloads.verification.models import Outcome, Scope, Subject, Verification, worst
+from payloads.verification.measures import Statistic, mean_error
+from payloads.verification.models import Outcome, Scope, Subject, Verification, worst_outcome
 from payloads.verification.thresholds import Threshold, load_thresholds
 from rapid.definitions.camera.models import Box
 from rapid.definitions.camera.store import load_camera
@@ -48,7 +54,7 @@ def perfect(kind: str, *, light: float = 0.0) -> dict[str, dict[str, object]]:
 def verify(kind: str = "bias", subject: Subject = Subject.EXPOSURE, *, light: float = 0.0, **of_c10) -> Verification:
     rows = perfect(kind, light=light)
     rows["C10"].update(of_c10)
-    job = Job("LSSTCam", kind, subject, 2026112000012, 20261120, DETECTOR)
+    job = VerificationTarget("LSSTCam", kind, subject, 2026112000012, 20261120, DETECTOR)
     return verify_detector(job, {}, rows, THRESHOLDS)
 
 
@@ -127,7 +133,7 @@ def test_a_missing_value_is_not_measured_and_blocks_certification():
     del rows["C10"]["residual_mean_e"]
     rows["C11"]["residual_stdev_e"] = math.nan
     for subject, outcome in ((Subject.EXPOSURE, Outcome.PASS), (Subject.MASTER, Outcome.NOT_MEASURED)):
-        job = Job("LSSTCam", "bias", subject, 1, 20261120, DETECTOR)
+        job = VerificationTarget("LSSTCam", "bias", subject, 1, 20261120, DETECTOR)
         metrics = {"input_level_scatter_electron": 0.1, "n_clipped_fraction": 0.002}
         extra = {"calib_mean_electron": 0.0, "n_pixels_without_input": 0}
         found = verify_detector(job, metrics, {name: {**row, **extra} for name, row in rows.items()}, THRESHOLDS)
@@ -135,14 +141,14 @@ def test_a_missing_value_is_not_measured_and_blocks_certification():
         assert found.outcome is outcome
         assert "C10 MEAN" in found.not_measured
     assert verify_detector(
-        Job("LSSTCam", "bias", Subject.EXPOSURE, 1, 20261120, DETECTOR), {}, {}, THRESHOLDS
+        VerificationTarget("LSSTCam", "bias", Subject.EXPOSURE, 1, 20261120, DETECTOR), {}, {}, THRESHOLDS
     ).outcome is (Outcome.NOT_MEASURED)
 
 
 def test_a_value_that_passes_outside_its_band_reports_the_allowed_error():
     found = verify("flat", light=20_000.0)
     one = next(one for one in found.results() if (one.amp, one.test) == ("C10", "READ_NOISE"))
-    assert (one.outcome, one.by_chance) == (Outcome.PASS, "")
+    assert (one.outcome, one.within_uncertainty_note) == (Outcome.PASS, "")
     assert str(one) == f"R22_S11 C10 READ_NOISE: pass, {one.value:.4g} ± {one.uncertainty:.2g} (0.8 to 1.25)"
     outside = one.model_copy(update={"value": 1.26, "uncertainty": 0.005})
     assert str(outside).endswith("pass, 1.26 ± 0.005 (0.8 to 1.25; outside by 2 of its standard errors, 3 are allowed)")
@@ -160,9 +166,9 @@ def test_chance_alone_does_not_exceed_a_limit():
             "valid_from": "2026-01-01",
         }
     )
-    assert judge(Value(0.07, 0.001), limit).outcome is Outcome.FAIL
-    assert judge(Value(0.07, 0.01), limit).outcome is Outcome.PASS
-    assert judge(Value(math.inf), limit).outcome is Outcome.NOT_MEASURED
+    assert compare_with_limits(Statistic(0.07, 0.001), limit).outcome is Outcome.FAIL
+    assert compare_with_limits(Statistic(0.07, 0.01), limit).outcome is Outcome.PASS
+    assert compare_with_limits(Statistic(math.inf), limit).outcome is Outcome.NOT_MEASURED
 
 
 @pytest.mark.parametrize(
@@ -179,7 +185,7 @@ def test_a00_is_judged_by_the_vendor_of_the_sensor(name, a00, outcome):
         amp.name: {"gain": amp.gain, "read_noise": amp.read_noise, "a00_per_electron": a00, "chi2_per_dof": 1.0}
         for amp in detector.amps
     }
-    job = Job("LSSTCam", "ptc", Subject.MASTER, 1, 20261120, detector)
+    job = VerificationTarget("LSSTCam", "ptc", Subject.MASTER, 1, 20261120, detector)
     found = verify_detector(job, {"n_pairs": 20}, rows, THRESHOLDS)
     assert found.amps["C00"]["A00"].outcome is outcome
     assert found.amps["C00"]["TURNOFF"].outcome is Outcome.NOT_MEASURED
@@ -193,9 +199,9 @@ def test_the_stored_document_is_small_and_round_trips():
 
 
 def test_the_worst_outcome_counts():
-    assert worst([]) is Outcome.NOT_MEASURED
-    assert worst([Outcome.PASS, Outcome.NOT_MEASURED, Outcome.WARN]) is Outcome.NOT_MEASURED
-    assert worst([Outcome.NOT_MEASURED, Outcome.FAIL]) is Outcome.FAIL
+    assert worst_outcome([]) is Outcome.NOT_MEASURED
+    assert worst_outcome([Outcome.PASS, Outcome.NOT_MEASURED, Outcome.WARN]) is Outcome.NOT_MEASURED
+    assert worst_outcome([Outcome.NOT_MEASURED, Outcome.FAIL]) is Outcome.FAIL
 
 
 def test_the_layout_follows_cp_verify():
@@ -222,7 +228,7 @@ def test_focal_plane_scatter_is_relative_to_the_mean():
         ({"a": 20_000.0, "b": 20_500.0}, Outcome.PASS),
         ({"a": 20_000.0, "b": 200.0}, Outcome.FAIL),
     ):
-        verdict = roll_up(flats, camera=CAMERA, levels_e=levels, thresholds=THRESHOLDS)
+        verdict = combine_verifications(flats, camera=CAMERA, levels_e=levels, thresholds=THRESHOLDS)
         assert verdict.tests["SCATTER"].outcome is outcome
         assert THRESHOLDS.of(
             kind="flat", subject=Subject.EXPOSURE, scope=Scope.EXPOSURE, camera="LSSTCam", at=date(2026, 1, 1)
@@ -231,17 +237,21 @@ def test_focal_plane_scatter_is_relative_to_the_mean():
 
 def test_verdicts_roll_up_to_the_exposure():
     good, bad = verify(), verify(residual_mean_e=9.0)
-    verdict = roll_up([bad], camera=CAMERA, thresholds=THRESHOLDS)
+    verdict = combine_verifications([bad], camera=CAMERA, thresholds=THRESHOLDS)
     assert verdict.failures == ("R22_S11 C10 MEAN",)
     assert exposure_layout(verdict)["R22_S11"]["FAILURES"] == ["C10 MEAN"]
-    missing = roll_up([good], camera=CAMERA, thresholds=THRESHOLDS, without={"R22_S12": "no raw"})
+    missing = combine_verifications(
+        [good], camera=CAMERA, thresholds=THRESHOLDS, unverified_detectors={"R22_S12": "no raw"}
+    )
     assert missing.outcome is Outcome.NOT_MEASURED
-    assert roll_up([], camera=CAMERA, thresholds=THRESHOLDS) is None
+    assert combine_verifications([], camera=CAMERA, thresholds=THRESHOLDS) is None
 
 
 def test_a_result_lists_twenty_failures_and_counts_the_rest():
     rows = {name: {**row, "residual_mean_e": 9.0, "amp_corner_e": 99.0} for name, row in perfect("bias").items()}
-    found = verify_detector(Job("LSSTCam", "bias", Subject.EXPOSURE, 1, 20261120, DETECTOR), {}, rows, THRESHOLDS)
-    metrics = verdict_metrics(found)
+    found = verify_detector(
+        VerificationTarget("LSSTCam", "bias", Subject.EXPOSURE, 1, 20261120, DETECTOR), {}, rows, THRESHOLDS
+    )
+    metrics = verification_metrics(found)
     assert metrics["verify_n_failed_amps"] == 16
     assert metrics["verify_failures"].endswith("and 12 more")

@@ -21,7 +21,7 @@ def entry(high: float, **changes) -> Threshold:
 
 
 def chosen(*entries: Threshold, at: date = date(2026, 6, 1), detector=E2V, amp=AMP) -> float | None:
-    found = Thresholds(entries).of(
+    found = Thresholds(entries).applicable(
         kind="bias", subject=Subject.EXPOSURE, scope=Scope.AMP, camera="LSSTCam", at=at, detector=detector, amp=amp
     )
     return found["NOISE"].error.high if found else None
@@ -136,7 +136,7 @@ def test_an_entry_names_its_detector_in_any_spelling(tmp_path, spelling):
     path = write_entry(tmp_path, detectors=[spelling], amps=["c07"])
     thresholds = load_thresholds(path)
     check_detector_names(thresholds, camera, file=path)
-    found = thresholds.of(
+    found = thresholds.applicable(
         kind="bias", subject=Subject.EXPOSURE, scope=Scope.AMP, camera="LSSTCam", at=date(2026, 11, 20),
         detector=camera.by_name["R01_S00"], amp=camera.by_name["R01_S00"].amp_by_name["C07"],
     )  # fmt: skip

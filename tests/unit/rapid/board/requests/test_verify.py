@@ -2,7 +2,7 @@
 
 import pytest
 
-from payloads.verification.decide import Job, verify_detector
+from payloads.verification.decide import VerificationTarget, verify_detector
 from payloads.verification.models import Subject
 from payloads.verification.thresholds import load_thresholds
 from rapid.board.requests.verify import make_calib_answer
@@ -31,7 +31,7 @@ def built(detector: int = 94, **of_one_amp):
     }
     amps["C10"].update(of_one_amp)
     metrics = {"input_level_scatter_electron": 0.1, "n_clipped_fraction": 0.003, "calib_id": f"bias-{detector}"}
-    job = Job("LSSTCam", "bias", Subject.MASTER, INPUTS[-1], 20261120, det, inputs=INPUTS)
+    job = VerificationTarget("LSSTCam", "bias", Subject.MASTER, INPUTS[-1], 20261120, det, inputs=INPUTS)
     verification = verify_detector(job, metrics, amps, load_thresholds())
     state = "certified" if verification.outcome.is_success else "rejected"
     return make_result(
