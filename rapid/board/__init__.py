@@ -1,5 +1,5 @@
-"""What roles, users and scripts exchange through Redis: jobs, control state, requests, visits and campaigns.
+"""The state that the processes, users and scripts share through Redis: jobs, control settings, requests and visits.
 
-*Board* is the code's name for the job queue and the other state that is shared in Redis. To *post* a batch or a request
-is to submit it. Labels such as (I2) refer to the numbered invariants of the design.
+*Board* is the code's name for the job queue and this other shared state. To *post* a batch of jobs or a request is to
+submit it.
 """

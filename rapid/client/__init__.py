@@ -19,7 +19,7 @@ from typing import Any
 from payloads.verdict.verdict import ExposureVerdict
 from rapid.board.dispatch.connection import AsyncConnection, BlockingConnection
 from rapid.board.dispatch.marked_positions import MarkedPosition, wait_for_position
-from rapid.board.dispatch.operation import Awaited, AwaitedSession, Blocking, BlockingSession, operation
+from rapid.board.dispatch.operation import AsyncClient, AsyncSession, BlockingClient, BlockingSession, operation
 from rapid.board.dispatch.redis_operation import Command, RedisOperation, with_retries
 from rapid.board.dispatch.verdicts import wait_for_verdict
 from rapid.board.requests.answers import RequestAnswer
@@ -229,7 +229,7 @@ class _RequestOperations:
         return entries
 
 
-class Request(_RequestOperations, Blocking):
+class Request(_RequestOperations, BlockingClient):
     """A handle on a submitted request.
 
     Attributes
@@ -241,7 +241,7 @@ class Request(_RequestOperations, Blocking):
 
     def __init__(self, board: RequestBoard, ticket: str, *, by: str) -> None:
         _RequestOperations.__init__(self, board, ticket, by=by)
-        Blocking.__init__(self, board.connection)
+        BlockingClient.__init__(self, board.connection)
 
     def follow(self, timeout_s: float = 600.0) -> Iterator[RequestChange]:
         """Yield every change up to the end, or until there is no change within the timeout."""
@@ -254,12 +254,12 @@ class Request(_RequestOperations, Blocking):
                 return
 
 
-class AsyncRequest(_RequestOperations, Awaited):
+class AsyncRequest(_RequestOperations, AsyncClient):
     """A handle on a submitted request; the asyncio version of `Request`."""
 
     def __init__(self, board: AsyncRequestBoard, ticket: str, *, by: str) -> None:
         _RequestOperations.__init__(self, board, ticket, by=by)
-        Awaited.__init__(self, board.connection)
+        AsyncClient.__init__(self, board.connection)
 
     async def follow(self, timeout_s: float = 600.0) -> AsyncIterator[RequestChange]:
         """See `Request.follow`."""
@@ -386,7 +386,7 @@ class RapidClient(_Client, BlockingSession):
         return Request(self._requests, request_id, by=self._author)
 
 
-class AsyncRapidClient(_Client, AwaitedSession):
+class AsyncRapidClient(_Client, AsyncSession):
     """`RapidClient` for asyncio.
 
     Examples
@@ -397,7 +397,7 @@ class AsyncRapidClient(_Client, AwaitedSession):
     """
 
     def __init__(self, redis_url: str, camera: str, *, by: str | None = None, outage_s: float = OUTAGE_S) -> None:
-        AwaitedSession.__init__(self, AsyncConnection(redis_url, outage_s=outage_s))
+        AsyncSession.__init__(self, AsyncConnection(redis_url, outage_s=outage_s))
         self._requests = AsyncRequestBoard(self._connection, camera)
         _Client.__init__(self, self._requests, by)
 

@@ -296,7 +296,7 @@ def create_app(
             camera,
             default_pipeline_registry(),
             access,
-            named=read_saved_ccd_selections,
+            get_saved_patterns=read_saved_ccd_selections,
             waiters=waiters,
             archive=RequestArchive(results.engine),
         )

@@ -77,7 +77,7 @@ class Head:
         services: ServiceSettings | None = None,
     ) -> None:
         self._id = head_id
-        self._leadership = Leadership(board, head_id, of="head", ttl_s=leader_ttl_s)
+        self._leadership = Leadership(board, head_id, role="head", ttl_s=leader_ttl_s)
         self._camera = camera
         self._board = board
         self._results = results

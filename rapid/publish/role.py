@@ -120,7 +120,7 @@ class Publisher:
         self._report_interval_s = report_s
         self._cluster_status_interval_s = cluster_s
         self._drain_timeout_s = drain_s
-        self._leadership = lead or Leadership(board, name, of="publish", ttl_s=LEASE_S)
+        self._leadership = lead or Leadership(board, name, role="publish", ttl_s=LEASE_S)
         self._bucket_recheck_delay_s = settle_s
         self._sent_rows: list[SentRow] = []
         self._metrics = metrics or PublishMetrics()

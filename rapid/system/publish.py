@@ -187,7 +187,7 @@ async def run_publish(settings: RoleSettings, stop: asyncio.Event | None = None)
     async with open_async_board(settings, stop) as board:
         await open_with_retries(board.load, stop)
         name = settings.process_name("publish")
-        leadership = Leadership(board, name, of="publish", ttl_s=LEASE_S)
+        leadership = Leadership(board, name, role="publish", ttl_s=LEASE_S)
         rubintv, outbox = _make_rubintv(settings, camera, results, metrics, witness, leadership)
         legacy_queues = LegacyQueues(
             board, results, settings.sinks_folder, camera=camera.name, n_nights=settings.publish_nights

@@ -68,7 +68,7 @@ async def open_async_board(settings: RoleSettings, stop: asyncio.Event | None = 
         lease_ms=settings.lease_ms,
         grace_ms=settings.grace_ms,
         backlog_age_ms=round(settings.backlog_age_s * 1000),
-        memory_ms=round(settings.queue_retention_s * 1000),
+        batch_ttl_ms=round(settings.queue_retention_s * 1000),
         outage_s=settings.outage_s,
     )
     board.connection.closing = stop or asyncio.Event()  # a stopping role does not wait for Redis

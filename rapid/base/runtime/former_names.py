@@ -368,6 +368,9 @@ FORMER_NAMES = {
     "rapid.board.requests.pushed": {"PUSHED": "PUSHED_LISTS"},
     "rapid.board.requests.selection": {"Kind": "RequestKind"},
     "rapid.client": {
+        "Awaited": "AsyncClient",
+        "AwaitedSession": "AsyncSession",
+        "Blocking": "BlockingClient",
         "why_no_answer": "explain_timeout",
         "wait_for_place": "rapid.board.dispatch.marked_positions:wait_for_position",
         "MarkedPlace": "rapid.board.dispatch.marked_positions:MarkedPosition",

@@ -1,4 +1,4 @@
-"""List the raws of a night, from a directory, a bucket or a Butler repository."""
+"""List the raws (the camera's image files) of a night, from a directory, an S3 bucket or a Rubin Butler repository."""
 
 from typing import Any
 
@@ -25,12 +25,12 @@ def open_listing(
     Parameters
     ----------
     url
-        As for a head: a directory, ``s3://bucket/prefix``, or ``butler:`` and a repository's root.
+        A directory, ``s3://bucket/prefix``, or ``butler:`` and a repository's root.
     ingest_run
         RUN collection of a repository's raws; ``CAMERA/raw/all`` if empty.
     results
-        The results store. It has the ids that the head assigned to exposures whose start times are too close together
-        to give each its own id.
+        The results database. It has the exposure ids that were assigned in cases where ids derive from start times, and
+        two start times were too close together to give different ids.
 
     Raises
     ------
@@ -40,7 +40,7 @@ def open_listing(
     if not url:
         return None
     if url.startswith(BUTLER_PREFIX):
-        daf_butler()
+        daf_butler()  # raises if the Butler is not installed
         if url == BUTLER_PREFIX:
             raise ConfigurationError("raws", "butler: must be followed by the root of a repository")
         return ButlerListing(url.removeprefix(BUTLER_PREFIX), camera, run=ingest_run or f"{camera.name}/raw/all")
@@ -80,10 +80,10 @@ class ButlerListing:
             # Open it for each call: a Butler belongs to one thread, and listings are rare.
             butler = open_reader(self._root)
             try:
-                for kind in (RAW_DATASET_TYPE, GUIDER_DATASET_TYPE):
-                    for exposure_id, detector, uri in self._list_raws(butler, kind, day_obs):
+                for dataset_type in (RAW_DATASET_TYPE, GUIDER_DATASET_TYPE):
+                    for exposure_id, detector, uri in self._list_raws(butler, dataset_type, day_obs):
                         raws = by_exposure.setdefault(exposure_id, ExposureRaws())
-                        (raws.guiders if kind == GUIDER_DATASET_TYPE else raws.raws)[detector] = uri
+                        (raws.guiders if dataset_type == GUIDER_DATASET_TYPE else raws.raws)[detector] = uri
             finally:
                 butler.close()
         return by_exposure
@@ -93,7 +93,7 @@ class ButlerListing:
         day_obs, _ = split_exposure_id(exposure_id)
         return self.night(day_obs).get(exposure_id, ExposureRaws())
 
-    def _list_raws(self, butler: Any, kind: str, day_obs: int) -> list[tuple[int, int, str]]:
+    def _list_raws(self, butler: Any, dataset_type: str, day_obs: int) -> list[tuple[int, int, str]]:
         data_id = {"instrument": self._camera.name, "day_obs": day_obs}
-        uris = read_uris(butler, find_raws(butler, kind, run=self._run, data_id=data_id))
+        uris = read_uris(butler, find_raws(butler, dataset_type, run=self._run, data_id=data_id))
         return [(int(ref.dataId["exposure"]), int(ref.dataId["detector"]), uri) for ref, uri in uris.items()]

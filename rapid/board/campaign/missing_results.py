@@ -1,7 +1,7 @@
-"""Find the exposures and detectors of a night without a result in a run, and the reasons.
+"""Find the exposures and detectors of a night that have no result in a processing run, and the reasons.
 
-The newest summary has the final state of each detector. For detectors without a summary, the reason comes from the raws,
-the failed jobs and the quarantined files.
+The newest summary of an exposure has the final state of each detector. For detectors without a summary, the reason comes
+from the raw files, the failed jobs and the quarantined files.
 """
 
 from collections.abc import Mapping
@@ -44,7 +44,9 @@ class MissingResultsReport(FrozenModel):
     camera: str
     day_obs: int
     run: str
-    n_exposures: int = Field(description="Exposures with a raw or stored data; for a campaign, its exposures.")
+    n_exposures: int = Field(
+        description="Exposures with a raw or stored data; for a reprocessing campaign, those that it selects."
+    )
     n_raws: int | None = Field(description="Raws found; None if they could not be listed.")
     n_results: int
     n_missing: int = Field(description="Detectors without a result that are not excluded.")
@@ -67,7 +69,7 @@ def find_missing_results(
         Raised if a store does not answer, or the folder of the raws is missing.
     """
     check_run(RequestArchive(results.engine), results, camera.name, run)
-    candidates = _list_candidates(day_obs, results, camera, listing, run)
+    run_exposures = _list_run_exposures(day_obs, results, camera, listing, run)
     summaries: dict[int, list[ExposureSummary]] = {}
     for summary in load_compact_exposure_summaries(results, camera.name, day_obs, run=run):
         summaries.setdefault(summary.exposure, []).append(summary)
@@ -78,39 +80,47 @@ def find_missing_results(
     }
     missing: list[MissingResults] = []
     n_results = n_excluded = n_raws = 0
-    for candidate in sorted(candidates, key=lambda exposure: exposure.exposure_id):
-        exposure_id = candidate.exposure_id
+    for campaign_exposure in sorted(run_exposures, key=lambda exposure: exposure.exposure_id):
+        exposure_id = campaign_exposure.exposure_id
         finished = results.finished_detectors(camera.name, exposure_id, run=run)
         n_results += sum(len(detectors) for detectors in finished.values())
-        n_raws += len(candidate.raws.raws) + len(candidate.raws.guiders)
-        failed = {row["detector"]: str(row["message"]) for row in results.failures(camera.name, exposure=exposure_id)}
-        accounted: set[int] = set()
+        n_raws += len(campaign_exposure.raws.raws) + len(campaign_exposure.raws.guiders)
+        failure_messages = {
+            row["detector"]: str(row["message"]) for row in results.failures(camera.name, exposure=exposure_id)
+        }
+        accounted_detectors: set[int] = set()
         for summary in summaries.get(exposure_id, []):
-            accounted |= summary.detectors.keys()
-            reasons, n_batch_excluded = _read_summary_reasons(
-                summary, finished.get(summary.pipeline, frozenset()), failed
+            accounted_detectors |= summary.detectors.keys()
+            reasons, n_excluded_in_summary = _read_summary_reasons(
+                summary, finished.get(summary.pipeline, frozenset()), failure_messages
             )
-            n_excluded += n_batch_excluded
+            n_excluded += n_excluded_in_summary
             if reasons:
-                missing.append(_make_entry(candidate, camera, summary.pipeline, len(summary.detectors), reasons))
-        accounted |= {detector for detectors in finished.values() for detector in detectors}
-        unaccounted = _find_unaccounted(
-            candidate, camera, accounted, has_summary=bool(summaries.get(exposure_id)), run=run
+                missing.append(
+                    _make_missing_results(campaign_exposure, camera, summary.pipeline, len(summary.detectors), reasons)
+                )
+        accounted_detectors |= {detector for detectors in finished.values() for detector in detectors}
+        unaccounted_reasons = _explain_detectors_not_in_summary(
+            campaign_exposure, camera, accounted_detectors, has_summary=bool(summaries.get(exposure_id)), run=run
         )
         if run != PROMPT:
-            unaccounted |= dict.fromkeys(candidate.gone - accounted, RAW_GONE_REASON)
-        unaccounted |= {
+            unaccounted_reasons |= dict.fromkeys(
+                campaign_exposure.detectors_without_raw - accounted_detectors, RAW_GONE_REASON
+            )
+        unaccounted_reasons |= {
             detector: f"quarantined: {reason}"
             for (quarantined_id, detector), reason in quarantined.items()
-            if quarantined_id == exposure_id and detector not in accounted
+            if quarantined_id == exposure_id and detector not in accounted_detectors
         }
-        if unaccounted:
-            missing.append(_make_entry(candidate, camera, "", len(unaccounted), unaccounted))
+        if unaccounted_reasons:
+            missing.append(
+                _make_missing_results(campaign_exposure, camera, "", len(unaccounted_reasons), unaccounted_reasons)
+            )
     return MissingResultsReport(
         camera=camera.name,
         day_obs=day_obs,
         run=run,
-        n_exposures=len(candidates),
+        n_exposures=len(run_exposures),
         n_raws=n_raws if listing is not None else None,
         n_results=n_results,
         n_missing=sum(entry.n_missing for entry in missing),
@@ -119,7 +129,7 @@ def find_missing_results(
     )
 
 
-def _list_candidates(
+def _list_run_exposures(
     day_obs: int, results: ResultsStore, camera: Camera, listing: Listing | None, run: str
 ) -> list[CampaignExposure]:
     """Return the exposures of the night that belong to the run."""
@@ -132,9 +142,9 @@ def _list_candidates(
 
 
 def _read_summary_reasons(
-    summary: ExposureSummary, finished: frozenset[int], failed: Mapping[int, str]
+    summary: ExposureSummary, finished: frozenset[int], failure_messages: Mapping[int, str]
 ) -> tuple[dict[int, str], int]:
-    """Return the reasons for a batch's missing results, and the number of excluded detectors."""
+    """Return the reasons for the missing results in a summary, and the number of excluded detectors."""
     reasons: dict[int, str] = {}
     n_excluded = 0
     for detector, status in summary.detectors.items():
@@ -143,39 +153,43 @@ def _read_summary_reasons(
         if status.state is DetectorState.EXCLUDED:
             n_excluded += 1
             continue
-        reason = status.reason or (failed.get(detector) if status.state is DetectorState.FAILED else None)
+        reason = status.reason or (failure_messages.get(detector) if status.state is DetectorState.FAILED else None)
         reasons[detector] = f"{status.state.value}: {reason}" if reason else status.state.value
     return reasons, n_excluded
 
 
-def _find_unaccounted(
-    candidate: CampaignExposure, camera: Camera, accounted: set[int], *, has_summary: bool, run: str
+def _explain_detectors_not_in_summary(
+    campaign_exposure: CampaignExposure, camera: Camera, accounted_detectors: set[int], *, has_summary: bool, run: str
 ) -> dict[int, str]:
     """Return the detectors with a raw that are in no summary."""
-    with_raw = set(candidate.raws.raws)
+    detectors_with_raw = set(campaign_exposure.raws.raws)
     if run == PROMPT:
-        with_raw |= candidate.raws.guiders.keys()
+        detectors_with_raw |= campaign_exposure.raws.guiders.keys()
     elif has_summary:
         # The run of a request has only the requested detectors.
-        with_raw = set()
-    science = {detector for detector in with_raw if camera.by_id[detector].purpose is Purpose.SCIENCE}
-    unaccounted = dict.fromkeys(with_raw - accounted, NO_SUMMARY_REASON)
+        detectors_with_raw = set()
+    science_detectors = {
+        detector for detector in detectors_with_raw if camera.by_id[detector].purpose is Purpose.SCIENCE
+    }
+    unaccounted_reasons = dict.fromkeys(detectors_with_raw - accounted_detectors, NO_SUMMARY_REASON)
     if has_summary:
-        unaccounted = {detector: NOT_EXPECTED_REASON for detector in unaccounted if detector in science}
-    return unaccounted
+        unaccounted_reasons = {
+            detector: NOT_EXPECTED_REASON for detector in unaccounted_reasons if detector in science_detectors
+        }
+    return unaccounted_reasons
 
 
-def _make_entry(
-    candidate: CampaignExposure, camera: Camera, pipeline: str, n_expected: int, reasons: Mapping[int, str]
+def _make_missing_results(
+    campaign_exposure: CampaignExposure, camera: Camera, pipeline: str, n_expected: int, reasons: Mapping[int, str]
 ) -> MissingResults:
     by_reason: dict[str, list[str]] = {}
     for detector, reason in sorted(reasons.items()):
         definition = camera.by_id.get(detector)
         by_reason.setdefault(reason, []).append(definition.name if definition is not None else str(detector))
     return MissingResults(
-        exposure_id=candidate.exposure_id,
+        exposure_id=campaign_exposure.exposure_id,
         pipeline=pipeline,
-        image_type=candidate.image_type,
+        image_type=campaign_exposure.image_type,
         n_expected=n_expected,
         reasons={reason: tuple(names) for reason, names in by_reason.items()},
     )

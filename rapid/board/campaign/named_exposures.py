@@ -1,4 +1,4 @@
-"""Refuse exposure ids that do not exist, because a typo would exclude nothing and leave the real exposure in use."""
+"""Check the exposure ids that a user wants to exclude: a mistyped id would leave the real exposure in use."""
 
 from collections.abc import Callable, Iterable, Sequence
 from datetime import datetime
@@ -11,11 +11,11 @@ from rapid.definitions.exposure.times import exposure_id_to_day_obs
 from rapid.errors import BadRequestError, RapidError
 from rapid.stores.results.store import ResultsStore
 
-TypedExposures = tuple[str, tuple[int, ...]]
-"""An exposure id or a range as typed, and the exposures that it names."""
+EnteredExposures = tuple[str, tuple[int, ...]]
+"""An exposure id or a range as the user entered it, and the exposure ids that it stands for."""
 
 
-def read_exposures(typed: Iterable[int | str]) -> list[TypedExposures]:
+def read_exposures(entries: Iterable[int | str]) -> list[EnteredExposures]:
     """Read exposure ids and ranges, in all spellings of `rapid.definitions.exposure.identifier_parsing`.
 
     Raises
@@ -29,7 +29,7 @@ def read_exposures(typed: Iterable[int | str]) -> list[TypedExposures]:
     [('2026112000012-13', (2026112000012, 2026112000013)), ('2026112000020', (2026112000020,))]
     """
     parsed = []
-    for index, text in enumerate(typed):
+    for index, text in enumerate(entries):
         try:
             exposures = read_spec({"select": {"exposures": [text]}}).select.listed()
             for exposure_id in exposures:
@@ -43,7 +43,7 @@ def read_exposures(typed: Iterable[int | str]) -> list[TypedExposures]:
 
 
 class ExposureLookup:
-    """Looks up exposures in the results, and then among the raws.
+    """Looks up exposures in the results database, and then among the raw files.
 
     Parameters
     ----------
@@ -56,24 +56,24 @@ class ExposureLookup:
         self._results = results
         self._open_listing = open_listing
 
-    def explain_unknown(self, named: Iterable[TypedExposures], *, now: datetime) -> str | None:
+    def explain_unknown(self, entered_exposures: Iterable[EnteredExposures], *, now: datetime) -> str | None:
         """Explain why one of the exposures or ranges does not exist, naming the nearest one; None if all are plausible.
 
         The exposures of the current night may still arrive, and a range may have gaps. If there are no results at all,
         every id is accepted.
         """
-        today, nights = self._camera.day_obs_at(now), dict[int, frozenset[int]]()
-        for typed, exposures in named:
+        today, exposures_by_night = self._camera.day_obs_at(now), dict[int, frozenset[int]]()
+        for entered_text, exposures in entered_exposures:
             day_obs = exposure_id_to_day_obs(exposures[0])
             if day_obs == today:
                 continue
-            if day_obs not in nights:
-                nights[day_obs] = self._results.exposures_of_night(self._camera.name, day_obs)
-            if not nights[day_obs].isdisjoint(exposures) or self._has_data(day_obs, exposures):
+            if day_obs not in exposures_by_night:
+                exposures_by_night[day_obs] = self._results.exposures_of_night(self._camera.name, day_obs)
+            if not exposures_by_night[day_obs].isdisjoint(exposures) or self._has_data(day_obs, exposures):
                 continue
-            nearest = self._find_nearest(exposures[0], nights[day_obs])
+            nearest = self._find_nearest(exposures[0], exposures_by_night[day_obs])
             if nearest is not None:
-                return f"the night of {day_obs} has no {typed}; the nearest exposure is {nearest}"
+                return f"the night of {day_obs} has no {entered_text}; the nearest exposure is {nearest}"
         return None
 
     def _has_data(self, day_obs: int, exposures: Sequence[int]) -> bool:
@@ -86,12 +86,12 @@ class ExposureLookup:
         except RapidError:
             return True
 
-    def _find_nearest(self, exposure: int, night: frozenset[int]) -> int | None:
+    def _find_nearest(self, exposure: int, night_exposures: frozenset[int]) -> int | None:
         """Return the nearest exposure of its night, or of the nearest night; None if there is no night."""
-        if not night:
+        if not night_exposures:
             days = [day_obs for day_obs, _ in self._results.nights(self._camera.name)]
             if not days:
                 return None
             nearest_day = min(days, key=lambda day: abs(day - exposure_id_to_day_obs(exposure)))
-            night = self._results.exposures_of_night(self._camera.name, nearest_day)
-        return min(night, key=lambda candidate: abs(candidate - exposure), default=None)
+            night_exposures = self._results.exposures_of_night(self._camera.name, nearest_day)
+        return min(night_exposures, key=lambda candidate: abs(candidate - exposure), default=None)

@@ -1,4 +1,4 @@
-"""Choose the exposures of a campaign, from the stored summaries and the raws of its nights.
+"""Choose the exposures of a campaign (a reprocessing of whole nights), from the stored summaries and raw files.
 
 Most functions here read the stores. `is_chosen`, which applies the selection, is pure.
 """
@@ -44,9 +44,9 @@ class CampaignExposure:
     ----------
     info
         Its metadata, as in summaries; empty if it has no summary.
-    gone
+    detectors_without_raw
         Detectors with a result whose raw no longer exists.
-    finished
+    finished_detectors
         Detectors with a result in the run that is searched for missing results.
     """
 
@@ -56,8 +56,8 @@ class CampaignExposure:
     info: dict[str, Any] = field(default_factory=dict)
     metrics: dict[str, Scalar] = field(default_factory=dict)
     raws: ExposureRaws = field(default_factory=ExposureRaws)
-    gone: frozenset[int] = frozenset()
-    finished: frozenset[int] = frozenset()
+    detectors_without_raw: frozenset[int] = frozenset()
+    finished_detectors: frozenset[int] = frozenset()
 
     @property
     def variables(self) -> dict[str, Scalar]:
@@ -135,21 +135,23 @@ def choose_exposures(
             if not candidate.image_type:
                 read_metadata(candidate, listing)
     if rule is not None:
-        _check_names(rule, candidates)
+        _check_rule_variables(rule, candidates)
     chosen = [candidate for candidate in candidates if is_chosen(candidate, select, rule)]
     if not chosen:
-        field_name = next((n for n in ("where", "exposures", "image_types", "exclude") if getattr(select, n)), "nights")
+        field_name = next(
+            (name for name in ("where", "exposures", "image_types", "exclude") if getattr(select, name)), "nights"
+        )
         raise BadRequestError(
             f"select.campaign.{field_name}", f"leaves none of the {len(candidates)} exposures of these nights"
         )
     return sorted(chosen, key=lambda item: item.exposure_id, reverse=True)
 
 
-def _check_names(rule: MetricRule, candidates: list[CampaignExposure]) -> None:
-    known = {name for candidate in candidates for name in candidate.variables}
+def _check_rule_variables(rule: MetricRule, candidates: list[CampaignExposure]) -> None:
+    known_variables = {name for candidate in candidates for name in candidate.variables}
     for name in rule.names:
-        if name not in known:
-            closest = find_closest(name, known)
+        if name not in known_variables:
+            closest = find_closest(name, known_variables)
             hint = f" (did you mean {closest}?)" if closest else ""
             raise BadRequestError("select.campaign.where", f"no exposure of these nights has {name[:60]}{hint}")
 
@@ -166,7 +168,7 @@ def list_night_exposures(
         candidate.info = candidate.info or dict(summary.info)
         if summary.run == run:
             candidate.metrics = {**candidate.metrics, **summary.metrics}
-            candidate.finished |= _find_finished(summary)
+            candidate.finished_detectors |= _find_finished_detectors(summary)
     if listing is None:
         for candidate in candidates.values():
             candidate.raws = _read_raws_from_results(results, camera, candidate.exposure_id)
@@ -176,12 +178,14 @@ def list_night_exposures(
         candidates.setdefault(exposure_id, CampaignExposure(exposure_id, day_obs)).raws = exposure_raws
     for candidate in candidates.values():
         exposure_raws = candidate.raws
-        candidate.gone = frozenset(candidate.finished - exposure_raws.raws.keys() - exposure_raws.guiders.keys())
+        candidate.detectors_without_raw = frozenset(
+            candidate.finished_detectors - exposure_raws.raws.keys() - exposure_raws.guiders.keys()
+        )
     return list(candidates.values())
 
 
-def _find_finished(summary: ExposureSummary) -> frozenset[int]:
-    return frozenset(d for d, status in summary.detectors.items() if status.state.value == "finished")
+def _find_finished_detectors(summary: ExposureSummary) -> frozenset[int]:
+    return frozenset(detector for detector, status in summary.detectors.items() if status.state.value == "finished")
 
 
 def _read_raws_from_results(results: ResultsStore, camera: str, exposure_id: int) -> ExposureRaws:

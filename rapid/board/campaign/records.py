@@ -1,4 +1,4 @@
-"""Find campaigns in the results store by name, and resume them."""
+"""Find campaigns (requests to reprocess whole nights) in the results database by name, and resume them."""
 
 from collections.abc import Iterable
 
@@ -40,7 +40,7 @@ def find_campaign(archive: RequestArchive, camera: str, name: str) -> RequestRec
 
 
 def check_run(archive: RequestArchive, results: ResultsStore, camera: str, run: str) -> None:
-    """Check that a run exists, because an unknown run would otherwise seem to have no missing results.
+    """Check that a processing run exists, because an unknown run would otherwise seem to have no missing results.
 
     Raises
     ------
@@ -83,28 +83,30 @@ def make_resume_request(record: RequestRecord) -> RequestSpec:
     )
 
 
-def read_nights(items: Iterable[str], stored: frozenset[int]) -> list[int]:
-    """Return the nights that a user has typed: every single night, and those nights of a range that have data.
+def read_nights(items: Iterable[str], stored_nights: frozenset[int]) -> list[int]:
+    """Return the nights that a user has entered: every single night, and those nights of a range that have data.
 
     Raises
     ------
     BadRequestError
         Raised for an invalid night.
     """
-    typed = list(items)
+    entered_nights = list(items)
     try:
-        select = CampaignSelection.model_validate({"nights": typed})
+        select = CampaignSelection.model_validate({"nights": entered_nights})
     except ValidationError as error:
         _, message = locate_first_error(error)
-        raise BadRequestError("night", f"{', '.join(typed)[:60]}: {message}") from error
-    return list(select_nights(select, stored))
+        raise BadRequestError("night", f"{', '.join(entered_nights)[:60]}: {message}") from error
+    return list(select_nights(select, stored_nights))
 
 
-def find_run_nights(archive: RequestArchive, camera: str, runs: Iterable[str], stored: frozenset[int]) -> list[int]:
+def find_run_nights(
+    archive: RequestArchive, camera: str, runs: Iterable[str], stored_nights: frozenset[int]
+) -> list[int]:
     """Return the nights of the first campaign among some runs; all stored nights if there is none."""
     for run in runs:
         record = archive.by_run(camera, run)
         campaign = get_campaign_selection(record) if record is not None else None
         if campaign is not None:
-            return list(select_nights(campaign, stored))
-    return sorted(stored)
+            return list(select_nights(campaign, stored_nights))
+    return sorted(stored_nights)

@@ -1,1 +1,1 @@
-"""The control state: how the next exposures are processed."""
+"""The control state: the settings with which operators decide how the next exposures are processed."""

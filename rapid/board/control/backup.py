@@ -1,7 +1,7 @@
-"""Copy the control state to the results store, and restore it after a loss of Redis.
+"""Copy the control state (the operators' processing settings) to the results database, and restore it if Redis loses it.
 
-Redis may be flushed during the night (I2). The leading head therefore copies every change to the results store. Each new
-leader compares the two, and restores the state if Redis has lost it.
+Redis may lose its data during the night. The active head (the scheduling process) therefore copies every change to the
+database. Each newly elected head compares the two copies, and restores the state if Redis has lost it.
 """
 
 import asyncio
@@ -18,7 +18,7 @@ from rapid.stores.results.control_log import ControlChangeRecord, ControlLog
 
 log = structlog.get_logger()
 
-WAIT_S = 60.0
+CHANGE_TIMEOUT_S = 60.0
 """Timeout of one wait for a change [s]. A change ends the wait at once."""
 
 
@@ -32,8 +32,8 @@ class ControlBackup:
     """
 
     def __init__(self, store: AsyncControlStore, changes: ControlLog) -> None:
-        self._store = store
-        self._changes = changes
+        self._redis_store = store
+        self._change_log = changes
         self._stored_version = 0
 
     async def restore(self) -> ControlDocument:
@@ -46,18 +46,20 @@ class ControlBackup:
         StoreError
             Raised if Redis or the results store stays unavailable.
         """
-        records = await asyncio.to_thread(self._changes.changes, self._store.camera.name, limit=MAX_LOG_ENTRIES)
-        stored, stored_log = _read_newest_document(records), _read_changes(records)
-        self._stored_version = stored.version
-        live: ControlDocument | None = None
+        records = await asyncio.to_thread(
+            self._change_log.changes, self._redis_store.camera.name, limit=MAX_LOG_ENTRIES
+        )
+        stored_document, stored_log = _read_newest_document(records), _read_changes(records)
+        self._stored_version = stored_document.version
+        redis_document: ControlDocument | None = None
         try:
-            live = await self._store.read()
+            redis_document = await self._redis_store.read()
         except StoreError as error:
             if error.facts.get("error") != "unreadable":
                 raise
             log.error("control state cannot be read", error=error.message)
-        live_log = list(reversed(await self._store.history(MAX_LOG_ENTRIES)))
-        restoration = decide_restoration(live, live_log, stored, stored_log)
+        redis_log = list(reversed(await self._redis_store.history(MAX_LOG_ENTRIES)))
+        restoration = decide_restoration(redis_document, redis_log, stored_document, stored_log)
         if restoration is not None:
             for change, reason in restoration.dropped:
                 log.error(
@@ -66,20 +68,20 @@ class ControlBackup:
                     fields=change.after,
                     reason=reason,
                 )
-            expected = live.version if live is not None else -1
-            if await self._store.restore(expected, restoration.document, restoration.changes):
+            expected_version = redis_document.version if redis_document is not None else -1
+            if await self._redis_store.restore(expected_version, restoration.document, restoration.changes):
                 log.warning("control state restored", version=restoration.document.version)
-        document = await self._repair(await self._store.read())
+        document = await self._repair(await self._redis_store.read())
         await self._store_changes(document)
         return document
 
     async def run(self) -> None:
         """Write every change into the results store, until cancelled."""
-        outage = Outage("changes of the control state wait to be stored")
+        outage = Outage("cannot back up changes of the control state")
         while True:
             async with outage:
                 try:
-                    document = await self._store.wait(self._stored_version, WAIT_S)
+                    document = await self._redis_store.wait(self._stored_version, CHANGE_TIMEOUT_S)
                 except StoreError as error:
                     if error.facts.get("error") != "unreadable":
                         raise
@@ -90,12 +92,12 @@ class ControlBackup:
                     await self._store_changes(document)
 
     async def _repair(self, document: ControlDocument) -> ControlDocument:
-        patch, reasons = make_repair_patch(document.state, self._store.camera, self._store.registry)
+        patch, reasons = make_repair_patch(document.state, self._redis_store.camera, self._redis_store.registry)
         if not patch:
             return document
         log.error("control state is no longer valid: resetting fields to their defaults", reasons=reasons)
         try:
-            return await self._store.change(patch, by="head", door="head", reason="; ".join(reasons)[:1000])
+            return await self._redis_store.change(patch, by="head", door="head", reason="; ".join(reasons)[:1000])
         except StoreError:
             raise
         except RapidError as error:
@@ -103,15 +105,15 @@ class ControlBackup:
             return document
 
     async def _store_changes(self, document: ControlDocument) -> None:
-        history = await self._store.history(MAX_LOG_ENTRIES)
+        history = await self._redis_store.history(MAX_LOG_ENTRIES)
         changes = [change for change in reversed(history) if self._stored_version < change.version <= document.version]
         states = reconstruct_states(document, changes)
         records = [
-            _to_record(self._store.camera.name, change, states[change.version])
+            _to_record(self._redis_store.camera.name, change, states[change.version])
             for change in changes
             if change.version in states
         ]
-        await asyncio.to_thread(self._changes.put, records)
+        await asyncio.to_thread(self._change_log.put, records)
         self._stored_version = document.version
 
 

@@ -1,4 +1,4 @@
-"""Decide how to restore or repair the control state after a loss of Redis or an upgrade. This module has no I/O."""
+"""Decide how to restore the control state (the operators' settings) after Redis lost it, or repair it after an upgrade."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -50,8 +50,8 @@ def decide_restoration(
     stored_changes = {(change.version, change.changed_ms) for change in stored_log}
     unstored_changes = [change for change in live_log if (change.version, change.changed_ms) not in stored_changes]
     if live is not None:
-        newest_stored = (stored.version, stored.changed_ms)
-        is_continuation = any((change.version, change.changed_ms) == newest_stored for change in live_log)
+        newest_stored_change = (stored.version, stored.changed_ms)
+        is_continuation = any((change.version, change.changed_ms) == newest_stored_change for change in live_log)
         is_log_truncated = bool(live_log) and live_log[0].version > stored.version
         if stored.version == 0 or (live.version >= stored.version and (is_continuation or is_log_truncated)):
             return None

@@ -1,4 +1,4 @@
-"""The control state over HTTP: read it, change it, save patterns by name, and preview them."""
+"""The operators' control settings over HTTP: read and change them, and save and preview CCD selection patterns."""
 
 import re
 from collections.abc import AsyncIterator
@@ -25,7 +25,7 @@ from rapid.errors import BadRequestError, ConfigurationError, NotFoundError
 
 DEFAULT_SOURCE = "http"
 
-Name = Annotated[str, Path(max_length=64, description="Name: lower-case letters, digits and underscores.")]
+PatternName = Annotated[str, Path(max_length=64, description="Name: lower-case letters, digits and underscores.")]
 Reason = Annotated[str, Query(max_length=MAX_REASON, description="Reason, for the audit log.")]
 SourceHeader = Annotated[
     Literal["display"] | None,
@@ -36,12 +36,12 @@ IfMatch = Annotated[
     Header(max_length=64, description="Refuse the change if the state has another version; the ETag of GET has it."),
 ]
 
-READ_ERRORS: dict[int | str, dict[str, Any]] = {
+READ_ERROR_RESPONSES: dict[int | str, dict[str, Any]] = {
     422: document_error_response("A parameter is not valid; `field` says which."),
     503: document_error_response("Redis is unavailable."),
 }
-ERRORS: dict[int | str, dict[str, Any]] = {
-    **READ_ERRORS,
+CHANGE_ERROR_RESPONSES: dict[int | str, dict[str, Any]] = {
+    **READ_ERROR_RESPONSES,
     **WRITE_ERROR_RESPONSES,
     409: document_error_response("Not possible now: a pair of exposures or another change is in progress."),
     412: document_error_response("The control state is no longer at the version of If-Match."),
@@ -49,7 +49,7 @@ ERRORS: dict[int | str, dict[str, Any]] = {
 
 
 class PatternBody(NoExtraFieldsModel):
-    """A pattern to save."""
+    """A CCD selection pattern to save."""
 
     expression: str = Field(min_length=1, max_length=4096, description="Pattern expression, or a list of detectors.")
 
@@ -58,8 +58,8 @@ class PatternPreview(BaseModel):
     """The detectors that a pattern selects."""
 
     expression: str = Field(description="The expression in its canonical form.")
-    phase: int
-    phases: int = Field(description="How many different phases it has.")
+    phase: int = Field(description="A pattern may alternate between sets of detectors; this is the index of the set.")
+    phases: int = Field(description="Number of sets of detectors between which it alternates.")
     detectors: list[int] = Field(description="Numbers of the detectors that this phase selects.")
 
 
@@ -117,19 +117,19 @@ def control_routes(store: AsyncControlStore, access: Access) -> APIRouter:
     router = APIRouter(tags=["control"])
     Authorized = Annotated[Principal, Depends(access.may_change)]
 
-    @router.get("/api/control", summary="The current control state", responses=READ_ERRORS)
+    @router.get("/api/control", summary="The current control state", responses=READ_ERROR_RESPONSES)
     async def read(response: Response) -> ControlDocument:
         """Return the control state and its last change. The ETag is its version."""
         return _set_etag(response, await store.read())
 
-    @router.get("/api/control/history", summary="The audit log of the control state", responses=READ_ERRORS)
+    @router.get("/api/control/history", summary="The audit log of the control state", responses=READ_ERROR_RESPONSES)
     async def history(
         limit: Annotated[int, Query(ge=1, le=MAX_LOG_ENTRIES, description="How many, newest first.")] = 50,
     ) -> list[ControlChange]:
         """Return the audit log, newest change first."""
         return await store.history(limit)
 
-    @router.patch("/api/control", summary="Change the control state", responses=ERRORS)
+    @router.patch("/api/control", summary="Change the control state", responses=CHANGE_ERROR_RESPONSES)
     async def change(
         principal: Authorized,
         response: Response,
@@ -152,11 +152,11 @@ def control_routes(store: AsyncControlStore, access: Access) -> APIRouter:
             )
         return _set_etag(response, document)
 
-    @router.post("/api/control/patterns/{name}", summary="Save a pattern by name", responses=ERRORS)
+    @router.post("/api/control/patterns/{name}", summary="Save a pattern by name", responses=CHANGE_ERROR_RESPONSES)
     async def save_pattern(
         principal: Authorized,
         response: Response,
-        name: Name,
+        name: PatternName,
         body: PatternBody,
         reason: Reason = "",
         source: SourceHeader = None,
@@ -171,10 +171,10 @@ def control_routes(store: AsyncControlStore, access: Access) -> APIRouter:
     @router.delete(
         "/api/control/patterns/{name}",
         summary="Delete a saved pattern",
-        responses=ERRORS | {404: document_error_response("No pattern was saved under this name.")},
+        responses=CHANGE_ERROR_RESPONSES | {404: document_error_response("No pattern was saved under this name.")},
     )
     async def forget_pattern(
-        principal: Authorized, response: Response, name: Name, reason: Reason = "", source: SourceHeader = None
+        principal: Authorized, response: Response, name: PatternName, reason: Reason = "", source: SourceHeader = None
     ) -> ControlDocument:
         """Delete a saved pattern; refused while another field uses it."""
         document = await store.read()
@@ -189,24 +189,27 @@ def control_routes(store: AsyncControlStore, access: Access) -> APIRouter:
             raise ConflictError(f"{name} is in use: {error.message}", field=error.field) from error
         return _set_etag(response, document)
 
-    @router.get("/api/patterns", summary="Named patterns, or the detectors of an expression", responses=READ_ERRORS)
+    @router.get(
+        "/api/patterns", summary="Named patterns, or the detectors of an expression", responses=READ_ERROR_RESPONSES
+    )
     async def patterns(
         expression: Annotated[str | None, Query(max_length=4096, description="Pattern to preview.")] = None,
         phase: Annotated[int, Query(ge=0, le=1_000_000, description="Which phase of it.")] = 0,
     ) -> list[PatternDescription] | PatternPreview:
         """Return the detectors that an expression selects; without one, every built-in and saved pattern."""
-        saved = (await store.read()).state.patterns
+        saved_patterns = (await store.read()).state.patterns
         if expression is None:
             return [
-                PatternDescription.model_validate(description) for description in describe_patterns(store.camera, saved)
+                PatternDescription.model_validate(description)
+                for description in describe_patterns(store.camera, saved_patterns)
             ]
         try:
             pattern = parse_pattern(expression)
             return PatternPreview(
                 expression=str(pattern),
                 phase=phase,
-                phases=pattern.phases(store.camera, saved),
-                detectors=sorted(pattern.detectors(store.camera, phase, saved)),
+                phases=pattern.phases(store.camera, saved_patterns),
+                detectors=sorted(pattern.detectors(store.camera, phase, saved_patterns)),
             )
         except PatternError as error:
             raise BadRequestError("expression", error.message.removeprefix(f"{error.field}: ")) from error

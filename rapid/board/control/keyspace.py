@@ -69,7 +69,7 @@ class KeyspaceListener:
             socket_connect_timeout=READ_TIMEOUT_S,
         )
         database = self._client.connection_pool.connection_kwargs.get("db") or 0
-        self._channels = f"__keyspace@{database}__:{pattern}"
+        self._channel_pattern = f"__keyspace@{database}__:{pattern}"
 
     async def close(self) -> None:
         """Close the connections."""
@@ -83,7 +83,7 @@ class KeyspaceListener:
             try:
                 async with contextlib.aclosing(subscription):
                     async with asyncio.timeout(2 * READ_TIMEOUT_S):
-                        await subscription.psubscribe(self._channels)
+                        await subscription.psubscribe(self._channel_pattern)
                         connected = Connected(await self._enable_events())
                     yield connected
                     outage.record_success()

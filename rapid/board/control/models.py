@@ -1,6 +1,9 @@
-"""The control state of an instrument: how the next exposures are processed.
+"""The control state of an instrument: the settings with which operators decide how the next exposures are processed.
 
 It is validated as a whole, so that an impossible combination of settings is never stored.
+
+A *pattern* is an expression that selects the CCDs to process. The *gather* is the step that combines the results of an
+exposure's detectors, and the *head* is the process that schedules the jobs.
 """
 
 from typing import Annotated, Any
@@ -13,10 +16,10 @@ from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.patterns import PatternError, VisitMode, parse_pattern
 from rapid.documents import FrozenModel
 
-SAVED_NAME = r"^[a-z][a-z0-9_]{0,63}$"
-"""The form of a saved pattern's name."""
+SAVED_NAME_REGEX = r"^[a-z][a-z0-9_]{0,63}$"
+"""The regular expression for the name of a saved pattern."""
 
-MAX_SAVED = 200
+MAX_SAVED_PATTERNS = 200
 """Maximum number of saved patterns."""
 
 
@@ -27,14 +30,14 @@ class Timeouts(FrozenModel):
         default=None, gt=0, le=3600, description="Time from the first result to the gather [s]."
     )
     regather_s: float | None = Field(
-        default=None, gt=0, le=7200, description="Time from the first result to the re-gather [s]."
+        default=None, gt=0, le=7200, description="Time from the first result to a second gather, for late results [s]."
     )
     deadline_s: float | None = Field(
-        default=None, gt=0, le=86_400, description="Time from the post to a gather, even without results [s]."
+        default=None, gt=0, le=86_400, description="Time from enqueuing to a gather, even without results [s]."
     )
 
     @model_validator(mode="after")
-    def _in_order(self) -> "Timeouts":
+    def _check_regather_after_gather(self) -> "Timeouts":
         if self.gather_s is not None and self.regather_s is not None and self.regather_s < self.gather_s:
             raise ValueError("regather_s must not be shorter than gather_s")
         return self
@@ -43,10 +46,11 @@ class Timeouts(FrozenModel):
 class SheddingPolicy(FrozenModel):
     """The policy for load shedding, which processes fewer detectors when exposures come too fast.
 
-    The predicted time for an exposure is divided by the time until the next one. Above ``step_down_at`` the exposure
-    gets the first pattern in ``ladder`` that fits. If the next larger pattern stays below ``step_up_at`` for
-    ``calm_exposures`` in a row, the head returns to it. The gap between the two limits prevents a change at every exposure.
-    Calibration images always have all detectors: builds need them, and they are not urgent.
+    The predicted processing time of an exposure is divided by the time until the next one. If this ratio is above
+    ``step_down_at``, the exposure gets the first pattern in ``ladder`` (a list of ever smaller patterns) that fits. If the
+    ratio for the next larger pattern stays below ``step_up_at`` for ``calm_exposures`` exposures in a row, the head returns
+    to it. The gap between the two limits prevents a change at every exposure. Calibration images are always processed on all
+    detectors, because master calibrations need them, and they are not urgent.
     """
 
     enabled: bool = True
@@ -91,7 +95,7 @@ class ControlState(FrozenModel):
     )
     worker_mode: WorkerMode = Field(default=WorkerMode.CONSUMING, description="Which jobs a free worker takes.")
     pipelines: dict[ImageType, str] = Field(
-        default_factory=dict, description="Pipeline by image type, in place of the rules."
+        default_factory=dict, description="Pipeline by image type, overriding the rules of the pipeline files."
     )
     wavefront_pipeline: str | None = Field(
         default=None, max_length=64, description="Pipeline of the corner wavefront sensors; by the rules if left out."
@@ -102,7 +106,7 @@ class ControlState(FrozenModel):
         default=None,
         ge=0,
         le=100_000,
-        description="Detector whose image is published alone; the camera's own choice if left out.",
+        description="Detector whose image is published as a sample; the camera's default if left out.",
     )
     guaranteed: frozenset[int] = Field(
         default=frozenset(),
@@ -112,25 +116,25 @@ class ControlState(FrozenModel):
     guaranteed_header: str = Field(
         default="RAPIDALL",
         pattern=r"^[A-Z0-9_-]{1,8}$",
-        description="Header key that, if true, guarantees an exposure.",
+        description="Header key that, if true, has an exposure processed on every detector.",
     )
     patterns: dict[str, str] = Field(
-        default_factory=dict, max_length=MAX_SAVED, description="Patterns saved by name: name and expression."
+        default_factory=dict, max_length=MAX_SAVED_PATTERNS, description="Patterns saved by name: name and expression."
     )
 
     @field_validator("pattern")
     @classmethod
-    def _pattern(cls, text: str) -> str:
+    def _validate_pattern(cls, text: str) -> str:
         _check_pattern(text)
         return text
 
     @field_serializer("guaranteed")
-    def _in_order(self, ids: frozenset[int]) -> list[int]:
+    def _sort_guaranteed(self, ids: frozenset[int]) -> list[int]:
         return sorted(ids)  # so that two dumps of one state are the same
 
     @property
     def facts(self) -> dict[str, Any]:
-        """The part of the control state that is recorded with an exposure (I9)."""
+        """The part of the control state that is recorded with each exposure."""
         return self.model_dump(mode="json", exclude={"patterns", "guaranteed"})
 
 

@@ -1,8 +1,8 @@
-"""Execute the commands of RubinTV's admin page, and write their readbacks.
+"""Execute the commands of the admin page of RubinTV, the Rubin Observatory's web display, and write their readbacks.
 
-The page sets a ``RUBINTV_CONTROL_`` key. The leading head receives a keyspace event, deletes the key, changes the control
-state, and writes the new value or the reason for a refusal to ``<key>_READBACK``. It does so even if nothing changed,
-because the page waits for the readback.
+The page sets a ``RUBINTV_CONTROL_`` key. The active head (the scheduling process) receives a keyspace event, deletes the
+key, changes the control state, and writes the *readback*: the new value, or the reason for a refusal, in
+``<key>_READBACK``. It does so even if nothing changed, because the page waits for the readback.
 """
 
 import asyncio
@@ -42,7 +42,7 @@ SOURCE = "rubintv"
 PROBE_TIMEOUT_S = 5.0
 """Time within which the first readbacks must cause keyspace events. Otherwise the server does not send any."""
 
-WAIT_S = 60.0
+POLL_INTERVAL_S = 60.0
 CANCEL_RETRY_S = 1.0
 
 LISTENERS_KEY = f"{PREFIX}HEARD_BY_STATE"
@@ -51,7 +51,7 @@ LISTENERS_KEY = f"{PREFIX}HEARD_BY_STATE"
 Keys that end in ``_STATE`` are not treated as commands.
 """
 
-LISTENER_TIMEOUT_S = 3 * WAIT_S
+LISTENER_TIMEOUT_S = 3 * POLL_INTERVAL_S
 """Time without a heartbeat after which a head no longer counts as listening."""
 
 
@@ -73,8 +73,8 @@ class RubinTVCommands:
         self._prefix = board.prefix
         self._url = url
         self._store = store
-        self._reset = asyncio.Event()
-        self._got_event = asyncio.Event()
+        self._restart_requested = asyncio.Event()
+        self._event_received = asyncio.Event()
 
     async def run(self) -> None:
         """Serve the page until cancelled; return when it orders a restart of the head."""
@@ -84,13 +84,13 @@ class RubinTVCommands:
                     "RubinTV's commands are ignored: its pages support only a single Redis server, not a cluster"
                 )
                 await asyncio.Event().wait()
-        self._reset.clear()
-        self._got_event.clear()
+        self._restart_requested.clear()
+        self._event_received.clear()
         tasks = [
             asyncio.create_task(self._listen()),
-            asyncio.create_task(self._follow_changes()),
+            asyncio.create_task(self._write_readbacks_on_change()),
             asyncio.create_task(self._warn_of_other_cameras()),
-            asyncio.create_task(self._reset.wait()),
+            asyncio.create_task(self._restart_requested.wait()),
         ]
         try:
             await wait_for_first(*tasks)
@@ -106,8 +106,8 @@ class RubinTVCommands:
 
     async def _listen(self) -> None:
         listener = KeyspaceListener(self._url, f"{PREFIX}*")
-        probe: asyncio.Task[None] | None = None
-        is_first = True
+        event_check_task: asyncio.Task[None] | None = None
+        is_first_connection = True
         try:
             async with contextlib.aclosing(listener.listen()) as events:
                 async for event in events:
@@ -115,49 +115,53 @@ class RubinTVCommands:
                         await self._log_store_errors(self._write_all_readbacks())
                         for key in KNOWN_KEYS:
                             # A reset that was ordered before this head became the leader is no longer needed.
-                            await self._log_store_errors(self._execute_key(key, is_late=is_first))
-                        is_first = False
-                        probe = probe or asyncio.create_task(self._probe())
+                            await self._log_store_errors(
+                                self._execute_key(key, may_predate_election=is_first_connection)
+                            )
+                        is_first_connection = False
+                        event_check_task = event_check_task or asyncio.create_task(self._check_keyspace_events())
                         continue
-                    self._got_event.set()
+                    self._event_received.set()
                     if not event.key.endswith((READBACK, "_STATE")):
-                        await self._log_store_errors(self._execute_key(event.key, is_late=False))
+                        await self._log_store_errors(self._execute_key(event.key, may_predate_election=False))
         finally:
-            await cancel(probe)
+            await cancel(event_check_task)
             await listener.close()
 
     async def _log_store_errors(self, work: Awaitable[None]) -> None:
         try:
             await work
         except StoreError as error:
-            log.error("RubinTV's commands wait for the server", error=error.message)
+            log.error("cannot execute RubinTV's commands: Redis is unavailable", error=error.message)
 
-    async def _probe(self) -> None:
+    async def _check_keyspace_events(self) -> None:
         try:
-            await asyncio.wait_for(self._got_event.wait(), PROBE_TIMEOUT_S)
+            await asyncio.wait_for(self._event_received.wait(), PROBE_TIMEOUT_S)
         except TimeoutError:
             log.error(
                 "commands of RubinTV's admin page will not be received: the server sends no keyspace events",
                 how_to=CONFIGURATION_HINT,
             )
 
-    async def _execute_key(self, key: str, *, is_late: bool) -> None:
+    async def _execute_key(self, key: str, *, may_predate_election: bool) -> None:
         """Delete a command's key and execute the command.
 
-        ``is_late`` means that the key may have been set before this head became the leader.
+        ``may_predate_election`` means that the key may have been set before this head became the leader.
         """
         if key not in KNOWN_KEYS:
             log.warning("unknown command of RubinTV", key=key[:200])
             await self._write_readback(key[:200], format_rejection("unknown control"))
             return
-        value, problem = await self._connection.run(_pop_command(key))
-        if problem:
-            await self._write_readback(key, format_rejection(problem))
+        value, rejection_reason = await self._connection.run(_pop_command(key))
+        if rejection_reason:
+            await self._write_readback(key, format_rejection(rejection_reason))
         elif value is not None:
             log.info("command of RubinTV", key=key, value=value)
-            await self._write_readback(key, await self._execute(key, value.strip(), is_late=is_late))
+            await self._write_readback(
+                key, await self._execute(key, value.strip(), may_predate_election=may_predate_election)
+            )
 
-    async def _execute(self, key: str, value: str, *, is_late: bool) -> str:
+    async def _execute(self, key: str, value: str, *, may_predate_election: bool) -> str:
         """Execute a command and return its readback."""
         control = CONTROLS.get(key)
         if control is not None:
@@ -167,10 +171,10 @@ class RubinTVCommands:
         if key in RESET_POOLS:
             n_workers = await self._connection.run(order_restart(self._prefix, RESET_POOLS[key]))
             return f"RESTARTING {n_workers} workers"
-        if is_late:
+        if may_predate_election:
             return "RESET: the head had just started"
         log.warning("head is reset", by=AUTHOR)
-        self._reset.set()
+        self._restart_requested.set()
         return "RESET"
 
     async def _apply(self, control: RubinTVControl, text: str) -> str:
@@ -190,7 +194,7 @@ class RubinTVCommands:
     # Readbacks
 
     async def _write_readback(self, key: str, value: str) -> None:
-        await self._connection.run(_put(f"{key}{READBACK}", value))
+        await self._connection.run(_set_key(f"{key}{READBACK}", value))
 
     async def _write_all_readbacks(self) -> None:
         """Write all readbacks, after an election and after a restart of the server."""
@@ -201,7 +205,7 @@ class RubinTVCommands:
     async def _make_readback(self, key: str, control: RubinTVControl, document: ControlDocument) -> str:
         """Return the readback for a field's value, keeping the existing one if it still means the same."""
         camera, registry = self._store.camera, self._store.registry
-        existing = await self._connection.run(_get(f"{key}{READBACK}"))
+        existing = await self._connection.run(_get_key(f"{key}{READBACK}"))
         with contextlib.suppress(ConfigurationError):
             if existing and _get_value(document, control.path) == control.parse(existing, camera, registry):
                 return existing
@@ -209,28 +213,28 @@ class RubinTVCommands:
 
     async def _warn_of_other_cameras(self) -> None:
         """Warn if heads of other cameras listen too, because each command reaches only one of them."""
-        camera, warned = self._store.camera.name, set[str]()
+        camera, warned_cameras = self._store.camera.name, set[str]()
         while True:
             with contextlib.suppress(StoreError):  # other tasks report the outage
-                others = await self._connection.run(_register_listener(camera)) - {camera}
-                if others - warned:
+                other_cameras = await self._connection.run(_register_listener(camera)) - {camera}
+                if other_cameras - warned_cameras:
                     log.warning(
                         "heads of several cameras listen to RubinTV's commands, and each command reaches one of them",
-                        cameras=sorted({camera, *others}),
+                        cameras=sorted({camera, *other_cameras}),
                         how_to="set RAPID_RUBINTV=false for all cameras but one, or give each its own Redis database",
                     )
-                    warned |= others
-            await asyncio.sleep(WAIT_S)
+                    warned_cameras |= other_cameras
+            await asyncio.sleep(POLL_INTERVAL_S)
 
-    async def _follow_changes(self) -> None:
+    async def _write_readbacks_on_change(self) -> None:
         """Write readbacks for changes that were not made by the page."""
         previous: ControlDocument | None = None
-        outage = Outage("readbacks wait for the server")
+        outage = Outage("cannot write RubinTV's readbacks: Redis is unavailable")
         while True:
             async with outage:
                 if previous is None:
                     previous = await self._store.read()
-                document = await self._store.wait(previous.version, WAIT_S)
+                document = await self._store.wait(previous.version, POLL_INTERVAL_S)
                 if document is None:
                     continue
                 for key, control in CONTROLS.items():
@@ -269,13 +273,13 @@ def _register_listener(camera: str) -> RedisOperation[set[str]]:
     yield Command(("EXPIRE", LISTENERS_KEY, int(LISTENER_TIMEOUT_S)))
     listeners = yield Command(("HGETALL", LISTENERS_KEY))
     pairs = listeners.items() if isinstance(listeners, dict) else zip(listeners[::2], listeners[1::2], strict=True)
-    return {name.decode() for name, at in pairs if int(seconds) - int(at) < LISTENER_TIMEOUT_S}
+    return {name.decode() for name, heartbeat_s in pairs if int(seconds) - int(heartbeat_s) < LISTENER_TIMEOUT_S}
 
 
-def _put(key: str, value: str) -> RedisOperation[None]:
+def _set_key(key: str, value: str) -> RedisOperation[None]:
     yield Command(("SET", key, value))
 
 
-def _get(key: str) -> RedisOperation[str]:
+def _get_key(key: str) -> RedisOperation[str]:
     value = yield Command(("GET", key))
     return "" if value is None else value.decode(errors="replace")

@@ -1,8 +1,11 @@
-"""Translate between the values of RubinTV's admin page and the control state. This module has no I/O.
+"""Translate between the control state and the values of the admin page of RubinTV, Rubin's web display. It has no I/O.
 
 The page writes a value under a ``RUBINTV_CONTROL_`` key, and shows what it finds under the same key with the suffix
 ``_READBACK``. Values are in upper case with underscores, although older pages send lower case with hyphens. Names of
 wavefront pipelines arrive without the prefix that the readback is expected to have.
+
+In RubinTV's names, AOS is the active optics system, FAM its full-array mode (intra-/extra-focal pairs of the whole
+camera, image type ``cwfs``), SFM single-frame measurement, and STEP1B the step that combines the detectors' results.
 """
 
 from collections.abc import Callable, Mapping
@@ -23,7 +26,7 @@ READBACK = "_READBACK"
 REJECTED_BETWEEN_PAIR = "REJECTED_BETWEEN_PAIR!"
 MAX_VALUE = 4096
 """Maximum size of a command's value in bytes."""
-MAX_READBACK = 200
+MAX_READBACK_LENGTH = 200
 """Maximum length of a readback."""
 
 RESET_HEAD = f"{PREFIX}RESET_HEAD_NODE"
@@ -41,10 +44,10 @@ RubinTV shows several numbered sets of science (SFM) and of wavefront (AOS) work
 """
 
 RESET_GATHERS = frozenset({f"{PREFIX}RESET_SFM_STEP1B_SET_0", f"{PREFIX}RESET_AOS_STEP1B_SET_0"})
-"""Keys that reset the gathers of the summit's Rapid Analysis. The gathers here keep no state between exposures."""
+"""Keys that restart the combining step in Rubin's earlier software. Here that step keeps no state to reset."""
 
-PIPELINE_NAMES: Mapping[str, str] = MappingProxyType({"DANISH": "wavefront"})
-"""The names of the wavefront pipelines here, by their names in RubinTV."""
+PIPELINE_BY_RUBINTV_NAME: Mapping[str, str] = MappingProxyType({"DANISH": "wavefront"})
+"""The names of our wavefront pipelines, by their names in RubinTV. Danish is a wavefront-fitting library."""
 
 
 @dataclass(frozen=True)
@@ -71,8 +74,8 @@ class RubinTVControl:
 
 def make_patch(control: RubinTVControl, value: Any) -> dict[str, Any]:
     """Return the patch that sets a control's field."""
-    *parents, last = control.path.split(".")
-    patch: dict[str, Any] = {last: value}
+    *parents, field_name = control.path.split(".")
+    patch: dict[str, Any] = {field_name: value}
     for parent in reversed(parents):
         patch = {parent: patch}
     return patch
@@ -87,8 +90,8 @@ def format_rejection(reason: str) -> str:
     'REJECTED: no such pattern'
     """
     # Further lines of the reason only mark the column of the error.
-    first = reason.strip().splitlines()[0] if reason.strip() else "not valid"
-    return f"REJECTED: {' '.join(first.split())}"[:MAX_READBACK]
+    first_line = reason.strip().splitlines()[0] if reason.strip() else "not valid"
+    return f"REJECTED: {' '.join(first_line.split())}"[:MAX_READBACK_LENGTH]
 
 
 def _parse_visit_mode(text: str, _camera: Camera, _registry: PipelineRegistry) -> str:
@@ -101,8 +104,8 @@ def _parse_visit_mode(text: str, _camera: Camera, _registry: PipelineRegistry) -
 
 
 def _format_visit_mode(state: ControlState, _camera: Camera, _registry: PipelineRegistry) -> str:
-    is_twos = state.visit_mode is VisitMode.ALTERNATING_BY_TWOS
-    return "ALTERNATING_IN_TWOS" if is_twos else state.visit_mode.value.upper()
+    alternates_in_twos = state.visit_mode is VisitMode.ALTERNATING_BY_TWOS
+    return "ALTERNATING_IN_TWOS" if alternates_in_twos else state.visit_mode.value.upper()
 
 
 def _parse_worker_mode(text: str, _camera: Camera, _registry: PipelineRegistry) -> str:
@@ -114,7 +117,7 @@ def _parse_worker_mode(text: str, _camera: Camera, _registry: PipelineRegistry) 
         ) from None
 
 
-def _parse_witness(text: str, camera: Camera, _registry: PipelineRegistry) -> int:
+def _parse_witness_detector(text: str, camera: Camera, _registry: PipelineRegistry) -> int:
     if text.isascii() and text.isdigit():
         return int(text[:9])
     detector = camera.by_name.get(text.upper())
@@ -123,7 +126,7 @@ def _parse_witness(text: str, camera: Camera, _registry: PipelineRegistry) -> in
     return detector.id
 
 
-def _format_witness(state: ControlState, camera: Camera, _registry: PipelineRegistry) -> str:
+def _format_witness_detector(state: ControlState, camera: Camera, _registry: PipelineRegistry) -> str:
     return str(camera.witness_detector if state.witness_detector is None else state.witness_detector)
 
 
@@ -135,7 +138,7 @@ def _make_pipeline_parser(field: str, *prefixes: str) -> Callable[[str, Camera, 
         names = [
             *(f"{prefix}{bare_name}".lower() for prefix in prefixes),
             bare_name.lower(),
-            PIPELINE_NAMES.get(bare_name, ""),
+            PIPELINE_BY_RUBINTV_NAME.get(bare_name, ""),
         ]
         for name in names:
             pipeline = registry.get(name)
@@ -150,14 +153,16 @@ def _make_pipeline_parser(field: str, *prefixes: str) -> Callable[[str, Camera, 
 def _format_pipeline(name: str | None, prefix: str) -> str:
     if not name:
         return ""
-    bare_name = next((text for text, local_name in PIPELINE_NAMES.items() if local_name == name), name.upper())
+    bare_name = next(
+        (text for text, local_name in PIPELINE_BY_RUBINTV_NAME.items() if local_name == name), name.upper()
+    )
     return f"{prefix}{bare_name.removeprefix(prefix)}"
 
 
 def _find_default_pipeline(
     registry: PipelineRegistry, camera: Camera, image_type: ImageType, purpose: Purpose
 ) -> str | None:
-    """Return the pipeline that the rules choose for a kind of image, ignoring rules on headers."""
+    """Return the pipeline that the registry's rules choose for a kind of image, ignoring rules on headers."""
     for rule in registry.rules:
         matches_type = image_type in rule.image_types if rule.image_types else True
         matches_purpose = purpose in rule.purposes if rule.purposes else purpose is Purpose.SCIENCE
@@ -208,7 +213,9 @@ CONTROLS: Mapping[str, RubinTVControl] = MappingProxyType(
         f"{PREFIX}WORKER_PROCESSING_MODE": RubinTVControl(
             "worker_mode", _parse_worker_mode, lambda state, _camera, _registry: state.worker_mode.value.upper()
         ),
-        f"{PREFIX}WITNESS_DETECTOR": RubinTVControl("witness_detector", _parse_witness, _format_witness),
+        f"{PREFIX}WITNESS_DETECTOR": RubinTVControl(
+            "witness_detector", _parse_witness_detector, _format_witness_detector
+        ),
     }
 )
 """The page's controls that set a field, by key."""

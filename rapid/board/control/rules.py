@@ -1,8 +1,8 @@
-"""Patch and validate a control state. This module has no I/O.
+"""Patch and validate a control state (the operators' processing settings). This module has no I/O.
 
-A change is a JSON merge patch (RFC 7386): objects are merged, null sets a default or deletes an entry of a table, any other
-value replaces the old one. The whole new state is checked, first its form by the models, then whether this camera and
-these pipelines allow it. Every refusal names the field by its dotted path.
+A change is a JSON merge patch (RFC 7386): objects are merged, null sets a default or deletes an entry of a mapping, and any
+other value replaces the old one. The whole new state is checked, first its form by the models, then whether this camera
+and these pipelines allow it. Every refusal names the field by its dotted path. A *pattern* is a CCD selection expression.
 """
 
 from collections.abc import Mapping
@@ -19,7 +19,7 @@ from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.errors import ConfigurationError
 
 PAIR_FIELD = f"pipelines.{ImageType.CWFS.value}"
-"""The pipeline of intra-/extra-focal pairs of the whole camera: both exposures of a pair need the same one."""
+"""The field with the pipeline of whole-camera intra-/extra-focal pairs. Both exposures of a pair need the same one."""
 
 MAX_REASON = 1000
 """Maximum length of the reason for a change."""
@@ -83,9 +83,9 @@ def validate_state(state: ControlState, camera: Camera, registry: PipelineRegist
             raise ConfigurationError(f"patterns.{name[:64]}", error.message) from error
         check_pattern(f"patterns.{name}", text, camera, state.patterns)
     check_pattern("pattern", state.pattern, camera, state.patterns)
-    # The default shedding patterns are LSSTCam's. They are not checked, because other cameras skip those they lack.
-    ladder = state.shedding.ladder if state.shedding.ladder != SheddingPolicy().ladder else ()
-    for index, text in enumerate(ladder):
+    # The default load-shedding patterns are LSSTCam's. They are not checked, because other cameras skip those they lack.
+    shedding_patterns = state.shedding.ladder if state.shedding.ladder != SheddingPolicy().ladder else ()
+    for index, text in enumerate(shedding_patterns):
         check_pattern(f"shedding.ladder.{index}", text, camera, state.patterns)
     for image_type, pipeline in state.pipelines.items():
         check_pipeline(f"pipelines.{image_type.value}", pipeline, registry)
@@ -100,8 +100,8 @@ def validate_state(state: ControlState, camera: Camera, registry: PipelineRegist
         _check_exposure_id("guaranteed", exposure_id)
 
 
-def check_pattern(field: str, text: str, camera: Camera, named: Mapping[str, str]) -> frozenset[int]:
-    """Return the detectors that a pattern selects, of all its phases.
+def check_pattern(field: str, text: str, camera: Camera, saved_patterns: Mapping[str, str]) -> frozenset[int]:
+    """Return the detectors that a pattern selects in any of its phases (the sets between which it alternates).
 
     Raises
     ------
@@ -110,8 +110,8 @@ def check_pattern(field: str, text: str, camera: Camera, named: Mapping[str, str
     """
     try:
         pattern = parse_pattern(text)
-        n_phases = pattern.phases(camera, named)
-        selected = [pattern.detectors(camera, phase, named) for phase in range(n_phases)]
+        n_phases = pattern.phases(camera, saved_patterns)
+        selected = [pattern.detectors(camera, phase, saved_patterns) for phase in range(n_phases)]
     except PatternError as error:
         raise ConfigurationError(field, error.message) from error
     return frozenset().union(*selected)
@@ -123,12 +123,12 @@ def check_pipeline(field: str, name: str, registry: PipelineRegistry) -> None:
     Raises
     ------
     ConfigurationError
-        Raised if there is none of that name, or if it builds a calib from several exposures.
+        Raised if there is none of that name, or if it builds a master calibration from several exposures.
     """
-    usable = sorted(pipeline.name for pipeline in registry.pipelines if pipeline.builds is None)
-    if name not in usable:
-        closest = find_closest(name, usable)
-        hint = f"did you mean {closest}?" if closest else f"known: {', '.join(usable)}"
+    single_image_pipelines = sorted(pipeline.name for pipeline in registry.pipelines if pipeline.builds is None)
+    if name not in single_image_pipelines:
+        closest = find_closest(name, single_image_pipelines)
+        hint = f"did you mean {closest}?" if closest else f"known: {', '.join(single_image_pipelines)}"
         raise ConfigurationError(field, f"no pipeline {name[:64]!r} runs on single images ({hint})")
 
 
@@ -161,21 +161,21 @@ def as_patch(fields: Mapping[str, Any]) -> dict[str, Any]:
     Raises
     ------
     ConfigurationError
-        Raised for an empty name, and for a name that is given both a value and parts.
+        Raised for an empty name, and for a name that is given both a value and nested fields.
     """
     patch: dict[str, Any] = {}
     for path, value in fields.items():
-        *parents, last = path.split(".")
-        if not all([*parents, last]):
+        *parents, field_name = path.split(".")
+        if not all([*parents, field_name]):
             raise ConfigurationError(path, "is not a field")
         node = patch
         for parent in parents:
             node = node.setdefault(parent, {})
             if not isinstance(node, dict):
                 raise ConfigurationError(path, f"{parent} cannot have a value and parts at the same time")
-        if last in node:
+        if field_name in node:
             raise ConfigurationError(path, "is given twice")
-        node[last] = value
+        node[field_name] = value
     return patch
 
 
@@ -186,9 +186,9 @@ def _check_values(patch: Mapping[str, Any], model: type[BaseModel] | None, path:
         if value is None and not is_known:
             raise _make_unknown_field_error(f"{path}{name}".split("."))
         annotation = None if model is None or name not in model.model_fields else model.model_fields[name].annotation
-        inner = annotation if isinstance(annotation, type) and issubclass(annotation, BaseModel) else None
-        if isinstance(value, Mapping) and (inner is not None or model is not None):
-            _check_values(value, inner, f"{path}{name}.")
+        nested_model = annotation if isinstance(annotation, type) and issubclass(annotation, BaseModel) else None
+        if isinstance(value, Mapping) and (nested_model is not None or model is not None):
+            _check_values(value, nested_model, f"{path}{name}.")
         elif annotation is not bool and any(
             isinstance(item, bool) for item in (value if isinstance(value, list) else [value])
         ):
@@ -204,18 +204,18 @@ def _check_exposure_id(field: str, exposure_id: int) -> None:
 
 def _convert_validation_error(error: ValidationError) -> ConfigurationError:
     """Return a model's first error, with the field's dotted path and, for an unknown name, the nearest known one."""
-    first = error.errors(include_input=False, include_url=False)[0]
-    parts = [str(part)[:64] for part in first["loc"] if part != "[key]"]
+    first_error = error.errors(include_input=False, include_url=False)[0]
+    parts = [str(part)[:64] for part in first_error["loc"] if part != "[key]"]
     field = ".".join(parts) or "change"
-    if first["type"] == "extra_forbidden":
+    if first_error["type"] == "extra_forbidden":
         return _make_unknown_field_error(parts)
-    return ConfigurationError(field, first["msg"].removeprefix("Value error, "))
+    return ConfigurationError(field, first_error["msg"].removeprefix("Value error, "))
 
 
 def _make_unknown_field_error(parts: list[str]) -> ConfigurationError:
-    known = sorted(ImageType) if parts[:-1] == ["pipelines"] else _list_fields_at(parts[:-1])
-    closest = find_closest(parts[-1], known)
-    hint = f"did you mean {closest}?" if closest else f"known: {', '.join(known)}"
+    known_fields = sorted(ImageType) if parts[:-1] == ["pipelines"] else _list_fields_at(parts[:-1])
+    closest = find_closest(parts[-1], known_fields)
+    hint = f"did you mean {closest}?" if closest else f"known: {', '.join(known_fields)}"
     return ConfigurationError(".".join(parts)[:200] or "change", f"there is no such field ({hint})")
 
 

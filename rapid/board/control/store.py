@@ -1,4 +1,4 @@
-"""Read, change and watch the control state in Redis (I9).
+"""Read, change and watch the control state (the operators' processing settings) in Redis.
 
 `ControlStore` is blocking, `AsyncControlStore` is for asyncio, and `ControlCommands` has their common methods. Each change
 is validated here (`rapid.board.control.rules`). A server-side function then stores it only if the version is unchanged
@@ -18,7 +18,7 @@ from rapid.board.dispatch import keys
 from rapid.board.dispatch.connection import AsyncConnection, BlockingConnection
 from rapid.board.dispatch.library import function_name
 from rapid.board.dispatch.models import EventKind
-from rapid.board.dispatch.operation import Awaited, Blocking, operation
+from rapid.board.dispatch.operation import AsyncClient, BlockingClient, operation
 from rapid.board.dispatch.redis_operation import Command, RedisOperation, follow_stream, read_newest_id, to_json
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.identifier_fields import using_camera
@@ -71,8 +71,8 @@ class ControlCommands:
         StoreError
             Raised if the server does not answer, or has a document that is not a control state.
         """
-        flat = yield Command(("HGETALL", f"{self.prefix}control_state"))
-        return _decode_document(flat)
+        keys_and_values = yield Command(("HGETALL", f"{self.prefix}control_state"))
+        return _decode_document(keys_and_values)
 
     @operation
     def change(
@@ -83,7 +83,7 @@ class ControlCommands:
         Parameters
         ----------
         patch
-            Fields to change, nested as in the document; None sets the default, or deletes an entry of a table.
+            Fields to change, nested as in the document; None sets the default, or deletes an entry of a mapping.
         by, door, reason
             For the audit log: the author, the source (cli, http, display, redis, rubintv or head), and the reason.
         expected_version
@@ -181,19 +181,23 @@ class ControlCommands:
     def wait(self, after_version: int, timeout_s: float) -> RedisOperation[ControlDocument | None]:
         """Wait until the document has another version and return it; None after the timeout."""
         deadline = time.monotonic() + timeout_s
-        events = f"{self.prefix}events"
-        last = yield from read_newest_id(events)
+        event_stream = f"{self.prefix}events"
+        last_event_id = yield from read_newest_id(event_stream)
         while True:
             document = yield from ControlCommands.read(self)
             if document.version != after_version:
                 return document
             kinds: set[bytes] = set()
             while EventKind.CONTROL_CHANGED.value.encode() not in kinds:
-                entries = yield from follow_stream(events, last, timeout_s=deadline - time.monotonic(), limit=500)
+                entries = yield from follow_stream(
+                    event_stream, last_event_id, timeout_s=deadline - time.monotonic(), limit=500
+                )
                 if not entries:
                     return None
-                last = entries[-1][0].decode()
-                kinds = {flat[1] for _, flat in entries}
+                last_event_id = entries[-1][0].decode()
+                kinds = {
+                    keys_and_values[1] for _, keys_and_values in entries
+                }  # the first field of an event is its kind
 
 
 def _sanitize(text: str) -> str:
@@ -202,10 +206,10 @@ def _sanitize(text: str) -> str:
     return " ".join("".join(letter if letter.isprintable() else " " for letter in encodable).split())
 
 
-def _decode_document(flat: list[bytes]) -> ControlDocument:
-    if not flat:
+def _decode_document(keys_and_values: list[bytes]) -> ControlDocument:
+    if not keys_and_values:
         return ControlDocument()
-    fields = {name.decode(): value for name, value in zip(flat[::2], flat[1::2], strict=True)}
+    fields = {name.decode(): value for name, value in zip(keys_and_values[::2], keys_and_values[1::2], strict=True)}
     try:
         return ControlDocument(
             version=int(fields["version"]),
@@ -227,13 +231,13 @@ def _decode_change(entry: bytes) -> ControlChange | None:
         return None
 
 
-class ControlStore(ControlCommands, Blocking):
+class ControlStore(ControlCommands, BlockingClient):
     """The control state over a blocking connection.
 
     Parameters
     ----------
     connection
-        The connection of a `Board`: ``board.connection``.
+        The connection of a job queue client (`Board`): ``board.connection``.
     camera, book
         The camera and the pipeline registry that a state is validated against.
 
@@ -247,12 +251,12 @@ class ControlStore(ControlCommands, Blocking):
     def __init__(self, connection: BlockingConnection, camera: Camera, book: PipelineRegistry) -> None:
         ControlCommands.__init__(self, camera, book)
         self.book = book  # the former name of `registry`
-        Blocking.__init__(self, connection)
+        BlockingClient.__init__(self, connection)
 
 
-class AsyncControlStore(ControlCommands, Awaited):
+class AsyncControlStore(ControlCommands, AsyncClient):
     """The control state over an asyncio connection: the same methods as `ControlStore`, awaited."""
 
     def __init__(self, connection: AsyncConnection, camera: Camera, registry: PipelineRegistry) -> None:
         ControlCommands.__init__(self, camera, registry)
-        Awaited.__init__(self, connection)
+        AsyncClient.__init__(self, connection)

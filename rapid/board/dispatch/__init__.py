@@ -1,1 +1,1 @@
-"""The job queue: its queues and leases in Redis, and the operations that head, workers and gather use."""
+"""The job queue in Redis, and the operations with which processes enqueue, claim, complete and summarize jobs."""

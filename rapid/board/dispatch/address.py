@@ -45,11 +45,11 @@ def parse_redis_url(url: str) -> tuple[str, ...]:
     """
     try:
         parts = _split(url)
-        login, at, hosts = parts.netloc.rpartition("@")
+        credentials, at_sign, hosts = parts.netloc.rpartition("@")
         if parts.scheme.endswith(SENTINEL_SUFFIX):
             _parse_sentinel_url(parts)
             return (url,)
-        urls = tuple(parts._replace(netloc=f"{login}{at}{host}").geturl() for host in hosts.split(","))
+        urls = tuple(parts._replace(netloc=f"{credentials}{at_sign}{host}").geturl() for host in hosts.split(","))
         for host_url in urls:
             redis.connection.parse_url(host_url)  # type: ignore[no-untyped-call]  # redis-py leaves it without types
     except ValueError:
@@ -57,44 +57,48 @@ def parse_redis_url(url: str) -> tuple[str, ...]:
     return urls
 
 
-def open_client(package: ModuleType, url: str, **options: Any) -> Any:
+def open_client(redis_package: ModuleType, url: str, **options: Any) -> Any:
     """Return a client for a URL of one server, or of Sentinels.
 
     Parameters
     ----------
-    package
+    redis_package
         The package `redis` or `redis.asyncio`.
     **options
         Options for the package's client. The client sends each command once, and the caller handles retries.
     """
-    options |= {"retry": package.retry.Retry(NoBackoff(), 0)}
+    options |= {"retry": redis_package.retry.Retry(NoBackoff(), 0)}
     if "protocol" in options:  # redis-py would let the URL override the caller's RESP version
         url = re.sub(r"(?<=[?&])protocol=\d*&?", "", url)
     parts = _split(url)
     if not parts.scheme.endswith(SENTINEL_SUFFIX):
-        return package.Redis.from_url(url, **options)
+        return redis_package.Redis.from_url(url, **options)
     hosts, service, server_options = _parse_sentinel_url(parts)
     tls = {"ssl": True} if parts.scheme.startswith("rediss") else {}
-    names = [name for name in server_options if name.startswith("sentinel_")]
-    sentinel_options = {name.removeprefix("sentinel_"): server_options.pop(name) for name in names}
+    sentinel_option_names = [name for name in server_options if name.startswith("sentinel_")]
+    sentinel_options = {name.removeprefix("sentinel_"): server_options.pop(name) for name in sentinel_option_names}
     sentinel_options |= {
         "socket_timeout": SENTINEL_TIMEOUT_S,
         "socket_connect_timeout": SENTINEL_TIMEOUT_S,
         "retry": options["retry"],
     }
-    return package.sentinel.Sentinel(hosts, sentinel_kwargs=sentinel_options | tls).master_for(
+    return redis_package.sentinel.Sentinel(hosts, sentinel_kwargs=sentinel_options | tls).master_for(
         service, **server_options, **options, **tls
     )
 
 
 def _parse_sentinel_url(parts: SplitResult) -> tuple[list[tuple[str, int]], str, dict[str, Any]]:
     """Return the Sentinels of a URL, the name of their service, and the connection options for its server."""
-    login, at, hosts = parts.netloc.rpartition("@")
+    credentials, at_sign, hosts = parts.netloc.rpartition("@")
     service, _, database = parts.path.strip("/").partition("/")
     if parts.scheme not in {"redis" + SENTINEL_SUFFIX, "rediss" + SENTINEL_SUFFIX} or not service:
         raise ValueError(parts.scheme)
-    server_url = parts._replace(scheme="redis", netloc=f"{login}{at}_", path=f"/{database}").geturl()
-    server: dict[str, Any] = redis.connection.parse_url(server_url)  # type: ignore[no-untyped-call]  # as above
-    del server["host"]
+    server_url = parts._replace(scheme="redis", netloc=f"{credentials}{at_sign}_", path=f"/{database}").geturl()
+    server_options: dict[str, Any] = redis.connection.parse_url(server_url)  # type: ignore[no-untyped-call]  # as above
+    del server_options["host"]
     addresses = [urlsplit(f"//{host}") for host in hosts.split(",")]
-    return [(address.hostname or "localhost", address.port or SENTINEL_PORT) for address in addresses], service, server
+    return (
+        [(address.hostname or "localhost", address.port or SENTINEL_PORT) for address in addresses],
+        service,
+        server_options,
+    )

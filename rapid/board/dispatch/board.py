@@ -1,9 +1,12 @@
-"""The clients of the job queue, which is the state that head, workers, gather and display share in Redis.
+"""The clients of the job queue (the *board*), which holds the state that all processes share in Redis.
 
 `Board` is blocking and `AsyncBoard` is for asyncio. Both have the methods of `rapid.board.dispatch.commands`. Each method
 either makes one atomic change on the server in one round trip, or waits on a list that the server pushes to.
-`rapid.board.dispatch.keys` lists the keys, and the Lua files in this folder make the changes. The job queue upholds the
-invariants I1 and I3 to I8. After a flush of Redis, the head posts all detectors without a result again (I2).
+`rapid.board.dispatch.keys` lists the keys, and the Lua files in this folder make the changes.
+
+The job queue guarantees that no job is lost, that a job's result counts only once, that the newest exposure goes first,
+and that the jobs of a dead worker are reassigned. If Redis loses its data, the head (the scheduling process) enqueues
+all detectors without a stored result again.
 
 Any method may raise `StoreError` if the server is unavailable for ``outage_s``, `BadRecordError` for a value that cannot
 be stored, `LeaseLostError` if another process holds the caller's lease, and `RefusedError` if the change is not allowed.
@@ -16,13 +19,13 @@ from rapid.base.runtime.outage import Outage
 from rapid.board.dispatch.commands import BoardCommands
 from rapid.board.dispatch.connection import AsyncConnection, BlockingConnection
 from rapid.board.dispatch.event_feed import EventFeed
-from rapid.board.dispatch.operation import AwaitedSession, BlockingSession
+from rapid.board.dispatch.operation import AsyncSession, BlockingSession
 from rapid.board.dispatch.redis_operation import RedisOperation
 from rapid.board.dispatch.settings import BACKLOG_AGE_MS, GATHER_LEASE_MS, GRACE_MS, IDLE_WAIT_S, LEASE_MS
 
 __all__ = ["BACKLOG_AGE_MS", "GATHER_LEASE_MS", "GRACE_MS", "LEASE_MS", "AsyncBoard", "Board"]
 
-TIMER_ROUND_S = 60.0
+RUN_TIMERS_TIMEOUT_S = 60.0
 """Duration of one call of ``run_timers`` in the endless loop."""
 
 P = ParamSpec("P")
@@ -49,7 +52,7 @@ class Board(BoardCommands, BlockingSession):
         BlockingSession.__init__(self, BlockingConnection(url, outage_s=self._outage_s))
 
     def load(self) -> None:
-        """Load this release's functions into the server. Other methods also do this when necessary."""
+        """Load this release's Lua functions into the server. Other methods also do this when necessary."""
         self._connection.load_library()
 
     def execute(
@@ -59,7 +62,7 @@ class Board(BoardCommands, BlockingSession):
         return self._connection.run(operation(self.prefix, *args, **kwargs))
 
 
-class AsyncBoard(BoardCommands, AwaitedSession):
+class AsyncBoard(BoardCommands, AsyncSession):
     """The asyncio client of the job queue, with the same methods as `Board`.
 
     A call may be cancelled at any time. If a cancelled claim had already leased jobs, the worker's next claim gets them.
@@ -69,11 +72,11 @@ class AsyncBoard(BoardCommands, AwaitedSession):
 
     def __init__(self, url: str, instrument: str, **settings: Any) -> None:
         BoardCommands.__init__(self, url, instrument, **settings)
-        AwaitedSession.__init__(self, AsyncConnection(url, outage_s=self._outage_s))
+        AsyncSession.__init__(self, AsyncConnection(url, outage_s=self._outage_s))
         self.feed = EventFeed(self)
 
     async def load(self) -> None:
-        """Load this release's functions into the server. Other methods also do this when necessary."""
+        """Load this release's Lua functions into the server. Other methods also do this when necessary."""
         await self._connection.load_library()
 
     async def execute(
@@ -87,4 +90,4 @@ class AsyncBoard(BoardCommands, AwaitedSession):
         outage = Outage("the job queue's timers cannot run")
         while True:
             async with outage:
-                await self.run_timers(timeout_s=TIMER_ROUND_S)
+                await self.run_timers(timeout_s=RUN_TIMERS_TIMEOUT_S)

@@ -1,8 +1,11 @@
-"""The job queue's operations for head, gather, display and users, independent of the kind of connection.
+"""The job queue's operations for all clients except workers, independent of the kind of connection.
 
 Each operation is a generator of commands (`rapid.board.dispatch.redis_operation`) that returns a model. An operation that
 is added here becomes a blocking method of `Board` and a coroutine of `AsyncBoard`. Nothing polls: waiting is a blocking
 pop on a list that the server-side functions push to.
+
+A *batch* is all jobs of one pipeline on one exposure, one job per detector. The *head* is the process that enqueues
+batches, and a *gather* combines a batch's results into a summary. A *raw* is the camera's file for one detector.
 """
 
 import re
@@ -49,13 +52,13 @@ MAX_CLOCK_RATE = 1000.0
 """Maximum speed of the job queue's clock, a night in half a minute. The processes could not keep up with more."""
 
 MAX_RECENT = 5000
-"""Number of batches that Redis keeps in the list of recent posts."""
+"""Number of batches that Redis keeps in the list of recently enqueued ones."""
 
-ELECTIONS = {
+LEADER_ELECTION_NAMES = {
     "head": ("lead", "resign", "leader_wake"),
     "publish": ("publish_lead", "publish_resign", "publish_lead_wake"),
 }
-"""For each role with a leader: the server-side functions that acquire and resign, and the list that wakes a standby."""
+"""For each role that elects a leader: the Lua functions that acquire and resign, and the list that wakes a standby."""
 
 
 class BoardCommands(WorkerCommands):
@@ -65,15 +68,15 @@ class BoardCommands(WorkerCommands):
 
     @operation
     def post(self, spec: BatchSpec, *, fencing_token: int | None = None) -> RedisOperation[PostReceipt]:
-        """Submit a batch and enqueue its jobs, in one round trip for any number of jobs (invariant I6).
+        """Submit a batch and enqueue its jobs, in one round trip for any number of jobs.
 
-        Posting is idempotent: a second post of a batch only adds new raws and detectors. Idle workers get jobs at once,
+        This is idempotent: submitting a batch again only adds new raws and detectors. Idle workers get jobs at once,
         and the other jobs are queued.
 
         Parameters
         ----------
         fencing_token
-            The head's fencing token. `RefusedError` is raised if another head has become the leader (I8).
+            The token that proves the head's leadership. `RefusedError` is raised if another head has become the leader.
         """
         job_spec = {
             "camera": spec.camera,
@@ -83,25 +86,26 @@ class BoardCommands(WorkerCommands):
             "inputs": list(spec.inputs),
             "control": spec.control,
         }
-        gathered_n = spec.summary_finished
-        if gathered_n is None:
-            gathered_n = len(spec.finished) if spec.version else 0
-        options = {
+        n_summarized_detectors = spec.summary_finished
+        if n_summarized_detectors is None:
+            n_summarized_detectors = len(spec.finished) if spec.version else 0
+        options = {  # the Lua function `post` stores these in the batch's hash
             "order": chronological_key(spec.key.exposure_id) if spec.order is None else spec.order,
             "pool": spec.pool,
-            "forced": int(spec.priority is Priority.BACKLOG),
+            "forced": int(spec.priority is Priority.BACKLOG),  # backlog even if it is the newest exposure
             "gather_ms": spec.gather_timeout_ms,
             "regather_ms": spec.regather_timeout_ms,
             "deadline_ms": spec.deadline_ms,
             "max_attempts": spec.max_attempts,
-            "ttl_ms": spec.ttl_ms or self._memory_ms,
+            "ttl_ms": spec.ttl_ms or self._batch_ttl_ms,
             "grace_ms": self._grace_ms,
             "backoff_ms": spec.retry_backoff_ms,
             "backlog_age_ms": self._backlog_age_ms,
             "version": spec.version,
-            "gathered_n": gathered_n,
+            "gathered_n": n_summarized_detectors,
             "final": int(spec.is_expected_final),
-            "choice": to_json(spec.control),
+            "choice": to_json(spec.control),  # the control state under which the detectors were selected
+            # Whether this is the first exposure of an intra-/extra-focal pair.
             "pair": int(awaits_partner({**spec.info, "image_type": spec.image_type}, camera=spec.camera)),
         }
         reply = yield self._fcall(
@@ -121,7 +125,7 @@ class BoardCommands(WorkerCommands):
 
     @operation
     def arrive(self, key: BatchKey, raws: Mapping[int, str]) -> RedisOperation[int]:
-        """Enqueue the raws (URI by detector) that arrived after the post. Return their number; -1 for an unknown batch."""
+        """Enqueue the raws (URI by detector) that arrived after `post`. Return their number; -1 for an unknown batch."""
         queued = yield self._fcall("arrive", key.id, to_json(dict(raws)))
         return int(queued)
 
@@ -147,29 +151,31 @@ class BoardCommands(WorkerCommands):
 
     @operation
     def acquire_leadership(
-        self, head_id: str, *, ttl_ms: int, token: int | None = None, of: str = "head"
+        self, head_id: str, *, ttl_ms: int, token: int | None = None, role: str = "head"
     ) -> RedisOperation[tuple[int, float]]:
-        """Acquire or renew the leader lease (I8). Return the fencing token, 0 on failure, and the lease's seconds left.
+        """Acquire or renew the leader lease. Return the fencing token, 0 on failure, and the lease's remaining seconds.
 
         Parameters
         ----------
         token
             The token of the lease to renew. Even an expired lease is renewed, unless there was another leader since.
-        of
+        role
             The role whose leader is elected: ``head`` or ``publish``.
         """
-        granted, wait_ms = yield self._fcall(ELECTIONS[of][0], head_id, ttl_ms, "" if token is None else token)
-        return int(granted), wait_ms / 1000
+        granted_token, wait_ms = yield self._fcall(
+            LEADER_ELECTION_NAMES[role][0], head_id, ttl_ms, "" if token is None else token
+        )
+        return int(granted_token), wait_ms / 1000
 
     @operation
-    def wait_for_leader_lease(self, timeout_s: float, *, of: str = "head") -> RedisOperation[None]:
+    def wait_for_leader_lease(self, timeout_s: float, *, role: str = "head") -> RedisOperation[None]:
         """Wait as a standby until the leader resigns, or until the timeout."""
-        yield from self._wait_until(timeout_s, ELECTIONS[of][2])
+        yield from self._wait_until(timeout_s, LEADER_ELECTION_NAMES[role][2])
 
     @operation
-    def resign(self, head_id: str, token: int, *, of: str = "head") -> RedisOperation[None]:
+    def resign(self, head_id: str, token: int, *, role: str = "head") -> RedisOperation[None]:
         """Give up the leadership and wake a standby."""
-        yield self._fcall(ELECTIONS[of][1], head_id, token)
+        yield self._fcall(LEADER_ELECTION_NAMES[role][1], head_id, token)
 
     # Gather ---------------------------------------------------------------
 
@@ -177,7 +183,7 @@ class BoardCommands(WorkerCommands):
     def next_gather(
         self, gatherer_id: str, *, timeout_s: float, lease_ms: int = GATHER_LEASE_MS
     ) -> RedisOperation[GatherJob | None]:
-        """Claim the newest due gather, and wait for one if necessary (I4); None after the timeout."""
+        """Claim the newest gather that is due, and wait for one if necessary; None after the timeout."""
         deadline = time.monotonic() + timeout_s
         while True:
             reply = yield self._fcall("claim_gather", gatherer_id, lease_ms)
@@ -229,7 +235,7 @@ class BoardCommands(WorkerCommands):
         wait_ms: int = GATHER_RETRY_MS,
         max_failures: int = 3,
     ) -> RedisOperation[str]:
-        """Queue a failed gather again (``queued``), or make it a dead letter after several failures (``dead``).
+        """Queue a failed gather again (``queued``), or record it as permanently failed after several tries (``dead``).
 
         With ``max_failures=0`` it is retried until it succeeds, which suits an unavailable or full store.
         """
@@ -267,13 +273,13 @@ class BoardCommands(WorkerCommands):
     @operation
     def get_load(self, pool: str, pipeline: str) -> RedisOperation[Load]:
         """Return the work ahead of a new exposure in a pool, for load shedding."""
-        workers, current, backlog, waiting, cost = yield self._fcall("load", pool, pipeline)
+        workers, current, backlog, waiting, mean_job_ms = yield self._fcall("load", pool, pipeline)
         return Load(
             workers=workers,
             running_current=current,
             running_backlog=backlog,
             queued_current=waiting,
-            job_s=float(cost) / 1000 if cost else None,
+            job_s=float(mean_job_ms) / 1000 if mean_job_ms else None,
         )
 
     @operation
@@ -298,8 +304,8 @@ class BoardCommands(WorkerCommands):
     def set_clock_rate(self, rate: float) -> RedisOperation[int]:
         """Set the speed of the job queue's clock, to replay a night faster. A rate of 0 stops it.
 
-        Gather timeouts, leases, retries, the cadence and the cost of jobs follow this clock. A lease lasts at least
-        1.5 s of real time, because processes do not run faster. Returns the current time [ms].
+        Gather timeouts, leases, retries, the interval between exposures and job durations follow this clock. A lease
+        lasts at least 1.5 s of real time, because processes do not run faster. Returns the current time [ms].
         """
         if not 0 <= rate <= MAX_CLOCK_RATE:
             raise ConfigurationError("rate", f"{rate:g} is not between 0 and {MAX_CLOCK_RATE:g}")
@@ -361,18 +367,18 @@ class BoardCommands(WorkerCommands):
 
     @operation
     def recent(self, n: int = 100) -> RedisOperation[list[BatchKey]]:
-        """Return the batches posted last, newest first."""
+        """Return the ``n`` most recently enqueued batches, newest first."""
         reply = yield self._fcall("batches", n)
         return [parse_key(batch_id.decode()) for batch_id in reply]
 
     @operation
     def newest(self) -> RedisOperation[list[BatchKey]]:
-        """Return the batches of the exposure that was taken last, even if older exposures were posted after it."""
+        """Return the batches of the exposure that was taken last, even if older exposures were enqueued after it."""
         keys = yield from BoardCommands.recent(self, MAX_RECENT)
         night = last_night((exposure_id_to_day_obs(key.exposure_id) for key in keys), now=datetime.now(UTC))
-        tonight = [key for key in keys if exposure_id_to_day_obs(key.exposure_id) == night]
-        last = max((chronological_key(key.exposure_id) for key in tonight), default=None)
-        return [key for key in tonight if chronological_key(key.exposure_id) == last]
+        keys_of_last_night = [key for key in keys if exposure_id_to_day_obs(key.exposure_id) == night]
+        newest_sort_key = max((chronological_key(key.exposure_id) for key in keys_of_last_night), default=None)
+        return [key for key in keys_of_last_night if chronological_key(key.exposure_id) == newest_sort_key]
 
     @operation
     def status(self) -> RedisOperation[BoardStatus]:
@@ -387,7 +393,7 @@ class BoardCommands(WorkerCommands):
 
     @operation
     def dead_letters(self, limit: int = 100) -> RedisOperation[list[DeadLetter]]:
-        """Return dead letters, newest first."""
+        """Return the dead letters (the records of permanently failed jobs and gathers), newest first."""
         reply = yield self._fcall("dead", limit)
         return [decode_dead_letter(fields) for fields in reply]
 
@@ -395,7 +401,7 @@ class BoardCommands(WorkerCommands):
     def retry_dead_letter(self, job_id: str) -> RedisOperation[None]:
         """Queue a dead letter's job (or gather) again; `NotFoundError` if there is none.
 
-        Raises `RefusedError` if its batch has expired from Redis. The exposure must then be posted again.
+        Raises `RefusedError` if its batch has expired from Redis. The exposure must then be enqueued again.
         """
         yield self._fcall("retry_dead", job_id)
 

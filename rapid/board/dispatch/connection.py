@@ -81,21 +81,21 @@ class _Connection:
         Time for which a command is retried while the server is unavailable.
     """
 
-    _package: ModuleType
+    _redis_package: ModuleType
     _socket_timeout_s: float | None
 
     def __init__(self, url: str, *, outage_s: float) -> None:
         self._urls = parse_redis_url(url)
         self._host_index = 0
         self._is_redirected = False
-        self._client = self._open()
+        self._client = self._open_client()
         self._outage_s = outage_s
 
-    def _open(self, **address: Any) -> Any:
+    def _open_client(self, **address: Any) -> Any:
         """Return a client of the next host of the URL, or of a node that the cluster has named."""
         # Typed as Any: redis-py leaves its command methods without types.
         client = open_client(
-            self._package,
+            self._redis_package,
             self._urls[self._host_index % len(self._urls)],
             protocol=2,
             socket_timeout=self._socket_timeout_s,
@@ -105,7 +105,7 @@ class _Connection:
         client.response_callbacks.clear()  # keep replies raw, because the operations decode them
         return client
 
-    def _drive(self, operation: RedisOperation[T]) -> _Steps[T]:
+    def _make_steps(self, operation: RedisOperation[T]) -> _Steps[T]:
         """Yield the steps of an operation, with retries for each of its commands."""
         try:
             command = next(operation)
@@ -115,26 +115,26 @@ class _Connection:
             result: T = stop.value
             return result
 
-    def _load(self, *, accepts_other_release: bool = False) -> _Steps[None]:
-        """Load this release's functions into the server, or wait until a role with that permission has done so.
+    def _load_library_steps(self, *, accepts_other_release: bool = False) -> _Steps[None]:
+        """Load this release's Lua functions into the server, or wait until a process with that permission has done so.
 
         Parameters
         ----------
         accepts_other_release
             If this Redis user may not load functions, use those of whichever release is loaded. During an upgrade, the
-            head, which loads them, may be of an older or newer release.
+            head process, which loads them, may be of an older or newer release.
         """
         delays = _retry_delays(self._outage_s)
         while True:
-            listing = None
+            loaded_libraries = None
             try:
-                listing = yield from self._send_with_retries(
+                loaded_libraries = yield from self._send_with_retries(
                     Command(("FUNCTION", "LIST", "LIBRARYNAME", f"rapid_{VERSION}"))
                 )
-                if not is_loaded(listing):
+                if not is_loaded(loaded_libraries):
                     yield from self._send_with_retries(Command(("FUNCTION", "LOAD", "REPLACE", library_source())))
             except StoreError as error:
-                if listing and accepts_other_release and is_not_permitted(error):
+                if loaded_libraries and accepts_other_release and is_not_permitted(error):
                     return
                 wait_s = next(delays, None) if is_not_permitted(error) else None
                 if wait_s is None or (yield _Wait(wait_s)):
@@ -158,7 +158,7 @@ class _Connection:
                 elapsed_s = COMMAND_TIMEOUT_S if is_hung else 0.0
                 delays = delays or _retry_delays(max(self._outage_s, command.patience_s) - elapsed_s)
                 if is_function_missing(error) and next(delays, None) is not None:
-                    yield from self._load()  # the server was restarted without its data (I2)
+                    yield from self._load_library_steps()  # the server was restarted without its data
                     continue
                 wait_s = next(delays, None) if is_transient_redis_error(error) else None
                 # Follow the first redirection at once. Back off before another, because two nodes may redirect to each
@@ -175,19 +175,19 @@ class _Connection:
         if isinstance(error, MovedError):
             # All keys of a job queue are in one slot, so one node has them all, and any node redirects to it.
             self._is_redirected = True
-            yield _ReplaceClient(self._open(port=error.port, **({"host": error.host} if error.host else {})))
+            yield _ReplaceClient(self._open_client(port=error.port, **({"host": error.host} if error.host else {})))
         elif isinstance(error, ReadOnlyError) or (
             isinstance(error, FAILOVER_ERRORS) and (self._is_redirected or len(self._urls) > 1)
         ):
             self._is_redirected = False
             self._host_index += 1
-            yield _ReplaceClient(self._open())
+            yield _ReplaceClient(self._open_client())
 
 
 class BlockingConnection(_Connection):
     """Runs operations over a blocking client. Threads may share it."""
 
-    _package = redis
+    _redis_package = redis
     _socket_timeout_s = MAX_BLOCK_S + COMMAND_TIMEOUT_S
 
     def __init__(self, url: str, *, outage_s: float) -> None:
@@ -199,13 +199,13 @@ class BlockingConnection(_Connection):
         self._closing.set()
         self._client.close()
 
-    def run(self, talk: RedisOperation[T]) -> T:
+    def run(self, operation: RedisOperation[T]) -> T:
         """Run an operation and return its result."""
-        return self._run_steps(self._drive(talk))
+        return self._run_steps(self._make_steps(operation))
 
     def load_library(self) -> None:
-        """Load this release's functions into the server, or wait until a role with that permission has loaded its own."""
-        self._run_steps(self._load(accepts_other_release=True))
+        """Load this release's Lua functions into the server, or wait until a process with that permission has done so."""
+        self._run_steps(self._load_library_steps(accepts_other_release=True))
 
     def _run_steps(self, steps: _Steps[T]) -> T:
         try:
@@ -226,15 +226,15 @@ class BlockingConnection(_Connection):
             return execute_truncated(self._client, step) if step.max_bytes else self._client.execute_command(*step.args)
         if isinstance(step, _Wait):
             return self._closing.wait(step.seconds)
-        old, self._client = self._client, step.client
-        old.close()
+        old_client, self._client = self._client, step.client
+        old_client.close()
         return None
 
 
 class AsyncConnection(_Connection):
     """Runs operations over an asyncio client. Tasks of one loop may share it."""
 
-    _package = redis.asyncio
+    _redis_package = redis.asyncio
     _socket_timeout_s = None
     """No socket timeout; `_execute` applies the timeout instead.
 
@@ -251,13 +251,13 @@ class AsyncConnection(_Connection):
         self.closing.set()
         await self._client.aclose()
 
-    async def run(self, talk: RedisOperation[T]) -> T:
+    async def run(self, operation: RedisOperation[T]) -> T:
         """Run an operation and return its result."""
-        return await self._run_steps(self._drive(talk))
+        return await self._run_steps(self._make_steps(operation))
 
     async def load_library(self) -> None:
         """See `BlockingConnection`."""
-        await self._run_steps(self._load(accepts_other_release=True))
+        await self._run_steps(self._load_library_steps(accepts_other_release=True))
 
     async def _run_steps(self, steps: _Steps[T]) -> T:
         try:
@@ -288,6 +288,6 @@ class AsyncConnection(_Connection):
                     return await self.closing.wait()
             except TimeoutError:
                 return False
-        old, self._client = self._client, step.client
-        await old.aclose()
+        old_client, self._client = self._client, step.client
+        await old_client.aclose()
         return None

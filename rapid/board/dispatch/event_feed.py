@@ -1,4 +1,4 @@
-"""Read the event stream once for all tasks of a role, across outages, and wake only the interested tasks."""
+"""Read the job queue's event stream once for all tasks of a process, across outages, and wake only interested tasks."""
 
 import asyncio
 import contextlib
@@ -13,14 +13,14 @@ from rapid.board.dispatch.event_pace import EventThrottle
 from rapid.board.dispatch.models import Event
 from rapid.errors import StoreError
 
-WAIT_S = 30.0
+EVENT_READ_TIMEOUT_S = 30.0
 """Default timeout of a wait for events [s]."""
 
-RECOVERY_WAIT_S = 1.0
+RECOVERY_READ_TIMEOUT_S = 1.0
 """Timeout of the first wait after an outage [s]. It is short because only a reply shows that the outage is over."""
 
 MAX_UNREAD = 20_000
-"""Maximum backlog of a busy follower, enough for a hundred LSSTCam exposures. Beyond it, the oldest are dropped."""
+"""Maximum number of unread events of a subscriber, enough for a hundred LSSTCam exposures. Older ones are dropped."""
 
 
 class EventSource(Protocol):
@@ -35,17 +35,17 @@ class EventSource(Protocol):
         ...
 
 
-class Follower:
+class EventSubscription:
     """A subscription of one task, which holds its unread events."""
 
-    def __init__(self, is_wanted: Callable[[Event], bool], on_gap: Callable[[], None]) -> None:
+    def __init__(self, event_filter: Callable[[Event], bool], on_gap: Callable[[], None]) -> None:
         self.on_gap = on_gap
-        self._is_wanted = is_wanted
+        self._event_filter = event_filter
         self._unread: deque[Event] = deque(maxlen=MAX_UNREAD)
         self._has_events = asyncio.Event()
         self._error: Exception | None = None
 
-    async def read(self, timeout_s: float = WAIT_S) -> list[Event]:
+    async def read(self, timeout_s: float = EVENT_READ_TIMEOUT_S) -> list[Event]:
         """Return the unread events, oldest first; wait for one if necessary. Empty after the timeout."""
         await wait_for_event(self._has_events, timeout_s)
         if self._error is not None:
@@ -56,11 +56,11 @@ class Follower:
         return events
 
     def add(self, events: list[Event]) -> None:
-        """Buffer those events that pass the follower's filter."""
-        if wanted := [event for event in events if self._is_wanted(event)]:
-            if len(self._unread) + len(wanted) > MAX_UNREAD:
+        """Buffer those events that pass the subscription's filter."""
+        if matching_events := [event for event in events if self._event_filter(event)]:
+            if len(self._unread) + len(matching_events) > MAX_UNREAD:
                 self.on_gap()
-            self._unread.extend(wanted)
+            self._unread.extend(matching_events)
             self._has_events.set()
 
     def fail(self, error: Exception) -> None:
@@ -70,18 +70,18 @@ class Follower:
 
 
 class EventFeed:
-    """The single reader of the event stream. It runs as long as it has followers."""
+    """The single reader of the event stream. It runs as long as it has subscribers."""
 
-    def __init__(self, board: EventSource) -> None:
-        self._board = board
-        self._followers: set[Follower] = set()
+    def __init__(self, event_source: EventSource) -> None:
+        self._event_source = event_source
+        self._subscriptions: set[EventSubscription] = set()
         self._reader: asyncio.Task[None] | None = None
-        self._starting = asyncio.Lock()
+        self._start_lock = asyncio.Lock()
 
     @contextlib.asynccontextmanager
     async def follow(
-        self, is_wanted: Callable[[Event], bool], *, on_gap: Callable[[], None] = lambda: None
-    ) -> AsyncIterator[Follower]:
+        self, event_filter: Callable[[Event], bool], *, on_gap: Callable[[], None] = lambda: None
+    ) -> AsyncIterator[EventSubscription]:
         """Subscribe to events within a context. Read any initial state inside it, so that no change is missed.
 
         Parameters
@@ -94,35 +94,37 @@ class EventFeed:
         StoreError
             Raised on entry if Redis is unavailable.
         """
-        follower = Follower(is_wanted, on_gap)
-        self._followers.add(follower)
+        subscription = EventSubscription(event_filter, on_gap)
+        self._subscriptions.add(subscription)
         try:
-            async with self._starting:
+            async with self._start_lock:
                 if self._reader is None or self._reader.done():
-                    self._reader = asyncio.create_task(self._read(await self._board.last_event_id()))
-            yield follower
+                    self._reader = asyncio.create_task(self._read(await self._event_source.last_event_id()))
+            yield subscription
         finally:
-            self._followers.remove(follower)
-            if not self._followers:
+            self._subscriptions.remove(subscription)
+            if not self._subscriptions:
                 reader, self._reader = self._reader, None
                 await cancel(reader)
 
     async def _read(self, last_id: str) -> None:
-        outage, pace = Outage("events cannot be followed"), EventThrottle()
+        outage, throttle = Outage("cannot read the event stream"), EventThrottle()
         try:
             while True:
                 try:
-                    events = await self._board.events(last_id, timeout_s=RECOVERY_WAIT_S if outage.n_failed else WAIT_S)
+                    events = await self._event_source.events(
+                        last_id, timeout_s=RECOVERY_READ_TIMEOUT_S if outage.n_failed else EVENT_READ_TIMEOUT_S
+                    )
                 except StoreError as error:
                     await outage.back_off(error)
-                    for follower in self._followers:
-                        follower.on_gap()
+                    for subscription in self._subscriptions:
+                        subscription.on_gap()
                     continue
                 outage.record_success()
                 last_id = events[-1].event_id if events else last_id
-                for follower in self._followers:
-                    follower.add(events)
-                await pace.after(events)
-        except Exception as error:  # noqa: BLE001 - raised to every follower
-            for follower in self._followers:
-                follower.fail(error)
+                for subscription in self._subscriptions:
+                    subscription.add(events)
+                await throttle.after(events)
+        except Exception as error:  # noqa: BLE001 - raised to every subscriber
+            for subscription in self._subscriptions:
+                subscription.fail(error)

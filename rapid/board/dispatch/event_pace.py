@@ -9,25 +9,25 @@ from collections.abc import Sequence
 from rapid.board.dispatch.models import Event, EventKind
 
 JOB_EVENTS = frozenset({EventKind.JOB_STARTED, EventKind.JOB_FINISHED})
-N_UNTHROTTLED = 40
+MAX_UNTHROTTLED_EVENTS = 40
 """Number of consecutive job events read before throttling starts. A small camera's exposure stays below it."""
 N_EVENTS_WHEN_BEHIND = 200
 """Number of events in one read at which a reader counts as behind and must not pause."""
 PAUSE_S = 0.25
-"""The pause between reads [s]. Gathering a whole focal plane takes longer, so the pause delays no summary."""
+"""The pause between reads [s]. Summarizing a whole focal plane takes longer, so the pause delays no summary."""
 
 
 class EventThrottle:
     """The throttle of one reader."""
 
     def __init__(self) -> None:
-        self._n_in_a_row = 0
+        self._n_consecutive_job_events = 0
 
     def needs_pause(self, events: Sequence[Event]) -> bool:
         """Count the events of one read; return whether the next read should wait."""
         has_only_job_events = bool(events) and all(event.kind in JOB_EVENTS for event in events)
-        self._n_in_a_row = self._n_in_a_row + len(events) if has_only_job_events else 0
-        return self._n_in_a_row > N_UNTHROTTLED and len(events) < N_EVENTS_WHEN_BEHIND
+        self._n_consecutive_job_events = self._n_consecutive_job_events + len(events) if has_only_job_events else 0
+        return self._n_consecutive_job_events > MAX_UNTHROTTLED_EVENTS and len(events) < N_EVENTS_WHEN_BEHIND
 
     async def after(self, events: Sequence[Event]) -> None:
         """Pause, if needed, after the events of one read were handled."""

@@ -1,8 +1,8 @@
-"""Leader election: of several heads or publish roles, one is active and the others stand by (I8).
+"""Leader election: of several head (scheduling) or publish processes, one is active and the others stand by.
 
-The leader holds a lease in Redis, which it renews three times per period. The job queue recognises a former head by
-its outdated fencing token, and refuses its batches. External systems cannot check such tokens, so a publish role checks
-`Leadership.is_held` before it sends.
+The leader holds a lease in Redis, which it renews three times per period. Each new leader gets a higher *fencing token*,
+by which the job queue recognises a former head and refuses its jobs. External systems cannot check such tokens, so a
+publish process checks `Leadership.is_held` before it sends.
 """
 
 import asyncio
@@ -28,7 +28,7 @@ MAX_BACKOFF_S = 1.0
 
 
 class Leadership:
-    """One process's part in the leader election of a role.
+    """One process's participation in the leader election among the processes of one ``role``.
 
     Parameters
     ----------
@@ -43,13 +43,13 @@ class Leadership:
         The fencing token from the last `take`; 0 if another process was the leader.
     """
 
-    def __init__(self, board: AsyncBoard, name: str, *, of: Literal["head", "publish"], ttl_s: float) -> None:
+    def __init__(self, job_queue: AsyncBoard, name: str, *, role: Literal["head", "publish"], ttl_s: float) -> None:
         self.token = 0
-        self._board = board
-        self._holder = f"{name}/{secrets.token_hex(4)}"
-        self._role = of
+        self._job_queue = job_queue
+        self._holder_id = f"{name}/{secrets.token_hex(4)}"
+        self._role = role
         self._ttl_ms = int(ttl_s * 1000)
-        self._lease_s = 0.0
+        self._lease_remaining_s = 0.0
         """Remaining time of the lease, whoever holds it, in real seconds. A replay's clock may run faster."""
         self._held_until_s = 0.0
 
@@ -70,7 +70,7 @@ class Leadership:
 
     async def wait_until_free(self) -> None:
         """After `take` has failed, wait until the leader resigns or its lease may have ended."""
-        await self._board.wait_for_leader_lease(self._lease_s, of=self._role)
+        await self._job_queue.wait_for_leader_lease(self._lease_remaining_s, role=self._role)
 
     async def keep(self, may_continue: Callable[[], Awaitable[bool]] | None = None) -> None:
         """Keep renewing the lease. Return when it is lost, or when ``may_continue`` returns False after a renewal."""
@@ -78,7 +78,7 @@ class Leadership:
         outage = Outage("the leader lease cannot be renewed", longest_s=MAX_BACKOFF_S)
         while True:
             if not outage.n_failed:
-                await asyncio.sleep(self._lease_s / 3)
+                await asyncio.sleep(self._lease_remaining_s / 3)
             async with outage:
                 if (token := await self._acquire(self.token)) != self.token:
                     log.warning("lead lost", token=self.token, now=token)
@@ -90,12 +90,12 @@ class Leadership:
         """Release the lease, so that the next leader need not wait. An outage of Redis is ignored."""
         self._held_until_s = 0.0
         with contextlib.suppress(RapidError):
-            await self._board.resign(self._holder, self.token, of=self._role)
+            await self._job_queue.resign(self._holder_id, self.token, role=self._role)
 
     async def _acquire(self, token: int | None) -> int:
         sent_s = time.monotonic()  # before the command, because its reply may be slow
-        granted, self._lease_s = await self._board.acquire_leadership(
-            self._holder, ttl_ms=self._ttl_ms, token=token, of=self._role
+        granted_token, self._lease_remaining_s = await self._job_queue.acquire_leadership(
+            self._holder_id, ttl_ms=self._ttl_ms, token=token, role=self._role
         )
-        self._held_until_s = sent_s + LEASE_SAFETY_FRACTION * self._lease_s if granted else 0.0
-        return granted
+        self._held_until_s = sent_s + LEASE_SAFETY_FRACTION * self._lease_remaining_s if granted_token else 0.0
+        return granted_token

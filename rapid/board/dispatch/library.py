@@ -1,8 +1,8 @@
 """Assemble the Lua library with the job queue's server-side functions.
 
 The Lua files beside this module are one library, joined in order of their names. The server keeps it
-over a restart. A role loads it only if the server has another version. During an upgrade, roles of two releases call
-the same library, so functions keep their arguments and replies, and new arguments are optional.
+over a restart. A process loads it only if the server has another version. During an upgrade, processes of two releases
+call the same library, so functions keep their arguments and replies, and new arguments are optional.
 """
 
 import hashlib
@@ -12,11 +12,11 @@ from importlib import resources
 VERSION = "v1"
 """Part of every function's name, so that two versions of the library can be loaded during a roll-out."""
 
-EARLIER_CHECKSUM = "c32878e51a2cfa54"
+EARLIER_RELEASE_CHECKSUM = "c32878e51a2cfa54"
 """Checksum of the library as of commit 2e0fdabf.
 
-Roles of that release check for a function whose name contains this checksum. They work with the present library, so it
-defines that function too.
+Processes of that release check for a function whose name contains this checksum. They work with the present library, so
+it defines that function too.
 """
 
 
@@ -26,7 +26,7 @@ def library_source() -> str:
     folder = resources.files("rapid.board.dispatch") / "lua"
     files = sorted((item for item in folder.iterdir() if item.name.endswith(".lua")), key=lambda item: item.name)
     source = "\n".join(item.read_text(encoding="utf-8") for item in files)
-    for checksum in (EARLIER_CHECKSUM, hashlib.sha256(source.encode()).hexdigest()[:16]):
+    for checksum in (EARLIER_RELEASE_CHECKSUM, hashlib.sha256(source.encode()).hexdigest()[:16]):
         name = function_name(f"is_{checksum}")
         source += f"\nredis.register_function('{name}', function() return 1 end)\n"
     return source

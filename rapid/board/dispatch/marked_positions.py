@@ -23,10 +23,12 @@ class MarkedPosition(FrozenModel):
     y: float
     ra_deg: float | None = Field(description="ICRS, as in the detector's star table.")
     dec_deg: float | None
-    offset_east_arcsec: float | None = Field(description="Move on the sky that brings the position to the aim point.")
+    offset_east_arcsec: float | None = Field(
+        description="Eastward telescope offset that puts the marked position on the aim point."
+    )
     offset_north_arcsec: float | None
-    aim: str = Field(description="Name of the camera's aim point, or boresight.")
-    by: str
+    aim: str = Field(description="Name of the camera's aim point (where targets are centred), or boresight.")
+    by: str = Field(description="The observer who marked it.")
     marked_at: datetime
 
 
@@ -35,11 +37,11 @@ def wait_for_position(
 ) -> RedisOperation[MarkedPosition | None]:
     """Return the next position that is marked, in a given exposure or in any; None after the timeout."""
     deadline = time.monotonic() + timeout_s
-    last = yield from read_newest_id(f"{prefix}events")
+    last_event_id = yield from read_newest_id(f"{prefix}events")
     while (wait_s := deadline - time.monotonic()) > 0:
-        entries = yield from follow_stream(f"{prefix}events", last, timeout_s=wait_s, limit=500)
+        entries = yield from follow_stream(f"{prefix}events", last_event_id, timeout_s=wait_s, limit=500)
         for event in (event for entry in entries for event in decode_events(*entry)):
-            last = event.event_id
+            last_event_id = event.event_id
             try:
                 position = MarkedPosition.model_validate(event.data[POSITION_KEY])
             except (KeyError, ValidationError):

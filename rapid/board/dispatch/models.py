@@ -1,8 +1,8 @@
 """The messages of the job queue.
 
-A *batch* is the detectors of one exposure under one pipeline; they are gathered together.
-A *job* is one detector of a batch. Ids are readable and deterministic, so a second post of the same batch
-repeats nothing:
+A *batch* is all jobs of one pipeline on one exposure, and a *job* is one detector of a batch. A *gather* combines the
+results of a batch into a summary. To *post* a batch is to enqueue it. A *lease* is a process's temporary claim on a job
+or gather. Ids are readable and deterministic, so enqueuing the same batch again repeats nothing:
 
 * batch ``prompt.2026112000012.quicklook``  (run, exposure id, pipeline)
 * job   ``prompt.2026112000012.quicklook.094``
@@ -49,14 +49,18 @@ class BatchKey(FrozenModel):
 
 
 class Priority(StrEnum):
-    """The priority class of a job. Within a class, the newest exposure goes first."""
+    """The priority class of a job: current for the newest exposure, else backlog. Newer exposures always go first."""
 
     CURRENT = "current"
     BACKLOG = "backlog"
 
 
 class WorkerMode(StrEnum):
-    """Which jobs a free worker takes, and whether a current job may interrupt backlog."""
+    """Which jobs workers take.
+
+    Waiting workers take only current jobs, and consuming ones also take backlog. Preempting workers do too, but kill a
+    backlog job when a current one arrives.
+    """
 
     WAITING = "waiting"
     CONSUMING = "consuming"
@@ -64,7 +68,7 @@ class WorkerMode(StrEnum):
 
     @classmethod
     def _missing_(cls, value: object) -> "WorkerMode | None":
-        # The summit's Rapid Analysis writes the modes in upper case, and calls PREEMPTING "MURDEROUS".
+        # The earlier Rapid Analysis software at Rubin writes the modes in upper case, and calls PREEMPTING "MURDEROUS".
         if isinstance(value, str):
             text = value.lower()
             if text == "murderous":
@@ -86,17 +90,19 @@ class BatchSpec(FrozenModel):
     excluded: dict[int, str] = Field(default_factory=dict, description="Excluded detectors, with the reason.")
     superseded: dict[int, str] = Field(
         default_factory=dict,
-        description="Detectors that are processed later, with the reason: posted as backlog; the gather does not wait for them.",
+        description="Detectors that are deferred to the backlog, with the reason. The gather does not wait for them.",
     )
     priority: Priority = Priority.CURRENT
     pool: str = Field(default="science", pattern=NAME_PATTERN, description="Which worker group may take the jobs.")
     info: dict[str, Any] = Field(default_factory=dict, description="ExposureInfo fields for gather and display.")
     config: dict[str, Any] = Field(default_factory=dict, description="Per-payload config overrides.")
-    inputs: tuple[int, ...] = Field(default=(), description="Exposures to combine, for a build.")
-    control: dict[str, Any] = Field(default_factory=dict, description="Control state it was dispatched under (I9).")
+    inputs: tuple[int, ...] = Field(
+        default=(), description="Exposures to combine, if the jobs build a master calibration."
+    )
+    control: dict[str, Any] = Field(default_factory=dict, description="The operators' settings when it was enqueued.")
     finished: dict[int, dict[str, Scalar]] = Field(
         default_factory=dict,
-        description="Detectors whose results are already stored: recovery does not redo them (I2).",
+        description="Detectors whose results are already stored: they are not processed again.",
     )
     version: int = Field(default=0, ge=0, description="Number of summaries already stored, if it is resubmitted.")
     summary_finished: int | None = Field(
@@ -110,14 +116,16 @@ class BatchSpec(FrozenModel):
     is_expected_final: bool = Field(
         default=True, description="False while the expected set may still grow: such a batch is never complete."
     )
-    deadline_ms: int = Field(default=120_000, gt=0, description="Time from the post until a gather is forced.")
+    deadline_ms: int = Field(default=120_000, gt=0, description="Time from enqueuing until a gather is forced.")
     ttl_ms: int | None = Field(
         default=None,
         gt=0,
         description="Time that Redis keeps the batch after its last change; the job queue's default if left out.",
     )
     gather_timeout_ms: int = Field(default=5_000, gt=0, description="Time from the first result to the gather.")
-    regather_timeout_ms: int = Field(default=45_000, gt=0, description="Time from the first result to the re-gather.")
+    regather_timeout_ms: int = Field(
+        default=45_000, gt=0, description="Time from the first result to a second gather, for late results."
+    )
     max_attempts: int = Field(default=3, gt=0)
     retry_backoff_ms: int = Field(
         default=1_000, ge=0, description="Base of the retry delay: after n failures, the delay is n squared times this."
@@ -145,10 +153,10 @@ class Job(FrozenModel):
     image_type: str
     priority: Priority
     attempt: int = Field(ge=1)
-    token: int = Field(description="Fencing token: a completion with an older one is refused (I3).")
-    lease_ms: int = Field(gt=0, description="Renew before this has passed.")
+    token: int = Field(description="Id of this lease: a completion with an older one is refused.")
+    lease_ms: int = Field(gt=0, description="Duration of the lease; it must be renewed within this time.")
     time_limit_ms: int
-    posted_ms: int = Field(description="Redis time of the post.")
+    posted_ms: int = Field(description="Redis time at which it was enqueued.")
     claimed_ms: int = Field(description="Redis time of the claim.")
     config: dict[str, Any] = Field(default_factory=dict)
     inputs: tuple[int, ...] = ()
@@ -169,10 +177,10 @@ class GatherJob(FrozenModel):
     finished: frozenset[int]
     detectors: dict[int, DetectorStatus]
     results: dict[int, dict[str, Scalar]] = Field(
-        default_factory=dict, description="The short metrics each completion carried."
+        default_factory=dict, description="The scalar metrics that each job reported, by detector."
     )
     info: dict[str, Any] = Field(default_factory=dict)
-    control: dict[str, Any] = Field(default_factory=dict, description="Control state it was dispatched under (I9).")
+    control: dict[str, Any] = Field(default_factory=dict, description="The operators' settings when it was enqueued.")
     posted_ms: int
     first_result_ms: int | None = None
     last_result_ms: int | None = None
@@ -202,7 +210,7 @@ class EventKind(StrEnum):
     """An observer has added or removed a comment or a flag."""
 
     CLUSTER_CHANGED = "cluster_changed"
-    """An order about workers or failed jobs was given or executed."""
+    """A command about workers or failed jobs was given or executed."""
 
     WORKER_JOINED = "worker_joined"
     WORKER_LEFT = "worker_left"
@@ -246,8 +254,8 @@ class WorkerOrder(FrozenModel):
     """A command to a worker, and the job that it concerns."""
 
     order: Order
-    job_id: str = Field(default="", description="Job to give up; empty where the order is for the worker itself.")
-    token: int = Field(default=0, description="Fencing token of that job's lease: an order for an older one is void.")
+    job_id: str = Field(default="", description="Job to give up; empty if the command is for the worker itself.")
+    token: int = Field(default=0, description="Token of that job's lease; a command for an older lease is ignored.")
 
 
 class Heartbeat(FrozenModel):
@@ -267,7 +275,7 @@ class Heartbeat(FrozenModel):
 
 
 class BoardTime(FrozenModel):
-    """The job queue's clock, which times leases, gathers and the cadence."""
+    """The job queue's clock, which times leases, gathers and the interval between exposures."""
 
     now_ms: int = Field(description="Since the Unix epoch, unless the clock was moved.")
     rate: float = Field(
@@ -279,14 +287,16 @@ class Completion(FrozenModel):
     """The reply to the completion of one or several jobs."""
 
     following: tuple[Job, ...] = Field(default=(), description="The worker's next jobs, leased to it.")
-    refused: frozenset[str] = Field(default=frozenset(), description="Jobs whose lease was lost: not counted (I3).")
+    refused: frozenset[str] = Field(
+        default=frozenset(), description="Jobs whose lease was lost: their results do not count."
+    )
 
 
 class PostReceipt(FrozenModel):
-    """The reply to posting a batch."""
+    """The reply to enqueuing a batch."""
 
     created: bool = Field(description="False if it was already there.")
-    queued: int = Field(description="Jobs enqueued by this post.")
+    queued: int = Field(description="Jobs enqueued by this call.")
     started: int = Field(default=0, description="Of these, jobs handed to waiting workers at once.")
     unexpected: tuple[int, ...] = Field(default=(), description="Detectors with a raw that the batch does not expect.")
     priority: Priority
@@ -309,7 +319,7 @@ class BatchState(FrozenModel):
     detectors: dict[int, DetectorStatus]
     metrics: dict[int, dict[str, Scalar]] = Field(default_factory=dict)
     info: dict[str, Any] = Field(default_factory=dict)
-    control: dict[str, Any] = Field(default_factory=dict, description="Control state it was dispatched under (I9).")
+    control: dict[str, Any] = Field(default_factory=dict, description="The operators' settings when it was enqueued.")
     posted_ms: int
     first_result_ms: int | None = None
     last_result_ms: int | None = None
@@ -318,7 +328,7 @@ class BatchState(FrozenModel):
 class DeadLetter(FrozenModel):
     """A job or gather that has failed permanently."""
 
-    job_id: str = Field(description="Id of the job; of a gather, its batch id and ``.gather``.")
+    job_id: str = Field(description="Id of the job; for a gather, its batch id followed by ``.gather``.")
     error: dict[str, Any] = Field(description="code, message, traceback and details of the last attempt.")
     attempts: int
     at_ms: int
@@ -333,8 +343,8 @@ class DeadLetter(FrozenModel):
     @property
     def detector(self) -> int | None:
         """Detector of the job; None for a gather."""
-        last = self.job_id.rpartition(".")[2]
-        return None if last == "gather" else int(last)
+        id_suffix = self.job_id.rpartition(".")[2]
+        return None if id_suffix == "gather" else int(id_suffix)
 
 
 class QueueDepth(FrozenModel):
@@ -351,11 +361,13 @@ class WorkerState(FrozenModel):
     """The job queue's record of a worker."""
 
     worker_id: str
-    state: str = Field(description="parked (waits for a job), busy, idle (between two calls), silent (lease lost).")
+    state: str = Field(
+        description="parked (waits for a job), busy, idle (between two calls), silent (heartbeat overdue)."
+    )
     jobs: tuple[str, ...] = Field(default=(), description="Claimed jobs; more than one only if they are short.")
-    seen_ms: int
+    seen_ms: int = Field(description="Redis time of its last heartbeat or other call.")
     pools: str = ""
-    pinned: str = ""
+    pinned: str = Field(default="", description="The only detectors that it takes, comma separated; empty for any.")
     host: str = ""
 
     @computed_field  # type: ignore[prop-decorator]
@@ -378,7 +390,7 @@ class BoardStatus(FrozenModel):
     queues: tuple[QueueDepth, ...] = ()
     workers: tuple[WorkerState, ...] = ()
     running: int
-    delayed: int
+    delayed: int = Field(description="Number of jobs that wait for a retry.")
     gathers_due: int
     gathers_running: int
     dead_letters: int

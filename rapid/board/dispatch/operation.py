@@ -8,8 +8,8 @@
             \"\"\"Return the job queue's time.\"\"\"
             return int((yield Command(...)))
 
-    class Board(Commands, Blocking): ...  # board.now_ms()
-    class AsyncBoard(Commands, Awaited): ...  # await board.now_ms()
+    class Board(Commands, BlockingClient): ...  # board.now_ms()
+    class AsyncBoard(Commands, AsyncClient): ...  # await board.now_ms()
 
 To use an operation inside another one, write ``yield from Commands.now_ms(self)``.
 """
@@ -25,7 +25,7 @@ P = ParamSpec("P")
 T = TypeVar("T")
 
 
-class Blocking:
+class BlockingClient:
     """Base of classes with blocking operations. Threads may share an object."""
 
     def __init__(self, connection: BlockingConnection) -> None:
@@ -37,10 +37,10 @@ class Blocking:
         return self._connection
 
 
-class Awaited:
-    """Base of classes with operations to await. Tasks may share an object.
+class AsyncClient:
+    """Base of classes whose operations are coroutines. Tasks may share an object.
 
-    An operation may be cancelled at any time. If a cancelled claim had leased jobs, the worker's next claim gets them.
+    An operation may be cancelled at any time.
     """
 
     def __init__(self, connection: AsyncConnection) -> None:
@@ -52,8 +52,8 @@ class Awaited:
         return self._connection
 
 
-class BlockingSession(Blocking):
-    """A `Blocking` client that owns its connection. Close it, or use it as a context manager."""
+class BlockingSession(BlockingClient):
+    """A `BlockingClient` client that owns its connection. Close it, or use it as a context manager."""
 
     def close(self) -> None:
         """Close all connections."""
@@ -66,8 +66,8 @@ class BlockingSession(Blocking):
         self.close()
 
 
-class AwaitedSession(Awaited):
-    """An `Awaited` client that owns its connection. Close it, or use it as a context manager."""
+class AsyncSession(AsyncClient):
+    """An `AsyncClient` client that owns its connection. Close it, or use it as a context manager."""
 
     async def close(self) -> None:
         """Close all connections."""
@@ -81,37 +81,37 @@ class AwaitedSession(Awaited):
 
 
 class operation(Generic[P, T]):  # noqa: N801 - a decorator, like `property`
-    """A decorator that turns a generator of commands (``talk``) into a method.
+    """A decorator that turns a generator of commands into a method.
 
-    The method blocks in subclasses of `Blocking`, and is a coroutine in subclasses of `Awaited`.
+    The method blocks in subclasses of `BlockingClient`, and is a coroutine in subclasses of `AsyncClient`.
     """
 
-    def __init__(self, talk: Callable[Concatenate[Any, P], RedisOperation[T]]) -> None:
-        @functools.wraps(talk)
-        def call(client: Blocking, *args: P.args, **kwargs: P.kwargs) -> T:
-            return client.connection.run(talk(client, *args, **kwargs))
+    def __init__(self, make_commands: Callable[Concatenate[Any, P], RedisOperation[T]]) -> None:
+        @functools.wraps(make_commands)
+        def blocking_method(client: BlockingClient, *args: P.args, **kwargs: P.kwargs) -> T:
+            return client.connection.run(make_commands(client, *args, **kwargs))
 
-        @functools.wraps(talk)
-        async def wait(client: Awaited, *args: P.args, **kwargs: P.kwargs) -> T:
-            return await client.connection.run(talk(client, *args, **kwargs))
+        @functools.wraps(make_commands)
+        async def async_method(client: AsyncClient, *args: P.args, **kwargs: P.kwargs) -> T:
+            return await client.connection.run(make_commands(client, *args, **kwargs))
 
-        self._generator, self._call, self._wait = talk, call, wait
-        self.__doc__ = talk.__doc__
+        self._generator, self._blocking_method, self._async_method = make_commands, blocking_method, async_method
+        self.__doc__ = make_commands.__doc__
 
     @overload
-    def __get__(self, client: Blocking, owner: Any = None) -> Callable[P, T]: ...
+    def __get__(self, client: BlockingClient, owner: Any = None) -> Callable[P, T]: ...
     @overload
-    def __get__(self, client: Awaited, owner: Any = None) -> Callable[P, Coroutine[Any, Any, T]]: ...
+    def __get__(self, client: AsyncClient, owner: Any = None) -> Callable[P, Coroutine[Any, Any, T]]: ...
     @overload
     def __get__(self, client: None, owner: Any = None) -> Callable[Concatenate[Any, P], RedisOperation[T]]: ...
     def __get__(self, client: Any, owner: Any = None) -> Any:
         """Return the method of the class; for a class without a connection, return the generator."""
         client_class = owner or type(client)
         function: Any = (
-            self._call
-            if issubclass(client_class, Blocking)
-            else self._wait
-            if issubclass(client_class, Awaited)
+            self._blocking_method
+            if issubclass(client_class, BlockingClient)
+            else self._async_method
+            if issubclass(client_class, AsyncClient)
             else self._generator
         )
         return function.__get__(client, client_class)

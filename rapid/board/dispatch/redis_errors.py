@@ -61,13 +61,13 @@ def as_rapid_error(error: RedisError | UnicodeError) -> Exception:
     text = str(error)
     if isinstance(error, DataError | UnicodeError):
         return BadRecordError(f"Redis cannot store this value: {text}", error=type(error).__name__)
-    if text.startswith("RAPID "):
-        _, code, what = text.split(" ", 2)
+    if text.startswith("RAPID "):  # an error of our Lua functions: "RAPID code detail"
+        _, code, detail = text.split(" ", 2)
         if code == "lease_lost":
-            return LeaseLostError(f"the lease on {what} was given to another process", what=what)
+            return LeaseLostError(f"the lease on {detail} was given to another process", what=detail)
         if code == "not_found":
-            return NotFoundError("failed job", what)
+            return NotFoundError("failed job", detail)
         if code == "expired":
-            return RefusedError(f"{what}: its batch has expired from the job queue", reason=code)
-        return RefusedError(what, reason=code)
+            return RefusedError(f"{detail}: its batch has expired from the job queue", reason=code)
+        return RefusedError(detail, reason=code)
     return StoreError(f"Redis: {text}", error=type(error).__name__, store="board")

@@ -1,7 +1,7 @@
 """Operations on a Redis server, written as generators.
 
 A generator yields commands, receives the replies, and returns the result. `rapid.board.dispatch.connection` runs the same
-generator over a blocking or an asyncio connection. The job queue, requests, control state and visits all work this way.
+generator over a blocking or an asyncio connection. All access to the state in Redis works this way.
 """
 
 import json
@@ -50,7 +50,7 @@ class Command:
 RedisOperation = Generator[Command, Any, T]
 """An operation on the server that returns a ``T``."""
 
-Entries = list[tuple[bytes, list[bytes]]]
+StreamEntries = list[tuple[bytes, list[bytes]]]
 """Entries of a stream, each with its id and a flat list of alternating names and values."""
 
 
@@ -74,11 +74,11 @@ def read_newest_id(stream: str) -> RedisOperation[str]:
 
 def follow_stream(
     stream: str, after: str, *, timeout_s: float, limit: int, max_bytes: int = 0
-) -> RedisOperation[Entries]:
+) -> RedisOperation[StreamEntries]:
     """Read the entries of a stream after an id, waiting for the first one; none after the timeout.
 
-    A server that has lost writes may assign lower ids than before if its clock was also set back. In that case the last
-    entries are returned, some of which may have been read already. For ``max_bytes``, see `Command`.
+    A server that has lost writes may assign lower ids than before if its clock was also set back (the stream is *reset*).
+    In that case the last entries are returned, some of which may have been read already. For ``max_bytes``, see `Command`.
     """
     deadline = time.monotonic() + timeout_s
     while True:
@@ -88,7 +88,7 @@ def follow_stream(
         block = ("BLOCK", block_ms) if timeout_s > 0 else ()
         args = ("XREAD", "COUNT", limit, *block, "STREAMS", stream, after)
         reply = yield Command(args, block_s=block_s, max_bytes=max_bytes)
-        entries: Entries = reply[0][1] if reply else []
+        entries: StreamEntries = reply[0][1] if reply else []
         if entries:
             return entries
         if stream_position((yield from read_newest_id(stream))) < stream_position(after):

@@ -1,6 +1,6 @@
-"""Requeue detectors of a batch, because a calib was bad or a raw was replaced or moved.
+"""Requeue detectors of an exposure's batch of jobs, because a calibration was bad or a raw file was replaced or moved.
 
-The other detectors do not change. If the batch has expired from Redis, the caller posts it again, with the stored
+The other detectors do not change. If the batch has expired from Redis, the caller enqueues it again, with the stored
 results of the other detectors (`BatchSpec.finished`).
 """
 
@@ -19,16 +19,16 @@ class RedoSkipped(Enum):
     """The reasons why nothing was queued."""
 
     UNKNOWN = -1
-    """The batch has expired from Redis, or was never posted."""
+    """The batch has expired from Redis, or was never enqueued."""
 
     GATHERING = -2
-    """Its gather is running. Try again when the summary is ready."""
+    """Its results are being combined into a summary. Try again when the summary is ready."""
 
 
 async def redo(
     connection: AsyncConnection, instrument: str, key: BatchKey, raws: Mapping[int, str]
 ) -> int | RedoSkipped:
-    """Queue finished or failed detectors of a batch again, as backlog.
+    """Queue finished or failed detectors of a batch again, as backlog (low-priority) jobs.
 
     Parameters
     ----------

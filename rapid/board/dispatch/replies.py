@@ -43,7 +43,7 @@ def decode_jobs(message: bytes) -> tuple[Job, ...]:
     claim = json.loads(claim_text)
     spec = _parse_spec(spec_text)
     batch = parse_key(claim["batch"])
-    common = {
+    common_fields = {
         "batch": batch,
         "camera": spec["camera"],
         "image_type": spec["image_type"],
@@ -63,7 +63,7 @@ def decode_jobs(message: bytes) -> tuple[Job, ...]:
             raw_uri=raw_uri,
             attempt=attempt,
             token=int(token),
-            **common,
+            **common_fields,
         )
         for detector, raw_uri, attempt, token in claim["jobs"]
     )
@@ -86,8 +86,8 @@ def _decode_int_set(items: Iterable[bytes]) -> frozenset[int]:
     return frozenset(int(item) for item in items)
 
 
-def _decode_pairs(flat: list[bytes]) -> Iterable[tuple[int, bytes]]:
-    return ((int(flat[i]), flat[i + 1]) for i in range(0, len(flat), 2))
+def _decode_pairs(keys_and_values: list[bytes]) -> Iterable[tuple[int, bytes]]:
+    return ((int(keys_and_values[i]), keys_and_values[i + 1]) for i in range(0, len(keys_and_values), 2))
 
 
 def _optional_int(text: bytes) -> int | None:
@@ -129,7 +129,7 @@ def _decode_statuses(
 def _decode_common_fields(reply: list[Any]) -> dict[str, Any]:
     """Return the common part of the replies about a batch."""
     batch_id, fields, expected, waiting, running, finished, reasons, metrics = reply
-    spec_text, info, _, posted, first, last, *_ = fields
+    spec_text, info, _, enqueued_ms, first_result_ms, last_result_ms, *_ = fields
     spec = _parse_spec(spec_text)
     expected_set, finished_set = _decode_int_set(expected), _decode_int_set(finished)
     values = json.loads(b"[" + b",".join(metrics[1::2]) + b"]")
@@ -145,29 +145,29 @@ def _decode_common_fields(reply: list[Any]) -> dict[str, Any]:
         "info": json.loads(info),
         "control": spec["control"],
         "key": parse_key(batch_id.decode()),
-        "posted_ms": int(posted),
-        "first_result_ms": _optional_int(first),
-        "last_result_ms": _optional_int(last),
+        "posted_ms": int(enqueued_ms),
+        "first_result_ms": _optional_int(first_result_ms),
+        "last_result_ms": _optional_int(last_result_ms),
     }
 
 
 def decode_state(reply: list[Any]) -> BatchState:
-    """Read the reply of ``state``."""
-    common = _decode_common_fields(reply)
-    _, _, pool, _, _, _, version, gathering, final, gathered_n, _, _, priority = reply[1]
+    """Read the reply of the Lua function ``state``."""
+    common_fields = _decode_common_fields(reply)
+    _, _, pool, _, _, _, version, gathering, is_expected_final, n_summarized_detectors, _, _, priority = reply[1]
     return BatchState(
-        **common,
+        **common_fields,
         priority=Priority(priority.decode()),
         pool=pool.decode(),
         version=int(version),
         gathering=gathering == b"1",
-        changed=len(common["finished"]) != int(gathered_n),
-        is_expected_final=final == b"1",
+        changed=len(common_fields["finished"]) != int(n_summarized_detectors),
+        is_expected_final=is_expected_final == b"1",
     )
 
 
 def decode_status(reply: bytes) -> BoardStatus:
-    """Read the reply of ``status``."""
+    """Read the reply of the Lua function ``status``."""
     status = json.loads(reply)
     # Lua cannot distinguish an empty list from an empty mapping, so an empty list arrives as a JSON object.
     workers = tuple(WorkerState(**worker) for worker in status.pop("workers") or [])
@@ -184,7 +184,7 @@ def decode_status(reply: bytes) -> BoardStatus:
 
 
 def decode_dead_letter(fields: list[bytes]) -> DeadLetter:
-    """Read one entry of the reply of ``dead``."""
+    """Read one entry of the reply of the Lua function ``dead``, which lists failed jobs."""
     job_id, error, attempts, at_ms, raw_uri, spec = fields
     return DeadLetter(
         job_id=job_id.decode(),
@@ -196,9 +196,9 @@ def decode_dead_letter(fields: list[bytes]) -> DeadLetter:
     )
 
 
-def decode_events(event_id: bytes, flat: list[bytes]) -> list[Event]:
+def decode_events(event_id: bytes, keys_and_values: list[bytes]) -> list[Event]:
     """Read one entry of the event stream: an event, or equal events of several detectors."""
-    fields = {flat[i].decode(): flat[i + 1].decode() for i in range(0, len(flat), 2)}
+    fields = {keys_and_values[i].decode(): keys_and_values[i + 1].decode() for i in range(0, len(keys_and_values), 2)}
     batch_id = fields["batch"] or None
     detectors = fields["detector"].split(",")
     data = json.loads(fields["data"])
@@ -217,7 +217,7 @@ def decode_events(event_id: bytes, flat: list[bytes]) -> list[Event]:
 
 
 def decode_receipt(reply: list[Any]) -> PostReceipt:
-    """Read the reply of ``post``."""
+    """Read the reply of the Lua function ``post``, which enqueues a batch."""
     created, started, queued, unexpected, priority = reply
     return PostReceipt(
         created=bool(created),
@@ -229,16 +229,16 @@ def decode_receipt(reply: list[Any]) -> PostReceipt:
 
 
 def decode_gather(reply: list[Any]) -> GatherJob:
-    """Read a gather from the reply of ``claim_gather``."""
+    """Read a gather from the reply of the Lua function ``claim_gather``."""
     _, token, reason, due_ms, state_reply, lease_ms = reply
-    common = _decode_common_fields(state_reply)
+    common_fields = _decode_common_fields(state_reply)
     return GatherJob(
-        batch=common.pop("key"),
-        results=common.pop("metrics"),
+        batch=common_fields.pop("key"),
+        results=common_fields.pop("metrics"),
         reason=GatherReason(reason.decode()),
-        version=int(state_reply[1][6]) + 1,
+        version=int(state_reply[1][6]) + 1,  # the number of earlier summaries, plus one
         token=int(token),
         lease_ms=lease_ms,
         due_ms=due_ms,
-        **common,
+        **common_fields,
     )

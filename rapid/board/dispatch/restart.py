@@ -1,4 +1,4 @@
-"""Order workers to restart their payload processes.
+"""Order workers to restart the child processes that run their science code.
 
 Workers receive the order with `Board.wait_for_order`, also during a job.
 """
@@ -10,7 +10,7 @@ from rapid.board.dispatch.redis_operation import Command, RedisOperation
 def order_restart(prefix: str, pool: str = "", *, worker_id: str | None = None) -> RedisOperation[int]:
     """Send the order to one worker, to those of a pool, or to all; return the number of workers that got it.
 
-    A worker with a job finishes it first, or returns it to the queue after its drain time.
+    A worker with a job finishes it first, or returns it to the queue if that takes longer than its ``drain_s``.
     """
     worker_args = () if worker_id is None else (worker_id,)
     n_workers = yield Command(("FCALL", function_name("restart_workers"), 1, prefix, pool, *worker_args))

@@ -1,7 +1,7 @@
 """Restore in the job queue the results that Redis has lost.
 
 Redis writes to disk once a second. A power cut or a failover loses the last writes, including the jobs and results of
-raws that arrived late or were repaired. The results store still has those results.
+raw files that arrived late or were repaired. The results database still has those results.
 """
 
 from collections.abc import Mapping
@@ -16,7 +16,7 @@ from rapid.stores.results.models import Scalar
 
 
 async def find_batches_without_raws(connection: AsyncConnection, instrument: str, *, limit: int) -> list[BatchKey]:
-    """Return the batches with detectors that are quarantined or wait for a raw, among the batches posted last."""
+    """Return those of the last ``limit`` batches in which a detector's raw file is missing or quarantined."""
 
     def operation() -> RedisOperation[list[BatchKey]]:
         reply = yield Command(("FCALL", function_name("unread"), 1, keys.prefix(instrument), limit))

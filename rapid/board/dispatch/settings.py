@@ -15,19 +15,19 @@ LEASE_MS = 10_000
 """Duration of a job's lease. A worker sends three heartbeats in this time, and loses its job if it sends none."""
 
 GRACE_MS = 1_500
-"""Time for which a job is reserved for the busy worker that has its detector's calibs in memory."""
+"""Time for which a job is reserved for the busy worker that has its detector's calibration files in memory."""
 
 BACKLOG_AGE_MS = 12 * 3600 * 1000
-"""Maximum age of a job in the backlog. After a night, its detector is processed only on request."""
+"""Maximum age of a job in the backlog of older exposures. After that, its detector is processed only on request."""
 
 BATCH_TTL_MS = 60 * 3600 * 1000
-"""Time after its last change at which a batch expires from Redis, 2.5 days. The results store keeps its results."""
+"""Time after its last change at which an exposure's batch of jobs expires from Redis. The database keeps its results."""
 
 IDLE_WAIT_S = 5.0
 """Default time for which an asyncio worker's claim waits for a job."""
 
 GATHER_LEASE_MS = 60_000
-"""Duration of a gather's lease."""
+"""Duration of the lease on a gather, which combines the results of an exposure's detectors."""
 
 GATHER_RETRY_MS = 5_000
 """Delay before a failed gather is retried."""
@@ -48,11 +48,11 @@ class BoardSettings:
     lease_ms
         Maximum time without a heartbeat, after which another worker gets the job.
     grace_ms
-        Time for which a job is reserved for the busy worker that has its detector's calibs in memory.
+        Time for which a job is reserved for the busy worker that has its detector's calibration files in memory.
     backlog_age_ms
         Time after the arrival of the last raw at which unprocessed jobs leave the backlog.
-    memory_ms
-        Time after the last change of a batch at which it is deleted, unless the batch has its own time.
+    batch_ttl_ms
+        Time after the last change of a batch at which it is deleted, unless the batch has its own ``ttl_ms``.
     outage_s
         Time for which a call is retried while the server is unavailable.
     """
@@ -68,7 +68,7 @@ class BoardSettings:
         lease_ms: int = LEASE_MS,
         grace_ms: int = GRACE_MS,
         backlog_age_ms: int = BACKLOG_AGE_MS,
-        memory_ms: int = BATCH_TTL_MS,
+        batch_ttl_ms: int = BATCH_TTL_MS,
         outage_s: float = 30.0,
     ) -> None:
         self.instrument = canonical_name(instrument)
@@ -76,12 +76,12 @@ class BoardSettings:
         self.lease_ms = lease_ms
         self._grace_ms = grace_ms
         self._backlog_age_ms = backlog_age_ms
-        self._memory_ms = memory_ms
+        self._batch_ttl_ms = batch_ttl_ms
         self._url = url
         self._outage_s = outage_s
         # A unique id of this client. With it, the server can tell a restarted worker of the same name from a running
         # one that repeats its claim because a reply was lost.
-        self._boot = f"{socket.gethostname()}.{os.getpid()}.{uuid.uuid4().hex[:8]}"
+        self._client_id = f"{socket.gethostname()}.{os.getpid()}.{uuid.uuid4().hex[:8]}"
 
     def _fcall(self, name: str, *args: Any) -> Command:
         return Command(("FCALL", function_name(name), 1, self.prefix, *args))

@@ -33,30 +33,34 @@ class _ReplyParser:
     """
 
     def __init__(self, connection: Any, max_bytes: int) -> None:
-        self._as_error = connection._parser.parse_error
-        self._kept_bytes = max_bytes + 1
+        self._parse_error = connection._parser.parse_error
+        self._max_kept_bytes = max_bytes + 1
         self._chunk = b""
         self._offset = 0
 
     def read(self, budget_bytes: int | None = None) -> _Parser[Any]:
         line = yield from self._read_line()
-        kind, rest = line[:1], line[1:]
-        if kind == b"-":
-            raise self._as_error(rest.decode(errors="replace"))
-        if kind == b"+":
+        type_byte, rest = line[:1], line[1:]
+        if type_byte == b"-":
+            raise self._parse_error(rest.decode(errors="replace"))
+        if type_byte == b"+":
             return rest
-        number = int(rest)
-        if kind == b":":
-            return number
-        if number < 0:
+        integer_or_length = int(rest)
+        if type_byte == b":":
+            return integer_or_length
+        if integer_or_length < 0:
             return None
-        if kind == b"*":
-            return (yield from self._read_list(number))
-        return (yield from self._read_string(number, self._kept_bytes if budget_bytes is None else budget_bytes))
+        if type_byte == b"*":
+            return (yield from self._read_list(integer_or_length))
+        return (
+            yield from self._read_string(
+                integer_or_length, self._max_kept_bytes if budget_bytes is None else budget_bytes
+            )
+        )
 
     def _read_list(self, n_items: int) -> _Parser[list[Any]]:
         items: list[Any] = []
-        budget_bytes = self._kept_bytes
+        budget_bytes = self._max_kept_bytes
         for _ in range(n_items):
             item = yield from self.read(budget_bytes)
             budget_bytes -= len(item) if isinstance(item, bytes) else 0
@@ -102,10 +106,10 @@ def execute_truncated(client: Any, command: Command) -> Any:
     connection = client.connection_pool.get_connection()
     try:
         connection.send_command(*command.args)
-        next(reading := _ReplyParser(connection, command.max_bytes).read())
+        next(parser := _ReplyParser(connection, command.max_bytes).read())
         with _convert_errors():
             while chunk := connection._sock.recv(CHUNK_BYTES):
-                reading.send(chunk)
+                parser.send(chunk)
         raise _make_closed_error()
     except StopIteration as stop:
         return stop.value
@@ -119,16 +123,16 @@ def execute_truncated(client: Any, command: Command) -> Any:
 async def execute_truncated_async(client: Any, command: Command, *, limit: asyncio.Timeout, idle_s: float) -> Any:
     """Send a command over an asyncio redis-py client, and return its truncated reply.
 
-    Each chunk extends the caller's timeout ``limit`` by ``idle_s``, so that a long entry cannot block its stream forever.
+    Each chunk extends the caller's timeout ``limit`` by ``idle_s``, so that even a very long entry can be read past.
     """
     connection = await client.connection_pool.get_connection()
     try:
         await connection.send_command(*command.args)
-        next(reading := _ReplyParser(connection, command.max_bytes).read())
+        next(parser := _ReplyParser(connection, command.max_bytes).read())
         with _convert_errors():
             while chunk := await connection._reader.read(CHUNK_BYTES):
                 limit.reschedule(asyncio.get_running_loop().time() + idle_s)
-                reading.send(chunk)
+                parser.send(chunk)
         raise _make_closed_error()
     except StopIteration as stop:
         return stop.value

@@ -1,6 +1,6 @@
-"""The roles' reports about unavailable stores, for the display and `rapid status`.
+"""The processes' reports about unavailable stores (databases and disks), for the display and `rapid status`.
 
-A role repeats its report while the outage lasts, so the report of a role that has died expires by itself.
+A process repeats its report while the outage lasts, so the report of a process that has died expires by itself.
 """
 
 import json
@@ -9,8 +9,8 @@ from dataclasses import dataclass
 
 from rapid.board.dispatch.redis_operation import Command, RedisOperation, to_json
 
-VALID_S = 10
-"""Time for which a report is valid. Roles repeat it three times within this time."""
+REPORT_TTL_S = 10
+"""Time for which a report is valid. Processes repeat it three times within this time."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,8 +24,8 @@ class UnavailableStore:
     @property
     def text(self) -> str:
         """The reason, with the processes that report it."""
-        others = f" and {len(self.processes) - 1} more" if len(self.processes) > 1 else ""
-        return f"{self.reason} (seen by {self.processes[0]}{others})"
+        more_suffix = f" and {len(self.processes) - 1} more" if len(self.processes) > 1 else ""
+        return f"{self.reason} (seen by {self.processes[0]}{more_suffix})"
 
 
 def report_unavailable_stores(prefix: str, process: str, reasons: Mapping[str, str]) -> RedisOperation[None]:
@@ -36,20 +36,20 @@ def report_unavailable_stores(prefix: str, process: str, reasons: Mapping[str, s
         return
     now_s, _ = yield Command(("TIME",))
     yield Command(("HSET", key, process, to_json({"at_s": int(now_s), "reasons": reasons})))
-    yield Command(("EXPIRE", key, VALID_S))
+    yield Command(("EXPIRE", key, REPORT_TTL_S))
 
 
 def read_unavailable_stores(prefix: str) -> RedisOperation[list[UnavailableStore]]:
-    """Return the stores that some role currently reports as unavailable."""
-    flat = yield Command(("HGETALL", f"{prefix}silent_stores"))
-    if not flat:
+    """Return the stores that some process currently reports as unavailable."""
+    keys_and_values = yield Command(("HGETALL", f"{prefix}silent_stores"))
+    if not keys_and_values:
         return []
     now_s, _ = yield Command(("TIME",))
-    reports: Iterable[tuple[bytes, bytes]] = sorted(zip(flat[::2], flat[1::2], strict=True))
+    reports: Iterable[tuple[bytes, bytes]] = sorted(zip(keys_and_values[::2], keys_and_values[1::2], strict=True))
     by_store: dict[str, dict[str, str]] = {}
     for process, text in reports:
         report = json.loads(text)
-        if abs(int(now_s) - report["at_s"]) <= VALID_S:
+        if abs(int(now_s) - report["at_s"]) <= REPORT_TTL_S:
             for name, reason in report["reasons"].items():
                 by_store.setdefault(name, {})[process.decode()] = reason
     return [UnavailableStore(name, tuple(reasons), next(iter(reasons.values()))) for name, reasons in by_store.items()]

@@ -1,7 +1,7 @@
-"""Redis users, one for each role; the ``.acl`` files beside this module have their permissions.
+"""Redis users, one for each role (kind of process or client). The ``.acl`` files in this package list their permissions.
 
-Redis checks every key that a server-side function uses against the caller's permissions, so a user's keys decide which
-functions work. `render_users` makes an ACL file of all users, for ``aclfile`` in the server's configuration.
+Redis checks every key that a Lua function uses against the caller's permissions, so the keys that a user may access decide
+which functions it can call. `render_users` makes an ACL file of all users, for ``aclfile`` in the server's configuration.
 """
 
 import hashlib
@@ -86,9 +86,19 @@ def render_users(instruments: list[str], passwords: Mapping[str, str]) -> str:
             )
         # The rules of each instrument start by resetting all permissions. Keep only the first instrument's resets,
         # because later ones would revoke the permissions for the earlier instruments.
-        first, *others = (read_acl_rules(role, instrument) for instrument in instruments)
+        first_instrument_rules, *other_instruments_rules = (
+            read_acl_rules(role, instrument) for instrument in instruments
+        )
         rules = dict.fromkeys(
-            [*first, *(rule for other_rules in others for rule in other_rules if not _removes_permissions(rule))]
+            [
+                *first_instrument_rules,
+                *(
+                    rule
+                    for other_rules in other_instruments_rules
+                    for rule in other_rules
+                    if not _removes_permissions(rule)
+                ),
+            ]
         )
         digest = hashlib.sha256(password.encode()).hexdigest()
         lines.append(f"user {user_name(role)} on #{digest} {' '.join(rules)}")

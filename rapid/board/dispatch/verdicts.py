@@ -1,4 +1,4 @@
-"""Wait for verdicts: the event of a new summary contains the verdict on its exposure."""
+"""Wait for verdicts (the quality grades of exposures), which are sent in the event that announces a new summary."""
 
 import time
 
@@ -13,18 +13,18 @@ from rapid.definitions.exposure.times import exposure_id_to_day_obs
 PAGE_SIZE, MAX_PAGES = 1000, 20
 """The page size for reading the event stream, and the maximum number of pages."""
 
-RECENT_MS = 600_000
+MAX_EARLIER_VERDICT_AGE_MS = 600_000
 """Maximum age of an earlier exposure's verdict, relative to the newest exposure, for it to be still relevant."""
 
 
 def get_verdict(event: Event) -> ExposureVerdict | None:
     """Return the verdict in an event; None if it has none, or none that this release can read."""
-    stored = event.data.get("verdict") if event.kind is EventKind.SUMMARY_READY else None
-    if not stored or event.exposure_id is None:
+    verdict_fields = event.data.get("verdict") if event.kind is EventKind.SUMMARY_READY else None
+    if not verdict_fields or event.exposure_id is None:
         return None
     identity = {"exposure_id": event.exposure_id} | {name: event.data.get(name) for name in ("image_type", "version")}
     try:
-        return ExposureVerdict.model_validate(stored | identity)
+        return ExposureVerdict.model_validate(verdict_fields | identity)
     except ValidationError:
         return None
 
@@ -34,17 +34,18 @@ def wait_for_verdict(
 ) -> RedisOperation[ExposureVerdict | None]:
     """Return the verdict on an exposure, or on the next one, and wait for it if necessary.
 
-    A provisional one is returned only after the timeout; None if there is none by then.
+    A provisional verdict, for which detectors are still missing, is returned only after the timeout. The result is None if
+    there is no verdict by then.
     """
     deadline, provisional = time.monotonic() + timeout_s, None
-    last = "0" if exposure_id is not None else (yield from read_newest_id(f"{prefix}events"))
+    last_event_id = "0" if exposure_id is not None else (yield from read_newest_id(f"{prefix}events"))
     while True:
         wait_s = max(deadline - time.monotonic(), 0.0)
-        entries = yield from follow_stream(f"{prefix}events", last, timeout_s=wait_s, limit=500)
+        entries = yield from follow_stream(f"{prefix}events", last_event_id, timeout_s=wait_s, limit=500)
         if not entries:
             return provisional
         for event_id, fields in entries:
-            last = event_id.decode()
+            last_event_id = event_id.decode()
             for event in decode_events(event_id, fields):
                 verdict = get_verdict(event)
                 if verdict is not None and (
@@ -61,18 +62,18 @@ def read_last_verdict(prefix: str, exposure_id: int, *, posted_ms: int) -> Redis
     Parameters
     ----------
     posted_ms
-        The time at which the exposure was posted. Events from long before it are not searched.
+        The time at which the exposure was enqueued. Events from long before it are not searched.
     """
-    begin, end = f"{posted_ms - RECENT_MS}", "+"
-    best: ExposureVerdict | None = None
-    for _ in range(MAX_PAGES):  # several pages, as backlog may add many other events
+    begin, end = f"{posted_ms - MAX_EARLIER_VERDICT_AGE_MS}", "+"
+    newest_verdict: ExposureVerdict | None = None
+    for _ in range(MAX_PAGES):  # several pages, because the jobs of older exposures may add many other events
         entries = yield Command(("XREVRANGE", f"{prefix}events", end, begin, "COUNT", PAGE_SIZE))
         events = (event for event_id, fields in entries for event in decode_events(event_id, fields))
         for verdict in filter(None, map(get_verdict, events)):
             is_same_night = exposure_id_to_day_obs(verdict.exposure_id) == exposure_id_to_day_obs(exposure_id)
-            if is_same_night and (best is None or verdict.exposure_id > best.exposure_id):
-                best = verdict
-        if len(entries) < PAGE_SIZE or (best is not None and best.exposure_id == exposure_id):
+            if is_same_night and (newest_verdict is None or verdict.exposure_id > newest_verdict.exposure_id):
+                newest_verdict = verdict
+        if len(entries) < PAGE_SIZE or (newest_verdict is not None and newest_verdict.exposure_id == exposure_id):
             break
         end = f"({entries[-1][0].decode()}"
-    return best
+    return newest_verdict

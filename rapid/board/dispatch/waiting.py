@@ -1,4 +1,4 @@
-"""Explain from the job queue alone why exposures have no verdict: waiting jobs and quarantined raws."""
+"""Explain from the job queue alone why exposures have no verdict (quality grade): waiting jobs and unusable raw files."""
 
 from rapid.board.dispatch.models import BoardStatus, Event, EventKind, WorkerMode
 from rapid.board.dispatch.redis_operation import Command, RedisOperation
@@ -7,10 +7,10 @@ from rapid.board.dispatch.replies import decode_events
 MAX_RETRY_AGE_MS = 120_000
 """Maximum age of a requeued job's event that is reported [ms]. It is several times the maximum retry backoff."""
 
-NIGHT_MS = 12 * 3_600_000
+MAX_QUARANTINE_AGE_MS = 12 * 3_600_000
 """Maximum age of a quarantined raw that counts as tonight's."""
 
-N_EVENTS = 2000
+N_EVENTS_SEARCHED = 2000
 """Number of recent events to search, enough for a night of one CCD or several exposures of the largest camera."""
 
 MAX_ERRORS_SHOWN = 5
@@ -18,7 +18,7 @@ MAX_ERRORS_SHOWN = 5
 NO_HEAD = "no head is running, so new raws are not found; start one with `rapid up` or `rapid head`"
 
 OVERDUE_MS = 60_000
-"""Time after which an unclaimed gather is overdue [ms]. It is longer than a restart of the gather process takes."""
+"""Time after which an unclaimed gather (the summarizing of an exposure) is overdue [ms]. A restart takes less."""
 
 NO_GATHER = "no gather responds, so no verdict is final; restart `rapid up`, or start one with `rapid gather`"
 
@@ -33,11 +33,13 @@ def count_overdue_summaries(prefix: str, status: BoardStatus) -> RedisOperation[
 def explain_waiting_jobs(prefix: str, status: BoardStatus) -> RedisOperation[list[str]]:
     """Return a sentence for each reason why jobs wait; none if no job does."""
     reasons = []
-    served = {pool for worker in status.workers if worker.state != "silent" for pool in worker.pools.split(",")}
+    pools_with_workers = {
+        pool for worker in status.workers if worker.state != "silent" for pool in worker.pools.split(",")
+    }
     for queue in status.queues:
         if not queue.current + queue.backlog:
             continue
-        if queue.pool not in served:
+        if queue.pool not in pools_with_workers:
             reasons.append(
                 f"no worker of pool {queue.pool} is ready; start one with `rapid worker --pools {queue.pool}`"
             )
@@ -59,23 +61,23 @@ def explain_waiting_jobs(prefix: str, status: BoardStatus) -> RedisOperation[lis
 def list_newly_quarantined(prefix: str, status: BoardStatus) -> RedisOperation[list[Event]]:
     """Return the events of raws that were quarantined tonight and have not been replaced, newest first."""
     kinds = {EventKind.RAW_QUARANTINED, EventKind.JOB_FINISHED}
-    events = yield from _read_recent_events(prefix, kinds, status.now_ms - NIGHT_MS)
+    events = yield from _read_recent_events(prefix, kinds, status.now_ms - MAX_QUARANTINE_AGE_MS)
     while events and events[-1].kind is EventKind.JOB_FINISHED:
-        events.pop()  # a result older than every quarantine cannot have released one
-    raws: dict[str | None, dict[bytes, bytes]] = {}
-    last_by_uri: dict[object, Event] = {}
+        events.pop()  # a result that is older than every quarantine cannot be from a replacement file
+    raw_uris_by_batch: dict[str | None, dict[bytes, bytes]] = {}
+    newest_event_by_uri: dict[object, Event] = {}
     for event in events:
         uri = event.data.get("uri")
         if event.kind is EventKind.JOB_FINISHED:
-            if event.batch_id not in raws:
-                flat = yield Command(("HGETALL", f"{prefix}raws:{event.batch_id}"))
-                raws[event.batch_id] = dict(zip(flat[::2], flat[1::2], strict=True))
-            uri = raws[event.batch_id].get(str(event.detector).encode(), b"").decode(errors="replace")
-        last_by_uri.setdefault(uri, event)
-    return [event for event in last_by_uri.values() if event.kind is EventKind.RAW_QUARANTINED]
+            if event.batch_id not in raw_uris_by_batch:
+                keys_and_values = yield Command(("HGETALL", f"{prefix}raws:{event.batch_id}"))
+                raw_uris_by_batch[event.batch_id] = dict(zip(keys_and_values[::2], keys_and_values[1::2], strict=True))
+            uri = raw_uris_by_batch[event.batch_id].get(str(event.detector).encode(), b"").decode(errors="replace")
+        newest_event_by_uri.setdefault(uri, event)
+    return [event for event in newest_event_by_uri.values() if event.kind is EventKind.RAW_QUARANTINED]
 
 
 def _read_recent_events(prefix: str, kinds: set[EventKind], since_ms: int) -> RedisOperation[list[Event]]:
-    entries = yield Command(("XREVRANGE", f"{prefix}events", "+", "-", "COUNT", N_EVENTS))
-    events = (event for event_id, flat in entries for event in decode_events(event_id, flat))
+    entries = yield Command(("XREVRANGE", f"{prefix}events", "+", "-", "COUNT", N_EVENTS_SEARCHED))
+    events = (event for event_id, keys_and_values in entries for event in decode_events(event_id, keys_and_values))
     return [event for event in events if event.kind in kinds and event.at_ms >= since_ms]

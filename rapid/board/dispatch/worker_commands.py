@@ -18,7 +18,7 @@ class WorkerCommands(BoardSettings):
 
     @operation
     def claim(self, worker: WorkerSpec, *, timeout_s: float | None = None) -> RedisOperation[Job | None]:
-        """Claim the newest job that the worker may have (I5), and wait for one if necessary; None after the timeout.
+        """Claim the newest job that the worker may take, and wait for one if necessary; None after the timeout.
 
         A worker that already has a job gets the same job again, because it may not have received the reply.
 
@@ -37,7 +37,7 @@ class WorkerCommands(BoardSettings):
         """Claim up to ``limit`` current jobs of the newest exposure at once; none after the timeout.
 
         This is for jobs that run for less time than the round trip of a claim. A worker gets no more than its share of
-        the pool's queue. It gets backlog jobs only one at a time, so that they can be pre-empted.
+        the pool's queue. It gets the jobs of older exposures (backlog) one at a time, so that they can be pre-empted.
         """
         return self._claim(worker, limit, timeout_s)
 
@@ -47,7 +47,7 @@ class WorkerCommands(BoardSettings):
             message = yield self._fcall(
                 "claim",
                 worker.worker_id,
-                self._boot,
+                self._client_id,
                 ",".join(worker.pools),
                 ",".join(str(detector) for detector in sorted(worker.pinned)),
                 worker.host,
@@ -60,22 +60,26 @@ class WorkerCommands(BoardSettings):
             if remaining <= 0:
                 return ()
             # The reply is the maximum wait [ms]. An idle worker must claim again by then, as that is its heartbeat.
-            woken = yield from self._wait(min(remaining, message / 1000), f"wake:{worker.worker_id}")
-            if woken is not None and woken[1]:  # an empty message: the state has changed, claim again
-                return decode_jobs(woken[1])
+            wake_message = yield from self._wait(min(remaining, message / 1000), f"wake:{worker.worker_id}")
+            if wake_message is not None and wake_message[1]:  # an empty message: the state has changed, claim again
+                return decode_jobs(wake_message[1])
 
     @operation
     def wait_for_order(self, worker_id: str, *, timeout_s: float) -> RedisOperation[WorkerOrder | None]:
-        """Wait for an order to the worker, also during a job; None after the timeout."""
-        restart = f"restart:{worker_id}"
-        pushed = yield from self._wait_until(timeout_s, restart, f"orders:{worker_id}")
+        """Wait for a command to the worker (restart or preempt), also during a job; None after the timeout."""
+        restart_list = f"restart:{worker_id}"
+        pushed = yield from self._wait_until(timeout_s, restart_list, f"orders:{worker_id}")
         if pushed is None:
             return None
-        return WorkerOrder(order=Order.RESTART) if pushed[0] == restart else WorkerOrder.model_validate_json(pushed[1])
+        return (
+            WorkerOrder(order=Order.RESTART)
+            if pushed[0] == restart_list
+            else WorkerOrder.model_validate_json(pushed[1])
+        )
 
     @operation
     def heartbeat(self, worker_id: str, *jobs: Job) -> RedisOperation[Heartbeat]:
-        """Send a heartbeat; renew the leases on the worker's jobs (I7)."""
+        """Send a heartbeat, which renews the worker's leases (its temporary claims) on its jobs."""
         lease_args = [arg for job in jobs for arg in (job.job_id, job.token)]
         preempt, mode, lease_ms, *lost = yield self._fcall("heartbeat", worker_id, *lease_args)
         return Heartbeat(
@@ -94,7 +98,7 @@ class WorkerCommands(BoardSettings):
         Raises
         ------
         LeaseLostError
-            Raised if another worker has the lease; this result does not count (I3).
+            Raised if another worker has the lease; this result does not count.
         """
         completion = yield from WorkerCommands.complete_many(self, [(job, metrics)], claim_limit=int(claim_next))
         return get_next_job(completion)
@@ -118,8 +122,8 @@ class WorkerCommands(BoardSettings):
     def fail(self, job: Job, error: Mapping[str, Any]) -> RedisOperation[str]:
         """End an attempt with an error; its field ``retry`` (see `rapid.errors.Retry`) decides about another attempt.
 
-        Returns ``queued`` (tried again after a wait), ``dead`` (a dead letter; the detector is settled as
-        failed) or ``settled`` (ignored: nothing was lost).
+        Returns ``queued`` (it is retried after a delay), ``dead`` (it has failed permanently) or ``settled`` (the detector
+        needs no result any more).
         """
         retry = Retry(error.get("retry", Retry.NEVER))
         outcome = yield self._fcall("fail", job.job_id, job.token, to_json(dict(error)), retry.value)
@@ -141,4 +145,4 @@ class WorkerCommands(BoardSettings):
     @operation
     def leave(self, worker_id: str) -> RedisOperation[None]:
         """Deregister a stopping worker. Its jobs return to their queues, and their attempts are not counted."""
-        yield self._fcall("leave", worker_id, self._boot)
+        yield self._fcall("leave", worker_id, self._client_id)

@@ -13,15 +13,15 @@ JOB_FORMAT = 2
 """Version of the job format, increased when earlier workers would refuse a new setting. 2 added ``isr.row_fraction``."""
 
 STARTING_MS = 30_000
-"""Time for which a worker without a claim counts as starting; the same as in the server's function."""
+"""Time after its last report for which a worker that has not claimed yet counts as starting. The Lua code has it too."""
 
 
 class WorkerStats(FrozenModel):
     """The statistics of one worker."""
 
     is_restarting: bool = Field(default=False, description="A restart was requested and is not complete.")
-    memory_mb: float | None = Field(default=None, description="Resident memory of worker and payload processes.")
-    n_own: int = Field(default=0, description="Jobs that wait for it: of its detectors, or pinned to it.")
+    memory_mb: float | None = Field(default=None, description="Resident memory of the worker and its child processes.")
+    n_own: int = Field(default=0, description="Number of queued jobs that are meant for this worker.")
     since_ms: int | None = Field(default=None, description="Redis time at which it claimed its first job.")
 
 

@@ -1,1 +1,1 @@
-"""Announcements of coming exposures: the summit's nextVisit. Rapid Analysis also works without them."""
+"""Announcements of upcoming exposures (Rubin's ``nextVisit`` events). Rapid Analysis also works without them."""

@@ -1,4 +1,4 @@
-"""HTTP routes for announced visits. Anyone can read them, and a change needs the usual authorization."""
+"""HTTP routes for announcements of upcoming visits. Anyone can read them, and a change needs a token or a proxy login."""
 
 import asyncio
 from typing import Annotated, Any, TypeVar
@@ -40,13 +40,13 @@ def visit_router(announcements: VisitAnnouncements, access: Access) -> APIRouter
 
     @router.post("/next_visit", status_code=202)
     async def next_visit(request: Request, principal: Authorized) -> dict[str, int]:
-        """Record announcements. Those that are not valid are counted as ``bad``, and refused if there is no other."""
+        """Record announcements. Invalid ones are counted as ``bad``; the request is refused only if all are invalid."""
         messages = await _read_messages(request)
-        for_camera = [message for message in messages if is_for_camera(announcements.camera, message)]
-        visits = _validate_all(for_camera, NextVisit)
+        camera_messages = [message for message in messages if is_for_camera(announcements.camera, message)]
+        visits = _validate_all(camera_messages, NextVisit)
         n_new = sum([await _convert_store_errors(announcements.announce(visit, by=principal.name)) for visit in visits])
-        counts = {"announced": n_new, "known": len(visits) - n_new, "ignored": len(messages) - len(for_camera)}
-        return counts | _count_invalid(len(for_camera) - len(visits))
+        counts = {"announced": n_new, "known": len(visits) - n_new, "ignored": len(messages) - len(camera_messages)}
+        return counts | _count_invalid(len(camera_messages) - len(visits))
 
     @router.post("/next_visit_canceled", status_code=202)
     async def next_visit_canceled(request: Request, principal: Authorized) -> dict[str, int]:
@@ -91,7 +91,7 @@ def _validate_all(messages: list[Any], model: type[MessageT]) -> list[MessageT]:
     if errors and not valid:
         raise HTTPException(422, errors)
     if errors:
-        log.warning("bad announcement among others", **errors[0])
+        log.warning("invalid announcement skipped", **errors[0])
     return valid
 
 

@@ -1,7 +1,8 @@
-"""The content of an announcement: the event ``nextVisit`` of the summit's ScriptQueue, and its cancellation.
+"""The announcement of an upcoming visit: the event ``nextVisit`` of Rubin's ScriptQueue, and its cancellation.
 
-Field names and units are those of ts_xml. Messages in the EFD's wrapper or from a fan-out service are read, too. The
-forms of the latter are those of ``src/main.py`` and ``src/shared/visit.py`` of lsst-dm/next_visit_fan_out, 4add312.
+Field names and units are those of ts_xml, Rubin's interface definitions. Messages in the wrapper of the EFD (Rubin's
+telemetry database) are read too, as are those of the *fan-out service*, which repeats each announcement once per detector.
+Their forms are those of ``src/main.py`` and ``src/shared/visit.py`` in lsst-dm/next_visit_fan_out, commit 4add312.
 """
 
 import base64
@@ -20,9 +21,9 @@ _TAI_EPOCH = datetime(1970, 1, 1)  # noqa: DTZ001 - a TAI moment has no zone of 
 
 LINGER_S = 300.0
 """Time after its announced end during which a visit may still arrive [s]. Telescope and dome can delay a script."""
-MAX_LIFE_S = 6 * 3600.0
+MAX_VALIDITY_S = 6 * 3600.0
 """Maximum time for which an announcement stays valid."""
-MAX_TIME_S = 4.1e9
+MAX_START_TIME_S = 4.1e9
 """Latest accepted start time, the year 2100. A larger value has the wrong unit or cannot be a date."""
 ROTATION_SKY = 2
 """Value of ``rotationSystem`` for the camera's angle on the sky, as in headers."""
@@ -44,7 +45,7 @@ class NextVisit(BaseModel):
 
     group_id: str = Field(alias="groupId", min_length=1, max_length=200)
     instrument: str = Field(min_length=1, max_length=64)
-    sal_index: int = Field(default=0, alias="salIndex")
+    sal_index: int = Field(default=0, alias="salIndex", description="Index of the ScriptQueue that sent it.")
     script_index: int = Field(default=0, alias="scriptSalIndex")
     coordinate_system: CoordinateSystem = Field(default=CoordinateSystem.NONE, alias="coordinateSystem")
     position: tuple[float, float] | None = Field(default=None, description="deg; may also be a text with two numbers.")
@@ -52,14 +53,14 @@ class NextVisit(BaseModel):
         default=0.0,
         alias="startTime",
         ge=0,
-        le=MAX_TIME_S,
+        le=MAX_START_TIME_S,
         allow_inf_nan=False,
         description="TAI, s since 1970; 0 is unknown.",
     )
     rotation_system: int = Field(default=1, alias="rotationSystem", description="Frame of cameraAngle; 2 is the sky.")
     camera_angle: float | None = Field(default=None, alias="cameraAngle", description="deg")
     filters: str = Field(default="", max_length=500, description="Comma separated; empty means any.")
-    dome: int = 0
+    dome: int = Field(default=0, description="Expected state of the dome, as ts_xml numbers it.")
     duration: float = Field(
         default=0.0, ge=0, allow_inf_nan=False, description="Expected time for all exposures [s]; 0 is unknown."
     )
@@ -72,7 +73,7 @@ class NextVisit(BaseModel):
 
     @model_validator(mode="before")
     @classmethod
-    def _from_fan_out(cls, message: Any) -> Any:
+    def _accept_single_detector(cls, message: Any) -> Any:
         """Accept the messages of a fan-out service, which have one ``detector`` each."""
         if isinstance(message, dict) and "detector" in message and "detectors" not in message:
             return {**message, "detectors": [message["detector"]]}
@@ -80,7 +81,7 @@ class NextVisit(BaseModel):
 
     @field_validator("position", mode="before")
     @classmethod
-    def _from_text(cls, position: Any) -> Any:
+    def _parse_position_text(cls, position: Any) -> Any:
         if isinstance(position, str):
             try:
                 # The fan-out service writes Python's spelling of NaN, which is not valid in JSON.
@@ -131,7 +132,7 @@ class NextVisit(BaseModel):
         names = self.physical_filters
         return not names or physical_filter in names or (filter_to_band(physical_filter) or "?") in names
 
-    def merge_detectors(self, before: "NextVisit | None") -> "NextVisit":
+    def merge_detectors(self, earlier: "NextVisit | None") -> "NextVisit":
         """Add the detectors of an earlier, otherwise equal announcement; fan-out messages have one detector each.
 
         Examples
@@ -140,11 +141,11 @@ class NextVisit(BaseModel):
         >>> two.merge_detectors(one).detectors
         (3, 5)
         """
-        if before is None or before.identity_json != self.identity_json:
+        if earlier is None or earlier.identity_json != self.identity_json:
             return self
-        if before.detectors is None or self.detectors is None:
+        if earlier.detectors is None or self.detectors is None:
             return self.model_copy(update={"detectors": None})
-        return self.model_copy(update={"detectors": tuple(sorted({*before.detectors, *self.detectors}))})
+        return self.model_copy(update={"detectors": tuple(sorted({*earlier.detectors, *self.detectors}))})
 
     @property
     def identity_json(self) -> str:
@@ -172,7 +173,7 @@ class NextVisit(BaseModel):
             UTC, s since 1970.
         """
         wait_s = max(self.start_time - _get_tai_offset_s(now_s) - now_s, 0.0) if self.start_time > 0 else 0.0
-        return min(wait_s + self.duration + LINGER_S, MAX_LIFE_S)
+        return min(wait_s + self.duration + LINGER_S, MAX_VALIDITY_S)
 
 
 class NextVisitCanceled(BaseModel):

@@ -1,6 +1,6 @@
-"""Store announcements in Redis. Each expires by itself, and workers follow a stream of the changes.
+"""Store announcements of upcoming visits in Redis. Each expires by itself, and workers read a stream of the changes.
 
-The observatory's fan-out service sends one message per detector, all at the same time and perhaps to several heads.
+The observatory's fan-out service sends one message per detector, all at the same time and perhaps to several processes.
 The detectors are therefore kept in a separate Redis set, to which concurrent additions are safe. Each member starts with
 a hash of the announcement. If the announcement changes, the detectors of its earlier version no longer match the hash
 and are ignored.
@@ -41,12 +41,12 @@ class VisitUpdate:
 
 def announce(prefix: str, visit: NextVisit, *, life_s: float, now_ms: int) -> RedisOperation[bool]:
     """Announce a visit; return False if the same announcement for these detectors was made before."""
-    key, detectors = f"{prefix}{VISIT_PREFIX}{visit.group_id}", f"{prefix}{DETECTORS_PREFIX}{visit.group_id}"
+    key, detectors_key = f"{prefix}{VISIT_PREFIX}{visit.group_id}", f"{prefix}{DETECTORS_PREFIX}{visit.group_id}"
     ttl_s = max(round(life_s), 1)
     digest = _make_digest(visit)
     members = (ALL_DETECTORS,) if visit.detectors is None else visit.detectors
-    n_new = yield Command(("SADD", detectors, *(f"{digest} {detector}" for detector in members)))
-    yield Command(("EXPIRE", detectors, ttl_s))
+    n_new = yield Command(("SADD", detectors_key, *(f"{digest} {detector}" for detector in members)))
+    yield Command(("EXPIRE", detectors_key, ttl_s))
     stored = _decode_announcement((yield Command(("GET", key), max_bytes=MAX_BYTES)))
     if stored is not None and stored[0].identity_json == visit.identity_json:
         if not int(n_new):
@@ -92,23 +92,25 @@ def _decode_announcement(text: bytes | None) -> tuple[NextVisit, int] | None:
 def _with_detectors(prefix: str, visit: NextVisit) -> RedisOperation[NextVisit]:
     entries = yield Command(("SMEMBERS", f"{prefix}{DETECTORS_PREFIX}{visit.group_id}"))
     digest = _make_digest(visit)
-    names = {
-        name
+    detector_ids = {
+        detector_id
         for entry in entries
-        for entry_digest, _, name in [bytes(entry).decode().partition(" ")]
+        for entry_digest, _, detector_id in [bytes(entry).decode().partition(" ")]
         if entry_digest == digest
     }
-    if not names or ALL_DETECTORS in names:
+    if not detector_ids or ALL_DETECTORS in detector_ids:
         return visit
-    return visit.model_copy(update={"detectors": tuple(sorted(int(name) for name in names))})
+    return visit.model_copy(update={"detectors": tuple(sorted(int(detector_id) for detector_id in detector_ids))})
 
 
-def get_announced(prefix: str, limit: int = 200, *, tidy: bool = False) -> RedisOperation[list[tuple[NextVisit, int]]]:
+def get_announced(
+    prefix: str, limit: int = 200, *, remove_expired: bool = False
+) -> RedisOperation[list[tuple[NextVisit, int]]]:
     """Return the current announcements with their times [ms], newest first.
 
     Parameters
     ----------
-    tidy
+    remove_expired
         Whether to also remove expired announcements from the index of recent ones.
     """
     groups = yield Command(("ZREVRANGE", f"{prefix}{RECENT_KEY}", 0, limit - 1), max_bytes=MAX_BYTES)
@@ -124,7 +126,7 @@ def get_announced(prefix: str, limit: int = 200, *, tidy: bool = False) -> Redis
         announcement = _decode_announcement(text)
         if announcement is not None:
             visits.append(((yield from _with_detectors(prefix, announcement[0])), announcement[1]))
-    if expired and tidy:
+    if expired and remove_expired:
         yield Command(("ZREM", f"{prefix}{RECENT_KEY}", *expired))
     return visits
 
@@ -139,11 +141,13 @@ def follow(prefix: str, after_id: str, *, timeout_s: float = BLOCK_S) -> RedisOp
     entries = yield from follow_stream(
         f"{prefix}{STREAM_KEY}", after_id, timeout_s=timeout_s, limit=100, max_bytes=MAX_BYTES
     )
-    return [_decode_update(entry_id.decode(), flat) for entry_id, flat in entries]
+    return [_decode_update(entry_id.decode(), keys_and_values) for entry_id, keys_and_values in entries]
 
 
-def _decode_update(entry_id: str, flat: Sequence[bytes]) -> VisitUpdate:
-    fields = {bytes(name): bytes(value) for name, value in zip(flat[::2], flat[1::2], strict=True)}
+def _decode_update(entry_id: str, keys_and_values: Sequence[bytes]) -> VisitUpdate:
+    fields = {
+        bytes(name): bytes(value) for name, value in zip(keys_and_values[::2], keys_and_values[1::2], strict=True)
+    }
     visit = None
     if b"visit" in fields:
         try:

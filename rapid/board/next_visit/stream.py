@@ -1,7 +1,7 @@
-"""Read announcements from a Redis stream, as the observatory's fan-out service writes them: an entry for each detector.
+"""Read announcements of upcoming visits from a Redis stream, to which Rubin's fan-out service adds an entry per detector.
 
-The format is that of ``redis_stream_request`` in ``src/main.py`` of lsst-dm/next_visit_fan_out, 4add312. No entry is
-acknowledged or deleted, so other readers, such as Prompt Processing, still find all of them.
+The format is that of ``redis_stream_request`` in ``src/main.py`` of lsst-dm/next_visit_fan_out, commit 4add312. No entry
+is acknowledged or deleted, so other readers, such as Rubin's Prompt Processing, still find all of them.
 """
 
 import asyncio
@@ -14,7 +14,7 @@ from pydantic import ValidationError
 from rapid.base.runtime.outage import Outage
 from rapid.base.text.validation_errors import format_first_error
 from rapid.board.dispatch.connection import AsyncConnection
-from rapid.board.dispatch.redis_operation import Entries, follow_stream
+from rapid.board.dispatch.redis_operation import StreamEntries, follow_stream
 from rapid.board.next_visit.announcements import VisitAnnouncements
 from rapid.board.next_visit.models import LINGER_S, NextVisit, is_for_camera
 from rapid.board.next_visit.store import MAX_BYTES
@@ -23,7 +23,7 @@ from rapid.errors import ConfigurationError
 log = structlog.get_logger()
 
 PAGE_SIZE = 100
-ROUND_S = 1.0
+READ_TIMEOUT_S = 1.0
 """Timeout of one wait for a new entry, and so the maximum delay of a stop."""
 
 
@@ -43,26 +43,28 @@ class VisitStream:
 
     def __init__(self, url: str, announcements: VisitAnnouncements) -> None:
         parts = urlsplit(url)
-        names = parse_qs(parts.query).get("stream", [])
-        if len(names) != 1:
+        stream_names = parse_qs(parts.query).get("stream", [])
+        if len(stream_names) != 1:
             raise ConfigurationError("visit_stream", "must name a stream: redis://HOST:6379/0?stream=NAME")
         self._url = parts._replace(query="").geturl()
-        self._name = names[0]
+        self._stream_name = stream_names[0]
         self._announcements = announcements
 
     async def run(self, stop: asyncio.Event) -> None:
-        """Record announcements until ``stop`` is set, also those of the last minutes."""
+        """Record announcements until ``stop`` is set, starting with those of the last few minutes."""
         connection = AsyncConnection(self._url, outage_s=0.0)
         connection.closing = stop
         outage = Outage("announced visits cannot be read", stop=stop)
-        last = f"{round((datetime.now(UTC).timestamp() - LINGER_S) * 1000)}-0"
+        last_entry_id = f"{round((datetime.now(UTC).timestamp() - LINGER_S) * 1000)}-0"
         try:
             while not stop.is_set():
                 async with outage:
-                    operation = follow_stream(self._name, last, timeout_s=ROUND_S, limit=PAGE_SIZE, max_bytes=MAX_BYTES)
+                    operation = follow_stream(
+                        self._stream_name, last_entry_id, timeout_s=READ_TIMEOUT_S, limit=PAGE_SIZE, max_bytes=MAX_BYTES
+                    )
                     for entry_id, message in _decode_entries(await connection.run(operation)):
                         await self._announce(message)
-                        last = entry_id
+                        last_entry_id = entry_id
         finally:
             await connection.close()
 
@@ -78,10 +80,10 @@ class VisitStream:
             log.warning("bad announcement in a stream", reason=format_first_error(error))
             return
         if not visit.is_over(now_s=datetime.now(UTC).timestamp()):
-            await self._announcements.announce(visit, by=self._name)
+            await self._announcements.announce(visit, by=self._stream_name)
 
 
-def _decode_entries(entries: Entries) -> list[tuple[str, dict[str, str]]]:
+def _decode_entries(entries: StreamEntries) -> list[tuple[str, dict[str, str]]]:
     return [
         (
             entry_id.decode(),

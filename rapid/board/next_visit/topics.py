@@ -1,4 +1,4 @@
-"""Read announcements from the summit's Kafka topics."""
+"""Read announcements of upcoming visits from the observatory's Kafka topics."""
 
 import asyncio
 from datetime import UTC, datetime
@@ -19,7 +19,7 @@ class VisitTopics:
 
     def __init__(self, announcements: VisitAnnouncements, config: KafkaConfig) -> None:
         self._announcements = announcements
-        self._canceled = frozenset(config.canceled)
+        self._cancellation_topics = frozenset(config.canceled)
         self._decoder = ValueDecoder(config.schemas)
 
     async def take(self, record: Record) -> RecordOutcome:
@@ -34,7 +34,7 @@ class VisitTopics:
         """
         messages = extract_messages(await asyncio.to_thread(self._decoder.decode, record.value or b""))
         outcome = RecordOutcome.IGNORED
-        if record.topic in self._canceled:
+        if record.topic in self._cancellation_topics:
             for canceled in _validate_all(messages, NextVisitCanceled):
                 if await self._announcements.cancel(canceled, by=record.topic):
                     outcome = RecordOutcome.TAKEN

@@ -1,1 +1,1 @@
-"""The state of publishing, as the display shows it."""
+"""The status of the publishing of results to external systems, as the web display shows it."""

@@ -1,4 +1,4 @@
-"""The state of publishing, for displays and users."""
+"""The status of the publish role (the process that sends results to external systems), for displays and users."""
 
 from datetime import UTC, datetime
 
@@ -7,12 +7,12 @@ from pydantic import BaseModel, ConfigDict, Field
 from rapid.definitions.exposure.times import as_utc
 from rapid.stores.results.models import ExposureSummary
 
-RECENT_S = 600.0
+MAX_SUMMARY_AGE_S = 600.0
 """Maximum age of a summary whose send times are recorded [s]. An older one predates the role's start or an outage."""
 
 
 class UndeliveredMessage(BaseModel):
-    """An outbox message whose delivery has failed permanently."""
+    """A queued outgoing message whose delivery has failed permanently."""
 
     model_config = ConfigDict(frozen=True)
 
@@ -41,7 +41,7 @@ class DestinationStatus(BaseModel):
     )
     n_behind: int = Field(
         default=0,
-        description="Number that the destination lacks according to the results store, including waiting messages.",
+        description="Number of messages that the destination still lacks, including the waiting ones.",
     )
     notes: list[str] = Field(default_factory=list, description="Further notes for users.")
     dead: list[UndeliveredMessage] = Field(default_factory=list, description="The latest messages that failed.")
@@ -58,14 +58,15 @@ class PublishStatus(BaseModel):
     night: int | None = Field(default=None, description="Newest night it publishes.")
     n_exposures: int = 0
     behind_s: float | None = Field(
-        default=None, description="Time from a summary to its row and images in the bucket [s]."
+        default=None,
+        description="Delay from an exposure's summary until its table row and images are in the S3 bucket [s].",
     )
     destinations: list[DestinationStatus] = Field(default_factory=list)
     troubles: list[str] = Field(default_factory=list, description="Errors, newest first.")
 
 
 class SentRow(BaseModel):
-    """The times at which one version of a summary was sent to a destination, for an exposure's timeline."""
+    """The times at which one version of an exposure's summary was sent to a destination, as a table row."""
 
     model_config = ConfigDict(frozen=True)
 
@@ -78,14 +79,14 @@ class SentRow(BaseModel):
 
     @classmethod
     def seen(cls, destination: str, summary: ExposureSummary, at: datetime) -> "SentRow | None":
-        """Return the row of a version that will be sent; None for an old one, e.g. from before the role's start."""
-        if summary.gathered_at is None or (at - as_utc(summary.gathered_at)).total_seconds() > RECENT_S:
+        """Start the record of a version that will be sent; None for an old one, e.g. from before the role's start."""
+        if summary.gathered_at is None or (at - as_utc(summary.gathered_at)).total_seconds() > MAX_SUMMARY_AGE_S:
             return None
-        version = {"exposure": summary.exposure, "pipeline": summary.pipeline, "version": summary.version}
-        return cls(destination=destination, **version, begin_ms=_to_ms(at), end_ms=_to_ms(at))
+        version_fields = {"exposure": summary.exposure, "pipeline": summary.pipeline, "version": summary.version}
+        return cls(destination=destination, **version_fields, begin_ms=_to_ms(at), end_ms=_to_ms(at))
 
     def sent_now(self) -> "SentRow":
-        """Return the row with the current time as its end."""
+        """Return a copy with the current time as the time of delivery."""
         return self.model_copy(update={"end_ms": _to_ms(datetime.now(UTC))})
 
     @property

@@ -1,4 +1,4 @@
-"""Store the publish role's status, and the times at which rows were sent, in Redis."""
+"""Store in Redis the status of the publish process, and the times at which it sent each exposure's table row."""
 
 import json
 from datetime import datetime
@@ -11,18 +11,18 @@ from rapid.board.publishing.status import PublishStatus, SentRow
 STATUS_KEY = "publish_status"
 CHECKPOINTS_KEY = "publish_marks"
 
-SENT_KEY = "publish_sent"
+SENT_TIMES_KEY = "publish_sent"
 
-SENT_EXPIRE_S = 3 * 86_400
-"""Expiry of the send times [s], which is as long as Redis keeps the post time of an exposure."""
+SENT_TIMES_TTL_S = 3 * 86_400
+"""Expiry of the send times [s], which is as long as Redis keeps the time at which an exposure was enqueued."""
 
-EXPIRE_S = 60
+STATUS_TTL_S = 60
 """Expiry of the status [s]. It is rewritten at least every ten seconds, so it expires only if no publish role runs."""
 
 
 def put_status(prefix: str, status: PublishStatus) -> RedisOperation[None]:
     """Write the status."""
-    yield Command(("SET", f"{prefix}{STATUS_KEY}", status.model_dump_json(), "EX", EXPIRE_S))
+    yield Command(("SET", f"{prefix}{STATUS_KEY}", status.model_dump_json(), "EX", STATUS_TTL_S))
 
 
 def get_status(prefix: str) -> RedisOperation[PublishStatus | None]:
@@ -39,28 +39,28 @@ def get_status(prefix: str) -> RedisOperation[PublishStatus | None]:
 def get_marks(prefix: str) -> RedisOperation[dict[str, datetime]]:
     """Read the delivery checkpoints that earlier versions stored: the time up to which each destination was complete."""
     reply = yield Command(("HGETALL", f"{prefix}{CHECKPOINTS_KEY}"))
-    marks = {}
+    checkpoints = {}
     for name, text in zip(reply[::2], reply[1::2], strict=True):
         try:
-            at = datetime.fromisoformat(text.decode())
+            complete_until = datetime.fromisoformat(text.decode())
         except ValueError:
             continue
-        if at.tzinfo is not None:
-            marks[name.decode()] = at
-    return marks
+        if complete_until.tzinfo is not None:
+            checkpoints[name.decode()] = complete_until
+    return checkpoints
 
 
 def put_sent(prefix: str, day_obs: int, rows: list[SentRow]) -> RedisOperation[None]:
     """Store the times at which rows were sent."""
-    key = f"{prefix}{SENT_KEY}:{day_obs}"
+    key = f"{prefix}{SENT_TIMES_KEY}:{day_obs}"
     fields = (part for row in rows for part in (row.field, f"{row.begin_ms} {row.end_ms}"))
     yield Command(("HSET", key, *fields))
-    yield Command(("EXPIRE", key, SENT_EXPIRE_S))
+    yield Command(("EXPIRE", key, SENT_TIMES_TTL_S))
 
 
 def get_sent(prefix: str, day_obs: int) -> RedisOperation[list[SentRow]]:
     """Read the times at which rows of a night were sent; invalid ones are left out."""
-    reply = yield Command(("HGETALL", f"{prefix}{SENT_KEY}:{day_obs}"))
+    reply = yield Command(("HGETALL", f"{prefix}{SENT_TIMES_KEY}:{day_obs}"))
     rows = []
     for name, text in zip(reply[::2], reply[1::2], strict=True):
         row = SentRow.parse(name.decode(), text.decode())

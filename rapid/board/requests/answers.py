@@ -1,4 +1,4 @@
-"""Answers to requests."""
+"""The answers (final results) of processing requests. A *calib* is a calibration product, such as a master bias."""
 
 from pydantic import Field
 
@@ -21,7 +21,9 @@ class ExposureAnswer(RequestModel):
     is_complete: bool
     metrics: dict[str, Scalar] = Field(default_factory=dict)
     verdict: Verdict | None = Field(default=None, description="Whether the exposure is good; None without a verdict.")
-    products: dict[str, str] = Field(default_factory=dict, description="Keys in the products store, by kind.")
+    products: dict[str, str] = Field(
+        default_factory=dict, description="Keys of its output files in the products store, by kind."
+    )
     excluded: dict[str, str] = Field(default_factory=dict, description="Reasons by excluded detector.")
     not_finished: dict[str, str] = Field(default_factory=dict, description="State and reason by detector.")
 
@@ -38,7 +40,7 @@ class AmpTest(RequestModel):
 
 
 class CalibAnswer(RequestModel):
-    """The new calib, and whether it passed. A calib that did not pass is stored, but not certified."""
+    """A newly built calib, and whether it passed verification. One that did not pass is stored, but not certified."""
 
     kind: str
     inputs: tuple[int, ...]
@@ -48,14 +50,14 @@ class CalibAnswer(RequestModel):
     states: dict[str, str] = Field(default_factory=dict, description="State by detector: certified or rejected.")
     n_amps: int = Field(description="Number of tested amps.")
     failing_amps: dict[str, tuple[str, ...]] = Field(default_factory=dict, description="By detector.")
-    failures: tuple[AmpTest, ...] = Field(default=(), description="The first 200.")
+    failures: tuple[AmpTest, ...] = Field(default=(), description="The first 200 failed tests.")
     not_tested: dict[str, str] = Field(default_factory=dict, description="Reasons by detector without a test.")
 
 
 class RedoAnswer(RequestModel):
     """The results that were recomputed because of a bad calib or exposure."""
 
-    bad: tuple[str, ...] = Field(description="The bad calibs or exposures; the first 300.")
+    bad: tuple[str, ...] = Field(description="Ids of the first 300 bad calibs or exposures.")
     n_results: int = Field(description="Number of affected results, one per detector.")
     n_redone: int = Field(description="Number of those that were recomputed.")
     exposures: tuple[int, ...] = Field(default=(), description="Exposures with new results.")

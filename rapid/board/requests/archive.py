@@ -1,4 +1,4 @@
-"""Requests in the results store, from which the head restores them after a loss of Redis (I1, I2)."""
+"""The copy of the processing requests in the results database, from which they are restored if Redis loses its data."""
 
 from typing import Any
 
@@ -36,7 +36,7 @@ class RequestArchive(SqlStore):
         return self._select(columns.camera == camera, columns.is_open)[::-1]
 
     def by_client_key(self, camera: str, client_key: str, *, since_ms: int) -> RequestRecord | None:
-        """Return the newest request with a client key posted since a time, or None."""
+        """Return the newest request with a client key submitted since a time, or None."""
         columns = schema.request.c
         records = self._select(
             columns.camera == camera, columns.client_key == client_key, columns.created_ms >= since_ms, limit=1
@@ -75,8 +75,9 @@ class RequestArchive(SqlStore):
         )
 
     def forget_before(self, camera: str, created_ms: int) -> int:
-        """Remove ended requests that were posted before a time, except reports of analyses; return their number."""
+        """Remove ended requests that were submitted before a time, except reports of analyses; return their number."""
         table = schema.request
+        # Only the records of analyses have a packed part; see `RequestRecord.to_stored`.
         is_old = sa.and_(table.c.created_ms < created_ms, table.c.document[("outside", PACKED)].as_string().is_(None))
         with self._begin() as connection:
             result = connection.execute(table.delete().where(table.c.camera == camera, ~table.c.is_open, is_old))

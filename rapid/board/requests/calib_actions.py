@@ -1,4 +1,7 @@
-"""The actions that requests take on calibs, and the resulting status. It imports little, to keep the client small."""
+"""The actions that requests take on calibs (calibration products), and the resulting status.
+
+This module imports little, so that the client loads quickly.
+"""
 
 from typing import Literal
 
@@ -26,8 +29,10 @@ class CalibStatus(FrozenModel):
     calib_id: str
     state: CalibState
     outcome: str | None = Field(default=None, description="Outcome of the verification; None without one.")
-    failures: tuple[str, ...] = Field(default=(), description='Failed tests: "C00 NOISE".')
-    is_overridden: bool = False
+    failures: tuple[str, ...] = Field(
+        default=(), description='Failed tests, each as amplifier and test name: "C00 NOISE".'
+    )
+    is_overridden: bool = Field(default=False, description="Whether it was certified although it did not pass.")
 
     @classmethod
     def of(cls, record: CalibRecord) -> "CalibStatus":

@@ -1,4 +1,4 @@
-"""Verify, certify, reject and withdraw existing calibs. Each change has an author and a reason.
+"""Verify, certify, reject and withdraw calibs (calibration products). Each change has an author and a reason.
 
 A calib that did not pass its verification needs an override with a reason, which stays in the history.
 """
@@ -108,7 +108,7 @@ def reject_calibs(
     CalibRefusedError
         Raised if there is no reason.
     """
-    unique_ids = _check_ids(results, camera, calib_ids, reason=reason, state=CalibState.REJECTED)
+    unique_ids = _check_ids_and_reason(results, camera, calib_ids, reason=reason, state=CalibState.REJECTED)
     return [
         results.set_calib_state(camera, calib_id, CalibState.REJECTED, author=author, reason=reason)
         for calib_id in unique_ids
@@ -119,11 +119,11 @@ def withdraw_calibs(
     results: ResultsStore, camera: str, calib_ids: Iterable[str], *, author: str, reason: str
 ) -> list[CalibRecord]:
     """Withdraw bad calibs, in the same way as `reject_calibs`."""
-    unique_ids = _check_ids(results, camera, calib_ids, reason=reason, state=CalibState.WITHDRAWN)
+    unique_ids = _check_ids_and_reason(results, camera, calib_ids, reason=reason, state=CalibState.WITHDRAWN)
     return withdraw(results, camera, unique_ids, author=author, reason=reason)
 
 
-def _check_ids(
+def _check_ids_and_reason(
     results: ResultsStore, camera: str, calib_ids: Iterable[str], *, reason: str, state: CalibState
 ) -> list[str]:
     unique_ids = list(dict.fromkeys(calib_ids))
@@ -143,36 +143,37 @@ def read_verification(
     pipeline: str | None = None,
     thresholds: Path | None = None,
 ) -> tuple[ExposureVerification, list[DetectorResult], dict[str, Any]]:
-    """Return the verdict on a calibration exposure or a build, its results, and both in cp_verify's layout.
+    """Return the verdict on a calibration exposure or master, its results, and both in the layout of Rubin's cp_verify.
 
     Parameters
     ----------
     pipeline
-        The pipeline that verified it. By default, the exposure's own pipeline is preferred to those of builds.
+        The pipeline that verified it. By default, the exposure's own pipeline is preferred to those that build masters.
 
     Raises
     ------
     NotFoundError
         Raised if the exposure has no verification.
     """
-    verified = [
+    verified_results = [
         result
         for result in results.results(exposure, camera=camera.name, run=run, pipeline=pipeline)
         if result.verification is not None
     ]
-    chosen = min(
-        ((is_calib_build_pipeline(result.pipeline), result.pipeline) for result in verified), default=(False, "")
+    chosen_pipeline = min(
+        ((is_calib_build_pipeline(result.pipeline), result.pipeline) for result in verified_results),
+        default=(False, ""),
     )[1]
-    verified = [result for result in verified if result.pipeline == chosen]
-    verdict = combine_detector_results(verified, camera=camera, thresholds=load_thresholds(thresholds))
+    verified_results = [result for result in verified_results if result.pipeline == chosen_pipeline]
+    verdict = combine_detector_results(verified_results, camera=camera, thresholds=load_thresholds(thresholds))
     if verdict is None:
         raise NotFoundError("verification of exposure", exposure, owner=camera.name)
     document = exposure_layout(verdict)
     document["DETECTORS"] = {
         detector_result.detector_name: detector_layout(Verification.from_stored(detector_result.verification))
-        for detector_result in verified
+        for detector_result in verified_results
     }
-    return verdict, verified, document
+    return verdict, verified_results, document
 
 
 def read_build_result(results: ResultsStore, record: CalibRecord) -> DetectorResult:
@@ -204,28 +205,28 @@ def verify_calibs(
     NotFoundError
         Raised if there is no such calib, or no result of its build.
     """
-    limits = load_thresholds(thresholds)
-    verified = []
+    loaded_thresholds = load_thresholds(thresholds)
+    verifications = []
     for calib_id in dict.fromkeys(calib_ids):
         record = results.calib(camera.name, calib_id)
-        built = read_build_result(results, record)
+        build_result = read_build_result(results, record)
         previous = Verification.from_stored(record.verification) if record.verification else None
-        excluded = previous.excluded if previous else {}
+        excluded_amps = previous.excluded if previous else {}
         job = VerificationTarget(
             camera=camera.name,
             kind=record.kind,
             subject=Subject.MASTER,
-            exposure=built.exposure,
-            day_obs=built.day_obs,
+            exposure=build_result.exposure,
+            day_obs=build_result.day_obs,
             detector=camera.by_id[record.detector],
             physical_filter=record.physical_filter,
             inputs=tuple(record.inputs),
         )
         amps = {
-            **built.amps,
-            **{amp: {**built.amps.get(amp, {}), "excluded": reason} for amp, reason in excluded.items()},
+            **build_result.amps,
+            **{amp: {**build_result.amps.get(amp, {}), "excluded": reason} for amp, reason in excluded_amps.items()},
         }
-        verification = verify_detector(job, built.metrics, amps, limits)
+        verification = verify_detector(job, build_result.metrics, amps, loaded_thresholds)
         results.set_calib_verification(
             camera.name,
             calib_id,
@@ -233,8 +234,8 @@ def verify_calibs(
             failures=verification.failures,
             document=verification.to_stored(),
         )
-        verified.append(verification)
-    return verified
+        verifications.append(verification)
+    return verifications
 
 
 def act_on_calibs(

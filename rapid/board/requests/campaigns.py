@@ -1,6 +1,6 @@
 """The selection of a campaign, and its answer.
 
-A campaign is a request that processes nights again as backlog. It stores its results as a run of its own.
+A campaign is a request that processes whole nights again at low priority. It stores its results under a new run name.
 """
 
 from typing import Annotated, Any
@@ -53,7 +53,7 @@ class NightRange(RequestModel):
     last: DayObs
 
     @model_validator(mode="after")
-    def _in_order(self) -> "NightRange":
+    def _check_order(self) -> "NightRange":
         if self.last < self.first:
             raise ValueError(f"the last night, {self.last}, is before the first, {self.first}")
         return self
@@ -70,7 +70,7 @@ class IdRange(RequestModel):
     last: ExposureId
 
     @model_validator(mode="after")
-    def _in_order(self) -> "IdRange":
+    def _check_order(self) -> "IdRange":
         if self.last < self.first:
             raise ValueError(f"the last exposure, {self.last}, is before the first, {self.first}")
         return self
@@ -80,20 +80,22 @@ class IdRange(RequestModel):
         return self.first <= exposure_id <= self.last
 
 
-Nights = Annotated[NightRange, BeforeValidator(_read_nights)]
-Ids = Annotated[IdRange, BeforeValidator(_read_id_or_range)]
+NightOrRange = Annotated[NightRange, BeforeValidator(_read_nights)]
+IdOrRange = Annotated[IdRange, BeforeValidator(_read_id_or_range)]
 
 
 class CampaignSelection(RequestModel):
     """The exposures of whole nights, filtered by the other fields."""
 
-    nights: tuple[Nights, ...] = Field(
+    nights: tuple[NightOrRange, ...] = Field(
         min_length=1, max_length=MAX_NIGHTS, description='Nights and ranges: 20261120, "20261120-20261124".'
     )
-    exposures: tuple[Ids, ...] = Field(
+    exposures: tuple[IdOrRange, ...] = Field(
         default=(), max_length=MAX_ITEMS, description="Only these ids and ranges; all if left out."
     )
-    exclude: tuple[Ids, ...] = Field(default=(), max_length=MAX_ITEMS, description="Leave out these ids and ranges.")
+    exclude: tuple[IdOrRange, ...] = Field(
+        default=(), max_length=MAX_ITEMS, description="Leave out these ids and ranges."
+    )
     image_types: tuple[ImageType, ...] = Field(default=(), description="Only these image types; all if left out.")
     where: str = Field(
         default="",
@@ -101,9 +103,14 @@ class CampaignSelection(RequestModel):
         description="Only exposures that meet an expression on header values and metrics of the summary: "
         "physical_filter == 'r_57' and psf_fwhm_arcsec_median > 1.2",
     )
-    holes: bool = Field(default=False, description="Only detectors without a result in the run `of`.")
+    holes: bool = Field(
+        default=False, description="Only detectors without a result in the run that the field `of` names."
+    )
     of: str = Field(
-        default="prompt", min_length=1, max_length=64, description="Run whose metrics and missing results count."
+        default="prompt",
+        min_length=1,
+        max_length=64,
+        description="Existing run whose metrics `where` uses, and in which `holes` looks for missing results.",
     )
     resume: bool = Field(default=False, description="Continue an ended campaign, and try failed jobs again.")
 
@@ -115,7 +122,10 @@ class CampaignAnswer(RequestModel):
     nights: tuple[int, ...] = ()
     n_exposures: int = Field(description="Number of selected exposures.")
     n_done: int = Field(description="Exposures with a result for every raw.")
-    n_before: int = Field(default=0, description="Batches that were done before the campaign was resumed.")
+    n_before: int = Field(
+        default=0,
+        description="Number of pairs of exposure and pipeline that were done before the campaign was resumed.",
+    )
     n_results: int = Field(default=0, description="Number of results, one per detector, earlier ones included.")
     n_failed: int = Field(default=0, description="Number of detectors without a result.")
     not_done: dict[str, str] = Field(

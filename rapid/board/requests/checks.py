@@ -1,6 +1,6 @@
 """Check that the detectors, pipelines and settings of a request exist.
 
-An unknown name is refused before any job is posted. Exposures are checked elsewhere, since a missing one may still arrive
+An unknown name is refused before any job is enqueued. Exposures are checked elsewhere, since a missing one may still arrive
 (`rapid.board.requests.decide`).
 """
 
@@ -31,15 +31,15 @@ from rapid.stores.exclusions.rules import RuleError, parse_rule
 
 
 def resolve_detectors(
-    detectors: object, camera: Camera, *, named: Mapping[str, str] | None = None
+    detectors: object, camera: Camera, *, saved_patterns: Mapping[str, str] | None = None
 ) -> frozenset[int] | None:
     """Return the detectors that a request asks for; None for all science detectors.
 
     Parameters
     ----------
     detectors
-        As in a request: a pattern expression, a list of numbers and names, or None.
-    named
+        As in a request: a CCD selection pattern, a list of numbers and names, or None.
+    saved_patterns
         Patterns saved by name, for expressions that use one.
 
     Raises
@@ -51,7 +51,7 @@ def resolve_detectors(
         return None
     if isinstance(detectors, str):
         try:
-            selected = parse_pattern(detectors).detectors(camera, 0, named or {})
+            selected = parse_pattern(detectors).detectors(camera, 0, saved_patterns or {})
         except PatternError as error:
             raise BadRequestError("detectors", error.message, column=getattr(error, "column", None)) from error
         if not selected:
@@ -67,13 +67,14 @@ def resolve_detectors(
 
 
 def check_config(pipeline: Pipeline, config: Mapping[str, Mapping[str, Any]]) -> None:
-    """Check that every payload accepts its changed settings.
+    """Check that every payload (step of the pipeline) accepts its changed settings.
 
     Raises
     ------
     BadRequestError
         Raised, naming payload and setting, for one that is not valid.
     """
+    # Afterburner steps, which run later on idle workers, count only if they run for every exposure.
     afterburner = pipeline.afterburner if pipeline.after_runs == "every" else ()
     payload_names = [step.payload for step in (*pipeline.steps, *afterburner)]
     _check_last_step_setting(pipeline, config.get(PIPELINE_CONFIG_KEY, {}))
@@ -83,16 +84,16 @@ def check_config(pipeline: Pipeline, config: Mapping[str, Mapping[str, Any]]) ->
             raise BadRequestError(
                 f"config.{name[:60]}", f"pipeline {pipeline.name} has no such payload (it has {payloads})"
             )
-    changed = pipeline.with_config({name: dict(values) for name, values in config.items()})
-    for step in (*changed.steps, *changed.afterburner):
+    configured_pipeline = pipeline.with_config({name: dict(values) for name, values in config.items()})
+    for step in (*configured_pipeline.steps, *configured_pipeline.afterburner):
         if step.payload not in config:
             continue
         try:
             find_payload(step.payload).Config.model_validate(step.config)
         except ValidationError as error:
-            first = error.errors(include_url=False)[0]
-            path = ".".join(str(part) for part in ("config", step.payload, *first["loc"]))
-            raise BadRequestError(path[:200], first["msg"].removeprefix("Value error, ")) from error
+            first_error = error.errors(include_url=False)[0]
+            path = ".".join(str(part) for part in ("config", step.payload, *first_error["loc"]))
+            raise BadRequestError(path[:200], first_error["msg"].removeprefix("Value error, ")) from error
         except (NotFoundError, ConfigurationError) as error:
             raise BadRequestError(f"config.{step.payload}", error.message) from error
 
@@ -110,10 +111,10 @@ def _check_last_step_setting(pipeline: Pipeline, pipeline_settings: Mapping[str,
 def _check_selection(spec: RequestSpec) -> None:
     """Refuse impossible exposure ids and misspelled metrics. A resumed campaign is not checked again."""
     campaign = spec.select.campaign
-    ids = {"select.exposures": spec.select.listed()}
+    ids_by_field = {"select.exposures": spec.select.listed()}
     if campaign is not None and not campaign.resume:
         for name in ("exposures", "exclude"):
-            ids[f"select.campaign.{name}"] = tuple(
+            ids_by_field[f"select.campaign.{name}"] = tuple(
                 end for id_range in getattr(campaign, name) for end in (id_range.first, id_range.last)
             )
         try:
@@ -125,8 +126,8 @@ def _check_selection(spec: RequestSpec) -> None:
             raise BadRequestError("select.campaign.where", error.reason) from None
         except ValueError as error:
             raise BadRequestError("select.campaign.where", str(error)) from None
-    for field, listed in ids.items():
-        for exposure_id in listed:
+    for field, exposure_ids in ids_by_field.items():
+        for exposure_id in exposure_ids:
             try:
                 check_exposure_id(exposure_id)
             except ValueError as error:
@@ -134,13 +135,13 @@ def _check_selection(spec: RequestSpec) -> None:
 
 
 def _check_analysis(analysis: str, config: Mapping[str, Mapping[str, Any]]) -> None:
-    """Check the names; the process of the analysis checks its settings, because only it imports a site's code."""
+    """Check only the names. The analysis's own process checks its settings, because only it imports plugin code."""
     if analysis not in analysis_names():
         raise BadRequestError(
             "analysis", f"there is no analysis {analysis!r}{suggest_names(analysis, analysis_names())}"
         )
-    if others := sorted(config.keys() - {analysis, SERIES}):
-        raise BadRequestError(f"config.{others[0][:60]}", f"only {analysis} and {SERIES} have settings here")
+    if unknown_sections := sorted(config.keys() - {analysis, SERIES}):
+        raise BadRequestError(f"config.{unknown_sections[0][:60]}", f"only {analysis} and {SERIES} have settings here")
     try:
         if SERIES in config:
             read_table(SeriesName, config[SERIES], field=f"config.{SERIES}")
@@ -149,7 +150,7 @@ def _check_analysis(analysis: str, config: Mapping[str, Mapping[str, Any]]) -> N
 
 
 def check_spec(
-    spec: RequestSpec, camera: Camera, registry: PipelineRegistry, *, named: Mapping[str, str] | None = None
+    spec: RequestSpec, camera: Camera, registry: PipelineRegistry, *, saved_patterns: Mapping[str, str] | None = None
 ) -> frozenset[int] | None:
     """Validate a request, except for the existence of its exposures.
 
@@ -172,7 +173,7 @@ def check_spec(
             name.check_limit(limit)
         except ValueError as error:
             raise BadRequestError(f"requirements.{name.value}", str(error)) from error
-    detectors = resolve_detectors(spec.detectors, camera, named=named)
+    detectors = resolve_detectors(spec.detectors, camera, saved_patterns=saved_patterns)
     if spec.pipeline is not None:
         try:
             pipeline = load_pipeline(spec.pipeline, registry)
@@ -201,12 +202,12 @@ def check_spec(
     return detectors
 
 
-def check_run(spec: RequestSpec, other: RequestRecord | None, *, is_open: bool) -> None:
+def check_run(spec: RequestSpec, existing_request: RequestRecord | None, *, is_open: bool) -> None:
     """Check that a request's run name is not already in use.
 
     Parameters
     ----------
-    other
+    existing_request
         The newest existing request with the same run name, or None.
     is_open
         Whether that existing request has not ended yet.
@@ -217,18 +218,18 @@ def check_run(spec: RequestSpec, other: RequestRecord | None, *, is_open: bool) 
         Raised if another request has the name; a resumed campaign keeps its own.
     """
     campaign = spec.select.campaign
-    if other is None:
+    if existing_request is None:
         if campaign is not None and campaign.resume:
             raise BadRequestError("run", f"there is no campaign {spec.run} to resume")
         return
-    earlier_campaign = other.spec.select.campaign if other.spec is not None else None
+    earlier_campaign = existing_request.spec.select.campaign if existing_request.spec is not None else None
     if campaign is None or earlier_campaign is None or not campaign.resume:
         hint = "; to continue it, use resume" if campaign is not None and earlier_campaign is not None else ""
-        raise BadRequestError("run", f"request {other.request_id} already has the name {spec.run}{hint}")
+        raise BadRequestError("run", f"request {existing_request.request_id} already has the name {spec.run}{hint}")
     if is_open:
-        raise BadRequestError("run", f"campaign {spec.run} is still running ({other.request_id})")
-    if earlier_campaign.model_copy(update={"resume": True}) != campaign or other.spec is None:
+        raise BadRequestError("run", f"campaign {spec.run} is still running ({existing_request.request_id})")
+    if earlier_campaign.model_copy(update={"resume": True}) != campaign or existing_request.spec is None:
         raise BadRequestError("select.campaign", f"is different from the start of campaign {spec.run}")
     for name in ("pipeline", "config", "detectors"):
-        if getattr(other.spec, name) != getattr(spec, name):
+        if getattr(existing_request.spec, name) != getattr(spec, name):
             raise BadRequestError(name, f"is different from the start of campaign {spec.run}")

@@ -1,10 +1,11 @@
 """Operations on requests in Redis, independent of the connection.
 
-As in `rapid.board.dispatch.commands`, `RequestBoard` has each operation as a blocking method, `AsyncRequestBoard` as a coroutine.
-Clients add to a stream, the inbox, and block on the stream of changes of their request. The leading head reads the inbox as
-a consumer group, so that a new leader gets the entries that a dead one had read but not acknowledged (I1). Nothing polls.
+As in `rapid.board.dispatch.commands`, `RequestBoard` has each operation as a blocking method, and `AsyncRequestBoard` as a
+coroutine. Clients add to a stream, the *inbox*, and block on the stream of changes of their request. The active head (the
+scheduling process) reads the inbox as a consumer group, so that a newly elected head gets the entries that a dead one had
+read but not acknowledged. Nothing polls.
 
-A *post* is one entry of the inbox. Its stream id, the *ticket*, becomes the id of the request.
+To *post* a request is to add it to the inbox. The stream id of its entry, the *ticket*, becomes the id of the request.
 """
 
 import json
@@ -36,27 +37,27 @@ from rapid.definitions.camera.names import canonical_name
 from rapid.errors import BadRequestError, NotFoundError, StoreError
 
 MAX_INBOX = 1000
-"""Maximum number of unread posts in the inbox."""
+"""Maximum number of unread entries in the inbox."""
 
 MAX_POST_BYTES = 2 * MAX_BYTES
-"""Maximum number of bytes read of a post, which covers a request and its accompanying fields."""
+"""Maximum number of bytes read of an inbox entry, which covers a request and its accompanying fields."""
 
-PUSHED_KEEP_MS = 86_400_000
-"""Expiry of the answer to a pushed value. The script that pushed it has ended by then."""
+PUSHED_ANSWER_TTL_MS = 86_400_000
+"""Expiry of the answer to a value that a script pushed to a list (see `collect_pushed`). The script has ended by then."""
 
 KEEP_MS = 7 * 86_400_000
 """Time for which Redis keeps an ended request. The results store keeps it longer."""
 
-REFUSED_KEEP_MS = 3_600_000
+REFUSED_TTL_MS = 3_600_000
 """Time for which Redis keeps a refused request. It is short, because a faulty script may repeat one all night."""
 
 MAX_REFUSED_BYTES = 16_384
 """Number of bytes stored of a refused request, which is enough to recognise it."""
 
-GROUP = "head"
+CONSUMER_GROUP = "head"
 """The name of the inbox's consumer group."""
-CONSUMER = "leader"
-"""The consumer name. All heads share it, so that a new leader takes over the pending posts of the last one."""
+CONSUMER_NAME = "leader"
+"""The consumer name. All heads share it, so that a new leader takes over the pending entries of the last one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,7 +75,7 @@ class Post:
 
     @property
     def fault(self) -> RequestFault | None:
-        """Reason if the request was refused before it reached the head; None if the head decides."""
+        """The reason if the request was refused before it reached the head; None if the head decides."""
         try:
             return RequestFault.model_validate_json(self.fields["fault"]) if "fault" in self.fields else None
         except ValidationError:
@@ -109,7 +110,7 @@ class RequestCommands:
 
     # Clients ----------------------------------------------------------------
 
-    def _post(self, *fields: Any) -> RedisOperation[str]:
+    def _add_to_inbox(self, *fields: Any) -> RedisOperation[str]:
         n_waiting = yield Command(("XLEN", self.inbox))
         if n_waiting >= MAX_INBOX:
             raise QueueFullError(f"{n_waiting} requests are in the inbox and no head has read them; try again later")
@@ -136,10 +137,10 @@ class RequestCommands:
         StoreError
             Raised if the server does not answer.
         """
-        extra = ("outside", to_json(outside)) if outside else ()
+        extra_fields = ("outside", to_json(outside)) if outside else ()
         # Heads of the release at commit e761e73 refuse the field ``requirements``, so omit it if it is empty.
         text = spec.model_dump_json(exclude=None if spec.requirements else {"requirements"})
-        return self._post("request", text, "by", by, "door", door, *extra)
+        return self._add_to_inbox("request", text, "by", by, "door", door, *extra_fields)
 
     @operation
     def report_refused(
@@ -160,29 +161,31 @@ class RequestCommands:
         outside
             As for `post`.
         """
-        extra = [
+        extra_fields = [
             *(("fault", fault.model_dump_json()) if fault else ()),
             *(("outside", to_json(outside)) if outside else ()),
         ]
-        return self._post("request", body[:MAX_REFUSED_BYTES].decode(errors="replace"), "by", by, "door", door, *extra)
+        return self._add_to_inbox(
+            "request", body[:MAX_REFUSED_BYTES].decode(errors="replace"), "by", by, "door", door, *extra_fields
+        )
 
     @operation
     def cancel(self, request_id: str, *, by: str = "") -> RedisOperation[str]:
         """Ask for a cancellation; the record shows when the request has ended."""
-        return self._post("cancel", request_id, "by", by)
+        return self._add_to_inbox("cancel", request_id, "by", by)
 
     def _read_record(self, request_id: str) -> RedisOperation[RequestRecord | None]:
         for _ in range(2):
             text = yield Command(("GET", f"{self.prefix}request:{request_id}"))
             if text is None:
                 return None
-            if b'"repeats"' not in text[:20]:
+            if b'"repeats"' not in text[:20]:  # otherwise this is a duplicate that points to the original request
                 return _decode_record(text)
             request_id = json.loads(text)["repeats"]
         return None
 
     def _make_record_from_inbox(self, post: Post) -> RequestRecord:
-        """Return the record of a post that no head has read."""
+        """Return the record of an inbox entry that no head has read."""
         created_ms = int(post.entry_id.partition("-")[0])
         try:
             outside = post.outside
@@ -238,7 +241,10 @@ class RequestCommands:
         """Return the changes after an entry of a request's log, or wait for the next one; empty after the timeout."""
         log = f"{self.prefix}request_log:{request_id}"
         entries = yield from follow_stream(log, after, timeout_s=timeout_s, limit=500)
-        return [(entry_id.decode(), RequestChange.model_validate_json(flat[1])) for entry_id, flat in entries]
+        return [
+            (entry_id.decode(), RequestChange.model_validate_json(keys_and_values[1]))
+            for entry_id, keys_and_values in entries
+        ]
 
     @operation
     def wait(
@@ -252,11 +258,11 @@ class RequestCommands:
             changes = yield from RequestCommands.changes(self, request_id, after, timeout_s=remaining_s)
             if not changes:
                 return None
-            after, last = changes[-1]
-            if last.request_id != request_id:  # a duplicate submission: wait for the original request
-                request_id, after = last.request_id, "0"
+            after, last_change = changes[-1]
+            if last_change.request_id != request_id:  # a duplicate submission: wait for the original request
+                request_id, after = last_change.request_id, "0"
                 continue
-            if last.state.is_final or (after_version is not None and last.version > after_version):
+            if last_change.state.is_final or (after_version is not None and last_change.version > after_version):
                 return (yield from RequestCommands.read(self, request_id))
 
     # The leading head ---------------------------------------------------------
@@ -266,28 +272,28 @@ class RequestCommands:
         """Create the consumer group of the inbox if needed; it starts with the first entry."""
         existing = yield Command(("EXISTS", self.inbox))
         groups = (yield Command(("XINFO", "GROUPS", self.inbox))) if existing else []
-        if not any(GROUP.encode() in group for group in groups):
-            yield Command(("XGROUP", "CREATE", self.inbox, GROUP, "0", "MKSTREAM"))
+        if not any(CONSUMER_GROUP.encode() in group for group in groups):
+            yield Command(("XGROUP", "CREATE", self.inbox, CONSUMER_GROUP, "0", "MKSTREAM"))
 
     @operation
     def next_posts(
         self, *, timeout_s: float = 60.0, again: bool = False, limit: int = 50
     ) -> RedisOperation[list[Post]]:
-        """Read posts from the inbox. Wait for new ones or, with ``again``, re-read those that are still unacknowledged."""
+        """Read entries from the inbox. Wait for new ones or, with ``again``, re-read those that are unacknowledged."""
         deadline = time.monotonic() + timeout_s
-        start = ("XREADGROUP", "GROUP", GROUP, CONSUMER, "COUNT", limit)
+        command_start = ("XREADGROUP", "GROUP", CONSUMER_GROUP, CONSUMER_NAME, "COUNT", limit)
         while True:
             if again:
-                reply = yield Command((*start, "STREAMS", self.inbox, "0"), max_bytes=MAX_POST_BYTES)
+                reply = yield Command((*command_start, "STREAMS", self.inbox, "0"), max_bytes=MAX_POST_BYTES)
             else:
                 block_s = min(max(deadline - time.monotonic(), 0.001), MAX_BLOCK_S)
                 block_ms = max(round(block_s * 1000), 1)
-                args = (*start, "BLOCK", block_ms, "STREAMS", self.inbox, ">")
+                args = (*command_start, "BLOCK", block_ms, "STREAMS", self.inbox, ">")
                 reply = yield Command(args, block_s=block_s, max_bytes=MAX_POST_BYTES)
             entries = reply[0][1] if reply else []
             if entries or again or time.monotonic() >= deadline:
                 # An entry that was trimmed meanwhile has no fields, and is refused.
-                return [_decode_post(entry_id, flat or []) for entry_id, flat in entries]
+                return [_decode_post(entry_id, keys_and_values or []) for entry_id, keys_and_values in entries]
 
     @operation
     def put(
@@ -298,7 +304,7 @@ class RequestCommands:
         Parameters
         ----------
         lead_token
-            The leader's fencing token (I8).
+            The token that proves that the caller is the active head.
         counter
             The job queue's counter to increment; none if empty.
         dealt_with
@@ -314,15 +320,15 @@ class RequestCommands:
         RefusedError
             Raised if another head is the leader.
         """
-        ended = "refused" if record.state is RequestState.REFUSED else "final" if record.state.is_final else ""
+        end_state = "refused" if record.state is RequestState.REFUSED else "final" if record.state.is_final else ""
         now_ms = yield self._fcall(
             "request_put",
             lead_token,
             record.request_id,
             _encode_record(record),
             RequestChange.of(record).model_dump_json(),
-            REFUSED_KEEP_MS if ended == "refused" else KEEP_MS if ended else 2 * KEEP_MS,
-            ended,
+            REFUSED_TTL_MS if end_state == "refused" else KEEP_MS if end_state else 2 * KEEP_MS,
+            end_state,
             counter,
             " ".join(record.tickets),
             " ".join(dealt_with),
@@ -371,16 +377,19 @@ class RequestCommands:
         """Write the outcome of a pushed value to the list on which its script waits, replacing any earlier one."""
         yield Command(("DEL", key))
         yield Command(("RPUSH", key, _encode_answer(record)))
-        yield Command(("PEXPIRE", key, PUSHED_KEEP_MS))
+        yield Command(("PEXPIRE", key, PUSHED_ANSWER_TTL_MS))
 
     # Former names, kept because `rapid.client` exposed them.
     tell_refused = report_refused
     take_pushed = collect_pushed
 
 
-def _decode_post(entry_id: bytes, flat: list[bytes]) -> Post:
-    fields = {name.decode(errors="replace"): value for name, value in zip(flat[::2], flat[1::2], strict=False)}
-    return Post(entry_id.decode(), fields, is_too_large=sum(map(len, flat)) > MAX_POST_BYTES)
+def _decode_post(entry_id: bytes, keys_and_values: list[bytes]) -> Post:
+    fields = {
+        name.decode(errors="replace"): value
+        for name, value in zip(keys_and_values[::2], keys_and_values[1::2], strict=False)
+    }
+    return Post(entry_id.decode(), fields, is_too_large=sum(map(len, keys_and_values)) > MAX_POST_BYTES)
 
 
 def _encode_record(record: RequestRecord) -> str:

@@ -1,7 +1,7 @@
 """Decide whether the exposures of a request are complete, and list the missing ones. This module has no I/O.
 
-Completeness compares sets, not numbers (I4): the CURINDEX values of a group, the ids of a list, the detectors of an exposure.
-So an exposure that is repeated with the same index does not count for another index.
+Completeness compares sets, not counts: the indices of a group's exposures (header key CURINDEX), the ids of a list, and the
+detectors of an exposure. So an exposure that is repeated with the same index does not count for another index.
 """
 
 from collections.abc import Collection, Iterable, Mapping
@@ -29,7 +29,7 @@ class OnMissing(StrEnum):
 
 
 class MissingInputs(FrozenModel):
-    """The missing exposures and raws of a request."""
+    """The missing exposures and raws (image files of single detectors) of a request."""
 
     exposures: tuple[int, ...] = Field(default=(), description="Ids of missing exposures; the first 1000.")
     indices: tuple[int, ...] = Field(default=(), description="CURINDEX values without an exposure.")
@@ -65,8 +65,8 @@ class MissingInputs(FrozenModel):
 
 def _format_names(names: Iterable[object]) -> str:
     texts = [str(name) for name in names]
-    more = f" and {len(texts) - MAX_NAMES_SHOWN} more" if len(texts) > MAX_NAMES_SHOWN else ""
-    return ", ".join(texts[:MAX_NAMES_SHOWN]) + more
+    more_suffix = f" and {len(texts) - MAX_NAMES_SHOWN} more" if len(texts) > MAX_NAMES_SHOWN else ""
+    return ", ".join(texts[:MAX_NAMES_SHOWN]) + more_suffix
 
 
 def missing_indices(indices: Iterable[int | None], size: int) -> tuple[int, ...]:

@@ -1,6 +1,6 @@
 """Decide which exposures belong to a request, and whether a missing one may still arrive.
 
-This module has no I/O: the head supplies the known exposures and the time.
+This module has no I/O: the caller supplies the known exposures and the time.
 """
 
 from collections.abc import Iterable, Mapping
@@ -41,7 +41,7 @@ class Membership:
     n_wanted
         The final number of exposures; None if unknown.
     indices
-        For a group with MAXINDEX: indices without an exposure.
+        For a group whose size is in the header key MAXINDEX: the indices without an exposure.
     """
 
     members: tuple[int, ...]
@@ -60,13 +60,13 @@ def _is_of_type(metadata: ExposureMetadata, image_type: ImageType | None) -> boo
 
 
 def find_members(
-    select: Selection, known: Mapping[int, ExposureMetadata], *, after: int = 0, chosen: tuple[int, ...] = ()
+    select: Selection, known_exposures: Mapping[int, ExposureMetadata], *, after: int = 0, chosen: tuple[int, ...] = ()
 ) -> Membership:
     """Return the exposures of a selection.
 
     Parameters
     ----------
-    known
+    known_exposures
         All exposures that may belong to it.
     after
         For a request for the next exposures, the `chronological_key` of the newest one at its acceptance.
@@ -75,30 +75,32 @@ def find_members(
         does not displace one of them.
     """
     if select.exposures is not None:
-        listed = select.listed()
+        listed_ids = select.listed()
         return Membership(
-            tuple(exposure_id for exposure_id in listed if exposure_id in known),
-            tuple(exposure_id for exposure_id in listed if exposure_id not in known),
-            len(listed),
+            tuple(exposure_id for exposure_id in listed_ids if exposure_id in known_exposures),
+            tuple(exposure_id for exposure_id in listed_ids if exposure_id not in known_exposures),
+            len(listed_ids),
         )
     if select.sequence is not None:
-        return _find_sequence_members(select.sequence.of, known)
+        return _find_sequence_members(
+            select.sequence.of, known_exposures
+        )  # `of` is the id of any exposure of the sequence
     if select.group is not None:
-        return _find_group_members(select.group, known)
-    upcoming = select.next or NextExposures(n=1)
+        return _find_group_members(select.group, known_exposures)
+    next_selection = select.next or NextExposures(n=1)
     candidates = sorted(
         exposure.exposure_id
-        for exposure in known.values()
+        for exposure in known_exposures.values()
         if chronological_key(exposure.exposure_id) > after
-        and _is_of_type(exposure, upcoming.image_type)
+        and _is_of_type(exposure, next_selection.image_type)
         and exposure.exposure_id not in chosen
     )
-    return Membership((*chosen, *candidates)[: upcoming.n], (), upcoming.n)
+    return Membership((*chosen, *candidates)[: next_selection.n], (), next_selection.n)
 
 
-def _find_group_members(group: GroupExposures, known: Mapping[int, ExposureMetadata]) -> Membership:
+def _find_group_members(group: GroupExposures, known_exposures: Mapping[int, ExposureMetadata]) -> Membership:
     in_group = sorted(
-        (exposure for exposure in known.values() if exposure.group_id == group.group_id),
+        (exposure for exposure in known_exposures.values() if exposure.group_id == group.group_id),
         key=lambda exposure: exposure.exposure_id,
     )
     matching = [exposure for exposure in in_group if _is_of_type(exposure, group.image_type)]
@@ -118,8 +120,8 @@ def _find_group_members(group: GroupExposures, known: Mapping[int, ExposureMetad
     return Membership(members, (), len(members) + len(missing_in_group), missing_in_group)
 
 
-def _find_sequence_members(member_id: int, known: Mapping[int, ExposureMetadata]) -> Membership:
-    metadata = known.get(member_id)
+def _find_sequence_members(member_id: int, known_exposures: Mapping[int, ExposureMetadata]) -> Membership:
+    metadata = known_exposures.get(member_id)
     if metadata is None:
         return Membership((), (member_id,), None)
     index, size = metadata.group_index, metadata.group_size
@@ -127,8 +129,8 @@ def _find_sequence_members(member_id: int, known: Mapping[int, ExposureMetadata]
         return Membership((member_id,), (), 1)  # without a valid index and size, it is a sequence of one
     sequence_ids = range(member_id - index + 1, member_id - index + 1 + size)
     return Membership(
-        tuple(exposure_id for exposure_id in sequence_ids if exposure_id in known),
-        tuple(exposure_id for exposure_id in sequence_ids if exposure_id not in known),
+        tuple(exposure_id for exposure_id in sequence_ids if exposure_id in known_exposures),
+        tuple(exposure_id for exposure_id in sequence_ids if exposure_id not in known_exposures),
         size,
     )
 
@@ -150,8 +152,8 @@ def explain_permanently_missing(exposure_id: int, *, newest: int | None, today: 
     if newest is None:
         return None
     newest_night = _key_to_day_obs(newest)
-    last = _to_date(max(newest_night, today)) or day
-    if day > last + timedelta(days=1):
+    latest_day = _to_date(max(newest_night, today)) or day
+    if day > latest_day + timedelta(days=1):
         return f"its night ({night}) has not begun"
     if night < newest_night:
         return f"its night ({night}) is over, and there is no result of it"
@@ -164,7 +166,7 @@ def is_overtaken(exposure_id: int, *, newest: int | None) -> bool:
 
 
 def _key_to_day_obs(key: int) -> int:
-    """Return the day_obs of a `chronological_key`, which has neither the century nor the mark of simulated exposures."""
+    """Return the day_obs of a `chronological_key`. Such a key omits the century, and simulated exposures' year offset."""
     return 20_000_000 + key // 100_000
 
 
@@ -176,7 +178,7 @@ def _to_date(day_obs: int) -> date | None:
 
 
 def decide_state(*, is_complete: bool, n_targets: int, n_ended: int) -> RequestState:
-    """Return the state of an accepted request that has not ended."""
+    """Return the state of an unfinished request with ``n_targets`` batches of jobs, of which ``n_ended`` have ended."""
     if n_targets == 0:
         return RequestState.WAITING
     if n_ended == n_targets and not is_complete:
@@ -184,10 +186,10 @@ def decide_state(*, is_complete: bool, n_targets: int, n_ended: int) -> RequestS
     return RequestState.RUNNING
 
 
-def locate_first_missing(missing: Iterable[int], listed: tuple[int, ...]) -> str:
-    """Return the dotted path of the first missing exposure; that of the list if it is part of a range."""
+def locate_first_missing(missing: Iterable[int], listed_ids: tuple[int, ...]) -> str:
+    """Return the dotted path of the first missing exposure in the request, for an error message."""
     first = next(iter(missing), None)
-    return f"select.exposures.{listed.index(first)}" if first in listed else "select"
+    return f"select.exposures.{listed_ids.index(first)}" if first in listed_ids else "select"
 
 
 def may_belong(select: Selection, metadata: ExposureMetadata, *, after: int, chosen: tuple[int, ...]) -> bool:

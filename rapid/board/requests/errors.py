@@ -1,4 +1,4 @@
-"""Errors of requests."""
+"""Errors of processing requests."""
 
 from rapid.board.requests.models import RequestFault
 from rapid.errors import BadRequestError, RapidError, RefusedError

@@ -1,4 +1,4 @@
-"""Requests over HTTP: post, read, wait, follow, cancel.
+"""Processing requests over HTTP: submit, read, wait, follow, cancel.
 
 To wait, use ``?wait_s=30`` or the stream of server-sent events; `rapid.board.requests.waiters` wakes both at a change.
 `rapid.base.http.access` authorizes changes.
@@ -37,7 +37,7 @@ from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.errors import BadRequestError, NotFoundError, RapidError
 
 ACCEPT_S = 2.0
-"""Time that a POST waits for the request's acceptance. Without a head, the response has the state ``posted``."""
+"""Time that a POST waits until the head (the scheduler) accepts the request. Otherwise its state is ``posted``."""
 
 MAX_WAIT_S = 300.0
 
@@ -46,15 +46,15 @@ KEEP_ALIVE_S = 15.0
 
 RETRY_AFTER_S = 30
 
-NamedPatterns = Callable[[], Awaitable[Mapping[str, str]]]
+SavedPatternsGetter = Callable[[], Awaitable[Mapping[str, str]]]
 RequestId = Annotated[str, PathParameter(pattern=REQUEST_ID_PATTERN, description="Id from the response to the POST.")]
 
-ERRORS: dict[int | str, dict[str, Any]] = {
+COMMON_ERROR_RESPONSES: dict[int | str, dict[str, Any]] = {
     422: document_error_response("A value is not valid; `field` names it."),
     503: document_error_response("Redis is unavailable, or too many clients are waiting."),
 }
-NOT_FOUND: dict[int | str, dict[str, Any]] = {404: document_error_response("There is no such request.")}
-FULL: dict[int | str, dict[str, Any]] = {
+NOT_FOUND_RESPONSES: dict[int | str, dict[str, Any]] = {404: document_error_response("There is no such request.")}
+SUBMIT_ERROR_RESPONSES: dict[int | str, dict[str, Any]] = {
     400: document_error_response("The body cannot be read."),
     429: document_error_response("There are too many open requests."),
 }
@@ -74,7 +74,7 @@ class RequestList(BaseModel):
 
 
 def make_queue_full_response(error: QueueFullError) -> Response:
-    """Return the HTTP response for a full inbox."""
+    """Return the HTTP response for when too many requests are waiting to be accepted."""
     headers = {"Retry-After": str(RETRY_AFTER_S)}
     return JSONResponse(make_error_body(error.code, error.message), status_code=429, headers=headers)
 
@@ -89,7 +89,7 @@ def make_too_many_waiters_response() -> Response:
 async def post_and_wait(
     board: AsyncRequestBoard, spec: RequestSpec, *, by: str, source: str, outside: dict[str, str] | None = None
 ) -> RequestRecord:
-    """Post a request and return its record after a short wait for its acceptance."""
+    """Submit a request and return its record after a short wait for its acceptance."""
     ticket = await board.post(spec, by=by, door=source, outside=outside)
     record = await board.wait(ticket, timeout_s=ACCEPT_S, after_version=0)
     return record or await board.read(ticket)
@@ -109,7 +109,7 @@ def request_routes(
     registry: PipelineRegistry,
     access: Access,
     *,
-    named: NamedPatterns | None = None,
+    get_saved_patterns: SavedPatternsGetter | None = None,
     waiters: Waiters | None = None,
     archive: RequestArchive | None = None,
 ) -> APIRouter:
@@ -117,18 +117,18 @@ def request_routes(
 
     Parameters
     ----------
-    named
-        Returns the saved patterns by name.
+    get_saved_patterns
+        Returns the saved CCD selection patterns by name.
     archive
         Holds the requests that have expired from Redis.
     """
-    router = APIRouter(tags=["requests"], responses=ERRORS)
-    waiting = waiters or Waiters()
+    router = APIRouter(tags=["requests"], responses=COMMON_ERROR_RESPONSES)
+    waiter_registry = waiters or Waiters()
 
     def make_url(request: Request, request_id: str) -> str:
         return str(request.url_for("show_request", request_id=request_id).path)
 
-    def view(request: Request, record: RequestRecord) -> RequestView:
+    def make_view(request: Request, record: RequestRecord) -> RequestView:
         return RequestView(self_url=make_url(request, record.request_id), request=record)
 
     @router.post(
@@ -136,7 +136,7 @@ def request_routes(
         summary="Post a request",
         status_code=202,
         response_model=RequestView,
-        responses=WRITE_ERROR_RESPONSES | FULL,
+        responses=WRITE_ERROR_RESPONSES | SUBMIT_ERROR_RESPONSES,
         openapi_extra={
             "requestBody": {
                 "required": True,
@@ -162,8 +162,10 @@ def request_routes(
             if spec.client_key is None:
                 # If Redis's reply is lost, the submission is retried. The key lets the head detect the duplicate.
                 spec = spec.model_copy(update={"client_key": idempotency_key or f"auto-{uuid.uuid4().hex}"})
-            patterns = await named() if named is not None and isinstance(spec.detectors, str) else {}
-            await asyncio.to_thread(check_spec, spec, camera, registry, named=patterns)
+            patterns = (
+                await get_saved_patterns() if get_saved_patterns is not None and isinstance(spec.detectors, str) else {}
+            )
+            await asyncio.to_thread(check_spec, spec, camera, registry, saved_patterns=patterns)
             record = await post_and_wait(board, spec, by=principal.name, source="http")
         except BadRequestError:
             with contextlib.suppress(RapidError):
@@ -176,7 +178,7 @@ def request_routes(
             fault = record.error
             return JSONResponse(make_error_body(fault.code, fault.message, fault.field), status_code=status)
         response.headers["Location"] = make_url(request, record.request_id)
-        return view(request, record)
+        return make_view(request, record)
 
     @router.get("/api/requests", summary="Requests, newest first")
     async def list_requests(
@@ -188,7 +190,7 @@ def request_routes(
         records = await board.recent(limit, refused=state is RequestState.REFUSED)
         return RequestList(
             requests=[
-                view(request, record.model_copy(update={"answer": None}))
+                make_view(request, record.model_copy(update={"answer": None}))
                 for record in records
                 if state in {None, record.state}
             ]
@@ -199,7 +201,9 @@ def request_routes(
         """Return the schema, version 1."""
         return request_schema()
 
-    @router.get("/api/requests/{request_id}", summary="One request", responses=NOT_FOUND, response_model=RequestView)
+    @router.get(
+        "/api/requests/{request_id}", summary="One request", responses=NOT_FOUND_RESPONSES, response_model=RequestView
+    )
     async def show_request(
         request: Request,
         request_id: RequestId,
@@ -216,19 +220,19 @@ def request_routes(
         except NotFoundError:
             if archive is None or (stored := await asyncio.to_thread(archive.get, camera.name, request_id)) is None:
                 raise
-            return view(request, stored)
+            return make_view(request, stored)
         has_changed = after_version is not None and record.version > after_version
         if wait_s > 0 and not record.state.is_final and not has_changed:
             try:
-                record = await waiting.wait(board, record, timeout_s=wait_s, after_version=after_version)
+                record = await waiter_registry.wait(board, record, timeout_s=wait_s, after_version=after_version)
             except TooManyWaitersError:
                 return make_too_many_waiters_response()
-        return view(request, record)
+        return make_view(request, record)
 
     @router.get(
         "/api/requests/{request_id}/events",
         summary="Changes of a request, as server-sent events",
-        responses=NOT_FOUND | {200: {"content": {"text/event-stream": {}}}},
+        responses=NOT_FOUND_RESPONSES | {200: {"content": {"text/event-stream": {}}}},
         response_class=StreamingResponse,
     )
     async def follow_request(request_id: RequestId) -> Response:
@@ -236,11 +240,11 @@ def request_routes(
         record = await board.read(request_id)
         try:
             subscription = contextlib.ExitStack()
-            changed = subscription.enter_context(waiting.subscribe(record.request_id))
+            changed = subscription.enter_context(waiter_registry.subscribe(record.request_id))
         except TooManyWaitersError:
             return make_too_many_waiters_response()
         return StreamingResponse(
-            _stream_changes(board, waiting, record.request_id, changed, subscription),
+            _stream_changes(board, waiter_registry, record.request_id, changed, subscription),
             media_type="text/event-stream",
             headers={"Cache-Control": "no-store", "X-Accel-Buffering": "no"},
         )
@@ -249,14 +253,14 @@ def request_routes(
         "/api/requests/{request_id}",
         summary="Cancel a request",
         status_code=202,
-        responses=WRITE_ERROR_RESPONSES | NOT_FOUND,
+        responses=WRITE_ERROR_RESPONSES | NOT_FOUND_RESPONSES,
         response_model=RequestView,
     )
     async def cancel_request(
         request: Request, request_id: RequestId, principal: Annotated[Principal, Depends(access.may_change)]
     ) -> Any:
         """Cancel the request, which removes its jobs that have not started. An ended request does not change."""
-        return view(request, await cancel_and_wait(board, await board.read(request_id), by=principal.name))
+        return make_view(request, await cancel_and_wait(board, await board.read(request_id), by=principal.name))
 
     return router
 
@@ -268,14 +272,14 @@ async def _stream_changes(
     changed: asyncio.Event,
     subscription: contextlib.ExitStack,
 ) -> AsyncIterator[str]:
-    last = "0"
+    last_entry_id = "0"
     with subscription, contextlib.suppress(NotFoundError):
         while True:
             changed.clear()
-            changes = await waiters.changes(board, request_id, last)
-            for entry, change in changes:
-                last = entry
-                yield _format_event(entry, change)
+            changes = await waiters.changes(board, request_id, last_entry_id)
+            for entry_id, change in changes:
+                last_entry_id = entry_id
+                yield _format_event(entry_id, change)
                 if change.state.is_final:
                     return
             if changes:
@@ -285,8 +289,8 @@ async def _stream_changes(
                 yield ": still here\n\n"
 
 
-def _format_event(entry: str, change: RequestChange) -> str:
-    return f"id: {entry}\nevent: {change.state.value}\ndata: {change.model_dump_json()}\n\n"
+def _format_event(entry_id: str, change: RequestChange) -> str:
+    return f"id: {entry_id}\nevent: {change.state.value}\ndata: {change.model_dump_json()}\n\n"
 
 
 def schema_for_openapi(model: type[BaseModel]) -> dict[str, Any]:

@@ -28,12 +28,12 @@ class RequestModel(FrozenModel):
 
 
 def added_field(description: str) -> Any:
-    """Return an optional field that earlier releases do not know. It is written only if it is set."""
+    """Return an optional field that earlier releases do not know. It is serialized only if it is set."""
     return Field(default=None, description=description, exclude_if=lambda value: value is None)
 
 
 def read_range(value: Any) -> Any:
-    """Read ``first-last`` and ``first..last`` as a range, digits as a number; leave anything else.
+    """Parse ``first-last`` and ``first..last`` as a range, and digits as a number; return anything else unchanged.
 
     Examples
     --------

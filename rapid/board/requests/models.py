@@ -1,7 +1,10 @@
-"""Requests, their records and their states.
+"""Processing requests, their records and their states.
 
 `RequestSpec` is the schema of all requests; `rapid request schema` prints it. `RequestRecord` is the document that clients
 read: the request, its state, its progress, and in the end its answer.
+
+The *head* is the process that accepts requests and schedules their jobs. A *calib* is a calibration product such as a
+master bias, a *raw* is the camera's file for one detector, and a *run* is a name under which results are stored.
 """
 
 import json
@@ -92,13 +95,15 @@ class RequestSpec(RequestModel):
     analysis: Annotated[str, Field(max_length=64)] | None = added_field("Analysis of a time span: mount_jitter.")
     detectors: Detectors | None = Field(
         default=None,
-        description="A pattern expression, or a list of numbers and names; all science detectors if left out.",
+        description="A CCD selection pattern, or a list of numbers and names; all science detectors if left out.",
     )
     pipeline: str | None = Field(
         default=None, pattern=PIPELINE_NAME, max_length=64, description="Pipeline; chosen by image type if left out."
     )
     config: dict[str, dict[str, Any]] = Field(
-        default_factory=dict, max_length=50, description="Changed settings, by payload: {isr: {flat: false}}."
+        default_factory=dict,
+        max_length=50,
+        description="Changed settings, by payload (pipeline step): {isr: {flat: false}}.",
     )
     combine: Combine | None = Field(default=None, description="How to combine the results of all exposures.")
     priority: RequestPriority = Field(default=RequestPriority.NORMAL, description="Priority of its jobs in the queue.")
@@ -124,7 +129,7 @@ class RequestSpec(RequestModel):
     requirements: dict[Require, Annotated[float, Field(gt=0, allow_inf_nan=False)]] = Field(
         default_factory=dict, description="Limits for the verdicts, instead of those of the site: {image_quality: 0.8}."
     )
-    guaranteed: bool = Field(default=False, description="Process all their detectors, whatever pattern is set.")
+    guaranteed: bool = Field(default=False, description="Process all their detectors, whatever CCD selection is set.")
     reuse: bool = Field(
         default=True, description="Use results of the normal processing if they fit the request; false processes again."
     )
@@ -158,9 +163,11 @@ class RequestSpec(RequestModel):
         if self.combine is not None and self.combine.builds is not None and self.pipeline is not None:
             raise ValueError(f"pipeline: cannot be set with {self.combine.value}, which has its own")
         if self.combine is not None and self.select.exposures is not None:
-            n, min_exposures = len(self.select.listed()), self.combine.min_exposures
-            if n < min_exposures or (self.combine is Combine.DONUT_PAIR and n != 2):
-                raise ValueError(f"select.exposures: {self.combine.value} needs {min_exposures} exposures, not {n}")
+            n_exposures, min_exposures = len(self.select.listed()), self.combine.min_exposures
+            if n_exposures < min_exposures or (self.combine is Combine.DONUT_PAIR and n_exposures != 2):
+                raise ValueError(
+                    f"select.exposures: {self.combine.value} needs {min_exposures} exposures, not {n_exposures}"
+                )
         if self.guaranteed and self.detectors is not None:
             raise ValueError("detectors: cannot be set with guaranteed, which processes all detectors")
         return self
@@ -170,7 +177,7 @@ class RequestState(StrEnum):
     """The state of a request."""
 
     POSTED = "posted"
-    """In the inbox: no head has read it yet."""
+    """Submitted, but no head has read it yet."""
 
     ACCEPTED = "accepted"
     WAITING = "waiting"
@@ -218,10 +225,12 @@ class RequestRecord(RequestModel):
     state: RequestState
     spec: RequestSpec | None = Field(default=None, description="None if it could not be read.")
     version: int = Field(default=1, ge=1, description="Counts the changes of this document.")
-    source: str = Field(default="redis", description="Source: redis, http, ocs or uws.")
+    source: str = Field(
+        default="redis", description="How it was submitted: redis, http, ocs (observing script) or uws (job protocol)."
+    )
     asked_by: str = ""
     run: str = Field(default="", description="Run of the request's own results.")
-    created_ms: int = Field(default=0, description="Redis time of the post [ms since 1970].")
+    created_ms: int = Field(default=0, description="Redis time of the submission [ms since 1970].")
     accepted_ms: int | None = None
     started_ms: int | None = Field(default=None, description="Start of the first processing.")
     finished_ms: int | None = None

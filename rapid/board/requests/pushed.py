@@ -1,11 +1,11 @@
-"""Requests that observing scripts push to Redis lists through the observatory's pipeline service (OCPS, index 101).
+"""Requests that Rubin's observing scripts push to Redis lists, through OCPS, the service with which they start pipelines.
 
 Scripts of ts_standardscripts push ``{instrument}-FROM-OCS_FOCUSSWEEP`` (BaseFocusSweep) and
 ``{instrument}-FROM-OCS_DONUTPAIR`` (BaseTakeAOSSequence) with ``id,id,...``. Each push becomes a request. Its outcome, even
 a refusal, is written to a list that is named after the pushed value, because the script knows no request id.
 
-MTAOS pushes ``{instrument}-FROM-OCS_CWFS`` with one id, to ask for the wavefront of the corner sensors. It then polls the
-Butler for the tables of `rapid.publish.active_optics`.
+MTAOS, the active optics system, pushes ``{instrument}-FROM-OCS_CWFS`` with one id, to ask for the wavefront of the corner
+sensors. It then polls the Butler repository for the tables of `rapid.publish.active_optics`.
 
 More lists are for new scripts: ``{instrument}-FROM-OCS_GROUP`` takes a GROUPID, ``{instrument}-FROM-OCS_EXPOSURES`` takes
 ids. Their exposures are processed when all are there. ``{instrument}-FROM-OCS_ANALYSIS`` takes ``name`` or
@@ -33,7 +33,7 @@ PUSHED_DEADLINE_S = 1800.0
 
 @dataclass(frozen=True)
 class PushedList:
-    """One list of an instrument."""
+    """One kind of list to which scripts push, and how the results of its exposures are combined."""
 
     kind: str
     combine: Combine | None = None
@@ -106,8 +106,8 @@ def read_pushed(kind: str, value: bytes) -> RequestSpec:
     if pushed_list.combine is not None:
         return read_spec({**defaults, "select": {"exposures": _split_ids(text)}, "combine": pushed_list.combine.value})
     if kind == "CWFS":
-        corners = {"pipeline": "wavefront", "detectors": "wavefront", "priority": "urgent"}
-        return read_spec({**defaults, "select": {"exposures": _split_ids(text)}, **corners})
+        corner_sensor_fields = {"pipeline": "wavefront", "detectors": "wavefront", "priority": "urgent"}
+        return read_spec({**defaults, "select": {"exposures": _split_ids(text)}, **corner_sensor_fields})
     if text.startswith("{"):
         document = read_json(text)
         return read_spec(

@@ -1,4 +1,4 @@
-"""Read the Butler query expressions that scripts use to select exposures and detectors.
+"""Read the query expressions of Rubin's Butler (its data access library) with which scripts select exposures.
 
 Conditions joined by AND: ``exposure = 2026112000012``, ``visit IN (2026112000012, 2026112000014..2026112000020:2)``,
 ``detector IN (0..8, 94)``, ``instrument = 'LSSTCam'``, ``day_obs`` with ``seq_num``. Anything else is refused, because a
@@ -19,7 +19,7 @@ MAX_QUERY_LENGTH = 20_000
 
 _TOKEN = re.compile(r"\s*(?:(\d+\.\.\d+(?::\d+)?)|(\d+)|('[^']*'|\"[^\"]*\")|([A-Za-z_][\w.]*)|([=(),]))")
 _EXPOSURE_NAMES = frozenset({"exposure", "visit", "exposure.id", "visit.id"})
-_NAMES = {
+_DIMENSION_BY_NAME = {
     **dict.fromkeys(_EXPOSURE_NAMES, "exposure"),
     **dict.fromkeys(("detector", "detector.id"), "detector"),
     "instrument": "instrument",
@@ -52,30 +52,32 @@ def read_data_query(text: str, *, instrument: str) -> DataQuery:
     if len(text) > MAX_QUERY_LENGTH:
         raise BadRequestError(QUERY_FIELD, f"is longer than {MAX_QUERY_LENGTH} characters")
     tokens = list(_tokenize(text))
-    by_dimension: dict[str, list[int]] = {}
+    values_by_dimension: dict[str, list[int]] = {}
     position = 0
     while position < len(tokens):
-        position = _read_condition(tokens, position, by_dimension, instrument)
+        position = _read_condition(tokens, position, values_by_dimension, instrument)
         if position < len(tokens):
             if tokens[position][1].upper() != "AND" or position + 1 == len(tokens):
                 raise BadRequestError(QUERY_FIELD, f"only AND can join conditions, not {tokens[position][1][:40]!r}")
             position += 1
-    if "exposure" in by_dimension:
-        if "seq_num" in by_dimension or "day_obs" in by_dimension:
+    if "exposure" in values_by_dimension:
+        if "seq_num" in values_by_dimension or "day_obs" in values_by_dimension:
             raise BadRequestError(QUERY_FIELD, "give exposure, or day_obs and seq_num, not both")
-        exposures = by_dimension["exposure"]
-    elif "day_obs" in by_dimension and "seq_num" in by_dimension:
-        exposures = [day * 100_000 + seq for day in by_dimension["day_obs"] for seq in by_dimension["seq_num"]]
+        exposures = values_by_dimension["exposure"]
+    elif "day_obs" in values_by_dimension and "seq_num" in values_by_dimension:
+        exposures = [
+            day * 100_000 + seq for day in values_by_dimension["day_obs"] for seq in values_by_dimension["seq_num"]
+        ]
     else:
         raise BadRequestError(QUERY_FIELD, "selects no exposures: exposure, visit, or day_obs and seq_num is needed")
     if len(exposures) > MAX_EXPOSURES:
         raise BadRequestError(QUERY_FIELD, f"{len(exposures)} exposures are too many; {MAX_EXPOSURES} at most")
-    return DataQuery(tuple(dict.fromkeys(exposures)), tuple(dict.fromkeys(by_dimension.get("detector", ()))))
+    return DataQuery(tuple(dict.fromkeys(exposures)), tuple(dict.fromkeys(values_by_dimension.get("detector", ()))))
 
 
 def _tokenize(text: str) -> Iterator[tuple[str, str]]:
     position = 0
-    kinds = ("range", "number", "text", "word", "mark")
+    kinds = ("range", "number", "text", "word", "punctuation")
     while position < len(text.rstrip()):
         match = _TOKEN.match(text, position)
         if match is None:
@@ -86,44 +88,44 @@ def _tokenize(text: str) -> Iterator[tuple[str, str]]:
 
 
 def _read_condition(
-    tokens: list[tuple[str, str]], position: int, by_dimension: dict[str, list[int]], instrument: str
+    tokens: list[tuple[str, str]], position: int, values_by_dimension: dict[str, list[int]], instrument: str
 ) -> int:
     """Read one condition; return where the next token is."""
 
-    def take(offset: int) -> tuple[str, str]:
+    def peek(offset: int) -> tuple[str, str]:
         return tokens[position + offset] if position + offset < len(tokens) else ("end", "")
 
-    kind, word = take(0)
-    name = _NAMES.get(word.lower()) if kind == "word" else None
+    kind, word = peek(0)
+    name = _DIMENSION_BY_NAME.get(word.lower()) if kind == "word" else None
     if name is None:
         raise BadRequestError(
-            QUERY_FIELD, f"cannot have a condition on {word[:40]!r}, only on {', '.join(sorted(_NAMES))}"
+            QUERY_FIELD, f"cannot have a condition on {word[:40]!r}, only on {', '.join(sorted(_DIMENSION_BY_NAME))}"
         )
-    operator = take(1)[1].upper()
+    operator = peek(1)[1].upper()
     if name == "instrument":
-        value = take(2)[1].strip("'\"")
+        value = peek(2)[1].strip("'\"")
         if operator != "=" or canonical_name(value) != canonical_name(instrument):
             raise BadRequestError(QUERY_FIELD, f"instrument must be = {instrument!r}")
         return position + 3
-    if name in by_dimension:
+    if name in values_by_dimension:
         raise BadRequestError(QUERY_FIELD, f"{name} is given twice")
     if operator == "=":
-        by_dimension[name] = _parse_numbers(*take(2))
+        values_by_dimension[name] = _parse_numbers(*peek(2))
         return position + 3
-    if operator != "IN" or take(2)[1] != "(":
+    if operator != "IN" or peek(2)[1] != "(":
         raise BadRequestError(QUERY_FIELD, f"after {word} there must be = or IN (...)")
     values: list[int] = []
     offset = 3
     while True:
-        values += _parse_numbers(*take(offset))
+        values += _parse_numbers(*peek(offset))
         if len(values) > MAX_EXPOSURES:
             raise BadRequestError(QUERY_FIELD, f"more than {MAX_EXPOSURES} values of {name} are too many")
-        mark = take(offset + 1)[1]
+        punctuation = peek(offset + 1)[1]
         offset += 2
-        if mark == ")":
-            by_dimension[name] = values
+        if punctuation == ")":
+            values_by_dimension[name] = values
             return position + offset
-        if mark != ",":
+        if punctuation != ",":
             raise BadRequestError(QUERY_FIELD, f"the list of {name} has no closing parenthesis")
 
 

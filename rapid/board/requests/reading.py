@@ -1,4 +1,4 @@
-"""Read requests from JSON.
+"""Read processing requests from JSON.
 
 The result is always a valid `RequestSpec`, or a `BadRequestError` with the field.
 """
@@ -14,7 +14,7 @@ from rapid.board.requests.models import RequestSpec
 from rapid.errors import BadRequestError
 
 MAX_BYTES = 256 * 1024
-"""Maximum size of a request: ten times that of a thousand exposure ids with every setting of every payload."""
+"""Maximum size of a request: ten times that of a thousand exposure ids with every setting of every pipeline step."""
 
 MAX_QUOTED_LENGTH = 60
 """Maximum number of characters of an invalid value that a message quotes."""
@@ -25,7 +25,7 @@ def _reject_constant(name: str) -> Any:
 
 
 def read_json(text: str | bytes, *, what: str = "request") -> Any:
-    """Read a JSON document.
+    """Read a JSON document. ``what`` is the field name for error messages.
 
     Raises
     ------
@@ -74,28 +74,28 @@ def read_request(text: str | bytes) -> RequestSpec:
 
 def _convert_validation_error(error: ValidationError) -> BadRequestError:
     # A union reports the errors of every branch. Prefer the deepest one, and among those a validator's own error.
-    deepest = max(
+    deepest_error = max(
         error.errors(include_url=False),
         key=lambda detail: (len(_strip_union_branches(detail["loc"])), detail["type"] == "value_error"),
     )
-    path = _strip_union_branches(deepest["loc"])
-    reason = deepest["msg"].removeprefix("Value error, ")
-    value = deepest.get("input")
-    if deepest["type"] == "extra_forbidden":
+    path = _strip_union_branches(deepest_error["loc"])
+    reason = deepest_error["msg"].removeprefix("Value error, ")
+    value = deepest_error.get("input")
+    if deepest_error["type"] == "extra_forbidden":
         from rapid.base.text.validation_errors import (
             describe_error,  # deferred, because it loads YAML
         )
 
-        return BadRequestError(".".join(path)[:200], describe_error(dict(deepest), RequestSpec))
-    # Checks of several fields put the field into the message: "run: prompt is ...".
-    field, colon, rest = reason.partition(": ")
+        return BadRequestError(".".join(path)[:200], describe_error(dict(deepest_error), RequestSpec))
+    # Validators that check several fields put the field's name at the start of the message: "run: prompt is ...".
+    field, colon, reason_without_field = reason.partition(": ")
     if (
-        deepest["type"] == "value_error"
+        deepest_error["type"] == "value_error"
         and colon
         and field.replace(".", "").replace("_", "").isalnum()
         and " " not in field
     ):
-        path, reason = [*path, field], rest
+        path, reason = [*path, field], reason_without_field
     elif isinstance(value, str | int | float) and not isinstance(value, bool):
         reason += (
             f", not {str(value)[:MAX_QUOTED_LENGTH]!r}"
@@ -107,11 +107,11 @@ def _convert_validation_error(error: ValidationError) -> BadRequestError:
 
 def _strip_union_branches(loc: tuple[int | str, ...]) -> list[str]:
     """Return the path of a value, without the names of a union's branches."""
-    return [str(part) for part in loc if not _is_branch(part)]
+    return [str(part) for part in loc if not _is_union_branch(part)]
 
 
-def _is_branch(part: int | str) -> bool:
+def _is_union_branch(part: int | str) -> bool:
     return isinstance(part, str) and (
-        any(mark in part for mark in "[(-")
+        any(character in part for character in "[(-")
         or part in {"ExposureRange", "int", "str", "constrained-str", "function-before"}
     )

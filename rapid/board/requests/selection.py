@@ -1,4 +1,4 @@
-"""Selections: the subject of a request, which also decides its kind."""
+"""Selections: what a processing request applies to, which also decides its kind. A *calib* is a calibration product."""
 
 from collections.abc import Container, Iterator
 from dataclasses import dataclass
@@ -24,7 +24,7 @@ class ExposureRange(RequestModel):
     last: ExposureId
 
     @model_validator(mode="after")
-    def _in_order(self) -> "ExposureRange":
+    def _check_order(self) -> "ExposureRange":
         if self.last < self.first:
             raise ValueError(f"the last exposure, {self.last}, is before the first, {self.first}")
         if exposure_id_to_day_obs(self.last) != exposure_id_to_day_obs(self.first):
@@ -61,7 +61,7 @@ class GroupExposures(RequestModel):
 
 
 class SequenceExposures(RequestModel):
-    """The exposures of a sequence by CURINDEX and MAXINDEX; also those still to be taken."""
+    """The exposures of a sequence, including future ones, by the header keys CURINDEX (index) and MAXINDEX (size)."""
 
     of: ExposureId = Field(description="Any exposure of the sequence.")
 
@@ -86,7 +86,7 @@ class AffectedExposures(RequestModel):
     )
 
     @model_validator(mode="after")
-    def _check_one_source(self) -> "AffectedExposures":
+    def _check_calib_or_exposure(self) -> "AffectedExposures":
         if (self.calib is None) == (self.exposure is None):
             raise ValueError("give either calib or exposure")
         if self.replacement is not None and self.calib is None:
@@ -136,14 +136,16 @@ class RequestKind:
     needs: tuple[str, ...] = ()
 
 
-_PROCESSING = ("detectors", "pipeline", "config", "run", "requirements")
+_PROCESSING_FIELDS = ("detectors", "pipeline", "config", "run", "requirements")
 _EXPOSURES_KIND = RequestKind(
-    "exposures", "fulfil:ExposureFulfilment", allows=(*_PROCESSING, "combine", "guaranteed", "when_whole", "arrival_s")
+    "exposures",
+    "fulfil:ExposureFulfilment",
+    allows=(*_PROCESSING_FIELDS, "combine", "guaranteed", "when_whole", "arrival_s"),
 )
 
 
 class Selection(RequestModel):
-    """The subject of a request: exactly one field is set."""
+    """What a request applies to: exactly one field is set."""
 
     exposures: Annotated[tuple[ExposureItem, ...] | None, _EXPOSURES_KIND] = Field(
         default=None,
@@ -160,8 +162,10 @@ class Selection(RequestModel):
     calibs: Annotated[CalibSelection | None, RequestKind("an action on calibs", "decide_calibs:CalibFulfilment")] = None
     campaign: Annotated[
         CampaignSelection | None,
-        RequestKind("a campaign", "campaign:CampaignFulfilment", allows=_PROCESSING, needs=("run",)),
-    ] = Field(default=None, description="Exposures of whole nights, processed as backlog in a run of their own.")
+        RequestKind("a campaign", "campaign:CampaignFulfilment", allows=_PROCESSING_FIELDS, needs=("run",)),
+    ] = Field(
+        default=None, description="Exposures of whole nights, processed at low priority under a run name of their own."
+    )
     time: Annotated[
         TimeSpan | None,
         RequestKind("a time span", "analysis:AnalysisFulfilment", allows=("config",), needs=("analysis",)),
@@ -174,12 +178,14 @@ class Selection(RequestModel):
 
     @model_validator(mode="after")
     def _check_one_field(self) -> "Selection":
-        given = [name for name, value in self if value is not None]
-        if len(given) != 1:
-            raise ValueError(f"give exactly one of {', '.join(KINDS)}; got {', '.join(given) or 'none'}")
-        n = sum(item.last - item.first + 1 if isinstance(item, ExposureRange) else 1 for item in self.exposures or ())
-        if n > MAX_EXPOSURES:
-            raise ValueError(f"{n} exposures are too many; {MAX_EXPOSURES} at most")
+        set_fields = [name for name, value in self if value is not None]
+        if len(set_fields) != 1:
+            raise ValueError(f"give exactly one of {', '.join(KINDS)}; got {', '.join(set_fields) or 'none'}")
+        n_exposures = sum(
+            item.last - item.first + 1 if isinstance(item, ExposureRange) else 1 for item in self.exposures or ()
+        )
+        if n_exposures > MAX_EXPOSURES:
+            raise ValueError(f"{n_exposures} exposures are too many; {MAX_EXPOSURES} at most")
         return self
 
     def without_gaps(self, existing: Container[int]) -> "Selection":

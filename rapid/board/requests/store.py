@@ -1,35 +1,35 @@
-"""The clients for requests: `RequestBoard` is blocking, and `AsyncRequestBoard` is for asyncio."""
+"""The Redis clients for processing requests: `RequestBoard` is blocking, and `AsyncRequestBoard` is for asyncio."""
 
 from typing import Any
 
 from rapid.board.dispatch.connection import AsyncConnection, BlockingConnection
-from rapid.board.dispatch.operation import Awaited, Blocking
+from rapid.board.dispatch.operation import AsyncClient, BlockingClient
 from rapid.board.requests.commands import MAX_REFUSED_BYTES, RequestCommands
 from rapid.board.requests.models import RequestRecord
 
 __all__ = ["MAX_REFUSED_BYTES", "AsyncRequestBoard", "RequestBoard", "record_to_json"]
 
 
-class RequestBoard(RequestCommands, Blocking):
+class RequestBoard(RequestCommands, BlockingClient):
     """The requests of one camera over a blocking connection, for scripts.
 
     Parameters
     ----------
     connection
-        The connection of a `Board`, or another one.
+        A connection to Redis, which may be shared with a job queue client (`Board`).
     """
 
     def __init__(self, connection: BlockingConnection, camera: str) -> None:
         RequestCommands.__init__(self, camera)
-        Blocking.__init__(self, connection)
+        BlockingClient.__init__(self, connection)
 
 
-class AsyncRequestBoard(RequestCommands, Awaited):
+class AsyncRequestBoard(RequestCommands, AsyncClient):
     """The requests of one camera over an asyncio connection: the same methods as `RequestBoard`, awaited."""
 
     def __init__(self, connection: AsyncConnection, camera: str) -> None:
         RequestCommands.__init__(self, camera)
-        Awaited.__init__(self, connection)
+        AsyncClient.__init__(self, connection)
 
 
 def record_to_json(record: RequestRecord) -> dict[str, Any]:

@@ -1,4 +1,4 @@
-"""The time span of an analysis."""
+"""The time span for which a user requests an analysis, such as that of the mount's jitter."""
 
 import re
 from datetime import UTC, datetime, timedelta
@@ -12,20 +12,20 @@ MAX_SPAN = timedelta(days=31)
 LAST_HALF_HOUR = ("30m", "now")
 
 YEARS = range(1970, 2262)
-"""The years that InfluxDB can represent, because it counts nanoseconds since 1970 in 64 bits."""
+"""The years that InfluxDB, the telemetry database, can represent: it counts nanoseconds since 1970 in 64 bits."""
 
 _RELATIVE_TIME = re.compile(r"-?(\d{1,5}(?:\.\d+)?) ?(s|m|min|h|d)")
-_SECONDS = {"s": 1, "m": 60, "min": 60, "h": 3600, "d": 86_400}
+_SECONDS_PER_UNIT = {"s": 1, "m": 60, "min": 60, "h": 3600, "d": 86_400}
 
 
-def _read_moment(value: Any) -> Any:
+def _parse_time(value: Any) -> Any:
     if not isinstance(value, str):
         return value
     text, now = value.strip(), datetime.now(UTC).replace(microsecond=0)
     if text.lower() == "now":
         return now
-    if ago := _RELATIVE_TIME.fullmatch(text):
-        return now - timedelta(seconds=float(ago[1]) * _SECONDS[ago[2]])
+    if relative_time := _RELATIVE_TIME.fullmatch(text):
+        return now - timedelta(seconds=float(relative_time[1]) * _SECONDS_PER_UNIT[relative_time[2]])
     try:
         return datetime.fromisoformat(text.removesuffix("UTC").strip())
     except ValueError:
@@ -43,5 +43,5 @@ def _check_span(span: tuple[datetime, datetime]) -> tuple[datetime, datetime]:
     return begin, end
 
 
-Moment = Annotated[datetime, BeforeValidator(_read_moment)]
+Moment = Annotated[datetime, BeforeValidator(_parse_time)]
 TimeSpan = Annotated[tuple[Moment, Moment], AfterValidator(_check_span)]

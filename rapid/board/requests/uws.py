@@ -1,7 +1,9 @@
-"""The UWS job interface that OCPS uses to run pipelines, so that OCPS only needs to be given another URL.
+"""The job interface (IVOA Universal Worker Service, UWS) through which Rubin's OCPS runs pipelines.
 
-OCPS (indices 1-3) sends ``PUT /job``, asks ``GET /job/{id}`` until the phase is final, and aborts with ``DELETE /job/{id}``;
-the JSON is that of the UWS worker. A job is a request: the last part of PIPELINE_URL names the pipeline, DATA_QUERY the
+OCPS is the service with which observing scripts start pipelines. To use Rapid Analysis, it only needs another URL.
+
+OCPS sends ``PUT /job``, asks ``GET /job/{id}`` until the phase is final, and aborts with ``DELETE /job/{id}``;
+the JSON is that of Rubin's UWS server. A job is a request: the last part of PIPELINE_URL names the pipeline, DATA_QUERY the
 exposures and detectors, and RUN_OPTIONS may change settings. Phase and results are those of the processing.
 
 OCPS shows only the status code of an HTTP error. A refused job is therefore returned in the phase ``error``, with the reason.
@@ -23,8 +25,8 @@ from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal
 from rapid.base.text.validation_errors import locate_first_error
 from rapid.board.requests.errors import QueueFullError, to_request_fault
 from rapid.board.requests.http import (
-    ERRORS,
-    NOT_FOUND,
+    COMMON_ERROR_RESPONSES,
+    NOT_FOUND_RESPONSES,
     cancel_and_wait,
     make_too_many_waiters_response,
     post_and_wait,
@@ -39,7 +41,7 @@ from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError, NotFoundError
 
-RUN_ID = r"^[-._A-Za-z0-9]{1,63}$"
+RUN_ID_PATTERN = r"^[-._A-Za-z0-9]{1,63}$"
 DEADLINE_S = 24 * 3600.0
 """Deadline of a job. It is long because OCPS sets no deadline and aborts jobs itself."""
 
@@ -59,12 +61,12 @@ PHASES = {
 }
 
 OVERFLOW_ID = re.compile(r"no-room-([0-9]{13})")
-"""Id of a job that did not fit into the inbox. It is not stored, and its response is derived from the id."""
+"""Id of a job that was refused because too many requests wait. It is not stored; its response is derived from the id."""
 
 _OPTION = re.compile(r"([A-Za-z_]\w*):([A-Za-z_][\w.]*)=(.*)", re.DOTALL)
 _CALIB_PIPELINE_NAME = re.compile(r"cp(Bias|Dark|Flat|Ptc|Linearizer|Crosstalk|Defects)")
 _GAINS_PART_NAME = re.compile(r"(?:cpPtc|gen|cp)?Gains?FromFlatPairs", re.IGNORECASE)
-"""The names that the summit's pipelines have used for the part of cpPtc that only measures gains."""
+"""The names that Rubin's pipelines have used for the part of cpPtc (photon transfer curve) that only measures gains."""
 
 _basic = HTTPBasic(
     auto_error=False, description="For clients that take credentials from the URL: the token as password."
@@ -81,9 +83,9 @@ class Variable(NoExtraFieldsModel):
 class JobRequest(BaseModel):
     """Body of ``PUT /job``."""
 
-    model_config = ConfigDict(extra="ignore")  # a worker ignores unknown fields
+    model_config = ConfigDict(extra="ignore")  # like Rubin's UWS server
 
-    run_id: str | None = Field(default=None, pattern=RUN_ID)
+    run_id: str | None = Field(default=None, pattern=RUN_ID_PATTERN)
     command: str = Field(default="", max_length=20_000)
     url: str | None = Field(default=None, max_length=2000)
     commit_ref: str | None = Field(default=None, max_length=200)
@@ -134,10 +136,10 @@ def read_job(
         variable_by_field = {"pipeline": "environment.PIPELINE_URL", "config": "environment.RUN_OPTIONS"}
         field = variable_by_field.get(error.field.split(".")[0], "environment.DATA_QUERY")
         raise BadRequestError(field, error.message) from error
-    return spec, {**_echo(job), "ignored": " ".join(ignored)[:1000]}
+    return spec, {**_select_echoed_values(job), "ignored": " ".join(ignored)[:1000]}
 
 
-def _echo(job: JobRequest) -> dict[str, str]:
+def _select_echoed_values(job: JobRequest) -> dict[str, str]:
     """Return the values of a job that its responses echo."""
     return {
         "run_id": job.run_id or "",
@@ -149,8 +151,8 @@ def _echo(job: JobRequest) -> dict[str, str]:
 def _translate_pipeline(name: str, parts: list[str], registry: PipelineRegistry) -> dict[str, Any]:
     """Return the request fields for a pipeline, or for the subset of its parts that the URL names after ``#``.
 
-    The summit's calib pipelines, such as cpBias, map to the request's ``combine``. For other pipelines, the parts are
-    the payloads, and the pipeline runs up to and including the last payload that is named.
+    Rubin's calibration pipelines, such as cpBias, map to the request's ``combine``. For other pipelines, the parts are
+    the payloads (steps), and the pipeline runs up to and including the last one that is named.
 
     Raises
     ------
@@ -168,15 +170,19 @@ def _translate_pipeline(name: str, parts: list[str], registry: PipelineRegistry)
         if parts and name not in parts and (indices := [steps.index(part) for part in parts if part in steps]):
             fields["config"] = {PIPELINE_CONFIG_KEY: {LAST_PAYLOAD_KEY: steps[max(indices)]}}
     else:
-        if _fold_name(name).startswith("verify"):
+        if _normalize_name(name).startswith("verify"):
             kinds = ", ".join(f"verify{kind.title()}" for kind in _list_verifiers(registry))
             raise BadRequestError("environment.PIPELINE_URL", f"{name[:60]} is not available here: use one of {kinds}")
         # Convert the name to the form that a site would use. The head then reports if there is no such pipeline.
         return {"pipeline": re.sub(r"(?<=[a-z0-9])(?=[A-Z])|-", "_", name).lower()}
     for part in parts:
         if part not in valid_parts:
-            has = f"has the parts {', '.join(valid_parts[1:])}" if valid_parts[1:] else "only runs as a whole"
-            raise BadRequestError("environment.PIPELINE_URL", f"{name} has no part {part[:60]!r} here: it {has}")
+            valid_parts_hint = (
+                f"has the parts {', '.join(valid_parts[1:])}" if valid_parts[1:] else "only runs as a whole"
+            )
+            raise BadRequestError(
+                "environment.PIPELINE_URL", f"{name} has no part {part[:60]!r} here: it {valid_parts_hint}"
+            )
     return fields
 
 
@@ -187,8 +193,8 @@ def _find_pipeline(name: str, registry: PipelineRegistry) -> Pipeline | None:
     for the other image types.
     """
     by_name = {f"verify{kind}": pipeline for kind, pipeline in _list_verifiers(registry).items()}
-    by_name |= {_fold_name(pipeline.name): pipeline for pipeline in registry.pipelines}
-    return registry.get(name) or by_name.get(_fold_name(name))
+    by_name |= {_normalize_name(pipeline.name): pipeline for pipeline in registry.pipelines}
+    return registry.get(name) or by_name.get(_normalize_name(name))
 
 
 def _list_verifiers(registry: PipelineRegistry) -> dict[str, Pipeline]:
@@ -196,7 +202,7 @@ def _list_verifiers(registry: PipelineRegistry) -> dict[str, Pipeline]:
     return {pipeline.name: pipeline for pipeline in registry.pipelines if pipeline.verifies == pipeline.name}
 
 
-def _fold_name(name: str) -> str:
+def _normalize_name(name: str) -> str:
     return re.sub(r"[-_]", "", name).lower()
 
 
@@ -227,7 +233,7 @@ def _format_time(ms: int | None) -> str | None:
 
 
 def make_job_document(record: RequestRecord, base_url: str) -> dict[str, Any]:
-    """Return a job as the UWS worker's JSON has it.
+    """Return a job in the JSON format of Rubin's UWS server.
 
     Parameters
     ----------
@@ -250,7 +256,7 @@ def make_job_document(record: RequestRecord, base_url: str) -> dict[str, Any]:
             for exposure in record.answer.exposures
             for kind, key in exposure.products.items()
         ]
-    ended = record.finished_ms or record.created_ms
+    ended_ms = record.finished_ms or record.created_ms
     progress = record.progress
     return {
         "jobId": record.request_id,
@@ -261,7 +267,7 @@ def make_job_document(record: RequestRecord, base_url: str) -> dict[str, Any]:
         "startTime": _format_time(record.started_ms),
         "endTime": _format_time(record.finished_ms),
         "executionDuration": duration,
-        "destruction": _format_time(ended + int(RETENTION.total_seconds() * 1000)),
+        "destruction": _format_time(ended_ms + int(RETENTION.total_seconds() * 1000)),
         "parameters": {"command": record.outside.get("command", ""), "environment": environment},
         "results": results,
         "errorSummary": {"message": f"{record.error.code}: {record.error.message}"} if record.error else None,
@@ -286,8 +292,8 @@ def uws_routes(
     registry: PipelineRegistry | None = None,
 ) -> APIRouter:
     """Return ``PUT /job``, ``GET /job/{id}`` and ``DELETE /job/{id}``."""
-    router = APIRouter(tags=["OCPS"], responses=ERRORS)
-    waiting = waiters or Waiters()
+    router = APIRouter(tags=["OCPS"], responses=COMMON_ERROR_RESPONSES)
+    waiter_registry = waiters or Waiters()
     # The id has no pattern, so that the id of a job on another UWS server gives 404 (not found) and not 422.
     job_id = Annotated[str, PathParameter(max_length=1000, description="Id from the response to PUT.")]
 
@@ -295,7 +301,7 @@ def uws_routes(
         """Return the user."""
         return access.may_change(request)
 
-    def answer(request: Request, record: RequestRecord, status: int = 200) -> Response:
+    def make_job_response(request: Request, record: RequestRecord, status: int = 200) -> Response:
         base = str(request.base_url).rstrip("/")
         return JSONResponse(make_job_document(record, base), status_code=status)
 
@@ -305,25 +311,29 @@ def uws_routes(
     async def start_job(request: Request, principal: Annotated[Principal, Depends(may_change)]) -> Response:
         """Start a job and return it. A job that cannot be read is in the phase ``error``, with the reason."""
         body = await request.body()
-        outside: dict[str, str] = {}
+        echoed_values: dict[str, str] = {}
         try:
             try:
                 document = await asyncio.to_thread(read_json, body)
-                outside = {"run_id": str(document.get("run_id") or "")[:200]} if isinstance(document, dict) else {}
+                echoed_values = (
+                    {"run_id": str(document.get("run_id") or "")[:200]} if isinstance(document, dict) else {}
+                )
                 job = _read_body(document)
-                outside = _echo(job)
-                spec, outside = await asyncio.to_thread(read_job, job, instrument=instrument, registry=registry)
-                record = await post_and_wait(board, spec, by=principal.name, source="uws", outside=outside)
+                echoed_values = _select_echoed_values(job)
+                spec, echoed_values = await asyncio.to_thread(read_job, job, instrument=instrument, registry=registry)
+                record = await post_and_wait(board, spec, by=principal.name, source="uws", outside=echoed_values)
             except BadRequestError as error:
                 fault = to_request_fault(error)
-                ticket = await board.report_refused(body, by=principal.name, door="uws", fault=fault, outside=outside)
+                ticket = await board.report_refused(
+                    body, by=principal.name, door="uws", fault=fault, outside=echoed_values
+                )
                 record = await board.read(ticket)
         except QueueFullError:
             record = _make_overflow_record(f"no-room-{time.time_ns() // 1_000_000:013d}", board.camera)
-            record = record.model_copy(update={"outside": outside})
-        return answer(request, record)
+            record = record.model_copy(update={"outside": echoed_values})
+        return make_job_response(request, record)
 
-    @router.get("/job/{request_id}", summary="A job", responses=NOT_FOUND)
+    @router.get("/job/{request_id}", summary="A job", responses=NOT_FOUND_RESPONSES)
     async def show_job(
         request: Request,
         request_id: job_id,
@@ -335,17 +345,19 @@ def uws_routes(
         record = await _read_record(board, request_id)
         if wait > 0 and not record.state.is_final:
             try:
-                record = await waiting.wait(board, record, timeout_s=wait)
+                record = await waiter_registry.wait(board, record, timeout_s=wait)
             except TooManyWaitersError:
                 return make_too_many_waiters_response()
-        return answer(request, record)
+        return make_job_response(request, record)
 
-    @router.delete("/job/{request_id}", summary="Abort a job", responses=WRITE_ERROR_RESPONSES | NOT_FOUND)
+    @router.delete("/job/{request_id}", summary="Abort a job", responses=WRITE_ERROR_RESPONSES | NOT_FOUND_RESPONSES)
     async def abort_job(
         request: Request, request_id: job_id, principal: Annotated[Principal, Depends(may_change)]
     ) -> Response:
         """Abort the job; an ended job does not change."""
-        return answer(request, await cancel_and_wait(board, await _read_record(board, request_id), by=principal.name))
+        return make_job_response(
+            request, await cancel_and_wait(board, await _read_record(board, request_id), by=principal.name)
+        )
 
     return router
 

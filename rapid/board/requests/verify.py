@@ -1,4 +1,4 @@
-"""Summarise the verification or the gains of a calib that a request has built.
+"""Summarise the verification or the gains of a calib (a calibration product) that a request has built.
 
 The job that built the calib has verified it (`rapid.worker.verify`). This module combines the outcomes, without I/O.
 """
@@ -31,7 +31,7 @@ def make_calib_answer(
         Detectors without usable inputs; they do not count as failures.
     """
     failures: list[AmpTest] = []
-    failing: dict[str, dict[str, None]] = {}
+    failing_amps: dict[str, dict[str, None]] = {}
     not_tested = dict(not_built)
     calib_ids, states = {}, {}
     outcomes: list[Outcome] = [Outcome.NOT_MEASURED] * len(not_tested)
@@ -52,7 +52,9 @@ def make_calib_answer(
             not_tested[name] = f"not measured: {', '.join(verification.not_measured[:10]) or 'it has no tests'}"
         for test in verification.results():
             if test.outcome is Outcome.FAIL:
-                failing.setdefault(name, {})[test.amp or "DET"] = None
+                failing_amps.setdefault(name, {})[test.amp or "DET"] = (
+                    None  # "DET" stands for a test of the whole detector
+                )
                 failures.append(_as_failure(test))
     outcome = worst_outcome(outcomes)
     return CalibAnswer(
@@ -63,7 +65,7 @@ def make_calib_answer(
         outcome=outcome.value,
         states=states,
         n_amps=n_amps,
-        failing_amps={detector: tuple(amps) for detector, amps in failing.items()},
+        failing_amps={detector: tuple(amps) for detector, amps in failing_amps.items()},
         failures=tuple(failures[:MAX_REPORTED_FAILURES]),
         not_tested={**not_tested, **(unusable or {})},
     )

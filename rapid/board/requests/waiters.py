@@ -1,7 +1,7 @@
 """Let HTTP clients wait for requests (long polling and event streams).
 
 A waiting client holds no connection to Redis, because the reader of the event stream wakes those whose request has
-changed. Any number of waiting notebooks therefore takes no resources from pages and other clients.
+changed. Any number of waiting notebooks therefore takes no resources from the web pages and other clients.
 """
 
 import asyncio
@@ -21,7 +21,7 @@ MAX_WAITERS = 1000
 MAX_CONCURRENT_READS = 8
 """Maximum number of streams that read from Redis concurrently, because one event can wake all of them."""
 
-RECHECK_S = 15.0
+RECHECK_INTERVAL_S = 15.0
 """Time after which a request is read again without an event, because Redis may have lost the event."""
 
 
@@ -35,7 +35,7 @@ class Waiters:
     def __init__(self, limit: int = MAX_WAITERS) -> None:
         self._limit = limit
         self._n_waiting: Counter[bool] = Counter()
-        self._reads = asyncio.Semaphore(MAX_CONCURRENT_READS)
+        self._read_slots = asyncio.Semaphore(MAX_CONCURRENT_READS)
         self._events: defaultdict[str, set[asyncio.Event]] = defaultdict(set)
 
     def wake(self, request_id: str | None = None) -> None:
@@ -75,12 +75,12 @@ class Waiters:
                     if record.state.is_final or (after_version is not None and record.version > after_version):
                         break
                     async with release_slot():
-                        await wait_for_event(changed, RECHECK_S)
+                        await wait_for_event(changed, RECHECK_INTERVAL_S)
         return record
 
     async def changes(self, board: AsyncRequestBoard, request_id: str, after: str) -> list[tuple[str, RequestChange]]:
         """Return a request's changes after an entry; none while Redis is unavailable. Raises `NotFoundError`."""
-        async with self._reads:
+        async with self._read_slots:
             with contextlib.suppress(StoreError):
                 await board.read(request_id)
                 return await board.changes(request_id, after, timeout_s=0.0)

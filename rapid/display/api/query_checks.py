@@ -6,7 +6,7 @@ Each error names the invalid field and the valid values.
 from collections.abc import Iterable
 from datetime import UTC, date, datetime
 
-from rapid.board.campaign.named_exposures import ExposureLookup, TypedExposures
+from rapid.board.campaign.named_exposures import EnteredExposures, ExposureLookup
 from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.camera.models import Camera
 from rapid.display.live.reader import EventReader
@@ -21,7 +21,7 @@ class UnknownExposureError(BadRequestError):
 
 
 async def check_exposures(
-    reader: EventReader, known_exposures: ExposureLookup, requested_exposures: Iterable[TypedExposures], *, field: str
+    reader: EventReader, known_exposures: ExposureLookup, requested_exposures: Iterable[EnteredExposures], *, field: str
 ) -> None:
     """Raise `UnknownExposureError` if an exposure does not exist. The message suggests the nearest existing one."""
     current_night_ids = reader.night.exposures.keys()

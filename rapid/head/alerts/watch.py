@@ -11,7 +11,7 @@ from typing import Any
 import structlog
 
 from rapid.base.runtime.tasks import run_until_first_ends
-from rapid.board.dispatch.event_feed import Follower
+from rapid.board.dispatch.event_feed import EventSubscription
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.board.dispatch.waiting import count_overdue_summaries
 from rapid.board.next_visit.store import get_announced
@@ -148,7 +148,7 @@ class AlertService(LeaderService):
         limit_s = self._settings.max_exposure_age_s
         return limit_s is not None and moment is not None and (now - moment).total_seconds() > limit_s
 
-    async def _follow_events(self, follower: Follower) -> None:
+    async def _follow_events(self, follower: EventSubscription) -> None:
         while True:
             events = await follower.read()
             if any(event.data.get("what") == NIGHT_STATE for event in events):

@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 import structlog
 
 from rapid.board.dispatch.commands import MAX_RECENT
-from rapid.board.dispatch.event_feed import WAIT_S
+from rapid.board.dispatch.event_feed import EVENT_READ_TIMEOUT_S
 from rapid.board.dispatch.models import BatchKey, BatchState, BoardStatus, Event, EventKind
 from rapid.board.dispatch.redo import RedoSkipped
 from rapid.board.requests.models import PROMPT
@@ -86,7 +86,7 @@ class CalibBuilder(LeaderService):
 
     def _next_check_delay_s(self) -> float:
         """Return the time until a night must be checked again [s]."""
-        max_wait_s = UNGROUPED_POLL_INTERVAL_S if self._late_calib_reprocessor.has_more_work else WAIT_S
+        max_wait_s = UNGROUPED_POLL_INTERVAL_S if self._late_calib_reprocessor.has_more_work else EVENT_READ_TIMEOUT_S
         return min(max_wait_s, max(0.1, min(self._next_check_s.values(), default=math.inf) - time.monotonic()))
 
     async def _enqueue_due_builds(self, day_obs: int) -> None:
@@ -135,7 +135,7 @@ class CalibBuilder(LeaderService):
         # Keep polling while anything is pending, because the timeout for missing raws expires without an event.
         is_night_done = not exposures_without_summary and all(is_finished_by_build.values()) and not any(was_enqueued)
         has_open_sequence = any(sequence.valid_from is not None and not sequence.is_complete for sequence in sequences)
-        wait_s = UNGROUPED_POLL_INTERVAL_S if has_open_sequence else math.inf if is_night_done else WAIT_S
+        wait_s = UNGROUPED_POLL_INTERVAL_S if has_open_sequence else math.inf if is_night_done else EVENT_READ_TIMEOUT_S
         self._next_check_s[day_obs] = time.monotonic() + wait_s
 
     async def _rebuild_with_late_calibs(self, sequence: CalibSequence) -> bool:

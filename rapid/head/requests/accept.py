@@ -142,7 +142,7 @@ class RequestIntake:
         if isinstance(spec.detectors, str):
             named_patterns = dict((await self._control.read()).state.patterns)
         return await asyncio.to_thread(
-            check_spec, spec, self._context.camera, self._context.registry, named=named_patterns
+            check_spec, spec, self._context.camera, self._context.registry, saved_patterns=named_patterns
         )
 
     async def watch_inbox(self) -> None:

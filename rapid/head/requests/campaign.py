@@ -151,7 +151,11 @@ class CampaignFulfilment(Fulfilment):
     async def _start_exposure(self, candidate: CampaignExposure, now_ms: int) -> None:
         """Enqueue the missing detectors of one exposure."""
         exposure = await self._find_exposure(candidate)
-        detectors_without_raws = candidate.gone if self._detectors is None else candidate.gone & self._detectors
+        detectors_without_raws = (
+            candidate.detectors_without_raw
+            if self._detectors is None
+            else candidate.detectors_without_raw & self._detectors
+        )
         # With ``holes``, the campaign only fills in missing results.
         if detectors_without_raws and not self._selection.holes:
             names = ", ".join(self._detector_name(detector) for detector in sorted(detectors_without_raws)[:6])
@@ -160,12 +164,12 @@ class CampaignFulfilment(Fulfilment):
                 candidate.exposure_id, "", f"raws are gone: {names}{overflow_text}", len(detectors_without_raws)
             )
         if exposure is None:
-            if not candidate.gone:
+            if not candidate.detectors_without_raw:
                 self._tally.add_failure(candidate.exposure_id, "", "it has no readable raw", 1)
             return
         requested_detectors = self._select_detectors(candidate, exposure)
         if not requested_detectors:
-            if not self._selection.holes and not candidate.gone:
+            if not self._selection.holes and not candidate.detectors_without_raw:
                 self._tally.add_failure(candidate.exposure_id, "", "the wanted detectors have no raw", 1)
             return
         processor = ExposureProcessor(self._backlog_record, requested_detectors, self._context)
@@ -181,7 +185,7 @@ class CampaignFulfilment(Fulfilment):
             available &= self._context.camera.science_ids
         if self._detectors is not None:
             available &= self._detectors
-        return available - candidate.finished if self._selection.holes else available
+        return available - candidate.finished_detectors if self._selection.holes else available
 
     async def _find_exposure(self, candidate: CampaignExposure) -> LocatedExposure | None:
         """Locate an exposure's raws: among this head's arrivals, or else in the listing of the raw directory or bucket."""

@@ -15,7 +15,7 @@ import structlog
 from rapid.base.runtime.backoff import wait_for_event
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.tasks import cancel, run_until_first_ends
-from rapid.board.dispatch.event_feed import Follower
+from rapid.board.dispatch.event_feed import EventSubscription
 from rapid.board.dispatch.models import Event, EventKind
 from rapid.board.requests.archive import KEEP_MS as ARCHIVE_KEEP_MS
 from rapid.board.requests.archive import RequestArchive
@@ -121,7 +121,7 @@ class RequestServer(LeaderService):
 
     # Fulfilling
 
-    async def _watch_events(self, follower: Follower) -> None:
+    async def _watch_events(self, follower: EventSubscription) -> None:
         while True:
             for event in await follower.read():
                 self._handle_event(event)

@@ -15,7 +15,7 @@ from collections.abc import Iterable
 
 import structlog
 
-from rapid.board.dispatch.event_feed import WAIT_S
+from rapid.board.dispatch.event_feed import EVENT_READ_TIMEOUT_S
 from rapid.board.dispatch.models import BatchKey, BatchSpec, BatchState, Event, EventKind, Priority
 from rapid.board.dispatch.redo import RedoSkipped
 from rapid.board.requests.models import PROMPT
@@ -113,9 +113,10 @@ class AfterburnerScheduler(LeaderService):
     @property
     def _read_timeout_s(self) -> float:
         if not self._partial_since_s:
-            return WAIT_S
+            return EVENT_READ_TIMEOUT_S
         return min(
-            max(min(self._partial_since_s.values()) + self._partial_summary_timeout_s - time.monotonic(), 0.05), WAIT_S
+            max(min(self._partial_since_s.values()) + self._partial_summary_timeout_s - time.monotonic(), 0.05),
+            EVENT_READ_TIMEOUT_S,
         )
 
     def _find_newly_summarised(self, events: Iterable[Event]) -> set[BatchKey]:

@@ -1,38 +1,47 @@
 #!lua name=rapid_v1
--- The board of one instrument. KEYS[1] is its prefix, "rapid:{INSTRUMENT}:"; the braces put all keys of an instrument
+-- The job queue of one instrument. KEYS[1] is its prefix, "rapid:{INSTRUMENT}:"; the braces put all keys of an instrument
 -- into one cluster slot. Every function is one atomic transition. Keys, types and expiry: rapid/board/dispatch/keys.py.
 --
--- Words used below:
---   c        context of one call: P prefix, now board time (ms), and values read once
---   batch    id of a batch; detector: its number as text; job: batch .. '.' .. detector on three digits
---   score    order * 2 + 1; order * 2 for jobs that are backlog whatever their exposure. Higher goes first, so that one
---            ZSET is "current before backlog, newest exposure first" (I5) and no job moves when a newer exposure comes.
---   lease    'token|worker|class|since|state'; state is held, done, failed, released or expired
---   timer    member of the timers ZSET: a letter and the id of its object:
---            L job lease, R job retry, H jobs of a batch held for their preferred workers, G batch gather lease,
---            X batch leaves the backlog, B batch is deleted, W worker gave no sign of life, M the worker mode changed,
---            D dead letter is dropped
+-- Terms used in all of these files:
+--   c        context of one call: P is the key prefix, now the job queue's time (ms); the other fields cache values
+--   f        the values of the hash fields that the preceding HMGET has read, in the same order
+--   batch    id of a batch (all jobs of one pipeline on one exposure)
+--   detector a detector's number as a string
+--   job      id of a job: the batch id, a dot, and the detector's number with three digits
+--   gather   the step that combines the results of a batch's detectors into a summary
+--   current  a job of its pool's newest exposure; all other jobs are backlog
+--   order    the sort key of an exposure, which grows with time
+--   score    order * 2 + 1, or order * 2 for jobs that are forced into the backlog. Higher scores go first, so one sorted
+--            set gives "current before backlog, newest exposure first", and no job moves when a newer exposure arrives.
+--   lease    a worker's temporary claim on a job: token|worker|class|since|state. The class is current or backlog, and
+--            the state is held, done, failed, released or expired.
+--   settled  a detector for which the gather no longer waits, with or without a result
+--   parked   an idle worker that is blocked, waiting for a job
+--   timer    member of the sorted set of timers: a letter and the id of its object:
+--            L job lease ends, R job is retried, H reservation of a batch's jobs for their preferred workers ends,
+--            G gather lease ends, X batch leaves the backlog, B batch is deleted, W worker's heartbeat is overdue,
+--            M worker mode has changed, D dead letter (record of a failed job) is deleted
 
-local EVENTS_KEPT = 20000
-local DEAD_KEPT = 5000
-local DEAD_TTL_MS = 10 * 86400000
-local RECENT_KEPT = 5000
+local MAX_EVENTS = 20000
+local MAX_DEAD_LETTERS = 5000
+local DEAD_LETTER_TTL_MS = 10 * 86400000
+local MAX_RECENT_BATCHES = 5000
 local WAKE_TTL_MS = 60000
-local NEWEST_TTL_MS = 3600000 -- an exposure with a date in the future turns all others into backlog only for this time
+local NEWEST_TTL_MS = 3600000 -- limits how long an exposure with a wrong, future date can turn all others into backlog
 local TIMERS_PER_TICK = 500
 local JOBS_PER_CLAIM = 256
-local COST_WEIGHT = 0.1
-local GATHER_FAILURES = 5
-local AWAY_MS = 1000 -- first pause before a job with an unreadable raw is tried again; the next constant is the longest
-local AWAY_MAX_MS = 30000
-local FROZEN_LOOK_MS = 1000
-local LEAST_LEASE_MS = 1500 -- shortest lease in real time if the clock runs fast, because a process may wait for a core
-local BUILDS = 'build' -- the pool of jobs that combine exposures into calibs
-local SCORES_OF_NIGHT = 200000 -- two scores for each of a night's 100,000 exposure numbers
-local LEASES_TO_LEAVE = 3 -- a worker without a sign of life for this many leases is gone
+local NEWEST_JOB_WEIGHT = 0.1 -- weight of the newest job in the moving average of job durations
+local MAX_GATHER_FAILURES = 5
+local INITIAL_BACKOFF_MS = 1000 -- initial backoff while a raw or a store is unavailable
+local MAX_BACKOFF_MS = 30000
+local FROZEN_POLL_MS = 1000 -- polling interval while the clock is stopped
+local MIN_LEASE_MS = 1500 -- minimum lease in real time on a fast clock, because a process may have to wait for a CPU
+local BUILD_POOL = 'build' -- the pool of jobs that combine exposures into calibs
+local SCORES_PER_NIGHT = 200000 -- two scores for each of a night's 100,000 exposure numbers
+local MAX_MISSED_LEASES = 3 -- a worker without a heartbeat for this many lease periods is removed
 
--- A server whose memory is full refuses functions without these flags. Those that end, delete or read something must run:
--- nothing else frees the board's memory. Functions that add work are registered plainly, and are refused.
+-- A server that is out of memory refuses functions without these flags. Those that finish, delete or read something must
+-- still run, because nothing else frees the job queue's memory. Functions that add work have no flag, and are refused.
 local function register_freeing(name, callback)
   redis.register_function{function_name = name, callback = callback, flags = {'allow-oom'}}
 end
@@ -56,21 +65,21 @@ local function context(keys)
   return {P = keys[1], now = now, server_ms = server_ms, rate = rate, us = t[1] * 1000000 + t[2], control = control, mode = control.mode or 'consuming', newest = {}, pools = {}, batches = {}}
 end
 
--- Convert a wait on the board's clock, which may run faster (clock_rate), to real time. While the clock is stopped,
--- processes are woken when it is moved, and check once a second.
+-- Convert a wait on the job queue's clock, which runs faster in a replay (clock_rate), to real time. While the clock is
+-- stopped, processes are woken when it is advanced, and also poll once a second.
 local function real_ms(c, wait_ms)
   if c.control.clock_at and wait_ms > 0 then
-    return math.max(wait_ms, FROZEN_LOOK_MS)
+    return math.max(wait_ms, FROZEN_POLL_MS)
   end
   return c.rate == 1 and wait_ms or math.ceil(wait_ms / c.rate)
 end
 
--- Leases are longer on a fast clock, because processes cannot give signs of life that much faster.
+-- The duration of a lease on the job queue's clock. It is longer on a fast clock, because heartbeats cannot keep up.
 local function lease_time(c, lease_ms)
-  return c.rate > 1 and math.max(tonumber(lease_ms), LEAST_LEASE_MS * c.rate) or tonumber(lease_ms)
+  return c.rate > 1 and math.max(tonumber(lease_ms), MIN_LEASE_MS * c.rate) or tonumber(lease_ms)
 end
 
--- The same in real time, even if the clock is stopped.
+-- The duration of a lease in real time, even if the clock is stopped.
 local function real_lease_ms(c, lease_ms)
   return math.floor(lease_time(c, lease_ms) / c.rate)
 end
@@ -80,11 +89,11 @@ local function refused(code, what)
 end
 
 local function emit(c, kind, batch, detector, data)
-  redis.call('XADD', c.P .. 'events', 'MAXLEN', '~', EVENTS_KEPT, '*', 'kind', kind, 'at_ms', c.now,
+  redis.call('XADD', c.P .. 'events', 'MAXLEN', '~', MAX_EVENTS, '*', 'kind', kind, 'at_ms', c.now,
     'batch', batch or '', 'detector', detector or '', 'data', data or '{}')
 end
 
--- The same for several detectors, as one entry: detectors separated by commas, data as a list. Readers split it.
+-- Emit the events of several detectors as one entry, with comma-separated detectors and a list of data. Readers split it.
 local function emit_all(c, kind, batch, detectors, data)
   if #detectors == 1 then
     return emit(c, kind, batch, detectors[1], data[1])
@@ -103,8 +112,8 @@ local function call_many(command, key, arguments)
   end
 end
 
--- The same for commands that return a list.
-local function ask_many(command, key, arguments)
+-- Like call_many, for commands that return a list. Returns the concatenated replies.
+local function query_many(command, key, arguments)
   local answers = {}
   for from = 1, #arguments, 1000 do
     local answer = redis.call(command, key, unpack(arguments, from, math.min(from + 999, #arguments)))
@@ -120,12 +129,12 @@ local function split_job(job)
   return batch, tostring(tonumber(detector))
 end
 
-local function job_of(batch, detector)
+local function make_job_id(batch, detector)
   return batch .. '.' .. string.format('%03d', detector)
 end
 
--- Tokens only grow, even after a flush or a log without its end: an old token must not become valid again (I3). So they
--- are never smaller than the time in microseconds. They are texts, because JSON would lose the last digits of a number.
+-- Fencing tokens only grow, even after a flush or a truncated append-only file, so an old token never becomes valid again.
+-- They are at least the time in microseconds. They are strings, because JSON would lose the last digits of a number.
 local function next_tokens(c, n)
   local last = math.max(tonumber(redis.call('GET', c.P .. 'fence') or '0'), c.us) + n
   redis.call('SET', c.P .. 'fence', string.format('%.0f', last))
@@ -148,7 +157,7 @@ end
 local function set_timer(c, timer, when)
   redis.call('ZADD', c.P .. 'timers', when, timer)
   if redis.call('ZRANGE', c.P .. 'timers', 0, 0)[1] == timer then
-    wake(c, 'keeper_wake') -- the process that waits for the first timer must wait for this one now
+    wake(c, 'keeper_wake') -- this is now the earliest timer, so the process that runs the timers must wake sooner
   end
 end
 
@@ -182,7 +191,7 @@ local function touch(c, batch)
 end
 
 -- Set the time when jobs queued now leave the backlog.
-local function age_from_now(c, batch)
+local function reset_backlog_expiry(c, batch)
   local age_ms = redis.call('HGET', c.P .. 'batch:' .. batch, 'backlog_age_ms')
   redis.call('ZADD', c.P .. 'timers', c.now + age_ms, 'X' .. batch)
 end
@@ -200,8 +209,8 @@ local function is_complete(c, batch, final)
   return final == '1' and redis.call('SCARD', c.P .. 'unsettled:' .. batch) == 0
 end
 
--- Whether detectors on the backlog may still give results. These come one by one, and each would trigger a new summary.
-local function awaits_more(c, batch)
+-- Whether detectors that were deferred to the backlog may still give results, each of which would trigger a new summary.
+local function has_deferred_detectors(c, batch)
   for _, reason in ipairs(redis.call('HVALS', c.P .. 'reasons:' .. batch)) do
     if string.sub(reason, 1, 10) == 'superseded' then
       return true
@@ -210,7 +219,7 @@ local function awaits_more(c, batch)
   return false
 end
 
--- Set the gather timer of a batch after any change of its sets (I4).
+-- Set the gather timer of a batch after any change of its sets of detectors.
 local function schedule_gather(c, batch)
   local f = redis.call('HMGET', c.P .. 'batch:' .. batch, 'gathering', 'version', 'gathered_n', 'first_ms', 'gather_ms',
     'regather_ms', 'deadline_ms', 'final', 'regather_at', 'gathered_open', 'awaits_raws')
@@ -227,10 +236,10 @@ local function schedule_gather(c, batch)
       gather_at(c, batch, f[7])
     end
   elseif redis.call('SCARD', c.P .. 'finished:' .. batch) ~= tonumber(f[3]) or (complete and f[10] == '1') or f[11] == '1' then
-    -- The finished set only grows, so its size shows whether it has changed since the last summary. If the last detectors
-    -- ended without a result, the summary must tell that too: calibs and requests wait for their end. So must it if
-    -- the raws that it awaited never came.
-    if complete and not awaits_more(c, batch) then
+    -- The finished set only grows, so its size shows whether it has changed since the last summary. A new summary is also
+    -- needed if the last detectors ended without a result, because calibration builds and requests wait for that. The same
+    -- applies if the last summary was waiting for late raws that never came.
+    if complete and not has_deferred_detectors(c, batch) then
       gather_at(c, batch, c.now)
     else
       local due = tonumber(f[9] or '') or (f[4] or c.now) + f[6]
@@ -245,8 +254,8 @@ local function schedule_gather(c, batch)
   end
 end
 
--- After a result of one detector: set the timer only if the result changes it, which is rare.
-local function note_result(c, batch)
+-- Call this after a detector's result. It reschedules the gather only if the result can change its time, which is rare.
+local function reschedule_after_result(c, batch)
   local key = c.P .. 'batch:' .. batch
   local f = redis.call('HMGET', key, 'first_ms', 'version', 'final')
   if not f[1] then

@@ -1,6 +1,6 @@
--- Queues and placement -------------------------------------------------------------
+-- Queues and the assignment of jobs to workers. See 00_base.lua for the terms. -------
 
-local function newest_of(c, pool)
+local function newest_order(c, pool)
   if not c.newest[pool] then
     local order, until_ms = string.match(c.control['newest:' .. pool] or '', '^(%d+)|(%d+)$')
     c.newest[pool] = order and c.now < tonumber(until_ms) and tonumber(order) or 0
@@ -9,15 +9,15 @@ local function newest_of(c, pool)
 end
 
 local function is_current(c, pool, score)
-  return score % 2 == 1 and (score - 1) / 2 >= newest_of(c, pool)
+  return score % 2 == 1 and (score - 1) / 2 >= newest_order(c, pool)
 end
 
--- ZRANGE bounds of the current jobs of a queue.
-local function first_current(c, pool)
-  return newest_of(c, pool) * 2 + 1
+-- The minimum score of a current job, as a bound for ZCOUNT.
+local function min_current_score(c, pool)
+  return newest_order(c, pool) * 2 + 1
 end
 
--- Remove a job from its queue; owner: the worker in whose own queue it is, if known.
+-- Remove a job from its queue. owner is the worker in whose own queue the job is, if the caller knows it.
 local function unqueue(c, job, pool, detector, owner)
   local P = c.P
   local removed = owner and redis.call('ZREM', P .. 'held:' .. pool, job) or 0
@@ -40,7 +40,7 @@ local function unqueue(c, job, pool, detector, owner)
   return removed
 end
 
--- Remove several jobs from the queue in which choose() found them.
+-- Remove several jobs from the queue in which lease_next_jobs() found them.
 local function unqueue_all(c, jobs, found)
   local P, pool = c.P, found.pool
   if found.place == 'pinned' then
@@ -66,8 +66,8 @@ local function unqueue_all(c, jobs, found)
   end
 end
 
--- Ids of jobs contain no space, so a list of them is a text with spaces.
-local function words(text)
+-- Split a space-separated list of ids.
+local function split_ids(text)
   local list = {}
   for word in string.gmatch(text or '', '%S+') do
     list[#list + 1] = word
@@ -75,12 +75,12 @@ local function words(text)
   return list
 end
 
-local function worker_of(c, id)
+local function read_worker(c, id)
   local f = redis.call('HMGET', c.P .. 'worker:' .. id, 'pools', 'pinned', 'lease_ms', 'jobs', 'preempt', 'preempt_pool', 'limit')
   if not f[1] then
     return nil
   end
-  local worker = {id = id, pools = {}, lease_ms = tonumber(f[3]), jobs = words(f[4]), preempt = f[5] or '', preempt_pool = f[6],
+  local worker = {id = id, pools = {}, lease_ms = tonumber(f[3]), jobs = split_ids(f[4]), preempt = f[5] or '', preempt_pool = f[6],
     limit = tonumber(f[7] or '') or 1}
   for pool in string.gmatch(f[1], '[^,]+') do
     worker.pools[#worker.pools + 1] = pool
@@ -100,13 +100,13 @@ local function unpark(c, worker)
   end
 end
 
--- The message to a worker about jobs of one batch; entries: detector, raw, attempt, token of each.
-local function message_of(c, batch, entries, class, lease_ms, posted_ms, claimed_ms, spec)
+-- Encode the message that gives a worker jobs of one batch. Each entry is: detector, URI of the raw, attempt, token.
+local function encode_jobs(c, batch, entries, class, lease_ms, posted_ms, claimed_ms, spec)
   return cjson.encode({batch = batch, jobs = entries, mode = c.mode, priority = class, lease_ms = lease_ms, posted_ms = tonumber(posted_ms),
     claimed_ms = claimed_ms}) .. '\n' .. spec
 end
 
--- Lease jobs of one batch to a worker. Returns the message for it: facts of the jobs, newline, spec of the batch.
+-- Lease jobs of one batch to a worker. Returns the message for it: the jobs as JSON, a newline, and the batch's spec.
 local function lease(c, jobs, worker, pool, score, is_own)
   local P, detectors = c.P, {}
   local batch = split_job(jobs[1])
@@ -119,8 +119,8 @@ local function lease(c, jobs, worker, pool, score, is_own)
     f = redis.call('HMGET', P .. 'batch:' .. batch, 'spec', 'posted_ms')
     c.batches[batch] = f
   end
-  local raws = ask_many('HMGET', P .. 'raws:' .. batch, detectors)
-  local before = ask_many('HMGET', P .. 'attempts:' .. batch, detectors)
+  local raws = query_many('HMGET', P .. 'raws:' .. batch, detectors)
+  local before = query_many('HMGET', P .. 'attempts:' .. batch, detectors)
   local tokens = next_tokens(c, #jobs)
   local class = is_current(c, pool, score) and 'current' or 'backlog'
   local entries, attempts, leases, affinity = {}, {}, {}, {}
@@ -147,19 +147,19 @@ local function lease(c, jobs, worker, pool, score, is_own)
       redis.call('ZADD', P .. 'stealable:' .. name, c.now, worker.id)
     end
   end
-  return message_of(c, batch, entries, class, real_lease_ms(c, worker.lease_ms), f[2], c.now, f[1])
+  return encode_jobs(c, batch, entries, class, real_lease_ms(c, worker.lease_ms), f[2], c.now, f[1])
 end
 
-local function hand_over(c, id, message)
+local function send_to_worker(c, id, message)
   local key = c.P .. 'wake:' .. id
   redis.call('RPUSH', key, message)
   redis.call('PEXPIRE', key, WAKE_TTL_MS)
 end
 
 -- Lease jobs of one batch to a waiting worker.
-local function give(c, jobs, worker, pool, score, is_own)
+local function lease_to_parked_worker(c, jobs, worker, pool, score, is_own)
   unpark(c, worker)
-  hand_over(c, worker.id, lease(c, jobs, worker, pool, score, is_own))
+  send_to_worker(c, worker.id, lease(c, jobs, worker, pool, score, is_own))
 end
 
 -- Ask a worker to give up its backlog job. Returns whether it was asked.
@@ -185,7 +185,7 @@ local function order_preempt(c, id, pool)
   return true
 end
 
--- Workers of one pool to which a detector is pinned.
+-- The workers of a pool that are pinned to a detector (they process only certain detectors), as a comma-separated list.
 local function pinned_to(c, pool, detector)
   local pins = c.pools[pool]
   if not pins then
@@ -199,32 +199,32 @@ local function pinned_to(c, pool, detector)
   return pins[detector]
 end
 
--- Distribute a batch's jobs: to waiting workers at once, else into queues. The job of a pinned detector goes to one of
--- its workers. If a worker has the calibs of a job, the job goes to it; if that worker is busy, the job is held for it
--- for the grace time. All other jobs go to the common queue, which spread() then serves. score_of_detector: nil for the
--- batch's score. Returns how many started.
-local function place_all(c, batch, detectors, pool, score, grace_ms, score_of_detector)
+-- Distribute a batch's jobs: to waiting workers at once, or else into queues. The job of a pinned detector goes to one of
+-- its workers. A job goes to the worker that processed its detector last, which has the calibrations in memory; if that
+-- worker is busy, the job is reserved for it for grace_ms. All other jobs go to the common queue, which serve_common_queue() serves.
+-- score_of_detector overrides the batch's score for single detectors, and may be nil. Returns the number of started jobs.
+local function distribute_jobs(c, batch, detectors, pool, score, grace_ms, score_of_detector)
   local P, started = c.P, 0
-  local own, owners, held, queue, takers = {}, {}, {}, {}, {}
-  local affinity = ask_many('HMGET', P .. 'affinity:' .. pool, detectors)
+  local own, owners, held, queue, owner_states = {}, {}, {}, {}, {}
+  local affinity = query_many('HMGET', P .. 'affinity:' .. pool, detectors)
   local has_pins = redis.call('EXISTS', P .. 'pins:' .. pool) == 1
   local current, may_start, urgent, known
   for i, detector in ipairs(detectors) do
-    local job = job_of(batch, detector)
+    local job = make_job_id(batch, detector)
     local job_score = score_of_detector and score_of_detector[detector] or score
     if job_score ~= known then
       known, current = job_score, is_current(c, pool, job_score)
       may_start, urgent = current or c.mode ~= 'waiting', current and c.mode == 'preempting'
     end
     local pins, owner = has_pins and pinned_to(c, pool, detector), affinity[i]
-    if owner and not takers[owner] then
+    if owner and not owner_states[owner] then
       -- state: gone, busy or parked; a parked worker takes as many jobs as it asked for, all with the same score.
       local state = redis.call('ZSCORE', P .. 'workers', owner) and
         (redis.call('ZSCORE', P .. 'parked:' .. pool, owner) and 'parked' or 'busy') or 'gone'
-      takers[owner] = {state = state, jobs = {}, room = state == 'parked' and 1 or 0,
+      owner_states[owner] = {state = state, jobs = {}, room = state == 'parked' and 1 or 0,
         limit = state == 'parked' and tonumber(redis.call('HGET', P .. 'worker:' .. owner, 'limit') or '1')}
     end
-    local mine = owner and takers[owner]
+    local owner_state = owner and owner_states[owner]
     if pins then
       local taker
       for id in string.gmatch(pins, '[^,]+') do
@@ -233,7 +233,7 @@ local function place_all(c, batch, detectors, pool, score, grace_ms, score_of_de
         end
       end
       if taker then
-        give(c, {job}, worker_of(c, taker), pool, job_score)
+        lease_to_parked_worker(c, {job}, read_worker(c, taker), pool, job_score)
         started = started + 1
       else
         redis.call('ZADD', P .. 'pinned:' .. pool .. ':' .. detector, job_score, job)
@@ -243,13 +243,13 @@ local function place_all(c, batch, detectors, pool, score, grace_ms, score_of_de
           end
         end
       end
-    elseif mine and may_start and mine.room > 0 and (not mine.score or mine.score == job_score) then
-      if not mine.score then
-        mine.score, mine.room = job_score, current and math.min(mine.limit, JOBS_PER_CLAIM) or 1
+    elseif owner_state and may_start and owner_state.room > 0 and (not owner_state.score or owner_state.score == job_score) then
+      if not owner_state.score then
+        owner_state.score, owner_state.room = job_score, current and math.min(owner_state.limit, JOBS_PER_CLAIM) or 1
       end
-      mine.jobs[#mine.jobs + 1] = job
-      mine.room = mine.room - 1
-    elseif mine and mine.state ~= 'gone' then
+      owner_state.jobs[#owner_state.jobs + 1] = job
+      owner_state.room = owner_state.room - 1
+    elseif owner_state and owner_state.state ~= 'gone' then
       local entries = own[owner]
       if not entries then
         entries = {}
@@ -270,10 +270,10 @@ local function place_all(c, batch, detectors, pool, score, grace_ms, score_of_de
       queue[#queue + 1] = job
     end
   end
-  for id, mine in pairs(takers) do
-    if #mine.jobs > 0 then
-      give(c, mine.jobs, worker_of(c, id), pool, mine.score, true)
-      started = started + #mine.jobs
+  for id, owner_state in pairs(owner_states) do
+    if #owner_state.jobs > 0 then
+      lease_to_parked_worker(c, owner_state.jobs, read_worker(c, id), pool, owner_state.score, true)
+      started = started + #owner_state.jobs
     end
   end
   for owner, entries in pairs(own) do
@@ -290,8 +290,9 @@ local function place_all(c, batch, detectors, pool, score, grace_ms, score_of_de
   return started
 end
 
--- Give jobs of the common queue to waiting workers; in mode preempting, also ask busy ones. Returns how many started.
-local function spread(c, pool)
+-- Give jobs of the common queue to waiting workers. In the preempting mode, also ask busy workers to give up backlog
+-- jobs. Returns the number of started jobs.
+local function serve_common_queue(c, pool)
   local P, started = c.P, 0
   local queue, parked = P .. 'queue:' .. pool, P .. 'parked:' .. pool
   while true do
@@ -306,18 +307,18 @@ local function spread(c, pool)
     if not id then
       break
     end
-    local worker = worker_of(c, id)
+    local worker = read_worker(c, id)
     if worker then
       local _, detector = split_job(top[1])
       unqueue(c, top[1], pool, detector)
-      give(c, {top[1]}, worker, pool, tonumber(top[2]))
+      lease_to_parked_worker(c, {top[1]}, worker, pool, tonumber(top[2]))
       started = started + 1
     else
       redis.call('ZREM', parked, id)
     end
   end
   if c.mode == 'preempting' then
-    local wanted = redis.call('ZCOUNT', queue, first_current(c, pool), '+inf') - redis.call('ZCARD', P .. 'preempting:' .. pool)
+    local wanted = redis.call('ZCOUNT', queue, min_current_score(c, pool), '+inf') - redis.call('ZCARD', P .. 'preempting:' .. pool)
     while wanted > 0 do
       -- Preempt the job that began last, because it loses the least work.
       local id = redis.call('ZREVRANGE', P .. 'stealable:' .. pool, 0, 0)[1]
@@ -333,12 +334,13 @@ local function spread(c, pool)
   return started
 end
 
--- Whether one job goes before another. An image takes a second or two; a build of calibs takes ten times as long, cannot
--- be interrupted, and may need that image. So images of its night go before a build, except for detectors left for later.
+-- Whether one job goes before another. Processing an image takes a second or two. Building a master calibration takes ten
+-- times as long, cannot be interrupted, and may need that image. So the images of the same night go before a build,
+-- except for detectors that were deferred to the backlog.
 local function goes_before(one, other)
-  if (one.pool == BUILDS) ~= (other.pool == BUILDS) then
-    local image = one.pool == BUILDS and other or one
-    if image.score % 2 == 1 and math.floor(one.score / SCORES_OF_NIGHT) == math.floor(other.score / SCORES_OF_NIGHT) then
+  if (one.pool == BUILD_POOL) ~= (other.pool == BUILD_POOL) then
+    local image = one.pool == BUILD_POOL and other or one
+    if image.score % 2 == 1 and math.floor(one.score / SCORES_PER_NIGHT) == math.floor(other.score / SCORES_PER_NIGHT) then
       return image == one
     end
   end
@@ -351,7 +353,7 @@ end
 -- Lease the newest job that a worker may take now; nil if there is none. With a limit above one, lease up to that many
 -- jobs of the newest exposure from the same queue, for jobs that take less time than a claim. Backlog jobs are leased
 -- one by one, so that they can be preempted one by one.
-local function choose(c, worker, limit)
+local function lease_next_jobs(c, worker, limit)
   local P, best = c.P, nil
   local waiting = c.mode == 'waiting'
   local function consider(key, pool, place)

@@ -1,28 +1,28 @@
--- Leases ---------------------------------------------------------------------------
+-- Leases, which are the workers' temporary claims on jobs. See 00_base.lua for the terms.
 
--- Returns token, worker, class, since and state of a lease. since: its begin, or its end if it is over.
+-- Returns the token, worker, class, since and state of a lease. since is its start time, or its end time if it has ended.
 local function read_lease(entry)
   return string.match(entry or '', '^(%d+)|([^|]*)|(%a+)|(%d+)|(%a+)$')
 end
 
--- The same for a detector's newest lease.
-local function lease_of(c, batch, detector)
+-- Returns the fields of a detector's newest lease, like read_lease.
+local function read_detector_lease(c, batch, detector)
   return read_lease(redis.call('HGET', c.P .. 'leases:' .. batch, detector))
 end
 
--- End leases of one batch and worker. The entries keep the way they ended, to distinguish a repeated call from a late
--- one. Returns the worker, if the board knows it. With stays_busy, the caller sets the worker's next state itself.
+-- End leases of one batch and worker. Each entry records how it ended, to distinguish a repeated call from a late one.
+-- Returns the worker, if it is registered. With stays_busy, the caller sets the worker's next state itself.
 local function end_leases(c, batch, detectors, tokens, id, class, state, stays_busy)
   local P, leases, timers, ended = c.P, {}, {}, {}
   local rest = '|' .. id .. '|' .. class .. '|' .. string.format('%.0f', c.now) .. '|' .. state
   for i, detector in ipairs(detectors) do
-    local job = job_of(batch, detector)
+    local job = make_job_id(batch, detector)
     leases[2 * i - 1], leases[2 * i] = detector, tokens[i] .. rest
     timers[i], ended[job] = 'L' .. job, true
   end
   call_many('HSET', P .. 'leases:' .. batch, leases)
   call_many('ZREM', P .. 'timers', timers)
-  local worker = worker_of(c, id)
+  local worker = read_worker(c, id)
   if not worker then
     return nil
   end
@@ -59,17 +59,18 @@ local function end_lease(c, batch, detector, token, id, class, state, stays_busy
   return end_leases(c, batch, {detector}, {token}, id, class, state, stays_busy)
 end
 
-local function score_of(forced, order)
+local function make_score(forced, order)
   return forced == '1' and order * 2 or order * 2 + 1
 end
 
-local function bury(c, letter, batch, detector, error_json, attempts, raw, spec)
+-- Record a job or gather that has failed permanently as a dead letter. letter is its id.
+local function add_dead_letter(c, letter, batch, detector, error_json, attempts, raw, spec)
   local key = c.P .. 'dead:' .. letter
   redis.call('HSET', key, 'error', error_json, 'attempts', attempts, 'at_ms', c.now, 'raw_uri', raw or '', 'spec', spec or '{}',
     'batch', batch, 'detector', detector or '')
   redis.call('ZADD', c.P .. 'dead', c.now, letter)
-  set_timer(c, 'D' .. letter, c.now + DEAD_TTL_MS)
-  local over = redis.call('ZCARD', c.P .. 'dead') - DEAD_KEPT
+  set_timer(c, 'D' .. letter, c.now + DEAD_LETTER_TTL_MS)
+  local over = redis.call('ZCARD', c.P .. 'dead') - MAX_DEAD_LETTERS
   local old = over > 0 and redis.call('ZRANGE', c.P .. 'dead', 0, over - 1) or {}
   for _, name in ipairs(old) do
     redis.call('DEL', c.P .. 'dead:' .. name)
@@ -79,11 +80,11 @@ local function bury(c, letter, batch, detector, error_json, attempts, raw, spec)
   count(c, 'dead_letters')
 end
 
--- Put a job without a result back into its queue, or, after its last attempt, into the dead letters. how: 'free'
--- (attempt not counted), 'counted', 'last' (no further attempt can help), or 'away' (its raw or another input cannot be
--- reached: it is tried again, with growing pauses, until it is too old for the backlog).
-local function give_back(c, batch, detector, how, error_json, delayed)
-  local P, job = c.P, job_of(batch, detector)
+-- Put a job without a result back into its queue, or, after its last attempt, into the dead letters. how is one of:
+-- 'free' (the attempt is not counted), 'counted', 'last' (no further attempt can help), or 'away' (its raw or another
+-- input is unavailable, so it is retried with backoff until it is too old for the backlog).
+local function requeue_or_fail(c, batch, detector, how, error_json, delayed)
+  local P, job = c.P, make_job_id(batch, detector)
   local f = redis.call('HMGET', P .. 'batch:' .. batch, 'max_attempts', 'pool', 'forced', 'order', 'grace_ms', 'backoff_ms', 'spec')
   if not f[1] then
     return 'gone'
@@ -93,7 +94,7 @@ local function give_back(c, batch, detector, how, error_json, delayed)
     attempts = redis.call('HINCRBY', P .. 'attempts:' .. batch, detector, -1)
   end
   if redis.call('SISMEMBER', P .. 'unsettled:' .. batch, detector) == 0 then
-    -- Settled meanwhile (excluded or shed). A shed job stays on the backlog; an excluded one has ended.
+    -- The detector was excluded or deferred meanwhile. A deferred job stays in the backlog; an excluded one has ended.
     local reason = redis.call('HGET', P .. 'reasons:' .. batch, detector) or ''
     if string.sub(reason, 1, 10) ~= 'superseded' then
       return 'settled'
@@ -102,24 +103,24 @@ local function give_back(c, batch, detector, how, error_json, delayed)
   end
   if how == 'last' or (how == 'counted' and attempts >= tonumber(f[1])) then
     local facts = cjson.decode(error_json)
-    bury(c, job, batch, detector, error_json, attempts, redis.call('HGET', P .. 'raws:' .. batch, detector), f[7])
+    add_dead_letter(c, job, batch, detector, error_json, attempts, redis.call('HGET', P .. 'raws:' .. batch, detector), f[7])
     settle(c, batch, detector, 'failed', tostring(facts.message or facts.code or 'failed'))
     emit(c, 'job_failed', batch, detector, error_json)
-    note_result(c, batch)
+    reschedule_after_result(c, batch)
     return 'dead'
   end
   emit(c, 'job_returned', batch, detector, error_json)
   if how == 'away' then
     local n = redis.call('HINCRBY', P .. 'attempts:' .. batch, 'away:' .. detector, 1)
-    -- Spread the attempts, to spare a file server that has just come back.
-    local pause_ms = math.min(AWAY_MS * 2 ^ math.min(n - 1, 10), AWAY_MAX_MS)
+    -- Add jitter by detector, so that a file server that has just come back is not flooded.
+    local pause_ms = math.min(INITIAL_BACKOFF_MS * 2 ^ math.min(n - 1, 10), MAX_BACKOFF_MS)
     set_timer(c, 'R' .. job, math.floor(c.now + pause_ms * (0.8 + detector % 9 * 0.05)))
     return 'queued'
   end
   if delayed and tonumber(f[6]) > 0 then
     set_timer(c, 'R' .. job, c.now + f[6] * attempts * attempts)
   else
-    place_all(c, batch, {detector}, f[2], score_of(f[3], f[4]), 0)
+    distribute_jobs(c, batch, {detector}, f[2], make_score(f[3], f[4]), 0)
     c.touched = f[2]
   end
   return 'queued'

@@ -1,10 +1,11 @@
--- Workers and their jobs --------------------------------------------------------------
+-- Workers and their jobs. See 00_base.lua for the terms. -------------------------------
 
-local function error_of(code, message, worker)
+local function encode_error(code, message, worker)
   return cjson.encode({code = code, message = message, worker = worker})
 end
 
--- Pins are a set per detector: ',w1,w2,'. The detectors of a dead worker go back to all workers.
+-- Register a worker that processes only certain (pinned) detectors. Each detector has a list of its workers: ',w1,w2,'.
+-- When the last of them is removed, the detector's jobs go back to the common queue.
 local function pin(c, worker)
   for _, pool in ipairs(worker.pools) do
     for _, detector in ipairs(worker.pinned or {}) do
@@ -15,7 +16,7 @@ local function pin(c, worker)
     end
     c.pools[pool] = nil
     if worker.pinned then
-      -- When it joins, jobs already queued for its detectors move to its own queue.
+      -- Move the jobs that are already queued for its detectors to the queues of pinned detectors.
       for _, from in ipairs({'queue:', 'held:'}) do
         local entries = redis.call('ZRANGE', c.P .. from .. pool, 0, -1, 'WITHSCORES')
         for i = 1, #entries, 2 do
@@ -54,16 +55,16 @@ local function unpin(c, worker)
   end
 end
 
--- Remove the message of a lease from a worker's wake list; the worker never received it.
+-- Whether the message with a lease is still in the worker's wake list, so that the worker never received it.
 local function is_undelivered(c, id, token)
   local last = redis.call('LINDEX', c.P .. 'wake:' .. id, -1)
   return last and string.find(last, '"' .. token .. '"', 1, true) ~= nil
 end
 
--- Take a job away from its worker. how: as in give_back; nil to decide here.
-local function take_back(c, id, job, how, state, error_json)
+-- Take a job away from its worker. For how, see requeue_or_fail.
+local function revoke_lease(c, id, job, how, state, error_json)
   local batch, detector = split_job(job)
-  local token, holder, class, since, held = lease_of(c, batch, detector)
+  local token, holder, class, since, held = read_detector_lease(c, batch, detector)
   if held ~= 'held' or holder ~= id then
     return
   end
@@ -72,17 +73,17 @@ local function take_back(c, id, job, how, state, error_json)
   end
   redis.call('DEL', c.P .. 'wake:' .. id)
   end_lease(c, batch, detector, token, id, class, state)
-  return give_back(c, batch, detector, how, error_json, false)
+  return requeue_or_fail(c, batch, detector, how, error_json, false)
 end
 
 local function serve(c, worker)
   for _, pool in ipairs(worker.pools) do
-    spread(c, pool)
+    serve_common_queue(c, pool)
   end
 end
 
 local function remove_worker(c, id, how, code, message)
-  local P, worker = c.P, worker_of(c, id)
+  local P, worker = c.P, read_worker(c, id)
   redis.call('ZREM', P .. 'workers', id)
   clear_timer(c, 'W' .. id)
   if not worker then
@@ -91,7 +92,7 @@ local function remove_worker(c, id, how, code, message)
   unpark(c, worker)
   unpin(c, worker)
   for _, job in ipairs(worker.jobs) do
-    take_back(c, id, job, how, how == 'free' and 'released' or 'expired', error_of(code, message, id))
+    revoke_lease(c, id, job, how, how == 'free' and 'released' or 'expired', encode_error(code, message, id))
   end
   for _, pool in ipairs(worker.pools) do
     local own = P .. 'own:' .. pool .. ':' .. id
@@ -112,11 +113,11 @@ local function remove_worker(c, id, how, code, message)
 end
 
 -- The message about the jobs that a worker holds, if any; they are of one batch.
-local function held_message(c, worker)
+local function encode_held_jobs(c, worker)
   local P, batch, class, since, jobs, entries = c.P, nil, nil, nil, {}, {}
   for _, job in ipairs(worker.jobs) do
     local of, detector = split_job(job)
-    local token, holder, its_class, its_since, state = lease_of(c, of, detector)
+    local token, holder, its_class, its_since, state = read_detector_lease(c, of, detector)
     if state == 'held' and holder == worker.id and (not batch or of == batch) then
       batch, class, since = of, its_class, its_since
       jobs[#jobs + 1] = job
@@ -129,12 +130,12 @@ local function held_message(c, worker)
   end
   local f = redis.call('HMGET', P .. 'batch:' .. batch, 'spec', 'posted_ms')
   set_job_timers(c, 'L', jobs, c.now + lease_time(c, worker.lease_ms))
-  return message_of(c, batch, entries, class, real_lease_ms(c, worker.lease_ms), f[2], tonumber(since), f[1])
+  return encode_jobs(c, batch, entries, class, real_lease_ms(c, worker.lease_ms), f[2], tonumber(since), f[1])
 end
 
--- Record a sign of life of a worker. Heartbeats are not enough: a worker that ends a job within each third of a lease,
--- and gets the next one with the answer, sends none.
-local function seen(c, id)
+-- Record that a worker is alive. Heartbeats are not enough: a worker that finishes a job within each third of a lease,
+-- and gets the next one with the reply, sends none.
+local function record_heartbeat(c, id)
   if redis.call('EXISTS', c.P .. 'worker:' .. id) == 1 then
     redis.call('HSET', c.P .. 'worker:' .. id, 'seen_ms', c.now)
     redis.call('ZADD', c.P .. 'workers', 'XX', c.now, id)
@@ -146,12 +147,12 @@ end
 register_freeing('rapid_v1_heartbeat', function(keys, args)
   local c, id = context(keys), args[1]
   local f = redis.call('HMGET', c.P .. 'worker:' .. id, 'lease_ms', 'preempt')
-  seen(c, id)
+  record_heartbeat(c, id)
   local answer = {(f[2] and f[2] ~= '') and 1 or 0, c.mode, f[1] and real_lease_ms(c, f[1]) or 0}
   for i = 2, #args, 2 do
-    -- Renew only the jobs it names: the lease of a job whose message it never received must expire (I7).
+    -- Renew only the jobs that the worker names: the lease of a job whose message it never received must expire.
     local batch, detector = split_job(args[i])
-    local token, holder, _, _, state = lease_of(c, batch, detector)
+    local token, holder, _, _, state = read_detector_lease(c, batch, detector)
     if f[1] and state == 'held' and holder == id and token == args[i + 1] then
       redis.call('ZADD', c.P .. 'timers', c.now + lease_time(c, f[1]), 'L' .. args[i])
     else
@@ -161,13 +162,13 @@ register_freeing('rapid_v1_heartbeat', function(keys, args)
   return answer
 end)
 
--- Check a job's token. Returns batch, detector, worker, class, since; or nil and the answer. A call that is repeated
--- after a lost answer gets the same answer again; anything else is refused (I3).
-local function entitled(c, job, given, state)
+-- Check a job's token. If it is valid, returns batch, detector, worker, class and since. If the call repeats one whose
+-- reply was lost, returns nil and the worker. Otherwise the lease was lost, and it returns nil and nil.
+local function check_lease_token(c, job, given, state)
   local batch, detector = split_job(job)
-  local token, id, class, since, held = lease_of(c, batch, detector)
+  local token, id, class, since, held = read_detector_lease(c, batch, detector)
   if token == given and held == 'held' then
-    seen(c, id)
+    record_heartbeat(c, id)
     return batch, detector, id, class, since
   end
   if token == given and held == state then
@@ -179,11 +180,11 @@ end
 
 -- Next jobs for a worker that has just ended some; '' if there are none.
 local function next_jobs(c, worker, limit)
-  return worker and limit > 0 and (held_message(c, worker) or choose(c, worker, limit)) or ''
+  return worker and limit > 0 and (encode_held_jobs(c, worker) or lease_next_jobs(c, worker, limit)) or ''
 end
 
--- Record the results of jobs of one batch. results: lists of detectors, tokens, metrics; held_ms: the time for which
--- they were leased together. Returns the worker.
+-- Record the results of jobs of one batch. results has lists of detectors, tokens and metrics, and held_ms, the time for
+-- which the jobs were leased together. Returns the worker.
 local function finish(c, batch, results, id, class, stays_busy)
   local P, detectors = c.P, results.detectors
   local worker = end_leases(c, batch, detectors, results.tokens, id, class, 'done', stays_busy)
@@ -205,13 +206,13 @@ local function finish(c, batch, results, id, class, stays_busy)
   -- Running mean of the time for a job of this pipeline, used to predict when an exposure will be done.
   local pipeline, each_ms = string.match(batch, '([^.]*)$'), results.held_ms / #detectors
   local mean_ms = tonumber(redis.call('HGET', P .. 'costs', pipeline) or '') or each_ms
-  redis.call('HSET', P .. 'costs', pipeline, string.format('%.3f', mean_ms + COST_WEIGHT * (each_ms - mean_ms)))
-  note_result(c, batch)
+  redis.call('HSET', P .. 'costs', pipeline, string.format('%.3f', mean_ms + NEWEST_JOB_WEIGHT * (each_ms - mean_ms)))
+  reschedule_after_result(c, batch)
   return worker
 end
 
--- complete: ARGV largest number of next jobs, then job, token, metrics (JSON) of each finished job. Returns the message
--- of its next jobs or '', and the jobs that were refused because their leases were lost (I3).
+-- complete: ARGV maximum number of next jobs, then job, token, metrics (JSON) of each finished job. Returns the message
+-- with the worker's next jobs or '', and the jobs that were refused because their leases were lost.
 register_freeing('rapid_v1_complete', function(keys, args)
   local c, limit, last_id = context(keys), tonumber(args[1]), nil
   local batches, detectors, order, answer = {}, {}, {}, {''}
@@ -226,7 +227,7 @@ register_freeing('rapid_v1_complete', function(keys, args)
   end
   local groups, worker = {}, nil
   for _, batch in ipairs(order) do
-    local leases = ask_many('HMGET', c.P .. 'leases:' .. batch, detectors[batch])
+    local leases = query_many('HMGET', c.P .. 'leases:' .. batch, detectors[batch])
     for n, i in ipairs(batches[batch]) do
       local token, id, class, since, state = read_lease(leases[n])
       if token == args[i + 1] and state == 'held' then
@@ -240,7 +241,7 @@ register_freeing('rapid_v1_complete', function(keys, args)
         table.insert(group.tokens, token)
         table.insert(group.metrics, args[i + 2])
       elseif token == args[i + 1] and state == 'done' then
-        last_id = id -- a repeated call: the first answer was lost
+        last_id = id -- a repeated call: the first reply was lost
       else
         count(c, 'refused')
         answer[#answer + 1] = args[i]
@@ -248,11 +249,11 @@ register_freeing('rapid_v1_complete', function(keys, args)
     end
   end
   for _, group in ipairs(groups) do
-    seen(c, group.id)
+    record_heartbeat(c, group.id)
     worker = finish(c, group.batch, group, group.id, group.class, limit > 0)
   end
   if not worker and last_id then
-    worker = worker_of(c, last_id)
+    worker = read_worker(c, last_id)
   end
   answer[1] = next_jobs(c, worker, limit)
   if #groups > 0 and limit > 0 and answer[1] == '' and worker and #worker.jobs == 0 then
@@ -266,7 +267,7 @@ local RETRIES = {never = 'last', wait = 'away'}
 -- fail: ARGV job, token, error (JSON), retry (later, never, ignore, wait)
 register_freeing('rapid_v1_fail', function(keys, args)
   local c = context(keys)
-  local batch, detector, id, class = entitled(c, args[1], args[2], 'failed')
+  local batch, detector, id, class = check_lease_token(c, args[1], args[2], 'failed')
   if not batch then
     return detector and 'repeated' or refused('lease_lost', args[1])
   end
@@ -274,12 +275,12 @@ register_freeing('rapid_v1_fail', function(keys, args)
   count(c, 'failed')
   if args[4] == 'ignore' then
     settle(c, batch, detector, 'excluded', tostring(cjson.decode(args[3]).message or 'nothing to do'))
-    note_result(c, batch)
+    reschedule_after_result(c, batch)
     return 'settled'
   end
-  local outcome = give_back(c, batch, detector, RETRIES[args[4]] or 'counted', args[3], true)
+  local outcome = requeue_or_fail(c, batch, detector, RETRIES[args[4]] or 'counted', args[3], true)
   if c.touched then
-    spread(c, c.touched)
+    serve_common_queue(c, c.touched)
   end
   return outcome
 end)
@@ -288,25 +289,25 @@ end)
 -- the released one is offered to others.
 register_freeing('rapid_v1_release', function(keys, args)
   local c = context(keys)
-  local batch, detector, id, class = entitled(c, args[1], args[2], 'released')
+  local batch, detector, id, class = check_lease_token(c, args[1], args[2], 'released')
   if not batch then
     if not detector then
       return refused('lease_lost', args[1])
     end
-    return {'repeated', next_jobs(c, worker_of(c, detector), tonumber(args[5]))}
+    return {'repeated', next_jobs(c, read_worker(c, detector), tonumber(args[5]))}
   end
   local worker = end_lease(c, batch, detector, args[2], id, class, 'released')
   count(c, 'released')
-  local error_json = error_of('released', args[4], id)
-  local outcome = give_back(c, batch, detector, args[3] == '1' and 'counted' or 'free', error_json, false)
+  local error_json = encode_error('released', args[4], id)
+  local outcome = requeue_or_fail(c, batch, detector, args[3] == '1' and 'counted' or 'free', error_json, false)
   local message = next_jobs(c, worker, tonumber(args[5]))
   if c.touched then
-    spread(c, c.touched)
+    serve_common_queue(c, c.touched)
   end
   return {outcome, message}
 end)
 
--- leave: ARGV worker, boot. A worker reports its stop, so that the board does not wait for its signs of life.
+-- leave: ARGV worker, id of its process (boot). A worker reports that it stops, so that its jobs are returned at once.
 register_freeing('rapid_v1_leave', function(keys, args)
   local c = context(keys)
   local boot = redis.call('HGET', c.P .. 'worker:' .. args[1], 'boot')

@@ -1,6 +1,6 @@
--- Batches ---------------------------------------------------------------------------
+-- Batches: all jobs of one pipeline on one exposure. See 00_base.lua for the terms. ----
 
-local function list_of(json)
+local function decode_detector_list(json)
   local list = cjson.decode(json)
   for i, detector in ipairs(list) do
     list[i] = tostring(detector)
@@ -13,13 +13,13 @@ local function queue_raws(c, batch, detectors, pool, score, grace_ms, score_of_d
   if #detectors == 0 then
     return 0, 0
   end
-  age_from_now(c, batch)
-  local started = place_all(c, batch, detectors, pool, score, grace_ms, score_of_detector)
-  started = started + spread(c, pool)
+  reset_backlog_expiry(c, batch)
+  local started = distribute_jobs(c, batch, detectors, pool, score, grace_ms, score_of_detector)
+  started = started + serve_common_queue(c, pool)
   return started, #detectors - started
 end
 
--- Add arrived raws to a batch on the board. Returns started, queued, unexpected.
+-- Add arrived raws to an existing batch. Returns the numbers of started and queued jobs, and the unexpected detectors.
 local function arrive(c, batch, raws)
   local P = c.P
   local f = redis.call('HMGET', P .. 'batch:' .. batch, 'pool', 'forced', 'order', 'grace_ms', 'final')
@@ -40,7 +40,7 @@ local function arrive(c, batch, raws)
     if reason and string.sub(reason, 1, 10) == 'superseded' then
       scores[detector] = f[3] * 2
     elseif reason and string.sub(reason, 1, 11) == 'quarantined' then
-      -- A good copy came after a bad one.
+      -- A good file has replaced a quarantined one.
       redis.call('HDEL', P .. 'reasons:' .. batch, detector)
       redis.call('SADD', P .. 'unsettled:' .. batch, detector)
       waited = true
@@ -50,14 +50,14 @@ local function arrive(c, batch, raws)
       detectors[#detectors + 1] = detector
     end
   end
-  local started, queued = queue_raws(c, batch, detectors, f[1], score_of(f[2], f[3]), tonumber(f[4]), scores)
+  local started, queued = queue_raws(c, batch, detectors, f[1], make_score(f[2], f[3]), tonumber(f[4]), scores)
   return started, queued, unexpected
 end
 
--- The first post of a batch: the same as arrive, but with few commands for all detectors together.
-local function begin_batch(c, batch, facts, expected, raws, excluded, shed, finished)
+-- Create a batch. This has the same effect as arrive, but uses only a few commands for all detectors together.
+local function begin_batch(c, batch, options, expected, raws, excluded, deferred, finished)
   local P, wanted, scores, unexpected = c.P, {}, {}, {}
-  local order_score = score_of(tostring(facts.forced), facts.order)
+  local order_score = make_score(tostring(options.forced), options.order)
   for _, detector in ipairs(expected) do
     wanted[detector] = true
   end
@@ -71,7 +71,7 @@ local function begin_batch(c, batch, facts, expected, raws, excluded, shed, fini
     want(detector)
   end
   for detector in pairs(raws) do
-    if facts.final == 0 then
+    if options.final == 0 then
       want(detector)
     elseif not wanted[detector] then
       unexpected[#unexpected + 1] = tonumber(detector)
@@ -87,11 +87,11 @@ local function begin_batch(c, batch, facts, expected, raws, excluded, shed, fini
       table.insert(reasons, detector)
       table.insert(reasons, 'excluded|' .. excluded[detector])
     else
-      if shed[detector] then
-        -- Settled for the gather, but still on the backlog.
+      if deferred[detector] then
+        -- Deferred to the backlog: the job is still queued, but the gather does not wait for it.
         table.insert(reasons, detector)
-        table.insert(reasons, 'superseded|' .. shed[detector])
-        scores[detector] = facts.order * 2
+        table.insert(reasons, 'superseded|' .. deferred[detector])
+        scores[detector] = options.order * 2
       else
         unsettled[#unsettled + 1] = detector
       end
@@ -114,13 +114,13 @@ local function begin_batch(c, batch, facts, expected, raws, excluded, shed, fini
   if #done > 0 then
     redis.call('HSET', P .. 'batch:' .. batch, 'first_ms', c.now)
   end
-  emit(c, 'exposure_posted', batch, nil, cjson.encode({expected = #expected, pool = facts.pool}))
-  local started, queued = queue_raws(c, batch, queue, facts.pool, order_score, facts.grace_ms, scores)
+  emit(c, 'exposure_posted', batch, nil, cjson.encode({expected = #expected, pool = options.pool}))
+  local started, queued = queue_raws(c, batch, queue, options.pool, order_score, options.grace_ms, scores)
   return started, queued, unexpected
 end
 
--- post: ARGV batch, spec, info, facts (JSON), expected, raws, excluded, superseded, finished (JSON), lead token or ''.
--- A repeated post adds only new detectors.
+-- post: ARGV batch, spec, info, options (JSON), expected, raws, excluded, superseded (deferred to the backlog), finished
+-- (JSON), the head's fencing token or ''. Enqueues a batch. A repeated call adds only new detectors.
 redis.register_function('rapid_v1_post', function(keys, args)
   local c, batch = context(keys), args[1]
   local P, key = c.P, keys[1] .. 'batch:' .. args[1]
@@ -130,39 +130,39 @@ redis.register_function('rapid_v1_post', function(keys, args)
       return refused('not_leader', 'another head leads')
     end
   end
-  local facts = cjson.decode(args[4])
+  local options = cjson.decode(args[4])
   local created = redis.call('EXISTS', key) == 0
   if created then
-    local order = facts.order
-    if facts.forced == 0 and order >= newest_of(c, facts.pool) then
-      redis.call('HSET', P .. 'control', 'newest:' .. facts.pool,
+    local order = options.order
+    if options.forced == 0 and order >= newest_order(c, options.pool) then
+      redis.call('HSET', P .. 'control', 'newest:' .. options.pool,
         string.format('%.0f|%.0f', order, c.now + NEWEST_TTL_MS))
-      c.newest[facts.pool] = order
+      c.newest[options.pool] = order
     end
-    redis.call('HSET', key, 'spec', args[2], 'info', args[3], 'order', order, 'pool', facts.pool, 'forced', facts.forced,
-      'backlog_age_ms', facts.backlog_age_ms,
-      'posted_ms', c.now, 'gather_ms', facts.gather_ms, 'regather_ms', facts.regather_ms,
-      'deadline_ms', c.now + facts.deadline_ms, 'max_attempts', facts.max_attempts, 'ttl_ms', facts.ttl_ms,
-      'grace_ms', facts.grace_ms, 'backoff_ms', facts.backoff_ms, 'version', facts.version, 'gathered_n', facts.gathered_n,
-      'gathering', 0, 'final', facts.final, 'choice', facts.choice)
-    redis.call('SADD', P .. 'pools', facts.pool)
+    redis.call('HSET', key, 'spec', args[2], 'info', args[3], 'order', order, 'pool', options.pool, 'forced', options.forced,
+      'backlog_age_ms', options.backlog_age_ms,
+      'posted_ms', c.now, 'gather_ms', options.gather_ms, 'regather_ms', options.regather_ms,
+      'deadline_ms', c.now + options.deadline_ms, 'max_attempts', options.max_attempts, 'ttl_ms', options.ttl_ms,
+      'grace_ms', options.grace_ms, 'backoff_ms', options.backoff_ms, 'version', options.version, 'gathered_n', options.gathered_n,
+      'gathering', 0, 'final', options.final, 'choice', options.choice)
+    redis.call('SADD', P .. 'pools', options.pool)
     redis.call('ZADD', P .. 'recent', c.now, batch)
-    redis.call('ZREMRANGEBYRANK', P .. 'recent', 0, -1 - RECENT_KEPT)
+    redis.call('ZREMRANGEBYRANK', P .. 'recent', 0, -1 - MAX_RECENT_BATCHES)
     count(c, 'posted')
-    note_pair(c, facts)
-  elseif facts.final == 1 then
+    update_pair_state(c, options)
+  elseif options.final == 1 then
     redis.call('HSET', key, 'final', 1)
   end
-  local expected, raws = list_of(args[5]), cjson.decode(args[6])
+  local expected, raws = decode_detector_list(args[5]), cjson.decode(args[6])
   local excluded, superseded = cjson.decode(args[7]), cjson.decode(args[8])
   local started, queued, unexpected
   if created then
     started, queued, unexpected =
-      begin_batch(c, batch, facts, expected, raws, excluded, superseded, cjson.decode(args[9]))
+      begin_batch(c, batch, options, expected, raws, excluded, superseded, cjson.decode(args[9]))
   else
-    -- The detectors of an exposure are chosen once. A later choice, made with another control state, adds only
-    -- detectors that had no state yet (I9).
-    local same, added = redis.call('HGET', key, 'choice') == facts.choice, {}
+    -- The detectors of an exposure are selected once. A later selection, made with another control state, adds only
+    -- detectors that had no state yet, so that a control change never affects an exposure in progress.
+    local same, added = redis.call('HGET', key, 'choice') == options.choice, {}
     for _, detector in ipairs(expected) do
       if redis.call('SADD', P .. 'expected:' .. batch, detector) == 1 then
         redis.call('SADD', P .. 'unsettled:' .. batch, detector)
@@ -185,11 +185,11 @@ redis.register_function('rapid_v1_post', function(keys, args)
   end
   touch(c, batch)
   schedule_gather(c, batch)
-  local class = is_current(c, facts.pool, score_of(tostring(facts.forced), facts.order)) and 'current' or 'backlog'
+  local class = is_current(c, options.pool, make_score(tostring(options.forced), options.order)) and 'current' or 'backlog'
   return {created and 1 or 0, started, queued, unexpected, class}
 end)
 
--- arrive: ARGV batch, raws (JSON). Returns how many jobs were put on the board; -1 for an unknown batch.
+-- arrive: ARGV batch, raws (JSON). Returns the number of enqueued jobs; -1 for an unknown batch.
 redis.register_function('rapid_v1_arrive', function(keys, args)
   local c, batch = context(keys), args[1]
   if redis.call('EXISTS', c.P .. 'batch:' .. batch) == 0 then
@@ -210,12 +210,12 @@ register_freeing('rapid_v1_settle', function(keys, args)
     return -1
   end
   for detector, reason in pairs(cjson.decode(args[3])) do
-    local job = job_of(batch, detector)
-    local _, _, _, _, state = lease_of(c, batch, detector)
+    local job = make_job_id(batch, detector)
+    local _, _, _, _, state = read_detector_lease(c, batch, detector)
     if state ~= 'held' and redis.call('SISMEMBER', P .. 'unsettled:' .. batch, detector) == 1 then
       if args[2] == 'superseded' then
         if unqueue(c, job, f[1], detector) == 1 then
-          place_all(c, batch, {detector}, f[1], f[2] * 2, 0)
+          distribute_jobs(c, batch, {detector}, f[1], f[2] * 2, 0)
         end
         redis.call('HSET', P .. 'reasons:' .. batch, detector, 'superseded|' .. reason)
         redis.call('SREM', P .. 'unsettled:' .. batch, detector)
@@ -240,7 +240,7 @@ register_freeing('rapid_v1_expect', function(keys, args)
   if redis.call('EXISTS', P .. 'batch:' .. batch) == 0 then
     return -1
   end
-  for _, detector in ipairs(list_of(args[2])) do
+  for _, detector in ipairs(decode_detector_list(args[2])) do
     wanted[detector] = true
     if redis.call('SADD', P .. 'expected:' .. batch, detector) == 1 then
       redis.call('SADD', P .. 'unsettled:' .. batch, detector)
@@ -269,7 +269,7 @@ local function expire_backlog(c, batch)
     return 0
   end
   for _, detector in ipairs(redis.call('SMEMBERS', P .. 'expected:' .. batch)) do
-    local job = job_of(batch, detector)
+    local job = make_job_id(batch, detector)
     local queued = unqueue(c, job, pool, detector) + redis.call('ZREM', P .. 'timers', 'R' .. job)
     if queued > 0 then
       settle(c, batch, detector, 'superseded', 'left the backlog unprocessed: too old')
@@ -284,11 +284,11 @@ local function expire_backlog(c, batch)
 end
 
 -- Delete all keys of a batch at once.
-local function forget(c, batch)
+local function delete_batch(c, batch)
   local P = c.P
   expire_backlog(c, batch)
   for _, detector in ipairs(redis.call('HKEYS', P .. 'leases:' .. batch)) do
-    local token, id, class, _, state = lease_of(c, batch, detector)
+    local token, id, class, _, state = read_detector_lease(c, batch, detector)
     if state == 'held' then
       end_lease(c, batch, detector, token, id, class, 'expired')
     end

@@ -1,7 +1,7 @@
--- Gathers ---------------------------------------------------------------------------
+-- Gathers, which combine the results of a batch's detectors into a summary. See 00_base.lua for the terms.
 
--- The consistent state of a batch, as lists of detectors and flat hashes; the Python side names them.
-local function state_of(c, batch)
+-- A consistent snapshot of a batch, as lists of detectors and flat hashes. replies.py decodes it.
+local function read_batch_state(c, batch)
   local P = c.P
   local f = redis.call('HMGET', P .. 'batch:' .. batch, 'spec', 'info', 'pool', 'posted_ms', 'first_ms', 'last_ms', 'version',
     'gathering', 'final', 'gathered_n', 'order', 'forced')
@@ -22,7 +22,7 @@ local function state_of(c, batch)
     f[i] = f[i] or ''
   end
   f[6] = f[5] ~= '' and string.format('%.0f', last_ms) or ''
-  f[#f + 1] = is_current(c, f[3], score_of(f[12], f[11])) and 'current' or 'backlog'
+  f[#f + 1] = is_current(c, f[3], make_score(f[12], f[11])) and 'current' or 'backlog'
   return {batch, f, redis.call('SMEMBERS', P .. 'expected:' .. batch), redis.call('SMEMBERS', P .. 'waiting:' .. batch), running,
     redis.call('SMEMBERS', P .. 'finished:' .. batch), redis.call('HGETALL', P .. 'reasons:' .. batch),
     redis.call('HGETALL', P .. 'metrics:' .. batch)}
@@ -30,7 +30,7 @@ end
 
 -- state: ARGV batch. Empty list if unknown.
 register_reading('rapid_v1_state', function(keys, args)
-  return state_of(context(keys), args[1]) or {}
+  return read_batch_state(context(keys), args[1]) or {}
 end)
 
 -- batches: ARGV n. Ids of the batches posted last, newest first.
@@ -43,7 +43,7 @@ local function gather_held(c, batch, token)
   return f[1] == token and f[2] == '1'
 end
 
--- renew_gather: ARGV batch, token, lease_ms as its gatherer was told
+-- renew_gather: ARGV batch, token, lease_ms in real time, as claim_gather returned it
 register_freeing('rapid_v1_renew_gather', function(keys, args)
   local c = context(keys)
   if not gather_held(c, args[1], args[2]) then
@@ -54,17 +54,18 @@ register_freeing('rapid_v1_renew_gather', function(keys, args)
   return 1
 end)
 
-local OLD_NIGHT_KEPT_MS = 600000
+local OLD_NIGHT_TTL_MS = 600000
 
--- An archive of old raws must not fill the server: forget an exposure of an earlier night soon, if all of it has results.
-local function forget_soon_if_old(c, batch)
+-- Processing an archive of old raws must not fill the server's memory. So a batch of an earlier night expires soon if all
+-- its detectors have results.
+local function expire_soon_if_old(c, batch)
   local P = c.P
   local f = redis.call('HMGET', P .. 'batch:' .. batch, 'pool', 'order')
   local newest = string.match(c.control['newest:' .. f[1]] or '', '^%d+') or 0
-  local is_old = math.floor(f[2] * 2 / SCORES_OF_NIGHT) < math.floor(newest * 2 / SCORES_OF_NIGHT)
+  local is_old = math.floor(f[2] * 2 / SCORES_PER_NIGHT) < math.floor(newest * 2 / SCORES_PER_NIGHT)
   if is_old and string.sub(batch, 1, 7) == 'prompt.'
       and redis.call('SCARD', P .. 'finished:' .. batch) == redis.call('SCARD', P .. 'expected:' .. batch) then
-    redis.call('ZADD', P .. 'timers', 'LT', c.now + OLD_NIGHT_KEPT_MS, 'B' .. batch)
+    redis.call('ZADD', P .. 'timers', 'LT', c.now + OLD_NIGHT_TTL_MS, 'B' .. batch)
   end
 end
 
@@ -75,7 +76,7 @@ register_freeing('rapid_v1_complete_gather', function(keys, args)
   if not gather_held(c, batch, args[2]) then
     local f = redis.call('HMGET', key, 'gather_done', 'version')
     if f[1] == args[2] then
-      return tonumber(f[2]) -- a repeated call: the first answer was lost
+      return tonumber(f[2]) -- a repeated call: the first reply was lost
     end
     count(c, 'refused')
     return refused('lease_lost', 'gather of ' .. batch)
@@ -89,25 +90,25 @@ register_freeing('rapid_v1_complete_gather', function(keys, args)
   count(c, 'gathers')
   emit(c, 'summary_ready', batch, nil, args[3])
   touch(c, batch)
-  forget_soon_if_old(c, batch)
+  expire_soon_if_old(c, batch)
   schedule_gather(c, batch)
   return version
 end)
 
--- max_failures 0: a store is away. The gather is tried again, with growing pauses, until it succeeds.
+-- Requeue a failed gather. max_failures 0 means that a store is unavailable: retry with backoff until it succeeds.
 local function return_gather(c, batch, error_json, wait_ms, max_failures)
   local key = c.P .. 'batch:' .. batch
   clear_timer(c, 'G' .. batch)
   redis.call('HSET', key, 'gathering', 0)
   if max_failures == 0 then
     local n = redis.call('HINCRBY', key, 'gather_away', 1)
-    gather_at(c, batch, c.now + math.min(AWAY_MS * 2 ^ math.min(n - 1, 10), AWAY_MAX_MS))
+    gather_at(c, batch, c.now + math.min(INITIAL_BACKOFF_MS * 2 ^ math.min(n - 1, 10), MAX_BACKOFF_MS))
     return 'queued'
   end
   local failures = redis.call('HINCRBY', key, 'gather_failures', 1)
   count(c, 'gathers_failed')
   if failures >= max_failures then
-    bury(c, batch .. '.gather', batch, '', error_json, failures, '', redis.call('HGET', key, 'spec'))
+    add_dead_letter(c, batch .. '.gather', batch, '', error_json, failures, '', redis.call('HGET', key, 'spec'))
     return 'dead'
   end
   if wait_ms > 0 then
@@ -118,7 +119,7 @@ local function return_gather(c, batch, error_json, wait_ms, max_failures)
   return 'queued'
 end
 
--- fail_gather: ARGV batch, token, error (JSON), wait_ms, max_failures. The pause grows with each failure.
+-- fail_gather: ARGV batch, token, error (JSON), wait_ms, max_failures. The backoff grows with each failure.
 register_freeing('rapid_v1_fail_gather', function(keys, args)
   local c = context(keys)
   if not gather_held(c, args[1], args[2]) then

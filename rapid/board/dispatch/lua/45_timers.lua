@@ -1,12 +1,12 @@
--- Timers ----------------------------------------------------------------------------
+-- Timers and claims. See 00_base.lua for the terms, and for the letter of each kind of timer.
 
 local on_timer = {
   L = function(c, job)
     local batch, detector = split_job(job)
-    local token, id, _, _, state = lease_of(c, batch, detector)
+    local token, id, _, _, state = read_detector_lease(c, batch, detector)
     if state == 'held' then
       count(c, 'leases_lost')
-      take_back(c, id, job, 'counted', 'expired', error_of('lease_expired', 'worker ' .. id .. ' gave no sign of life', id))
+      revoke_lease(c, id, job, 'counted', 'expired', encode_error('lease_expired', 'worker ' .. id .. ' gave no sign of life', id))
       if redis.call('ZSCORE', c.P .. 'workers', id) then
         redis.call('HSET', c.P .. 'worker:' .. id, 'state', 'silent')
       end
@@ -16,7 +16,7 @@ local on_timer = {
     local batch, detector = split_job(job)
     local f = redis.call('HMGET', c.P .. 'batch:' .. batch, 'pool', 'forced', 'order', 'grace_ms')
     if f[1] then
-      place_all(c, batch, {detector}, f[1], score_of(f[2], f[3]), tonumber(f[4]))
+      distribute_jobs(c, batch, {detector}, f[1], make_score(f[2], f[3]), tonumber(f[4]))
       c.touched = f[1]
     end
   end,
@@ -38,18 +38,18 @@ local on_timer = {
   end,
   G = function(c, batch)
     if redis.call('HGET', c.P .. 'batch:' .. batch, 'gathering') == '1' then
-      return_gather(c, batch, error_of('lease_expired', 'its gatherer gave no sign of life'), 0, GATHER_FAILURES)
+      return_gather(c, batch, encode_error('lease_expired', 'its gatherer gave no sign of life'), 0, MAX_GATHER_FAILURES)
     end
   end,
   X = expire_backlog,
   B = function(c, batch)
     -- Keep a batch with waiting jobs until they leave the backlog.
     local leaves_ms = redis.call('ZSCORE', c.P .. 'timers', 'X' .. batch)
-    if leaves_ms and (redis.call('SCARD', c.P .. 'unsettled:' .. batch) > 0 or awaits_more(c, batch)) then
+    if leaves_ms and (redis.call('SCARD', c.P .. 'unsettled:' .. batch) > 0 or has_deferred_detectors(c, batch)) then
       local ttl_ms = redis.call('HGET', c.P .. 'batch:' .. batch, 'ttl_ms')
       redis.call('ZADD', c.P .. 'timers', leaves_ms + ttl_ms, 'B' .. batch)
     else
-      forget(c, batch)
+      delete_batch(c, batch)
     end
   end,
   D = function(c, letter)
@@ -58,7 +58,7 @@ local on_timer = {
   end,
   W = function(c, id)
     local f = redis.call('HMGET', c.P .. 'worker:' .. id, 'seen_ms', 'lease_ms')
-    local timeout_ms = f[1] and (c.worker_timeout_ms or LEASES_TO_LEAVE * lease_time(c, f[2]))
+    local timeout_ms = f[1] and (c.worker_timeout_ms or MAX_MISSED_LEASES * lease_time(c, f[2]))
     if not f[1] then
       redis.call('ZREM', c.P .. 'workers', id)
     elseif f[1] + timeout_ms <= c.now then
@@ -70,13 +70,13 @@ local on_timer = {
   end,
 }
 
-local STEP_BACK_MS = 1000
-local STEP_AHEAD_MS = 5000
-local HEARD_MS = 500
+local STEP_BACK_MS = 1000 -- a larger backward jump of the server's clock counts as a clock step
+local STEP_AHEAD_MS = 5000 -- a longer gap between calls counts as a forward clock step
+local CLOCK_RECORD_INTERVAL_MS = 500 -- minimum interval between writes of the server time of the last call
 local BATCHES_IN_PROGRESS = 200
 
 -- Correct timers and times of exposures in progress after a step of the clock. Bounds are those of ZRANGEBYSCORE.
-local function shift_times(c, step, from, to, is_noted_before)
+local function shift_times(c, step, from, to, is_recorded_before_step)
   for _, name in ipairs({'timers', 'gathers'}) do
     local entries, moved = redis.call('ZRANGEBYSCORE', c.P .. name, from, to, 'WITHSCORES'), {}
     for i = 1, #entries, 2 do
@@ -88,7 +88,7 @@ local function shift_times(c, step, from, to, is_noted_before)
   for _, batch in ipairs(redis.call('ZREVRANGE', c.P .. 'recent', 0, BATCHES_IN_PROGRESS - 1)) do
     local key = c.P .. 'batch:' .. batch
     local times = redis.call('HMGET', key, unpack(names))
-    if times[1] and is_noted_before(tonumber(times[1]), batch) then
+    if times[1] and is_recorded_before_step(tonumber(times[1]), batch) then
       for i, name in ipairs(names) do
         if times[i] then
           redis.call('HSET', key, name, string.format('%.0f', times[i] + step))
@@ -99,7 +99,7 @@ local function shift_times(c, step, from, to, is_noted_before)
   for _, id in ipairs(redis.call('ZRANGE', c.P .. 'workers', 0, -1)) do
     redis.call('HSET', c.P .. 'worker:' .. id, 'seen_ms', c.now)
   end
-  -- A complete exposure waits for nothing but a gatherer. A long pause of all processes looks like a step ahead, and must
+  -- A complete exposure waits only for a gather process. A long pause of all processes looks like a forward step, and must
   -- not delay its summary.
   for _, batch in ipairs(redis.call('ZRANGEBYSCORE', c.P .. 'gathers', string.format('(%.0f', c.now), '+inf')) do
     if is_complete(c, batch, redis.call('HGET', c.P .. 'batch:' .. batch, 'final')) then
@@ -108,16 +108,17 @@ local function shift_times(c, step, from, to, is_noted_before)
   end
 end
 
--- Follow a step of the server's clock: older times are moved by the same amount. Otherwise, after a step back, an exposure
--- in progress would wait that much longer for its summary, and after a step ahead all leases would be over.
--- A step ahead is recognised by a gap in the calls of the leading head, which calls every second. The gap may also mean
--- that the server was down, when no process could send a sign of life. It counts once for each renewal of the lead, so
--- that a dead head does not stop the time. Returns the sum of all steps. The state is in a key that every role may write.
-local function follow_clock(c)
+-- Compensate for a step of the server's clock by shifting stored times by the same amount. Otherwise, after a backward
+-- step, an exposure in progress would wait that much longer for its summary, and after a forward step all leases would end.
+-- A forward step is recognised by a gap in the calls of the leading head, which calls every second. The gap may also mean
+-- that the server was down, so that no process could send a heartbeat. At most one gap is compensated for each renewal of
+-- the leader lease (recorded in _excused), so that a dead head does not stop the clock. Returns the sum of all steps. The
+-- state is kept in the counters, because every role may write that key.
+local function compensate_clock_step(c)
   local notes = redis.call('HMGET', c.P .. 'counters', '_heard_ms', '_excused', '_moved_ms')
   local heard, moved = tonumber(notes[1] or ''), tonumber(notes[3] or '0')
   local gap = heard and c.server_ms - heard or 0
-  if not heard or gap < 0 or gap > HEARD_MS then
+  if not heard or gap < 0 or gap > CLOCK_RECORD_INTERVAL_MS then
     redis.call('HSET', c.P .. 'counters', '_heard_ms', string.format('%.0f', c.server_ms))
   end
   if (gap >= -STEP_BACK_MS and gap <= STEP_AHEAD_MS) or c.control.clock_at or c.control.clock_rate then
@@ -146,7 +147,7 @@ end
 
 -- Run the timers that are due. Returns ms until the next one; 0 if more are due, nil if there is none.
 local function run_timers(c)
-  follow_clock(c)
+  compensate_clock_step(c)
   local pools = {}
   for _, timer in ipairs(redis.call('ZRANGEBYSCORE', c.P .. 'timers', '-inf', c.now, 'LIMIT', 0, TIMERS_PER_TICK)) do
     redis.call('ZREM', c.P .. 'timers', timer)
@@ -156,7 +157,7 @@ local function run_timers(c)
     end
   end
   for pool, _ in pairs(pools) do
-    spread(c, pool)
+    serve_common_queue(c, pool)
   end
   local first = redis.call('ZRANGE', c.P .. 'timers', 0, 0, 'WITHSCORES')
   return first[2] and math.max(first[2] - c.now, 0)
@@ -201,7 +202,7 @@ register_freeing('rapid_v1_claim_gather', function(keys, args)
   local key = P .. 'batch:' .. best
   redis.call('HSET', key, 'gathering', 1, 'gather_token', token, 'gather_n', redis.call('SCARD', P .. 'finished:' .. best),
     'gather_open', math.min(redis.call('SCARD', P .. 'unsettled:' .. best), 1))
-  local state = state_of(c, best)
+  local state = read_batch_state(c, best)
   local reason = 'timeout'
   if state[2][7] ~= '0' then
     reason = 'regather'
@@ -211,9 +212,9 @@ register_freeing('rapid_v1_claim_gather', function(keys, args)
   return {0, token, reason, best_due, state, real_lease_ms(c, args[2])}
 end)
 
--- claim: ARGV worker, boot, pools, pinned, host, lease_ms, largest number of jobs. A worker that claims has no job, or
--- did not receive the last answer; then it gets the same jobs again. Another boot means another process with the same
--- name. Returns a message with jobs, or the time to wait for one before the next claim (ms).
+-- claim: ARGV worker, id of its process (boot), pools, pinned detectors, host, lease_ms, maximum number of jobs. A worker
+-- that claims either has no job, or did not receive the last reply and gets the same jobs again. Another process id means
+-- that the worker was restarted. Returns a message with jobs, or the time to wait for one before the next claim (ms).
 register_freeing('rapid_v1_claim', function(keys, args)
   local c, id = context(keys), args[1]
   local P, key = c.P, keys[1] .. 'worker:' .. args[1]
@@ -226,21 +227,21 @@ register_freeing('rapid_v1_claim', function(keys, args)
   redis.call('HSET', key, 'boot', args[2], 'pools', args[3], 'pinned', args[4], 'host', args[5], 'lease_ms', args[6],
     'limit', args[7], 'seen_ms', c.now)
   redis.call('ZADD', P .. 'workers', c.now, id)
-  local worker = worker_of(c, id)
+  local worker = read_worker(c, id)
   if joins then
-    set_timer(c, 'W' .. id, c.now + LEASES_TO_LEAVE * lease_time(c, args[6]))
+    set_timer(c, 'W' .. id, c.now + MAX_MISSED_LEASES * lease_time(c, args[6]))
     pin(c, worker)
     emit(c, 'worker_joined', nil, nil, cjson.encode({worker = id, host = args[5]}))
   end
   redis.call('DEL', P .. 'wake:' .. id)
   local limit = tonumber(args[7])
-  local message = held_message(c, worker) or choose(c, worker, limit)
+  local message = encode_held_jobs(c, worker) or lease_next_jobs(c, worker, limit)
   if not message then
-    -- No job: run the due timers, in case no keeper does. The worker is not parked meanwhile, so that it gets no job.
+    -- No job: run the due timers, in case no other process does. Unpark the worker first, so that they assign it no job.
     unpark(c, worker)
     redis.call('HSET', key, 'state', 'idle', 'jobs', '')
     run_timers(c)
-    message = choose(c, worker, limit)
+    message = lease_next_jobs(c, worker, limit)
   end
   if message then
     unpark(c, worker)
@@ -252,6 +253,6 @@ register_freeing('rapid_v1_claim', function(keys, args)
       redis.call('ZADD', P .. 'parked:' .. pool, 'NX', c.now, id)
     end
   end
-  return math.max(math.floor(real_lease_ms(c, args[6]) / 2), 1) -- its next claim by then is its sign of life
+  return math.max(math.floor(real_lease_ms(c, args[6]) / 2), 1) -- its next claim by then counts as its heartbeat
 end)
 

@@ -1,10 +1,11 @@
--- Lead, control, dead letters, status ------------------------------------------------
+-- Leader election, worker mode, clock, dead letters and status. See 00_base.lua for the terms.
 
--- lead: ARGV head, ttl_ms, its token or ''. Takes or keeps the lead. A head that was too busy to renew it in time goes on
--- with its token if no other head has led since. Returns token (0 if another leads) and ms it lasts.
+-- lead: ARGV head, ttl_ms, its fencing token or ''. Acquires or renews the leader lease. A head that was too busy to renew
+-- it in time keeps its token if there has been no other leader since. Returns the token (0 if another head is the leader)
+-- and the remaining time of the lease (ms).
 register_freeing('rapid_v1_lead', function(keys, args)
   local c = context(keys)
-  local key, moved = c.P .. 'leader', follow_clock(c)
+  local key, moved = c.P .. 'leader', compensate_clock_step(c)
   local f = redis.call('HMGET', key, 'id', 'token', 'until_ms', 'moved_ms')
   local until_ms = f[3] and f[3] + moved - (f[4] or moved)
   local is_free = not f[1] or f[3] == '0' or until_ms <= c.now
@@ -33,18 +34,18 @@ end)
 
 local function serve_all(c)
   for _, pool in ipairs(redis.call('SMEMBERS', c.P .. 'pools')) do
-    spread(c, pool)
+    serve_common_queue(c, pool)
   end
 end
 
 -- Distribute the jobs that the new worker mode allows, and offer workers the jobs in their own queues again.
-local function serve_anew(c)
+local function serve_after_mode_change(c)
   serve_all(c)
   if c.mode ~= 'waiting' then
-    -- spread() does not serve pinned workers and those with jobs of their own: make them claim again.
+    -- serve_common_queue() does not serve pinned workers and those with jobs of their own: make them claim again.
     for _, id in ipairs(redis.call('ZRANGE', c.P .. 'workers', 0, -1)) do
       if redis.call('HGET', c.P .. 'worker:' .. id, 'state') == 'parked' and redis.call('EXISTS', c.P .. 'wake:' .. id) == 0 then
-        hand_over(c, id, '')
+        send_to_worker(c, id, '')
       end
     end
   end
@@ -56,7 +57,7 @@ register_freeing('rapid_v1_mode', function(keys, args)
   redis.call('HSET', c.P .. 'control', 'mode', args[1])
   c.mode = args[1]
   emit(c, 'control_changed', nil, nil, cjson.encode({mode = args[1]}))
-  serve_anew(c)
+  serve_after_mode_change(c)
   return args[1]
 end)
 
@@ -66,7 +67,7 @@ local function wake_all(c)
   wake(c, 'leader_wake')
 end
 
--- clock: ARGV delta_ms. Moves the board's clock forward, so that replays and tests can skip idle time.
+-- clock: ARGV delta_ms. Moves the job queue's clock forward, so that replays and tests can skip idle time.
 register_freeing('rapid_v1_clock', function(keys, args)
   local frozen = redis.call('HEXISTS', keys[1] .. 'control', 'clock_at') == 1
   redis.call('HINCRBY', keys[1] .. 'control', frozen and 'clock_at' or 'clock_offset', args[1])
@@ -75,15 +76,15 @@ register_freeing('rapid_v1_clock', function(keys, args)
   return c.now
 end)
 
--- freeze_clock: Stops the board's clock; then only clock() moves it, for replays and tests in single steps.
+-- freeze_clock: Stops the job queue's clock; then only clock() advances it, for stepwise replays and tests.
 register_freeing('rapid_v1_freeze_clock', function(keys)
   local c = context(keys)
   redis.call('HSET', c.P .. 'control', 'clock_at', c.now)
   return c.now
 end)
 
--- clock_rate: ARGV rate. Sets the speed of the board's clock: 10 to play a night ten times as fast, 0 to stop it.
--- Running leases keep their remaining real time; with its next sign of life, a process gets the new length.
+-- clock_rate: ARGV rate. Sets the speed of the job queue's clock: 10 to play a night ten times as fast, 0 to stop it.
+-- Running leases keep their remaining real time; with its next heartbeat, a process gets the new length.
 register_freeing('rapid_v1_clock_rate', function(keys, args)
   local c, rate = context(keys), tonumber(args[1])
   local key = c.P .. 'control'
@@ -111,13 +112,13 @@ register_freeing('rapid_v1_clock_rate', function(keys, args)
   return c.now
 end)
 
--- time: the board's time (ms) and the speed of its clock; 0 if it is stopped.
+-- time: the job queue's time (ms) and the speed of its clock; 0 if it is stopped.
 register_reading('rapid_v1_time', function(keys)
   local c = context(keys)
   return {c.now, c.control.clock_at and '0' or tostring(c.rate)}
 end)
 
--- retry_dead: ARGV letter. Queues its job again and resets the count of attempts.
+-- retry_dead: ARGV id of a dead letter. Queues its job again and resets the count of attempts.
 redis.register_function('rapid_v1_retry_dead', function(keys, args)
   local c, letter = context(keys), args[1]
   local P = c.P
@@ -141,9 +142,9 @@ redis.register_function('rapid_v1_retry_dead', function(keys, args)
   redis.call('HSET', P .. 'attempts:' .. batch, detector, 0)
   redis.call('HDEL', P .. 'reasons:' .. batch, detector)
   redis.call('SADD', P .. 'unsettled:' .. batch, detector)
-  age_from_now(c, batch)
-  place_all(c, batch, {detector}, b[1], score_of(b[2], b[3]), 0)
-  spread(c, b[1])
+  reset_backlog_expiry(c, batch)
+  distribute_jobs(c, batch, {detector}, b[1], make_score(b[2], b[3]), 0)
+  serve_common_queue(c, b[1])
   touch(c, batch)
   if b[4] == '0' then
     schedule_gather(c, batch)
@@ -151,13 +152,13 @@ redis.register_function('rapid_v1_retry_dead', function(keys, args)
   return 1
 end)
 
--- discard_dead: ARGV letter. The detector stays failed.
+-- discard_dead: ARGV id of a dead letter. The detector stays failed.
 register_freeing('rapid_v1_discard_dead', function(keys, args)
   redis.call('DEL', keys[1] .. 'dead:' .. args[1])
   return redis.call('ZREM', keys[1] .. 'dead', args[1])
 end)
 
--- dead: ARGV n. Newest first.
+-- dead: ARGV n. Returns the newest n dead letters, newest first.
 register_reading('rapid_v1_dead', function(keys, args)
   local P, letters = keys[1], {}
   for _, letter in ipairs(redis.call('ZREVRANGE', P .. 'dead', 0, args[1] - 1)) do
@@ -181,7 +182,7 @@ register_reading('rapid_v1_status', function(keys)
     end
     for _, name in ipairs(names) do
       total = total + redis.call('ZCARD', P .. name)
-      current = current + redis.call('ZCOUNT', P .. name, first_current(c, pool), '+inf')
+      current = current + redis.call('ZCOUNT', P .. name, min_current_score(c, pool), '+inf')
       local last = redis.call('ZRANGE', P .. name, 0, 0, 'WITHSCORES')
       if last[2] and (not oldest or tonumber(last[2]) < oldest) then
         oldest = tonumber(last[2])
@@ -197,7 +198,7 @@ register_reading('rapid_v1_status', function(keys)
   end
   local flat = redis.call('HGETALL', P .. 'counters')
   for i = 1, #flat, 2 do
-    if string.sub(flat[i], 1, 1) ~= '_' then -- a note of the clock's, see follow_clock
+    if string.sub(flat[i], 1, 1) ~= '_' then -- names with an underscore are not counters; see compensate_clock_step
       counters[flat[i]] = tonumber(flat[i + 1])
     end
   end
@@ -213,7 +214,7 @@ register_reading('rapid_v1_status', function(keys)
   return cjson.encode({now_ms = c.now, mode = c.mode, queues = queues, workers = workers, counters = counters,
     running = timers.L, delayed = timers.R, gathers_running = timers.G,
     gathers_due = redis.call('ZCARD', P .. 'gathers'), dead_letters = redis.call('ZCARD', P .. 'dead'),
-    -- Leave out the part that distinguishes processes with the same name.
+    -- Leave out the random suffix that distinguishes processes with the same name.
     leader = leads and (string.gsub(leader[1], '/%x+$', '')) or '', leader_until_ms = leads and tonumber(leader[2]) or 0})
 end)
 
@@ -223,7 +224,7 @@ register_freeing('rapid_v1_publish', function(keys, args)
   return 1
 end)
 
--- now: board time, ms.
+-- now: the job queue's time (ms).
 register_reading('rapid_v1_now', function(keys)
   return context(keys).now
 end)

@@ -16,10 +16,10 @@ register_reading('rapid_v1_load', function(keys, args)
       end
     end
   end
-  local waiting = redis.call('ZCOUNT', P .. 'queue:' .. pool, first_current(c, pool), '+inf')
-    + redis.call('ZCOUNT', P .. 'held:' .. pool, first_current(c, pool), '+inf')
+  local waiting = redis.call('ZCOUNT', P .. 'queue:' .. pool, min_current_score(c, pool), '+inf')
+    + redis.call('ZCOUNT', P .. 'held:' .. pool, min_current_score(c, pool), '+inf')
   for _, detector in ipairs(redis.call('HKEYS', P .. 'pins:' .. pool)) do
-    waiting = waiting + redis.call('ZCOUNT', P .. 'pinned:' .. pool .. ':' .. detector, first_current(c, pool), '+inf')
+    waiting = waiting + redis.call('ZCOUNT', P .. 'pinned:' .. pool .. ':' .. detector, min_current_score(c, pool), '+inf')
   end
   return {workers, current, backlog, waiting, redis.call('HGET', P .. 'costs', args[2]) or ''}
 end)

@@ -1,4 +1,4 @@
--- Control state ------------------------------------------------------------------------------
+-- Control state: the settings that operators change during a night -------------------------
 -- control_state is one document with its version; control_log has the changes and their authors. The leading head also
 -- writes both to the results store, and restores them after a flush.
 
@@ -10,7 +10,7 @@ local function put_control(c, version, state, by, reason, mode)
   if mode ~= c.mode then
     redis.call('HSET', c.P .. 'control', 'mode', mode)
     c.mode = mode
-    -- The keeper distributes the jobs that the new mode allows, so that users who change it need no right to jobs.
+    -- The process that runs the timers redistributes the jobs, so that users who change the mode need no access to jobs.
     set_timer(c, 'M', c.now)
   end
 end
@@ -23,12 +23,12 @@ local function log_control(c, entries)
 end
 
 on_timer.M = function(c)
-  serve_anew(c)
+  serve_after_mode_change(c)
 end
 
 -- control_change: KEYS prefix, control_state. ARGV expected version, state (JSON), changed_by, reason, worker mode, log entry
 -- (JSON without version and time), data of the event (JSON), '1' if it changes the pipeline of intra-/extra-focal pairs.
--- Returns the outcome (changed, version_changed, between_pair), the version and the board's time.
+-- Returns the outcome (changed, version_changed, between_pair), the version and the job queue's time.
 register_freeing('rapid_v1_control_change', function(keys, args)
   local c = context(keys)
   local version = tonumber(redis.call('HGET', c.P .. 'control_state', 'version') or '0')
@@ -49,7 +49,7 @@ register_freeing('rapid_v1_control_change', function(keys, args)
 end)
 
 -- control_restore: KEYS prefix, control_state. ARGV expected version (-1: any), new version, state (JSON), changed_by, reason, worker mode,
--- data of the event, then log entries (JSON), oldest first; the log is replaced. Returns 1, or 0 if the version is another.
+-- data of the event, then log entries (JSON), oldest first; the log is replaced. Returns 1, or 0 if the version differs.
 register_freeing('rapid_v1_control_restore', function(keys, args)
   local c = context(keys)
   if args[1] ~= '-1' and tonumber(redis.call('HGET', c.P .. 'control_state', 'version') or '0') ~= tonumber(args[1]) then

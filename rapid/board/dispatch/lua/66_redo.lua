@@ -1,7 +1,7 @@
--- Redo ------------------------------------------------------------------------------
+-- Reprocessing of detectors, and recovery of lost results. See 00_base.lua for the terms.
 
 -- Delete the final state of a detector, and make the leases of earlier workers invalid.
-local function begin_anew(c, batch, detector, uri)
+local function reset_detector(c, batch, detector, uri)
   local P = c.P
   if redis.call('SREM', P .. 'finished:' .. batch, detector) == 1 then
     count(c, 'results_replaced')
@@ -9,22 +9,22 @@ local function begin_anew(c, batch, detector, uri)
   redis.call('HDEL', P .. 'metrics:' .. batch, detector)
   redis.call('HDEL', P .. 'reasons:' .. batch, detector)
   redis.call('HDEL', P .. 'attempts:' .. batch, detector)
-  redis.call('DEL', P .. 'dead:' .. job_of(batch, detector))
-  redis.call('ZREM', P .. 'dead', job_of(batch, detector))
+  redis.call('DEL', P .. 'dead:' .. make_job_id(batch, detector))
+  redis.call('ZREM', P .. 'dead', make_job_id(batch, detector))
   redis.call('HDEL', P .. 'leases:' .. batch, detector)
   redis.call('HSET', P .. 'raws:' .. batch, detector, uri)
   redis.call('SADD', P .. 'unsettled:' .. batch, detector)
 end
 
 -- Queue detectors again, and request one new summary after them.
-local function run_anew(c, batch, detectors, pool, score)
+local function requeue_detectors(c, batch, detectors, pool, score)
   if #detectors > 0 then
     -- The finished set will have the same size as before, so its size alone would not show the change.
     redis.call('HSET', c.P .. 'batch:' .. batch, 'gathered_n', -1)
     redis.call('HDEL', c.P .. 'batch:' .. batch, 'regather_at')
-    age_from_now(c, batch)
-    place_all(c, batch, detectors, pool, score, 0)
-    spread(c, pool)
+    reset_backlog_expiry(c, batch)
+    distribute_jobs(c, batch, detectors, pool, score, 0)
+    serve_common_queue(c, pool)
     count(c, 'redone', #detectors)
     schedule_gather(c, batch)
   end
@@ -33,7 +33,7 @@ end
 
 -- redo: ARGV batch, raws (JSON: detector, URI). Detectors that have ended run again, as backlog, under new leases; all
 -- others of the batch stay as they are, and one new summary follows. Nothing is done while a gather of the batch runs,
--- which would take the old results for the new ones. Returns how many were queued; -1 for an unknown batch, -2 for one
+-- because it would mistake old results for new ones. Returns how many were queued; -1 for an unknown batch, -2 for one
 -- that is being gathered.
 redis.register_function('rapid_v1_redo', function(keys, args)
   local c, batch = context(keys), args[1]
@@ -52,17 +52,17 @@ redis.register_function('rapid_v1_redo', function(keys, args)
     local has_failed = reason and (string.sub(reason, 1, 6) == 'failed' or string.sub(reason, 1, 8) == 'excluded'
       or string.sub(reason, 1, 27) == 'superseded|left the backlog')
     if has_failed or redis.call('SISMEMBER', P .. 'finished:' .. batch, detector) == 1 then
-      begin_anew(c, batch, detector, uri)
+      reset_detector(c, batch, detector, uri)
       detectors[#detectors + 1] = detector
     end
   end
-  run_anew(c, batch, detectors, f[1], f[2] * 2)
+  requeue_detectors(c, batch, detectors, f[1], f[2] * 2)
   return #detectors
 end)
 
--- take_again: ARGV batch, raws (JSON: detector, URI), facts of the exposure (JSON). For raws that replaced earlier ones with
--- other content. The facts replace the earlier ones. Their results are made again, and running jobs on the old raws are stopped; waiting jobs will read the new raws anyway.
--- Returns and refuses like redo.
+-- take_again: ARGV batch, raws (JSON: detector, URI), the exposure's new metadata (JSON). For an exposure that was retaken
+-- under the same id. Finished detectors are processed again, and running jobs on the old raws lose their leases. Queued
+-- jobs will read the new raws anyway. The return values are those of redo.
 redis.register_function('rapid_v1_take_again', function(keys, args)
   local c, batch = context(keys), args[1]
   local P = c.P
@@ -73,25 +73,25 @@ redis.register_function('rapid_v1_take_again', function(keys, args)
   if f[3] == '1' then
     return -2
   end
-  if args[3] then -- a head of an earlier version does not tell them
+  if args[3] then -- a head of an earlier version does not send the metadata
     redis.call('HSET', P .. 'batch:' .. batch, 'info', args[3])
   end
   local detectors = {}
   for detector, uri in pairs(cjson.decode(args[2])) do
     local reason = redis.call('HGET', P .. 'reasons:' .. batch, detector) or ''
-    local token, id, class, _, state = lease_of(c, batch, detector)
+    local token, id, class, _, state = read_detector_lease(c, batch, detector)
     if state == 'held' then
       end_lease(c, batch, detector, token, id, class, 'expired')
     end
     if state == 'held' or string.sub(reason, 1, 6) == 'failed'
       or redis.call('SISMEMBER', P .. 'finished:' .. batch, detector) == 1 then
-      begin_anew(c, batch, detector, uri)
+      reset_detector(c, batch, detector, uri)
       detectors[#detectors + 1] = detector
     elseif redis.call('HEXISTS', P .. 'raws:' .. batch, detector) == 1 then
       redis.call('HSET', P .. 'raws:' .. batch, detector, uri)
     end
   end
-  run_anew(c, batch, detectors, f[1], score_of(f[4], f[2]))
+  requeue_detectors(c, batch, detectors, f[1], make_score(f[4], f[2]))
   return #detectors
 end)
 
@@ -107,8 +107,8 @@ register_freeing('rapid_v1_move_raws', function(keys, args)
     if before and before ~= uri then
       redis.call('HSET', c.P .. 'raws:' .. batch, detector, uri)
       moved = moved + 1
-      if redis.call('ZSCORE', c.P .. 'timers', 'R' .. job_of(batch, detector)) then
-        set_timer(c, 'R' .. job_of(batch, detector), c.now)
+      if redis.call('ZSCORE', c.P .. 'timers', 'R' .. make_job_id(batch, detector)) then
+        set_timer(c, 'R' .. make_job_id(batch, detector), c.now)
       end
     end
   end
@@ -131,9 +131,9 @@ register_reading('rapid_v1_unread', function(keys, args)
 end)
 
 -- restore: ARGV batch, results (JSON: detector, metrics as JSON), version of the newest stored summary, and its number of
--- finished detectors. Results that the board has lost with its last writes: their detectors are quarantined or wait for a
--- raw here. A lost version of the summary counts too. Returns how many detectors were restored; -1 for an unknown batch, -2
--- for one that is being gathered.
+-- finished detectors. Restores results that Redis has lost with its last writes, so that it still lists their detectors as
+-- quarantined or waiting for a raw. Also restores a lost summary version. Returns the number of restored detectors; -1 for
+-- an unknown batch, -2 for one that is being gathered.
 register_freeing('rapid_v1_restore', function(keys, args)
   local c, batch, detectors, metrics = context(keys), args[1], {}, {}
   local P, key = c.P, keys[1] .. 'batch:' .. args[1]

@@ -1,14 +1,14 @@
--- Facts about workers for people -----------------------------------------------------------
+-- Statistics of workers, for the display and the command line ------------------------------
 
-local STARTING_MS = 30000 -- three times as long as a worker waits before it tells of itself again
+local STARTING_MS = 30000 -- three times the interval between a worker's reports
 
 -- tell_worker: ARGV worker, resident memory of it and its payload processes [MB], its pools, its job format.
--- Returns whether the board knows it. One that it does not know still starts, and is counted for people who wait.
+-- Returns whether the worker is registered. An unregistered one is still starting, and is listed as such for users.
 register_freeing('rapid_v1_tell_worker', function(keys, args)
   local key, starting = keys[1] .. 'worker:' .. args[1], keys[1] .. 'starting'
   if redis.call('EXISTS', key) == 0 then -- a hash with only the memory would look like a worker
     if args[3] and args[3] ~= '' then
-      -- Not `call`: the server may have a list of rights from before this key.
+      -- Use pcall, because the server's ACL may be from a release that did not have this key.
       redis.pcall('ZADD', starting, context(keys).now, args[1] .. ' ' .. args[3])
       redis.pcall('PEXPIRE', starting, STARTING_MS)
     end
@@ -22,35 +22,35 @@ end)
 -- outdated_workers: ARGV job format. Returns whether a worker has reported, but not that it understands this format.
 register_reading('rapid_v1_outdated_workers', function(keys, args)
   for _, id in ipairs(redis.call('ZRANGE', keys[1] .. 'workers', 0, -1)) do
-    local facts = redis.call('HMGET', keys[1] .. 'worker:' .. id, 'memory_mb', 'job_format')
-    if facts[1] and tonumber(facts[2] or 1) < tonumber(args[1]) then
+    local stats = redis.call('HMGET', keys[1] .. 'worker:' .. id, 'memory_mb', 'job_format')
+    if stats[1] and tonumber(stats[2] or 1) < tonumber(args[1]) then
       return 1
     end
   end
   return 0
 end)
 
--- worker_facts: no arguments. JSON, by worker: the facts that `status` leaves out.
+-- worker_facts: no arguments. Returns JSON with the statistics of each worker that `status` leaves out.
 local function worker_facts(keys)
   local c = context(keys)
   local P, found = c.P, {}
   local pools = redis.call('SMEMBERS', P .. 'pools')
   for _, id in ipairs(redis.call('ZRANGE', P .. 'workers', 0, -1)) do
     local f = redis.call('HMGET', P .. 'worker:' .. id, 'jobs', 'memory_mb', 'pinned')
-    local facts = {is_restarting = redis.call('EXISTS', P .. 'restart:' .. id) == 1, memory_mb = tonumber(f[2] or ''), n_own = 0}
+    local stats = {is_restarting = redis.call('EXISTS', P .. 'restart:' .. id) == 1, memory_mb = tonumber(f[2] or ''), n_own = 0}
     local first = string.match(f[1] or '', '%S+')
     if first then
       local batch, detector = split_job(first)
-      local _, _, _, since = lease_of(c, batch, detector)
-      facts.since_ms = tonumber(since or '')
+      local _, _, _, since = read_detector_lease(c, batch, detector)
+      stats.since_ms = tonumber(since or '')
     end
     for _, pool in ipairs(pools) do
-      facts.n_own = facts.n_own + redis.call('ZCARD', P .. 'own:' .. pool .. ':' .. id)
+      stats.n_own = stats.n_own + redis.call('ZCARD', P .. 'own:' .. pool .. ':' .. id)
       for detector in string.gmatch(f[3] or '', '%d+') do
-        facts.n_own = facts.n_own + redis.call('ZCARD', P .. 'pinned:' .. pool .. ':' .. detector)
+        stats.n_own = stats.n_own + redis.call('ZCARD', P .. 'pinned:' .. pool .. ':' .. detector)
       end
     end
-    found[id] = facts
+    found[id] = stats
   end
   return next(found) and cjson.encode(found) or '{}'
 end

@@ -1,7 +1,8 @@
--- Publishing: one role at a time ---------------------------------------------------------------
+-- Leader election of the publish processes ---------------------------------------------------------------
 -- It uses the server's real time, because outside readers do not know a replay's clock.
 
--- publish_lead: ARGV who, ttl_ms. Takes or keeps the right to publish. Returns whether it is the caller's, and ms it lasts.
+-- publish_lead: ARGV process id, ttl_ms. Acquires or renews the lease on publishing. Returns whether the caller holds it,
+-- and its remaining time (ms).
 register_freeing('rapid_v1_publish_lead', function(keys, args)
   local P = keys[1]
   local holder = redis.call('GET', P .. 'publish_lead')
@@ -13,7 +14,7 @@ register_freeing('rapid_v1_publish_lead', function(keys, args)
   return {1, tonumber(args[2])}
 end)
 
--- publish_resign: ARGV who. Releases the right, and wakes a waiting role.
+-- publish_resign: ARGV process id. Releases the lease, and wakes a standby process.
 register_freeing('rapid_v1_publish_resign', function(keys, args)
   local P = keys[1]
   if redis.call('GET', P .. 'publish_lead') ~= args[1] then

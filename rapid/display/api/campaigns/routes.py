@@ -20,7 +20,13 @@ from rapid.board.control.store import AsyncControlStore
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.checks import check_spec
 from rapid.board.requests.errors import QueueFullError
-from rapid.board.requests.http import FULL, cancel_and_wait, make_queue_full_response, post_and_wait, schema_for_openapi
+from rapid.board.requests.http import (
+    SUBMIT_ERROR_RESPONSES,
+    cancel_and_wait,
+    make_queue_full_response,
+    post_and_wait,
+    schema_for_openapi,
+)
 from rapid.board.requests.models import PROMPT, RUN_PATTERN, RequestRecord, RequestSpec, RequestState
 from rapid.board.requests.reading import read_json, read_spec
 from rapid.board.requests.store import AsyncRequestBoard
@@ -152,7 +158,9 @@ class CampaignService:
         saved_detector_selections = (
             (await self._control.read()).state.patterns if isinstance(spec.detectors, str) else {}
         )
-        await asyncio.to_thread(check_spec, spec, self._camera, self._pipelines, named=saved_detector_selections)
+        await asyncio.to_thread(
+            check_spec, spec, self._camera, self._pipelines, saved_patterns=saved_detector_selections
+        )
         record = await post_and_wait(self._requests, spec, by=by, source="http")
         if record.state is not RequestState.REFUSED or record.error is None:
             # The record has no specification until the head has read the request, so fill in the submitted one.
@@ -196,7 +204,7 @@ def campaign_routes(service: CampaignService, access: Access) -> APIRouter:
         summary="Start a campaign",
         status_code=202,
         response_model=CampaignView,
-        responses=WRITE_ERROR_RESPONSES | FULL,
+        responses=WRITE_ERROR_RESPONSES | SUBMIT_ERROR_RESPONSES,
         openapi_extra={
             "requestBody": {
                 "required": True,
@@ -226,7 +234,7 @@ def campaign_routes(service: CampaignService, access: Access) -> APIRouter:
         summary="Resume a campaign",
         status_code=202,
         response_model=CampaignView,
-        responses=WRITE_ERROR_RESPONSES | FULL | NOT_FOUND_RESPONSES,
+        responses=WRITE_ERROR_RESPONSES | SUBMIT_ERROR_RESPONSES | NOT_FOUND_RESPONSES,
     )
     async def resume(
         name: CampaignName, request: Request, response: Response, user: Annotated[Principal, Depends(access.may_change)]

@@ -47,7 +47,7 @@ def test_a_role_that_was_killed_is_replaced_once_its_lease_has_passed(valkey, bo
 
     async def scenario():
         async with AsyncBoard(valkey.url, "LSSTCam", outage_s=LONG_S) as theirs:
-            dead = Leadership(theirs, "publish.test", of="publish", ttl_s=1.0)
+            dead = Leadership(theirs, "publish.test", role="publish", ttl_s=1.0)
             assert await dead.take()  # and it is never renewed
             async with running(valkey.url, str(tmp_path / "bucket"), results, products) as stage:
                 await rows_of(stage, 1)
@@ -60,7 +60,7 @@ def test_a_role_that_was_killed_is_replaced_once_its_lease_has_passed(valkey, bo
 def test_two_publishers_with_the_same_name_are_distinct(valkey, board, role):
     async def scenario():
         async with AsyncBoard(valkey.url, "LSSTCam", outage_s=LONG_S) as board_:
-            one, other = (Leadership(board_, "same", of=role, ttl_s=10 * LONG_S) for _ in range(2))
+            one, other = (Leadership(board_, "same", role=role, ttl_s=10 * LONG_S) for _ in range(2))
             assert await one.take()
             assert not await other.take()
             assert (one.is_held(), other.is_held()) == (True, False)

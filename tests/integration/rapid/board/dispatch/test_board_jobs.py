@@ -277,7 +277,7 @@ def test_a_dead_letter_of_an_expired_batch_cannot_be_retried(board: Board) -> No
 def test_a_batch_has_the_default_ttl_unless_it_sets_its_own(
     make_board: Callable[..., Board],
 ) -> None:
-    board = make_board(memory_ms=60_000)
+    board = make_board(batch_ttl_ms=60_000)
     board.post(make_spec(1, [0]))
     board.post(make_spec(2, [0], ttl_ms=90_000))
     for _ in range(2):
@@ -293,7 +293,7 @@ def test_a_batch_has_the_default_ttl_unless_it_sets_its_own(
 
 
 def test_a_waiting_job_is_kept_until_it_leaves_the_backlog(make_board: Callable[..., Board]) -> None:
-    board = make_board(memory_ms=60_000, backlog_age_ms=600_000)
+    board = make_board(batch_ttl_ms=60_000, backlog_age_ms=600_000)
     board.post(make_spec(1, [0, 1]))
     job = board.claim(worker())
     board.complete(job, {})

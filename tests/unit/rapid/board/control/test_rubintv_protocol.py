@@ -5,7 +5,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from rapid.board.control.models import ControlState
-from rapid.board.control.rubintv_protocol import CONTROLS, MAX_READBACK, PREFIX, format_rejection, make_patch
+from rapid.board.control.rubintv_protocol import CONTROLS, MAX_READBACK_LENGTH, PREFIX, format_rejection, make_patch
 from rapid.board.control.rules import patch_state, validate_state
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.models import Pipeline
@@ -91,7 +91,7 @@ def test_any_value_is_accepted_or_rejected_in_one_short_line(key, text):
     except ConfigurationError as error:
         shown = format_rejection(error.message)
         assert shown.startswith("REJECTED: ")
-        assert len(shown) <= MAX_READBACK
+        assert len(shown) <= MAX_READBACK_LENGTH
         assert "\n" not in shown
     else:
         assert control.format(state, CAMERA, REGISTRY)
