@@ -230,7 +230,7 @@ def test_focal_plane_scatter_is_relative_to_the_mean():
     ):
         verdict = combine_verifications(flats, camera=CAMERA, levels_e=levels, thresholds=THRESHOLDS)
         assert verdict.tests["SCATTER"].outcome is outcome
-        assert THRESHOLDS.of(
+        assert THRESHOLDS.applicable(
             kind="flat", subject=Subject.EXPOSURE, scope=Scope.EXPOSURE, camera="LSSTCam", at=date(2026, 1, 1)
         )
 
