@@ -125,16 +125,16 @@ local function lease(c, jobs, worker, pool, score, is_own)
   local class = is_current(c, pool, score) and 'current' or 'backlog'
   local entries, attempts, leases, affinity = {}, {}, {}, {}
   local rest = '|' .. worker.id .. '|' .. class .. '|' .. string.format('%.0f', c.now) .. '|held'
-  local facts, told = {}, string.format('{"worker":"%s","priority":"%s","queue_ms":%.0f,"attempt":', worker.id, class, c.now - f[2])
+  local event_data, event_prefix = {}, string.format('{"worker":"%s","priority":"%s","queue_ms":%.0f,"attempt":', worker.id, class, c.now - f[2])
   for i, detector in ipairs(detectors) do
     local attempt = (tonumber(before[i] or '') or 0) + 1
     entries[i] = {tonumber(detector), raws[i] or '', attempt, tokens[i]}
     attempts[2 * i - 1], attempts[2 * i] = detector, attempt
     leases[2 * i - 1], leases[2 * i] = detector, tokens[i] .. rest
     affinity[2 * i - 1], affinity[2 * i] = detector, worker.id
-    facts[i] = told .. attempt .. '}'
+    event_data[i] = event_prefix .. attempt .. '}'
   end
-  emit_all(c, 'job_started', batch, detectors, facts)
+  emit_all(c, 'job_started', batch, detectors, event_data)
   call_many('HSET', P .. 'attempts:' .. batch, attempts)
   call_many('HSET', P .. 'leases:' .. batch, leases)
   set_job_timers(c, 'L', jobs, c.now + lease_time(c, worker.lease_ms))

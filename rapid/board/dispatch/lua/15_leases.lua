@@ -102,9 +102,9 @@ local function requeue_or_fail(c, batch, detector, how, error_json, delayed)
     f[3] = '1'
   end
   if how == 'last' or (how == 'counted' and attempts >= tonumber(f[1])) then
-    local facts = cjson.decode(error_json)
+    local error_fields = cjson.decode(error_json)
     add_dead_letter(c, job, batch, detector, error_json, attempts, redis.call('HGET', P .. 'raws:' .. batch, detector), f[7])
-    settle(c, batch, detector, 'failed', tostring(facts.message or facts.code or 'failed'))
+    settle(c, batch, detector, 'failed', tostring(error_fields.message or error_fields.code or 'failed'))
     emit(c, 'job_failed', batch, detector, error_json)
     reschedule_after_result(c, batch)
     return 'dead'

@@ -2,7 +2,7 @@
 
 -- restart_workers: ARGV pool, or '' for all; optionally a single worker. Returns how many workers will restart.
 register_freeing('rapid_v1_restart_workers', function(keys, args)
-  local c, told = context(keys), 0
+  local c, n_ordered = context(keys), 0
   local P = c.P
   for _, id in ipairs(redis.call('ZRANGE', P .. 'workers', 0, -1)) do
     local pools = redis.call('HGET', P .. 'worker:' .. id, 'pools')
@@ -11,9 +11,9 @@ register_freeing('rapid_v1_restart_workers', function(keys, args)
       redis.call('DEL', P .. 'restart:' .. id)
       redis.call('LPUSH', P .. 'restart:' .. id, '1')
       redis.call('PEXPIRE', P .. 'restart:' .. id, WAKE_TTL_MS)
-      told = told + 1
+      n_ordered = n_ordered + 1
     end
   end
-  count(c, 'restarts_ordered', told)
-  return told
+  count(c, 'restarts_ordered', n_ordered)
+  return n_ordered
 end)
