@@ -74,8 +74,8 @@
   nights: [cloudy]
 - name: a quarantined raw settles nothing
   file: rapid/head/quarantine.py
-  find: "reasons = {detector: reason for detector, reason in exposure.quarantine_reasons.items() if detector in expected}"
-  replace: "reasons = {}"
+  find: "detector: reason for detector, reason in exposure.quarantine_reasons.items() if detector in expected"
+  replace: ""
   why: I1, I4. The exposure waits for a raw that will never be read.
   nights: [late_detectors]
 - name: gain is forgotten
