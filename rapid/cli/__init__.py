@@ -43,10 +43,12 @@ def rapid(
 ) -> None:
     """Quick-look analysis for telescopes: whether an exposure is good, seconds after the shutter closes."""
     del version
-    if file := os.environ.get("RAPID_CONFIG"):  # some commands read no settings, but need the cameras that it defines
+    if config_file := os.environ.get(
+        "RAPID_CONFIG"
+    ):  # some commands read no settings, but need the cameras that it defines
         from rapid.config import read_config_file
 
-        read_config_file(Path(file))
+        read_config_file(Path(config_file))
 
 
 def main() -> None:
@@ -56,6 +58,7 @@ def main() -> None:
         app()
     except RapidError as error:
         print(f"rapid: {format_error_message(error.message)}", file=sys.stderr)
+        # Errors of the job queue's Redis server carry the store name "board".
         if error.facts.get("store") == "board" and (advice := REDIS_ADVICE.get(str(error.facts.get("error")))):
             print(f"       {advice}", file=sys.stderr)
         sys.exit(1)

@@ -1,4 +1,4 @@
-"""`rapid acl`: print an ACL file with a Redis user for each role."""
+"""`rapid acl`: print an access control list (ACL) with one Redis user for each role (head, worker, gather, ...)."""
 
 import os
 import secrets

@@ -1,4 +1,4 @@
-"""`rapid alerts`: list, acknowledge and silence alerts, try rules on past nights, and test receivers."""
+"""`rapid alerts`: list, acknowledge and silence alerts, replay rules on past nights, and send test notifications."""
 
 import re
 from datetime import UTC, datetime, timedelta
@@ -9,7 +9,7 @@ import typer
 
 from rapid.base.text.known_names import suggest_names
 from rapid.base.text.plain_text import one_line
-from rapid.cli.options import AsJson, CameraName, Data, Redis, path, read_day
+from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption, parse_path, read_day
 from rapid.cli.output import print_json
 from rapid.cli.stores import Stores, whoami
 from rapid.errors import BadRequestError, ConfigurationError, RapidError
@@ -19,13 +19,13 @@ if TYPE_CHECKING:
     from rapid.stores.alerts.rules import AlertRule
     from rapid.system.settings import RoleSettings
 
-MAX_SHOWN = 10
+MAX_FIRINGS_SHOWN = 10
 """Maximum number of alerts that `rapid alerts try` prints for each rule and night."""
 
 alerts_app = typer.Typer(help="Show, acknowledge and silence alerts; try rules and receivers.", no_args_is_help=True)
 
 RulesFile = Annotated[
-    Path | None, typer.Option("--rules", parser=path, help="File with rules and receivers [RAPID_ALERTS].")
+    Path | None, typer.Option("--rules", parser=parse_path, help="File with rules and receivers [RAPID_ALERTS].")
 ]
 AlertNumber = Annotated[int, typer.Argument(min=1, max=2**53, help="Number of the alert.")]
 
@@ -39,7 +39,7 @@ def list_alerts(
         ),
     ] = None,
     camera: CameraName = None,
-    data: Data = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """List the firing alerts, or those of a night.
@@ -62,7 +62,8 @@ def list_alerts(
         period = f"{alert.begun_at:%m-%d %H:%M} " + (f"to {alert.over_at:%H:%M}" if alert.over_at else "firing  ")
         notes = f" (acknowledged by {alert.seen_by})" if alert.seen_by else ""
         notes += f" (silenced by {alert.silence.by}: {alert.silence.reason})" if alert.silence else ""
-        print(f"{alert.id:5}  {period}  {alert.trouble.severity:8}  {one_line(alert.trouble.text + notes)}")
+        condition = alert.trouble
+        print(f"{alert.id:5}  {period}  {condition.severity:8}  {one_line(condition.text + notes)}")
     if not alerts:
         print("no alerts")
 
@@ -71,8 +72,8 @@ def list_alerts(
 def acknowledge(
     number: AlertNumber,
     camera: CameraName = None,
-    data: Data = None,
-    redis: Redis = None,
+    data: DataFolderOption = None,
+    redis: RedisUrlOption = None,
 ) -> None:
     """Record that you are dealing with an alert.
 
@@ -84,7 +85,7 @@ def acknowledge(
         alert = AlertStore(stores.results.engine).acknowledge(
             stores.camera.name, number, by=whoami(), now=datetime.now(UTC)
         )
-        stores.notify("log_changed", **alert.to_event("seen"))
+        stores.notify("log_changed", **alert.to_event("seen"))  # "seen" is the event's spelling of "acknowledged"
     print(f"alert {alert.id}: acknowledged by {one_line(alert.seen_by)}")
 
 
@@ -95,8 +96,8 @@ def silence(
     reason: Annotated[str, typer.Option(help="Reason, which is shown on the display.")],
     rules: RulesFile = None,
     camera: CameraName = None,
-    data: Data = None,
-    redis: Redis = None,
+    data: DataFolderOption = None,
+    redis: RedisUrlOption = None,
 ) -> None:
     """Stop notifications for a time.
 
@@ -106,40 +107,42 @@ def silence(
     from rapid.stores.alerts.store import AlertStore
     from rapid.system.alerts import read_alerts
 
-    silence_duration = _read_duration(duration)
+    silence_duration = _parse_duration(duration)
     with Stores(camera, data=data, redis_url=redis, alerts=rules) as stores:
         if re.fullmatch(r"[0-9]{1,15}", target):
-            matches = AlertStore(stores.results.engine).get(stores.camera.name, int(target)).trouble.key
+            silenced_key = AlertStore(stores.results.engine).get(stores.camera.name, int(target)).trouble.key
         else:
-            # Rules that share an alert are silenced together.
-            groups = {rule.name: rule.group or rule.name for rule in read_alerts(stores.settings).alerts}
-            groups |= {group: group for group in groups.values()} | {"all": "*"}
-            if target not in groups:
-                raise BadRequestError("alert", f"must be a number, a rule or `all`{suggest_names(target, groups)}")
-            matches = groups[target]
-        added = SilenceStore(stores.results.engine).add(
-            stores.camera.name, matches, duration=silence_duration, by=whoami(), reason=reason, now=stores.now
+            # Rules of one group raise a common alert, so the whole group is silenced.
+            group_by_name = {rule.name: rule.group or rule.name for rule in read_alerts(stores.settings).alerts}
+            group_by_name |= {group: group for group in group_by_name.values()} | {"all": "*"}
+            if target not in group_by_name:
+                raise BadRequestError(
+                    "alert", f"must be a number, a rule or `all`{suggest_names(target, group_by_name)}"
+                )
+            silenced_key = group_by_name[target]
+        new_silence = SilenceStore(stores.results.engine).add(
+            stores.camera.name, silenced_key, duration=silence_duration, by=whoami(), reason=reason, now=stores.now
         )
-        stores.notify("log_changed", **added.to_event())
-    print(_describe_silence(added))
+        stores.notify("log_changed", **new_silence.to_event())
+    print(_describe_silence(new_silence))
 
 
-def _read_duration(text: str) -> timedelta:
+def _parse_duration(text: str) -> timedelta:
     match = re.fullmatch(r"\s*(\d{1,6}(?:\.\d+)?) ?(s|m|min|h|d)\s*", text.lower())
     if match is None:
         raise BadRequestError("--for", "must be a number with a unit, such as 30m, 1.5h or 1d")
     return timedelta(seconds=float(match[1]) * {"s": 1, "m": 60, "h": 3600, "d": 86_400}[match[2][0]])
 
 
-def _describe_silence(entry: "Silence") -> str:
-    subject = "all alerts" if entry.matches == "*" else entry.matches
+def _describe_silence(silence: "Silence") -> str:
+    silenced_alerts = "all alerts" if silence.matches == "*" else silence.matches
     return one_line(
-        f"silence {entry.id}: {subject} until {entry.ends_at:%Y-%m-%d %H:%M} UTC ({entry.by}: {entry.reason})"
+        f"silence {silence.id}: {silenced_alerts} until {silence.ends_at:%Y-%m-%d %H:%M} UTC ({silence.by}: {silence.reason})"
     )
 
 
 @alerts_app.command("silences")
-def list_silences(camera: CameraName = None, data: Data = None, as_json: AsJson = False) -> None:
+def list_silences(camera: CameraName = None, data: DataFolderOption = None, as_json: AsJson = False) -> None:
     """List the active silences.
 
     Example: rapid alerts silences
@@ -147,19 +150,19 @@ def list_silences(camera: CameraName = None, data: Data = None, as_json: AsJson 
     from rapid.stores.alerts.silences import SilenceStore
 
     with Stores(camera, data=data) as stores:
-        active = SilenceStore(stores.results.engine).list_since(stores.camera.name, stores.now)
+        active_silences = SilenceStore(stores.results.engine).list_since(stores.camera.name, stores.now)
     if as_json:
-        print_json(active)
+        print_json(active_silences)
     else:
-        print("\n".join(map(_describe_silence, active)) or "no silences")
+        print("\n".join(map(_describe_silence, active_silences)) or "no silences")
 
 
 @alerts_app.command("unsilence")
 def unsilence(
     number: Annotated[int, typer.Argument(min=1, max=2**53, help="Number of the silence.")],
     camera: CameraName = None,
-    data: Data = None,
-    redis: Redis = None,
+    data: DataFolderOption = None,
+    redis: RedisUrlOption = None,
 ) -> None:
     """End a silence early.
 
@@ -168,13 +171,16 @@ def unsilence(
     from rapid.stores.alerts.silences import SilenceStore
 
     with Stores(camera, data=data, redis_url=redis) as stores:
-        ended = SilenceStore(stores.results.engine).expire(stores.camera.name, number, now=stores.now)
-        stores.notify("log_changed", **ended.to_event())
-    print(f"silence {ended.id} has ended")
+        ended_silence = SilenceStore(stores.results.engine).expire(stores.camera.name, number, now=stores.now)
+        stores.notify("log_changed", **ended_silence.to_event())
+    print(f"silence {ended_silence.id} has ended")
 
 
 def _make_mixed_sensors_warning(rule: "AlertRule", settings: "RoleSettings", begin: datetime, end: datetime) -> str:
-    """Return a warning, as the end of a sentence, if a rule's telemetry mixes several sensors or cannot be checked."""
+    """Return a warning if a rule's telemetry query mixes the values of several sensors, or if that cannot be checked.
+
+    The text is the end of a sentence whose subject is the rule. It is empty if there is nothing to report.
+    """
     from rapid.definitions.telemetry import describe_mixed_sensors
     from rapid.outside.telemetry.influx import open_telemetry
 
@@ -218,7 +224,7 @@ def try_on_nights(
     nights: Annotated[list[int], typer.Argument(parser=read_day, metavar="DAY_OBS...", help="Past nights.")],
     rules: RulesFile = None,
     camera: CameraName = None,
-    data: Data = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Show when the rules would have fired on past nights.
@@ -234,45 +240,45 @@ def try_on_nights(
     settings = make_settings(camera=camera, alerts=rules)
     all_rules = read_alerts(settings).alerts
     with Stores(camera, data=data) as stores:
-        by_night = {
+        trials_by_night = {
             str(night): try_rules(
                 all_rules,
                 stores.results,
                 stores.camera,
                 night,
-                telemetry=lambda series, moments: open_telemetry(settings.telemetry, read_s=60).statistics(
-                    series, moments
-                ),
+                telemetry=lambda series, times: open_telemetry(settings.telemetry, read_s=60).statistics(series, times),
             )
             for night in dict.fromkeys(nights)
         }
-    for night, rule in ((night, rule) for night in by_night for rule in all_rules):
+    for night, rule in ((night, rule) for night in trials_by_night for rule in all_rules):
         start = start_of_observing_day(stores.camera, int(night))
-        if not by_night[night][rule.name].not_tried:
-            by_night[night][rule.name].warning = _make_mixed_sensors_warning(
+        if not trials_by_night[night][rule.name].not_tried:
+            trials_by_night[night][rule.name].warning = _make_mixed_sensors_warning(
                 rule, settings, start, start + timedelta(days=1)
             )
     if as_json:
         print_json(
             {
                 night: {name: trial.model_dump(mode="json") for name, trial in trials.items()}
-                for night, trials in by_night.items()
+                for night, trials in trials_by_night.items()
             }
         )
         return
-    for night, trials in by_night.items():
+    for night, trials in trials_by_night.items():
         for rule in all_rules:
-            firings, not_tried = trials[rule.name].calls, trials[rule.name].not_tried
-            if not not_tried:
+            firings, skip_reason = trials[rule.name].calls, trials[rule.name].not_tried
+            if not skip_reason:
                 print(f"{rule.name} would have fired {len(firings)} time{'s' * (len(firings) != 1)} on {night}")
             elif rule.system is None:
-                print(f"{rule.name} cannot be tried on {night}: {one_line(not_tried)}")
+                print(f"{rule.name} cannot be tried on {night}: {one_line(skip_reason)}")
             if warning := trials[rule.name].warning:
                 print(f"    Warning: it {one_line(warning)}")
-            for firing in firings[:MAX_SHOWN]:
+            for firing in firings[:MAX_FIRINGS_SHOWN]:
                 print(f"    {firing.at:%H:%M:%S} UTC  {one_line(firing.text)}")
-            for rise in trials[rule.name].rises[:MAX_SHOWN]:
-                print(f"    {rise.at:%H:%M:%S} UTC  a firing alert becomes {rule.alert}: {one_line(rise.text)}")
+            for escalation in trials[rule.name].rises[:MAX_FIRINGS_SHOWN]:
+                print(
+                    f"    {escalation.at:%H:%M:%S} UTC  a firing alert becomes {rule.alert}: {one_line(escalation.text)}"
+                )
 
 
 @alerts_app.command("test")
@@ -309,13 +315,15 @@ def send_test(rules: RulesFile = None, camera: CameraName = None) -> None:
         failures: dict[str, str] = {}
         try:
             # A pager keeps an incident open until it is resolved. Other receivers need only the first message.
-            for notification, sent in notifications if receiver.keeps_incidents else notifications[:1]:
-                message = composer.compose(alert, notification, receiver_key=receiver.key, sent=sent)
-                refused = send_safely(receiver, message, receiver.recipients)
-                failures |= {f" to {recipient}": reason for recipient, reason in refused.items()}
+            for notification, previous_severity in notifications if receiver.keeps_incidents else notifications[:1]:
+                message = composer.compose(alert, notification, receiver_key=receiver.key, sent=previous_severity)
+                refused_recipients = send_safely(receiver, message, receiver.recipients)
+                failures |= {f" to {recipient}": reason for recipient, reason in refused_recipients.items()}
         except RapidError as error:
             failures[""] = error.message
         n_failed += len(failures)
-        for outcome in [f"NOT sent{to}: {reason}" for to, reason in failures.items()] or ["sent"]:
+        for outcome in [f"NOT sent{recipient_suffix}: {reason}" for recipient_suffix, reason in failures.items()] or [
+            "sent"
+        ]:
             print(one_line(f"{receiver.name}: {outcome}"))
     raise typer.Exit(1 if n_failed else 0)

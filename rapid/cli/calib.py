@@ -1,4 +1,7 @@
-"""`rapid calib`: verify, certify, reject, list and show calibs. The modules `calib_*` define the other subcommands."""
+"""`rapid calib`: verify, certify, reject, list and show calibs (master biases, darks, flats and the like).
+
+The modules `calib_*` define the other subcommands.
+"""
 
 import fnmatch
 import sys
@@ -9,11 +12,11 @@ import typer
 
 from rapid.base.text.plain_text import one_line
 from rapid.cli.calib_build import DEADLINE_S as DEADLINE_S
-from rapid.cli.calib_build import MAX_SHOWN, build
+from rapid.cli.calib_build import MAX_LINES_SHOWN, build
 from rapid.cli.calib_import import import_calibs
 from rapid.cli.calib_redo import affected, exclude, redo
 from rapid.cli.calib_trend import parse_detector, trend
-from rapid.cli.options import AsJson, CameraName, Data, Redis
+from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption
 from rapid.cli.output import print_json
 from rapid.cli.request import EXIT_NOT_DONE
 from rapid.cli.stores import Stores, whoami
@@ -27,22 +30,22 @@ if TYPE_CHECKING:
 
 calib_app = typer.Typer(help="Build, verify, certify and replace calibs.", no_args_is_help=True)
 
-By = Annotated[str, typer.Option(help="Author of the change; your user name by default.")]
+AuthorOption = Annotated[str, typer.Option(help="Author of the change; your user name by default.")]
 
 
 def _expand_ids(stores: Stores, ids: list[str]) -> list[str]:
-    """Expand the wildcards in calib ids. A pattern that matches no calib is an error."""
-    states = _read_states(stores) if any("*" in pattern for pattern in ids) else {}
+    """Expand the wildcards in calib ids. An id with a wildcard that matches no calib is an error."""
+    states = _read_calib_states(stores) if any("*" in id_glob for id_glob in ids) else {}
     expanded: dict[str, None] = {}
-    for pattern in ids:
-        matches = sorted(fnmatch.filter(states, pattern)) if "*" in pattern else [pattern]
+    for id_glob in ids:
+        matches = sorted(fnmatch.filter(states, id_glob)) if "*" in id_glob else [id_glob]
         if not matches:
-            raise ConfigurationError("calib", f"{pattern} matches no calib of {stores.camera.name}")
+            raise ConfigurationError("calib", f"{id_glob} matches no calib of {stores.camera.name}")
         expanded |= dict.fromkeys(matches)
     return list(expanded)
 
 
-def _read_states(stores: Stores) -> dict[str, str]:
+def _read_calib_states(stores: Stores) -> dict[str, str]:
     """Return the state of every calib of the camera."""
     return {record.calib_id: record.state.value for record in stores.results.calibs(stores.camera.name, state=None)}
 
@@ -55,11 +58,15 @@ def verify(
         str, typer.Option(help="Pipeline, if an exposure was processed by several, such as bias or build_bias.")
     ] = "",
     run: Annotated[str, typer.Option(help="For exposures: the run whose results are used.")] = "prompt",
-    as_yaml: Annotated[bool, typer.Option("--yaml", help="Print as YAML, in cp_verify's layout.")] = False,
+    as_yaml: Annotated[
+        bool, typer.Option("--yaml", help="Print as YAML, in the format of the LSST package cp_verify.")
+    ] = False,
     show_passed: Annotated[bool, typer.Option("--all", help="Also print the tests that passed.")] = False,
     camera: CameraName = None,
-    data: Data = None,
-    as_json: Annotated[bool, typer.Option("--json", help="Print as JSON, in cp_verify's layout.")] = False,
+    data: DataFolderOption = None,
+    as_json: Annotated[
+        bool, typer.Option("--json", help="Print as JSON, in the format of the LSST package cp_verify.")
+    ] = False,
 ) -> None:
     """Verify calibs again with the current thresholds, or show the verification of exposures.
 
@@ -73,22 +80,24 @@ def verify(
     stores = Stores(camera, data=data)
     exposure_ids = [int(name) for name in what if name.isdecimal()]
     ids = _expand_ids(stores, [name for name in what if not name.isdecimal()])
-    verified = verify_calibs(stores.results, stores.camera, ids, thresholds=stores.settings.thresholds) if ids else []
+    verifications = (
+        verify_calibs(stores.results, stores.camera, ids, thresholds=stores.settings.thresholds) if ids else []
+    )
     documents: dict[str, Any] = {}
-    passed = all(verification.outcome.is_success for verification in verified)
+    all_passed = all(verification.outcome.is_success for verification in verifications)
     lines = []
     from payloads.verification.layout import detector_layout
 
-    for calib_id, verification in zip(ids, verified, strict=True):
+    for calib_id, verification in zip(ids, verifications, strict=True):
         documents[calib_id] = detector_layout(verification, calib_id=calib_id)
         lines += [f"{calib_id}: {verification.outcome.value}", *_format_tests(verification, show_passed=show_passed)]
     for exposure in exposure_ids:
-        document, exposure_lines, is_good = _verify_exposure(
+        document, exposure_lines, has_passed = _verify_exposure(
             stores, exposure, pipeline=pipeline, run=run, show_passed=show_passed
         )
         documents[str(exposure)] = document
         lines += exposure_lines
-        passed = passed and is_good
+        all_passed = all_passed and has_passed
     if as_yaml:
         from payloads.verification.layout import as_yaml as to_yaml
 
@@ -97,7 +106,7 @@ def verify(
         print_json(documents)
     else:
         print("\n".join(lines))
-    if not passed:
+    if not all_passed:
         raise typer.Exit(EXIT_NOT_DONE)
 
 
@@ -121,7 +130,7 @@ def _verify_exposure(
     if site_thresholds:
         check_detector_names(load_thresholds(site_thresholds), stores.camera, file=site_thresholds)
     try:
-        verdict, results, document = read_verification(
+        exposure_verification, results, document = read_verification(
             stores.results, stores.camera, exposure, run=run, pipeline=pipeline or None, thresholds=site_thresholds
         )
     except NotFoundError as error:
@@ -136,11 +145,11 @@ def _verify_exposure(
         raise ConfigurationError("exposure", f"exposure {exposure} has no verification: {reason}") from error
     pipeline_name = results[0].pipeline
     lines = [
-        f"{exposure} {pipeline_name}: {verdict.outcome.value}, {verdict.n_failed_amps} of {verdict.n_amps} amplifiers failed"
+        f"{exposure} {pipeline_name}: {exposure_verification.outcome.value}, {exposure_verification.n_failed_amps} of {exposure_verification.n_amps} amplifiers failed"
     ]
     for result in results:
         lines += _format_tests(Verification.from_stored(result.verification), show_passed=show_passed)
-    return document, lines, verdict.outcome.is_success
+    return document, lines, exposure_verification.outcome.is_success
 
 
 def certify(
@@ -149,10 +158,10 @@ def certify(
         bool, typer.Option("--override", help="Also certify calibs that failed verification; needs --reason.")
     ] = False,
     reason: Annotated[str, typer.Option(help="Reason, for the history.")] = "",
-    by: By = "",
+    by: AuthorOption = "",
     camera: CameraName = None,
-    redis: Redis = None,
-    data: Data = None,
+    redis: RedisUrlOption = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Certify calibs, so that they are applied to exposures. If one of them cannot be certified, none is.
@@ -168,10 +177,10 @@ def certify(
 def reject(
     ids: Annotated[list[str], typer.Argument(help="Calib ids; * is a wildcard.")],
     reason: Annotated[str, typer.Option(help="Reason, for the history.")],
-    by: By = "",
+    by: AuthorOption = "",
     camera: CameraName = None,
-    redis: Redis = None,
-    data: Data = None,
+    redis: RedisUrlOption = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Reject calibs, so that no exposure uses them.
@@ -192,13 +201,13 @@ def _change_state(
     from rapid.board.requests.calib_actions import ACTION_BY_STATE
     from rapid.board.requests.calibs import act_on_calibs
 
-    calib_ids, previous_states, action = _expand_ids(stores, ids), _read_states(stores), ACTION_BY_STATE[state]
+    calib_ids, previous_states, action = _expand_ids(stores, ids), _read_calib_states(stores), ACTION_BY_STATE[state]
     act_on_calibs(
         stores.results, stores.camera, calib_ids, action, author=by or whoami(), reason=reason, override=override
     )
     stores.notify("calib_certified", what=action, calibs=calib_ids)
     _print_calibs([stores.results.calib(stores.camera.name, calib_id) for calib_id in calib_ids], as_json=as_json)
-    for calib_id in [name for name in calib_ids if previous_states.get(name) == state.value][:MAX_SHOWN]:
+    for calib_id in [name for name in calib_ids if previous_states.get(name) == state.value][:MAX_LINES_SHOWN]:
         print(f"rapid: {calib_id} was already {state.value}", file=sys.stderr)
 
 
@@ -215,7 +224,7 @@ def list_(
         int, typer.Option(min=1, max=100_000, help="Maximum number of rows; the preferred calib comes first.")
     ] = 200,
     camera: CameraName = None,
-    data: Data = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """List calibs.
@@ -239,9 +248,8 @@ def list_(
         state=selected_state,
         limit=limit,
     )
-    if (
-        not records
-    ):  # Report a misspelt option. Do so only now, because the store may have kinds that the site has added.
+    if not records:
+        # Check for a misspelt option only if nothing matched, because a site may have added kinds of its own.
         for option, value, choices in (("kind", kind, CALIB_KINDS), ("filter", physical_filter, stores.camera.filters)):
             if value and choices and value not in choices:
                 raise ConfigurationError(option, f"{value!r} is not one of {', '.join(choices)}")
@@ -273,10 +281,10 @@ def _print_calibs(records: "list[CalibRecord]", *, as_json: bool) -> None:
     for record in records:
         outcome = (record.outcome or "-").replace("_", " ")
         override_mark = "*" if record.is_overridden else ""
-        failed = f"  {', '.join(record.failures[:4])}" if record.failures else ""
+        failure_list = f"  {', '.join(record.failures[:4])}" if record.failures else ""
         print(
             f"{record.state.value + override_mark:11}{outcome:14}{record.valid_from:%Y-%m-%dT%H:%M:%S}  "
-            f"{record.certified_by[:18]:18}  {record.calib_id}{failed}"
+            f"{record.certified_by[:18]:18}  {record.calib_id}{failure_list}"
         )
 
 
@@ -284,7 +292,7 @@ def show(
     calib_id: Annotated[str, typer.Argument(help="Calib id, as printed by `rapid calib list`.")],
     show_passed: Annotated[bool, typer.Option("--all", help="Also print the tests that passed.")] = False,
     camera: CameraName = None,
-    data: Data = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Show a calib: validity, inputs, verification and history.

@@ -1,4 +1,4 @@
-"""`rapid calib build`: build a calib from exposures, and verify it."""
+"""`rapid calib build`: combine exposures into a master calib, such as a master bias, and verify it."""
 
 import sys
 from typing import TYPE_CHECKING, Annotated, Any
@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from rapid.base.text.plain_text import one_line
-from rapid.cli.options import AsJson, CameraName, Redis
+from rapid.cli.options import AsJson, CameraName, RedisUrlOption
 from rapid.cli.output import print_json
 from rapid.cli.request import EXIT_NOT_DONE, open_client, wait_for_request
 from rapid.definitions.calib_kinds import CALIB_KINDS
@@ -17,13 +17,13 @@ if TYPE_CHECKING:
 
 
 DEADLINE_S = 4 * 3600.0
-"""Timeout of a build [s]. It is enough for twenty exposures of a whole focal plane, even behind a night's backlog."""
+"""Timeout of a build [s]. It is enough for twenty exposures of a whole focal plane, even if a night's jobs go first."""
 
-MAX_SHOWN = 20
+MAX_LINES_SHOWN = 20
 """Maximum number of lines in each list of the text output."""
 
 RECERTIFY_COMMANDS = {"withdrawn": "rapid calib exclude {} --undo", "rejected": "rapid calib certify {} --reason WHY"}
-"""Commands that certify a calib again, by its state."""
+"""The command that certifies a withdrawn or a rejected calib again, by the calib's state."""
 
 
 def build(
@@ -39,7 +39,9 @@ def build(
     ] = None,
     detectors: Annotated[
         str | None,
-        typer.Option(help="Detectors, as a pattern (see `rapid patterns`); all science detectors by default."),
+        typer.Option(
+            help="Detectors, as a CCD selection expression (see `rapid patterns`); all science detectors by default."
+        ),
     ] = None,
     config: Annotated[
         list[str] | None,
@@ -48,7 +50,7 @@ def build(
     wait: Annotated[bool, typer.Option("--wait/--no-wait", help="Wait for the result.")] = True,
     timeout: Annotated[float, typer.Option(min=0.001, help="Timeout [s].")] = DEADLINE_S,
     camera: CameraName = None,
-    redis: Redis = None,
+    redis: RedisUrlOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Build and verify a calib.
@@ -59,27 +61,31 @@ def build(
     1 if it is not, and 3 after a timeout.
     """
     from rapid.board.requests.models import Combine, RequestState
-    from rapid.cli.request import read_config
+    from rapid.cli.request import parse_payload_config
     from rapid.client import make_spec
 
     if kind not in CALIB_KINDS:
         raise ConfigurationError("kind", f"{kind!r} is not one of {', '.join(CALIB_KINDS)}")
-    fields: dict[str, Any] = {"combine": f"build_{kind}", "deadline_s": DEADLINE_S, "label": f"build {kind}"}
+    request_fields: dict[str, Any] = {
+        "combine": f"build_{kind}",
+        "deadline_s": DEADLINE_S,
+        "label": f"build {kind}",
+    }
     if exposures:
-        fields["exposures"] = exposures
-    types = sorted(image_type.value for image_type in Combine(f"build_{kind}").input_types)
-    type_filter = {"image_type": types[0]} if len(types) == 1 else {}
+        request_fields["exposures"] = exposures
+    input_image_types = sorted(image_type.value for image_type in Combine(f"build_{kind}").input_types)
+    type_filter = {"image_type": input_image_types[0]} if len(input_image_types) == 1 else {}
     if next_n is not None:
-        fields["next"] = {"n": next_n, **type_filter}
+        request_fields["next"] = {"n": next_n, **type_filter}
     if group is not None:
-        fields["group"] = {"group_id": group, **type_filter}
+        request_fields["group"] = {"group_id": group, **type_filter}
     if detectors is not None:
-        fields["detectors"] = detectors
+        request_fields["detectors"] = detectors
     if config:
-        fields["config"] = read_config([f"build_{kind}.{item}" for item in config])
+        request_fields["config"] = parse_payload_config([f"build_{kind}.{item}" for item in config])
     with open_client(camera, redis) as client:
-        request = client.submit(make_spec(**fields))
-        record = wait_for_request(client, request.ticket, is_waited_for=wait, timeout_s=timeout, as_json=as_json)
+        request = client.submit(make_spec(**request_fields))
+        record = wait_for_request(client, request.ticket, should_wait=wait, timeout_s=timeout, as_json=as_json)
     if as_json:
         print_json(record.model_dump(mode="json", exclude_none=True))
     elif record.error is not None:
@@ -96,28 +102,31 @@ def _is_certified(result: "CalibAnswer") -> bool:
 
 
 def _format_result(result: "CalibAnswer") -> str:
-    verdict = "passed" if result.passed else f"did not pass ({result.outcome.replace('_', ' ')})"
+    outcome_text = "passed" if result.passed else f"did not pass ({result.outcome.replace('_', ' ')})"
     lines = [
-        f"{result.kind} of {len(result.inputs)} exposures, {len(result.calib_ids)} detectors, {result.n_amps} amps: {verdict}"
+        f"{result.kind} of {len(result.inputs)} exposures, {len(result.calib_ids)} detectors, {result.n_amps} amps: {outcome_text}"
     ]
     lines += [
         f"  {name}: {calib_id} {result.states.get(name, '')}"
-        for name, calib_id in list(result.calib_ids.items())[:MAX_SHOWN]
+        for name, calib_id in list(result.calib_ids.items())[:MAX_LINES_SHOWN]
     ]
-    for failure in result.failures[:MAX_SHOWN]:
+    for failure in result.failures[:MAX_LINES_SHOWN]:
         location = f"{failure.detector} {failure.amp}".rstrip()
         lines.append(
             f"  {location} {failure.test}: {failure.value:.4g}, limit {failure.limit:.4g}"
             if failure.value is not None and failure.limit is not None
             else f"  {location} {failure.test}"
         )
-    lines += [f"  {name}: {reason}" for name, reason in list(result.not_tested.items())[:MAX_SHOWN]]
-    # An identical build does not certify a withdrawn or rejected calib again. Failed calibs are already listed above.
+    lines += [f"  {name}: {reason}" for name, reason in list(result.not_tested.items())[:MAX_LINES_SHOWN]]
+    # A build that reproduces a withdrawn or rejected calib does not certify it again, so say how to do that.
+    # Calibs that failed verification are left out here, because they are listed above.
     passed_detectors = result.calib_ids.keys() - result.failing_amps.keys() - result.not_tested.keys()
     for state, command in RECERTIFY_COMMANDS.items():
-        if identical := sorted(result.calib_ids[name] for name in passed_detectors if result.states.get(name) == state):
-            certify_command = command.format(identical[0])
+        if identical_calib_ids := sorted(
+            result.calib_ids[name] for name in passed_detectors if result.states.get(name) == state
+        ):
+            certify_command = command.format(identical_calib_ids[0])
             lines.append(
-                f"  {len(identical)} identical calibs remain {state}; to certify them again: {certify_command}"
+                f"  {len(identical_calib_ids)} identical calibs remain {state}; to certify them again: {certify_command}"
             )
     return "\n".join(lines)

@@ -1,4 +1,4 @@
-"""`rapid calib import`: use the calibs that the observatory has certified in a Butler repository."""
+"""`rapid calib import`: import the master calibs that are certified in a Butler repository (the LSST data store)."""
 
 import sys
 from datetime import datetime, timedelta
@@ -8,7 +8,7 @@ import typer
 
 from rapid.base.text.plain_text import one_line
 from rapid.cli.calib_trend import parse_detector
-from rapid.cli.options import CameraName, Data, Redis
+from rapid.cli.options import CameraName, DataFolderOption, RedisUrlOption
 from rapid.cli.stores import Stores, whoami
 from rapid.errors import ConfigurationError, RapidError
 
@@ -22,8 +22,8 @@ def import_calibs(
         datetime | None, typer.Option(help="Import the calibs valid at this time [TAI]; now by default.")
     ] = None,
     camera: CameraName = None,
-    redis: Redis = None,
-    data: Data = None,
+    redis: RedisUrlOption = None,
+    data: DataFolderOption = None,
 ) -> None:
     """Import the certified biases, darks and flats of a Butler repository.
 
@@ -41,12 +41,12 @@ def import_calibs(
     store = CalibStore(stores.settings.calibs, stores.results)
     collection = collection or f"{stores.camera.name}/calib"
     detector_id = None if detector is None else parse_detector(stores.camera, detector)
-    at = at or stores.now.replace(tzinfo=None) + timedelta(seconds=leap_seconds(stores.now))
+    at = at or stores.now.replace(tzinfo=None) + timedelta(seconds=leap_seconds(stores.now))  # now, in TAI
     butler = open_reader(repository)
-    imported, n_failed = [], 0
+    imported_ids, n_failed = [], 0
     try:
-        certified = find_certified(butler, collection, stores.camera, kinds=[kind] if kind else KINDS, at=at)
-        for calib in (calib for calib in certified if detector_id in {None, calib.detector.id}):
+        certified_calibs = find_certified(butler, collection, stores.camera, kinds=[kind] if kind else KINDS, at=at)
+        for calib in (calib for calib in certified_calibs if detector_id in {None, calib.detector.id}):
             try:
                 record = store.certify(
                     kind=calib.kind, camera=stores.camera.name, detector=calib.detector.id,
@@ -61,14 +61,14 @@ def import_calibs(
                     file=sys.stderr,
                 )
                 continue
-            imported.append(record.calib_id)
+            imported_ids.append(record.calib_id)
             print(f"{record.state.value:11}{record.calib_id}")
     except daf_butler_module.MissingCollectionError as error:
         raise ConfigurationError("--collection", f"{repository} has no collection {collection}") from error
     finally:
         close_butler(butler)
-    if imported:
-        stores.notify("calib_certified", what="certify", calibs=imported)
+    if imported_ids:
+        stores.notify("calib_certified", what="certify", calibs=imported_ids)
     elif not n_failed:
         raise ConfigurationError(
             "--collection", f"{collection} has no such calib that is valid at {at:%Y-%m-%dT%H:%M:%S}"

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from rapid.cli.options import AsJson, CameraName, Data, Redis, Timeout, Wait
+from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption, Timeout, WaitOption
 from rapid.cli.output import print_json
 from rapid.cli.stores import Stores, whoami
 from rapid.errors import ConfigurationError
@@ -15,15 +15,18 @@ if TYPE_CHECKING:
     from rapid.stores.results.models import CalibRecord
 
 EXIT_NOT_DONE = 1
+"""Exit status if the request failed, or if not all affected results were reprocessed."""
 
-DEADLINE_S = 86_400.0
-"""Timeout of the request [s]. Reprocessing a night of LSSTCam as backlog can take hours."""
+REDO_TIMEOUT_S = 86_400.0
+"""Timeout of the request [s]. Reprocessing a night of LSSTCam at low priority can take hours."""
 
-MAX_SHOWN = 40
+MAX_LINES_SHOWN = 40
 """Maximum number of lines in each list of the text output."""
 
 CalibId = Annotated[str, typer.Argument(help="Id of the calib; * is a wildcard, as in 'LSSTCam-*-flat-r_57-*-v1'.")]
-Exposure = Annotated[int | None, typer.Option("--exposure", "-e", help="A bad exposure that calibs were built from.")]
+BadExposureOption = Annotated[
+    int | None, typer.Option("--exposure", "-e", help="A bad exposure that calibs were built from.")
+]
 
 
 def _check_calib_or_exposure(calib_id: str, exposure: int | None) -> None:
@@ -37,24 +40,24 @@ def _format_affected(affected: "Affected") -> str:
     lines.append(f"{len(affected.built)} affected calibs")
     lines += [
         f"  stage {calib.stage}  {calib.calib_id:60} {calib.state:10} with {', '.join(calib.because_of[:3])}"
-        for calib in affected.built[:MAX_SHOWN]
+        for calib in affected.built[:MAX_LINES_SHOWN]
     ]
     lines.append(f"{affected.n_results} affected results of {affected.n_exposures} exposures")
     lines += [
         f"  {batch.exposure}  {batch.pipeline:14} {batch.run:20} {len(batch.detectors)} detectors"
-        for batch in affected.batches[:MAX_SHOWN]
+        for batch in affected.batches[:MAX_LINES_SHOWN]
     ]
-    if len(affected.built) > MAX_SHOWN or len(affected.batches) > MAX_SHOWN:
+    if len(affected.built) > MAX_LINES_SHOWN or len(affected.batches) > MAX_LINES_SHOWN:
         lines.append("  ... (--json prints all)")
     return "\n".join(lines)
 
 
 def affected(
     calib_id: Annotated[str, typer.Argument(help="Id of the calib; * is a wildcard.")] = "",
-    exposure: Exposure = None,
+    exposure: BadExposureOption = None,
     camera: CameraName = None,
-    redis: Redis = None,
-    data: Data = None,
+    redis: RedisUrlOption = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """List the calibs and results that a calib or an exposure affected.
@@ -87,8 +90,8 @@ def exclude(
     reason: Annotated[str, typer.Option(help="Reason, for the history.")] = "",
     undo: Annotated[bool, typer.Option("--undo", help="Undo the withdrawal, and certify the calib again.")] = False,
     camera: CameraName = None,
-    redis: Redis = None,
-    data: Data = None,
+    redis: RedisUrlOption = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Withdraw a bad calib, so that no exposure uses it.
@@ -103,43 +106,43 @@ def exclude(
     reason_text = check_reason(reason) if reason.strip() or not undo else "it was a mistake"
     stores = Stores(camera, redis_url=redis, data=data)
     ids = ProvenanceStore(stores.results.engine).matching_calibs(stores.camera.name, calib_id)
-    change = restore if undo else withdraw
-    changed: list[CalibRecord] = change(
+    restore_or_withdraw = restore if undo else withdraw
+    changed_calibs: list[CalibRecord] = restore_or_withdraw(
         ResultsStore(stores.results.engine), stores.camera.name, ids, author=whoami(), reason=reason_text
     )
     stores.notify(
         "exclusion_changed",
         what="calibs restored" if undo else "calibs withdrawn",
-        names=[record.calib_id for record in changed],
+        names=[record.calib_id for record in changed_calibs],
     )
     if as_json:
-        print_json([record.model_dump(mode="json", exclude={"verification"}) for record in changed])
+        print_json([record.model_dump(mode="json", exclude={"verification"}) for record in changed_calibs])
         return
-    for record in changed:
+    for record in changed_calibs:
         print(f"{record.calib_id}  {record.state.value}")
-    for calib_id in sorted(set(ids) - {record.calib_id for record in changed})[:MAX_SHOWN]:
+    for calib_id in sorted(set(ids) - {record.calib_id for record in changed_calibs})[:MAX_LINES_SHOWN]:
         print(
             f"rapid: {calib_id} {'was not withdrawn' if undo else 'was not certified'}: nothing changed",
             file=sys.stderr,
         )
     # With --undo, the count also includes the calibs that had been withdrawn because they were built from these.
-    print(f"{len(changed)} calibs {'certified again' if undo else 'withdrawn'}")
+    print(f"{len(changed_calibs)} calibs {'certified again' if undo else 'withdrawn'}")
 
 
 def redo(
     calib_id: Annotated[str, typer.Argument(help="Id of the bad calib; * is a wildcard.")] = "",
-    exposure: Exposure = None,
+    exposure: BadExposureOption = None,
     replacement: Annotated[
         str,
         typer.Option("--with", help="Calib to use instead (* is a wildcard); the next best certified one by default."),
     ] = "",
-    wait: Wait = False,
+    wait: WaitOption = False,
     timeout: Timeout = 3600.0,
     camera: CameraName = None,
-    redis: Redis = None,
+    redis: RedisUrlOption = None,
     as_json: AsJson = False,
 ) -> None:
-    """Rebuild the affected calibs and reprocess the affected results, as backlog.
+    """Rebuild the affected calibs and reprocess the affected results, at low priority.
 
     Example: rapid calib redo 'LSSTCam-*-flat-r_57-20261120T200100-v1' --wait
     """
@@ -154,11 +157,11 @@ def redo(
         bad_input["replacement"] = replacement
     name = calib_id or str(exposure)
     spec = make_spec(
-        select={"affected": bad_input}, priority="backlog", deadline_s=DEADLINE_S, label=f"redo: {name}"[:200]
+        select={"affected": bad_input}, priority="backlog", deadline_s=REDO_TIMEOUT_S, label=f"redo: {name}"[:200]
     )
     with open_client(camera, redis) as client:
         request = client.submit(spec)
-        record = wait_for_request(client, request.ticket, is_waited_for=wait, timeout_s=timeout, as_json=as_json)
+        record = wait_for_request(client, request.ticket, should_wait=wait, timeout_s=timeout, as_json=as_json)
     if as_json:
         print_json(record_to_json(record))
     elif record.error is not None:
@@ -168,17 +171,17 @@ def redo(
         print(
             f"{redo_result.n_redone} of {redo_result.n_results} results redone, of {len(redo_result.exposures)} exposures"
         )
-        for old, new in list(redo_result.rebuilt.items())[:MAX_SHOWN]:
-            print(f"  {old} -> {new}")
-        for batch, reasons in list(_group_by_batch(redo_result.not_redone).items())[:MAX_SHOWN]:
+        for old_calib_id, new_calib_id in list(redo_result.rebuilt.items())[:MAX_LINES_SHOWN]:
+            print(f"  {old_calib_id} -> {new_calib_id}")
+        for batch, reasons in list(_group_by_batch(redo_result.not_redone).items())[:MAX_LINES_SHOWN]:
             print(f"  not redone: {batch}, {len(reasons)} detectors: {reasons[0]}")
     if record.state is not RequestState.DONE or record.answer is None or not record.answer.is_complete:
         raise typer.Exit(EXIT_NOT_DONE)
 
 
-def _group_by_batch(not_redone: dict[str, str]) -> dict[str, list[str]]:
-    """Group the reasons by batch. Most detectors of a batch have the same reason."""
-    by_batch: dict[str, list[str]] = {}
-    for job, reason_text in not_redone.items():
-        by_batch.setdefault(job.rpartition(".")[0], []).append(reason_text)
-    return by_batch
+def _group_by_batch(reasons_by_job: dict[str, str]) -> dict[str, list[str]]:
+    """Group the reasons why jobs were not redone by batch (one pipeline on one exposure), where they mostly agree."""
+    reasons_by_batch: dict[str, list[str]] = {}
+    for job_id, reason_text in reasons_by_job.items():
+        reasons_by_batch.setdefault(job_id.rpartition(".")[0], []).append(reason_text)
+    return reasons_by_batch

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from rapid.base.text.plain_text import one_line
-from rapid.cli.options import AsJson, CameraName, Data
+from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json
 from rapid.cli.stores import Stores, whoami
 from rapid.errors import ConfigurationError
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 EXIT_ALARMS_OPEN = 3
 """Exit status of `--alarms` if an alarm is open."""
 
-_AGE_PATTERN = re.compile(r"^(\d{1,5})([dwmy])$")
+_AGE_REGEX = re.compile(r"^(\d{1,5})([dwmy])$")
 _DAYS_PER_UNIT = {"d": 1, "w": 7, "m": 30, "y": 365}
 
 
@@ -35,7 +35,7 @@ def parse_day_or_age(text: str, option: str) -> int:
     ConfigurationError
         Raised, naming the option, for anything else.
     """
-    age_match = _AGE_PATTERN.match(text)
+    age_match = _AGE_REGEX.match(text)
     try:
         if age_match:
             day = datetime.now(UTC).date() - timedelta(days=int(age_match[1]) * _DAYS_PER_UNIT[age_match[2]])
@@ -79,12 +79,12 @@ def _format_histories(histories: "list[SeriesHistory]") -> list[str]:
             f"{history.detector_name}: {history.key.title}{unit}, {len(history.exposures)} exposures, {history.days[0]} to {history.days[-1]}"
         )
         for amp, values in sorted(history.amps.items()):
-            measured = sorted(value for value in values if value is not None)
+            sorted_values = sorted(value for value in values if value is not None)
             newest = next((value for value in reversed(values) if value is not None), None)
-            median = measured[len(measured) // 2]
+            median = sorted_values[len(sorted_values) // 2]
             lines.append(
-                f"  {amp or 'detector':8}  n {len(measured):5}  median {median:<12.6g}  from {measured[0]:<12.6g}"
-                f" to {measured[-1]:<12.6g}  newest {newest:.6g}"
+                f"  {amp or 'detector':8}  n {len(sorted_values):5}  median {median:<12.6g}  from {sorted_values[0]:<12.6g}"
+                f" to {sorted_values[-1]:<12.6g}  newest {newest:.6g}"
             )
     return lines
 
@@ -117,7 +117,7 @@ def trend(
         bool, typer.Option("--rebuild", help="Compute the trends again from the stored results.")
     ] = False,
     camera: CameraName = None,
-    data: Data = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Show the trend of a calibration metric over months, with new calibs, exclusions and alarms.
@@ -145,25 +145,25 @@ def trend(
         raise ConfigurationError("--show", f"{show!r} is not one of {', '.join(DRIFT_VALUES)}")
     plot_format = get_plot_format(plot) if plot is not None else ""
     stores = Stores(camera, data=data)
-    definition, engine = stores.camera, stores.results.engine
+    camera_definition, engine = stores.camera, stores.results.engine
     trend_search = TrendSearch(engine)
     if acknowledge is not None:
         alarm = AlarmStore(engine).acknowledge(
-            definition.name, acknowledge, by=whoami(), reason=reason, now=datetime.now(UTC)
+            camera_definition.name, acknowledge, by=whoami(), reason=reason, now=datetime.now(UTC)
         )
         print_json(alarm.document()) if as_json else print("\n".join(_format_alarms([alarm])))
         return
     if rebuild:
-        n_results = trend_search.trends.rebuild(definition.name, first_day=first_day, last_day=last_day)
-        trend_search.run(definition.name)
+        n_results = trend_search.trends.rebuild(camera_definition.name, first_day=first_day, last_day=last_day)
+        trend_search.run(camera_definition.name)
         print_json({"results": n_results}) if as_json else print(f"{n_results} results are in the trends")
         return
-    detector_id = parse_detector(definition, detector) if detector else None
+    detector_id = parse_detector(camera_definition, detector) if detector else None
     if alarms:
-        trend_search.run(definition.name)
+        trend_search.run(camera_definition.name)
         _list_alarms(
             trend_search,
-            definition,
+            camera_definition,
             metric,
             detector_id,
             first_day,
@@ -177,7 +177,7 @@ def trend(
         if not metric:
             raise ConfigurationError("metric", "--map needs the name of a metric")
         drift = trend_search.trends.drift_map(
-            definition.name, metric, image_type=image_type, condition=condition, pipeline=pipeline,
+            camera_definition.name, metric, image_type=image_type, condition=condition, pipeline=pipeline,
             first_day=first_day, last_day=last_day,
         )  # fmt: skip
         if not show:
@@ -188,7 +188,7 @@ def trend(
         if plot is not None:
             from payloads.trend.plot import plot_map
 
-            plot.write_bytes(plot_map(definition, drift, show=show, file_format=plot_format))
+            plot.write_bytes(plot_map(camera_definition, drift, show=show, file_format=plot_format))
         if as_json:
             print_json(drift)
         else:
@@ -196,39 +196,44 @@ def trend(
         return
     if not metric:
         all_series = [
-            series for series in trend_search.trends.metrics(definition.name) if image_type in {None, series.image_type}
+            series
+            for series in trend_search.trends.metrics(camera_definition.name)
+            if image_type in {None, series.image_type}
         ]
         if as_json:
             print_json(all_series)
         else:
             print(
-                "\n".join(_format_metrics(all_series)) or f"no calibration of {definition.name} has been measured yet"
+                "\n".join(_format_metrics(all_series))
+                or f"no calibration of {camera_definition.name} has been measured yet"
             )
         return
     if detector_id is None:
-        if not trend_search.trends.keys(definition.name, metric=metric):
+        if not trend_search.trends.keys(camera_definition.name, metric=metric):
             raise ConfigurationError(
-                "metric", f"{definition.name} has no trend of {metric!r}; `rapid calib trend` lists them"
+                "metric", f"{camera_definition.name} has no trend of {metric!r}; `rapid calib trend` lists them"
             )
         raise ConfigurationError("--detector", "name the detector, or use --map")
     histories = trend_search.trends.history(
-        definition.name, metric, detector=detector_id, amp=amp, image_type=image_type, condition=condition, pipeline=pipeline,
+        camera_definition.name, metric, detector=detector_id, amp=amp, image_type=image_type, condition=condition, pipeline=pipeline,
         first_day=first_day, last_day=last_day,
     )  # fmt: skip
-    _print_history(trend_search, definition, histories, plot, plot_format, as_json=as_json)
+    _print_history(trend_search, camera_definition, histories, plot, plot_format, as_json=as_json)
 
 
 def _format_metrics(all_series: "Sequence[SeriesFacts]") -> list[str]:
     """Return a line for each metric, with the days and the image types for which it was measured."""
     lines = []
-    for metric, group in groupby(all_series, lambda series: series.metric):
-        entries = list(group)
-        kinds = Counter(
+    for metric, series_group in groupby(all_series, lambda series: series.metric):
+        metric_series = list(series_group)
+        series_counts = Counter(
             f"master {series.image_type}" if series.pipeline.startswith("build_") else series.image_type
-            for series in entries
+            for series in metric_series
         )
-        image_types = ", ".join(f"{kind} ({n} conditions)" if n > 1 else kind for kind, n in kinds.items())
-        days = f"{min(series.first_day for series in entries)} to {max(series.last_day for series in entries)}"
+        image_types = ", ".join(f"{kind} ({n} conditions)" if n > 1 else kind for kind, n in series_counts.items())
+        days = (
+            f"{min(series.first_day for series in metric_series)} to {max(series.last_day for series in metric_series)}"
+        )
         lines.append(f"{metric:34} {days}  {image_types}")
     return lines
 
@@ -238,8 +243,8 @@ def _list_alarms(
     camera: "Camera",
     metric: str,
     detector: int | None,
-    first: int,
-    last: int,
+    first_day: int,
+    last_day: int,
     *,
     include_closed: bool,
     as_json: bool,
@@ -248,7 +253,7 @@ def _list_alarms(
 
     alarms = trend_search.alarms.alarms(
         camera.name, state=None if include_closed else AlarmState.OPEN, metric=metric or None, detector=detector,
-        first_day=first, last_day=last, limit=10_000,
+        first_day=first_day, last_day=last_day, limit=10_000,
     )  # fmt: skip
     if as_json:
         print_json([alarm.document() for alarm in alarms])
@@ -258,17 +263,17 @@ def _list_alarms(
         raise typer.Exit(EXIT_ALARMS_OPEN)
 
 
-def _print_map(drift: Any, field: str, plot: Path | None) -> None:
+def _print_map(drift: Any, quantity: str, plot: Path | None) -> None:
     rows = [
-        (getattr(amp_drift, field), f"{drift.names[detector]}/{amp}" if amp else drift.names[detector], amp_drift)
+        (getattr(amp_drift, quantity), f"{drift.names[detector]}/{amp}" if amp else drift.names[detector], amp_drift)
         for detector, amps in drift.amps.items()
         for amp, amp_drift in amps.items()
-        if getattr(amp_drift, field) is not None
+        if getattr(amp_drift, quantity) is not None
     ]
     rows.sort(key=lambda row: -abs(row[0]))
     print(f"{drift.key.title}, {drift.n_exposures} exposures, {drift.first_day} to {drift.last_day}; largest first")
     for value, name, amp_drift in rows[:20]:
-        print(f"  {name:16} {field} {value:+.4g}   {amp_drift.first:.6g} -> {amp_drift.last:.6g} {drift.unit}")
+        print(f"  {name:16} {quantity} {value:+.4g}   {amp_drift.first:.6g} -> {amp_drift.last:.6g} {drift.unit}")
     if plot is not None:
         print(f"wrote {plot}")
 
@@ -302,8 +307,8 @@ def _print_history(
         )
         return
     print("\n".join(_format_histories(histories)))
-    for boundary in events.calibs:
-        print(f"  {boundary.day}  {boundary.state} {boundary.calib_id}")
+    for calib_change in events.calibs:
+        print(f"  {calib_change.day}  {calib_change.state} {calib_change.calib_id}")
     for exclusion in events.exclusions:
         print(f"  {exclusion.first_day}  excluded {exclusion.target}: {one_line(exclusion.reason)}")
     print("\n".join(_format_alarms(events.alarms)))

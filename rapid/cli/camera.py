@@ -1,4 +1,4 @@
-"""`rapid camera`: show a camera, or define a new one from its raws."""
+"""`rapid camera`: show a camera's definition, or define a new camera from its raw FITS files."""
 
 import shlex
 from pathlib import Path
@@ -7,7 +7,7 @@ from typing import Annotated
 import typer
 
 from rapid.cli.output import print_json
-from rapid.cli.stores import find_site_camera
+from rapid.cli.stores import register_site_camera
 
 
 def camera(
@@ -34,7 +34,7 @@ def camera(
     from rapid.definitions.camera.describe import camera_to_json, describe
     from rapid.definitions.camera.store import list_cameras, load_camera
 
-    find_site_camera()
+    register_site_camera()
     if not name:
         print_json(list_cameras()) if as_json else print("\n".join(list_cameras()))
         return
@@ -52,22 +52,22 @@ def camera(
 
 def _define_new_camera(name: str, raws: list[Path], new_name: str) -> None:
     """Write the definition of a new camera, and list the values that had to be guessed."""
-    from rapid.cli.camera_new import choose_raws, find_unreadable, needs_camera_option, write_new_camera
+    from rapid.cli.camera_new import choose_raws, explain_read_failure, needs_camera_option, write_new_camera
 
     if name != "new":
         raise typer.BadParameter(f"give raws only after 'new', not after {name!r}")
-    missing = next((raw for raw in raws if not raw.is_file()), None)
-    if missing is not None:
-        raise typer.BadParameter(f"there is no file {missing}")
+    missing_file = next((raw for raw in raws if not raw.is_file()), None)
+    if missing_file is not None:
+        raise typer.BadParameter(f"there is no file {missing_file}")
     raws = choose_raws(raws)
-    path, guesses = write_new_camera(raws, name=new_name)
+    path, guessed_lines = write_new_camera(raws, name=new_name)
     print(f"wrote {path}")
-    if guesses:
+    if guessed_lines:
         print("The headers do not have these values. Check and correct them:")
-        print("\n".join(f"  {guess}" for guess in guesses))
-    if unreadable := find_unreadable(path, raws):
-        print(f"The raws cannot be read until you have corrected {path.name}: {unreadable}")
+        print("\n".join(f"  {guessed_line}" for guessed_line in guessed_lines))
+    if read_error := explain_read_failure(path, raws):
+        print(f"The raws cannot be read until you have corrected {path.name}: {read_error}")
         return
-    option = f" --camera {path.stem}" if needs_camera_option(raws[0]) else ""
+    camera_option = f" --camera {path.stem}" if needs_camera_option(raws[0]) else ""
     folder, raw = shlex.quote(str(path.resolve().parent)), shlex.quote(str(raws[0]))
-    print(f"Then: RAPID_CAMERA_PATH={folder} rapid process{option} {raw}")
+    print(f"Then: RAPID_CAMERA_PATH={folder} rapid process{camera_option} {raw}")

@@ -1,4 +1,4 @@
-"""Write the definition of a new camera from the headers of its raws, for `rapid camera new` and `rapid up FOLDER`."""
+"""Write a new camera's definition from the headers of its raw files, for `rapid camera new` and `rapid up FOLDER`."""
 
 import contextlib
 import itertools
@@ -34,16 +34,17 @@ MAX_SAMPLES_PER_TYPE = 3
 """Maximum number of raws of one type and size that are kept as samples. A night has gigabytes of them."""
 
 MAX_SAMPLES = 40
-"""Number of samples after which no more are kept for new filters.
+"""Total number of samples beyond which a file is no longer kept merely because it has a new filter.
 
-A header key that only looks like a filter key may have another value in every file, which would keep them all.
+A header keyword that is mistaken for the filter may have another value in every file, and would otherwise keep them all.
 """
 
 
 MAX_HEADERS_READ = 200
 """Maximum number of files whose headers are read to find the camera of a folder."""
 
-SCALE_KEYS = ("plate_scale_arcsec_per_mm", "pixel_arcsec")
+PIXEL_SCALE_KEYS = ("plate_scale_arcsec_per_mm", "pixel_arcsec")
+"""The keys of a camera definition that can give its pixel scale."""
 
 
 @dataclass(frozen=True)
@@ -115,10 +116,10 @@ def infer_camera(paths: Iterable[Path], folder: Path, *, name: str = "") -> Infe
     if not samples:
         advice = "A raw is a complete FITS or XISF file with an image"
         raise NotFoundError("readable", "raw", owner=", ".join(map(str, paths[:3])) or "the folder", advice=advice)
-    first, structure = samples[0]
+    first_path, structure = samples[0]
     instrument = HeaderValues(merged_header(structure)).text("INSTRUME") or ""
     with contextlib.suppress(WrongCameraError):
-        defined_camera = choose_camera(merged_header(structure), name=parse_raw_name(first.name))
+        defined_camera = choose_camera(merged_header(structure), name=parse_raw_name(first_path.name))
         if load_guesses(defined_camera.name)[0].parent.resolve() != folder.resolve():
             return InferredCamera(defined_camera)
     raws = choose_raws([path for path, _ in samples])
@@ -128,46 +129,47 @@ def infer_camera(paths: Iterable[Path], folder: Path, *, name: str = "") -> Infe
         folder.mkdir(parents=True, exist_ok=True)
         path = write_new_camera(raws, folder, name=name or _choose_unused_name(instrument, folder))[0]
     text = path.read_text(encoding="utf-8")
-    unreadable = find_unreadable(path, raws[:1])
+    read_error = explain_read_failure(path, raws[:1])
     question = None
     camera = load_camera(str(path.resolve()))
-    if unreadable:
-        question = f"The raws cannot be read until you have corrected {path}: {unreadable}"
-    elif guess := next((guess for guess in find_guesses(text) if guess.key in SCALE_KEYS), None):
+    if read_error:
+        question = f"The raws cannot be read until you have corrected {path}: {read_error}"
+    elif guess := next((guess for guess in find_guesses(text) if guess.key in PIXEL_SCALE_KEYS), None):
         effect = "sizes in arcsec may be wrong" if camera.has_pixel_scale else "verdicts give sizes in pixels"
         question = (
             f"What is the pixel scale in arcsec? The headers do not give it, so {effect}. "
             f"Replace line {guess.line} of {path} by `pixel_arcsec: VALUE`."
         )
-    return InferredCamera(camera, path, _list_guessed_lines(text), question, is_new=is_new, is_readable=not unreadable)
+    return InferredCamera(camera, path, _list_guessed_lines(text), question, is_new=is_new, is_readable=not read_error)
 
 
 def _sample_headers(raws: Sequence[Path]) -> list[SampleRaw]:
     """Sample the files evenly, and return the headers of those from the most frequent instrument.
 
-    Files with more signs of processing than the least processed sky exposure are left out, as calibrated copies.
+    Calibrated copies are left out. These are the files whose headers have more indications of processing than that of the
+    least processed sky exposure.
     """
-    by_instrument: dict[str | None, list[SampleRaw]] = {}
+    samples_by_instrument: dict[str | None, list[SampleRaw]] = {}
     for path in raws[:: math.ceil(len(raws) / MAX_HEADERS_READ) or 1]:
         with contextlib.suppress(RawError, OSError):
             structure = scan_headers(path)
             if structure.images:
-                by_instrument.setdefault(HeaderValues(merged_header(structure)).text("INSTRUME"), []).append(
+                samples_by_instrument.setdefault(HeaderValues(merged_header(structure)).text("INSTRUME"), []).append(
                     (path, structure)
                 )
-    samples = max(by_instrument.values(), key=len, default=[])
-    n_processing_signs = [
+    samples = max(samples_by_instrument.values(), key=len, default=[])
+    n_processing_indications = [
         count_processing_indications(HeaderValues(merged_header(structure)), str(path)) for path, structure in samples
     ]
-    sky_counts = [
-        count
-        for count, (_, structure) in zip(n_processing_signs, samples, strict=True)
+    n_indications_of_sky_exposures = [
+        n_indications
+        for n_indications, (_, structure) in zip(n_processing_indications, samples, strict=True)
         if read_image_type(structure).is_sky
     ]
     return [
         sample
-        for sample, count in zip(samples, n_processing_signs, strict=True)
-        if count <= min(sky_counts or n_processing_signs)
+        for sample, n_indications in zip(samples, n_processing_indications, strict=True)
+        if n_indications <= min(n_indications_of_sky_exposures or n_processing_indications)
     ]
 
 
@@ -205,16 +207,22 @@ def choose_raws(raws: Sequence[Path]) -> list[Path]:
     for path in raws:
         structure = scan_headers(path)
         values = HeaderValues(merged_header(structure))
-        kind = values.text("INSTRUME"), values.text(*IMAGE_TYPE_KEYS), tuple(map(image_shape, structure.images[:1]))
+        instrument_type_shape = (
+            values.text("INSTRUME"),
+            values.text(*IMAGE_TYPE_KEYS),
+            tuple(map(image_shape, structure.images[:1])),
+        )
         filters = tuple(str(value) for key, value in merged_header(structure).items() if re.search("FI?LT", key))
-        counts.update([kind, (kind, filters)])
-        if counts[kind] <= MAX_SAMPLES_PER_TYPE or (counts[kind, filters] == 1 and len(samples) < MAX_SAMPLES):
+        counts.update([instrument_type_shape, (instrument_type_shape, filters)])
+        if counts[instrument_type_shape] <= MAX_SAMPLES_PER_TYPE or (
+            counts[instrument_type_shape, filters] == 1 and len(samples) < MAX_SAMPLES
+        ):
             samples.append((path, structure))
-    usual_mode_samples, others = choose_samples(samples)
-    return [path for path, _ in usual_mode_samples] + others
+    usual_mode_samples, other_mode_paths = choose_samples(samples)
+    return [path for path, _ in usual_mode_samples] + other_mode_paths
 
 
-def find_unreadable(camera: Path, raws: Sequence[Path]) -> str | None:
+def explain_read_failure(camera: Path, raws: Sequence[Path]) -> str | None:
     """Return the reason why the raws cannot be read with a new camera definition; None if they can."""
     for raw in raws:
         try:
@@ -264,7 +272,7 @@ def write_new_camera(raws: Sequence[Path], folder: Path = Path(), *, name: str =
 
 
 def camera_from_preset(raw: Path) -> tuple[Camera, list[str]] | None:
-    """Return the camera of a raw whose instrument has a preset, with the guessed values; None for other raws."""
+    """Return the camera of a raw, and its guessed values, if settings for its instrument are built in; otherwise None."""
     values = HeaderValues(merged_header(scan_headers(raw)))
     if find_instrument(values.text("INSTRUME") or "", values.text("TELESCOP") or "") is None:
         return None
@@ -274,7 +282,7 @@ def camera_from_preset(raw: Path) -> tuple[Camera, list[str]] | None:
 
 
 def scan_headers(path: Path) -> FitsStructure:
-    """Return the structure of a file without reading its pixels; its ``data`` cannot be used."""
+    """Return the headers and HDU layout of a FITS file without reading its pixels. Its ``data`` cannot be used."""
     with path.open("rb") as file:
         descriptor = file.fileno()
         data = RangedBytes(os.fstat(descriptor).st_size, lambda offset, length: os.pread(descriptor, length, offset))

@@ -1,4 +1,7 @@
-"""`rapid campaign`: reprocess nights as backlog. `rapid.cli.campaign_reports` defines `missing` and `compare`."""
+"""`rapid campaign`: reprocess whole nights at low priority, and store the results under a new run name.
+
+`rapid.cli.campaign_reports` defines the subcommands `missing` and `compare`.
+"""
 
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
@@ -9,11 +12,18 @@ from rapid.base.text.plain_text import one_line
 from rapid.base.text.site_files import read_word_list
 from rapid.board.requests.campaigns import CampaignSelection
 from rapid.board.requests.models import RequestSpec
-from rapid.cli.campaign_reports import Night, add_report_commands
+from rapid.cli.campaign_reports import NightsOption, add_report_commands
 from rapid.cli.model_options import add_model_options, select_fields
-from rapid.cli.options import AsJson, CameraName, Data, Redis, Timeout, Wait
+from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption, Timeout, WaitOption
 from rapid.cli.output import print_json
-from rapid.cli.request import EXIT_NOT_DONE, EXIT_TIMEOUT, Config, open_client, read_config, wait_for_request
+from rapid.cli.request import (
+    EXIT_NOT_DONE,
+    EXIT_TIMEOUT,
+    PayloadConfigOption,
+    open_client,
+    parse_payload_config,
+    wait_for_request,
+)
 from rapid.cli.stores import Stores
 from rapid.definitions.exposure.identifier_parsing import parse_exposures
 from rapid.errors import ConfigurationError
@@ -22,17 +32,17 @@ if TYPE_CHECKING:
     from rapid.board.requests.models import RequestRecord
     from rapid.client import RapidClient
 
-MAX_SHOWN = 40
-DEADLINE_S = 7 * 86_400.0
+MAX_LINES_SHOWN = 40
+CAMPAIGN_TIMEOUT_S = 7 * 86_400.0
 """Timeout of a campaign [s]. It is long because the jobs of the current night go first."""
 
-campaign_app = typer.Typer(help="Reprocess nights as backlog; existing results are kept.", no_args_is_help=True)
+campaign_app = typer.Typer(help="Reprocess nights at low priority; existing results are kept.", no_args_is_help=True)
 
 RunName = Annotated[str, typer.Argument(help="Name of the campaign, and of the run with its results.")]
 
 
 @campaign_app.command("start")
-@add_model_options(RequestSpec, "pipeline", "detectors", "label")
+@add_model_options(RequestSpec, "pipeline", "detectors", "label")  # Each keyword below maps a model field to its flag.
 @add_model_options(
     CampaignSelection,
     "where",
@@ -44,19 +54,19 @@ RunName = Annotated[str, typer.Argument(help="Name of the campaign, and of the r
 )
 def start(
     run: RunName,
-    night: Night,
+    night: NightsOption,
     exclude_file: Annotated[
         Path | None, typer.Option(help="File with ids or ranges to leave out, one per line; # starts a comment.")
     ] = None,
-    config: Config = None,
-    wait: Wait = False,
-    timeout: Timeout = DEADLINE_S,
+    config: PayloadConfigOption = None,
+    wait: WaitOption = False,
+    timeout: Timeout = CAMPAIGN_TIMEOUT_S,
     camera: CameraName = None,
-    redis: Redis = None,
+    redis: RedisUrlOption = None,
     as_json: AsJson = False,
     **options: Any,
 ) -> None:
-    """Start a campaign, which reprocesses nights as backlog and stores the results under the campaign's name.
+    """Start a campaign, which reprocesses nights at low priority and stores the results under the campaign's name.
 
     Example: rapid campaign start newpsf --night 20261120 --where "physical_filter == 'r_57' and psf_fwhm_arcsec_median > 1.2" --pipeline quicklook
     """
@@ -68,8 +78,8 @@ def start(
         select={"campaign": {"nights": night, **select_fields(CampaignSelection, options)}},
         run=run,
         priority="backlog",
-        deadline_s=DEADLINE_S,
-        config=read_config(config or []),
+        deadline_s=CAMPAIGN_TIMEOUT_S,
+        config=parse_payload_config(config or []),
         **select_fields(RequestSpec, options),
     )
     with open_client(camera, redis) as client:
@@ -79,11 +89,11 @@ def start(
 @campaign_app.command("resume")
 def resume(
     run: RunName,
-    wait: Wait = False,
-    timeout: Timeout = DEADLINE_S,
+    wait: WaitOption = False,
+    timeout: Timeout = CAMPAIGN_TIMEOUT_S,
     camera: CameraName = None,
-    redis: Redis = None,
-    data: Data = None,
+    redis: RedisUrlOption = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Resume a campaign that has ended, and retry its failed jobs.
@@ -103,8 +113,8 @@ def resume(
 def status(
     run: Annotated[str, typer.Argument(help="Name of the campaign; all by default.")] = "",
     camera: CameraName = None,
-    redis: Redis = None,
-    data: Data = None,
+    redis: RedisUrlOption = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Show the state of campaigns.
@@ -136,7 +146,11 @@ def status(
 
 @campaign_app.command("cancel")
 def cancel(
-    run: RunName, timeout: Timeout = 30.0, camera: CameraName = None, redis: Redis = None, data: Data = None
+    run: RunName,
+    timeout: Timeout = 30.0,
+    camera: CameraName = None,
+    redis: RedisUrlOption = None,
+    data: DataFolderOption = None,
 ) -> None:
     """Cancel a campaign. Running jobs finish, and `rapid campaign resume` continues it.
 
@@ -153,11 +167,11 @@ def cancel(
         return
     with open_client(camera, redis) as client:
         client.find(record.request_id).cancel()
-        ended = wait_for_record(client, record.request_id, timeout_s=timeout)
-    if ended is None:
+        final_record = wait_for_record(client, record.request_id, timeout_s=timeout)
+    if final_record is None:
         print(f"campaign {run} has not ended yet: no head has read the cancellation")
         raise typer.Exit(EXIT_TIMEOUT)
-    print(_format_details(ended))
+    print(_format_details(final_record))
 
 
 add_report_commands(campaign_app)
@@ -175,11 +189,11 @@ def _read_ids(path: Path | None) -> list[str]:
     return items
 
 
-def _wait_and_print(client: "RapidClient", ticket: str, *, wait: bool, timeout_s: float, as_json: bool) -> None:
+def _wait_and_print(client: "RapidClient", request_id: str, *, wait: bool, timeout_s: float, as_json: bool) -> None:
     from rapid.board.requests.models import RequestState
     from rapid.board.requests.store import record_to_json
 
-    record = wait_for_request(client, ticket, is_waited_for=wait, timeout_s=timeout_s, as_json=as_json)
+    record = wait_for_request(client, request_id, should_wait=wait, timeout_s=timeout_s, as_json=as_json)
     print_json(record_to_json(record)) if as_json else print(_format_details(record))
     if record.state is not RequestState.DONE or record.answer is None or not record.answer.is_complete:
         raise typer.Exit(EXIT_NOT_DONE)
@@ -204,7 +218,7 @@ def _format_details(record: "RequestRecord") -> str:
         )
         if result.n_before:
             lines.append(f"  {result.n_before} were already done")
-        lines += [f"  {location}: {reason}" for location, reason in list(result.not_done.items())[:MAX_SHOWN]]
-        if len(result.not_done) > MAX_SHOWN:
+        lines += [f"  {location}: {reason}" for location, reason in list(result.not_done.items())[:MAX_LINES_SHOWN]]
+        if len(result.not_done) > MAX_LINES_SHOWN:
             lines.append("  ... (--json prints all)")
     return "\n".join(lines)

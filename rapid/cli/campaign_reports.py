@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from rapid.cli.options import AsJson, CameraName, Data
+from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json
 from rapid.cli.request import EXIT_NOT_DONE
 from rapid.cli.stores import Stores
@@ -15,8 +15,8 @@ from rapid.errors import ConfigurationError
 if TYPE_CHECKING:
     from rapid.board.campaign.missing_results import MissingResultsReport
 
-Night = Annotated[list[str], typer.Option("--night", "-n", help="Night or range FIRST-LAST; may be repeated.")]
-Raws = Annotated[
+NightsOption = Annotated[list[str], typer.Option("--night", "-n", help="Night or range FIRST-LAST; may be repeated.")]
+RawsOption = Annotated[
     str | None, typer.Option("--raws", help="Folder or bucket with the raws, as for `rapid up` [RAPID_RAWS].")
 ]
 
@@ -24,9 +24,9 @@ Raws = Annotated[
 def report_missing(
     night: Annotated[list[str], typer.Argument(help="Night, or range FIRST-LAST.")],
     run: Annotated[str, typer.Option("--run", help="Run, or name of a campaign.")] = "prompt",
-    raws: Raws = None,
+    raws: RawsOption = None,
     camera: CameraName = None,
-    data: Data = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """List missing results with their reasons. The exit status is 1 if there are any.
@@ -38,11 +38,11 @@ def report_missing(
     from rapid.board.campaign.records import read_nights
 
     with Stores(camera, data=data, raws=raws) as stores:
-        settings, definition, results = stores.settings, stores.camera, stores.results
-        listing = open_listing(settings.raws, definition, ingest_run=settings.ingest_run, results=results)
-        stored_nights = frozenset(day for day, _ in results.nights(definition.name))
+        settings, camera_definition, results = stores.settings, stores.camera, stores.results
+        raw_listing = open_listing(settings.raws, camera_definition, ingest_run=settings.ingest_run, results=results)
+        stored_nights = frozenset(day for day, _ in results.nights(camera_definition.name))
         reports = [
-            find_missing_results(day, results=results, camera=definition, listing=listing, run=run)
+            find_missing_results(day, results=results, camera=camera_definition, listing=raw_listing, run=run)
             for day in read_nights(night, stored_nights)
         ]
     if as_json:
@@ -74,7 +74,7 @@ def compare(
     ] = None,
     html: Annotated[Path | None, typer.Option(help="Also write the report as an HTML page.")] = None,
     camera: CameraName = None,
-    data: Data = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Compare the results of two runs. The exit status is 1 if they differ by more than allowed.
@@ -88,13 +88,13 @@ def compare(
     from replay.checking.report import render_html, render_text, serialize_report
 
     with Stores(camera, data=data) as stores:
-        definition, results = stores.camera, stores.results
-        stored_nights = frozenset(day for day, _ in results.nights(definition.name))
+        camera_definition, results = stores.camera, stores.results
+        stored_nights = frozenset(day for day, _ in results.nights(camera_definition.name))
         archive = RequestArchive(results.engine)
         nights = (
             read_nights(night, stored_nights)
             if night
-            else find_run_nights(archive, definition.name, (after, before), stored_nights)
+            else find_run_nights(archive, camera_definition.name, (after, before), stored_nights)
         )
         allowed_differences = load_tolerances(tolerances) if tolerances is not None else Tolerances()
         if rtol is not None:
@@ -102,42 +102,48 @@ def compare(
                 update={"default": Tolerance(rel=rtol, abs=1e-6 if rtol else 0.0)}
             )
         report = compare_runs(
-            results, definition.name, before=before, after=after, nights=nights, tolerances=allowed_differences
+            results, camera_definition.name, before=before, after=after, nights=nights, tolerances=allowed_differences
         )
-        verdicts = compare_verdicts(results, definition.name, before=before, after=after, nights=nights)
-    changed = [pair for pair in verdicts if not pair.is_same_word]
+        verdict_pairs = compare_verdicts(results, camera_definition.name, before=before, after=after, nights=nights)
+    changed_verdicts = [pair for pair in verdict_pairs if not pair.is_same_word]
     if html is not None:
         try:
             html.write_text(render_html(report, title=f"{after} compared with {before}"), encoding="utf-8")
         except OSError as error:
             raise ConfigurationError("html", f"{html}: {error.strerror}") from error
     if as_json:
-        verdict_fields = {"n_verdicts": len(verdicts), "other_verdicts": [asdict(pair) for pair in changed]}
+        verdict_fields = {
+            "n_verdicts": len(verdict_pairs),
+            "other_verdicts": [asdict(pair) for pair in changed_verdicts],
+        }
         print_json({"before": before, "after": after, "nights": nights, **verdict_fields, **serialize_report(report)})
     else:
         print(render_text(report).replace("the replay", f"run {after}", 1))
-        if verdicts:
-            print(f"\nverdicts: the same grade for {len(verdicts) - len(changed)} of {len(verdicts)} exposures")
-        for pair in changed:
+        if verdict_pairs:
+            print(
+                f"\nverdicts: the same grade for {len(verdict_pairs) - len(changed_verdicts)} of {len(verdict_pairs)} exposures"
+            )
+        for pair in changed_verdicts:
             print(f"{pair.exposure_id}\n  {before}: {pair.before}\n  {after}: {pair.after}")
     if not report.is_good:
         raise typer.Exit(EXIT_NOT_DONE)
 
 
 def _format_missing(report: "MissingResultsReport") -> str:
-    raws = f"{report.n_raws} raws, " if report.n_raws is not None else "raws not checked (give --raws), "
+    raws_note = f"{report.n_raws} raws, " if report.n_raws is not None else "raws not checked (give --raws), "
     heading = f"{report.day_obs} {report.run}: "
     if not report.n_exposures:
         return f"{heading}there are no raws and no results for this night"
-    heading += f"{report.n_exposures} exposures, {raws}{report.n_results} results, "
+    heading += f"{report.n_exposures} exposures, {raws_note}{report.n_results} results, "
     lines = [f"{heading}{report.n_missing} missing, {report.n_excluded} excluded"]
-    for exposure in report.holes:
+    exposures_with_missing_results = report.holes
+    for exposure in exposures_with_missing_results:
         lines.append(
             f"  {exposure.exposure_id}  {exposure.image_type or '?':10} {exposure.pipeline or '-':12} {exposure.n_missing} of {exposure.n_expected} detectors"
         )
         for reason, names in exposure.reasons.items():
-            shown = " ".join(names[:6]) + (f" and {len(names) - 6} more" if len(names) > 6 else "")
-            lines.append(f"      {shown}: {reason}")
+            detector_list = " ".join(names[:6]) + (f" and {len(names) - 6} more" if len(names) > 6 else "")
+            lines.append(f"      {detector_list}: {reason}")
     return "\n".join(lines)
 
 

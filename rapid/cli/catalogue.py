@@ -1,4 +1,4 @@
-"""`rapid catalogue`: make and show reference catalogues, for zero points."""
+"""`rapid catalogue`: make and show the reference star catalogues from which photometric zero points are measured."""
 
 from datetime import UTC, datetime
 from pathlib import Path
@@ -34,7 +34,7 @@ def make(
     dec: Annotated[str, typer.Option(help="Column of the declination, ICRS [deg].")] = "dec",
     name: Annotated[str | None, typer.Option(help="Name of the catalogue; the table's name by default.")] = None,
 ) -> None:
-    """Make a reference catalogue from a table of stars with AB magnitudes, tiled for the payload `quality`.
+    """Make a reference catalogue from a table of stars with AB magnitudes, split into sky tiles for fast look-up.
 
     Example: rapid catalogue make monster.fits --into /data/monster --mag r=rMag --mag i=iMag
     """
@@ -126,8 +126,8 @@ def show(
     if ra is not None and dec is not None:
         stars = catalogue.stars_around(ra, dec, radius, band or catalogue.metadata.bands[0])
         rows = [
-            {"ra_deg": float(r), "dec_deg": float(d), "mag": round(float(m), 3)}
-            for r, d, m in zip(stars.ra_deg, stars.dec_deg, stars.mag, strict=True)
+            {"ra_deg": float(star_ra_deg), "dec_deg": float(star_dec_deg), "mag": round(float(star_mag), 3)}
+            for star_ra_deg, star_dec_deg, star_mag in zip(stars.ra_deg, stars.dec_deg, stars.mag, strict=True)
         ]
     if as_json:
         print_json({**metadata, "stars": rows})

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from rapid.cli.disk_space import format_size
-from rapid.cli.options import AsJson, CameraName, Data
+from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json
 from rapid.cli.stores import Stores
 
@@ -17,8 +17,8 @@ if TYPE_CHECKING:
 
 
 @dataclass
-class Total:
-    """Totals for one category of files: those to delete, and the number that are expired but too recently written."""
+class CategoryTotals:
+    """Totals for one category of files. ``n_recent`` counts the expired files that are kept as too recently written."""
 
     n_files: int = 0
     size_bytes: int = 0
@@ -26,7 +26,7 @@ class Total:
     nights: list[int] = field(default_factory=list)
 
     def add(self, batch: "Batch") -> None:
-        """Count the files of a batch."""
+        """Add a group of expired files to the totals."""
         self.n_files += len(batch.files)
         self.size_bytes += batch.size_bytes
         self.n_recent += batch.n_recent
@@ -34,8 +34,10 @@ class Total:
             self.nights.append(batch.day_obs)
 
 
-def _make_days_option(files: str, setting: str) -> typer.models.OptionInfo:
-    option: typer.models.OptionInfo = typer.Option(metavar="DAYS", help=f"Retention period of {files} [{setting}].")
+def _make_days_option(file_description: str, setting: str) -> typer.models.OptionInfo:
+    option: typer.models.OptionInfo = typer.Option(
+        metavar="DAYS", help=f"Retention period of {file_description} [{setting}]."
+    )
     return option
 
 
@@ -56,12 +58,12 @@ def cleanup(
         bool, typer.Option("--list", help="Print the location of each file instead of totals.")
     ] = False,
     camera: CameraName = None,
-    data: Data = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Show the files that have expired, and delete them with --delete. Example: rapid cleanup --keep-pictures-days 30
 
-    Raws, numbers, verdicts, logs, and calibs that are valid or that a result used are never deleted.
+    Raws, measurements, verdicts, logs, and calibs that are valid or that a result used are never deleted.
     """
     from rapid.stores.retention.models import Category
     from rapid.system.retention import make_cleanup
@@ -74,7 +76,7 @@ def cleanup(
         keep_superseded_calibs_days=keep_superseded_calibs_days,
     ) as stores:
         cleaner = make_cleanup(stores.settings, stores.camera, stores.results, min_age=timedelta(hours=min_age_hours))
-        totals = {category: Total() for category in Category}
+        totals = {category: CategoryTotals() for category in Category}
         locations: list[str] = []
         errors: list[str] = []
         for batch in cleaner.find_all(stores.now):
@@ -101,7 +103,9 @@ def cleanup(
         raise typer.Exit(1)
 
 
-def _format_totals(totals: "dict[Category, Total]", policy: "RetentionPolicy", *, is_deleted: bool) -> list[str]:
+def _format_totals(
+    totals: "dict[Category, CategoryTotals]", policy: "RetentionPolicy", *, is_deleted: bool
+) -> list[str]:
     lines = [f"{'':20}{'kept for':>10}{'files':>10}{'size':>10}  nights"]
     for category, total in totals.items():
         period = (

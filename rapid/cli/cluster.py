@@ -1,4 +1,4 @@
-"""`rapid cluster`: show, scale, restart, drain, update and plan the pods of the roles."""
+"""`rapid cluster`: show, scale, restart, drain, update and size the Kubernetes pods that run the system."""
 
 import signal
 import sys
@@ -9,7 +9,7 @@ from typing import Annotated, Any
 
 import typer
 
-from rapid.cli.options import AsJson, CameraName, Redis
+from rapid.cli.options import AsJson, CameraName, RedisUrlOption
 from rapid.cli.output import print_json
 from rapid.cli.stores import Stores
 from rapid.errors import ConfigurationError, RapidError
@@ -43,7 +43,7 @@ def _find_group(cluster: Any, name: str) -> Any:
 @cluster_app.command()
 def status(
     camera: CameraName = None,
-    redis: Redis = None,
+    redis: RedisUrlOption = None,
     namespace: Namespace = "",
     context: Context = "",
     as_json: AsJson = False,
@@ -58,31 +58,31 @@ def status(
     from rapid.system.cluster.status import make_cluster_status
 
     cluster, stores = _connect_cluster(namespace, context), Stores(camera, redis_url=redis)
-    instrument = stores.camera
-    board, redis_error = None, ""
+    camera_definition = stores.camera
+    queue_status, redis_error = None, ""
     try:
-        board = stores.board.status()
+        queue_status = stores.board.status()
     except RapidError as error:
         redis_error = error.message
     cluster_status = make_cluster_status(
         cluster.namespace,
-        instrument.name,
+        camera_definition.name,
         cluster.groups(),
         cluster.pods(),
-        board,
-        parse_pattern("all").detectors(instrument),
+        queue_status,
+        parse_pattern("all").detectors(camera_definition),
         board_error=redis_error,
     )
     if as_json:
         print_json(cluster_status)
     else:
-        names = {detector.id: detector.name for detector in instrument.detectors}
-        print("\n".join(_format_status(cluster_status, names)))
+        detector_names = {detector.id: detector.name for detector in camera_definition.detectors}
+        print("\n".join(_format_status(cluster_status, detector_names)))
     if redis_error or cluster_status.unowned or any(row.has_problem for row in cluster_status.pods):
         raise typer.Exit(1)
 
 
-def _format_status(cluster_status: Any, names: dict[int, str]) -> list[str]:
+def _format_status(cluster_status: Any, detector_names: dict[int, str]) -> list[str]:
     lines = [f"{'group':28} {'ready':>9} {'new':>4}  image"]
     lines += [
         f"{group.name:28} {group.ready:>4}/{group.wanted:<4} {group.updated:>4}  {group.image}"
@@ -91,9 +91,9 @@ def _format_status(cluster_status: Any, names: dict[int, str]) -> list[str]:
     lines += ["", f"{'pod':32} {'phase':9} {'ready':5} {'restarts':>8}  {'worker':8} {'heartbeat':>9}  detectors, job"]
     for row in cluster_status.pods:
         heartbeat_age = "" if row.heartbeat_age_s is None else f"{row.heartbeat_age_s:.1f} s"
-        pinned = ",".join(names.get(number, str(number)) for number in row.pinned[:4])
+        pinned_detectors = ",".join(detector_names.get(detector_id, str(detector_id)) for detector_id in row.pinned[:4])
         details = " ".join(
-            filter(None, [pinned, *row.jobs[:1], row.pod.reason, "leaving" if row.pod.is_terminating else ""])
+            filter(None, [pinned_detectors, *row.jobs[:1], row.pod.reason, "leaving" if row.pod.is_terminating else ""])
         )
         ready = "yes" if row.pod.is_ready else "NO"
         state = row.worker_state or ("UNKNOWN" if row.pod.component == "worker" else "")
@@ -103,7 +103,9 @@ def _format_status(cluster_status: Any, names: dict[int, str]) -> list[str]:
     if cluster_status.strangers:
         lines.append(f"registered workers without a pod here: {', '.join(cluster_status.strangers)}")
     if cluster_status.unowned:
-        lines.append(f"detectors without a worker: {', '.join(names.get(n, str(n)) for n in cluster_status.unowned)}")
+        lines.append(
+            f"detectors without a worker: {', '.join(detector_names.get(n, str(n)) for n in cluster_status.unowned)}"
+        )
     if cluster_status.board_error:
         lines.append(f"Redis did not respond: {cluster_status.board_error}")
         lines.append(
@@ -129,6 +131,7 @@ def scale(
     cluster = _connect_cluster(namespace, context)
     worker_group = _find_group(cluster, group)
     _require_stateful_set(worker_group)
+    # "ordinal/N" divides the detectors among N pods by their StatefulSet ordinal.
     pinning_rule = worker_group.pinned.partition(" ")[0]
     if pinning_rule.startswith("ordinal/") and pinning_rule != f"ordinal/{replicas}":
         _print_progress(
@@ -199,9 +202,9 @@ def rollout(
     group: Annotated[str, typer.Argument(help="Worker group: science, backlog, wavefront, or a StatefulSet.")],
     image: Annotated[str, typer.Argument(help="Container image of the new version.")],
     camera: CameraName = None,
-    redis: Redis = None,
+    redis: RedisUrlOption = None,
     exposures: Annotated[int, typer.Option(min=0, help="Number of exposures to compare; 0 for no comparison.")] = 5,
-    watch: Annotated[
+    compare_timeout: Annotated[
         float, typer.Option("--compare-timeout", min=1, help="Timeout for the exposures to compare [s].")
     ] = 900.0,
     namespace: Namespace = "",
@@ -212,10 +215,10 @@ def rollout(
 
     Example: rapid cluster rollout science ghcr.io/rapid-analysis/rapid:0.2.0 --exposures 5
 
-    The workers of one raft are updated first. Their run times, failures and measurements are compared with those of the
-    same detectors before the update, and with those of the other detectors. If they are as good, the other workers
-    follow; otherwise the update is rolled back. For workers that are not pinned to detectors, it is enough that the first
-    pod becomes ready.
+    The workers of one raft (3 x 3 CCDs) are updated first. Their run times, failures and measurements are compared with
+    those of the same detectors before the update, and with those of the other detectors. If they are as good, the other
+    workers follow; otherwise the update is rolled back. For workers that are not pinned to detectors, it is enough that
+    the first pod becomes ready.
     """
     from rapid.system.cluster.observe import observe_exposures, recent_exposures
     from rapid.system.cluster.rollout import choose_canary, roll_out
@@ -229,28 +232,30 @@ def rollout(
         raise ConfigurationError(
             "image", f"{worker_group.name} already has {image}; to restart it, use rapid cluster restart {group}"
         )
-    name = stores.camera.name
+    camera_name = stores.camera.name
     canary = choose_canary(worker_group, stores.camera)
     is_compared = bool(exposures and canary.detectors)
-    earlier_exposures = recent_exposures(stores.results, name, max(2 * exposures, 6)) if is_compared else []
+    earlier_exposures = recent_exposures(stores.results, camera_name, max(2 * exposures, 6)) if is_compared else []
     if is_compared and len(earlier_exposures) < 2:
-        raise ConfigurationError("exposures", f"{name} needs two earlier ones for a comparison; or give --exposures 0")
+        raise ConfigurationError(
+            "exposures", f"{camera_name} needs two earlier ones for a comparison; or give --exposures 0"
+        )
 
-    def observe(detectors: frozenset[int]) -> Any:
+    def observe_canary(detectors: frozenset[int]) -> Any:
         if not is_compared:
             return None
         return observe_exposures(
             stores.board,
             stores.results,
-            name,
+            camera_name,
             earlier_exposures,
             detectors,
             n_exposures=exposures,
-            timeout_s=watch,
+            timeout_s=compare_timeout,
             report=_print_progress,
         )
 
-    outcome = roll_out(cluster, worker_group, image, canary, observe, timeout_s=timeout, report=_print_progress)
+    outcome = roll_out(cluster, worker_group, image, canary, observe_canary, timeout_s=timeout, report=_print_progress)
     if not outcome.is_done:
         print(f"{worker_group.name}: stays with {worker_group.image}: {outcome.reason}")
         raise typer.Exit(1)
@@ -263,7 +268,7 @@ def elastic(
         Path | None, typer.Option(help="YAML file with a list of scaling policies; a built-in one by default.")
     ] = None,
     camera: CameraName = None,
-    redis: Redis = None,
+    redis: RedisUrlOption = None,
     interval: Annotated[float, typer.Option(min=1, help="Time between two decisions [s].")] = 15.0,
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Explain the decisions, but change nothing.")] = False,
     once: Annotated[bool, typer.Option("--once", help="Make one decision, then exit.")] = False,
@@ -281,8 +286,8 @@ def elastic(
     policies = read_policies(policy) if policy else default_policies()
     stop = threading.Event()
     if not once:
-        for number in (signal.SIGINT, signal.SIGTERM):
-            signal.signal(number, lambda *_: stop.set())
+        for signal_number in (signal.SIGINT, signal.SIGTERM):
+            signal.signal(signal_number, lambda *_: stop.set())
     stores = Stores(camera, redis_url=redis)
     run_elastic(
         _connect_cluster(namespace, context),
@@ -305,7 +310,7 @@ def plan(
     arrival: Annotated[
         float, typer.Option(min=0, max=86_400, help="Time over which the raws of an exposure arrive [s].")
     ] = 2.0,
-    pattern: Annotated[str, typer.Option(help="Detectors to process, as a pattern.")] = "all",
+    pattern: Annotated[str, typer.Option(help="Detectors to process, as a CCD selection expression.")] = "all",
     latency: Annotated[
         float | None,
         typer.Option(
@@ -324,7 +329,7 @@ def plan(
         float,
         typer.Option(min=0, max=86_400, help="Time from the failure of a node until its pods run on another node [s]."),
     ] = 340.0,
-    measured: Annotated[
+    costs_from: Annotated[
         str,
         typer.Option("--costs-from", help="Results store with measured costs of jobs; built-in costs by default."),
     ] = "",
@@ -343,11 +348,11 @@ def plan(
     from replay.simulated.cluster_plan import Demand, Nodes, plan_cluster
     from replay.simulated.job_costs import load_costs
 
-    instrument = Stores(camera).camera
-    detectors = len(parse_pattern(pattern).detectors(instrument))
-    costs = load_costs(pipeline, measured, instrument)
+    camera_definition = Stores(camera).camera
+    n_detectors = len(parse_pattern(pattern).detectors(camera_definition))
+    costs = load_costs(pipeline, costs_from, camera_definition)
     cluster_plan = plan_cluster(
-        Demand(detectors=detectors, cadence_s=cadence, arrival_s=arrival),
+        Demand(detectors=n_detectors, cadence_s=cadence, arrival_s=arrival),
         costs,
         Nodes(cores=node_cores, memory_gb=node_memory, failover_s=failover),
         latency_s=latency,
@@ -360,7 +365,7 @@ def plan(
     other_pods = ", ".join(f"{n} {role}" for role, n in cluster_plan.pods.items() if role != "worker")
     job_s = costs.core_s + costs.fixed_s
     print(
-        f"{instrument.name}: {detectors} detectors every {cadence:g} s, {job_s:.2f} s of a worker each ({costs.source})"
+        f"{camera_definition.name}: {n_detectors} detectors every {cadence:g} s, {job_s:.2f} s of a worker each ({costs.source})"
     )
     print(f"pods        {cluster_plan.workers} workers, {normal_latency.busy:.0%} of their time used; {other_pods}")
     print(f"cores       {cluster_plan.cores:.0f}")

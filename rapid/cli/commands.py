@@ -45,11 +45,11 @@ COMMANDS = {
     "replay": CommandEntry("Simulate, record, play and compare nights.", "replay.cli:replay_app"),
     "camera": CommandEntry("Show a camera, or define a new one.", "rapid.cli.camera:camera"),
     "pipeline": CommandEntry("Show a pipeline, its payloads and their settings.", "rapid.cli.pipeline:pipeline"),
-    "patterns": CommandEntry("Show which detectors a pattern selects.", "rapid.cli.patterns:patterns"),
+    "patterns": CommandEntry("Show which detectors a CCD selection pattern selects.", "rapid.cli.patterns:patterns"),
     "config": CommandEntry("List all settings with their defaults.", "rapid.cli.config:config"),
     "cleanup": CommandEntry("Show or delete expired pictures, star lists and calibs.", "rapid.cli.cleanup:cleanup"),
     "acl": CommandEntry("Print an ACL file for Redis or Valkey.", "rapid.cli.acl:acl"),
-    "warm-up": CommandEntry("Compile all kernels before the first use.", "rapid.cli.warm_up:warm_up"),
+    "warm-up": CommandEntry("Compile all numba kernels before the first use.", "rapid.cli.warm_up:warm_up"),
     "cluster": CommandEntry("Manage the roles as pods on Kubernetes.", "rapid.cli.cluster:cluster_app"),
     "head": CommandEntry("Run a head: find raws and enqueue their jobs.", "rapid.cli.roles:head"),
     "worker": CommandEntry("Run a worker: process jobs.", "rapid.cli.roles:worker"),
@@ -66,10 +66,10 @@ SECTIONS = {
     "Operations": ("config", "cleanup", "cluster", "sinks", "replay", "acl", "warm-up"),
     "Roles": ("head", "worker", "gather", "display", "publish", "ingest"),
 }
-"""The commands under each heading of `rapid --help`."""
+"""The commands under each heading of `rapid --help`. A role is a long-running process with one task."""
 
 
-class WrappingGroup(TyperGroup):
+class FullSummaryGroup(TyperGroup):
     """A group whose help lists the whole first sentence of each command. Click would truncate it."""
 
     def __init__(self, **kwargs: Any) -> None:
@@ -98,30 +98,30 @@ def add_command(app: typer.Typer, name: str) -> None:
     """Load a command or a group, and add it to an app."""
     command = resolve_name(COMMANDS[name].target)
     if isinstance(command, typer.Typer):
-        app.add_typer(command, name=name, cls=WrappingGroup)
+        app.add_typer(command, name=name, cls=FullSummaryGroup)
     else:
         app.command(name)(command)
 
 
 def add_replay_commands(app: typer.Typer) -> None:
-    """Add ``replay`` and ``demo`` to another program's app; also available as ``replay.cli.register``."""
+    """Add ``replay`` and ``demo`` to another program's Typer app. ``replay.cli.register`` is an alias of this."""
     for name in ("replay", "demo"):
         add_command(app, name)
 
 
-class CommandsByName(MutableMapping[str, Any]):
+class LazyCommands(MutableMapping[str, Any]):
     """The commands of `rapid` by name. A command is imported when it is looked up, but not when the names are listed."""
 
-    def __init__(self, added: MutableMapping[str, Any]) -> None:
-        self._loaded = dict(added)
-        self._names = list(dict.fromkeys((*COMMANDS, *added)))
+    def __init__(self, extra_commands: MutableMapping[str, Any]) -> None:
+        self._loaded = dict(extra_commands)
+        self._names = list(dict.fromkeys((*COMMANDS, *extra_commands)))
 
     def __getitem__(self, name: str) -> Any:
         if name not in self._loaded:
             parent = typer.Typer(rich_markup_mode=None)
             add_command(parent, name)
             self._loaded[name] = typer.main.get_group(parent).commands[name]
-            if not isinstance(self._loaded[name], WrappingGroup):
+            if not isinstance(self._loaded[name], FullSummaryGroup):
                 add_former_spellings(self._loaded[name], name)
         return self._loaded[name]
 
@@ -144,12 +144,12 @@ class CommandsByName(MutableMapping[str, Any]):
         self._loaded.pop(name, None)
 
 
-class RapidGroup(WrappingGroup):
+class RapidGroup(FullSummaryGroup):
     """The top-level group, which lists its commands without importing them."""
 
     def __init__(self, *, commands: Any = None, **kwargs: Any) -> None:
         super().__init__(commands={}, **kwargs)
-        self.commands = CommandsByName(commands or {})
+        self.commands = LazyCommands(commands or {})
 
     def list_sections(self) -> dict[str, list[str]]:
         """Return the names of the commands under each heading; those that other programs add come last."""

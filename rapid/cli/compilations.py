@@ -1,4 +1,4 @@
-"""Show the progress of kernel compilation, which takes about a minute once on each machine."""
+"""Show the progress of compiling the numba kernels, which takes about a minute, once on each machine."""
 
 import contextlib
 import sys
@@ -9,12 +9,12 @@ CLEAR_LINE = "\r\x1b[K"
 
 
 @contextlib.contextmanager
-def showing_compilations(*, n_usual: int = 0) -> Iterator[None]:
-    """Show the kernel being compiled on a status line of the terminal. If stderr is a log, print one line only.
+def show_compilation_progress(*, n_expected: int = 0) -> Iterator[None]:
+    """Show the kernel being compiled on a status line of the terminal. If stderr is not a terminal, print only one line.
 
     Parameters
     ----------
-    n_usual
+    n_expected
         The expected total number of kernels; 0 if it is unknown.
     """
     from payloads.kernel import Compilation, store, watch_compilations
@@ -23,30 +23,30 @@ def showing_compilations(*, n_usual: int = 0) -> Iterator[None]:
     is_terminal = sys.stderr.isatty()
     is_cache_empty = store.count_kernels() == 0
     begin = time.monotonic()
-    is_announced = False
+    has_printed_notice = False
 
     def show(compilation: Compilation | None) -> None:
-        nonlocal is_announced
+        nonlocal has_printed_notice
         if is_terminal:
             print(CLEAR_LINE, end="", file=sys.stderr, flush=True)
-        if compilation is None or (is_announced and not is_terminal):
+        if compilation is None or (has_printed_notice and not is_terminal):
             return
-        is_announced = True
+        has_printed_notice = True
         if not is_terminal:
-            subject = (
+            description = (
                 "kernels, once on this machine: a minute or so"
                 if is_cache_empty
                 else "new kernels, once on this machine"
             )
-            print(f"Compiling {subject}", file=sys.stderr, flush=True)
+            print(f"Compiling {description}", file=sys.stderr, flush=True)
             return
         name = compilation.kernel.rpartition(".")[2].strip("_")
         activity = "another process compiles" if compilation.is_in_other_process else "compiling"
         n_done = store.count_kernels() if is_cache_empty else compilation.n_compiled
         progress = f"{n_done} kernels done"
-        if n_usual and is_cache_empty and n_done <= n_usual:
-            time_left_note = format_time_left(n_done, n_usual, time.monotonic() - begin)
-            progress = f"{n_done} of about {n_usual} kernels done{time_left_note}"
+        if n_expected and is_cache_empty and n_done <= n_expected:
+            time_left_note = format_time_left(n_done, n_expected, time.monotonic() - begin)
+            progress = f"{n_done} of about {n_expected} kernels done{time_left_note}"
         print(f"Once on this machine: {activity} {name} ({progress})", end="", file=sys.stderr, flush=True)
 
     with watch_compilations(show):

@@ -1,4 +1,7 @@
-"""`rapid control`: show and change how the next exposures are processed."""
+"""`rapid control`: show and change the control state, the operators' settings for processing the next exposures.
+
+Its field ``pattern`` is the CCD selection: an expression that says which CCDs are processed first.
+"""
 
 import contextlib
 import sys
@@ -10,14 +13,14 @@ from typing import Annotated, Any
 import typer
 
 from rapid.base.text.plain_text import one_line
-from rapid.cli.options import AsJson, CameraName, Redis
+from rapid.cli.options import AsJson, CameraName, RedisUrlOption
 from rapid.cli.output import print_json, print_list
 from rapid.cli.stores import Stores, whoami
 from rapid.errors import ConfigurationError, RefusedError
 
 MAX_FILE_BYTES = 1024 * 1024
 EXIT_REFUSED = 3
-"""Exit status of a valid change that is not possible now: the version changed, or an exposure pair is incomplete."""
+"""Exit status of a valid change that is not possible now, for example because the state has changed meanwhile."""
 
 TEXT_FIELDS = (
     "pattern",
@@ -28,7 +31,7 @@ TEXT_FIELDS = (
     "pipelines.",
     "patterns.",
 )
-"""Fields with text values: `pattern=94` is an expression, not a number."""
+"""Prefixes of the fields whose values are text and not YAML: `pattern=94` is a CCD selection, not a number."""
 
 
 control_app = typer.Typer(
@@ -38,7 +41,7 @@ control_app = typer.Typer(
 
 
 @contextlib.contextmanager
-def _open_store(camera: str | None, redis: str | None) -> Iterator[Any]:
+def _open_control_store(camera: str | None, redis: str | None) -> Iterator[Any]:
     from rapid.board.control.store import ControlStore
     from rapid.definitions.pipeline.store import default_pipeline_registry
 
@@ -99,8 +102,8 @@ def parse_assignments(assignments: list[str]) -> tuple[dict[str, Any], dict[str,
     from rapid.base.text.yaml_text import parse_yaml
 
     values: dict[str, Any] = {}
-    added: dict[str, list[int]] = {}
-    removed: dict[str, list[int]] = {}
+    added_ids: dict[str, list[int]] = {}
+    removed_ids: dict[str, list[int]] = {}
     for text in assignments:
         name, separator, value = text.partition("=")
         path = name.strip().rstrip("+-").strip()
@@ -109,7 +112,7 @@ def parse_assignments(assignments: list[str]) -> tuple[dict[str, Any], dict[str,
                 text[:64], "is not an assignment: write FIELD=VALUE, for example pattern=ccd_checkerboard"
             )
         if name.strip().endswith(("+", "-")):
-            id_changes = added if name.strip().endswith("+") else removed
+            id_changes = added_ids if name.strip().endswith("+") else removed_ids
             id_changes[path] = _parse_exposure_ids(path, value)
         elif path in values:
             raise ConfigurationError(path, "is given twice")
@@ -120,11 +123,11 @@ def parse_assignments(assignments: list[str]) -> tuple[dict[str, Any], dict[str,
                 values[path] = parse_yaml(value)
             except yaml.YAMLError as error:
                 raise ConfigurationError(path, f"{value[:64]!r} is not a value") from error
-    return values, added, removed
+    return values, added_ids, removed_ids
 
 
-MAX_GUARANTEED = 10_000
-"""Maximum number of guaranteed exposures in a control state."""
+MAX_GUARANTEED_EXPOSURES = 10_000
+"""Maximum number of guaranteed exposures: those that are processed completely, even under a high load."""
 
 
 def _parse_exposure_ids(path: str, text: str) -> list[int]:
@@ -138,8 +141,8 @@ def _parse_exposure_ids(path: str, text: str) -> list[int]:
             first, last = parse_exposures(item)
         except ValueError as error:
             raise ConfigurationError(path, str(error)) from error
-        if last - first >= MAX_GUARANTEED:
-            raise ConfigurationError(path, f"{item[:64]} has more than {MAX_GUARANTEED} exposures")
+        if last - first >= MAX_GUARANTEED_EXPOSURES:
+            raise ConfigurationError(path, f"{item[:64]} has more than {MAX_GUARANTEED_EXPOSURES} exposures")
         exposure_ids += range(first, last + 1)
     return exposure_ids
 
@@ -150,7 +153,7 @@ def _read_file(path: Path) -> dict[str, Any]:
     document = read_yaml(path, max_bytes=MAX_FILE_BYTES)
     if not isinstance(document, dict):
         raise ConfigurationError(str(path), "must hold fields and values")
-    # Accepts the output of `rapid control get --json`.
+    # Also accept the output of `rapid control get --json`, in which the fields are under "state".
     state = document.get("state")
     return dict(state) if isinstance(state, dict) and "version" in document else document
 
@@ -159,14 +162,14 @@ def _read_file(path: Path) -> dict[str, Any]:
 def get(
     field: Annotated[str | None, typer.Argument(help="Show only this field, such as timeouts.gather_s.")] = None,
     camera: CameraName = None,
-    redis: Redis = None,
+    redis: RedisUrlOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Show the current control state.
 
     Example: rapid control get pattern
     """
-    with _open_store(camera, redis) as store:
+    with _open_control_store(camera, redis) as store:
         document = store.read()
     if field is None:
         _print_state(document, as_json=as_json)
@@ -196,7 +199,7 @@ def set_(
         int | None, typer.Option(min=0, help="Refuse the change if the state has another version.")
     ] = None,
     camera: CameraName = None,
-    redis: Redis = None,
+    redis: RedisUrlOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Change the control state from the next exposure on, and print the new state.
@@ -207,17 +210,17 @@ def set_(
     """
     from rapid.board.control.rules import as_patch, merge
 
-    values, added, removed = parse_assignments(assignments or [])
-    if file is None and not (values or added or removed):
+    values, added_ids, removed_ids = parse_assignments(assignments or [])
+    if file is None and not (values or added_ids or removed_ids):
         raise typer.BadParameter("nothing to change: give FIELD=VALUE or --file")
     patch = _read_file(file) if file is not None else {}
     # A plain merge would drop null values, which must stay in the patch to restore defaults.
     for name, value in as_patch(values).items():
         is_mapping = isinstance(value, dict) and isinstance(patch.get(name), dict)
         patch[name] = merge(patch[name], value) | value if is_mapping else value
-    with _open_store(camera, redis) as store:
+    with _open_control_store(camera, redis) as store:
         try:
-            document = _apply_change(store, patch, added, removed, reason=reason, if_version=if_version)
+            document = _apply_change(store, patch, added_ids, removed_ids, reason=reason, if_version=if_version)
         except RefusedError as error:
             print(f"rapid: {error.message}", file=sys.stderr)
             raise typer.Exit(EXIT_REFUSED) from error
@@ -227,25 +230,29 @@ def set_(
 def _apply_change(
     store: Any,
     patch: dict[str, Any],
-    added: dict[str, list[int]],
-    removed: dict[str, list[int]],
+    added_ids: dict[str, list[int]],
+    removed_ids: dict[str, list[int]],
     *,
     reason: str,
     if_version: int | None,
 ) -> Any:
     from rapid.board.control.store import VersionChangedError
 
-    if not (added or removed):
+    if not (added_ids or removed_ids):
         return store.change(patch, by=whoami(), door="cli", reason=reason, expected_version=if_version)
     for attempt in range(10):
         current_document = store.read()
-        ids = (current_document.state.guaranteed | set(added.get("guaranteed", ()))) - set(
-            removed.get("guaranteed", ())
+        guaranteed_ids = (current_document.state.guaranteed | set(added_ids.get("guaranteed", ()))) - set(
+            removed_ids.get("guaranteed", ())
         )
         version = current_document.version if if_version is None else if_version
         try:
             return store.change(
-                {**patch, "guaranteed": sorted(ids)}, by=whoami(), door="cli", reason=reason, expected_version=version
+                {**patch, "guaranteed": sorted(guaranteed_ids)},
+                by=whoami(),
+                door="cli",
+                reason=reason,
+                expected_version=version,
             )
         except VersionChangedError:
             if if_version is not None or attempt == 9:
@@ -257,14 +264,14 @@ def _apply_change(
 def history(
     limit: Annotated[int, typer.Option(min=1, max=500, help="Maximum number of changes, newest first.")] = 20,
     camera: CameraName = None,
-    redis: Redis = None,
+    redis: RedisUrlOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Show who changed what, newest first.
 
     Example: rapid control history --limit 5
     """
-    with _open_store(camera, redis) as store:
+    with _open_control_store(camera, redis) as store:
         changes = store.history(limit)
     print_list(changes, _format_change, as_json=as_json, if_empty="never changed")
 
@@ -276,8 +283,8 @@ def _format_change(change: Any) -> str:
         [
             heading,
             *(
-                f"       {path}: {_format_value(change.before.get(path))} -> {_format_value(new)}"
-                for path, new in change.after.items()
+                f"       {path}: {_format_value(change.before.get(path))} -> {_format_value(new_value)}"
+                for path, new_value in change.after.items()
             ),
         ]
     )

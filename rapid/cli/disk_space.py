@@ -1,11 +1,11 @@
-"""Describe how long the disks will last, for `rapid status`."""
+"""Describe how many more nights of data fit on the disks, for `rapid status`."""
 
 from contextlib import closing
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from rapid.cli.timeouts import TIMEOUT_S, start_call
+from rapid.cli.timeouts import STORE_TIMEOUT_S, call_in_background
 from rapid.errors import RapidError
 
 if TYPE_CHECKING:
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from rapid.system.settings import RoleSettings
 
 MIN_NIGHTS_LEFT = 3
-"""Number of nights below which a disk needs attention."""
+"""A disk with space for fewer nights than this needs attention."""
 
 
 def format_size(size_bytes: float) -> str:
@@ -25,16 +25,16 @@ def format_size(size_bytes: float) -> str:
     ['0 B', '1.0 MB', '1.3 MB', '4.2 TB']
     """
     unit = "B"
-    for larger in ("kB", "MB", "GB", "TB"):
+    for larger_unit in ("kB", "MB", "GB", "TB"):
         if size_bytes >= 999.5:
-            size_bytes, unit = size_bytes / 1000, larger
+            size_bytes, unit = size_bytes / 1000, larger_unit
     return f"{size_bytes:.{int(unit != 'B' and size_bytes < 9.95)}f} {unit}"
 
 
 def read_disk_forecasts(settings: "RoleSettings") -> "list[DiskForecast]":
     """Return the forecast for each local disk; an empty list if the stores cannot be read from here."""
     try:
-        return start_call(lambda: _make_forecasts(settings)).result(TIMEOUT_S)
+        return call_in_background(lambda: _make_forecasts(settings)).result(STORE_TIMEOUT_S)
     except (RapidError, OSError):
         return []  # `rapid status` reports an unavailable store separately, under "Needs attention".
 

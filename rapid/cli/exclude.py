@@ -1,4 +1,4 @@
-"""`rapid exclude`: exclude detectors and amplifiers, and list them with their reasons."""
+"""`rapid exclude`: exclude detectors and amplifiers from processing, and list them with their reasons."""
 
 from datetime import datetime
 from typing import TYPE_CHECKING, Annotated
@@ -7,7 +7,7 @@ import typer
 
 from rapid.base.text.plain_text import one_line
 from rapid.cli.exclude_exposures import add_exposure_commands
-from rapid.cli.options import AsJson, CameraName, Data, Redis
+from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption
 from rapid.cli.output import print_json
 from rapid.cli.stores import Stores, whoami
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
@@ -54,11 +54,11 @@ def estimate_next_exposure_time(stores: Stores) -> datetime:
     from rapid.stores.exclusions.decide import find_next_exposure_start
 
     try:
-        keys = stores.board.newest()
-        state = stores.board.state(keys[0]) if keys else None
+        newest_batch_keys = stores.board.newest()
+        batch_state = stores.board.state(newest_batch_keys[0]) if newest_batch_keys else None
     except StoreError:
         return stores.now
-    return find_next_exposure_start(StoredMetadata(state.info if state else {}).begin, now=stores.now)
+    return find_next_exposure_start(StoredMetadata(batch_state.info if batch_state else {}).begin, now=stores.now)
 
 
 @exclude_app.command("add")
@@ -74,8 +74,8 @@ def add(
         str, typer.Option("--to", help="End: a time, or the last observing day; no end by default.")
     ] = "",
     camera: CameraName = None,
-    redis: Redis = None,
-    data: Data = None,
+    redis: RedisUrlOption = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Exclude detectors or amplifiers.
@@ -86,7 +86,7 @@ def add(
     from rapid.stores.exclusions.store import ExclusionStore
 
     stores = Stores(camera, redis_url=redis, data=data)
-    added = ExclusionStore(stores.results.engine).exclude(
+    new_exclusions = ExclusionStore(stores.results.engine).exclude(
         stores.camera.name,
         parse_targets(targets, stores.camera),
         reason=reason,
@@ -95,9 +95,9 @@ def add(
         valid_to=parse_validity_time(valid_to, "--to", is_end=True) if valid_to else None,
         now=stores.now,
     )
-    stores.notify("exclusion_changed", what="excluded", names=[exclusion.name for exclusion in added])
-    print_json(added) if as_json else print(
-        _format_table(added, now=max(stores.now, added[0].valid_from), with_history=False)
+    stores.notify("exclusion_changed", what="excluded", names=[exclusion.name for exclusion in new_exclusions])
+    print_json(new_exclusions) if as_json else print(
+        _format_table(new_exclusions, now=max(stores.now, new_exclusions[0].valid_from), with_history=False)
     )
 
 
@@ -111,8 +111,8 @@ def end(
     undo: Annotated[bool, typer.Option("--undo", help="Remove the exclusion retroactively, as a mistake.")] = False,
     reason: Annotated[str, typer.Option(help="Reason, for the history.")] = "",
     camera: CameraName = None,
-    redis: Redis = None,
-    data: Data = None,
+    redis: RedisUrlOption = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """End an exclusion.
@@ -123,19 +123,19 @@ def end(
     from rapid.stores.exclusions.store import ExclusionStore
 
     stores = Stores(camera, redis_url=redis, data=data)
-    exclusions = ExclusionStore(stores.results.engine)
-    timestamp = parse_validity_time(at, "--at", is_end=True) if at else estimate_next_exposure_time(stores)
-    current = exclusions.list_unexpired(stores.camera.name, min(timestamp, stores.now))
+    exclusion_store = ExclusionStore(stores.results.engine)
+    end_time = parse_validity_time(at, "--at", is_end=True) if at else estimate_next_exposure_time(stores)
+    unexpired_exclusions = exclusion_store.list_unexpired(stores.camera.name, min(end_time, stores.now))
     ended: list[Exclusion] = []
     try:
-        for number in find_exclusions(which, current, stores.camera):
-            ended.append(  # noqa: PERF401 - keeps those that ended before a refusal
-                exclusions.end(
-                    stores.camera.name, number, by=whoami(), at=timestamp, now=stores.now, reason=reason, undo=undo
+        for exclusion_id in find_exclusions(which, unexpired_exclusions, stores.camera):
+            ended.append(  # noqa: PERF401 - a comprehension would lose the earlier ones on an error
+                exclusion_store.end(
+                    stores.camera.name, exclusion_id, by=whoami(), at=end_time, now=stores.now, reason=reason, undo=undo
                 )
             )
     finally:
-        if ended:  # also if a later one of several is refused
+        if ended:  # Notify about those that were ended, even if a later one raised an error.
             stores.notify(
                 "exclusion_changed", what="undone" if undo else "ended", names=[exclusion.name for exclusion in ended]
             )
@@ -147,8 +147,8 @@ def list_(
     with_history: Annotated[bool, typer.Option("--all", help="Also past and undone exclusions.")] = False,
     at: Annotated[str, typer.Option(help="List the exclusions at this time or on this observing day.")] = "",
     camera: CameraName = None,
-    redis: Redis = None,
-    data: Data = None,
+    redis: RedisUrlOption = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """List current and future exclusions.
@@ -159,13 +159,13 @@ def list_(
     from rapid.stores.exclusions.store import ExclusionStore
 
     stores = Stores(camera, redis_url=redis, data=data)
-    exclusions = ExclusionStore(stores.results.engine)
+    exclusion_store = ExclusionStore(stores.results.engine)
     if at:
-        selected = exclusions.active(stores.camera.name, parse_validity_time(at, "--at"))
+        selected = exclusion_store.active(stores.camera.name, parse_validity_time(at, "--at"))
     elif with_history:
-        selected = exclusions.history(stores.camera.name, limit=10_000)
+        selected = exclusion_store.history(stores.camera.name, limit=10_000)
     else:
-        selected = exclusions.list_unexpired(stores.camera.name, stores.now)
+        selected = exclusion_store.list_unexpired(stores.camera.name, stores.now)
     if as_json:
         print_json(selected)
     else:

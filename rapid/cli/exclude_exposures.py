@@ -1,4 +1,4 @@
-"""`rapid exclude exposure|exposures|include|rule`: exclude exposures from calib builds, singly or by rule."""
+"""`rapid exclude exposure|exposures|include|rule`: keep exposures out of master calibs, by id or by a rule."""
 
 import sys
 from collections.abc import Sequence
@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from rapid.base.text.plain_text import one_line
-from rapid.cli.options import AsJson, CameraName, Data, Redis, read_day
+from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption, read_day
 from rapid.cli.output import print_json, print_list
 from rapid.cli.stores import Stores, whoami
 from rapid.definitions.exposure.times import exposure_id_to_day_obs
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from rapid.stores.exclusions.bad_exposures import ExcludedExposure
     from rapid.stores.exclusions.rule_store import ExclusionRule
 
-MAX_SHOWN = 60
+MAX_LINES_SHOWN = 60
 
 Reason = Annotated[str, typer.Option(help="Reason; shown with the exposure.")]
 FirstDay = Annotated[
@@ -34,18 +34,18 @@ rule_app = typer.Typer(help="Exclude exposures from builds by rules on metrics."
 
 def _format_table(exclusions: "list[ExcludedExposure]") -> str:
     lines = [f"{'id':>5}  {'exposure':24}{'since (UTC)':18}{'by':22}  reason"]
-    for entry in exclusions[:MAX_SHOWN]:
-        rule = f"rule {entry.rule}: " if entry.rule is not None else ""
+    for exclusion in exclusions[:MAX_LINES_SHOWN]:
+        rule = f"rule {exclusion.rule}: " if exclusion.rule is not None else ""
         lines.append(
-            f"{entry.id:>5}  {entry.name:24}{entry.created_at:%Y-%m-%d %H:%M}  {one_line(entry.author):22}  {rule}{one_line(entry.reason)}"
+            f"{exclusion.id:>5}  {exclusion.name:24}{exclusion.created_at:%Y-%m-%d %H:%M}  {one_line(exclusion.author):22}  {rule}{one_line(exclusion.reason)}"
         )
-        if entry.ended_at is not None:
-            reason_suffix = f": {one_line(entry.end_reason)}" if entry.end_reason else ""
+        if exclusion.ended_at is not None:
+            reason_suffix = f": {one_line(exclusion.end_reason)}" if exclusion.end_reason else ""
             lines.append(
-                f"{'':7}included again by {one_line(entry.ended_by)} at {entry.ended_at:%Y-%m-%d %H:%M}{reason_suffix}"
+                f"{'':7}included again by {one_line(exclusion.ended_by)} at {exclusion.ended_at:%Y-%m-%d %H:%M}{reason_suffix}"
             )
-    if len(exclusions) > MAX_SHOWN:
-        lines.append(f"  ... {len(exclusions) - MAX_SHOWN} more (--json prints all)")
+    if len(exclusions) > MAX_LINES_SHOWN:
+        lines.append(f"  ... {len(exclusions) - MAX_LINES_SHOWN} more (--json prints all)")
     return "\n".join(lines)
 
 
@@ -61,8 +61,8 @@ def exposure(
     reason: Reason,
     detector: Annotated[list[str] | None, typer.Option(help="Only this detector or raft; may be repeated.")] = None,
     camera: CameraName = None,
-    redis: Redis = None,
-    data: Data = None,
+    redis: RedisUrlOption = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
     force: Annotated[bool, typer.Option("--force", help="Also exclude an exposure that does not exist.")] = False,
 ) -> None:
@@ -75,8 +75,8 @@ def exposure(
     from rapid.stores.exclusions.bad_exposures import BadExposureStore
     from rapid.stores.exclusions.decide import parse_targets
 
-    typed_exposures = read_exposures(exposures)
-    all_exposure_ids = [exposure_id for _, exposure_ids in typed_exposures for exposure_id in exposure_ids]
+    requested_exposures = read_exposures(exposures)
+    all_exposure_ids = [exposure_id for _, exposure_ids in requested_exposures for exposure_id in exposure_ids]
     stores = Stores(camera, redis_url=redis, data=data)
     settings = stores.settings
     if not force:
@@ -85,10 +85,10 @@ def exposure(
             stores.results,
             lambda: open_listing(settings.raws, stores.camera, ingest_run=settings.ingest_run, results=stores.results),
         )
-        unknown = known_exposures.explain_unknown(typed_exposures, now=stores.now)
-        if unknown is not None:
-            raise ConfigurationError("exposures", f"{unknown} (--force excludes it anyway)")
-    added = BadExposureStore(stores.results.engine).exclude(
+        unknown_exposure_error = known_exposures.explain_unknown(requested_exposures, now=stores.now)
+        if unknown_exposure_error is not None:
+            raise ConfigurationError("exposures", f"{unknown_exposure_error} (--force excludes it anyway)")
+    new_exclusions = BadExposureStore(stores.results.engine).exclude(
         stores.camera.name,
         all_exposure_ids,
         targets=parse_targets(detector, stores.camera) if detector else [],
@@ -96,21 +96,30 @@ def exposure(
         author=whoami(),
         now=stores.now,
     )
-    stores.notify("exclusion_changed", what="exposures excluded", names=[entry.name for entry in added])
-    _print_exclusions(added, as_json=as_json)
+    stores.notify(
+        "exclusion_changed", what="exposures excluded", names=[exclusion.name for exclusion in new_exclusions]
+    )
+    _print_exclusions(new_exclusions, as_json=as_json)
     _warn_if_unknown(stores, all_exposure_ids)
 
 
 def _warn_if_unknown(stores: Stores, exposures: Sequence[int]) -> None:
     """Warn if an excluded exposure has no results, and name the nearest one that has. The id may be a typo."""
-    name = stores.camera.name
-    unknown = next((number for number in exposures if not stores.results.finished_detectors(name, number)), None)
-    if unknown is None:
+    camera_name = stores.camera.name
+    unknown_id = next(
+        (exposure_id for exposure_id in exposures if not stores.results.finished_detectors(camera_name, exposure_id)),
+        None,
+    )
+    if unknown_id is None:
         return
-    night = stores.results.summaries(name, day_obs=exposure_id_to_day_obs(unknown), limit=None)
-    nearest = min((summary.exposure for summary in night), key=lambda number: abs(number - unknown), default=None)
-    if nearest is not None:
-        message = f"{unknown} has no results; the nearest exposure of its night is {nearest}"
+    night_summaries = stores.results.summaries(camera_name, day_obs=exposure_id_to_day_obs(unknown_id), limit=None)
+    nearest_id = min(
+        (summary.exposure for summary in night_summaries),
+        key=lambda exposure_id: abs(exposure_id - unknown_id),
+        default=None,
+    )
+    if nearest_id is not None:
+        message = f"{unknown_id} has no results; the nearest exposure of its night is {nearest_id}"
         print(f"rapid: {message}. If you meant another one: rapid exclude include", file=sys.stderr)
 
 
@@ -120,8 +129,8 @@ def list_exposures(
         int | None, typer.Option(parser=read_day, metavar="DAY", help="Only exposures of this observing day.")
     ] = None,
     camera: CameraName = None,
-    redis: Redis = None,
-    data: Data = None,
+    redis: RedisUrlOption = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """List exposures that are excluded from builds.
@@ -142,8 +151,8 @@ def include(
     numbers: Annotated[list[int], typer.Argument(help="Exclusion ids from `rapid exclude exposures`.")],
     reason: Annotated[str, typer.Option(help="Reason, for the history.")] = "",
     camera: CameraName = None,
-    redis: Redis = None,
-    data: Data = None,
+    redis: RedisUrlOption = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Allow builds to use exposures again.
@@ -155,11 +164,13 @@ def include(
     stores = Stores(camera, redis_url=redis, data=data)
     store, undone = BadExposureStore(stores.results.engine), list["ExcludedExposure"]()
     try:
-        for number in numbers:
-            undone.append(store.undo(stores.camera.name, number, by=whoami(), now=stores.now, reason=reason))
+        for exclusion_id in numbers:
+            undone.append(store.undo(stores.camera.name, exclusion_id, by=whoami(), now=stores.now, reason=reason))
     finally:
         if undone:
-            stores.notify("exclusion_changed", what="exposures included", names=[entry.name for entry in undone])
+            stores.notify(
+                "exclusion_changed", what="exposures included", names=[exclusion.name for exclusion in undone]
+            )
     _print_exclusions(undone, as_json=as_json)
 
 
@@ -173,8 +184,8 @@ def add_rule(
         bool, typer.Option("--preview", help="Only show the exposures that the rule would exclude.")
     ] = False,
     camera: CameraName = None,
-    redis: Redis = None,
-    data: Data = None,
+    redis: RedisUrlOption = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Add a rule that excludes the exposures that meet a condition.
@@ -195,7 +206,7 @@ def add_rule(
                 ]
             )
             return
-        for entry, finding in matches[:MAX_SHOWN]:
+        for entry, finding in matches[:MAX_LINES_SHOWN]:
             print(f"{entry.exposure}/{entry.detector_name}  {finding}")
         print(f"the rule would exclude {len(matches)} exposures of single detectors")
         return
@@ -220,8 +231,8 @@ def add_rule(
 def list_rules(
     with_history: Annotated[bool, typer.Option("--all", help="Also list ended rules.")] = False,
     camera: CameraName = None,
-    redis: Redis = None,
-    data: Data = None,
+    redis: RedisUrlOption = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """List the exclusion rules.
@@ -236,9 +247,9 @@ def list_rules(
 
 
 def _format_rule(rule: "ExclusionRule") -> str:
-    ended = f"  ended by {one_line(rule.ended_by)}" if rule.ended_at is not None else ""
+    end_note = f"  ended by {one_line(rule.ended_by)}" if rule.ended_at is not None else ""
     days = f"{rule.first_day}-{rule.last_day or ''}"
-    return f"{rule.id:>5}  {days:18} {rule.expression}  ({one_line(rule.reason)}; {one_line(rule.author)}){ended}"
+    return f"{rule.id:>5}  {days:18} {rule.expression}  ({one_line(rule.reason)}; {one_line(rule.author)}){end_note}"
 
 
 @rule_app.command("end")
@@ -247,8 +258,8 @@ def end_rule(
     undo: Annotated[bool, typer.Option("--undo", help="Also end the exclusions that the rule has made.")] = False,
     reason: Annotated[str, typer.Option(help="Reason, for the history.")] = "",
     camera: CameraName = None,
-    redis: Redis = None,
-    data: Data = None,
+    redis: RedisUrlOption = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """End an exclusion rule.

@@ -10,7 +10,7 @@ FORMER_COMMANDS = {
     "night": {"verdicts": "overrides"},
     "sinks": {"dead": "failed"},
 }
-"""For each group of commands, the standard name of each former subcommand."""
+"""For each group of commands, a mapping from each former subcommand to its current name."""
 
 FORMER_OPTIONS = {
     "campaign compare": {"--rel": "--rtol"},
@@ -23,10 +23,10 @@ FORMER_OPTIONS = {
     "replay simulate": {"--plain": "--uncompressed"},
     "request submit": {"--anew": "--reprocess", "--when-whole": "--when-complete"},
 }
-"""For each command, the standard flag of each former option."""
+"""For each command, a mapping from each former flag to its current one."""
 
 
-def add_former_spellings(command: Any, path: str) -> None:
+def add_former_spellings(command: Any, command_path: str) -> None:
     """Add the former spellings to a click command and to its subcommands, as hidden aliases.
 
     Parameters
@@ -34,14 +34,14 @@ def add_former_spellings(command: Any, path: str) -> None:
     path
         The words that follow ``rapid`` to run the command, such as ``campaign start``.
     """
-    for former, standard in FORMER_OPTIONS.get(path, {}).items():
-        # The copy has the same destination, so the standard option receives the value.
-        alias = copy.copy(next(option for option in command.params if standard in option.opts))
+    for former, current in FORMER_OPTIONS.get(command_path, {}).items():
+        # The copy keeps the parameter name of the current option, so its value reaches the same function argument.
+        alias = copy.copy(next(option for option in command.params if current in option.opts))
         alias.opts, alias.hidden, alias.expose_value = [former], True, False
         command.params.append(alias)
     for name, subcommand in getattr(command, "commands", {}).items():
-        add_former_spellings(subcommand, f"{path} {name}")
-    for former, standard in FORMER_COMMANDS.get(path, {}).items():
-        alias = copy.copy(command.commands[standard])
+        add_former_spellings(subcommand, f"{command_path} {name}")
+    for former, current in FORMER_COMMANDS.get(command_path, {}).items():
+        alias = copy.copy(command.commands[current])
         alias.name, alias.hidden = former, True
         command.commands[former] = alias

@@ -1,4 +1,4 @@
-"""`rapid ingest`: ingest raws into a Butler repository, retry failed files, wait for an exposure."""
+"""`rapid ingest`: ingest raws into a Butler repository (the LSST data store), retry failures, wait for an exposure."""
 
 import asyncio
 from pathlib import Path
@@ -7,7 +7,16 @@ from typing import Annotated
 import typer
 
 from rapid.base.text.plain_text import one_line
-from rapid.cli.options import AsJson, CameraName, Data, MetricsPort, Name, Raws, Redis, read_exposure
+from rapid.cli.options import (
+    AsJson,
+    CameraName,
+    DataFolderOption,
+    MetricsPort,
+    ProcessNameOption,
+    RawsOption,
+    RedisUrlOption,
+    read_exposure,
+)
 from rapid.cli.output import print_json, print_list
 from rapid.cli.roles import run_role
 from rapid.cli.stores import Stores
@@ -18,7 +27,7 @@ ingest = typer.Typer(no_args_is_help=False, add_completion=False, rich_markup_mo
 @ingest.callback(invoke_without_command=True)
 def run(
     context: typer.Context,
-    raws: Raws = None,
+    raws: RawsOption = None,
     repo: Annotated[
         str | None, typer.Option(help="Butler repository; created if it does not exist [RAPID_BUTLER_REPO].")
     ] = None,
@@ -33,7 +42,9 @@ def run(
     ] = None,
     queues: Annotated[
         str | None,
-        typer.Option(help="Buckets whose embargo-butler queues (QUEUE:bucket) are read [RAPID_INGEST_QUEUES]."),
+        typer.Option(
+            help="Buckets whose Redis queues from the LSST embargo-butler (QUEUE:bucket) are read [RAPID_INGEST_QUEUES]."
+        ),
     ] = None,
     rules: Annotated[
         Path | None, typer.Option(help="YAML file with rules for files that are not raws [RAPID_INGEST_RULES].")
@@ -42,9 +53,9 @@ def run(
         str | None, typer.Option(help="Folder or bucket where files other than raws arrive [RAPID_INGEST_FILES].")
     ] = None,
     camera: CameraName = None,
-    redis: Redis = None,
-    data: Data = None,
-    name: Name = None,
+    redis: RedisUrlOption = None,
+    data: DataFolderOption = None,
+    name: ProcessNameOption = None,
     metrics_port: MetricsPort = None,
 ) -> None:
     """Ingest raws into a Butler repository as they arrive, until stopped.
@@ -74,7 +85,7 @@ def run(
 
 
 @ingest.command()
-def status(camera: CameraName = None, redis: Redis = None) -> None:
+def status(camera: CameraName = None, redis: RedisUrlOption = None) -> None:
     """Print the state of the running ingest processes as JSON. The exit status is 1 if there is none or one has a problem.
 
     Example: rapid ingest status --camera LSSTCam
@@ -89,7 +100,7 @@ def status(camera: CameraName = None, redis: Redis = None) -> None:
 
 
 @ingest.command("failed")
-def list_failed(camera: CameraName = None, redis: Redis = None, as_json: AsJson = False) -> None:
+def list_failed(camera: CameraName = None, redis: RedisUrlOption = None, as_json: AsJson = False) -> None:
     """List files that could not be ingested, and why.
 
     Example: rapid ingest failed --camera LSSTCam
@@ -111,7 +122,7 @@ def retry(
     uris: Annotated[list[str] | None, typer.Argument(help="Files to retry.")] = None,
     all_: Annotated[bool, typer.Option("--all", help="Retry all files listed by `rapid ingest failed`.")] = False,
     camera: CameraName = None,
-    redis: Redis = None,
+    redis: RedisUrlOption = None,
 ) -> None:
     """Retry files that could not be ingested.
 
@@ -126,10 +137,10 @@ def retry(
         retried = stores.board.execute(retry_failed_files, selected)
     for uri in retried:
         print(uri)
-    missing = set(uris or ()) - set(retried)
-    for uri in sorted(missing):
+    not_failed_uris = set(uris or ()) - set(retried)
+    for uri in sorted(not_failed_uris):
         print(f"not a failed file: {uri}")
-    if missing:
+    if not_failed_uris:
         raise typer.Exit(1)
 
 
@@ -139,11 +150,11 @@ def wait(
         int, typer.Argument(parser=read_exposure, metavar="EXPOSURE", help="Exposure, e.g. 2026112000123.")
     ],
     detectors: Annotated[
-        str | None, typer.Option(help="Detectors to wait for, as a pattern or a list; any one by default.")
+        str | None, typer.Option(help="Detectors to wait for, as a CCD selection or a list; by default any one.")
     ] = None,
     timeout_s: Annotated[float, typer.Option("--timeout", min=0, help="Timeout [s].")] = 60.0,
     camera: CameraName = None,
-    redis: Redis = None,
+    redis: RedisUrlOption = None,
 ) -> None:
     """Wait until raws of an exposure are in the repository. The exit status is 1 after a timeout.
 
@@ -155,11 +166,11 @@ def wait(
     from rapid.system.settings import make_settings
 
     settings = make_settings(camera=camera, redis_url=redis)
-    expected = None
+    expected_detectors = None
     if detectors:
-        expected = parse_pattern(detectors).detectors(load_and_register_camera(settings.camera))
-    ingested = asyncio.run(wait_for_exposure(settings, exposure_id, expected, timeout_s=timeout_s))
-    missing = sorted(expected - ingested) if expected is not None else []
-    print_json({"exposure_id": exposure_id, "ingested": sorted(ingested), "missing": missing})
-    if missing or not ingested:
+        expected_detectors = parse_pattern(detectors).detectors(load_and_register_camera(settings.camera))
+    ingested_detectors = asyncio.run(wait_for_exposure(settings, exposure_id, expected_detectors, timeout_s=timeout_s))
+    missing_detectors = sorted(expected_detectors - ingested_detectors) if expected_detectors is not None else []
+    print_json({"exposure_id": exposure_id, "ingested": sorted(ingested_detectors), "missing": missing_detectors})
+    if missing_detectors or not ingested_detectors:
         raise typer.Exit(1)

@@ -5,9 +5,9 @@ from typing import Annotated, Any
 
 import typer
 
-from rapid.cli.options import AsJson, CameraName, Redis
+from rapid.cli.options import AsJson, CameraName, RedisUrlOption
 from rapid.cli.output import print_json, print_list
-from rapid.cli.stores import open_board
+from rapid.cli.stores import open_job_queue
 
 jobs_app = typer.Typer(help="List and retry failed jobs.", no_args_is_help=True)
 
@@ -17,26 +17,26 @@ JobId = Annotated[str, typer.Argument(help="Id of the job, as printed by `rapid 
 @jobs_app.command("failed")
 def failed(
     camera: CameraName = None,
-    redis: Redis = None,
+    redis: RedisUrlOption = None,
     as_json: AsJson = False,
     limit: Annotated[int, typer.Option(min=1, help="Maximum number of rows.")] = 50,
 ) -> None:
     """List failed jobs, newest first."""
-    with open_board(camera, redis) as board:
-        jobs = board.dead_letters(limit)
+    with open_job_queue(camera, redis) as job_queue:
+        jobs = job_queue.dead_letters(limit)
 
     def format_job(job: Any) -> str:
-        when = time.strftime("%H:%M:%S", time.gmtime(job.at_ms / 1000))
-        return f"{when}  {job.job_id}  {job.error.get('code')}: {job.error.get('message')}"
+        failed_at = time.strftime("%H:%M:%S", time.gmtime(job.at_ms / 1000))
+        return f"{failed_at}  {job.job_id}  {job.error.get('code')}: {job.error.get('message')}"
 
     print_list(jobs, format_job, as_json=as_json, if_empty="no failed jobs")
 
 
 @jobs_app.command("show")
-def show(job_id: JobId, camera: CameraName = None, redis: Redis = None) -> None:
+def show(job_id: JobId, camera: CameraName = None, redis: RedisUrlOption = None) -> None:
     """Show one failed job with its traceback."""
-    with open_board(camera, redis) as board:
-        job = next((failed_job for failed_job in board.dead_letters(5000) if failed_job.job_id == job_id), None)
+    with open_job_queue(camera, redis) as job_queue:
+        job = next((failed_job for failed_job in job_queue.dead_letters(5000) if failed_job.job_id == job_id), None)
     if job is None:
         from rapid.errors import NotFoundError
 
@@ -46,18 +46,18 @@ def show(job_id: JobId, camera: CameraName = None, redis: Redis = None) -> None:
 
 
 @jobs_app.command("retry")
-def retry(job_id: JobId, camera: CameraName = None, redis: Redis = None) -> None:
+def retry(job_id: JobId, camera: CameraName = None, redis: RedisUrlOption = None) -> None:
     """Retry a failed job."""
-    with open_board(camera, redis) as board:
-        board.retry_dead_letter(job_id)
+    with open_job_queue(camera, redis) as job_queue:
+        job_queue.retry_dead_letter(job_id)
     print(f"{job_id} is queued again")
 
 
 @jobs_app.command("discard")
-def discard(job_id: JobId, camera: CameraName = None, redis: Redis = None) -> None:
+def discard(job_id: JobId, camera: CameraName = None, redis: RedisUrlOption = None) -> None:
     """Remove a failed job from the list."""
-    with open_board(camera, redis) as board:
-        discarded = board.discard_dead_letter(job_id)
+    with open_job_queue(camera, redis) as job_queue:
+        discarded = job_queue.discard_dead_letter(job_id)
     print(f"{job_id} is discarded" if discarded else f"{job_id} is not a failed job")
     if not discarded:
         raise typer.Exit(1)

@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from rapid.cli.stores import find_site_camera
+from rapid.cli.stores import register_site_camera
 
 if TYPE_CHECKING:
     from rapid.cli.judge_cameras import CameraFiles
-    from rapid.cli.judge_output import Output
+    from rapid.cli.judge_output import GradeOutput
     from rapid.system.settings import RoleSettings
 
 
@@ -54,7 +54,7 @@ def judge(
     from rich.console import Console
 
     from rapid.cli.judge_cameras import sort_by_camera
-    from rapid.cli.judge_output import CsvOutput, JsonOutput, KeepOutput, Output, TableOutput
+    from rapid.cli.judge_output import CsvOutput, GradeOutput, JsonOutput, KeptFilesOutput, TableOutput
     from rapid.system.logs import configure_logs
     from rapid.system.run import check_requirements
     from rapid.system.settings import make_settings
@@ -63,29 +63,31 @@ def judge(
         raise typer.BadParameter("choose only one of --csv, --json and --keep")
     configure_logs(format_="text", level="ERROR")
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the temporary folder is removed
-    find_site_camera()
+    register_site_camera()
     settings = make_settings(inherit_from_running_system=False, requirements=requirements)
     check_requirements(settings)
-    with tempfile.TemporaryDirectory(prefix="rapid-judge-") as temporary:
+    with tempfile.TemporaryDirectory(prefix="rapid-judge-") as temporary_folder:
         with Console(stderr=True).status("Reading headers") if sys.stderr.isatty() else contextlib.nullcontext():
-            cameras, problems = sort_by_camera(paths, Path(temporary) / "cameras", camera=camera)
-        output: Output
+            cameras, file_problems = sort_by_camera(paths, Path(temporary_folder) / "cameras", camera=camera)
+        output: GradeOutput
         if keep or null:
-            output = KeepOutput(terminator=b"\0" if null else b"\n", sky_only=sky_only)
+            output = KeptFilesOutput(terminator=b"\0" if null else b"\n", sky_only=sky_only)
         elif as_csv or as_json:
             output = CsvOutput(sky_only=sky_only) if as_csv else JsonOutput(sky_only=sky_only)
         else:
-            output = TableOutput(cameras, problems, sky_only=sky_only)
-        for problem in problems:
+            output = TableOutput(cameras, file_problems, sky_only=sky_only)
+        for problem in file_problems:
             output.add_problem(problem)
-        _judge_cameras(cameras, settings, output, folder=Path(temporary), n_workers=workers or os.cpu_count() or 1)
+        _judge_cameras(
+            cameras, settings, output, folder=Path(temporary_folder), n_workers=workers or os.cpu_count() or 1
+        )
     output.finish()
     if output.has_errors:
         raise typer.Exit(1)
 
 
 def _judge_cameras(
-    cameras: "Sequence[CameraFiles]", settings: "RoleSettings", output: "Output", *, folder: Path, n_workers: int
+    cameras: "Sequence[CameraFiles]", settings: "RoleSettings", output: "GradeOutput", *, folder: Path, n_workers: int
 ) -> None:
     """Judge the exposures of each camera in turn, with a progress bar if standard error is a terminal."""
     import asyncio
@@ -106,14 +108,16 @@ def _judge_cameras(
         transient=True,
         redirect_stdout=sys.stdout.isatty(),  # lines then appear above the bar
     )
-    task = progress.add_task("Judging", total=sum(len(camera.exposures) for camera in cameras))
-    listener = ResultCallbacks(output.add_exposure, output.add_problem, lambda: progress.advance(task), print_note)
+    task = progress.add_task("Judging", total=sum(len(camera_files.exposures) for camera_files in cameras))
+    callbacks = ResultCallbacks(output.add_exposure, output.add_problem, lambda: progress.advance(task), print_note)
     with progress if sys.stderr.isatty() else contextlib.nullcontext():
-        for camera in cameras:
-            if camera.is_scale_guessed:
+        for camera_files in cameras:
+            if camera_files.is_scale_guessed:
                 print_note(
-                    f"The headers of {camera.name} do not give the pixel scale, so sizes in arcsec may be wrong. To set "
+                    f"The headers of {camera_files.name} do not give the pixel scale, so sizes in arcsec may be wrong. To set "
                     "it, run `rapid camera new` on the files, edit the definition, and name it with --camera."
                 )
-            data = Path(tempfile.mkdtemp(dir=folder))
-            asyncio.run(judge_exposures(camera.exposures, settings, listener, folder=data, n_workers=n_workers))
+            data_folder = Path(tempfile.mkdtemp(dir=folder))
+            asyncio.run(
+                judge_exposures(camera_files.exposures, settings, callbacks, folder=data_folder, n_workers=n_workers)
+            )

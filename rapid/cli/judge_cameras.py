@@ -50,16 +50,20 @@ def sort_by_camera(
     RefusedError
         Raised if no file in the folders is named like a raw.
     """
-    named_camera = load_and_register_camera(camera) if camera else None
-    raws = list(dict.fromkeys(find_raws(paths, named_camera)))
+    requested_camera = load_and_register_camera(camera) if camera else None
+    raws = list(dict.fromkeys(find_raws(paths, requested_camera)))
     if not raws:
         raise RefusedError(f"there is no FITS file in {', '.join(map(str, paths))}")
     problems: list[FileProblem] = []
-    cameras = [CameraFiles(named_camera, paths=raws)] if named_camera else _infer_cameras(raws, folder, problems)
-    for files in cameras:
-        files.exposures, unusable = read_exposures(files.paths, files.camera)
-        problems += unusable
-    return [files for files in cameras if files.exposures], sorted(problems, key=lambda problem: problem.path)
+    cameras = (
+        [CameraFiles(requested_camera, paths=raws)] if requested_camera else _infer_cameras(raws, folder, problems)
+    )
+    for camera_files in cameras:
+        camera_files.exposures, unusable_files = read_exposures(camera_files.paths, camera_files.camera)
+        problems += unusable_files
+    return [camera_files for camera_files in cameras if camera_files.exposures], sorted(
+        problems, key=lambda problem: problem.path
+    )
 
 
 def _infer_cameras(raws: Sequence[Path], folder: Path, problems: list[FileProblem]) -> list[CameraFiles]:
@@ -71,23 +75,24 @@ def _infer_cameras(raws: Sequence[Path], folder: Path, problems: list[FileProble
         except RapidError as error:
             problems.append(FileProblem.from_error(path, error))
     cameras: dict[str, CameraFiles] = {}
-    definitions = []
+    definition_paths = []
     for number, paths in enumerate(group_by_setup(setups), start=1):
         try:
             inferred = infer_camera(paths, folder / str(number))
             if inferred.path is not None and inferred.camera.name.lower() in map(str.lower, cameras):
                 inferred = infer_camera(paths, folder / f"{number}-renamed", name=f"{inferred.camera.name}-{number}")
-        except Exception as error:  # noqa: BLE001 - whatever these headers cause, the other cameras are still judged
+        except Exception as error:  # noqa: BLE001 - after any error, still judge the other cameras
             reason = error.message if isinstance(error, RapidError) else f"{type(error).__name__}: {error}"
             problems += [
                 FileProblem(path, "unknown_camera", f"its camera cannot be inferred: {reason}") for path in paths
             ]
             continue
-        definitions += [inferred.path] if inferred.path else []
+        definition_paths += [inferred.path] if inferred.path else []
+        # If the files are readable, the only thing that the user can still be asked for is the pixel scale.
         is_scale_guessed = inferred.is_readable and inferred.question is not None
         cameras.setdefault(inferred.camera.name, CameraFiles(inferred.camera, is_scale_guessed)).paths += paths
-    for definition in definitions:
+    for definition_path in definition_paths:
         # Register them only now. An earlier registration would make a definition match the files of the same
         # instrument on another telescope.
-        load_and_register_camera(str(definition))
+        load_and_register_camera(str(definition_path))
     return list(cameras.values())

@@ -26,7 +26,7 @@ COLUMNS = (
 )  # fmt: skip
 """Columns of the CSV output, and the first fields of the JSON output."""
 
-ERROR, SKIPPED = "error", "skipped"
+ERROR_GRADE, SKIPPED_GRADE = "error", "skipped"
 """The ``grade`` of a file that cannot be judged, and of one that is not a raw (a processed copy or a coadd)."""
 
 KEPT_GRADES = (Judgement.GOOD, Judgement.USABLE)
@@ -44,23 +44,23 @@ def _escape_invalid_utf8(text: object) -> str:
     return os.fsencode(str(text)).decode(errors="backslashreplace")
 
 
-def describe_exposure(judged: JudgedExposure) -> Row:
+def describe_exposure(judged_exposure: JudgedExposure) -> Row:
     """Return the row of an exposure."""
-    summary, verdict = judged.summary, judged.verdict
+    summary, verdict = judged_exposure.summary, judged_exposure.verdict
     fwhm_arcsec, sigma_px = (
         as_finite_float(summary.metrics.get(f"psf_{name}_median")) for name in ("fwhm_arcsec", "sigma_px")
     )
     other_causes = [f"Also: {cause.text.removesuffix('.')}." for cause in verdict.further_causes]
-    unchecked = [
+    unchecked_notes = [
         f"{name.capitalize()} not checked." for name in verdict.unchecked if verdict.judgement is Judgement.GOOD
     ]
     actions = dict.fromkeys([verdict.advice, *(cause.advice for cause in verdict.further_causes)])
     return {
-        "file": str(judged.files[0]),
+        "file": str(judged_exposure.files[0]),
         "grade": verdict.judgement.value,
         "fwhm_arcsec": fwhm_arcsec and round(fwhm_arcsec, 3),
         "fwhm_px": sigma_px and round(FWHM_PER_SIGMA * sigma_px, 3),
-        "cause": " ".join(filter(None, [verdict.reason, *other_causes, *unchecked])),
+        "cause": " ".join(filter(None, [verdict.reason, *other_causes, *unchecked_notes])),
         "action": " ".join(filter(None, actions)),
         "cause_kind": next((cause.kind.value for cause in verdict.causes_to_correct), None),
         "camera": summary.camera,
@@ -69,9 +69,9 @@ def describe_exposure(judged: JudgedExposure) -> Row:
         "image_type": summary.image_type,
         "filter": summary.metadata.physical_filter,
         "exposure_time_s": summary.metadata.exposure_time_s,
-        "n_files": len(judged.files),
-        "files": [str(path) for path in judged.files],
-        "calibs": list(judged.calibs),
+        "n_files": len(judged_exposure.files),
+        "files": [str(path) for path in judged_exposure.files],
+        "calibs": list(judged_exposure.calibs),
         "verdict": verdict.model_dump(mode="json"),
         "error": None,
     }
@@ -82,7 +82,7 @@ def describe_problem(problem: FileProblem) -> Row:
     message = _escape_invalid_utf8(problem.message)
     return dict.fromkeys(COLUMNS) | {
         "file": _escape_invalid_utf8(problem.path),
-        "grade": ERROR if problem.is_error else SKIPPED,
+        "grade": ERROR_GRADE if problem.is_error else SKIPPED_GRADE,
         "cause": message,
         "action": "",
         "n_files": 1,
@@ -97,22 +97,22 @@ def _grade_title(grade: str) -> str:
     return grade.replace("_", " ").capitalize()
 
 
-class Output(ABC):
+class GradeOutput(ABC):
     """Prints rows and counts their grades."""
 
     def __init__(self, *, sky_only: bool) -> None:
         self._sky_only = sky_only
-        self._grades: Counter[str] = Counter()
+        self._grade_counts: Counter[str] = Counter()
 
     @property
     def has_errors(self) -> bool:
         """Whether a file could not be judged."""
-        return self._grades[ERROR] > 0
+        return self._grade_counts[ERROR_GRADE] > 0
 
-    def add_exposure(self, judged: JudgedExposure) -> None:
+    def add_exposure(self, judged_exposure: JudgedExposure) -> None:
         """Print an exposure."""
-        if judged.summary.is_sky or not self._sky_only:
-            self._add(describe_exposure(judged))
+        if judged_exposure.summary.is_sky or not self._sky_only:
+            self._add(describe_exposure(judged_exposure))
 
     def add_problem(self, problem: FileProblem) -> None:
         """Print a file that was not judged."""
@@ -120,13 +120,15 @@ class Output(ABC):
 
     def finish(self) -> None:
         """Print the totals."""
-        grades = (*(judgement.value for judgement in Judgement), SKIPPED, ERROR)
-        totals = [f"{_grade_title(grade)}: {self._grades[grade]}" for grade in grades if self._grades[grade]]
+        grades = (*(judgement.value for judgement in Judgement), SKIPPED_GRADE, ERROR_GRADE)
+        totals = [
+            f"{_grade_title(grade)}: {self._grade_counts[grade]}" for grade in grades if self._grade_counts[grade]
+        ]
         sys.stdout.flush()
         print(", ".join(totals) or "There are no sky exposures.", file=sys.stderr)
 
     def _add(self, row: Row) -> None:
-        self._grades[row["grade"]] += 1
+        self._grade_counts[row["grade"]] += 1
         self._print(row)
         sys.stdout.flush()
 
@@ -135,17 +137,17 @@ class Output(ABC):
         """Print one row."""
 
 
-class TableOutput(Output):
-    """Prints aligned lines for people. The FWHM is in pixels if the pixel scale is a guess."""
+class TableOutput(GradeOutput):
+    """Prints an aligned table. The FWHM is in pixels if the camera's pixel scale had to be guessed."""
 
     def __init__(self, cameras: Sequence[CameraFiles], problems: Sequence[FileProblem], *, sky_only: bool) -> None:
         super().__init__(sky_only=sky_only)
-        self._in_pixels = {camera.name for camera in cameras if camera.is_scale_guessed}
+        self._cameras_without_pixel_scale = {camera.name for camera in cameras if camera.is_scale_guessed}
         exposures = (exposure.files for camera in cameras for exposure in camera.exposures)
         names = [self._format_name(files[0], len(files)) for files in exposures] or [
             str(problem.path) for problem in problems
         ]
-        self._width = max(len(name) for name in ("File", *names))
+        self._file_column_width = max(len(name) for name in ("File", *names))
         self._print_line("File", "Grade", "FWHM", "Cause and action")
 
     @staticmethod
@@ -153,12 +155,12 @@ class TableOutput(Output):
         return one_line(path) + (f" (+{n_files - 1})" if n_files > 1 else "")
 
     def _print_line(self, file: str, grade: str, fwhm: str, text: str) -> None:
-        print(f"{file:{self._width}}  {grade:11}  {fwhm:>8}  {one_line(text)}".rstrip())
+        print(f"{file:{self._file_column_width}}  {grade:11}  {fwhm:>8}  {one_line(text)}".rstrip())
 
     def _print(self, row: Row) -> None:
         if row["image_type"] in {"bias", "dark", "flat"}:
             fwhm = f"({row['image_type']})"
-        elif row["camera"] in self._in_pixels:
+        elif row["camera"] in self._cameras_without_pixel_scale:
             fwhm = f"{row['fwhm_px']:.1f} px" if row["fwhm_px"] else "-"
         else:
             fwhm = f"{row['fwhm_arcsec']:.2f}″" if row["fwhm_arcsec"] else "-"
@@ -167,7 +169,7 @@ class TableOutput(Output):
         self._print_line(self._format_name(row["file"], row["n_files"]), _grade_title(row["grade"]), fwhm, text.strip())
 
 
-class CsvOutput(Output):
+class CsvOutput(GradeOutput):
     """Prints CSV with a header line."""
 
     def __init__(self, *, sky_only: bool) -> None:
@@ -182,7 +184,7 @@ class CsvOutput(Output):
         self._write([row[column] for column in COLUMNS])
 
 
-class JsonOutput(Output):
+class JsonOutput(GradeOutput):
     """Prints one JSON list at the end."""
 
     def __init__(self, *, sky_only: bool) -> None:
@@ -198,25 +200,25 @@ class JsonOutput(Output):
         super().finish()
 
 
-class KeepOutput(Output):
+class KeptFilesOutput(GradeOutput):
     """Prints the exact names of the files whose exposures are Good or Usable, each followed by a terminator."""
 
     def __init__(self, *, terminator: bytes, sky_only: bool) -> None:
         super().__init__(sky_only=sky_only)
         self._terminator = terminator
-        self._has_unlisted_name = False
+        self._has_unprintable_name = False
 
     @property
     def has_errors(self) -> bool:
-        """Whether a file could not be judged, or not be listed."""
-        return super().has_errors or self._has_unlisted_name
+        """Whether a file could not be judged, or its name could not be printed because it contains the terminator."""
+        return super().has_errors or self._has_unprintable_name
 
     def _print(self, row: Row) -> None:
         if row["grade"] not in {*KEPT_GRADES, Judgement.BAD}:
             print_note(f"{row['file']} is left out of the files to keep ({_grade_title(row['grade'])}): {row['cause']}")
         for name in row["files"] if row["grade"] in KEPT_GRADES else ():
             if self._terminator in os.fsencode(name):
-                self._has_unlisted_name = True
+                self._has_unprintable_name = True
                 print_note(f"{name} is worth keeping, but its name contains a line break; use --null")
             elif sys.stdout.isatty():
                 print(one_line(name))

@@ -21,7 +21,7 @@ FOCAL_LENGTH_TOLERANCE = 0.1
 
 @dataclass(frozen=True)
 class FileSetup:
-    """The equipment that a file's header names.
+    """The camera and telescope that a file's header names.
 
     Attributes
     ----------
@@ -39,15 +39,15 @@ class FileSetup:
         """Whether two files agree on the telescope. Within one folder, a missing value agrees with any."""
         is_same_folder = self.path.parent == other.path.parent
         if self.focal_length and other.focal_length:
-            is_same_length = math.isclose(self.focal_length, other.focal_length, rel_tol=FOCAL_LENGTH_TOLERANCE)
+            is_same_focal_length = math.isclose(self.focal_length, other.focal_length, rel_tol=FOCAL_LENGTH_TOLERANCE)
         else:
-            is_same_length = is_same_folder or self.focal_length == other.focal_length
-        is_unnamed = not (self.telescope and other.telescope)
-        return is_same_length and (self.telescope == other.telescope or (is_same_folder and is_unnamed))
+            is_same_focal_length = is_same_folder or self.focal_length == other.focal_length
+        lacks_telescope_name = not (self.telescope and other.telescope)
+        return is_same_focal_length and (self.telescope == other.telescope or (is_same_folder and lacks_telescope_name))
 
 
 def read_setup(path: Path) -> FileSetup:
-    """Return the equipment that a file names.
+    """Return the camera and telescope that a file's header names.
 
     Raises
     ------
@@ -85,11 +85,11 @@ def group_by_setup(files: Iterable[FileSetup]) -> list[list[Path]]:
             for group_setup in groups
             if group_setup.instrument == file.instrument and (not file.is_sky or file.has_same_optics(group_setup))
         ]
-        ranks = {
+        match_scores = {
             group_setup: (file.has_same_optics(group_setup), _count_shared_folders(file.path, group_setup.path))
             for group_setup in candidates
         }
-        groups.setdefault(max(ranks, key=ranks.__getitem__, default=file), []).append(file.path)
+        groups.setdefault(max(match_scores, key=match_scores.__getitem__, default=file), []).append(file.path)
     return sorted(sorted(paths) for paths in groups.values())
 
 

@@ -18,21 +18,21 @@ def add_model_options(model: type[BaseModel], *names: str, **flags: str) -> Call
     Parameters
     ----------
     names
-        Fields whose flag is derived from their name.
+        Fields whose flag is derived from their name: ``on_missing`` becomes ``--on-missing``.
     flags
-        Fields with explicit flags, which are separated by spaces.
+        Fields with explicit flags, such as ``exposures="--exposure -e"``.
     """
     flags = {name: f"--{name.replace('_', '-')}" for name in names} | flags
 
-    def add(command: Command) -> Command:
-        declared = [
+    def add_options(command: Command) -> Command:
+        declared_parameters = [
             value for value in signature(command).parameters.values() if value.kind is not Parameter.VAR_KEYWORD
         ]
-        added = [_make_parameter(name, model.model_fields[name], flags) for name in flags]
-        command.__signature__ = signature(command).replace(parameters=[*declared, *added])  # type: ignore[attr-defined]  # typer reads it
+        added_parameters = [_make_parameter(name, model.model_fields[name], flags) for name in flags]
+        command.__signature__ = signature(command).replace(parameters=[*declared_parameters, *added_parameters])  # type: ignore[attr-defined]  # typer reads it
         return command
 
-    return add
+    return add_options
 
 
 def select_fields(model: type[BaseModel], fields: dict[str, Any]) -> dict[str, Any]:
@@ -42,7 +42,7 @@ def select_fields(model: type[BaseModel], fields: dict[str, Any]) -> dict[str, A
 
 def _make_parameter(name: str, field: FieldInfo, flags: dict[str, str]) -> Parameter:
     field_types, text = [field.annotation, *get_args(field.annotation)], field.description or ""
-    for field_name, flag in flags.items():  # descriptions refer to other fields, but the user knows their flags
+    for field_name, flag in flags.items():  # in the help text, replace field names by flags
         text = text.replace(f"`{field_name}`", flag.split()[0])
     option_type: Any = next((scalar_type for scalar_type in (bool, float) if scalar_type in field_types), str)
     if any(get_origin(candidate) is tuple for candidate in field_types):

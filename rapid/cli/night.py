@@ -1,4 +1,4 @@
-"""`rapid night`: print a night's report, log and observer overrides, or judge it again with other limits."""
+"""`rapid night`: print a night's report, its log or the grades that observers set, or regrade it with other limits."""
 
 from pathlib import Path
 from typing import Annotated
@@ -8,7 +8,7 @@ import typer
 from rapid.base.text.plain_text import one_line
 from rapid.cli.night_keep import keep
 from rapid.cli.night_state import night_state_app
-from rapid.cli.options import AsJson, CameraName, Data, read_day
+from rapid.cli.options import AsJson, CameraName, DataFolderOption, read_day
 from rapid.cli.output import print_json, print_list
 from rapid.cli.stores import Stores
 
@@ -26,7 +26,7 @@ def report(
     as_json: AsJson = False,
     link_to: Annotated[str, typer.Option(help="URL of the display that the HTML report links to.")] = "",
     camera: CameraName = None,
-    data: Data = None,
+    data: DataFolderOption = None,
 ) -> None:
     """Print the report of a night: open-shutter time, seeing, missing results with reasons, calibrations and comments.
 
@@ -54,8 +54,9 @@ def report(
     print(
         f"{report_data.camera} {day_obs}: {report_data.n_exposures} exposures, {efficiency.n_sky} on the sky; {efficiency.open_hours:.2f} h open{fraction}"
     )
-    for chapter in report_data.story:
-        print(f"  {chapter.line} ({chapter.first:06d} to {chapter.last:06d})")
+    fault_periods = report_data.story
+    for period in fault_periods:
+        print(f"  {period.line} ({period.first:06d} to {period.last:06d})")
     for count in report_data.counts:
         print(f"  {count.n:5d} {count.image_type:10} {count.physical_filter or '-':8} {count.exposure_time_s:9.1f} s")
     for statistics in report_data.quality:
@@ -74,7 +75,7 @@ def log(
     as_json: Annotated[bool, typer.Option("--json", help="Print as JSON, including retracted entries.")] = False,
     as_csv: Annotated[bool, typer.Option("--csv", help="Print as CSV.")] = False,
     camera: CameraName = None,
-    data: Data = None,
+    data: DataFolderOption = None,
 ) -> None:
     """Print the log of a night.
 
@@ -91,9 +92,9 @@ def log(
         print(to_csv(entries), end="")
     else:
         for entry in entries:
-            subject = f"{entry.seq_num:06d}" if entry.seq_num is not None else "night "
+            seq_num_text = f"{entry.seq_num:06d}" if entry.seq_num is not None else "night "
             flag = f" [{entry.flag.value}]" if entry.flag else ""
-            print(f"{entry.created_at:%H:%M:%S} {subject} {one_line(entry.author)}{flag}: {one_line(entry.text)}")
+            print(f"{entry.created_at:%H:%M:%S} {seq_num_text} {one_line(entry.author)}{flag}: {one_line(entry.text)}")
         if not entries:
             print("the log is empty")
 
@@ -107,34 +108,41 @@ def judge(
     ] = None,
     as_json: AsJson = False,
     camera: CameraName = None,
-    data: Data = None,
+    data: DataFolderOption = None,
 ) -> None:
-    """Judge a night again from its stored features, to try other limits. The stored verdicts do not change.
+    """Judge a night again from its stored measurements, to try other limits. The stored verdicts do not change.
 
     Example: rapid night judge 20261120 --requirements limits.yaml
     """
     from rapid.stores.results.verdicts import judge_stored_night
 
     with Stores(camera, data=data) as stores:
-        limits = requirements or stores.settings.requirements
-        judged = list(judge_stored_night(stores.results, stores.camera.name, day_obs, requirements=limits))
-    rows = [(summary, summary.verdict.judgement if summary.verdict else None, verdict) for summary, verdict in judged]
+        requirements_file = requirements or stores.settings.requirements
+        summaries_with_new_verdicts = list(
+            judge_stored_night(stores.results, stores.camera.name, day_obs, requirements=requirements_file)
+        )
+    rows = [
+        (summary, summary.verdict.judgement if summary.verdict else None, verdict)
+        for summary, verdict in summaries_with_new_verdicts
+    ]
     if as_json:
         print_json(
             [
                 {
                     "exposure_id": summary.exposure,
-                    "stored_judgement": stored,
+                    "stored_judgement": stored_grade,
                     "verdict": verdict.model_dump(mode="json"),
                 }
-                for summary, stored, verdict in rows
+                for summary, stored_grade, verdict in rows
             ]
         )
         return
-    for summary, stored, verdict in rows:
-        change = f" [was {stored.word}]" if stored is not None and stored is not verdict.judgement else ""
+    for summary, stored_grade, verdict in rows:
+        change = (
+            f" [was {stored_grade.word}]" if stored_grade is not None and stored_grade is not verdict.judgement else ""
+        )
         print(f"{summary.seq_num:06d} {one_line(verdict.text)}{change}")
-    n_changed = sum(stored is not verdict.judgement for _, stored, verdict in rows)
+    n_changed = sum(stored_grade is not verdict.judgement for _, stored_grade, verdict in rows)
     print(f"{n_changed} of {len(rows)} grades would change." if rows else f"{day_obs} has no stored features.")
 
 
@@ -151,7 +159,7 @@ def list_overrides(
     ] = False,
     as_json: AsJson = False,
     camera: CameraName = None,
-    data: Data = None,
+    data: DataFolderOption = None,
 ) -> None:
     """Print the observer overrides with author, time and reason.
 

@@ -11,7 +11,7 @@ from typing import Annotated
 import typer
 
 from rapid.base.text.plain_text import one_line
-from rapid.cli.options import AsJson, CameraName, Data, path, read_day
+from rapid.cli.options import AsJson, CameraName, DataFolderOption, parse_path, read_day
 from rapid.cli.output import print_json
 from rapid.cli.stores import Stores
 from rapid.errors import NotFoundError, RefusedError
@@ -34,13 +34,13 @@ def keep(
         list[Grade] | None, typer.Option("--grade", help="Grade to keep; may be repeated. Default: good and usable.")
     ] = None,
     link: Annotated[
-        Path | None, typer.Option(parser=path, help="Create symbolic links to the raws in this folder.")
+        Path | None, typer.Option(parser=parse_path, help="Create symbolic links to the raws in this folder.")
     ] = None,
     as_json: AsJson = False,
     camera: CameraName = None,
-    data: Data = None,
+    data: DataFolderOption = None,
 ) -> None:
-    """Print the raws of a night that are worth keeping, with observer overrides applied.
+    """Print the raws of a night that are worth keeping. A grade set by an observer replaces the computed one.
 
     Example: rapid night keep 20261120 --link keepers
     """
@@ -48,27 +48,33 @@ def keep(
 
     kept_grades = {grade.value for grade in grades or (Grade.GOOD, Grade.USABLE)}
     with Stores(camera, data=data) as stores:
-        name = stores.camera.name
-        nights = [day for day, _ in stores.results.nights(name)]
+        camera_name = stores.camera.name
+        nights = [day for day, _ in stores.results.nights(camera_name)]
         if not nights or (day_obs is not None and day_obs not in nights):
             raise NotFoundError("night", day_obs or "with exposures", ", ".join(map(str, nights[:10])))
-        exposures = graded_exposures(stores.results, name, day_obs or nights[0])
-        kept = {
-            exposure: [_find_current_path(uri) for uri in list_raw_files(stores.results, name, exposure.exposure_id)]
+        exposures = graded_exposures(stores.results, camera_name, day_obs or nights[0])
+        files_by_kept_exposure = {
+            exposure: [
+                _find_current_path(uri) for uri in list_raw_files(stores.results, camera_name, exposure.exposure_id)
+            ]
             for exposure in exposures
             if exposure.grade.value in kept_grades
         }
-    files = [file for exposure_files in kept.values() for file in exposure_files]
+    files = [file for exposure_files in files_by_kept_exposure.values() for file in exposure_files]
     if link is not None:
         link_files(files, link)
     if as_json:
-        print_json([{**vars(exposure), "files": exposure_files} for exposure, exposure_files in kept.items()])
+        print_json(
+            [{**vars(exposure), "files": exposure_files} for exposure, exposure_files in files_by_kept_exposure.items()]
+        )
     else:
         for file in files:
             print(file if file.isprintable() else one_line(file))
-    left_out = Counter(exposure.grade.word for exposure in exposures if exposure not in kept)
-    others = "".join(f", {count} {title} left out" for title, count in left_out.items())
-    print(f"rapid: {len(kept)} of {len(exposures)} sky exposures kept{others}", file=sys.stderr)
+    omitted_grade_counts = Counter(
+        exposure.grade.word for exposure in exposures if exposure not in files_by_kept_exposure
+    )
+    omitted_note = "".join(f", {count} {title} left out" for title, count in omitted_grade_counts.items())
+    print(f"rapid: {len(files_by_kept_exposure)} of {len(exposures)} sky exposures kept{omitted_note}", file=sys.stderr)
 
 
 def _find_current_path(uri: str) -> str:
@@ -79,19 +85,21 @@ def _find_current_path(uri: str) -> str:
 
 
 def link_files(files: Sequence[str], folder: Path) -> None:
-    """Create a symbolic link to each file. If names repeat, the files' subfolders are kept.
+    """Create a symbolic link to each file. If file names repeat, the links get the files' subfolders too.
 
     Raises
     ------
     RefusedError
         Raised before any link is made, if a file is not on this machine or if a link would replace something else.
     """
-    if absent := [file for file in files if not Path(file).is_file()]:
-        raise RefusedError(f"{len(absent)} raws are not files on this machine, such as {absent[0]}; nothing is linked")
+    if missing_files := [file for file in files if not Path(file).is_file()]:
+        raise RefusedError(
+            f"{len(missing_files)} raws are not files on this machine, such as {missing_files[0]}; nothing is linked"
+        )
     targets = [Path(file).absolute() for file in files]
-    has_repeats = len({target.name for target in targets}) < len(targets)
+    has_duplicate_names = len({target.name for target in targets}) < len(targets)
     links = {
-        folder / (target.relative_to(os.path.commonpath(targets)) if has_repeats else target.name): target
+        folder / (target.relative_to(os.path.commonpath(targets)) if has_duplicate_names else target.name): target
         for target in targets
     }
     new_links = {

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from rapid.base.text.plain_text import one_line
-from rapid.cli.options import AsJson, CameraName, Data, Redis
+from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption
 from rapid.cli.output import print_json
 from rapid.cli.stores import Stores, whoami
 from rapid.errors import BadRequestError
@@ -19,8 +19,10 @@ Reason = Annotated[str, typer.Option(help="Reason, which is shown on the display
 
 
 @night_state_app.command("pause")
-def pause(reason: Reason = "", camera: CameraName = None, data: Data = None, redis: Redis = None) -> None:
-    """Pause the night, so that missing images raise no alert.
+def pause(
+    reason: Reason = "", camera: CameraName = None, data: DataFolderOption = None, redis: RedisUrlOption = None
+) -> None:
+    """Pause the night, so that the lack of new images raises no alert.
 
     Example: rapid night pause --reason humidity
     """
@@ -28,7 +30,9 @@ def pause(reason: Reason = "", camera: CameraName = None, data: Data = None, red
 
 
 @night_state_app.command("end")
-def end(reason: Reason = "", camera: CameraName = None, data: Data = None, redis: Redis = None) -> None:
+def end(
+    reason: Reason = "", camera: CameraName = None, data: DataFolderOption = None, redis: RedisUrlOption = None
+) -> None:
     """End the night, and resolve its alerts about exposures.
 
     Example: rapid night end
@@ -37,7 +41,7 @@ def end(reason: Reason = "", camera: CameraName = None, data: Data = None, redis
 
 
 @night_state_app.command("resume")
-def resume(camera: CameraName = None, data: Data = None, redis: Redis = None) -> None:
+def resume(camera: CameraName = None, data: DataFolderOption = None, redis: RedisUrlOption = None) -> None:
     """Resume a paused or ended night. The next sky exposure also resumes it.
 
     Example: rapid night resume
@@ -46,7 +50,7 @@ def resume(camera: CameraName = None, data: Data = None, redis: Redis = None) ->
 
 
 @night_state_app.command("state")
-def show_state(camera: CameraName = None, data: Data = None, as_json: AsJson = False) -> None:
+def show_state(camera: CameraName = None, data: DataFolderOption = None, as_json: AsJson = False) -> None:
     """Show whether the night is observing, paused or ended.
 
     Example: rapid night state
@@ -58,7 +62,7 @@ def show_state(camera: CameraName = None, data: Data = None, as_json: AsJson = F
     if as_json:
         print_json(change)
     else:
-        print(_describe(change))
+        print(_describe_night_state(change))
 
 
 def _set_state(state: str, reason: str, stores: Stores) -> None:
@@ -70,10 +74,10 @@ def _set_state(state: str, reason: str, stores: Stores) -> None:
     with stores:
         NightStateStore(stores.results.engine).put(stores.camera.name, change)
         stores.notify("log_changed", **change.to_event())
-    print(_describe(change))
+    print(_describe_night_state(change))
 
 
-def _describe(change: "NightStateChange") -> str:
+def _describe_night_state(change: "NightStateChange") -> str:
     since = f" since {change.at:%Y-%m-%d %H:%M} UTC" if change.at else ""
     by = f" ({change.by})" if change.by else ""
     return one_line(f"{change.state.capitalize()}{since}{by}. {change.reason}".strip())

@@ -6,31 +6,33 @@ from typing import Annotated
 import typer
 
 
-def path(text: str) -> Path:
+def parse_path(text: str) -> Path:
     """Parse a path. Reject an empty one, as from an unset shell variable, because it would mean the current folder."""
     if not text:
         raise typer.BadParameter("must not be empty")
     return Path(text)
 
 
-Redis = Annotated[str | None, typer.Option("--redis", help="URL of the Redis or Valkey server [RAPID_REDIS_URL].")]
+RedisUrlOption = Annotated[
+    str | None, typer.Option("--redis", help="URL of the Redis or Valkey server [RAPID_REDIS_URL].")
+]
 CameraName = Annotated[
     str | None, typer.Option("--camera", help="Name or definition file of the camera [RAPID_CAMERA].")
 ]
-Data = Annotated[
-    Path | None, typer.Option(parser=path, help="Data folder with results, products and calibs [RAPID_DATA].")
+DataFolderOption = Annotated[
+    Path | None, typer.Option(parser=parse_path, help="Data folder with results, products and calibs [RAPID_DATA].")
 ]
-Raws = Annotated[str | None, typer.Option("--raws", help="Folder or s3:// URL where raws arrive [RAPID_RAWS].")]
+RawsOption = Annotated[str | None, typer.Option("--raws", help="Folder or s3:// URL where raws arrive [RAPID_RAWS].")]
 Host = Annotated[
     str | None,
     typer.Option("--host", help="Address that the display listens on; 0.0.0.0 admits other computers [RAPID_HOST]."),
 ]
 Port = Annotated[int | None, typer.Option("--port", help="Port of the display; 0 picks a free one [RAPID_PORT].")]
-Name = Annotated[str | None, typer.Option("--name", help="Unique name of this process [RAPID_NAME].")]
+ProcessNameOption = Annotated[str | None, typer.Option("--name", help="Unique name of this process [RAPID_NAME].")]
 MetricsPort = Annotated[int | None, typer.Option(help="Port for /metrics, /healthz and /readyz [RAPID_METRICS_PORT].")]
 AsJson = Annotated[bool, typer.Option("--json", help="Print as JSON.")]
 Timeout = Annotated[float, typer.Option("--timeout", min=0.001, help="Timeout [s].")]
-Wait = Annotated[bool, typer.Option("--wait", help="Wait for the result.")]
+WaitOption = Annotated[bool, typer.Option("--wait", help="Wait for the result.")]
 
 
 def read_day(text: int | str) -> int:

@@ -19,9 +19,9 @@ def _as_json(value: object) -> object:
     return dump(mode="json") if dump is not None else str(value)
 
 
-def print_list(items: Sequence[_Item], line: Callable[[_Item], str], *, as_json: bool, if_empty: str) -> None:
-    """Print a list as JSON, or as one ``line`` per item. For an empty list, the text is ``if_empty``."""
+def print_list(items: Sequence[_Item], format_item: Callable[[_Item], str], *, as_json: bool, if_empty: str) -> None:
+    """Print a list as JSON, or as text with ``format_item`` applied to each item. An empty list prints ``if_empty``."""
     if as_json:
         print_json(list(items))
     else:
-        print("\n".join(map(line, items)) or if_empty)
+        print("\n".join(map(format_item, items)) or if_empty)

@@ -1,4 +1,4 @@
-"""`rapid patterns`: show the detectors that a pattern selects."""
+"""`rapid patterns`: show the detectors that a pattern selects. A pattern is a CCD selection expression."""
 
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
@@ -20,7 +20,10 @@ def patterns(
         ),
     ] = None,
     camera: Annotated[str | None, typer.Option(help="Name or definition file of the camera [RAPID_CAMERA].")] = None,
-    phase: Annotated[int, typer.Option(min=0, help="Phase of a pattern that alternates between exposures.")] = 0,
+    phase: Annotated[
+        int,
+        typer.Option(min=0, help="Which of its selections to show, for a pattern that alternates between exposures."),
+    ] = 0,
     as_json: AsJson = False,
     plot: Annotated[
         Path | None, typer.Option(help="Write a picture (.png, .svg or .pdf); without an expression, of all patterns.")
@@ -36,15 +39,15 @@ def patterns(
     from rapid.system.settings import make_settings
 
     _check_plot(plot)
-    definition = load_camera(make_settings(camera=camera).camera)
-    # Separate arguments form one expression, as in: rapid patterns 5 on a die
+    camera_definition = load_camera(make_settings(camera=camera).camera)
+    # Join the arguments, so that a name with spaces needs no quotes, as in `rapid patterns 5 on a die`.
     text = " ".join(expression or [])
     if expression is not None:
-        _show_pattern(text, definition, phase, as_json=as_json, plot=plot)
+        _show_pattern(text, camera_definition, phase, as_json=as_json, plot=plot)
     elif phase:
         raise typer.BadParameter("needs a pattern", param_hint="--phase")
     else:
-        _list_patterns(definition, as_json=as_json, plot=plot)
+        _list_patterns(camera_definition, as_json=as_json, plot=plot)
 
 
 def _show_pattern(text: str, camera: "Camera", phase: int, *, as_json: bool, plot: Path | None) -> None:
@@ -54,13 +57,13 @@ def _show_pattern(text: str, camera: "Camera", phase: int, *, as_json: bool, plo
     pattern = parse_pattern(text)
     n_phases = pattern.phases(camera)
     if phase >= n_phases:
-        phases = f"the phases 0 to {n_phases - 1}" if n_phases > 1 else "phase 0 only"
-        raise typer.BadParameter(f"{pattern} has {phases} for {camera.name}", param_hint="--phase")
-    ids = pattern.detectors(camera, phase)
+        valid_phases = f"the phases 0 to {n_phases - 1}" if n_phases > 1 else "phase 0 only"
+        raise typer.BadParameter(f"{pattern} has {valid_phases} for {camera.name}", param_hint="--phase")
+    detector_ids = pattern.detectors(camera, phase)
     phase_note = f" (phase {phase}, there are {n_phases})" if n_phases > 1 else ""
-    document = _describe_selection(str(pattern), camera, phase, n_phases, ids)
+    document = _describe_selection(str(pattern), camera, phase, n_phases, detector_ids)
     if plot is not None:
-        _write_plot(plot, plot_pattern(camera, ids, f"{pattern}{phase_note}", format=_get_plot_format(plot)))
+        _write_plot(plot, plot_pattern(camera, detector_ids, f"{pattern}{phase_note}", format=_get_plot_format(plot)))
         document["plot"] = str(plot)
     if as_json:
         print_json(document)
@@ -68,28 +71,30 @@ def _show_pattern(text: str, camera: "Camera", phase: int, *, as_json: bool, plo
     if plot is not None:
         print(f"wrote {plot}")
         return
-    print(f"{pattern}{phase_note}: {len(ids)} of {len(camera.detectors)} detectors of {camera.name}\n")
-    print(draw_text_map(camera, ids))
+    print(f"{pattern}{phase_note}: {len(detector_ids)} of {len(camera.detectors)} detectors of {camera.name}\n")
+    print(draw_text_map(camera, detector_ids))
     print(f"\nnumbers  {document['ranges']}")
     for raft, slots in document["rafts"].items():
         print(f"{raft:<8} {' '.join(slots)}")
 
 
-def _describe_selection(text: str, camera: "Camera", phase: int, n_phases: int, ids: frozenset[int]) -> dict[str, Any]:
-    selected = [detector for detector in camera.detectors if detector.id in ids]
-    rafts: dict[str, list[str]] = {}
+def _describe_selection(
+    text: str, camera: "Camera", phase: int, n_phases: int, detector_ids: frozenset[int]
+) -> dict[str, Any]:
+    selected = [detector for detector in camera.detectors if detector.id in detector_ids]
+    slots_by_raft: dict[str, list[str]] = {}
     for detector in selected:
-        rafts.setdefault(detector.raft, []).append(detector.slot)
+        slots_by_raft.setdefault(detector.raft, []).append(detector.slot)
     return {
         "pattern": text,
         "camera": camera.name,
         "phase": phase,
         "phases": n_phases,
-        "n_detectors": len(ids),
-        "detectors": sorted(ids),
+        "n_detectors": len(detector_ids),
+        "detectors": sorted(detector_ids),
         "names": [detector.name for detector in sorted(selected, key=lambda detector: detector.id)],
-        "ranges": _format_ranges(ids),
-        "rafts": rafts,
+        "ranges": _format_ranges(detector_ids),
+        "rafts": slots_by_raft,
     }
 
 

@@ -1,4 +1,4 @@
-"""`rapid pipeline`: list the pipelines, or show the payloads and settings of one."""
+"""`rapid pipeline`: list the pipelines, or show the steps ("payloads") of one with their settings."""
 
 import json
 from typing import TYPE_CHECKING, Annotated, Any
@@ -50,10 +50,10 @@ def pipeline(
         print(f"  {step['payload']} {step['version']}")
         for key, value in step["config"].items():
             print(f"      {key}: {json.dumps(value)}")
-    if definition.after is not None:
+    if definition.after is not None:  # It has further steps (the "afterburner") that run later, at low priority.
         payloads = ", ".join(step.payload for step in definition.afterburner)
-        runs = ", only in the run prompt" if definition.after_runs == "night" else ""
-        print(f"  after the summary, as backlog{runs}: {payloads} (rapid pipeline {definition.after.name})")
+        run_restriction = ", only in the run prompt" if definition.after_runs == "night" else ""
+        print(f"  after the summary, as backlog{run_restriction}: {payloads} (rapid pipeline {definition.after.name})")
 
 
 def _describe_pipeline(pipeline: "Pipeline", registry: "PipelineRegistry") -> dict[str, Any]:

@@ -1,4 +1,4 @@
-"""`rapid process`: run a pipeline on raws, without Redis."""
+"""`rapid process`: run a pipeline on raw files in this process, without Redis or workers."""
 
 import sys
 from collections.abc import Callable, Iterator
@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from rapid.cli.compilations import showing_compilations
+from rapid.cli.compilations import show_compilation_progress
 from rapid.cli.output import print_json
-from rapid.cli.stores import find_site_camera
+from rapid.cli.stores import register_site_camera
 from rapid.errors import RapidError, WrongCameraError
 
 if TYPE_CHECKING:
@@ -48,37 +48,37 @@ def process(
     runner = PipelineRunner(calibs_for=open_calibs(calibs) if calibs else None, needs_all_rows=write_images is not None)
     selected_pipeline = load_pipeline(pipeline) if pipeline else None
     if not camera or not Path(camera).is_file():
-        find_site_camera()
+        register_site_camera()
     expected_camera = load_camera(camera) if camera else None
-    failed = False
-    seen_ids: dict[tuple[str, int, int], tuple[str, Any, str]] = {}
+    has_failed = False
+    first_raw_by_id: dict[tuple[str, int, int], tuple[str, Any, str]] = {}
     reported_cameras: set[str] = set()
-    numbers: dict[str, SequenceNumberAssigner] = {}
-    for uri, read, raw_camera in (
+    sequence_assigners: dict[str, SequenceNumberAssigner] = {}
+    for uri, read_data, raw_camera in (
         raw for path in files for raw in _split_raws(path, expected_camera, reported_cameras)
     ):
         try:
-            data = read()
-            numbered_uri = _assign_sequence_number(uri, raw_camera, data, numbers)
-            with showing_compilations():
+            data = read_data()
+            numbered_uri = _assign_sequence_number(uri, raw_camera, data, sequence_assigners)
+            with show_compilation_progress():
                 run = runner.run(RawInput(uri=numbered_uri, data=data), pipeline=selected_pipeline, camera=raw_camera)
             _check_unique_exposure_id(
-                run.frame.info, uri, run.result.provenance.raw_sha256, seen_ids, camera=raw_camera
+                run.frame.info, uri, run.result.provenance.raw_sha256, first_raw_by_id, camera=raw_camera
             )
             if write_images is not None:
                 run.result.products.update(_write_images(run, write_images))
         except RapidError as error:
-            failed = True
-            _report({"file": uri, "error": error.to_dict()}, as_json=as_json)
+            has_failed = True
+            _print_result({"file": uri, "error": error.to_dict()}, as_json=as_json)
             continue
         except Exception as error:  # noqa: BLE001 - this raw has failed, but the others are still processed
-            failed = True
+            has_failed = True
             from rapid.worker.child import describe_error
 
-            _report({"file": uri, "error": describe_error(error)}, as_json=as_json)
+            _print_result({"file": uri, "error": describe_error(error)}, as_json=as_json)
             continue
-        _report({"file": uri, **run.result.model_dump(mode="json")}, as_json=as_json, verbose=verbose)
-    if failed:
+        _print_result({"file": uri, **run.result.model_dump(mode="json")}, as_json=as_json, verbose=verbose)
+    if has_failed:
         raise typer.Exit(1)
 
 
@@ -90,35 +90,38 @@ def _split_raws(
     from rapid.definitions.exposure.formats import choose_format
 
     try:
-        data, read = read_file(path), choose_format(str(path), camera).read
+        data, read_format = read_file(path), choose_format(str(path), camera).read
         try:
-            parts = read(data, uri=str(path), camera=camera).parts
+            detector_uris = read_format(data, uri=str(path), camera=camera).parts
         except WrongCameraError:
             camera = camera or _load_preset_camera(path, reported_cameras)
-            parts = read(data, uri=str(path), camera=camera).parts
+            detector_uris = read_format(data, uri=str(path), camera=camera).parts
     except Exception:  # noqa: BLE001 - the caller reads the file again and reports the error
         yield str(path), lambda: read_file(path), camera
         return
-    if not parts:
+    if not detector_uris:
         yield str(path), lambda: data, camera
-    for uri in parts:
+    for uri in detector_uris:
         yield uri, partial(extract_hdus, data, split_uri(uri)[2]), camera
 
 
 def _assign_sequence_number(
-    uri: str, camera: "Camera | None", data: bytes, numbers: "dict[str, SequenceNumberAssigner]"
+    uri: str, camera: "Camera | None", data: bytes, sequence_assigners: "dict[str, SequenceNumberAssigner]"
 ) -> str:
-    """Return a raw's URI, with a separate sequence number if an earlier exposure began in the same second."""
+    """Return a raw's URI, marked with a new sequence number if an earlier exposure began in the same second.
+
+    This concerns cameras without an exposure counter, whose exposure ids are derived from the start time.
+    """
     from rapid.definitions.camera.store import load_camera
     from rapid.definitions.exposure.formats import choose_format
     from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner
 
     camera = camera or load_camera(choose_format(uri).read(data, uri=uri, camera=None).info.camera)
-    return numbers.setdefault(camera.name, SequenceNumberAssigner(camera)).resolve_uri(uri)
+    return sequence_assigners.setdefault(camera.name, SequenceNumberAssigner(camera)).resolve_uri(uri)
 
 
 def _load_preset_camera(path: Path, reported_cameras: set[str]) -> "Camera | None":
-    """Return a raw's camera from the preset for its instrument, if there is one. Print the guesses once per camera."""
+    """Return a raw's camera if settings for its instrument are built in. Print the guessed values once per camera."""
     from rapid.cli.camera_new import camera_from_preset
 
     preset_camera = camera_from_preset(path)
@@ -136,7 +139,7 @@ def _check_unique_exposure_id(
     info: "ExposureInfo",
     uri: str,
     sha256: str,
-    seen: dict[tuple[str, int, int], tuple[str, Any, str]],
+    first_raw_by_id: dict[tuple[str, int, int], tuple[str, Any, str]],
     *,
     camera: "Camera | None",
 ) -> None:
@@ -146,11 +149,11 @@ def _check_unique_exposure_id(
     from rapid.errors import HeaderError, SharedBeginError
 
     key = (info.camera, info.exposure_id, info.detector)
-    earlier_uri, begin, earlier_sha256 = seen.setdefault(key, (uri, info.begin, sha256))
+    earlier_uri, earlier_begin, earlier_sha256 = first_raw_by_id.setdefault(key, (uri, info.begin, sha256))
     if info.is_guider:
         return
     advice = f"name the key that numbers them, `headers: {{seq_num: KEY}}` in {info.camera}'s definition"
-    if begin != info.begin:
+    if earlier_begin != info.begin:
         raise HeaderError(
             "SEQNUM", f"exposure {info.exposure_id} is also {earlier_uri}, which began at another time: {advice}"
         )
@@ -172,7 +175,7 @@ def read_file(path: Path) -> bytes:
         raise StoreError(f"{path} cannot be read: {error.strerror}") from error
 
 
-def _report(document: dict[str, Any], *, as_json: bool, verbose: bool = False) -> None:
+def _print_result(document: dict[str, Any], *, as_json: bool, verbose: bool = False) -> None:
     if as_json or not sys.stdout.isatty():
         print_json(document)
         return
@@ -202,13 +205,13 @@ def _write_images(run: Any, folder: Path) -> dict[str, str]:
     frame, result = run.frame, run.result
     folder.mkdir(parents=True, exist_ok=True)
     stem = f"{result.exposure}_{result.detector_name}_{result.pipeline}"
-    written: dict[str, str] = {}
+    paths_by_name: dict[str, str] = {}
     for name, file in frame.files.items():
         path = folder / f"{stem}_{name}.{file.extension}"
-        _write_atomically(path, lambda temporary, data=file.data: temporary.write_bytes(data))  # type: ignore[misc]  # a default binds it
-        written[name] = str(path)
+        _write_atomically(path, lambda temporary, data=file.data: temporary.write_bytes(data))  # type: ignore[misc]  # mypy cannot infer a default
+        paths_by_name[name] = str(path)
     if frame.image is None:
-        return written
+        return paths_by_name
     path = folder / f"{stem}.fits"
     primary = fits.PrimaryHDU(frame.image)
     primary.header["INSTRUME"] = result.camera
@@ -225,7 +228,7 @@ def _write_images(run: Any, folder: Path) -> dict[str, str]:
     if frame.variance is not None:
         hdus.append(fits.ImageHDU(frame.variance, name="VARIANCE"))
     _write_atomically(path, lambda temporary: hdus.writeto(temporary, overwrite=True))
-    return {**written, "image": str(path)}
+    return {**paths_by_name, "image": str(path)}
 
 
 def _write_atomically(path: Path, write: Callable[[Path], object]) -> None:

@@ -20,15 +20,15 @@ def _format_value(name: str, value: object) -> str:
     if not isinstance(value, float):
         return one_line(value)
     decimals = describe(name).decimals or 0
-    is_rounded_away = 0 < abs(value) < 10**-decimals
-    return f"{value:.2g}" if is_rounded_away else f"{value:.{decimals}f}"
+    would_round_to_zero = 0 < abs(value) < 10**-decimals
+    return f"{value:.2g}" if would_round_to_zero else f"{value:.{decimals}f}"
 
 
 def format_result(document: Mapping[str, Any], *, verbose: bool) -> str:
     """Return the heading and the measured numbers of one raw's result.
 
-    The short form has the numbers that the display and the reports show prominently. It has all numbers for a site's own
-    pipeline, and if none of them is prominent. The verbose form has all numbers with their names.
+    The short form has only the key metrics, which the display and the reports show prominently. However, it has all
+    metrics if the pipeline is not a built-in one, or if it has no key metric. The verbose form has all, with their names.
     """
     order = {name: index for index, name in enumerate(metric_catalogue())}
     metrics = {name: value for name, value in document["metrics"].items() if value is not None}

@@ -1,4 +1,4 @@
-"""`rapid publish`: send results to RubinTV's bucket, ConsDB and other systems."""
+"""`rapid publish`: send results to RubinTV (the observatory's image pages), ConsDB (its database) and other systems."""
 
 import asyncio
 import sys
@@ -7,15 +7,15 @@ from typing import Annotated
 
 import typer
 
-from rapid.cli.options import CameraName, Data, MetricsPort, Name, Redis, read_day
+from rapid.cli.options import CameraName, DataFolderOption, MetricsPort, ProcessNameOption, RedisUrlOption, read_day
 from rapid.cli.output import print_json
 from rapid.cli.roles import run_role
 
 
 def publish(
     camera: CameraName = None,
-    redis: Redis = None,
-    data: Data = None,
+    redis: RedisUrlOption = None,
+    data: DataFolderOption = None,
     rubintv: Annotated[
         str | None, typer.Option(help="RubinTV's bucket: s3://... or a directory [RAPID_PUBLISH_RUBINTV].")
     ] = None,
@@ -24,7 +24,7 @@ def publish(
     channels: Annotated[
         Path | None, typer.Option(help="YAML file with your own RubinTV channels [RAPID_PUBLISH_CHANNELS].")
     ] = None,
-    name: Name = None,
+    name: ProcessNameOption = None,
     metrics_port: MetricsPort = None,
     night: Annotated[
         list[int] | None,

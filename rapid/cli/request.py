@@ -1,4 +1,4 @@
-"""`rapid request`: submit, follow and cancel requests."""
+"""`rapid request`: submit, follow and cancel requests to process or analyse chosen exposures."""
 
 import json
 import sys
@@ -15,18 +15,21 @@ from rapid.board.requests.models import RequestRecord, RequestSpec, RequestState
 from rapid.board.requests.selection import Selection
 from rapid.board.requests.time_span import LAST_HALF_HOUR
 from rapid.cli.model_options import add_model_options, select_fields
-from rapid.cli.options import AsJson, CameraName, Redis, Timeout, Wait
+from rapid.cli.options import AsJson, CameraName, RedisUrlOption, Timeout, WaitOption
 from rapid.cli.output import print_json
-from rapid.cli.stores import OUTAGE_S, Stores
+from rapid.cli.stores import CONNECT_TIMEOUT_S, Stores
 
 if TYPE_CHECKING:
     from rapid.client import RapidClient
 
 EXIT_NOT_DONE = 1
+"""Exit status if the work has ended without success."""
 EXIT_TIMEOUT = 3
 """Exit status if the timeout expires before the request has finished."""
 
-Config = Annotated[list[str] | None, typer.Option("--config", "-c", help="PAYLOAD.SETTING=VALUE; may be repeated.")]
+PayloadConfigOption = Annotated[
+    list[str] | None, typer.Option("--config", "-c", help="PAYLOAD.SETTING=VALUE; may be repeated.")
+]
 
 request_app = typer.Typer(help="Request work on chosen exposures.", no_args_is_help=True)
 
@@ -37,7 +40,7 @@ def open_client(camera: str | None, redis: str | None) -> "Iterator[RapidClient]
     from rapid.client import RapidClient
 
     stores = Stores(camera, redis_url=redis)
-    with RapidClient(stores.settings.redis_url, stores.camera.name, outage_s=OUTAGE_S) as client:
+    with RapidClient(stores.settings.redis_url, stores.camera.name, outage_s=CONNECT_TIMEOUT_S) as client:
         yield client
 
 
@@ -77,12 +80,12 @@ def submit(
         ),
     ] = None,
     end: Annotated[str | None, typer.Option("--to", help="With --analysis: the end; now by default.")] = None,
-    config: Config = None,
+    config: PayloadConfigOption = None,
     reprocess: Annotated[bool, typer.Option("--reprocess", help="Do not reuse existing results.")] = False,
-    wait: Wait = False,
+    wait: WaitOption = False,
     timeout: Timeout = 3600.0,
     camera: CameraName = None,
-    redis: Redis = None,
+    redis: RedisUrlOption = None,
     as_json: AsJson = False,
     require: Annotated[
         list[str] | None,
@@ -119,7 +122,7 @@ def submit(
     if next_n is not None:
         fields["next"] = {"n": next_n, **type_filter}
     if config:
-        fields["config"] = read_config(config)
+        fields["config"] = parse_payload_config(config)
     if require:
         fields["requirements"] = dict(item.partition("=")[::2] for item in require)
     if file:
@@ -130,7 +133,7 @@ def submit(
         fields = {**document, **fields}
     with open_client(camera, redis) as client:
         request = client.submit(make_spec(**{str(name): value for name, value in fields.items()}))
-        record = wait_for_request(client, request.ticket, is_waited_for=wait, timeout_s=timeout, as_json=as_json)
+        record = wait_for_request(client, request.ticket, should_wait=wait, timeout_s=timeout, as_json=as_json)
     _print_outcome(record, as_json=as_json)
 
 
@@ -139,7 +142,7 @@ def wait(
     request_id: Annotated[str, typer.Argument(help="Id of the request.")],
     timeout: Timeout = 3600.0,
     camera: CameraName = None,
-    redis: Redis = None,
+    redis: RedisUrlOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Wait for a request, and print its result.
@@ -159,7 +162,7 @@ def list_requests(
     state: Annotated[str | None, typer.Option(help="Only requests in this state, such as running or done.")] = None,
     limit: Annotated[int, typer.Option(min=1, max=5000, help="Maximum number of rows.")] = 30,
     camera: CameraName = None,
-    redis: Redis = None,
+    redis: RedisUrlOption = None,
     as_json: AsJson = False,
 ) -> None:
     """List requests, newest first.
@@ -182,7 +185,7 @@ def list_requests(
 def show(
     request_id: Annotated[str, typer.Argument(help="Id of the request.")],
     camera: CameraName = None,
-    redis: Redis = None,
+    redis: RedisUrlOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Show a request and its result.
@@ -199,7 +202,7 @@ def cancel(
     request_id: Annotated[str, typer.Argument(help="Id of the request.")],
     timeout: Timeout = 30.0,
     camera: CameraName = None,
-    redis: Redis = None,
+    redis: RedisUrlOption = None,
 ) -> None:
     """Cancel a request; running jobs finish.
 
@@ -236,7 +239,7 @@ def _read_file(path: str) -> bytes:
         raise BadRequestError("file", f"{path}: {error.strerror}") from error
 
 
-def read_config(items: list[str]) -> dict[str, dict[str, Any]]:
+def parse_payload_config(items: list[str]) -> dict[str, dict[str, Any]]:
     """Parse `PAYLOAD.SETTING=VALUE` arguments into settings by payload."""
     from rapid.errors import BadRequestError
 
@@ -255,18 +258,18 @@ def read_config(items: list[str]) -> dict[str, dict[str, Any]]:
 
 
 def wait_for_request(
-    client: "RapidClient", ticket: str, *, is_waited_for: bool = True, timeout_s: float, as_json: bool = False
+    client: "RapidClient", ticket: str, *, should_wait: bool = True, timeout_s: float, as_json: bool = False
 ) -> RequestRecord:
     """Wait until a request has finished, and return its record.
 
     Raises
     ------
     typer.Exit
-        Raised with status 0 after printing the id if ``is_waited_for`` is false, and with status 3 after a timeout.
+        Raised with status 0 after printing the id if ``should_wait`` is false, and with status 3 after a timeout.
     """
     from rapid.client import explain_timeout, wait_for_record
 
-    if not is_waited_for:
+    if not should_wait:
         print_json({"request_id": ticket}) if as_json else print(ticket)
         raise typer.Exit
     record = wait_for_record(client, ticket, timeout_s=timeout_s)
@@ -283,16 +286,16 @@ def _print_outcome(record: RequestRecord, *, as_json: bool) -> None:
 
 
 def _format_summary(record: RequestRecord) -> str:
-    when = datetime.fromtimestamp(record.created_ms / 1000, UTC).strftime("%m-%d %H:%M:%S")
+    created_at = datetime.fromtimestamp(record.created_ms / 1000, UTC).strftime("%m-%d %H:%M:%S")
     progress = f"{record.progress.done}/{record.progress.of}" if record.progress.of else "-"
     label = one_line(f"{record.spec.analysis or ''} {record.spec.label}".strip()) if record.spec else ""
-    fields = [
-        f"{when}  {record.request_id:22} {record.state.value:10} {progress:>10}  {record.source:6} {one_line(record.asked_by):12}"
+    columns = [
+        f"{created_at}  {record.request_id:22} {record.state.value:10} {progress:>10}  {record.source:6} {one_line(record.asked_by):12}"
     ]
-    fields += [label] if label else []
-    fields += [f"waits for {record.progress.lacks}"] if record.progress.lacks and not record.state.is_final else []
-    fields += [f"[{record.error.code}] {one_line(record.error.message)}"] if record.error else []
-    return " ".join(fields).rstrip()
+    columns += [label] if label else []
+    columns += [f"waits for {record.progress.lacks}"] if record.progress.lacks and not record.state.is_final else []
+    columns += [f"[{record.error.code}] {one_line(record.error.message)}"] if record.error else []
+    return " ".join(columns).rstrip()
 
 
 def _format_details(record: RequestRecord) -> str:
@@ -314,24 +317,24 @@ def _format_details(record: RequestRecord) -> str:
     if result.focus:
         focus = result.focus
         if unit := focus.get("focuser_unit"):
-            best = f"{focus['best_focus_position']:.0f} +- {focus['best_focus_position_error']:.0f} {unit}"
+            best_focus_text = f"{focus['best_focus_position']:.0f} +- {focus['best_focus_position_error']:.0f} {unit}"
         else:
-            best = f"{focus['best_focus_mm']:.4f} +- {focus['best_focus_error_mm']:.4f} mm"
-        lines.append(f"  best focus {best}, from {focus['n_points']} exposures")
+            best_focus_text = f"{focus['best_focus_mm']:.4f} +- {focus['best_focus_error_mm']:.4f} mm"
+        lines.append(f"  best focus {best_focus_text}, from {focus['n_points']} exposures")
     if report := result.analysis:
         lines.append(f"  {one_line(report.text)}")
-        numbers = {
+        formatted_numbers = {
             name: f"{value:.4g}" if isinstance(value, float) else value for name, value in report.numbers.items()
         }
-        lines += [f"      {one_line(name):40} {one_line(value)}" for name, value in numbers.items()]
+        lines += [f"      {one_line(name):40} {one_line(value)}" for name, value in formatted_numbers.items()]
         lines += [f"  product {key}" for key in (*report.plots.values(), *report.tables.values())]
     if result.donut_pair:
         lines.append(f"  focus offset {result.donut_pair['focus_offset_um']:.1f} um")
     if result.calib:
         calib = result.calib
-        verdict = "passed" if calib.passed else "FAILED"
+        outcome_text = "passed" if calib.passed else "FAILED"
         lines.append(
-            f"  {calib.kind} of {len(calib.inputs)} exposures, {len(calib.calib_ids)} detectors: {verdict} ({calib.n_amps} amps)"
+            f"  {calib.kind} of {len(calib.inputs)} exposures, {len(calib.calib_ids)} detectors: {outcome_text} ({calib.n_amps} amps)"
         )
         lines += [f"      {name}: {', '.join(amps)}" for name, amps in calib.failing_amps.items()]
         lines += [f"      {name}: not tested, {reason}" for name, reason in calib.not_tested.items()]

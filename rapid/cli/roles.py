@@ -1,4 +1,4 @@
-"""`rapid head|worker|gather|display`: run one role, as a pod does."""
+"""`rapid head|worker|gather|display`: run one role (one of the system's long-running processes), as a pod does."""
 
 import asyncio
 from pkgutil import resolve_name
@@ -7,10 +7,19 @@ from typing import Annotated, Any
 import typer
 
 from rapid.base.runtime.process_start import begin_startup, end_startup
-from rapid.cli.options import CameraName, Data, Host, MetricsPort, Name, Port, Raws, Redis
+from rapid.cli.options import (
+    CameraName,
+    DataFolderOption,
+    Host,
+    MetricsPort,
+    Port,
+    ProcessNameOption,
+    RawsOption,
+    RedisUrlOption,
+)
 
-STARTUP_S = 20.0
-"""Time after which a role's start-up counts as finished [s], because all its long-lived objects exist by then."""
+STARTUP_DURATION_S = 20.0
+"""Time after which start-up counts as finished [s]. All long-lived objects exist by then; see `end_startup`."""
 
 
 def run_role(target: str, **overrides: Any) -> None:
@@ -21,41 +30,41 @@ def run_role(target: str, **overrides: Any) -> None:
     from rapid.system.logs import configure_logs
     from rapid.system.settings import make_settings
 
-    async def run_and_end_start() -> None:
-        asyncio.get_running_loop().call_later(STARTUP_S, end_startup)
+    async def run_with_startup_timer() -> None:
+        asyncio.get_running_loop().call_later(STARTUP_DURATION_S, end_startup)
         await resolve_name(f"rapid.system.{target}")(settings)
 
     try:
         settings = make_settings(**overrides)
         configure_logs(format_=settings.log_format, level=settings.log_level)
         raise_file_limit()
-        check_site_metrics()  # fail at the start, not when a page needs them
-        asyncio.run(run_and_end_start())
+        check_site_metrics()  # report invalid metric definitions now, not when a page needs them
+        asyncio.run(run_with_startup_timer())
     finally:
         end_startup()  # needed if the role fails but the process continues, as in a test
 
 
 def head(
-    raws: Raws = None,
+    raws: RawsOption = None,
     camera: CameraName = None,
-    redis: Redis = None,
-    data: Data = None,
-    name: Name = None,
+    redis: RedisUrlOption = None,
+    data: DataFolderOption = None,
+    name: ProcessNameOption = None,
     metrics_port: MetricsPort = None,
 ) -> None:
-    """Run a head: find raws and enqueue their jobs. A second head stands by."""
+    """Run a head: find raws and enqueue their jobs. A second head waits as a standby."""
     run_role("run:run_head", raws=raws, camera=camera, redis_url=redis, data=data, name=name, metrics_port=metrics_port)
 
 
 def worker(
     camera: CameraName = None,
-    redis: Redis = None,
-    data: Data = None,
-    name: Name = None,
+    redis: RedisUrlOption = None,
+    data: DataFolderOption = None,
+    name: ProcessNameOption = None,
     pools: Annotated[
-        str | None, typer.Option(help="Pools whose jobs it takes, in order of preference [RAPID_POOLS].")
+        str | None, typer.Option(help="Worker pools whose jobs it takes, in order of preference [RAPID_POOLS].")
     ] = None,
-    pinned: Annotated[str | None, typer.Option(help="Detectors that are pinned to it [RAPID_PINNED].")] = None,
+    pinned: Annotated[str | None, typer.Option(help="The only detectors that it processes [RAPID_PINNED].")] = None,
     metrics_port: MetricsPort = None,
 ) -> None:
     """Run a worker: process jobs."""
@@ -73,17 +82,21 @@ def worker(
 
 def gather(
     camera: CameraName = None,
-    redis: Redis = None,
-    data: Data = None,
-    name: Name = None,
+    redis: RedisUrlOption = None,
+    data: DataFolderOption = None,
+    name: ProcessNameOption = None,
     metrics_port: MetricsPort = None,
 ) -> None:
-    """Run a gather: make focal-plane summaries."""
+    """Run a gather: combine the results of an exposure's detectors into its summary."""
     run_role("run:run_gather", camera=camera, redis_url=redis, data=data, name=name, metrics_port=metrics_port)
 
 
 def display(
-    camera: CameraName = None, redis: Redis = None, data: Data = None, host: Host = None, port: Port = None
+    camera: CameraName = None,
+    redis: RedisUrlOption = None,
+    data: DataFolderOption = None,
+    host: Host = None,
+    port: Port = None,
 ) -> None:
     """Run the display and print its URL."""
     run_role("run:run_display", camera=camera, redis_url=redis, data=data, host=host, port=port)

@@ -1,4 +1,4 @@
-"""`rapid sinks`: show and retry deliveries to other systems, and export the metrics of an exposure."""
+"""`rapid sinks`: show and retry deliveries of results to other systems ("sinks"), and export an exposure's metrics."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from rapid.cli.options import AsJson, CameraName, Data, read_exposure
+from rapid.cli.options import AsJson, CameraName, DataFolderOption, read_exposure
 from rapid.cli.output import print_json, print_list
 from rapid.cli.stores import Stores
 from rapid.errors import ConfigurationError, NotFoundError
@@ -19,7 +19,10 @@ sinks_app = typer.Typer(help="Show the outbox: results that wait for delivery to
 
 @contextmanager
 def _open_deliveries(data: Any, sink: str = "") -> "Iterator[tuple[DeliveryLedger, list[tuple[str, tuple[str, str]]]]]":
-    """Open the record of deliveries. Yield it with a list of (short sink name, (destination, camera)) pairs."""
+    """Open the record of deliveries. Yield it with a (sink name, (destination, camera)) pair for each selected sink.
+
+    The sink name, such as ``influx``, is the first word of the destination.
+    """
     from rapid.stores.results.changes import DeliveryLedger
 
     with Stores(None, data=data) as stores:
@@ -35,7 +38,7 @@ def _open_deliveries(data: Any, sink: str = "") -> "Iterator[tuple[DeliveryLedge
 
 
 @sinks_app.command("status")
-def status(data: Data = None, as_json: AsJson = False) -> None:
+def status(data: DataFolderOption = None, as_json: AsJson = False) -> None:
     """Show how many results wait for each system.
 
     Example: rapid sinks status --json
@@ -56,17 +59,17 @@ def status(data: Data = None, as_json: AsJson = False) -> None:
     print_list(rows, format_row, as_json=as_json, if_empty="nothing was sent to another system")
 
 
-def _describe_contents(stores: Stores, camera: str, due: "DueSummary") -> dict[str, int | str]:
-    """Return the number of a result's metric documents, and the location of its summary file."""
+def _describe_contents(stores: Stores, camera: str, undelivered: "DueSummary") -> dict[str, int | str]:
+    """Return the number of metric documents that an undelivered result has, and the location of its summary file."""
     from rapid.publish.metric_stores.documents import make_documents
     from rapid.stores.products.naming import summary_key
     from rapid.stores.products.store import open_products, url_to_path
 
-    batch: dict[str, Any] = {"run": due.run, "pipeline": due.pipeline}
-    summary = stores.results.latest_summary(camera, due.exposure, **batch)
+    run_and_pipeline: dict[str, Any] = {"run": undelivered.run, "pipeline": undelivered.pipeline}
+    summary = stores.results.latest_summary(camera, undelivered.exposure, **run_and_pipeline)
     if summary is None:  # the result is a calib, or it was deleted
         return {"n_documents": 0, "file": ""}
-    documents = make_documents(summary, stores.results.results(due.exposure, camera=camera, **batch))
+    documents = make_documents(summary, stores.results.results(undelivered.exposure, camera=camera, **run_and_pipeline))
     url = open_products(stores.settings.products).url(summary_key(summary))
     return {"n_documents": len(documents), "file": str(url_to_path(url)) if url.startswith("file:") else url}
 
@@ -75,7 +78,7 @@ def _describe_contents(stores: Stores, camera: str, due: "DueSummary") -> dict[s
 def list_failed(
     sink: Annotated[str, typer.Argument(help="Sink: consdb, influx, sasquatch or butler; all by default.")] = "",
     limit: Annotated[int, typer.Option(min=1, max=1000, help="Maximum number of rows for each sink.")] = 50,
-    data: Data = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """List results that another system refused, newest first.
@@ -100,7 +103,7 @@ def list_failed(
 @sinks_app.command("retry")
 def retry(
     sink: Annotated[str, typer.Argument(help="Sink: consdb, influx, sasquatch or butler.")],
-    data: Data = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Retry the failed deliveries to a sink. The publish role sends them within 10 s.
@@ -117,7 +120,7 @@ def export(
     exposure: Annotated[int, typer.Argument(parser=read_exposure, metavar="EXPOSURE", help="Exposure id.")],
     pipeline: Annotated[str, typer.Option(help="Only the metrics of this pipeline.")] = "",
     camera: CameraName = None,
-    data: Data = None,
+    data: DataFolderOption = None,
 ) -> None:
     """Print the metrics of an exposure as lsst.verify jobs in JSON.
 
@@ -128,13 +131,13 @@ def export(
 
     documents = []
     with Stores(camera, data=data) as stores:
-        name, results = stores.camera.name, stores.results
-        for summary in results.summary_versions(name, exposure):
-            newest = results.latest_summary(name, exposure, pipeline=summary.pipeline, run=summary.run)
+        camera_name, results = stores.camera.name, stores.results
+        for summary in results.summary_versions(camera_name, exposure):
+            newest = results.latest_summary(camera_name, exposure, pipeline=summary.pipeline, run=summary.run)
             if newest is None or newest.version != summary.version or (pipeline and summary.pipeline != pipeline):
                 continue
-            detector_results = results.results(exposure, camera=name, run=summary.run, pipeline=summary.pipeline)
+            detector_results = results.results(exposure, camera=camera_name, run=summary.run, pipeline=summary.pipeline)
             documents += make_documents(summary, detector_results)
     if not documents:
-        raise NotFoundError("summary of exposure", exposure, name)
+        raise NotFoundError("summary of exposure", exposure, camera_name)
     print(to_verify_text(documents))

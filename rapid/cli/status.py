@@ -9,10 +9,10 @@ import typer
 
 from rapid.base.text.plain_text import get_raw_stdout
 from rapid.cli.disk_space import describe_disk, is_nearly_full, read_disk_forecasts
-from rapid.cli.options import AsJson, CameraName, Data, Redis
+from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption
 from rapid.cli.output import print_json, print_list
 from rapid.cli.status_alerts import describe_firing_alerts
-from rapid.cli.stores import Stores, open_board
+from rapid.cli.stores import Stores, open_job_queue
 
 if TYPE_CHECKING:
     from rapid.stores.retention.forecast import DiskForecast
@@ -24,7 +24,7 @@ REFRESH_S = 2.0
 """Interval at which --watch updates its output if nothing happens."""
 
 
-def _detector_names(camera: str | None) -> dict[int, str]:
+def _load_detector_names(camera: str | None) -> dict[int, str]:
     from rapid.definitions.camera.store import load_camera
     from rapid.errors import NotFoundError
     from rapid.system.settings import make_settings
@@ -35,57 +35,64 @@ def _detector_names(camera: str | None) -> dict[int, str]:
         return {}
 
 
-def _read_newest_exposure(board: Any) -> dict[str, Any]:
+def _read_newest_exposure(job_queue: Any) -> dict[str, Any]:
     """Return the newest exposure's progress, excluded detectors and verdict; empty if there is no exposure."""
     from payloads.measured import as_finite_float
     from rapid.board.dispatch.verdicts import read_last_verdict
     from rapid.definitions.exposure.skipped_detectors import describe_measured_rows
 
-    states = [board.state(key) for key in board.newest()]
-    state = max(filter(None, states), key=lambda batch: len(batch.expected), default=None)
-    if state is None:
+    batch_states = [job_queue.state(key) for key in job_queue.newest()]
+    batch_state = max(filter(None, batch_states), key=lambda batch: len(batch.expected), default=None)
+    if batch_state is None:
         return {}
-    verdict = board.connection.run(read_last_verdict(board.prefix, state.key.exposure_id, posted_ms=state.posted_ms))
-    by_state: dict[str, list[int]] = {}
-    for detector, status in sorted(state.detectors.items()):
-        by_state.setdefault(status.state.value, []).append(detector)
+    verdict = job_queue.connection.run(
+        read_last_verdict(job_queue.prefix, batch_state.key.exposure_id, posted_ms=batch_state.posted_ms)
+    )
+    detectors_by_state: dict[str, list[int]] = {}
+    for detector, status in sorted(batch_state.detectors.items()):
+        detectors_by_state.setdefault(status.state.value, []).append(detector)
     measured_fractions = [
-        as_finite_float(metrics.get("measured_fraction")) or 1.0 for metrics in state.metrics.values()
+        as_finite_float(metrics.get("measured_fraction")) or 1.0 for metrics in batch_state.metrics.values()
     ]
     return {
-        "exposure_id": state.key.exposure_id,
-        "pipeline": state.key.pipeline,
-        "image_type": state.image_type,
+        "exposure_id": batch_state.key.exposure_id,
+        "pipeline": batch_state.key.pipeline,
+        "image_type": batch_state.image_type,
         "verdict": None if verdict is None else {"exposure_id": verdict.exposure_id, "text": verdict.text},
-        "detectors": {name: len(numbers) for name, numbers in sorted(by_state.items())},
+        "detectors": {name: len(detector_ids) for name, detector_ids in sorted(detectors_by_state.items())},
         "rows_note": describe_measured_rows(
-            sum(measured_fractions) / len(measured_fractions) if measured_fractions else None, state.control
+            sum(measured_fractions) / len(measured_fractions) if measured_fractions else None, batch_state.control
         ),
-        "excluded": {number: state.detectors[number].reason for number in by_state.get("excluded", ())},
-        "excluded_amps": state.info.get("excluded_amps", {}),
+        "excluded": {
+            detector_id: batch_state.detectors[detector_id].reason
+            for detector_id in detectors_by_state.get("excluded", ())
+        },
+        "excluded_amps": batch_state.info.get("excluded_amps", {}),
     }
 
 
-def _format_newest(newest: dict[str, Any], camera: str | None) -> list[str]:
-    if not newest:
+def _format_newest_exposure(newest_exposure: dict[str, Any], camera: str | None) -> list[str]:
+    if not newest_exposure:
         return ["no exposure has arrived yet"]
-    counts = ", ".join(f"{count} {state}" for state, count in newest["detectors"].items())
-    counts += f"; {newest['rows_note']}" if newest["rows_note"] else ""
-    lines = [f"newest exposure {newest['exposure_id']} ({newest['image_type']}, {newest['pipeline']}): {counts}"]
-    if (verdict := newest["verdict"]) is not None:
+    counts = ", ".join(f"{count} {state}" for state, count in newest_exposure["detectors"].items())
+    counts += f"; {newest_exposure['rows_note']}" if newest_exposure["rows_note"] else ""
+    lines = [
+        f"newest exposure {newest_exposure['exposure_id']} ({newest_exposure['image_type']}, {newest_exposure['pipeline']}): {counts}"
+    ]
+    if (verdict := newest_exposure["verdict"]) is not None:
         lines.insert(0, f"verdict on {verdict['exposure_id']}: {verdict['text']}")
-    names = _detector_names(camera) if newest["excluded"] else {}
-    by_reason: dict[str, list[str]] = {}
-    for number, reason in newest["excluded"].items():
-        by_reason.setdefault(reason, []).append(str(names.get(number, number)))
-    lines += [f"  excluded {' '.join(detector_names)}: {reason}" for reason, detector_names in by_reason.items()]
-    for detector, amps in newest["excluded_amps"].items():
+    names = _load_detector_names(camera) if newest_exposure["excluded"] else {}
+    names_by_reason: dict[str, list[str]] = {}
+    for detector_id, reason in newest_exposure["excluded"].items():
+        names_by_reason.setdefault(reason, []).append(str(names.get(detector_id, detector_id)))
+    lines += [f"  excluded {' '.join(detector_names)}: {reason}" for reason, detector_names in names_by_reason.items()]
+    for detector, amps in newest_exposure["excluded_amps"].items():
         lines += [f"  excluded {detector}/{amp}: {reason}" for amp, reason in amps.items()]
     return lines
 
 
-def _format_attention(problems: list[str], alerts: list[str] | None) -> list[str]:
-    """Return what needs attention; ``alerts`` is None if there is no results store to read them from."""
+def _format_problems_and_alerts(problems: list[str], alerts: list[str] | None) -> list[str]:
+    """Return the lines about problems and alerts. ``alerts`` is None if there is no results store to read them from."""
     lines = [*problems, *(alerts or ())]
     lines = ["Needs attention:", *(f"  {line}" for line in lines)] if lines else ["Nothing needs attention."]
     return (
@@ -117,7 +124,7 @@ def _format_queues_and_workers(status: Any) -> list[str]:
     return lines
 
 
-def _find_obstacles(board: Any) -> list[str]:
+def _find_causes_of_delay(job_queue: Any) -> list[str]:
     """Return what delays verdicts: unreachable stores, a missing head, waiting jobs, quarantined raws."""
     from rapid.board.dispatch.unavailable_stores import read_unavailable_stores
     from rapid.board.dispatch.waiting import (
@@ -129,16 +136,16 @@ def _find_obstacles(board: Any) -> list[str]:
         list_newly_quarantined,
     )
 
-    status = board.status()
-    lines = [f"{store.name} not reachable: {store.text}" for store in board.execute(read_unavailable_stores)]
+    status = job_queue.status()
+    lines = [f"{store.name} not reachable: {store.text}" for store in job_queue.execute(read_unavailable_stores)]
     lines += (
-        [] if status.leader else [f"{NO_HEAD}. This is the job queue of {board.instrument}; --camera names another"]
+        [] if status.leader else [f"{NO_HEAD}. This is the job queue of {job_queue.instrument}; --camera names another"]
     )
-    lines += [NO_GATHER] if board.execute(count_overdue_summaries, status) else []
-    lines += [f"jobs wait: {reason}" for reason in board.execute(explain_waiting_jobs, status)]
+    lines += [NO_GATHER] if job_queue.execute(count_overdue_summaries, status) else []
+    lines += [f"jobs wait: {reason}" for reason in job_queue.execute(explain_waiting_jobs, status)]
     if status.dead_letters:
         lines.append(f"failed jobs: {status.dead_letters}; `rapid jobs failed` lists them")
-    quarantined = board.execute(list_newly_quarantined, status)
+    quarantined = job_queue.execute(list_newly_quarantined, status)
     for event in quarantined[:MAX_ERRORS_SHOWN]:
         time_text = time.strftime("%H:%M:%S", time.gmtime(event.at_ms / 1000))
         lines.append(f"{time_text} UTC: quarantined {event.data.get('uri')}: {event.data.get('reason')}")
@@ -152,8 +159,8 @@ def status(
         str, typer.Argument(metavar="[FILE_OR_EXPOSURE]", help="Show the progress of this raw or exposure id.")
     ] = "",
     camera: CameraName = None,
-    redis: Redis = None,
-    data: Data = None,
+    redis: RedisUrlOption = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
     watch: Annotated[bool, typer.Option("--watch", help="Update the output after each change, until Ctrl-C.")] = False,
     verbose: Annotated[bool, typer.Option("--verbose", "-v", help="Also show queues, workers and counters.")] = False,
@@ -162,39 +169,45 @@ def status(
 
     Example: rapid status --camera LSSTCam --watch
     """
-    if picture:
+    if file_or_exposure := picture:
         from rapid.cli.status_progress import describe_progress
 
         with Stores(camera, redis_url=redis, data=data) as stores:
-            print_list(describe_progress(picture, stores), str, as_json=as_json, if_empty="")
+            print_list(describe_progress(file_or_exposure, stores), str, as_json=as_json, if_empty="")
         return
     from rapid.system.settings import make_settings
 
-    with open_board(camera, redis, data) as board:
-
+    with open_job_queue(camera, redis, data) as job_queue:
+        # The argument is only a cache key: it changes once per refresh interval, which makes the cache expire.
         @lru_cache(maxsize=1)
-        def read_alerts(_period: float) -> list[str] | None:
+        def read_alerts(_interval_number: float) -> list[str] | None:
             return describe_firing_alerts(
-                make_settings(camera=camera, redis_url=redis, data=data).results, board.instrument
+                make_settings(camera=camera, redis_url=redis, data=data).results, job_queue.instrument
             )
 
         @lru_cache(maxsize=1)
-        def read_disks(_period: float) -> "list[DiskForecast]":
+        def read_disks(_interval_number: float) -> "list[DiskForecast]":
             return read_disk_forecasts(make_settings(camera=camera, redis_url=redis, data=data))
 
         def render() -> str:
             disks = read_disks(time.monotonic() // DISK_REFRESH_S)
-            problems = [*_find_obstacles(board), *(describe_disk(disk) for disk in disks if is_nearly_full(disk))]
+            problems = [
+                *_find_causes_of_delay(job_queue),
+                *(describe_disk(disk) for disk in disks if is_nearly_full(disk)),
+            ]
             alerts = read_alerts(time.monotonic() // REFRESH_S)  # events can arrive many times per second
-            sections = [_format_newest(_read_newest_exposure(board), camera), _format_attention(problems, alerts)]
+            sections = [
+                _format_newest_exposure(_read_newest_exposure(job_queue), camera),
+                _format_problems_and_alerts(problems, alerts),
+            ]
             sections += [[describe_disk(disk) for disk in disks if not is_nearly_full(disk)]]
-            sections += [_format_queues_and_workers(board.status())] if verbose else []
+            sections += [_format_queues_and_workers(job_queue.status())] if verbose else []
             return "\n\n".join("\n".join(section) for section in sections if section)
 
         if not watch:
             if as_json:
-                details = {"newest": _read_newest_exposure(board), "obstacles": _find_obstacles(board)}
-                print_json({**dict(board.status()), **details, "disks": [asdict(disk) for disk in read_disks(0.0)]})
+                details = {"newest": _read_newest_exposure(job_queue), "obstacles": _find_causes_of_delay(job_queue)}
+                print_json({**dict(job_queue.status()), **details, "disks": [asdict(disk) for disk in read_disks(0.0)]})
             else:
                 print(render())
             return
@@ -202,11 +215,11 @@ def status(
         from rich.live import Live
         from rich.text import Text
 
-        last_event_id = "$"
+        last_event_id = "$"  # Redis's notation for "only events from now on"
         with Live(Text(render()), console=Console(file=get_raw_stdout()), auto_refresh=False) as live:
             while True:
                 try:
-                    events = board.events(last_event_id, timeout_s=REFRESH_S)
+                    events = job_queue.events(last_event_id, timeout_s=REFRESH_S)
                 except KeyboardInterrupt:
                     return
                 last_event_id = events[-1].event_id if events else last_event_id

@@ -5,16 +5,16 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from rapid.base.text.plain_text import one_line
-from rapid.cli.timeouts import TIMEOUT_S, start_call
+from rapid.cli.timeouts import STORE_TIMEOUT_S, call_in_background
 from rapid.errors import RapidError
 
 
 def describe_firing_alerts(results_url: str, camera: str) -> list[str] | None:
     """Return a line for each firing alert, or for the reason why they cannot be read; None without a results store."""
     try:
-        return start_call(lambda: _read_alerts(results_url, camera)).result(TIMEOUT_S)
+        return call_in_background(lambda: _read_alerts(results_url, camera)).result(STORE_TIMEOUT_S)
     except TimeoutError:
-        return [f"alerts cannot be read: the results store did not respond within {TIMEOUT_S:g} s"]
+        return [f"alerts cannot be read: the results store did not respond within {STORE_TIMEOUT_S:g} s"]
     except (RapidError, OSError) as error:
         return [f"alerts cannot be read: {one_line(error)}"]
 

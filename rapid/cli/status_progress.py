@@ -21,7 +21,7 @@ STATE_LABELS = {DetectorState.WAITING: "not arrived yet", DetectorState.SUPERSED
 """Labels of the detector states whose names in the API are not self-explanatory."""
 
 
-def describe_progress(subject: str, stores: Stores) -> list[str]:
+def describe_progress(file_or_exposure: str, stores: Stores) -> list[str]:
     """Describe the progress of an exposure id or a file. The path may be relative to the folder of raws.
 
     Raises
@@ -29,28 +29,33 @@ def describe_progress(subject: str, stores: Stores) -> list[str]:
     NotFoundError
         Raised if there is no such file.
     """
-    if subject.isdecimal():
-        return list(_describe_exposure(read_exposure(subject), stores))
-    raws = Path(stores.settings.raws).absolute()
-    path = next((path.absolute() for path in (Path(subject), raws / subject) if path.is_file()), None)
+    if file_or_exposure.isdecimal():
+        return list(_describe_exposure(read_exposure(file_or_exposure), stores))
+    raws_folder = Path(stores.settings.raws).absolute()
+    path = next(
+        (path.absolute() for path in (Path(file_or_exposure), raws_folder / file_or_exposure) if path.is_file()), None
+    )
     if path is None:
-        raise NotFoundError("file", subject, advice="Give the path of a raw, or the id of an exposure")
+        raise NotFoundError("file", file_or_exposure, advice="Give the path of a raw, or the id of an exposure")
     if classify_file(str(path), stores.camera) is not FileKind.RAW:
         return [f"{path.name} is ignored: its name is hidden, or not that of a raw of {stores.camera.name}"]
-    state = inspect_file(str(path), kind=FileKind.RAW, camera=stores.camera)
-    if state is None or state.header is None:
-        reason = state.problem.message if state and state.problem else "it has just been removed"
+    inspection = inspect_file(str(path), kind=FileKind.RAW, camera=stores.camera)
+    if inspection is None or inspection.header is None:
+        reason = inspection.problem.message if inspection and inspection.problem else "it has just been removed"
         return [f"{path.name} cannot be read: {reason}", "A good file under the same name is processed at once."]
-    info = (
+    exposure_info = (
         SequenceNumberAssigner(stores.camera, make_enqueued_raws_reader(stores.results, stores.camera))
-        .assign(state.header)
+        .assign(inspection.header)
         .info
     )
     for raw in stores.results.quarantined(stores.camera.name, limit=None):
-        if split_uri(raw.uri)[0] == str(path) and raw.exposure != info.exposure_id:
-            return [f"quarantined {raw.uri}: {raw.reason}"]  # the exposure's verdict belongs to another file
-    lines = list(_describe_exposure(info.exposure_id, stores))
-    if stores.settings.raws and not (path.is_relative_to(raws) or path.resolve().is_relative_to(raws.resolve())):
+        if split_uri(raw.uri)[0] == str(path) and raw.exposure != exposure_info.exposure_id:
+            # Its exposure id belongs to another file, so the verdict on that exposure says nothing about this one.
+            return [f"quarantined {raw.uri}: {raw.reason}"]
+    lines = list(_describe_exposure(exposure_info.exposure_id, stores))
+    if stores.settings.raws and not (
+        path.is_relative_to(raws_folder) or path.resolve().is_relative_to(raws_folder.resolve())
+    ):
         lines.insert(0, f"{path.name} is outside the watched folder, {stores.settings.raws}")
     return lines
 
@@ -65,23 +70,25 @@ def _describe_exposure(exposure_id: int, stores: Stores) -> Iterator[str]:
     for summary in summaries.values():
         if summary.verdict is not None:
             yield f"verdict on {exposure_id}: {summary.verdict.text}"
-        if rows := describe_measured_rows(summary.metrics.get("measured_fraction"), summary.control):
-            yield rows
-    progress = {pipeline: summary.detectors for pipeline, summary in summaries.items()}
-    reasons: list[str] = []
+        if measured_rows_note := describe_measured_rows(summary.metrics.get("measured_fraction"), summary.control):
+            yield measured_rows_note
+    statuses_by_pipeline = {pipeline: summary.detectors for pipeline, summary in summaries.items()}
+    delay_reasons: list[str] = []
     if not summaries or not all(summary.n_finished == len(summary.detectors) for summary in summaries.values()):
-        for key in stores.board.recent(MAX_RECENT):
-            if (key.run, key.exposure_id) == (PROMPT, exposure_id) and (batch := stores.board.state(key)):
-                progress[key.pipeline] = batch.detectors
+        for batch_key in stores.board.recent(MAX_RECENT):
+            if (batch_key.run, batch_key.exposure_id) == (PROMPT, exposure_id) and (
+                batch := stores.board.state(batch_key)
+            ):
+                statuses_by_pipeline[batch_key.pipeline] = batch.detectors
         status = stores.board.status()
-        reasons = [f"jobs wait: {reason}" for reason in stores.board.execute(explain_waiting_jobs, status)]
-        reasons += [] if status.leader else [NO_HEAD]
-        reasons += [NO_GATHER] if stores.board.execute(count_overdue_summaries, status) else []
-    for pipeline, detectors in progress.items():
+        delay_reasons = [f"jobs wait: {reason}" for reason in stores.board.execute(explain_waiting_jobs, status)]
+        delay_reasons += [] if status.leader else [NO_HEAD]
+        delay_reasons += [NO_GATHER] if stores.board.execute(count_overdue_summaries, status) else []
+    for pipeline, detectors in statuses_by_pipeline.items():
         yield f"exposure {exposure_id} ({pipeline}): {_count_states(detectors)}"
-    if not progress:
+    if not statuses_by_pipeline:
         yield f"exposure {exposure_id} has no results, and is not in the job queue"
-    yield from reasons
+    yield from delay_reasons
 
 
 def _count_states(detectors: Mapping[int, DetectorStatus]) -> str:

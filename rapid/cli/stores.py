@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from rapid.stores.results.store import ResultsStore
     from rapid.system.settings import RoleSettings
 
-OUTAGE_S = 3.0
+CONNECT_TIMEOUT_S = 3.0
 """Timeout for reaching a server [s]. It is short because a person is waiting at the terminal."""
 
 MAX_IDS_PER_EVENT = 100
@@ -28,7 +28,7 @@ MAX_IDS_PER_EVENT = 100
 
 
 class Stores:
-    """The stores of one camera. Each is opened when a command first uses it.
+    """The settings, definition, results store and job queue of one camera. The stores are opened on first use.
 
     Parameters
     ----------
@@ -63,10 +63,13 @@ class Stores:
         """The camera's job queue."""
         from rapid.board.dispatch.board import Board
 
-        return Board(self.settings.redis_url, self.camera.name, outage_s=OUTAGE_S)
+        return Board(self.settings.redis_url, self.camera.name, outage_s=CONNECT_TIMEOUT_S)
 
     def notify(self, kind: str, *, what: str, **details: object) -> None:
-        """Notify displays of a change that is already stored. If Redis does not respond, print a warning."""
+        """Notify displays of a change that is already stored. If Redis does not respond, print a warning.
+
+        ``kind`` is the value of an `EventKind`, and ``what`` names the action, such as "excluded".
+        """
         from rapid.board.dispatch.models import EventKind
         from rapid.errors import StoreError
 
@@ -82,14 +85,14 @@ class Stores:
         return self
 
     def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+        self, error_type: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
         for name in ("results", "board"):
             if name in vars(self):
                 vars(self)[name].close()
 
 
-def open_board(camera: str | None, redis: str | None, data: Path | None = None) -> "Board":
+def open_job_queue(camera: str | None, redis: str | None, data: Path | None = None) -> "Board":
     """Return a camera's job queue. The camera's definition is not needed if roles are already using that queue."""
     from rapid.board.dispatch.board import Board
     from rapid.definitions.camera.store import camera_name
@@ -98,14 +101,14 @@ def open_board(camera: str | None, redis: str | None, data: Path | None = None) 
 
     settings = make_settings(camera=camera, redis_url=redis, data=data)
     try:
-        return Board(settings.redis_url, camera_name(settings.camera), outage_s=OUTAGE_S)
+        return Board(settings.redis_url, camera_name(settings.camera), outage_s=CONNECT_TIMEOUT_S)
     except NotFoundError:
         # This command has no definition of the camera, but the roles may have loaded one from a file.
-        board = Board(settings.redis_url, settings.camera, outage_s=OUTAGE_S)
-        status = board.status()
+        job_queue = Board(settings.redis_url, settings.camera, outage_s=CONNECT_TIMEOUT_S)
+        status = job_queue.status()
         if status.leader or status.workers or status.counters:
-            return board
-        board.close()
+            return job_queue
+        job_queue.close()
         raise
 
 
@@ -118,8 +121,8 @@ def whoami() -> str:
     return f"{name}@{socket.gethostname().split('.')[0]}"
 
 
-def find_site_camera() -> None:
-    """Register the camera of the settings or of the data folder, for a command that opens no store."""
+def register_site_camera() -> None:
+    """Make the camera of the site's settings or data folder available by name, for a command that opens no store."""
     if {"RAPID_CONFIG", "RAPID_CAMERA", "RAPID_DATA"} & os.environ.keys() or Path("rapid-data").is_dir():
         from rapid.system.camera import load_and_register_camera
         from rapid.system.settings import make_settings

@@ -1,4 +1,4 @@
-"""`rapid template`: make and list templates for the payload `difference`."""
+"""`rapid template`: make and list templates, the coadded reference images that image subtraction uses."""
 
 from collections import Counter
 from pathlib import Path
@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from rapid.cli.options import AsJson, CameraName, Data
+from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json
 from rapid.cli.stores import Stores
 from rapid.errors import ConfigurationError
@@ -19,9 +19,9 @@ if TYPE_CHECKING:
 
 app = typer.Typer(help="Make sky templates, for difference images.", no_args_is_help=True)
 
-SCALE_ARCSEC = 0.4
+DEFAULT_PIXEL_SCALE_ARCSEC = 0.4
 """Default pixel scale of new templates [arcsec]. Subtracting one from a 4000 x 4000 detector then takes a second."""
-MAX_SHOWN = 200
+MAX_LINES_SHOWN = 200
 
 Templates = Annotated[Path | None, typer.Option("--templates", help="Folder of templates [RAPID_TEMPLATES].")]
 
@@ -40,7 +40,8 @@ def build(
     templates: Templates = None,
     band: Annotated[str | None, typer.Option(help="Only this band; all bands by default.")] = None,
     detectors: Annotated[
-        str | None, typer.Option(help="Detectors, as a pattern (see `rapid patterns`); all detectors by default.")
+        str | None,
+        typer.Option(help="Detectors, as a CCD selection expression (see `rapid patterns`); all detectors by default."),
     ] = None,
     run: Annotated[str, typer.Option(help="Run whose results are used.")] = "prompt",
     min_exposures: Annotated[int, typer.Option(min=1, max=50, help="Minimum number of exposures for a template.")] = 3,
@@ -55,15 +56,15 @@ def build(
         float | None, typer.Option(min=0.02, max=10, help="Pixel scale, if the template folder is new [arcsec].")
     ] = None,
     camera: CameraName = None,
-    data: Data = None,
+    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Make templates from processed exposures.
 
     Example: rapid template build -e 2026112000010-2026112000030
 
-    The exposures need calibrated images, which the payload keep_calibrated stores. A new version supersedes an existing
-    template, and the old version is kept. The exit status is 1 if no template was made.
+    The exposures need calibrated images, which the pipeline step keep_calibrated stores. A new version supersedes an
+    existing template, and the old version is kept. The exit status is 1 if no template was made.
     """
     from payloads.difference.align import align
     from payloads.difference.build import build_templates
@@ -73,40 +74,43 @@ def build(
     from rapid.stores.products.store import open_products
 
     stores = Stores(camera, data=data, templates=templates)
-    folder, definition = _require_folder(stores.settings), stores.camera
+    folder, camera_definition = _require_folder(stores.settings), stores.camera
     if max_exposures < min_exposures:
         raise ConfigurationError("max_exposures", f"{max_exposures} is less than the {min_exposures} of min_exposures")
     exposure_ids = read_spec({"select": {"exposures": exposures}}).select.listed()
     with stores:
         results = stores.results  # fails before the folder is created if there is no store
-        store = make_store(folder, scale_arcsec=_choose_scale(folder, scale, definition))
+        store = make_store(folder, scale_arcsec=_choose_scale(folder, scale, camera_definition))
         inputs = find_inputs(
             results,
             open_products(stores.settings.products),
-            definition,
+            camera_definition,
             exposure_ids,
             run=run,
             band=band,
-            detectors=_parse_detectors(detectors, definition),
+            detectors=_parse_detectors(detectors, camera_definition),
             max_fwhm_arcsec=max_fwhm,
         )
-    left_out = list(inputs.left_out)
+    rejected_images = list(inputs.left_out)
     reports: list[TileReport] = []
-    for name in sorted(inputs.by_band):
-        aligned, unaligned = align(inputs.by_band[name])
-        left_out += unaligned
+    for band_name in sorted(inputs.by_band):
+        aligned, unaligned = align(inputs.by_band[band_name])
+        rejected_images += unaligned
         for report in build_templates(
-            aligned, store, band=name, min_exposures=min_exposures, max_exposures=max_exposures
+            aligned, store, band=band_name, min_exposures=min_exposures, max_exposures=max_exposures
         ):
             reports.append(report)
             if not as_json:
                 print(_format_tile(report))
     if as_json:
         print_json(
-            {"tiles": [_serialize_tile(report) for report in reports], "left_out": [vars(image) for image in left_out]}
+            {
+                "tiles": [_serialize_tile(report) for report in reports],
+                "left_out": [vars(image) for image in rejected_images],
+            }
         )
     else:
-        _print_left_out(left_out)
+        _print_rejected_images(rejected_images)
         n_made = sum(report.version is not None for report in reports)
         n_new = sum(report.is_new for report in reports)
         print(f"{n_made} templates in {folder}, {n_new} of them new")
@@ -122,8 +126,8 @@ def _choose_scale(folder: Path, scale: float | None, camera: "Camera") -> float:
         return scale
     if (folder / METADATA_FILE).exists():
         return TemplateStore(folder).metadata.scale_arcsec
-    pixel = camera.plate_scale_arcsec_per_mm * camera.detectors[0].pixel_mm
-    return round(pixel * max(1, round(SCALE_ARCSEC / pixel)), 4)
+    pixel_scale_arcsec = camera.plate_scale_arcsec_per_mm * camera.detectors[0].pixel_mm
+    return round(pixel_scale_arcsec * max(1, round(DEFAULT_PIXEL_SCALE_ARCSEC / pixel_scale_arcsec)), 4)
 
 
 def _parse_detectors(detectors: str | None, camera: "Camera") -> frozenset[int] | None:
@@ -148,13 +152,15 @@ def _serialize_tile(report: "TileReport") -> dict[str, Any]:
     return {**vars(report), "tile": report.tile.name}
 
 
-def _print_left_out(left_out: "list[RejectedImage]") -> None:
-    exposures: dict[str, set[int]] = {}
-    for image in left_out:
-        exposures.setdefault(image.reason, set()).add(image.exposure_id)
-    for reason, n_images in Counter(image.reason for image in left_out).most_common():
-        first = min(exposures[reason])
-        print(f"left out: {n_images} images of {len(exposures[reason])} exposures, first {first}: {reason}")
+def _print_rejected_images(rejected_images: "list[RejectedImage]") -> None:
+    exposures_by_reason: dict[str, set[int]] = {}
+    for image in rejected_images:
+        exposures_by_reason.setdefault(image.reason, set()).add(image.exposure_id)
+    for reason, n_images in Counter(image.reason for image in rejected_images).most_common():
+        first_exposure_id = min(exposures_by_reason[reason])
+        print(
+            f"left out: {n_images} images of {len(exposures_by_reason[reason])} exposures, first {first_exposure_id}: {reason}"
+        )
 
 
 @app.command("list")
@@ -188,12 +194,12 @@ def list_templates(
     print(f"{len(records)} templates, pixels of {store.metadata.scale_arcsec} arcsec, in {store.directory}")
     if n_mirrored := sum(record.is_mirrored for record in records):
         print(f"{n_mirrored} of them have a mirrored sky and are not used: build them again")
-    for record in records[:MAX_SHOWN]:
+    for record in records[:MAX_LINES_SHOWN]:
         zero_point = f"{record.zero_point_mag:.2f} mag" if record.zero_point_mag is not None else "no zero point"
         print(
             f"{record.band:3} {record.tile.name}  v{record.version:04d}  {record.ra_deg:9.4f} {record.dec_deg:+9.4f}  "
             f"{len(record.exposures):3} exposures  {record.covered_fraction:6.1%}  {record.fwhm_arcsec:.2f} arcsec  {zero_point}"
             + ("  mirrored" if record.is_mirrored else "")
         )
-    if len(records) > MAX_SHOWN:
-        print(f"  ... {len(records) - MAX_SHOWN} more (--json prints all)")
+    if len(records) > MAX_LINES_SHOWN:
+        print(f"  ... {len(records) - MAX_LINES_SHOWN} more (--json prints all)")

@@ -1,4 +1,4 @@
-"""Call a function with a timeout, for commands that must answer even if a store does not."""
+"""Call a function with a timeout, for commands that must finish even if a store does not respond."""
 
 import threading
 from collections.abc import Callable
@@ -7,11 +7,11 @@ from typing import TypeVar
 
 Result = TypeVar("Result")
 
-TIMEOUT_S = 10.0
+STORE_TIMEOUT_S = 10.0
 
 
-def start_call(function: Callable[[], Result]) -> Future[Result]:
-    """Start a call in the background; wait for it with ``result(TIMEOUT_S)``.
+def call_in_background(function: Callable[[], Result]) -> Future[Result]:
+    """Start a call in the background; wait for it with ``result(STORE_TIMEOUT_S)``.
 
     It runs in a daemon thread, because a call to an unresponsive disk cannot be interrupted and must not keep the command
     from exiting.

@@ -1,4 +1,4 @@
-"""`rapid up`: run all roles on one machine."""
+"""`rapid up`: run all of the system's processes (its "roles": head, workers, gather, display) on one machine."""
 
 import contextlib
 import os
@@ -12,7 +12,7 @@ import typer
 
 from rapid.base.runtime.process_start import begin_startup, end_startup
 from rapid.base.text.known_names import find_misspelled
-from rapid.cli.options import CameraName, Data, Host, Port, Raws
+from rapid.cli.options import CameraName, DataFolderOption, Host, Port, RawsOption
 from rapid.errors import ConfigurationError
 
 
@@ -21,8 +21,8 @@ def up(
         str | None, typer.Argument(help="Folder where raws arrive. The camera is inferred from their headers.")
     ] = None,
     camera: CameraName = None,
-    raws: Raws = None,
-    data: Data = None,
+    raws: RawsOption = None,
+    data: DataFolderOption = None,
     workers: Annotated[
         int | None, typer.Option(min=1, help="Number of workers; one per core by default [RAPID_WORKERS].")
     ] = None,
@@ -34,7 +34,9 @@ def up(
     ] = None,
     max_workers: Annotated[
         int | None,
-        typer.Option(min=1, help="Maximum number of workers that the display can set; twice the cores by default."),
+        typer.Option(
+            min=1, help="Maximum number of workers that users can scale to on the display; twice the cores by default."
+        ),
     ] = None,
     port: Port = None,
     host: Host = None,
@@ -97,13 +99,13 @@ def up(
     is_folder = "://" not in raws and not raws.startswith(BUTLER_PREFIX)
     if is_folder:
         raws = _make_absolute(raws)
-    if "camera" in settings.model_fields_set and settings.camera:  # the default, LSSTCam, is wrong for most sites
-        name = load_and_register_camera(settings.camera).name
+    if "camera" in settings.model_fields_set and settings.camera:  # ignore the default, LSSTCam, which suits few sites
+        camera_name = load_and_register_camera(settings.camera).name
     elif is_folder:
         from rapid.cli.up_camera import find_folder_camera
 
         _make_raws_folder(Path(raws))
-        name = load_and_register_camera(find_folder_camera(Path(raws), settings.data)).name
+        camera_name = load_and_register_camera(find_folder_camera(Path(raws), settings.data)).name
     else:
         raise typer.BadParameter("give --camera or set RAPID_CAMERA: it is inferred only from raws in a folder")
     check_pipelines(default_pipeline_registry(), trusted=packaged_pipeline_registry())
@@ -115,50 +117,51 @@ def up(
         SeeingMonitor(settings.seeing_monitor).check()
     if is_folder:
         _make_raws_folder(Path(raws))
-    settings = settings.model_copy(update={"camera": name, "raws": raws})
-    starts_redis = redis == "" or "redis_url" not in settings.model_fields_set
-    if redis is None and not starts_redis:
-        Board(
-            settings.redis_url, name, outage_s=3.0
-        ).ping()  # fail early if the URL is that of an earlier, stopped `rapid up`
-    save_definition(settings.data, name)
+    settings = settings.model_copy(update={"camera": camera_name, "raws": raws})
+    should_start_redis = redis == "" or "redis_url" not in settings.model_fields_set
+    if redis is None and not should_start_redis:
+        # Fail early if the URL is left over from an earlier `rapid up`, whose Redis server has stopped.
+        Board(settings.redis_url, camera_name, outage_s=3.0).ping()
+    save_definition(settings.data, camera_name)
     if needs_ingest(settings):
         check_ingest(settings)
-    has_access = bool(settings.token or settings.proxy_header or settings.trusted_proxies)
-    if has_access:
+    has_authentication = bool(settings.token or settings.proxy_header or settings.trusted_proxies)
+    if has_authentication:
         make_access(settings)  # validate now, or the display would fail and be restarted forever
     check_port("port", settings.host, settings.port)
     if settings.metrics_port:
         check_port("metrics_port", settings.metrics_host or LOOPBACK, settings.metrics_port)
-    pool_workers = find_dedicated_pools(default_pipeline_registry(), camera=name)
+    pool_workers = find_dedicated_pools(default_pipeline_registry(), camera=camera_name)
     if wavefront_workers is not None:
         pool_workers["wavefront"] = wavefront_workers
-    supervisor = Supervisor(settings, n_workers=workers, pool_workers=pool_workers, embedded=starts_redis)
+    supervisor = Supervisor(settings, n_workers=workers, pool_workers=pool_workers, embedded=should_start_redis)
     supervisor.on_restart = lambda role, status: print(
         f"{role} ended with status {status}; restarting it. Its last log lines:\n{supervisor.read_log_tail(role)}",
         file=sys.stderr,
     )
     stop = threading.Event()
-    for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, lambda *_: stop.set())
+    for signal_number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(signal_number, lambda *_: stop.set())
     pool_note = "".join(f", {n} for {pool}" for pool, n in pool_workers.items() if n)
-    scaler = Scaler(supervisor, name, max_workers=max(max_workers or get_max_workers(workers), workers))
+    scaler = Scaler(supervisor, camera_name, max_workers=max(max_workers or get_max_workers(workers), workers))
     ingest_note = ", ingest" if needs_ingest(settings) else ""
     print(
-        f"rapid: starting head, gather{ingest_note}, {workers} worker{'s' * (workers != 1)}{pool_note} and display for {name}; data in {settings.data}",
+        f"rapid: starting head, gather{ingest_note}, {workers} worker{'s' * (workers != 1)}{pool_note} and display for {camera_name}; data in {settings.data}",
         flush=True,
     )
-    with contextlib.ExitStack() as at_exit:
-        at_exit.callback(supervisor.stop)
-        at_exit.callback(scaler.stop)
+    with contextlib.ExitStack() as exit_stack:
+        exit_stack.callback(supervisor.stop)
+        exit_stack.callback(scaler.stop)
         supervisor.start()
-        at_exit.enter_context(
-            write_running_settings(settings.data, {"camera": name, "raws": raws, "redis_url": supervisor.redis_url})
+        exit_stack.enter_context(
+            write_running_settings(
+                settings.data, {"camera": camera_name, "raws": raws, "redis_url": supervisor.redis_url}
+            )
         )
         scaler.start()
         threading.Thread(
             target=report_worker_startup,
-            args=(supervisor.redis_url, name),
+            args=(supervisor.redis_url, camera_name),
             kwargs={
                 "n_workers": sum(role.startswith("worker-") for role in supervisor.role_names),
                 "report": lambda text: print(f"workers   {text}", flush=True),
@@ -171,7 +174,7 @@ def up(
             print(f"display   {url}", flush=True)
             if "host" not in settings.model_fields_set:
                 print("          only from this computer; --host 0.0.0.0 lets others open it", flush=True)
-            if not has_access:
+            if not has_authentication:
                 print(
                     "          read-only; to acknowledge alerts or write notes, start with RAPID_TOKEN=SECRET",
                     flush=True,
@@ -189,12 +192,12 @@ def up(
 
 def _make_raws_folder(raws: Path) -> None:
     """Create the folder of raws if it is missing, and print a notice. Reject a probable typo of an existing path."""
-    missing = next((folder for folder in (*reversed(raws.parents), raws) if not folder.exists()), None)
-    if missing is None:
+    first_missing_folder = next((folder for folder in (*reversed(raws.parents), raws) if not folder.exists()), None)
+    if first_missing_folder is None:
         return
-    sibling_folders = [path.name for path in missing.parent.glob("*") if path.is_dir()]
-    if suggestion := find_misspelled(missing.name, sibling_folders, min_letters=3):
-        suggested_path = missing.with_name(suggestion) / raws.relative_to(missing)
+    sibling_folders = [path.name for path in first_missing_folder.parent.glob("*") if path.is_dir()]
+    if suggestion := find_misspelled(first_missing_folder.name, sibling_folders, min_letters=3):
+        suggested_path = first_missing_folder.with_name(suggestion) / raws.relative_to(first_missing_folder)
         raise ConfigurationError(
             "raws", f"there is no folder {raws}; did you mean {suggested_path}? If not, create it first"
         )

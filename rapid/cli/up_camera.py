@@ -8,7 +8,7 @@ from rapid.definitions.camera.guesses import find_guesses
 from rapid.errors import ConfigurationError, NotFoundError
 from rapid.system.camera_definitions import CAMERAS_FOLDER
 
-POLL_S = 1.0
+POLL_INTERVAL_S = 1.0
 """Polling interval while the folder has no raw [s]."""
 
 
@@ -29,21 +29,23 @@ def find_folder_camera(raws: Path, data: Path) -> str:
         return inferred.camera.name
     origin = "inferred from the headers and saved as" if inferred.is_new else "as described in"
     print(f"camera    {inferred.camera.name}, {origin} {inferred.path}", flush=True)
-    guessed = dict.fromkeys(guess.key for guess in find_guesses(inferred.path.read_text(encoding="utf-8")) if guess.key)
-    if guessed:
-        print(f"          guessed: {', '.join(guessed)}. To correct them, edit that file and restart.", flush=True)
+    guessed_keys = dict.fromkeys(
+        guess.key for guess in find_guesses(inferred.path.read_text(encoding="utf-8")) if guess.key
+    )
+    if guessed_keys:
+        print(f"          guessed: {', '.join(guessed_keys)}. To correct them, edit that file and restart.", flush=True)
     if inferred.question:
         print(f"question  {inferred.question}", flush=True)
     return str(inferred.path)
 
 
 def _wait_for_camera(raws: Path, data: Path) -> InferredCamera:
-    is_announced = False
+    has_printed_notice = False
     while True:
         try:
             return infer_camera(find_raws([raws], skipped=[data]), data / CAMERAS_FOLDER)
         except NotFoundError:
-            if not is_announced:
+            if not has_printed_notice:
                 print(f"rapid: waiting for the first raw in {raws} to infer the camera (or give --camera)", flush=True)
-            is_announced = True
-            threading.Event().wait(POLL_S)
+            has_printed_notice = True
+            threading.Event().wait(POLL_INTERVAL_S)

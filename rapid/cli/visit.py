@@ -1,4 +1,4 @@
-"""`rapid visit`: announce exposures before they are taken, cancel and list announcements."""
+"""`rapid visit`: announce a visit (a group of exposures) before it is taken; cancel and list announcements."""
 
 import asyncio
 import sys
@@ -7,7 +7,7 @@ from typing import Annotated
 
 import typer
 
-from rapid.cli.options import CameraName, Redis
+from rapid.cli.options import CameraName, RedisUrlOption
 from rapid.cli.output import print_json
 
 visit = typer.Typer(
@@ -23,7 +23,7 @@ visit = typer.Typer(
 def announce(
     file: Annotated[Path, typer.Argument(help="JSON file with a nextVisit message, or - for standard input.")],
     camera: CameraName = None,
-    redis: Redis = None,
+    redis: RedisUrlOption = None,
 ) -> None:
     """Announce a visit.
 
@@ -60,7 +60,9 @@ def announce(
 
 @visit.command()
 def cancel(
-    group: Annotated[str, typer.Argument(help="groupId of the visit.")], camera: CameraName = None, redis: Redis = None
+    group: Annotated[str, typer.Argument(help="groupId of the visit.")],
+    camera: CameraName = None,
+    redis: RedisUrlOption = None,
 ) -> None:
     """Cancel an announcement. The exit status is 1 if there is none.
 
@@ -76,7 +78,7 @@ def cancel(
 
 
 @visit.command("list")
-def list_(camera: CameraName = None, redis: Redis = None) -> None:
+def list_(camera: CameraName = None, redis: RedisUrlOption = None) -> None:
     """List announced visits and the exposures of their groups, as JSON.
 
     Example: rapid visit list --camera LSSTCam

@@ -1,4 +1,4 @@
-"""`rapid warm-up`: compile all kernels, so that workers start at once."""
+"""`rapid warm-up`: compile all numba kernels in advance, so that workers start without delay."""
 
 import contextlib
 import os
@@ -9,7 +9,7 @@ from typing import Annotated
 
 import typer
 
-from rapid.cli.compilations import showing_compilations
+from rapid.cli.compilations import show_compilation_progress
 from rapid.cli.output import print_json
 
 EXPECTED_N_KERNELS = 34
@@ -19,13 +19,13 @@ SECOND_COMPILER_CODE = "from replay.simulated.all_kernels import compile_in_reve
 
 
 def warm_up(as_json: Annotated[bool, typer.Option("--json", help="Print seconds by step as JSON.")] = False) -> None:
-    """Compile all kernels that are not compiled yet, for example when you build an image.
+    """Compile all kernels that are not compiled yet, for example when you build a container image.
 
     Example: NUMBA_CACHE_DIR=/opt/rapid/kernels rapid warm-up
 
     A simulated raw of each kind goes through its pipeline. NUMBA_CACHE_DIR names the folder for the kernels.
     """
-    with showing_compilations(n_usual=EXPECTED_N_KERNELS), _run_second_compiler():
+    with show_compilation_progress(n_expected=EXPECTED_N_KERNELS), _run_second_compiler():
         from replay.simulated.all_kernels import compile_all_kernels
 
         durations = compile_all_kernels(report=lambda text: print(text, file=sys.stderr))

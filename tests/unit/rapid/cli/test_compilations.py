@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from payloads.kernel import progress
-from rapid.cli.compilations import CLEAR_LINE, showing_compilations
+from rapid.cli.compilations import CLEAR_LINE, show_compilation_progress
 from rapid.cli.warm_up import SECOND_COMPILER_CODE
 
 
@@ -33,7 +33,7 @@ def test_a_command_reports_that_it_compiles(monkeypatch, output, expected):
     monkeypatch.setattr(sys, "stderr", output)
     n_kept = iter((0, 0, 30))
     monkeypatch.setattr("payloads.kernel.store.count_kernels", lambda: next(n_kept))
-    with showing_compilations(n_usual=90):
+    with show_compilation_progress(n_expected=90):
         for name in ("first", "_second"):
             with progress.report_compiling(f"module.{name}"):
                 pass
@@ -42,13 +42,13 @@ def test_a_command_reports_that_it_compiles(monkeypatch, output, expected):
 
 def test_an_upgrade_is_reported_without_an_estimate_of_a_minute(monkeypatch, capsys):
     monkeypatch.setattr("payloads.kernel.store.count_kernels", lambda: 100)
-    with showing_compilations(), progress.report_compiling("module.changed"):
+    with show_compilation_progress(), progress.report_compiling("module.changed"):
         pass
     assert capsys.readouterr().err == "Compiling new kernels, once on this machine\n"
 
 
 def test_a_command_that_compiles_nothing_prints_nothing(capsys):
-    with showing_compilations():
+    with show_compilation_progress():
         pass
     assert capsys.readouterr() == ("", "")
 

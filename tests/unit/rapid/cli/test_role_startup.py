@@ -18,7 +18,7 @@ async def role(settings):
     await asyncio.sleep(0.1)
     print(gc.isenabled(), "rich" in sys.modules)
 
-roles.STARTUP_S, run.run_head = 0.05, role
+roles.STARTUP_DURATION_S, run.run_head = 0.05, role
 roles.head()
 """
 ERROR = """

@@ -6,7 +6,7 @@ from astropy.io import fits
 
 from payloads.isr.assemble import assemble
 from payloads.raw.segments import SegmentReader
-from rapid.cli.camera_new import find_unreadable, write_new_camera
+from rapid.cli.camera_new import explain_read_failure, write_new_camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.fits_header import scan
@@ -73,7 +73,7 @@ def test_amps_of_any_order_and_overscan_make_the_image(tmp_path, monkeypatch, or
     fits.HDUList([fits.PrimaryHDU(header=fits.Header(KEYS | {"GAIN": 0.0})), *amps]).writeto(raw)
     path, _ = write_new_camera([raw])
     camera = load_camera(str(path.resolve()))
-    assert find_unreadable(path, [raw]) is None
+    assert explain_read_failure(path, [raw]) is None
     _, structure = read_info(raw.read_bytes(), uri=str(raw), camera=camera)
     detector = camera.detectors[0]
     segments = SegmentReader().read(structure, detector)
@@ -151,4 +151,4 @@ def test_a_binned_gemini_mosaic_has_the_right_sky_positions(tmp_path, monkeypatc
     assert [item.x_mm for item in camera.detectors] == pytest.approx([-0.03 * 2 * N, 0.0, 0.03 * 2 * N])
     assert (camera.pixel_scale_arcsec, camera.filters) == (pytest.approx(0.16), ("r_G0326",))
     assert {question.split(":")[0] for question in questions} <= {"parity", "saturation_e"}
-    assert find_unreadable(path, [tmp_path / "raw.fits"]) is None
+    assert explain_read_failure(path, [tmp_path / "raw.fits"]) is None
