@@ -105,6 +105,7 @@ def compare(
             results, camera_definition.name, before=before, after=after, nights=nights, tolerances=allowed_differences
         )
         verdict_pairs = compare_verdicts(results, camera_definition.name, before=before, after=after, nights=nights)
+    # is_same_word says whether both runs gave the exposure the same grade.
     changed_verdicts = [pair for pair in verdict_pairs if not pair.is_same_word]
     if html is not None:
         try:

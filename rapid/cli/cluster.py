@@ -78,7 +78,8 @@ def status(
     else:
         detector_names = {detector.id: detector.name for detector in camera_definition.detectors}
         print("\n".join(_format_status(cluster_status, detector_names)))
-    if redis_error or cluster_status.unowned or any(row.has_problem for row in cluster_status.pods):
+    detectors_without_worker = cluster_status.unowned
+    if redis_error or detectors_without_worker or any(row.has_problem for row in cluster_status.pods):
         raise typer.Exit(1)
 
 
@@ -100,11 +101,11 @@ def _format_status(cluster_status: Any, detector_names: dict[int, str]) -> list[
         lines.append(
             f"{row.pod.name:32} {row.pod.phase:9} {ready:5} {row.pod.restarts:>8}  {state:8} {heartbeat_age:>9}  {details}".rstrip()
         )
-    if cluster_status.strangers:
-        lines.append(f"registered workers without a pod here: {', '.join(cluster_status.strangers)}")
-    if cluster_status.unowned:
+    if workers_without_pod := cluster_status.strangers:
+        lines.append(f"registered workers without a pod here: {', '.join(workers_without_pod)}")
+    if detectors_without_worker := cluster_status.unowned:
         lines.append(
-            f"detectors without a worker: {', '.join(detector_names.get(n, str(n)) for n in cluster_status.unowned)}"
+            f"detectors without a worker: {', '.join(detector_names.get(n, str(n)) for n in detectors_without_worker)}"
         )
     if cluster_status.board_error:
         lines.append(f"Redis did not respond: {cluster_status.board_error}")

@@ -293,7 +293,8 @@ def _format_summary(record: RequestRecord) -> str:
         f"{created_at}  {record.request_id:22} {record.state.value:10} {progress:>10}  {record.source:6} {one_line(record.asked_by):12}"
     ]
     columns += [label] if label else []
-    columns += [f"waits for {record.progress.lacks}"] if record.progress.lacks and not record.state.is_final else []
+    missing_inputs = record.progress.lacks
+    columns += [f"waits for {missing_inputs}"] if missing_inputs and not record.state.is_final else []
     columns += [f"[{record.error.code}] {one_line(record.error.message)}"] if record.error else []
     return " ".join(columns).rstrip()
 

@@ -113,6 +113,7 @@ def _format_queues_and_workers(status: Any) -> list[str]:
         "",
         f"{'pool':14}{'current':>9}{'backlog':>9}{'idle workers':>14}",
     ]
+    # queue.current counts the jobs of the newest exposure, and queue.parked the idle workers.
     lines += [f"{queue.pool:14}{queue.current:>9}{queue.backlog:>9}{queue.parked:>14}" for queue in status.queues]
     lines += ["", f"{'worker':28}{'state':8}{'seen':>9}  job"]
     lines += [

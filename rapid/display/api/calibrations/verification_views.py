@@ -159,8 +159,7 @@ def make_detector_tests(verified_item: VerifiedItemView, result: DetectorResult)
                 warn=None if test.warn is None else str(test.warn),
                 error=None if test.error is None else str(test.error),
                 reason=test.reason,
-                note=test.note
-                or test.within_uncertainty_note,  # by_chance explains a pass outside the limits as a statistical fluctuation
+                note=test.note or test.within_uncertainty_note,
             )
             for test in verification.results()
         ],
