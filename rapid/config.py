@@ -84,8 +84,8 @@ def expand_home(path: str) -> str:
     return os.path.expanduser(path)  # noqa: PTH111 - pathlib would normalise text that is not a path
 
 
-SettingsT = TypeVar("SomeSettings", bound=BaseSettings)
-ModelT = TypeVar("Table", bound=BaseModel)
+SettingsT = TypeVar("SettingsT", bound=BaseSettings)
+ModelT = TypeVar("ModelT", bound=BaseModel)
 
 
 @dataclass(frozen=True)

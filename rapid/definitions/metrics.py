@@ -121,7 +121,9 @@ class MetricTable(FrozenModel):
             metrics[name] = metrics[name].updated_with(metric) if name in metrics else metric
         return MetricTable(units=self.units | other.units, metrics=metrics)
 
-    with_more = updated_with  # its former name
+    def with_more(self, other: "MetricTable") -> "MetricTable":
+        """Call `updated_with`, by its former name."""
+        return self.updated_with(other)
 
     def describe(self, name: str) -> MetricDescription:
         """Return the description of a metric, from its entry and from its name."""
