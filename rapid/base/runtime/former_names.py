@@ -557,6 +557,8 @@ FORMER_NAMES = {
         "SummaryFacts": "replay.recording.models:RecordedSummary",
         "Recording": "replay.recording.models:Recording",
     },
+    "rapid.publish.rubintv.decide": {"row_of": "make_row"},
+    "replay.simulated.fits_writer": {"write_whole": "write_atomically"},
 }
 """For each module, the current name of each object that was renamed or moved, by its former name.
 
