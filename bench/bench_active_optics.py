@@ -25,7 +25,7 @@ CORNER_DETECTORS = [191, 192, 195, 196, 199, 200, 203, 204]
 POLL_S = 0.25
 TIMEOUT_S = 1800.0
 SETTLE_S = 5.0
-"""Pause between two exposures, in which the plots of the first are drawn."""
+"""Wait between two exposures, during which the plots of the earlier one are drawn [s]."""
 
 
 def simulate_raws(folder: Path, n_exposures: int) -> dict[int, list[Path]]:
@@ -52,7 +52,7 @@ def read_roles_cpu_s() -> float:
 
 
 def wait_for_tables(butler: Butler, visit: int) -> int:
-    """Poll the chain until it has the four tables of a visit, and return the number of donut pairs behind them."""
+    """Poll the Butler's chained collection until it has the four tables of a visit; return their number of donut pairs."""
     deadline = time.monotonic() + TIMEOUT_S
     while time.monotonic() < deadline:
         with contextlib.suppress(MissingCollectionError, MissingDatasetTypeError):

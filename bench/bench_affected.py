@@ -26,7 +26,7 @@ from rapid.stores.calibs.affected.store import ProvenanceStore
 from rapid.stores.results.store import open_results
 from tests.support.postgres import serve_postgres
 
-Write = Callable[[str, str, Iterable[tuple[Any, ...]]], None]
+RowWriter = Callable[[str, str, Iterable[tuple[Any, ...]]], None]
 """A function that inserts rows, given the table's name and its comma-separated columns."""
 
 CAMERA, N_DETECTORS = "LSSTCam", 189
@@ -38,20 +38,20 @@ def make_day_obs(day_index: int) -> int:
     return int(f"{FIRST_DAY + timedelta(days=day_index):%Y%m%d}")
 
 
-def calib_id(kind: str, detector: int, day: int) -> str:
+def make_calib_id(kind: str, detector: int, day: int) -> str:
     return f"{CAMERA}-{detector:03d}-{kind}-{day}T200000-v1"
 
 
-def make_sqlite_writer(connection: sqlite3.Connection) -> Write:
+def make_sqlite_writer(connection: sqlite3.Connection) -> RowWriter:
     def write(table: str, columns: str, rows: Iterable[tuple[Any, ...]]) -> None:
-        marks = ", ".join("?" * len(columns.split(",")))
-        connection.executemany(f"INSERT INTO {table} ({columns}) VALUES ({marks})", rows)  # noqa: S608 - our own names
+        placeholders = ", ".join("?" * len(columns.split(",")))
+        connection.executemany(f"INSERT INTO {table} ({columns}) VALUES ({placeholders})", rows)  # noqa: S608 - our own names
         connection.commit()
 
     return write
 
 
-def make_postgres_writer(url: str) -> Write:
+def make_postgres_writer(url: str) -> RowWriter:
     import psycopg
 
     def write(table: str, columns: str, rows: Iterable[tuple[Any, ...]]) -> None:
@@ -64,19 +64,21 @@ def make_postgres_writer(url: str) -> Write:
     return write
 
 
-def fill(write: Write, n_days: int, per_day: int, busy_day: int, busy: int) -> tuple[int, int]:
-    """Write results and their uses of calibs; return the numbers of both."""
-    number = {}
+def write_results_and_calib_uses(
+    write: RowWriter, n_days: int, n_exposures_per_day: int, busy_day_index: int, n_busy_day_exposures: int
+) -> tuple[int, int]:
+    """Write detector results and the record of which calibs each one used; return the numbers of results and of uses."""
+    row_id_by_calib = {}
     for day_index in range(n_days):
         for kind in KINDS:
             for detector in range(N_DETECTORS):
-                number[calib_id(kind, detector, make_day_obs(day_index))] = len(number) + 1
-    write("calib_name", "id, calib_id", ((n, name) for name, n in number.items()))
+                row_id_by_calib[make_calib_id(kind, detector, make_day_obs(day_index))] = len(row_id_by_calib) + 1
+    write("calib_name", "id, calib_id", ((n, name) for name, n in row_id_by_calib.items()))
     # A flat is built with bias and dark, a dark with the bias.
     parents = (
         (
-            number[calib_id(parent, detector, make_day_obs(day_index))],
-            number[calib_id(kind, detector, make_day_obs(day_index))],
+            row_id_by_calib[make_calib_id(parent, detector, make_day_obs(day_index))],
+            row_id_by_calib[make_calib_id(kind, detector, make_day_obs(day_index))],
         )
         for day_index in range(n_days)
         for detector in range(N_DETECTORS)
@@ -86,10 +88,10 @@ def fill(write: Write, n_days: int, per_day: int, busy_day: int, busy: int) -> t
     results, uses = [], []
     for day_index in range(n_days):
         day = make_day_obs(day_index)
-        for seq_num in range(1, (busy if day_index == busy_day else per_day) + 1):
+        for seq_num in range(1, (n_busy_day_exposures if day_index == busy_day_index else n_exposures_per_day) + 1):
             for detector in range(N_DETECTORS):
                 results.append((len(results) + 1, day, seq_num, day * 100_000 + seq_num, detector))
-                uses += [(number[calib_id(kind, detector, day)], len(results)) for kind in KINDS]
+                uses += [(row_id_by_calib[make_calib_id(kind, detector, day)], len(results)) for kind in KINDS]
     rows = ((n, "prompt", CAMERA, d, s, e, "quicklook", ccd, "science", "{}") for n, d, s, e, ccd in results)
     columns = "id, run, camera, day_obs, seq_num, exposure, pipeline, detector, image_type, document"
     write("detector_result", columns, rows)
@@ -129,10 +131,12 @@ def main() -> None:
             measure(arguments, str(path), make_sqlite_writer(connection))
 
 
-def measure(arguments: argparse.Namespace, url: str, write: Write) -> None:
+def measure(arguments: argparse.Namespace, url: str, write: RowWriter) -> None:
     results = open_results(url)
     begin = time.perf_counter()
-    n_results, n_uses = fill(write, arguments.days, arguments.per_day, arguments.days // 2, arguments.busy)
+    n_results, n_uses = write_results_and_calib_uses(
+        write, arguments.days, arguments.per_day, arguments.days // 2, arguments.busy
+    )
     n_calibs = len(KINDS) * arguments.days * N_DETECTORS
     print(
         f"{results.engine.dialect.name}: {n_results} results, {n_uses} uses, {n_calibs} calibs, "
@@ -140,8 +144,8 @@ def measure(arguments: argparse.Namespace, url: str, write: Write) -> None:
     )
     store = ProvenanceStore(results.engine)
     day = make_day_obs(arguments.days // 2)
-    time_search(store, "a flat of one detector", calib_id("flat-r_57", 94, day))
-    time_search(store, "a bias of one detector, and the calibs built with it", calib_id("bias", 94, day))
+    time_search(store, "a flat of one detector", make_calib_id("flat-r_57", 94, day))
+    time_search(store, "a bias of one detector, and the calibs built with it", make_calib_id("bias", 94, day))
     time_search(store, "a flat of every detector", f"{CAMERA}-*-flat-r_57-{day}T200000-v1")
     time_search(store, "a bias of every detector, and the calibs built with it", f"{CAMERA}-*-bias-{day}T200000-v1")
     results.close()

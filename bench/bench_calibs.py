@@ -31,20 +31,20 @@ N_SCIENCE = 4
 MEMORY_INTERVAL_S = 0.02
 
 
-def measure_own_memory(processes: list[psutil.Process]) -> int:
+def measure_private_memory(processes: list[psutil.Process]) -> int:
     """Return the resident memory of some processes without mapped files [byte]."""
     return sum(memory.rss - memory.shared for memory in (process.memory_info() for process in processes))
 
 
 @contextmanager
-def watch_memory(workers: list[list[psutil.Process]]) -> Iterator[list[int]]:
+def sample_worker_memory(workers: list[list[psutil.Process]]) -> Iterator[list[int]]:
     """Yield a list that receives the memory of the largest worker at short intervals."""
     samples: list[int] = []
     stop = threading.Event()
 
     def sample() -> None:
         while not stop.wait(MEMORY_INTERVAL_S):
-            samples.append(max(map(measure_own_memory, workers)))
+            samples.append(max(map(measure_private_memory, workers)))
 
     thread = threading.Thread(target=sample)
     thread.start()
@@ -56,7 +56,7 @@ def watch_memory(workers: list[list[psutil.Process]]) -> Iterator[list[int]]:
 
 
 def deliver_science(system: System, exposures: list[StagedExposure]) -> list[Timing]:
-    """Deliver exposures one at a time to idle roles."""
+    """Deliver exposures one at a time, each after the roles have become idle; return their timings."""
     timings = []
     for exposure in exposures:
         wait_until_idle(system.supervisor)
@@ -88,7 +88,7 @@ def run_afternoon(system: System, exposures: list[StagedExposure], calibs: Path)
     print(f"quick look without calibs: {quick_look_s:.3f} core-s per CCD", flush=True)
     wait_until_idle(supervisor)
     before_s = measure_cpu_s(supervisor)
-    with watch_memory(workers) as calibration_memory:
+    with sample_worker_memory(workers) as calibration_memory:
         for exposure in exposures[N_SCIENCE:-N_SCIENCE]:
             system.deliver(exposure)
         system.wait_for_summary(lambda batch: batch.pipeline == "build_defects")
@@ -100,7 +100,7 @@ def run_afternoon(system: System, exposures: list[StagedExposure], calibs: Path)
         f"  by role: {', '.join(f'{role} {value / n_ccds:.2f}' for role, value in cpu_s.most_common(6))}",
         flush=True,
     )
-    with watch_memory(workers) as science_memory:
+    with sample_worker_memory(workers) as science_memory:
         first, *later = deliver_science(system, exposures[-N_SCIENCE:])
     later_cpu_s = statistics.median(timing.cpu_s.total() for timing in later)
     later_s = statistics.median(timing.summary_s for timing in later)
@@ -115,7 +115,7 @@ def run_afternoon(system: System, exposures: list[StagedExposure], calibs: Path)
         f"{first.summary_s / later_s:.2f} times their time to the summary\n"
         f"peak memory of a worker with its payload process, without mapped files: "
         f"{max(calibration_memory) / 1e6:.0f} MB while calibrating, {max(science_memory) / 1e6:.0f} MB afterwards; "
-        f"of that the parent process {max(measure_own_memory([parent]) for parent in parents) / 1e6:.0f} MB"
+        f"of that the parent process {max(measure_private_memory([parent]) for parent in parents) / 1e6:.0f} MB"
     )
 
 

@@ -41,7 +41,7 @@ def make_frames(n_frames: int, n_rows: int) -> np.ndarray:
 
 
 def combine_with_rapid(frames: np.ndarray) -> np.ndarray:
-    """Return the clipped mean as a build computes it."""
+    """Return the clipped mean as the pipelines that build master calibs compute it."""
     box = Box(x0=0, y0=0, width=WIDTH, height=frames.shape[1])
     amp = load_camera("LSSTCam").by_id[94].amps[0].model_copy(update={"data": box, "trimmed": box})
     with ImageStack(frames.shape[1:]) as stack:
@@ -84,12 +84,12 @@ def main() -> None:
         begin_s = time.process_time()
         theirs = combine_with_ccdproc(frames, n_iterations)
         theirs_s = time.process_time() - begin_s
-        different = np.mean(~(np.abs(theirs - ours) <= TOLERANCE_E))
+        different_fraction = np.mean(~(np.abs(theirs - ours) <= TOLERANCE_E))
         print(
             f"  ccdproc, iterations: {n_iterations}: {theirs_s:.2f} core-s, {theirs_s / ours_s:.0f} times ours; "
-            f"{100 * (1 - different):.4f} % of the pixels agree within {TOLERANCE_E} electron"
+            f"{100 * (1 - different_fraction):.4f} % of the pixels agree within {TOLERANCE_E} electron"
         )
-    if different > MAX_DIFFERENT_FRACTION:
+    if different_fraction > MAX_DIFFERENT_FRACTION:
         sys.exit("The result differs from that of ccdproc.")
 
 

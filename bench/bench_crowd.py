@@ -1,4 +1,4 @@
-"""Measure an observer's requests while 1000 pages are open and 500 scripts wait, through a restart of Redis.
+"""Measure an observer's response times while 1000 pages are open, 500 scripts wait for results, and Redis restarts.
 
 python bench/bench_crowd.py [--pages 1000] [--scripts 500] [--exposures 1000]
 """

@@ -28,21 +28,21 @@ def make_raw(*, compressed: bool) -> bytes:
     rng = np.random.default_rng(1)
     amps = load_camera("LSSTCam").by_id[94].amps
     hdus = [fits.PrimaryHDU()]
-    kind = fits.CompImageHDU if compressed else fits.ImageHDU
+    hdu_class = fits.CompImageHDU if compressed else fits.ImageHDU
     for amp in amps:
         electrons = rng.standard_normal((amp.raw_height, amp.raw_width), dtype=np.float32) * 6.0
         sky = electrons[amp.data.slices]
         sky += 600.0 + np.sqrt(600.0) * rng.standard_normal(sky.shape, dtype=np.float32)
         pixels = np.rint(electrons / amp.gain + 23_000.0).astype(np.int32)
         hdus.append(
-            kind(pixels, name=f"Segment{amp.name[1:]}", **({"compression_type": "RICE_1"} if compressed else {}))
+            hdu_class(pixels, name=f"Segment{amp.name[1:]}", **({"compression_type": "RICE_1"} if compressed else {}))
         )
     buffer = io.BytesIO()
     fits.HDUList(hdus).writeto(buffer)
     return buffer.getvalue()
 
 
-def measure(action, n):
+def measure_cpu_ms(action, n):
     """Return the median, minimum and maximum CPU time of n runs [ms]."""
     times = []
     for _ in range(n):
@@ -52,7 +52,7 @@ def measure(action, n):
     return statistics.median(times), min(times), max(times)
 
 
-def compare(label: str, data: bytes, n: int) -> None:
+def compare_readers(label: str, data: bytes, n: int) -> None:
     amps = load_camera("LSSTCam").by_id[94].amps
     names = [f"Segment{amp.name[1:]}" for amp in amps]
     detector = load_camera("LSSTCam").by_id[94]
@@ -61,31 +61,31 @@ def compare(label: str, data: bytes, n: int) -> None:
         file.write(data)
         file.flush()
 
-        def ours():
+        def read_with_rapid():
             return reader.read(scan(data), detector).pixels
 
-        def by_astropy():
+        def read_with_astropy():
             with fits.open(io.BytesIO(data), memmap=False) as hdus:
                 return [np.asarray(hdus[name].data).astype(np.int32, copy=False) for name in names]
 
-        def by_fitsio():
+        def read_with_fitsio():
             with fitsio.FITS(file.name) as hdus:
                 return [hdus[name].read() for name in names]
 
-        reference = ours().copy()
-        for other in (by_astropy, by_fitsio):
-            for mine, theirs in zip(reference, other(), strict=True):
+        reference = read_with_rapid().copy()
+        for peer_reader in (read_with_astropy, read_with_fitsio):
+            for mine, theirs in zip(reference, peer_reader(), strict=True):
                 if not np.array_equal(mine, theirs):
-                    sys.exit(f"{label}: {other.__name__} read other pixels")
+                    sys.exit(f"{label}: {peer_reader.__name__} read other pixels")
         print(f"{label}: {len(data) / 1e6:.1f} MB, equal pixels from all readers")
-        base, low, high = measure(ours, n)
-        print(f"  rapid    {base:7.1f} ms [{low:.1f}-{high:.1f}]")
+        rapid_ms, low, high = measure_cpu_ms(read_with_rapid, n)
+        print(f"  rapid    {rapid_ms:7.1f} ms [{low:.1f}-{high:.1f}]")
         copy = np.empty_like(reference)
-        median, low, high = measure(lambda: np.copyto(copy, reference), n)
+        median, low, high = measure_cpu_ms(lambda: np.copyto(copy, reference), n)
         print(f"  the pixels copied {median:7.1f} ms [{low:.1f}-{high:.1f}]")
-        for name, action in (("astropy", by_astropy), ("fitsio", by_fitsio)):
-            median, low, high = measure(action, max(3, n // 3))
-            print(f"  {name:8} {median:7.1f} ms [{low:.1f}-{high:.1f}]  {median / base:.1f} x")
+        for name, action in (("astropy", read_with_astropy), ("fitsio", read_with_fitsio)):
+            median, low, high = measure_cpu_ms(action, max(3, n // 3))
+            print(f"  {name:8} {median:7.1f} ms [{low:.1f}-{high:.1f}]  {median / rapid_ms:.1f} x")
 
 
 def main() -> None:
@@ -95,10 +95,10 @@ def main() -> None:
     arguments = parser.parse_args()
     if arguments.raws:
         for path in arguments.raws:
-            compare(path.name, path.read_bytes(), arguments.repeats)
+            compare_readers(path.name, path.read_bytes(), arguments.repeats)
         return
-    compare("Rice, 16 x 2048 x 576", make_raw(compressed=True), arguments.repeats)
-    compare("plain, 16 x 2048 x 576", make_raw(compressed=False), arguments.repeats)
+    compare_readers("Rice, 16 x 2048 x 576", make_raw(compressed=True), arguments.repeats)
+    compare_readers("plain, 16 x 2048 x 576", make_raw(compressed=False), arguments.repeats)
 
 
 if __name__ == "__main__":

@@ -33,12 +33,12 @@ from rapid.worker.pace import ClaimSizer
 
 N_JOBS = 189
 N_WORKERS = 2
-DAY = 20261120 * 100_000
+EXPOSURE_ID_BASE = 20261120 * 100_000
 SPAWN = multiprocessing.get_context("spawn")
 
 
-class System(Protocol):
-    """One way to run the jobs."""
+class QueueSystem(Protocol):
+    """A queue implementation that can run the benchmark's jobs."""
 
     def run_round(self, number: int) -> float:
         """Run 189 jobs and the gather; return seconds."""
@@ -46,7 +46,7 @@ class System(Protocol):
 
 
 def make_key(number: int) -> BatchKey:
-    return BatchKey(exposure_id=DAY + number, pipeline="quicklook")
+    return BatchKey(exposure_id=EXPOSURE_ID_BASE + number, pipeline="quicklook")
 
 
 def make_batch(number: int, detectors: range) -> BatchSpec:
@@ -58,17 +58,17 @@ def make_batch(number: int, detectors: range) -> BatchSpec:
 
 def rapid_worker(url: str, name: str) -> None:
     """Complete every job at once, as many at a time as `ClaimSizer` allows, and report the start time of ping jobs."""
-    worker, pace = WorkerSpec(worker_id=name), ClaimSizer()
+    worker, claim_sizer = WorkerSpec(worker_id=name), ClaimSizer()
     with Board(url, "LSSTCam") as board, redis.Redis.from_url(url) as client:
         while True:
-            jobs = board.claim_many(worker, pace.limit, timeout_s=60)
+            jobs = board.claim_many(worker, claim_sizer.limit, timeout_s=60)
             if jobs and jobs[0].image_type == "ping":
                 client.lpush("started", time.monotonic_ns())
             while jobs:
                 begin = time.perf_counter()
                 results = [(job, no_op(job)) for job in jobs]
-                pace.observe(time.perf_counter() - begin, len(jobs))
-                jobs = board.complete_many(results, claim_limit=pace.limit).following
+                claim_sizer.observe(time.perf_counter() - begin, len(jobs))
+                jobs = board.complete_many(results, claim_limit=claim_sizer.limit).following
 
 
 def no_op(_job: Job) -> dict[str, float]:
@@ -92,7 +92,7 @@ def bare_worker(url: str) -> None:
 
 
 @contextlib.contextmanager
-def processes(target: Any, *argument_lists: tuple[Any, ...]) -> Iterator[None]:
+def run_processes(target: Any, *argument_lists: tuple[Any, ...]) -> Iterator[None]:
     started = [SPAWN.Process(target=target, args=arguments, daemon=True) for arguments in argument_lists]
     for process in started:
         process.start()
@@ -135,7 +135,7 @@ class BareSystem:
         return time.perf_counter() - begin
 
 
-def measure(name: str, system: System, rounds: int) -> list[float]:
+def measure(name: str, system: QueueSystem, rounds: int) -> list[float]:
     """Return the time of each round [ms], without three warm-up rounds."""
     times = [system.run_round(number) * 1000 for number in range(1, rounds + 4)][3:]
     print(
@@ -150,7 +150,7 @@ def count_client_commands(client: redis.Redis) -> int:
     return sum(stats.get(f"cmdstat_{name}", {"calls": 0})["calls"] for name in ("fcall", "blpop"))
 
 
-def measure_idle(board: Board, client: redis.Redis, rounds: int) -> None:
+def measure_idle_latencies(board: Board, client: redis.Redis, rounds: int) -> None:
     """Print the latencies from enqueuing to the job's start, and from the last result to the gather, on an idle queue."""
     starts, gathers = [], []
     for number in range(rounds):
@@ -179,16 +179,16 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as folder, EmbeddedValkey(Path(folder)) as server:
         client = redis.Redis.from_url(server.url)
         if not selected or "bare" in selected:
-            with processes(bare_worker, *[(server.url,)] * N_WORKERS):
+            with run_processes(bare_worker, *[(server.url,)] * N_WORKERS):
                 medians["bare"] = statistics.median(measure("bare commands", BareSystem(server.url), rounds))
         if not selected or "rapid" in selected:
-            with processes(rapid_worker, *[(server.url, f"w{i}") for i in range(N_WORKERS)]):
+            with run_processes(rapid_worker, *[(server.url, f"w{i}") for i in range(N_WORKERS)]):
                 system = RapidSystem(server.url)
                 before = count_client_commands(client)
                 medians["rapid"] = statistics.median(measure("rapid", system, rounds))
                 per_round = (count_client_commands(client) - before) / (rounds + 3)
                 print(f"{'':20} {per_round:.0f} round trips an exposure of {N_JOBS} jobs, one of them the fan-out")
-                measure_idle(system.board, client, 300)
+                measure_idle_latencies(system.board, client, 300)
         for name, peer in dispatch_peers.PEERS.items():
             if (selected and name not in selected) or importlib.util.find_spec(peer.module) is None:
                 continue

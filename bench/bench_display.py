@@ -32,7 +32,7 @@ from tests.support.browser import open_browser
 DAY_OBS = 20261120
 PAGES = ("/", f"/night/{DAY_OBS}", "/focus", "/calibrations", "/cluster", f"/log/{DAY_OBS}", "/requests", "/control")
 
-WATCH_PAINTS = """
+RECORD_PAINTS_SCRIPT = """
 () => {
   window.seen = [];
   const note = () => requestAnimationFrame(() => {
@@ -91,14 +91,14 @@ class Viewer:
         try:
             while line := await reader.readline():
                 if line.startswith(b"data: ") and b'"exposures"' in line[:40]:
-                    now = time.time()  # noqa: TID251 - the same clock as the poster's
+                    now = time.time()  # noqa: TID251 - the same clock as the simulator's
                     for key in parse_finished(line):
                         self.arrivals.setdefault(key, now)
         finally:
             writer.close()
 
 
-class Poster:
+class ExposureSimulator:
     """Enqueues exposures and completes their jobs, and records the times."""
 
     def __init__(self, camera, redis_url: str, results, *, pace_s: float) -> None:
@@ -106,10 +106,10 @@ class Poster:
         self._board = Board(redis_url, camera.name)
         self._results = results
         self._pace_s = pace_s
-        self.done: dict[tuple[int, int], float] = {}
-        self.completed: dict[int, float] = {}
+        self.job_completion_times: dict[tuple[int, int], float] = {}
+        self.exposure_completion_times: dict[int, float] = {}
 
-    def night(self, n_exposures: int) -> None:
+    def play_night(self, n_exposures: int) -> None:
         detectors = sorted(self._camera.science_ids)
         pause = threading.Event()
         for seq_num in range(1, n_exposures + 1):
@@ -131,12 +131,12 @@ class Poster:
                 self._board.complete_many([(job, metrics | {"n_stars": job.detector}) for job in jobs])
                 now = time.time()  # noqa: TID251 - compared with a browser's clock on the same machine
                 for job in jobs:
-                    self.done[key.exposure_id, job.detector] = now
-                self.completed[seq_num] = now
+                    self.job_completion_times[key.exposure_id, job.detector] = now
+                self.exposure_completion_times[seq_num] = now
                 pause.wait(self._pace_s)
 
 
-def serve(camera: str, redis_url: str, folder: Path) -> tuple[subprocess.Popen, str]:
+def start_display(camera: str, redis_url: str, folder: Path) -> tuple[subprocess.Popen, str]:
     """Start a display in a process of its own; return it and its address."""
     command = [
         sys.executable,
@@ -190,21 +190,21 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as name, EmbeddedValkey(Path(name) / "valkey") as valkey:
         folder = Path(name)
         results = open_results(str(folder / "results.sqlite"))
-        poster = Poster(camera, valkey.url, results, pace_s=arguments.pace)
-        poster.night(1)  # so that the pages have something to paint
-        process, address = serve(camera.name, valkey.url, folder)
+        simulator = ExposureSimulator(camera, valkey.url, results, pace_s=arguments.pace)
+        simulator.play_night(1)  # so that the pages have something to paint
+        process, address = start_display(camera.name, valkey.url, folder)
         try:
             viewers, _, _ = run_viewers(address, arguments.viewers)
             with open_browser() as browser:
                 page = browser.new_page(viewport={"width": 1600, "height": 900})
                 page.goto(address)
                 page.locator("#live[data-link=live]").wait_for()
-                page.evaluate(WATCH_PAINTS)
-                night = threading.Thread(target=poster.night, args=(arguments.exposures,), daemon=True)
-                night.start()
+                page.evaluate(RECORD_PAINTS_SCRIPT)
+                night_thread = threading.Thread(target=simulator.play_night, args=(arguments.exposures,), daemon=True)
+                night_thread.start()
                 other = browser.new_page(viewport={"width": 1600, "height": 900})
                 paints: dict[str, list[float]] = {path: [] for path in PAGES}
-                while night.is_alive():
+                while night_thread.is_alive():
                     for path in PAGES:
                         other.goto(address + path, wait_until="load")
                         paint_ms = other.evaluate(
@@ -218,32 +218,41 @@ def main() -> None:
             process.terminate()
             process.wait(20)
             results.close()
-        report(viewers, poster, seen, paints, n_detectors=len(camera.science_ids))
+        report(viewers, simulator, seen, paints, n_detectors=len(camera.science_ids))
 
 
-def report(viewers, poster, seen, paints, *, n_detectors: int) -> None:
-    first_run = {key for key in poster.done if key[0] == DAY_OBS * 100_000 + 1}
-    frames = [
-        viewer.arrivals[key] - at
+def report(viewers, simulator, paint_records, paints, *, n_detectors: int) -> None:
+    warm_up_jobs = {key for key in simulator.job_completion_times if key[0] == DAY_OBS * 100_000 + 1}
+    stream_delays_s = [
+        viewer.arrivals[key] - completed_at
         for viewer in viewers
-        for key, at in poster.done.items()
-        if key in viewer.arrivals and key not in first_run
+        for key, completed_at in simulator.job_completion_times.items()
+        if key in viewer.arrivals and key not in warm_up_jobs
     ]
-    lost = sum(1 for viewer in viewers for key in poster.done if key not in viewer.arrivals and key not in first_run)
-    screen = []
-    for seq_num, at in poster.completed.items():
+    n_lost = sum(
+        1
+        for viewer in viewers
+        for key in simulator.job_completion_times
+        if key not in viewer.arrivals and key not in warm_up_jobs
+    )
+    screen_delays_s = []
+    for seq_num, completed_at in simulator.exposure_completion_times.items():
         shown = f"{n_detectors}/{n_detectors}"
-        when = next(
-            (ms / 1000 for ms, seq, text in seen if seq == f"{seq_num:06d}" and text == shown and ms / 1000 > at - 5),
+        painted_at = next(
+            (
+                ms / 1000
+                for ms, seq, text in paint_records
+                if seq == f"{seq_num:06d}" and text == shown and ms / 1000 > completed_at - 5
+            ),
             None,
         )
-        if when is not None and seq_num > 1:
-            screen.append(max(when - at, 0.0))
+        if painted_at is not None and seq_num > 1:
+            screen_delays_s.append(max(painted_at - completed_at, 0.0))
     print(
-        f"{len(viewers)} viewers, {len(poster.completed)} exposures of {n_detectors} detectors; {lost} results did not reach a viewer"
+        f"{len(viewers)} viewers, {len(simulator.exposure_completion_times)} exposures of {n_detectors} detectors; {n_lost} results did not reach a viewer"
     )
-    print_percentiles("completed job to a viewer's stream", frames, 200)
-    print_percentiles("last result of an exposure to the screen", screen, 200)
+    print_percentiles("completed job to a viewer's stream", stream_delays_s, 200)
+    print_percentiles("last result of an exposure to the screen", screen_delays_s, 200)
     for path, values in paints.items():
         print_percentiles(f"first paint of {path}", values, 1000)
     all_paints = [value for values in paints.values() for value in values]

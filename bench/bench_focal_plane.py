@@ -82,7 +82,7 @@ def build_calibs(raws: SharedPixelRaws, detector_id: int) -> dict[str, PackedCal
 
 def write_calibs(folder: Path, raws: SharedPixelRaws, valid_from: datetime) -> list[CalibRecord]:
     """Write four calib files for every CCD, and return their records."""
-    built = {number: build_calibs(raws, number) for number in {source.id for source in raws.sources.values()}}
+    built = {number: build_calibs(raws, number) for number in {donor.id for donor in raws.pixel_donors.values()}}
     with closing(open_results(f"{folder}.sqlite")) as results:
         store = CalibStore(folder, results)
         return [
@@ -94,8 +94,8 @@ def write_calibs(folder: Path, raws: SharedPixelRaws, valid_from: datetime) -> l
                 valid_from=valid_from,
                 physical_filter=FILTER if kind == "flat" else None,
             )
-            for number, source in raws.sources.items()
-            for kind, calib in built[source.id].items()
+            for number, donor in raws.pixel_donors.items()
+            for kind, calib in built[donor.id].items()
         ]
 
 

@@ -47,7 +47,7 @@ COMMANDS = ("status", f"night report {NIGHT - 1}")
 RAPID = (sys.executable, "-m", "rapid")
 
 
-def cpu_ms(processes: list[psutil.Process]) -> float:
+def read_cpu_ms(processes: list[psutil.Process]) -> float:
     """Return the CPU time of our ended children, and of some running processes with their children."""
     ended = resource.getrusage(resource.RUSAGE_CHILDREN)
     total_s = ended.ru_utime + ended.ru_stime
@@ -59,17 +59,17 @@ def cpu_ms(processes: list[psutil.Process]) -> float:
     return 1000 * total_s
 
 
-def cost_ms(action: Callable[[], object], processes: list[psutil.Process]) -> float:
+def measure_cpu_ms(action: Callable[[], object], processes: list[psutil.Process]) -> float:
     """Return the CPU time of an action."""
-    before = cpu_ms(processes)
+    before = read_cpu_ms(processes)
     own_s = time.process_time()
     action()
     own_ms = 1000 * (time.process_time() - own_s)
-    return own_ms + cpu_ms(processes) - before
+    return own_ms + read_cpu_ms(processes) - before
 
 
 @contextlib.contextmanager
-def ready_role(role: str, environment: dict[str, str]) -> Iterator[tuple[psutil.Process, httpx.Client]]:
+def start_role(role: str, environment: dict[str, str]) -> Iterator[tuple[psutil.Process, httpx.Client]]:
     """Start a role, and wait until it is ready."""
     port = str(free_port())
     environment = environment | {"RAPID_PORT": port, "RAPID_METRICS_PORT": port, "RAPID_METRICS_HOST": "127.0.0.1"}
@@ -88,7 +88,7 @@ def ready_role(role: str, environment: dict[str, str]) -> Iterator[tuple[psutil.
 
 
 def measure_season(folder: Path, url: str, n_nights: int, servers: list[psutil.Process]) -> dict[str, float]:
-    """Return the costs with a number of nights in a store."""
+    """Fill a results store with some nights; return the CPU times and memory of queries, roles, pages and commands."""
     costs = {}
     with contextlib.closing(open_results(url)) as store:
         fill_season(store, n_nights=n_nights)
@@ -99,7 +99,7 @@ def measure_season(folder: Path, url: str, n_nights: int, servers: list[psutil.P
             )
         }
         for name, query in (QUERIES | write).items():
-            costs[f"query: {name} [ms]"] = min(cost_ms(partial(query, store), servers) for _ in range(3))
+            costs[f"query: {name} [ms]"] = min(measure_cpu_ms(partial(query, store), servers) for _ in range(3))
     with EmbeddedValkey(folder / "valkey") as valkey:
         settings = {
             "RESULTS_URL": url,
@@ -111,18 +111,18 @@ def measure_season(folder: Path, url: str, n_nights: int, servers: list[psutil.P
         environment = os.environ | {f"RAPID_{name}": str(value) for name, value in settings.items()}
         (folder / "raws").mkdir()
         for role in ("head", "gather", "display"):
-            before = cpu_ms(servers)
-            with ready_role(role, environment) as (process, client):
-                costs[f"{role}: start [ms]"] = cpu_ms([process, *servers]) - before
+            before = read_cpu_ms(servers)
+            with start_role(role, environment) as (process, client):
+                costs[f"{role}: start [ms]"] = read_cpu_ms([process, *servers]) - before
                 for name, path in PAGES.items() if role == "display" else ():
                     get = lambda path=path: client.get(path).raise_for_status()  # noqa: E731 - used once
-                    costs[f"page: {name} [ms]"] = cost_ms(get, [process, *servers])
+                    costs[f"page: {name} [ms]"] = measure_cpu_ms(get, [process, *servers])
                 costs[f"{role}: memory [MB]"] = process.memory_info().rss / 1e6
         for command in COMMANDS:
             run = partial(
                 subprocess.run, [*RAPID, *command.split()], env=environment, stdout=subprocess.DEVNULL, check=True
             )
-            costs[f"rapid {' '.join(command.split()[:2])} [ms]"] = cost_ms(run, servers)
+            costs[f"rapid {' '.join(command.split()[:2])} [ms]"] = measure_cpu_ms(run, servers)
     return costs
 
 

@@ -35,7 +35,7 @@ RUN = "LSSTCam/raw/all"
 TIMEOUT_S = 600.0
 
 
-def write(folder: Path, seq_num: int, names: list[str]) -> dict[int, float]:
+def write_raws(folder: Path, seq_num: int, names: list[str]) -> dict[int, float]:
     """Write an exposure's raws; return when each was complete, by detector [s, monotonic]."""
     done = {}
     for name in names:
@@ -62,18 +62,18 @@ async def ingest_by_role(root: Path, names: list[str], n_exposures: int, url: st
         latencies: list[float] = []
         begin = time.monotonic()
         for seq_num in range(1, n_exposures + 1):
-            after = await board.execute(store.last_ingested_id)
-            writing = asyncio.create_task(asyncio.to_thread(write, raws, seq_num, names))
-            announced: dict[int, float] = {}
-            while len(announced) < len(names) and time.monotonic() < begin + TIMEOUT_S:
-                messages = await board.execute(store.follow_ingested, after, timeout_s=5.0)
+            last_message_id = await board.execute(store.last_ingested_id)
+            writing = asyncio.create_task(asyncio.to_thread(write_raws, raws, seq_num, names))
+            announced_at: dict[int, float] = {}
+            while len(announced_at) < len(names) and time.monotonic() < begin + TIMEOUT_S:
+                messages = await board.execute(store.follow_ingested, last_message_id, timeout_s=5.0)
                 now = time.monotonic()
                 for _, message in messages:
-                    announced |= {detector: now for detector in message.detectors if detector not in announced}
-                after = messages[-1][0] if messages else after
-            done = await writing
-            assert announced.keys() == done.keys()
-            latencies += [announced[detector] - done[detector] for detector in done]
+                    announced_at |= {detector: now for detector in message.detectors if detector not in announced_at}
+                last_message_id = messages[-1][0] if messages else last_message_id
+            written_at = await writing
+            assert announced_at.keys() == written_at.keys()
+            latencies += [announced_at[detector] - written_at[detector] for detector in written_at]
         elapsed_s = time.monotonic() - begin
         stop.set()
         await running
@@ -91,7 +91,7 @@ def ingest_one_at_a_time(root: Path, names: list[str], n_peer: int) -> dict[str,
 
     repository = open_repository(RepositorySettings(str(root / "peer")), CAMERA)
     butler, registry = repository.butler, repository.butler.registry
-    kind = repository.dataset_type("raw", ("instrument", "exposure", "detector"), "RapidRaw")
+    dataset_type = repository.dataset_type("raw", ("instrument", "exposure", "detector"), "RapidRaw")
     repository.register_run(RUN)
     times = []
     for name in names[:n_peer]:
@@ -108,7 +108,7 @@ def ingest_one_at_a_time(root: Path, names: list[str], n_peer: int) -> dict[str,
             registry.insertDimensionData(element, row, skip_existing=True)
         data_id = registry.expandDataId(instrument="LSSTCam", exposure=info.exposure_id, detector=info.detector)
         butler.ingest(
-            FileDataset(path=to_butler(str(path)), refs=[DatasetRef(kind, data_id, run=RUN)]), transfer="direct"
+            FileDataset(path=to_butler(str(path)), refs=[DatasetRef(dataset_type, data_id, run=RUN)]), transfer="direct"
         )
         times.append(time.monotonic() - begin)
     repository.close()

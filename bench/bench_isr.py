@@ -83,7 +83,7 @@ def correct_electronics(amps: list[np.ndarray]) -> None:
         pixels[...] = (values - spline(np.clip(values, 0.0, 1e5))).reshape(pixels.shape)
 
 
-def by_ccdproc(raw: bytes, calibs: Calibs, *, electronics: bool = False) -> dict[str, np.ndarray]:
+def calibrate_amps_with_ccdproc(raw: bytes, calibs: Calibs, *, electronics: bool = False) -> dict[str, np.ndarray]:
     """Return each amp's calibrated pixels, in the order they are read."""
     images = {}
     signals = []
@@ -119,7 +119,9 @@ def by_ccdproc(raw: bytes, calibs: Calibs, *, electronics: bool = False) -> dict
     return images
 
 
-def by_fitsio(path: str, calibs: Calibs, planes: dict[str, np.ndarray], *, electronics: bool = False) -> None:
+def calibrate_with_fitsio(
+    path: str, calibs: Calibs, planes: dict[str, np.ndarray], *, electronics: bool = False
+) -> None:
     """Fill image, mask and variance of one raw with fitsio and numpy."""
     image, mask, variance = planes["image"], planes["mask"], planes["variance"]
     signals = []
@@ -130,18 +132,18 @@ def by_fitsio(path: str, calibs: Calibs, planes: dict[str, np.ndarray], *, elect
             signal = counts[amp.data.slices] - np.median(overscan, axis=1)[:, None]
             saturated = signal >= amp.saturation
             signal *= np.float32(amp.gain)
-            turned = (slice(None, None, -1 if amp.flip_y else 1), slice(None, None, -1 if amp.flip_x else 1))
-            mask[amp.trimmed.slices] = saturated[turned].astype(np.int32) << 1
+            flip_slices = (slice(None, None, -1 if amp.flip_y else 1), slice(None, None, -1 if amp.flip_x else 1))
+            mask[amp.trimmed.slices] = saturated[flip_slices].astype(np.int32) << 1
             variance[amp.trimmed.slices] = np.float32(amp.read_noise**2)
             if electronics:
                 signals.append((amp, signal))
             else:
-                image[amp.trimmed.slices] = signal[turned]
+                image[amp.trimmed.slices] = signal[flip_slices]
     if electronics:
         correct_electronics([signal for _, signal in signals])
     for amp, signal in signals:
-        turned = (slice(None, None, -1 if amp.flip_y else 1), slice(None, None, -1 if amp.flip_x else 1))
-        image[amp.trimmed.slices] = signal[turned]
+        flip_slices = (slice(None, None, -1 if amp.flip_y else 1), slice(None, None, -1 if amp.flip_x else 1))
+        image[amp.trimmed.slices] = signal[flip_slices]
     image -= calibs.planes["bias"].image
     image -= calibs.planes["dark"].image * np.float32(30)
     variance += image
@@ -151,7 +153,7 @@ def by_fitsio(path: str, calibs: Calibs, planes: dict[str, np.ndarray], *, elect
     variance /= flat * flat
 
 
-def measure(action, n):
+def measure_cpu_ms(action, n):
     times = []
     for _ in range(n):
         start = time.process_time()
@@ -167,14 +169,14 @@ def main() -> None:
     warnings.simplefilter("ignore")
     raw = make_raw(compressed=True)
     calibs = Calibs()
-    quick = {"cosmic_rays": False}
-    same = Isr(IsrConfig(parallel_overscan=False, interpolate=False, **quick))
+    without_cosmic_rays = {"cosmic_rays": False}
+    isr_like_peers = Isr(IsrConfig(parallel_overscan=False, interpolate=False, **without_cosmic_rays))
     start = time.perf_counter()
-    same.warm_up()
+    isr_like_peers.warm_up()
     print(f"warm-up {time.perf_counter() - start:.1f} s (kernels compiled, or loaded from their cache)")
     frame = make_frame(raw, calibs)
-    same.run(frame)
-    theirs = by_ccdproc(raw, calibs)
+    isr_like_peers.run(frame)
+    theirs = calibrate_amps_with_ccdproc(raw, calibs)
     for amp in DETECTOR.amps:
         mine = frame.image[amp.trimmed.slices][:: -1 if amp.flip_y else 1, :: -1 if amp.flip_x else 1]
         difference = np.abs(mine - theirs[amp.name])
@@ -185,46 +187,51 @@ def main() -> None:
             )
     print("calibrated pixels agree with ccdproc's")
 
-    def run(payload, source):
-        payload.run(make_frame(raw, source))
+    def run(payload, calib_set):
+        payload.run(make_frame(raw, calib_set))
 
     planes = {
         "image": np.empty(SIZE, np.float32), "mask": np.empty(SIZE, np.int32), "variance": np.empty(SIZE, np.float32)
     }  # fmt: skip
-    everything = Calibs(crosstalk=True, linearity=True)
+    all_calibs = Calibs(crosstalk=True, linearity=True)
     with tempfile.NamedTemporaryFile(suffix=".fits") as file:
         file.write(raw)
         file.flush()
-        by_fitsio(file.name, calibs, planes)
+        calibrate_with_fitsio(file.name, calibs, planes)
         difference = np.abs(planes["image"] - frame.image)
         if np.median(difference) > 0.01 or difference.max() > 2.0:
             sys.exit(
                 f"differs from fitsio + numpy by {np.median(difference):.3f} (median), {difference.max():.3f} electron"
             )
         peers: dict[bool, tuple[float, float]] = {}
-        for electronics, more in ((False, ""), (True, ", crosstalk, linearity")):
+        for electronics, label_suffix in ((False, ""), (True, ", crosstalk, linearity")):
             times = []
             for name, action in (
-                ("astropy + ccdproc", lambda e=electronics: by_ccdproc(raw, calibs, electronics=e)),
-                ("fitsio + numpy", lambda e=electronics: by_fitsio(file.name, calibs, planes, electronics=e)),
+                ("astropy + ccdproc", lambda e=electronics: calibrate_amps_with_ccdproc(raw, calibs, electronics=e)),
+                (
+                    "fitsio + numpy",
+                    lambda e=electronics: calibrate_with_fitsio(file.name, calibs, planes, electronics=e),
+                ),
             ):
-                median, low, high = measure(action, 5)
-                print(f"  {name + more:42} {median:7.1f} ms [{low:.1f}-{high:.1f}]")
+                median, low, high = measure_cpu_ms(action, 5)
+                print(f"  {name + label_suffix:42} {median:7.1f} ms [{low:.1f}-{high:.1f}]")
                 times.append(median)
             peers[electronics] = times[0], times[1]
-    for label, payload, source in (
-        ("rapid, the same steps", same, calibs),
-        ("  and crosstalk, linearity", same, everything),
-        ("  and parallel overscan, interpolation", Isr(IsrConfig(**quick)), everything),
-        ("  and cosmic rays: everything", Isr(IsrConfig()), everything),
+    for label, payload, calib_set in (
+        ("rapid, the same steps", isr_like_peers, calibs),
+        ("  and crosstalk, linearity", isr_like_peers, all_calibs),
+        ("  and parallel overscan, interpolation", Isr(IsrConfig(**without_cosmic_rays)), all_calibs),
+        ("  and cosmic rays: everything", Isr(IsrConfig()), all_calibs),
         ("  and defects, columns among them", Isr(IsrConfig()), Calibs(crosstalk=True, linearity=True, defects=True)),
-        ("rapid, no calibs, no cosmic rays", Isr(IsrConfig(**quick)), NoCalibs()),
+        ("rapid, no calibs, no cosmic rays", Isr(IsrConfig(**without_cosmic_rays)), NoCalibs()),
     ):
-        run(payload, source)
-        median, low, high = measure(lambda payload=payload, source=source: run(payload, source), arguments.repeats)
+        run(payload, calib_set)
+        median, low, high = measure_cpu_ms(
+            lambda payload=payload, calib_set=calib_set: run(payload, calib_set), arguments.repeats
+        )
         ratios = [f"{peer / median:.1f} x, {other / median:.1f} x" for peer, other in peers.values()]
-        alike = f"{ratios[1]} (of peers without: {ratios[0]})" if source.get("linearity") else ratios[0]
-        print(f"  {label:42} {median:7.1f} ms [{low:.1f}-{high:.1f}]  {alike}")
+        speedups = f"{ratios[1]} (of peers without: {ratios[0]})" if calib_set.get("linearity") else ratios[0]
+        print(f"  {label:42} {median:7.1f} ms [{low:.1f}-{high:.1f}]  {speedups}")
 
 
 if __name__ == "__main__":

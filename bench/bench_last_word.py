@@ -3,14 +3,14 @@
     python bench/bench_last_word.py [--n 6] [--spread-s 0] [--workers 2]
 
 Each exposure of LSSTComCam has nine raws of 4k x 4k pixels with 2000 stars; its CCDs share their pixels. The first exposure
-also loads what a night loads once, and is left out of the median. The goal is 2 s on two idle cores.
+also fills the caches that are filled once per night, and is left out of the median. The goal is 2 s on two idle cores.
 """
 
 import argparse
 import statistics
 import tempfile
 from pathlib import Path
-from threading import Event as Flag
+from threading import Event as ThreadEvent
 
 from whole_system import follow_events, measure_cpu_s, wait_until_idle
 
@@ -49,7 +49,7 @@ def main() -> None:
     parser.add_argument("--workers", type=int, default=2)
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="rapid-last-word-") as name:
-        folder, finals_s = Path(name), []
+        folder, final_verdict_delays_s = Path(name), []
         (folder / "raws").mkdir()
         exposures = write_exposures(folder, options.n)
         settings = make_settings(camera=CAMERA, raws=str(folder / "raws"), data=folder / "data", port=0)
@@ -60,22 +60,24 @@ def main() -> None:
                 events = follow_events(board)
                 next(event for event in events if event.kind is EventKind.WORKER_JOINED)
                 for exposure_id, paths in exposures.items():
-                    before_s = wait_until_idle(supervisor)
+                    cpu_before_s = wait_until_idle(supervisor)
                     for path in paths:
-                        Flag().wait(options.spread_s / (len(paths) - 1))
+                        ThreadEvent().wait(options.spread_s / (len(paths) - 1))
                         path.rename(folder / "raws" / path.name)
                     begin_ms = board.now_ms()
                     for event in events:
                         if event.exposure_id == exposure_id and (verdict := get_verdict(event)):
-                            after_s = (event.at_ms - begin_ms) / 1000
-                            print(f"{exposure_id}: {after_s:+.2f} s from the last raw: {verdict.text}", flush=True)
+                            delay_s = (event.at_ms - begin_ms) / 1000
+                            print(f"{exposure_id}: {delay_s:+.2f} s from the last raw: {verdict.text}", flush=True)
                             if not verdict.is_provisional:
                                 break
-                    finals_s.append(after_s)
-                    print(f"  {measure_cpu_s(supervisor).total() - before_s:.1f} core-s", flush=True)
+                    final_verdict_delays_s.append(delay_s)
+                    print(f"  {measure_cpu_s(supervisor).total() - cpu_before_s:.1f} core-s", flush=True)
         finally:
             supervisor.stop()
-    print(f"last raw to final verdict: median {statistics.median(finals_s[1:]):.2f} s, first {finals_s[0]:.2f} s")
+    print(
+        f"last raw to final verdict: median {statistics.median(final_verdict_delays_s[1:]):.2f} s, first {final_verdict_delays_s[0]:.2f} s"
+    )
 
 
 if __name__ == "__main__":

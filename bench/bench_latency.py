@@ -14,14 +14,14 @@ import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from threading import Event as Flag
+from threading import Event as ThreadEvent
 
 import psutil
 import redis
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from bench.bench_preemption import Follower, report
+from bench.bench_preemption import EventWaiter, print_latencies
 from rapid.board.dispatch.board import Board
 from rapid.board.dispatch.models import EventKind
 from rapid.board.dispatch.valkey import EmbeddedValkey
@@ -29,12 +29,12 @@ from rapid.system.camera import load_and_register_camera
 from replay.simulated.night import NightSimulator
 from replay.simulated.plan import NightPlan
 
-CAMERA = "name: OneChip\nbase: TestCam205\nonly: R22_S11\ncode: OC\n"
+CAMERA_YAML = "name: OneChip\nbase: TestCam205\nonly: R22_S11\ncode: OC\n"
 ROLES = ("head", "worker", "gather")
 
 
-def simulate(n: int) -> dict[str, bytes]:
-    """Return n exposures of one small detector by key."""
+def simulate_raws(n: int) -> dict[str, bytes]:
+    """Return the raws of n exposures of one small detector, by their relative paths."""
     raws: dict[str, bytes] = {}
     plan = NightPlan.model_validate(
         {"camera": "OneChip", "day_obs": 20261120, "seed": 3, "stars_per_detector": 20,
@@ -68,7 +68,7 @@ def start_roles(url: str, folder: Path) -> Iterator[list[psutil.Process]]:
             process.wait(60)
 
 
-def cpu_s(processes: list[psutil.Process]) -> float:
+def read_cpu_s(processes: list[psutil.Process]) -> float:
     """Return the CPU time of some processes and their children."""
     all_processes = [*processes, *(child for process in processes for child in process.children(recursive=True))]
     return sum(sum(process.cpu_times()[:2]) for process in all_processes)
@@ -88,15 +88,15 @@ def main() -> None:
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as name, EmbeddedValkey(Path(name) / "valkey") as server:
         folder = Path(name)
-        (folder / "OneChip.yaml").write_text(CAMERA)
+        (folder / "OneChip.yaml").write_text(CAMERA_YAML)
         (folder / "raws").mkdir()
         (folder / "aside").mkdir()
         load_and_register_camera(str(folder / "OneChip.yaml"))
-        raws = simulate(options.rounds + 3)
-        starts, gathers = [], []
+        raws = simulate_raws(options.rounds + 3)
+        start_delays_ms, gather_delays_ms = [], []
         with Board(server.url, "OneChip") as board, start_roles(server.url, folder) as processes:
             board.load()
-            follow = Follower(board)
+            waiter = EventWaiter(board)
             for number, (key, data) in enumerate(sorted(raws.items())):
                 staged, target = folder / "aside" / Path(key).name, folder / "raws" / key
                 staged.write_bytes(data)
@@ -104,18 +104,18 @@ def main() -> None:
                 begin = board.now_ms()
                 staged.replace(target)
                 batch = f"prompt.{2026112000001 + number}.quicklook"
-                started = follow.wait_for(EventKind.JOB_STARTED, batch)
-                finished = follow.wait_for(EventKind.JOB_FINISHED, batch)
-                ready = follow.wait_for(EventKind.SUMMARY_READY, batch)
+                started = waiter.wait_for(EventKind.JOB_STARTED, batch)
+                finished = waiter.wait_for(EventKind.JOB_FINISHED, batch)
+                ready = waiter.wait_for(EventKind.SUMMARY_READY, batch)
                 if number >= 3:
-                    starts.append(float(started - begin))
-                    gathers.append(float(ready - finished))
+                    start_delays_ms.append(float(started - begin))
+                    gather_delays_ms.append(float(ready - finished))
             with redis.Redis.from_url(server.url) as client:
-                before, used = count_commands(client), cpu_s(processes)
-                Flag().wait(options.idle)
-                n_sent, cpu = count_commands(client) - before, cpu_s(processes) - used
-    report("raw in the directory to job started", starts)
-    report("last result to summary ready", gathers)
+                n_commands_before, cpu_before_s = count_commands(client), read_cpu_s(processes)
+                ThreadEvent().wait(options.idle)
+                n_sent, cpu = count_commands(client) - n_commands_before, read_cpu_s(processes) - cpu_before_s
+    print_latencies("raw in the directory to job started", start_delays_ms)
+    print_latencies("last result to summary ready", gather_delays_ms)
     print(f"idle: {n_sent / options.idle:.2f} commands a second, {100 * cpu / options.idle:.2f} % of a core, "
           f"over {options.idle:.0f} s, head + worker + gather")  # fmt: skip
 

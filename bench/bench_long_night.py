@@ -46,7 +46,10 @@ MAX_GROWTH_FRACTION, MAX_GROWTH_MB = 0.10, 15.0
 """Tolerated growth. Allocators and caches change a role's memory by a few per cent; a leak of 100 kB per exposure adds 60 MB."""
 
 MAX_COST_FRACTION = 0.25
-"""Tolerated growth of the CPU time, which the machine's load also affects. A cost that grows with the night doubles."""
+"""Tolerated growth of the CPU time, which the machine's load also affects.
+
+A cost that is proportional to the number of earlier exposures would more than double, so it is still detected.
+"""
 
 N_AVERAGED = 10
 """Number of exposures that are averaged. Roles work on several at once, so their CPU times cannot be separated."""
@@ -64,7 +67,7 @@ class Sampler:
         self._system = None
         self._exposure = ""
 
-    def around(self, system, target):
+    def wrap_target(self, system, target):
         self._system, self.begin_s = system, time.monotonic()
         return PruningTarget(target, system.raws)
 
@@ -135,7 +138,7 @@ class Trend:
         return self.rise > max(fraction * self.early, minimum)
 
 
-def judge(cost: Trend, memory: dict[str, Trend], n_exposures: int) -> list[str]:
+def describe_growth(cost: Trend, memory: dict[str, Trend], n_exposures: int) -> list[str]:
     """Return a sentence for each quantity that has grown."""
     if n_exposures < MIN_EXPOSURES:
         return []
@@ -152,7 +155,7 @@ def judge(cost: Trend, memory: dict[str, Trend], n_exposures: int) -> list[str]:
 
 
 class PruningTarget:
-    """A target for raws that deletes old ones."""
+    """A destination for simulated raws that deletes the oldest exposures from the disk."""
 
     def __init__(self, target: RawTarget, root: Path) -> None:
         self._target, self._root = target, root
@@ -174,7 +177,7 @@ def plot(out: Path, wall_s: list[float], cost: dict[str, list[float]], memory: d
     above.plot(wall_s, ".", markersize=2, color="0.8", label="wall time [s]")
     for name, values in sorted(cost.items()):
         above.plot(np.arange(1, len(values) + 1) * N_AVERAGED, values, label=f"{name} [core-s]")
-    above.plot(np.arange(1, len(values) + 1) * N_AVERAGED, total(cost), "k", label="all roles [core-s]")
+    above.plot(np.arange(1, len(values) + 1) * N_AVERAGED, sum_role_costs(cost), "k", label="all roles [core-s]")
     above.set_ylabel("an exposure")
     above.set_ylim(0, float(np.nanpercentile(wall_s, 98)) * 1.2)
     above.legend(ncol=3)
@@ -188,12 +191,12 @@ def plot(out: Path, wall_s: list[float], cost: dict[str, list[float]], memory: d
     figure.savefig(out / "long_night.png", dpi=110)
 
 
-def total(cost: dict[str, list[float]]) -> list[float]:
+def sum_role_costs(cost: dict[str, list[float]]) -> list[float]:
     """Return the CPU time per exposure of all roles together [core-s]."""
     return [float(sum(values)) for values in zip(*cost.values(), strict=True)]
 
 
-def incomplete(summaries: Iterable[RecordedSummary], n_detectors: int) -> dict[int, list[str]]:
+def describe_incomplete_exposures(summaries: Iterable[RecordedSummary], n_detectors: int) -> dict[int, list[str]]:
     """Return a description of each summary of the exposures that have unfinished detectors."""
     finished: Counter[int] = Counter()
     descriptions: dict[int, list[str]] = {}
@@ -245,7 +248,7 @@ def main() -> int:
             night,
             folder / "system",
             options=SystemOptions(n_workers=arguments.workers, with_display=True),
-            around=sampler.around,
+            around=sampler.wrap_target,
             on_step=sampler.step,
         )
     finally:
@@ -253,10 +256,10 @@ def main() -> int:
     total_s = time.monotonic() - begin_s
     n_detectors = len(plan.exposures()[0].detectors)
     wall_s = [float(cost) for cost in np.diff(sampler.seconds)]
-    each = average_costs(sampler.cpu_s)
-    cost = Trend.measure(total(each))
+    cpu_s_by_role = average_costs(sampler.cpu_s)
+    cost = Trend.measure(sum_role_costs(cpu_s_by_role))
     memory = {name: Trend.measure(values) for name, values in sampler.memory.items()}
-    unfinished = incomplete(outcome.summaries, n_detectors)
+    unfinished = describe_incomplete_exposures(outcome.summaries, n_detectors)
     report = {
         "exposures": arguments.exposures,
         "detectors": n_detectors,
@@ -271,22 +274,22 @@ def main() -> int:
         "memory_mb": {
             name: {"early": round(trend.early, 1), "late": round(trend.late, 1)} for name, trend in memory.items()
         },
-        "not_flat": judge(cost, memory, arguments.exposures),
+        "not_flat": describe_growth(cost, memory, arguments.exposures),
         "broken": {name: problems for name, problems in outcome.manifest.invariants.items() if problems},
     }
     (arguments.out / "long_night.json").write_text(
-        json.dumps(report | {"wall_s": wall_s, "core_s": each, "memory": sampler.memory}, allow_nan=True),
+        json.dumps(report | {"wall_s": wall_s, "core_s": cpu_s_by_role, "memory": sampler.memory}, allow_nan=True),
         encoding="utf-8",
     )
-    plot(arguments.out, wall_s, each, sampler.memory)
+    plot(arguments.out, wall_s, cpu_s_by_role, sampler.memory)
     print(json.dumps(report, indent=1))
-    wrong = list(report["not_flat"])
-    wrong += [f"{name}: {problem}" for name, problems in report["broken"].items() for problem in problems]
+    problem_messages = list(report["not_flat"])
+    problem_messages += [f"{name}: {problem}" for name, problems in report["broken"].items() for problem in problems]
     if report["n_complete"] != arguments.exposures:
-        wrong.append(f"{report['n_complete']} of {arguments.exposures} exposures are complete")
-    for problem in wrong:
+        problem_messages.append(f"{report['n_complete']} of {arguments.exposures} exposures are complete")
+    for problem in problem_messages:
         print(f"long night: {problem}", file=sys.stderr)
-    return 1 if wrong else 0
+    return 1 if problem_messages else 0
 
 
 if __name__ == "__main__":

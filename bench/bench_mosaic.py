@@ -17,7 +17,7 @@ from itertools import pairwise
 for name in ("OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "NUMBA_NUM_THREADS", "MKL_NUM_THREADS"):
     os.environ[name] = "1"
 
-import cv2  # noqa: E402 - the threads are bounded first
+import cv2  # noqa: E402 - the number of threads must be limited before the import
 import numpy as np  # noqa: E402
 from astropy.io import fits  # noqa: E402
 from astropy.visualization import AsinhStretch, ImageNormalize, ZScaleInterval  # noqa: E402
@@ -48,7 +48,7 @@ def make_binned_files() -> dict[int, bytes]:
     return files
 
 
-def by_rapid(files: dict[int, bytes]) -> dict[str, float]:
+def time_rapid(files: dict[int, bytes]) -> dict[str, float]:
     """Return the CPU seconds of each step."""
     marks = [("", time.process_time())]
 
@@ -89,7 +89,7 @@ def assemble_with_numpy(files: dict[int, bytes]) -> np.ndarray:
     return mosaic
 
 
-def by_pillow(files: dict[int, bytes]) -> dict[str, float]:
+def time_pillow(files: dict[int, bytes]) -> dict[str, float]:
     """Make a JPEG of half the size with numpy and PIL."""
     begin = time.process_time()
     mosaic = assemble_with_numpy(files)
@@ -101,7 +101,7 @@ def by_pillow(files: dict[int, bytes]) -> dict[str, float]:
     return {"astropy + numpy + PIL, one JPEG of half size": time.process_time() - begin}
 
 
-def by_matplotlib(files: dict[int, bytes]) -> dict[str, float]:
+def time_matplotlib(files: dict[int, bytes]) -> dict[str, float]:
     """Make a PNG of 1600 px with astropy's stretch and matplotlib, as scripts at telescopes do."""
     from matplotlib.figure import Figure
 
@@ -122,10 +122,10 @@ def main() -> None:
     options = parser.parse_args()
     cv2.setNumThreads(1)
     files = make_binned_files()
-    by_rapid(files)  # compiles
+    time_rapid(files)  # compiles the kernels before anything is timed
     runs: dict[str, list[float]] = {}
     for _ in range(options.repeat):
-        for contender in (by_rapid, by_pillow, *(() if options.without_matplotlib else (by_matplotlib,))):
+        for contender in (time_rapid, time_pillow, *(() if options.without_matplotlib else (time_matplotlib,))):
             for name, seconds in contender(files).items():
                 runs.setdefault(name, []).append(seconds)
     for name, seconds in runs.items():

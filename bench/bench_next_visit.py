@@ -25,19 +25,19 @@ from rapid.worker.messages import Preload
 from rapid.worker.preloads import PreloadedVisits
 
 SHAPE = (4004, 4096)
-DAY = datetime.fromisoformat("2026-11-20T20:00:00")
+VALID_FROM = datetime.fromisoformat("2026-11-20T20:00:00")
 KINDS = ("bias", "dark", "flat")
 
 
 def make_info(detector: int) -> ExposureInfo:
     return ExposureInfo(
         camera="LSSTCam", exposure_id=2026112000100, obs_id="MC_O_20261120_000100", controller="O", day_obs=20261120,
-        seq_num=100, detector=detector, detector_name="R22_S11", image_type=ImageType.SCIENCE, begin=DAY,
+        seq_num=100, detector=detector, detector_name="R22_S11", image_type=ImageType.SCIENCE, begin=VALID_FROM,
         physical_filter="r_57",
     )  # fmt: skip
 
 
-def first_exposure_s(cache: CalibCache, detector: int) -> float:
+def time_calib_loading(cache: CalibCache, detector: int) -> float:
     """Return the time until all pixels of the calibs are in memory [s]."""
     begin = time.perf_counter()
     cache.refresh()
@@ -58,7 +58,7 @@ def main() -> None:
                 pixels = np.random.default_rng(trial).normal(1.0, 0.1, SHAPE).astype(np.float32)
                 for kind in KINDS:
                     store.certify(
-                        kind=kind, camera="LSSTCam", detector=94, image=pixels, variance=pixels, valid_from=DAY,
+                        kind=kind, camera="LSSTCam", detector=94, image=pixels, variance=pixels, valid_from=VALID_FROM,
                         physical_filter="r_57" if kind == "flat" else None, inputs=[1],
                     )  # fmt: skip
                 evict_from_page_cache(Path(folder))
@@ -67,11 +67,13 @@ def main() -> None:
                     preloads = PreloadedVisits(results, cache, list)
                     begin, step = time.perf_counter(), 0
                     while preloads.run_step(
-                        Preload(group_id="g", camera="LSSTCam", detector=94, filters=("r_57",), begin=DAY, step=step)
+                        Preload(
+                            group_id="g", camera="LSSTCam", detector=94, filters=("r_57",), begin=VALID_FROM, step=step
+                        )
                     ):
                         step += 1
                     times_s["the preload itself"].append(time.perf_counter() - begin)
-                times_s["announced" if is_announced else "not announced"].append(first_exposure_s(cache, 94))
+                times_s["announced" if is_announced else "not announced"].append(time_calib_loading(cache, 94))
                 results.close()
     medians = {f"{name} [s]": round(statistics.median(times), 4) for name, times in times_s.items()}
     medians["gained [s]"] = round(medians["not announced [s]"] - medians["announced [s]"], 4)

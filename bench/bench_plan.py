@@ -34,7 +34,7 @@ TIMEOUT_S = 300.0
 N_NIGHTS = 50
 
 
-def prepare(folder: Path, n_exposures: int, camera: str = CAMERA) -> list[list[tuple[Path, Path]]]:
+def stage_raws(folder: Path, n_exposures: int, camera: str = CAMERA) -> list[list[tuple[Path, Path]]]:
     """Render all raws; return, for each exposure, their present paths and their destinations."""
     filters = load_camera(camera).filters
     r_filter = next((name for name in filters if name.startswith(("r_", "SDSSr"))), filters[0])
@@ -60,7 +60,7 @@ def prepare(folder: Path, n_exposures: int, camera: str = CAMERA) -> list[list[t
     return moves
 
 
-async def take(
+async def deliver_exposures(
     supervisor: Supervisor,
     moves: list[list[tuple[Path, Path]]],
     n_workers: int,
@@ -71,29 +71,29 @@ async def take(
 ) -> list[float]:
     """Deliver exposures at a steady cadence; return the time to each complete summary [s]."""
     board = AsyncBoard(supervisor.redis_url, camera)
-    begun: dict[int, float] = {}
+    delivery_times: dict[int, float] = {}
     latencies_s: dict[int, float] = {}
-    last, n_joined, next_s = "0", 0, 0.0
+    last_event_id, n_joined, next_delivery_s = "0", 0, 0.0
     deadline = time.monotonic() + TIMEOUT_S + cadence_s * len(moves)
     waiting = list(moves)
     try:
         while len(latencies_s) < len(moves) and time.monotonic() < deadline:
-            timeout_s = min(max(next_s - time.monotonic(), 0.001), 1.0) if waiting and next_s else 1.0
-            for event in await board.events(last, timeout_s=timeout_s):
-                last = event.event_id
+            timeout_s = min(max(next_delivery_s - time.monotonic(), 0.001), 1.0) if waiting and next_delivery_s else 1.0
+            for event in await board.events(last_event_id, timeout_s=timeout_s):
+                last_event_id = event.event_id
                 n_joined += event.kind is EventKind.WORKER_JOINED
                 if event.kind is EventKind.SUMMARY_READY and event.data.get("is_complete"):
                     number = int(event.exposure_id or 0) % 100_000
-                    latencies_s.setdefault(number, time.monotonic() - begun[number])
-            if n_joined >= n_workers and not next_s:
+                    latencies_s.setdefault(number, time.monotonic() - delivery_times[number])
+            if n_joined >= n_workers and not next_delivery_s:
                 on_ready()
-                next_s = time.monotonic()
-            if waiting and next_s and time.monotonic() >= next_s:
-                begun[len(begun) + 1] = time.monotonic()
-                for staged, final in waiting.pop(0):
-                    final.parent.mkdir(parents=True, exist_ok=True)
-                    staged.rename(final)
-                next_s += cadence_s
+                next_delivery_s = time.monotonic()
+            if waiting and next_delivery_s and time.monotonic() >= next_delivery_s:
+                delivery_times[len(delivery_times) + 1] = time.monotonic()
+                for staged, destination in waiting.pop(0):
+                    destination.parent.mkdir(parents=True, exist_ok=True)
+                    staged.rename(destination)
+                next_delivery_s += cadence_s
     finally:
         await board.close()
     return [latencies_s[number] for number in sorted(latencies_s)]
@@ -109,25 +109,25 @@ def main() -> None:
     camera = load_and_register_camera(CAMERA)
     with tempfile.TemporaryDirectory(prefix="rapid-plan-") as name:
         folder = Path(name)
-        moves = prepare(folder, arguments.exposures)
+        moves = stage_raws(folder, arguments.exposures)
         (folder / "raws").mkdir()
         settings = make_settings(camera=CAMERA, raws=str(folder / "raws"), data=folder / "data", build_calibs=False)
         supervisor = Supervisor(settings, n_workers=arguments.workers, pool_workers={}, with_display=False)
         supervisor.start()
         try:
-            measured = asyncio.run(take(supervisor, moves, arguments.workers, arguments.cadence))
+            measured = asyncio.run(deliver_exposures(supervisor, moves, arguments.workers, arguments.cadence))
         finally:
             supervisor.stop()
         costs = load_costs("quicklook", str(folder / "data" / "results.sqlite"), camera)
         results = open_results(str(folder / "data" / "results.sqlite"))
-        gathers = [item.timings.get("total_s", 0.0) for item in results.summaries(CAMERA, limit=100)]
+        gather_times_s = [item.timings.get("total_s", 0.0) for item in results.summaries(CAMERA, limit=100)]
         # Leave out the first exposure, whose caches are cold, as for the latencies below.
-        numbers = sorted({item.exposure for item in results.summaries(CAMERA, limit=100)})[1:]
-        job_results = [job for item in numbers for job in results.results(item, camera=CAMERA)]
-        jobs = [job.timings for job in job_results]
-        costs = fit_costs(costs, jobs, [], source=costs.source, exposures=[job.exposure for job in job_results])
+        exposure_ids = sorted({item.exposure for item in results.summaries(CAMERA, limit=100)})[1:]
+        job_results = [job for item in exposure_ids for job in results.results(item, camera=CAMERA)]
+        job_timings = [job.timings for job in job_results]
+        costs = fit_costs(costs, job_timings, [], source=costs.source, exposures=[job.exposure for job in job_results])
         results.close()
-    costs = costs.model_copy(update={"gather_s": float(np.median(gathers)) if gathers else 0.0})
+    costs = costs.model_copy(update={"gather_s": float(np.median(gather_times_s)) if gather_times_s else 0.0})
     demand = Demand(detectors=len(moves[0]) - 1, cadence_s=arguments.cadence, arrival_s=0.0)
     # Simulate many nights of the same length, because the 99th percentile of a short night is only its maximum.
     nights = [
@@ -136,10 +136,10 @@ def main() -> None:
     ]
     print(f"{demand.detectors} detectors, {arguments.workers} workers, {costs.core_s * 1e3:.1f} ms CPU and "
           f"{costs.fixed_s * 1e3:.1f} ms beside it a job, gather {costs.gather_s * 1e3:.0f} ms, {len(measured)} exposures")  # fmt: skip
-    whole_s = float(np.mean(measured[1:]))
-    work_s = sum(job["worker_s"] for job in jobs) / max(len(numbers), 1) / arguments.workers
-    print(f"mean {whole_s:.2f} s: busy workers {work_s:.2f} s, gather {costs.gather_s:.2f} s, "
-          f"other (head, Redis, idle workers) {whole_s - work_s - costs.gather_s:.2f} s")  # fmt: skip
+    mean_latency_s = float(np.mean(measured[1:]))
+    work_s = sum(job["worker_s"] for job in job_timings) / max(len(exposure_ids), 1) / arguments.workers
+    print(f"mean {mean_latency_s:.2f} s: busy workers {work_s:.2f} s, gather {costs.gather_s:.2f} s, "
+          f"other (head, Redis, idle workers) {mean_latency_s - work_s - costs.gather_s:.2f} s")  # fmt: skip
     for label, percent, values in (
         ("p50", 50, [night.p50_s for night in nights]),
         ("p90", 90, [night.p90_s for night in nights]),

@@ -25,7 +25,7 @@ from rapid.system.camera import load_and_register_camera
 from replay.simulated.night import NightSimulator, directory_sink
 from replay.simulated.plan import NightPlan
 
-CAMERA = "name: OneCCD\nbase: LSSTCam\nonly: R22_S11\ncode: OC\n"
+CAMERA_YAML = "name: OneCCD\nbase: LSSTCam\nonly: R22_S11\ncode: OC\n"
 DETECTOR = 94
 
 
@@ -44,26 +44,26 @@ def write_two_raws(folder: Path) -> list[tuple[int, str]]:
     return list(zip(ids, sorted(str(path) for path in folder.rglob("*.fits*")), strict=True))
 
 
-class Follower:
+class EventWaiter:
     """Waits for events of the job queue."""
 
     def __init__(self, board: Board) -> None:
         self.board = board
-        self.last = board.last_event_id()
-        self.seen: list[Event] = []
+        self.last_event_id = board.last_event_id()
+        self.unread_events: list[Event] = []
 
     def wait_for(self, kind: EventKind, batch_id: str) -> int:
         """Wait for an event of a batch, and return its time on the Redis server's clock [ms]."""
         while True:
-            for index, event in enumerate(self.seen):
+            for index, event in enumerate(self.unread_events):
                 if event.kind is kind and event.batch_id == batch_id:
-                    del self.seen[: index + 1]
+                    del self.unread_events[: index + 1]
                     return event.at_ms
-            events = self.board.events(self.last, timeout_s=120)
+            events = self.board.events(self.last_event_id, timeout_s=120)
             if not events:
                 raise TimeoutError(f"no {kind} of {batch_id}")
-            self.last = events[-1].event_id
-            self.seen += events
+            self.last_event_id = events[-1].event_id
+            self.unread_events += events
 
 
 @contextmanager
@@ -89,7 +89,7 @@ def wait_for_line(process: "subprocess.Popen[str]", text: str) -> None:
     raise RuntimeError(f"the worker ended before it logged {text!r}")
 
 
-def report(name: str, values: list[float]) -> None:
+def print_latencies(name: str, values: list[float]) -> None:
     values = sorted(values)
     p99 = values[min(int(0.99 * len(values)), len(values) - 1)]
     print(f"{name:44} p50 {statistics.median(values):7.1f} ms  p99 {p99:7.1f} ms  n = {len(values)}", flush=True)
@@ -101,13 +101,13 @@ def main() -> None:
     rounds = parser.parse_args().rounds
     with tempfile.TemporaryDirectory() as name, EmbeddedValkey(Path(name) / "valkey") as server:
         folder = Path(name)
-        (folder / "OneCCD.yaml").write_text(CAMERA)
+        (folder / "OneCCD.yaml").write_text(CAMERA_YAML)
         load_and_register_camera(str(folder / "OneCCD.yaml"))
-        (old, old_raw), (new, new_raw) = write_two_raws(folder / "raws")
+        (backlog_exposure, backlog_raw), (current_exposure, current_raw) = write_two_raws(folder / "raws")
         with Board(server.url, "OneCCD") as board:
             board.load()
             board.set_mode(WorkerMode.PREEMPTING)
-            follow = Follower(board)
+            waiter = EventWaiter(board)
 
             def post(exposure_id: int, raw: str, run: str, priority: Priority) -> str:
                 key = BatchKey(run=run, exposure_id=exposure_id, pipeline="quicklook")
@@ -121,9 +121,9 @@ def main() -> None:
 
             def run_current_job(run: str) -> tuple[int, int, int]:
                 begin = board.now_ms()
-                batch = post(new, new_raw, run, Priority.CURRENT)
-                started = follow.wait_for(EventKind.JOB_STARTED, batch)
-                return begin, started, follow.wait_for(EventKind.JOB_FINISHED, batch)
+                batch = post(current_exposure, current_raw, run, Priority.CURRENT)
+                started = waiter.wait_for(EventKind.JOB_STARTED, batch)
+                return begin, started, waiter.wait_for(EventKind.JOB_FINISHED, batch)
 
             with start_worker(server.url, folder) as process:
                 wait_for_line(process, "worker ready")
@@ -132,17 +132,17 @@ def main() -> None:
                 idle = [run_current_job(f"idle{n}") for n in range(rounds)]
                 busy = []
                 for n in range(rounds):
-                    backlog = post(old, old_raw, f"redo{n}", Priority.BACKLOG)
-                    follow.wait_for(EventKind.JOB_STARTED, backlog)
+                    backlog = post(backlog_exposure, backlog_raw, f"redo{n}", Priority.BACKLOG)
+                    waiter.wait_for(EventKind.JOB_STARTED, backlog)
                     busy.append(run_current_job(f"busy{n}"))
-                    follow.wait_for(EventKind.JOB_FINISHED, backlog)
+                    waiter.wait_for(EventKind.JOB_FINISHED, backlog)
                     wait_for_line(process, "spare child ready")
             preemptions = board.status().counters.get("preemptions", 0)
     print(f"{preemptions} pre-emptions in {rounds} rounds")
-    report("idle worker: post to start", [float(s - b) for b, s, _ in idle])
-    report("busy worker: post to start (the switch)", [float(s - b) for b, s, _ in busy])
-    report("idle worker: post to result", [float(f - b) for b, _, f in idle])
-    report("busy worker: post to result", [float(f - b) for b, _, f in busy])
+    print_latencies("idle worker: post to start", [float(s - b) for b, s, _ in idle])
+    print_latencies("busy worker: post to start (the switch)", [float(s - b) for b, s, _ in busy])
+    print_latencies("idle worker: post to result", [float(f - b) for b, _, f in idle])
+    print_latencies("busy worker: post to result", [float(f - b) for b, _, f in busy])
 
 
 if __name__ == "__main__":

@@ -24,7 +24,7 @@ from unittest import mock
 import cv2
 import numba
 import numpy as np
-from bench_isr import DETECTOR, Calibs, by_ccdproc, make_frame
+from bench_isr import DETECTOR, Calibs, calibrate_amps_with_ccdproc, make_frame
 from peer_quick_look import measure_with_peers
 from sky_raws import make_sky_raw
 
@@ -39,7 +39,7 @@ FAULT_STEPS = {
     "steep sky and noisy amps": [(sky_payload, "_median_cell_change"), (sky_payload, "_local_noise")],
 }
 """The steps that only faulty images need, by fault."""
-FIRST_JOB = """
+FIRST_JOB_SCRIPT = """
 import sys, time
 begin = float(sys.argv[2])
 from rapid.worker.child import PipelineRunner, RawInput, load_camera, load_pipeline
@@ -54,16 +54,16 @@ print(ready - begin, done - ready, run.result.timings["total_s"], run.result.res
 """
 
 
-def by_peers(raw: bytes, calibs: Calibs) -> tuple[float, float, int]:
+def run_peers(raw: bytes, calibs: Calibs) -> tuple[float, float, int]:
     """Return sky, median moments sigma [px] and the number of sources."""
     image = np.empty((DETECTOR.height, DETECTOR.width))
-    amps = by_ccdproc(raw, calibs)
+    amps = calibrate_amps_with_ccdproc(raw, calibs)
     for amp in DETECTOR.amps:
         image[amp.trimmed.slices] = amps[amp.name][:: -1 if amp.flip_y else 1, :: -1 if amp.flip_x else 1]
     return measure_with_peers(image)
 
 
-def by_observatory(n_stars: int) -> dict[str, float]:
+def run_science_pipelines(n_stars: int) -> dict[str, float]:
     """Return the metrics of IsrTaskLSST and CalibrateImageTask, and their CPU time; nothing if they are not installed."""
     here = Path(__file__).resolve().parent
     python = here.parent / "tests/stack/python"
@@ -73,7 +73,7 @@ def by_observatory(n_stars: int) -> dict[str, float]:
     return json.loads(printed.splitlines()[-1])
 
 
-def core_ms(action, n):
+def measure_cpu_ms(action, n):
     """Return the median and the minimum CPU time of n runs [ms]."""
     times = []
     for _ in range(n):
@@ -120,27 +120,27 @@ def main() -> None:
 
     def run():
         frame = make_frame(raw, calibs)
-        parts = []
+        payload_times_ms = []
         for payload in payloads:
             start = time.process_time()
             payload.run(frame)
-            parts.append(1e3 * (time.process_time() - start))
-        return frame, parts
+            payload_times_ms.append(1e3 * (time.process_time() - start))
+        return frame, payload_times_ms
 
     frame, _ = run()
-    sky, sigma, n_sources = by_peers(raw, calibs)
-    ours, theirs = frame.metrics, by_observatory(arguments.stars)
+    sky, sigma, n_sources = run_peers(raw, calibs)
+    ours, theirs = frame.metrics, run_science_pipelines(arguments.stars)
     their_sky, their_sigma = (theirs.get(name, float("nan")) for name in ("sky_level_e", "psf_sigma_px"))
     print(f"{len(raw) / 1e6:.1f} MB, {arguments.stars} stars       rapid    peers  observatory")
     print(f"  sky [electron]            {ours['sky_level_e']:8.1f} {sky:8.1f} {their_sky:12.1f}")
     print(f"  sigma of moments [px]     {ours['psf_sigma_px']:8.3f} {sigma:8.3f} {their_sigma:12.3f}")
     print(f"  sources                   {ours['n_sources']:8d} {n_sources:8d}")
     del frame
-    parts: list[list[float]] = []
-    base, minimum = core_ms(lambda: parts.append(run()[1]), arguments.repeats)
-    shares = ", ".join(
+    payload_times_ms: list[list[float]] = []
+    rapid_ms, minimum = measure_cpu_ms(lambda: payload_times_ms.append(run()[1]), arguments.repeats)
+    payload_times_text = ", ".join(
         f"{payload.name} {statistics.median(row):.0f}"
-        for payload, row in zip(payloads, zip(*parts, strict=True), strict=True)
+        for payload, row in zip(payloads, zip(*payload_times_ms, strict=True), strict=True)
     )
     with timed(FAULT_STEPS) as spent:
         for _ in range(arguments.repeats):
@@ -148,19 +148,23 @@ def main() -> None:
     costs = {name: total / arguments.repeats for name, total in spent.items()}
     details = ", ".join(f"{name} {cost:.1f}" for name, cost in costs.items())
     print(f"of which for faulty images    {sum(costs.values()):6.1f} core-ms  ({details} ms)")
-    peer, peer_minimum = core_ms(lambda: by_peers(raw, calibs), max(3, arguments.repeats // 3))
-    print(f"rapid                         {base / 1e3:6.3f} core-s [minimum {minimum / 1e3:.3f}]  ({shares} ms)")
+    peer_ms, peer_minimum = measure_cpu_ms(lambda: run_peers(raw, calibs), max(3, arguments.repeats // 3))
     print(
-        f"astropy, ccdproc, sep, galsim {peer / 1e3:6.3f} core-s [minimum {peer_minimum / 1e3:.3f}]  {peer / base:.1f} x"
+        f"rapid                         {rapid_ms / 1e3:6.3f} core-s [minimum {minimum / 1e3:.3f}]  ({payload_times_text} ms)"
+    )
+    print(
+        f"astropy, ccdproc, sep, galsim {peer_ms / 1e3:6.3f} core-s [minimum {peer_minimum / 1e3:.3f}]  {peer_ms / rapid_ms:.1f} x"
     )
     if theirs:
-        print(f"the observatory's tasks       {theirs['tasks_s']:6.1f} core-s  {1e3 * theirs['tasks_s'] / base:.0f} x")
+        print(
+            f"the observatory's tasks       {theirs['tasks_s']:6.1f} core-s  {1e3 * theirs['tasks_s'] / rapid_ms:.0f} x"
+        )
     path = Path(tempfile.gettempdir()) / f"bench-quicklook-{time.monotonic_ns()}.fits"
     try:
         path.write_bytes(raw)
         for label in ("first process", "second process"):
             done = subprocess.run(
-                [sys.executable, "-c", FIRST_JOB, str(path), str(time.monotonic())],
+                [sys.executable, "-c", FIRST_JOB_SCRIPT, str(path), str(time.monotonic())],
                 capture_output=True, text=True, check=True,
             )  # fmt: skip
             start, job, total, memory = (float(field) for field in done.stdout.split())

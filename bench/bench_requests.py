@@ -34,7 +34,7 @@ from tests.support.records import make_result, make_summary
 
 CAMERA = "LSSTCam"
 DETECTOR = 94
-DAY = 20261120 * 100_000
+EXPOSURE_ID_BASE = 20261120 * 100_000
 
 
 def percentiles(seconds: list[float]) -> dict[str, float]:
@@ -46,7 +46,7 @@ def percentiles(seconds: list[float]) -> dict[str, float]:
     }
 
 
-def finish(board: Board, results: ResultsStore) -> float:
+def finish_job_and_gather(board: Board, results: ResultsStore) -> float:
     """Run the job and the gather; return the time at which the gather was completed."""
     job = board.claim(WorkerSpec(worker_id="bench"), timeout_s=30.0)
     assert job is not None
@@ -73,13 +73,13 @@ def main() -> None:
             results.put_result(make_result(seq_num, DETECTOR))
             results.put_summary(make_summary(seq_num))
         head = subprocess.Popen([sys.executable, "-m", "rapid", "head"], env=environment, stderr=subprocess.DEVNULL)
-        accepted, woken = [], []
+        accept_delays_s, wake_delays_s = [], []
         try:
             with Board(valkey.url, CAMERA) as board, RapidClient(valkey.url, CAMERA) as client:
                 for index in range(n + 10):
                     begin = time.perf_counter()
                     request = client.request(
-                        exposures=[DAY + index + 1],
+                        exposures=[EXPOSURE_ID_BASE + index + 1],
                         detectors=[DETECTOR],
                         pipeline="quicklook",
                         reuse=False,
@@ -94,11 +94,11 @@ def main() -> None:
 
                     waiter = threading.Thread(target=wait)
                     waiter.start()
-                    gathered_at = finish(board, results)
+                    gathered_at = finish_job_and_gather(board, results)
                     waiter.join()
                     if index >= 10:  # the first ones warm connections and caches
-                        accepted.append(accepted_s)
-                        woken.append(end.at - gathered_at)
+                        accept_delays_s.append(accepted_s)
+                        wake_delays_s.append(end.at - gathered_at)
         finally:
             head.terminate()
             head.wait(30)
@@ -109,8 +109,8 @@ def main() -> None:
                 {
                     "n": n,
                     "load": round(load, 1),
-                    "post_to_accepted": percentiles(accepted),
-                    "result_to_waiter": percentiles(woken),
+                    "post_to_accepted": percentiles(accept_delays_s),
+                    "result_to_waiter": percentiles(wake_delays_s),
                 }
             )
         )

@@ -17,7 +17,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import psutil
-from bench_plan import CAMERA, prepare, take
+from bench_plan import CAMERA, deliver_exposures, stage_raws
 
 from rapid.board.dispatch.board import AsyncBoard
 from rapid.stores.results.store import open_results
@@ -88,10 +88,10 @@ def main() -> None:
     parser.add_argument("--cadence", type=float, default=30.0)
     arguments = parser.parse_args()
     warnings.simplefilter("ignore")
-    started: dict[str, Usage] = {}
+    usage_at_start: dict[str, Usage] = {}
     with tempfile.TemporaryDirectory(prefix="rapid-roles-") as name:
         folder = Path(name)
-        moves = prepare(folder, arguments.exposures, arguments.camera)
+        moves = stage_raws(folder, arguments.exposures, arguments.camera)
         for subfolder in ("raws", "bucket"):
             (folder / subfolder).mkdir()
         settings = make_settings(
@@ -102,17 +102,17 @@ def main() -> None:
         supervisor.start()
         try:
             asyncio.run(
-                take(
+                deliver_exposures(
                     supervisor,
                     moves,
                     arguments.workers,
                     arguments.cadence,
                     camera=arguments.camera,
-                    on_ready=lambda: started.update(measure_usage()),
+                    on_ready=lambda: usage_at_start.update(measure_usage()),
                 )
             )
             asyncio.run(wait_until_idle(supervisor.redis_url, arguments.camera))
-            ended = measure_usage()
+            usage_at_end = measure_usage()
         finally:
             supervisor.stop()
         results = open_results(settings.results)
@@ -124,16 +124,16 @@ def main() -> None:
         results.close()
     print(f"{len(moves)} exposures of {len(moves[0])} raws, {arguments.workers} workers (their sum is shown)")
     print(f"{'role':8} {'processes':>9} {'rest MiB':>9} {'peak MiB':>9} {'start cpu-s':>12} {'cpu-s an exposure':>18}")
-    for role, usage in sorted(ended.items()):
-        before = started.get(role, Usage())
-        each = (usage.cpu_s - before.cpu_s) / len(moves)
+    for role, usage in sorted(usage_at_end.items()):
+        before = usage_at_start.get(role, Usage())
+        cpu_per_exposure_s = (usage.cpu_s - before.cpu_s) / len(moves)
         print(
-            f"{role:8} {usage.processes:9} {before.rss_mb:9.0f} {usage.peak_mb:9.0f} {before.cpu_s:12.1f} {each:18.2f}"
+            f"{role:8} {usage.processes:9} {before.rss_mb:9.0f} {usage.peak_mb:9.0f} {before.cpu_s:12.1f} {cpu_per_exposure_s:18.2f}"
         )
     n = max(len(jobs), 1)
-    busy = (ended["worker"].cpu_s - started["worker"].cpu_s) / n
+    worker_cpu_per_job_s = (usage_at_end["worker"].cpu_s - usage_at_start["worker"].cpu_s) / n
     print(
-        f"{len(jobs)} jobs: {sum(job['cpu_s'] for job in jobs) / n:.3f} core-s of the pipeline, {busy:.3f} core-s of the worker; "
+        f"{len(jobs)} jobs: {sum(job['cpu_s'] for job in jobs) / n:.3f} core-s of the pipeline, {worker_cpu_per_job_s:.3f} core-s of the worker; "
         f"{sum(job['total_s'] for job in jobs) / n:.3f} s of the pipeline, {sum(job['worker_s'] for job in jobs) / n:.3f} s of the worker"
     )
 

@@ -30,42 +30,54 @@ from tests.support.faulty_exposures import draw
 from tests.support.small_field import Measured, SmallField
 
 AMP_ROWS, N_STARS = 2000, 1000
-MEDIAN_ERROR = math.sqrt(math.pi / 2)
+MEDIAN_TO_MEAN_ERROR_RATIO = math.sqrt(math.pi / 2)
 """Error of a median relative to that of a mean."""
-SCATTERS = {"psf_fwhm_arcsec": "psf_fwhm_scatter_arcsec", "psf_e1": "psf_e1_scatter", "psf_e2": "psf_e2_scatter"}
+SCATTER_METRICS = {"psf_fwhm_arcsec": "psf_fwhm_scatter_arcsec", "psf_e1": "psf_e1_scatter", "psf_e2": "psf_e2_scatter"}
 
-Pairs = list[tuple[Measured, Measured]]
+FullAndStripResults = list[tuple[Measured, Measured]]
 
 
 def with_more_stars(drawn):
     return replace(drawn, exposure=drawn.exposure.model_copy(update={"stars_per_detector": N_STARS}))
 
 
-def take(fields: list[SmallField], seeds: range, changed: list[int]) -> Iterator[tuple[str, Pairs, list[Verdict]]]:
+def measure_exposures(
+    fields: list[SmallField], seeds: range, changed: list[int]
+) -> Iterator[tuple[str, FullAndStripResults, list[Verdict]]]:
     """Yield the name of each exposure, the results of its CCDs, and its verdicts, with the same raws for each of the fields."""
     telescopes = [Telescope(field) for field in fields]
     for change in map(with_more_stars, map(draw_changed_exposure, changed)):
         taken = [telescope.take(change) for telescope in telescopes]
-        pairs = list(zip(*(way.rows for way in taken), strict=True))
-        yield f"{change.seed} {change.name}", pairs, [judge_changed_exposure(change, way).verdict for way in taken]
+        pairs = list(zip(*(field_result.rows for field_result in taken), strict=True))
+        yield (
+            f"{change.seed} {change.name}",
+            pairs,
+            [judge_changed_exposure(change, field_result).verdict for field_result in taken],
+        )
     for seed in seeds:
         fault = with_more_stars(draw(seed))
-        ways = [field.measure(fault.exposure) for field in fields]
-        verdicts = [judge(make_exposure_summary(fault, way), fields[0].camera, way) for way in ways]
-        yield str(seed), list(zip(*ways, strict=True)), verdicts
+        field_results = [field.measure(fault.exposure) for field in fields]
+        verdicts = [
+            judge(make_exposure_summary(fault, field_result), fields[0].camera, field_result)
+            for field_result in field_results
+        ]
+        yield str(seed), list(zip(*field_results, strict=True)), verdicts
 
 
-def print_numbers(pairs: Pairs) -> None:
+def print_metric_differences(pairs: FullAndStripResults) -> None:
     """Print how much the numbers from strips differ from those of all rows."""
-    differences, in_errors = defaultdict(list), defaultdict(list)
+    differences, differences_in_sigma = defaultdict(list), defaultdict(list)
     for whole, strips in ((a.metrics, b.metrics) for a, b in pairs if "measured_fraction" in b.metrics):
-        errors = {name: MEDIAN_ERROR * strips[key] / math.sqrt(strips["n_psf_stars"]) for name, key in SCATTERS.items()}
+        errors = {
+            name: MEDIAN_TO_MEAN_ERROR_RATIO * strips[key] / math.sqrt(strips["n_psf_stars"])
+            for name, key in SCATTER_METRICS.items()
+        }
         for name, error in (errors | {"zero_point_mag": strips["zero_point_error_mag"]}).items():
             if error and whole[name] is not None:
                 differences[name].append(abs(strips[name] - whole[name]))
-                in_errors[name].append(differences[name][-1] / error)
+                differences_in_sigma[name].append(differences[name][-1] / error)
     for name, values in differences.items():
-        within = 100 * np.mean(np.array(in_errors[name]) <= 3)
+        within = 100 * np.mean(np.array(differences_in_sigma[name]) <= 3)
         print(
             f"{name:16} median difference {np.median(values):.4f}; {within:.1f} % of {len(values)} CCDs within 3 errors"
         )
@@ -84,7 +96,7 @@ def main() -> None:
     parser.add_argument("--min-ccds", type=int, default=1, help="minimum number of CCDs of a changed exposure")
     parser.add_argument("--max-ccds", type=int, default=25, help="maximum number of CCDs of a changed exposure")
     options = parser.parse_args()
-    grades, of_mosaics, pairs = [], [], []
+    grades, mosaic_grades, pairs = [], [], []
     with tempfile.TemporaryDirectory(prefix="bench-rows-") as folder:
         fields = [
             SmallField(Path(tempfile.mkdtemp(dir=folder)), amp_rows=AMP_ROWS, isr=isr)
@@ -96,17 +108,24 @@ def main() -> None:
             if options.min_ccds <= len(draw_changed_exposure(seed).exposure.detectors) <= options.max_ccds
         )
         known_seeds, changed = range(options.first, options.first + options.n), list(islice(seeds, options.changed))
-        for name, ccds, (whole, part) in take(fields, known_seeds, changed):
+        for name, ccds, (from_all_rows, from_strips) in measure_exposures(fields, known_seeds, changed):
             pairs += ccds
-            grades.append((whole.judgement, part.judgement))
-            of_mosaics += grades[-1:] if len(ccds) > 1 else []
-            if whole.judgement is not part.judgement:
-                print(f"{name}, {len(ccds)} CCDs\n  whole:   {whole.text}\n  in part: {part.text}", flush=True)
-    print(f"the same grade: {sum(whole is part for whole, part in grades)} of {len(grades)}")
-    print(f"  with several CCDs: {sum(whole is part for whole, part in of_mosaics)} of {len(of_mosaics)}")
-    n_bad = sum(whole is Judgement.BAD for whole, _ in grades)
+            grades.append((from_all_rows.judgement, from_strips.judgement))
+            mosaic_grades += grades[-1:] if len(ccds) > 1 else []
+            if from_all_rows.judgement is not from_strips.judgement:
+                print(
+                    f"{name}, {len(ccds)} CCDs\n  whole:   {from_all_rows.text}\n  in part: {from_strips.text}",
+                    flush=True,
+                )
+    print(
+        f"the same grade: {sum(from_all_rows is from_strips for from_all_rows, from_strips in grades)} of {len(grades)}"
+    )
+    print(
+        f"  with several CCDs: {sum(from_all_rows is from_strips for from_all_rows, from_strips in mosaic_grades)} of {len(mosaic_grades)}"
+    )
+    n_bad = sum(from_all_rows is Judgement.BAD for from_all_rows, _ in grades)
     print(f"Good in part, but Bad whole: {grades.count((Judgement.BAD, Judgement.GOOD))} of {n_bad} Bad ones")
-    print_numbers(pairs)
+    print_metric_differences(pairs)
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ import threading
 from collections.abc import Callable
 from pathlib import Path
 
-from bench_display import percentile, serve
+from bench_display import percentile, start_display
 from playwright.sync_api import CDPSession, Page
 
 from rapid.board.dispatch.valkey import EmbeddedValkey
@@ -21,7 +21,7 @@ from rapid.definitions.camera.store import load_camera
 from tests.integration.rapid.display.stage import DAY_OBS, Stage
 from tests.support.browser import open_browser
 
-SCROLL = """
+SCROLL_SCRIPT = """
 async ([frames, step]) => {
   const box = document.querySelector('#scroll');
   const deltas = [];
@@ -41,7 +41,7 @@ async ([frames, step]) => {
 """
 
 
-def change_until(stage: Stage, stop: threading.Event, pace_s: float) -> None:
+def finish_detectors_until_stopped(stage: Stage, stop: threading.Event, pace_s: float) -> None:
     """Finish detectors of one exposure after the other, until ``stop`` is set."""
     detectors = sorted(stage.camera.science_ids)
     seq_num = 90_000
@@ -70,7 +70,7 @@ def scroll(page: Page, label: str, frames: int, step: int) -> int:
     """Scroll, and print frame times and CPU time of a frame; return how often it changed direction."""
     read, session = make_cpu_reader(page)
     before = read()
-    outcome = page.evaluate(SCROLL, [frames, step])
+    outcome = page.evaluate(SCROLL_SCRIPT, [frames, step])
     used = {name: (value - before[name]) / frames for name, value in read().items()}
     session.detach()
     print_frame_times(label, outcome["deltas"])
@@ -100,7 +100,7 @@ def main() -> None:
         stage = Stage(load_camera(arguments.camera), valkey.url, folder)
         stage.put_night(arguments.exposures, day_obs=DAY_OBS)
         stop = threading.Event()
-        process, address = serve(arguments.camera, valkey.url, folder)
+        process, address = start_display(arguments.camera, valkey.url, folder)
         try:
             with open_browser() as browser:
                 page = browser.new_page(viewport={"width": 1600, "height": 900})
@@ -109,7 +109,9 @@ def main() -> None:
                 print(f"{arguments.exposures} exposures; load {os.getloadavg()[0]:.1f} on {os.cpu_count()} cores")
                 scroll(page, "nothing moves", 60, 0)
                 turns = scroll(page, "scrolling", arguments.frames, arguments.step)
-                changing = threading.Thread(target=change_until, args=(stage, stop, 0.25), daemon=True)
+                changing = threading.Thread(
+                    target=finish_detectors_until_stopped, args=(stage, stop, 0.25), daemon=True
+                )
                 changing.start()
                 scroll(page, "scrolling, live", arguments.frames, arguments.step)
                 rows = page.locator("#table tbody tr").count()

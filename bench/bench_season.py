@@ -24,13 +24,13 @@ from rapid.board.dispatch.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.board.dispatch.valkey import EmbeddedValkey
 
 CADENCE_S = 30
-PER_NIGHT = 1000
+EXPOSURES_PER_NIGHT = 1000
 METRICS = {"psf_fwhm_arcsec": 0.71, "sky_level_adu": 812.5, "n_stars": 214}
 
 
 def exposure_id(number: int) -> int:
     """Return ids that grow as a season's do: 1000 exposures a night, 28 nights a month."""
-    night, seq_num = divmod(number, PER_NIGHT)
+    night, seq_num = divmod(number, EXPOSURES_PER_NIGHT)
     month, day = divmod(night, 28)
     year, month = divmod(month, 12)
     return ((2026 + year) * 10_000 + (month + 1) * 100 + day + 1) * 100_000 + seq_num + 1
@@ -58,13 +58,13 @@ def run_exposure(board: Board, number: int, n_detectors: int) -> float:
     assert gather is not None
     board.complete_gather(gather)
     elapsed = time.perf_counter() - begin
-    board.advance_clock(CADENCE_S * 1000 if (number + 1) % PER_NIGHT else 15 * 3600 * 1000)
+    board.advance_clock(CADENCE_S * 1000 if (number + 1) % EXPOSURES_PER_NIGHT else 15 * 3600 * 1000)
     while board.tick() == 0:
         pass
     return elapsed
 
 
-def draw(rows: list[tuple[float, ...]], path: Path) -> None:
+def plot_season(rows: list[tuple[float, ...]], path: Path) -> None:
     """Draw cost and memory over the season."""
     import matplotlib as mpl
 
@@ -115,7 +115,7 @@ def main() -> None:
         with options.csv.open("w", newline="") as file:
             csv.writer(file).writerows([("exposures", "ms", "memory_mb", "keys", "events", "dead_letters"), *rows])
     if options.plot:
-        draw(rows, options.plot)
+        plot_season(rows, options.plot)
     later = [row for row in rows if row[0] > 10_000]
     if len(later) > 2:
         print(f"after 10 000 exposures: cost {min(r[1] for r in later)}-{max(r[1] for r in later)} ms, "

@@ -20,7 +20,7 @@ from payloads.lsst_pipeline.butler_payload import ButlerPipeline, ButlerPipeline
 from rapid.worker.run import RawInput, make_frame
 from tests.stack import summit
 
-BOTH = "isr,calibrateImage"
+BOTH_TASK_LABELS = "isr,calibrateImage"
 
 
 def run_warm(root: str, raw: Path, labels: str, **settings) -> tuple[float, float, dict]:
@@ -72,11 +72,15 @@ def main() -> None:
         raw.write_bytes(data)
         summit.make_repository(root, str(raw), x=stars.x, y=stars.y, flux_e=stars.flux_e)
         if arguments.json:
-            tasks_s, _, metrics = run_warm(root, raw, BOTH)
+            tasks_s, _, metrics = run_warm(root, raw, BOTH_TASK_LABELS)
             print(json.dumps(metrics | {"tasks_s": tasks_s}))
             return
         print("core-s                            in memory    warm  ratio  cold pipetask")
-        rows = {"isr": ("isr", {}), BOTH: (BOTH, {}), "the same, all outputs written": (BOTH, {"output_run": "warm"})}
+        rows = {
+            "isr": ("isr", {}),
+            BOTH_TASK_LABELS: (BOTH_TASK_LABELS, {}),
+            "the same, all outputs written": (BOTH_TASK_LABELS, {"output_run": "warm"}),
+        }
         for title, (labels, settings) in rows.items():
             tasks_s, warm_s, _ = run_warm(root, raw, labels, **settings)
             cold = "" if settings else f"{run_cold(root, labels):15.1f}"

@@ -33,7 +33,7 @@ N_NEW_RAWS = 5
 TIMEOUT_S = 300.0
 
 
-def put(folder: Path, seq_num: int, n_names: int) -> None:
+def write_exposure(folder: Path, seq_num: int, n_names: int) -> None:
     """Write one raw of an exposure, and links in place of the others."""
     folder.mkdir(parents=True, exist_ok=True)
     first = folder / raw_name(seq_num)
@@ -49,12 +49,12 @@ def put(folder: Path, seq_num: int, n_names: int) -> None:
         os.link(first, folder / raw_name(seq_num, name))
 
 
-class Log:
+class HeadLogReader:
     """Reads a head's log as it is written, and records when each exposure was enqueued."""
 
     def __init__(self, process: subprocess.Popen[bytes]) -> None:
-        self.leads_s: list[float] = []
-        self.posted_s: dict[int, float] = {}
+        self.leader_times_s: list[float] = []
+        self.enqueue_times_s: dict[int, float] = {}
         self._changed = threading.Condition()
         threading.Thread(target=self._read, args=(process.stderr,), daemon=True).start()
 
@@ -65,16 +65,16 @@ class Log:
             entry = json.loads(line)
             with self._changed:
                 if entry.get("event") == "head leads":
-                    self.leads_s.append(time.monotonic())
+                    self.leader_times_s.append(time.monotonic())
                 elif entry.get("event") == "exposure enqueued":
-                    self.posted_s.setdefault(entry["exposure_id"] % 100_000, time.monotonic())
+                    self.enqueue_times_s.setdefault(entry["exposure_id"] % 100_000, time.monotonic())
                 self._changed.notify_all()
 
     def wait_for(self, seq_num: int) -> float:
-        """Return when an exposure was posted; infinite if it was not in time."""
+        """Return the monotonic time at which an exposure was enqueued, or infinity after the timeout."""
         with self._changed:
-            self._changed.wait_for(lambda: seq_num in self.posted_s, TIMEOUT_S)
-        return self.posted_s.get(seq_num, float("inf"))
+            self._changed.wait_for(lambda: seq_num in self.enqueue_times_s, TIMEOUT_S)
+        return self.enqueue_times_s.get(seq_num, float("inf"))
 
 
 class HeadStart(NamedTuple):
@@ -85,16 +85,16 @@ class HeadStart(NamedTuple):
     row: str
 
 
-def measure(folder: Path, n_names: int, *, is_flat: bool) -> HeadStart:
+def measure(folder: Path, n_files: int, *, is_flat: bool) -> HeadStart:
     """Start a head on a folder with this number of files."""
-    n_exposures = max(1, n_names // N_DETECTORS)
+    n_exposures = max(1, n_files // N_DETECTORS)
     raws = folder / "raws"
 
     def find_folder(seq_num: int) -> Path:
         return raws if is_flat else raws / "20261120" / f"MC_O_20261120_{seq_num:06d}"
 
     for seq_num in range(1, n_exposures + 1):
-        put(find_folder(seq_num), seq_num, N_DETECTORS)
+        write_exposure(find_folder(seq_num), seq_num, N_DETECTORS)
     with EmbeddedValkey(folder / "valkey") as valkey:
         settings = {
             "CAMERA": "LSSTCam",
@@ -110,26 +110,26 @@ def measure(folder: Path, n_names: int, *, is_flat: bool) -> HeadStart:
             stderr=subprocess.PIPE,
             stdout=subprocess.DEVNULL,
         )
-        log = Log(head)
+        log = HeadLogReader(head)
         try:
-            newest_s = log.wait_for(n_exposures) - begin_s
-            used = psutil.Process(head.pid).cpu_times()
-            waits = []
+            until_newest_enqueued_s = log.wait_for(n_exposures) - begin_s
+            cpu_times = psutil.Process(head.pid).cpu_times()
+            new_raw_delays_s = []
             for seq_num in range(n_exposures + 1, n_exposures + 1 + N_NEW_RAWS):
-                put(find_folder(seq_num), seq_num, 1)
+                write_exposure(find_folder(seq_num), seq_num, 1)
                 arrival_s = time.monotonic()
-                waits.append(log.wait_for(seq_num) - arrival_s)
+                new_raw_delays_s.append(log.wait_for(seq_num) - arrival_s)
             memory_mb = psutil.Process(head.pid).memory_info().rss / 1e6
         finally:
             head.terminate()
             head.wait(60)
-    lead_s = log.leads_s[0] - begin_s if log.leads_s else float("inf")
+    until_leader_s = log.leader_times_s[0] - begin_s if log.leader_times_s else float("inf")
     return HeadStart(
-        used.user + used.system,
+        cpu_times.user + cpu_times.system,
         memory_mb,
-        f"{n_exposures * N_DETECTORS:9d} {'flat' if is_flat else 'by exposure':>12s} {lead_s:8.1f} {newest_s:10.1f} "
-        f"{used.user + used.system:7.1f} "
-        f"{statistics.median(waits):8.2f} {max(waits):8.2f} {len(log.leads_s):6d} {memory_mb:7.0f}",
+        f"{n_exposures * N_DETECTORS:9d} {'flat' if is_flat else 'by exposure':>12s} {until_leader_s:8.1f} {until_newest_enqueued_s:10.1f} "
+        f"{cpu_times.user + cpu_times.system:7.1f} "
+        f"{statistics.median(new_raw_delays_s):8.2f} {max(new_raw_delays_s):8.2f} {len(log.leader_times_s):6d} {memory_mb:7.0f}",
     )
 
 

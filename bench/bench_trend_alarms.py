@@ -1,6 +1,6 @@
 """Count the false alarms and the detections of the trend search in simulated years, day by day.
 
-    .venv/bin/python bench/bench_trend_alarms.py                 # 5 rafts (720 amps), one quiet year and one with truth
+    .venv/bin/python bench/bench_trend_alarms.py                 # 5 rafts (720 amps), one quiet year and one with changes
     .venv/bin/python bench/bench_trend_alarms.py --years 4 --seed 100
     .venv/bin/python bench/bench_trend_alarms.py --rafts R22 --exposures 15    # afternoons of fifteen exposures of a type
 
@@ -36,7 +36,7 @@ PERSISTENT_KINDS = {Kind.STEP, Kind.DRIFT, Kind.GROWTH, Kind.DEAD, Kind.MISSING}
 N_AMPS_LSSTCAM = 3216
 
 
-def follow(watch, series, metric, values, channels, per_day=1):
+def search_day_by_day(trend_search, series, metric, values, channels, per_day=1):
     """Search a year day by day; return the final alarms, all alarms that were raised, and the time [s]."""
     days = np.array([day_obs_of_ordinal(FIRST_DAY + i // per_day) for i in range(len(values))])
     exposures = days * 100_000 + 1 + np.arange(len(values)) % per_day
@@ -49,46 +49,50 @@ def follow(watch, series, metric, values, channels, per_day=1):
         rows = slice(first, today + 1)
         window = SeriesNumbers(series, key, exposures[rows], days[rows], values[rows].astype(np.float32))
         start = time.perf_counter()
-        changes = watch.search_window(window, channels, policy, int(days[today]), NOW)
+        changes = trend_search.search_window(window, channels, policy, int(days[today]), NOW)
         elapsed_s += time.perf_counter() - start
-        whole = max(first, today - (WINDOW_DAYS - WARM_UP_DAYS) * per_day)
-        raised += watch.alarms.reconcile(
+        first_searched_row = max(first, today - (WINDOW_DAYS - WARM_UP_DAYS) * per_day)
+        raised += trend_search.alarms.reconcile(
             series,
             changes,
-            window_first_day=int(days[whole]),
+            window_first_day=int(days[first_searched_row]),
             outliers_from=int(days[today]),
             first_unsearched_day=None,
         )
-    final = [alarm for alarm in watch.alarms.alarms("LSSTCam", limit=100_000) if alarm.series == series]
-    return final, raised, elapsed_s
+    final_alarms = [alarm for alarm in trend_search.alarms.alarms("LSSTCam", limit=100_000) if alarm.series == series]
+    return final_alarms, raised, elapsed_s
 
 
-def quiet_years(args, watch, channels):
-    n_amps, counts, shown, elapsed_s = len(channels), Counter(), [], 0.0
-    n_bad = 0
+def report_false_alarms(args, trend_search, channels):
+    n_amps, counts, listed_alarms, elapsed_s = len(channels), Counter(), [], 0.0
+    n_injected_outliers = 0
     for year in range(args.years):
         for index, metric in enumerate(METRICS[: args.metrics]):
             rng = np.random.default_rng([args.seed, year, index])
             values = simulate(metric, args.days, n_amps, rng, per_day=args.exposures)
-            n_bad += metric.bad * values.size
-            final, _, seconds = follow(watch, 1000 + year * 100 + index, metric, values, channels, args.exposures)
+            n_injected_outliers += metric.bad * values.size
+            final, _, seconds = search_day_by_day(
+                trend_search, 1000 + year * 100 + index, metric, values, channels, args.exposures
+            )
             elapsed_s += seconds
             for alarm in final:
                 counts[alarm.scope.value, alarm.kind.value] += 1
                 if alarm.kind in PERSISTENT_KINDS or alarm.scope.value != "amp":
-                    shown.append(alarm)
-    factor = N_AMPS_LSSTCAM / n_amps / args.years / (args.days / 365) * 40 / args.metrics
+                    listed_alarms.append(alarm)
+    scale_to_lsstcam = N_AMPS_LSSTCAM / n_amps / args.years / (args.days / 365) * 40 / args.metrics
     n_tests = args.years * args.metrics
     print(f"quiet: {args.years} year(s) of {n_amps} amps, {args.metrics} numbers, {args.days} days of "
           f"{args.exposures}; {elapsed_s / (n_tests * args.days) * 1000:.0f} ms a search")  # fmt: skip
-    lasting = sum(n for (_, kind), n in counts.items() if Kind(kind) in PERSISTENT_KINDS)
-    shared = sum(n for (scope, kind), n in counts.items() if scope != "amp" and Kind(kind) is Kind.OUTLIER)
-    alone = counts["amp", Kind.OUTLIER.value]
-    print(f"  false steps, drifts, growths, dead or missing amps: {lasting} "
-          f"-> {lasting * factor:.1f} in a year of LSSTCam with 40 numbers")  # fmt: skip
-    print(f"  bad exposures of a detector, raft or camera:        {shared} -> {shared * factor:.1f}")
-    print(f"  lone bad numbers: {alone} noted (closed a day later), {n_bad:.0f} had been put in")
-    for alarm in shown[:20]:
+    n_persistent = sum(n for (_, kind), n in counts.items() if Kind(kind) in PERSISTENT_KINDS)
+    n_shared_outliers = sum(n for (scope, kind), n in counts.items() if scope != "amp" and Kind(kind) is Kind.OUTLIER)
+    n_amp_outliers = counts["amp", Kind.OUTLIER.value]
+    print(f"  false steps, drifts, growths, dead or missing amps: {n_persistent} "
+          f"-> {n_persistent * scale_to_lsstcam:.1f} in a year of LSSTCam with 40 numbers")  # fmt: skip
+    print(
+        f"  bad exposures of a detector, raft or camera:        {n_shared_outliers} -> {n_shared_outliers * scale_to_lsstcam:.1f}"
+    )
+    print(f"  lone bad numbers: {n_amp_outliers} noted (closed a day later), {n_injected_outliers:.0f} had been put in")
+    for alarm in listed_alarms[:20]:
         print("   ", alarm.text, f"{alarm.significance:.1f} sigma")
 
 
@@ -101,7 +105,7 @@ def inject_changes(metric, n_days, channels, rng, per_day=1):
     truth, used = [], set()
     t = np.arange(n_days * per_day) // per_day
 
-    def amps(count):
+    def pick_unused_amps(count):
         taken = 0
         while taken < count:
             channel = int(order[len(used)])
@@ -111,37 +115,41 @@ def inject_changes(metric, n_days, channels, rng, per_day=1):
 
     if metric.scale is Scale.COUNT:
         for slope in (0.5, 1.0, 2.0):
-            for channel, day in amps(8):
+            for channel, day in pick_unused_amps(8):
                 values[:, channel] += np.round(slope * np.maximum(t - day, 0))
                 truth.append((Kind.GROWTH, f"growth {slope:g} px/day", "amp", channel, day))
         return values, truth
-    unit = metric.noise
+    sigma = metric.noise
     for size in (2.0, 3.0, 5.0, 10.0):
-        for channel, day in amps(8):
-            change = np.where(t >= day, size * unit, 0.0)
+        for channel, day in pick_unused_amps(8):
+            change = np.where(t >= day, size * sigma, 0.0)
             values[:, channel] = (
                 values[:, channel] * np.exp(change) if metric.scale is Scale.RATIO else values[:, channel] + change
             )
             truth.append((Kind.STEP, f"step {size:g} sigma", "amp", channel, day))
     for slope in (0.05, 0.1, 0.3):
-        for channel, day in amps(8):
-            change = slope * unit * np.maximum(t - day, 0)
+        for channel, day in pick_unused_amps(8):
+            change = slope * sigma * np.maximum(t - day, 0)
             values[:, channel] = (
                 values[:, channel] * np.exp(-change) if metric.scale is Scale.RATIO else values[:, channel] - change
             )
             truth.append((Kind.DRIFT, f"drift {slope:g} sigma/day", "amp", channel, day))
     if metric.scale is Scale.RATIO:
-        for channel, day in amps(4):
+        for channel, day in pick_unused_amps(4):
             values[t >= day, channel] = 0.0
             truth.append((Kind.DEAD, "dead amp", "amp", channel, day))
-    for channel, day in amps(4):
+    for channel, day in pick_unused_amps(4):
         values[t >= day, channel] = np.nan
         truth.append((Kind.MISSING, "not measured any more", "amp", channel, day))
     for detector in rng.choice(np.unique(detectors), 6, replace=False):
         day = int(rng.integers(60, 150))
-        own = detectors == detector
-        bad = day * per_day + int(rng.integers(per_day))
-        values[bad, own] = values[bad, own] * 1.2 if metric.scale is Scale.RATIO else values[bad, own] + 20 * unit
+        in_detector = detectors == detector
+        outlier_row = day * per_day + int(rng.integers(per_day))
+        values[outlier_row, in_detector] = (
+            values[outlier_row, in_detector] * 1.2
+            if metric.scale is Scale.RATIO
+            else values[outlier_row, in_detector] + 20 * sigma
+        )
         truth.append((Kind.OUTLIER, "one bad exposure", "detector", int(detector), day))
     if metric.name == "flat_level_e":
         values *= np.exp(-0.002 * np.maximum(t - 130, 0))[:, None]
@@ -149,18 +157,20 @@ def inject_changes(metric, n_days, channels, rng, per_day=1):
     return values, truth
 
 
-def years_with_truth(args, watch, channels):
+def report_detections(args, trend_search, channels):
     matches = defaultdict(list)
-    extra = []
+    false_alarms = []
     for year in range(args.years):
         for index, metric in enumerate(METRICS[: args.metrics]):
             rng = np.random.default_rng([args.seed + 1, year, index])
             values, truth = inject_changes(metric, 200, channels, rng, args.exposures)
-            final, _, _ = follow(watch, 5000 + year * 100 + index, metric, values, channels, args.exposures)
+            final, _, _ = search_day_by_day(
+                trend_search, 5000 + year * 100 + index, metric, values, channels, args.exposures
+            )
             unmatched = [item for item in final if item.kind in PERSISTENT_KINDS or item.scope.value != "amp"]
             for kind, label, scope, target, day in truth:
                 name = channels.rows[target] if scope == "amp" else None
-                same = [
+                candidates = [
                     item for item in unmatched
                     if item.scope.value == scope
                     and (scope != "amp" or (item.detector, item.amp) == (name.detector, name.amp))
@@ -168,7 +178,7 @@ def years_with_truth(args, watch, channels):
                     and abs(day_obs_to_date(item.onset_day).toordinal() - FIRST_DAY - day) <= 30
                 ]  # fmt: skip
                 best = min(
-                    same,
+                    candidates,
                     key=lambda item: abs(day_obs_to_date(item.onset_day).toordinal() - FIRST_DAY - day),
                     default=None,
                 )
@@ -179,21 +189,21 @@ def years_with_truth(args, watch, channels):
                 date_error = day_obs_to_date(best.onset_day).toordinal() - FIRST_DAY - day
                 delay = day_obs_to_date(best.raised_day).toordinal() - FIRST_DAY - day
                 matches[kind, label].append((date_error, delay, best.kind is kind))
-            extra += unmatched
+            false_alarms += unmatched
     print(f"with truth: {args.years} x {args.metrics} numbers, 200 days of {args.exposures}")
     print(
         f"  {'change':26} {'n':>4} {'found':>6} {'date within 1 d':>16} {'2 d':>5} {'median delay':>13} {'right kind':>11}"
     )
     for (_, label), outcomes in matches.items():
-        good = [item for item in outcomes if item is not None]
-        n = max(len(good), 1)
-        within = [sum(abs(item[0]) <= limit for item in good) / n for limit in (1, 2)]
-        delay = float(np.median([item[1] for item in good])) if good else float("nan")
-        kind = sum(item[2] for item in good) / n
-        print(f"  {label:26} {len(outcomes):>4} {len(good) / len(outcomes):>6.0%} {within[0]:>16.0%} {within[1]:>5.0%} "
+        detected = [item for item in outcomes if item is not None]
+        n = max(len(detected), 1)
+        within = [sum(abs(item[0]) <= limit for item in detected) / n for limit in (1, 2)]
+        delay = float(np.median([item[1] for item in detected])) if detected else float("nan")
+        kind = sum(item[2] for item in detected) / n
+        print(f"  {label:26} {len(outcomes):>4} {len(detected) / len(outcomes):>6.0%} {within[0]:>16.0%} {within[1]:>5.0%} "
               f"{delay:>11.0f} d {kind:>11.0%}")  # fmt: skip
-    print(f"  alarms that belong to no truth: {len(extra)}")
-    for item in extra[:20]:
+    print(f"  alarms that belong to no truth: {len(false_alarms)}")
+    for item in false_alarms[:20]:
         print("   ", item.state.value, item.text, f"{item.significance:.1f} sigma")
 
 
@@ -210,11 +220,11 @@ def main():
     channels = list_channels(load_camera("LSSTCam"), rafts=args.rafts.split(","))
     with tempfile.TemporaryDirectory(prefix="rapid-alarms-") as folder:
         results = open_results(f"{folder}/results.sqlite")
-        watch = TrendSearch(results.engine)
+        trend_search = TrendSearch(results.engine)
         if args.only != "truth":
-            quiet_years(args, watch, channels)
+            report_false_alarms(args, trend_search, channels)
         if args.only != "quiet":
-            years_with_truth(args, watch, channels)
+            report_detections(args, trend_search, channels)
         results.close()
 
 

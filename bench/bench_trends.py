@@ -1,8 +1,8 @@
 """Measure queries of the trends on both databases, with a year of 40 daily metrics of LSSTCam's 3216 amplifiers.
 
-    .venv/bin/python bench/bench_trends.py                  # SQLite and PostgreSQL, a year of 40 numbers
+    .venv/bin/python bench/bench_trends.py                  # SQLite and PostgreSQL, a year of 40 metrics
     .venv/bin/python bench/bench_trends.py --metrics 8      # a smaller one
-    .venv/bin/python bench/bench_trends.py --per-day 20     # twenty exposures a day of the numbers asked for
+    .venv/bin/python bench/bench_trends.py --per-day 20     # twenty exposures a day of the queried metric
 
 It prints the time of the first query on a new connection, and the median of five more. The data have just been written,
 so they may be in the page cache.
@@ -57,13 +57,13 @@ def timed(label, query, limit_s=None):
 
 
 @contextmanager
-def sqlite():
+def temporary_sqlite():
     with tempfile.TemporaryDirectory(prefix="rapid-trends-") as folder:
         yield f"sqlite:///{folder}/results.sqlite", lambda: Path(folder, "results.sqlite").stat().st_size
 
 
 @contextmanager
-def postgresql():
+def temporary_postgresql():
     with serve_postgres() as url:
         import psycopg
 
@@ -74,11 +74,11 @@ def postgresql():
         yield url, size
 
 
-def run(name, opened, args):
+def run(name, open_database, args):
     camera = load_camera("LSSTCam")
     channels = all_channels(camera)
     rng = np.random.default_rng(6)
-    with opened() as (url, size):
+    with open_database() as (url, size):
         results = open_results(url)
         store = TrendStore(results.engine)
         metrics = METRICS[: args.metrics]
@@ -129,19 +129,21 @@ def run(name, opened, args):
             "  the same as the display's JSON", lambda: store.drift_map(camera.name, **selection).model_dump_json(), 5
         )
         timed("list of all series", lambda: store.metrics(camera.name))
-        watch = TrendSearch(results.engine)
+        trend_search = TrendSearch(results.engine)
         keys = store.keys(camera.name)
         last = FIRST_DAY + timedelta(days=args.days - 1)
         day = last.year * 10_000 + last.month * 100 + last.day
         first_day = day_obs_to_date(day) - timedelta(days=180)
         first = first_day.year * 10_000 + first_day.month * 100 + first_day.day
         names = store.channels(camera.name)
-        policy = watch._policy
+        policy = trend_search._policy
 
         def search():
             series, key = next((s, k) for s, k in keys.items() if k.metric == metric and k.image_type == image_type)
             window = store.numbers(series, key, first_day=first, n_channels=len(names))
-            return watch.search_window(window, names, policy.find_entry(metric, image_type), day, datetime.now(UTC))
+            return trend_search.search_window(
+                window, names, policy.find_entry(metric, image_type), day, datetime.now(UTC)
+            )
 
         timed("search of one number's last 180 days after a new exposure", search)
         results.close()
@@ -156,9 +158,9 @@ def main():
     args = parser.parse_args()
     print(f"{os.cpu_count()} cores, load {os.getloadavg()[0]:.1f}")
     if args.only != "postgresql":
-        run("SQLite", sqlite, args)
+        run("SQLite", temporary_sqlite, args)
     if args.only != "sqlite":
-        run("PostgreSQL", postgresql, args)
+        run("PostgreSQL", temporary_postgresql, args)
 
 
 if __name__ == "__main__":

@@ -54,11 +54,11 @@ from tests.support.small_field import Measured, SmallField
 
 N_REPEAT = 5
 GOALS_PERCENT = (100, 95, 100, 99, 99)
-"""In the order of `scores`."""
+"""The goal for each score, in the order in which `scores` returns them."""
 
 
 class Measurements:
-    """Takes and measures exposures; with a file, each only once."""
+    """Simulates and measures exposures. With a cache file, each exposure is measured only once."""
 
     def __init__(self, folder: Path, cache_file: Path | None) -> None:
         self._telescope, self._cache_file = Telescope(SmallField(folder)), cache_file
@@ -71,7 +71,9 @@ class Measurements:
 
     def measure_causes(self, seed: int) -> list[Measured]:
         """Return the results of an exposure with known causes."""
-        rows = self._once(f"causes {seed}", lambda: list(map(vars, self._telescope.sky.measure(draw(seed).exposure))))
+        rows = self._measure_once(
+            f"causes {seed}", lambda: list(map(vars, self._telescope.sky.measure(draw(seed).exposure)))
+        )
         return [Measured(**item) for item in rows]
 
     def judge_changes(self, what: ChangedExposure) -> Outcome:
@@ -80,10 +82,12 @@ class Measurements:
 
     def measure_night_exposure(self, name: str, what: ChangedExposure) -> tuple[list[Measured], float]:
         """Return the results of an exposure of a night, and the fraction of its effective exposure time that is left."""
-        rows, left = self._once(f"{name} {what.exposure.seq_num}", lambda: self._telescope.measure(what))
-        return [Measured(**row) for row in rows], left
+        rows, remaining_fraction = self._measure_once(
+            f"{name} {what.exposure.seq_num}", lambda: self._telescope.measure(what)
+        )
+        return [Measured(**row) for row in rows], remaining_fraction
 
-    def _once(self, key: str, measure: Callable[[], Any]) -> Any:
+    def _measure_once(self, key: str, measure: Callable[[], Any]) -> Any:
         if key in self._cache:
             return self._cache[key]
         line = json.dumps([key, measure()], default=vars)
@@ -106,17 +110,21 @@ def print_nights(options: argparse.Namespace, measurements: Measurements, folder
             judged += judge_night(
                 camera, night, partial(measurements.measure_night_exposure, name), folder / f"{name}.sqlite"
             )
-        clean = [item for item in judged if item.is_fault_free]
-        seeing = [item for item in clean if item.misses_limit_by_seeing]
-        alarms = [item for item in clean if item.has_cause_or_action and not item.misses_limit_by_seeing]
+        fault_free = [item for item in judged if item.is_fault_free]
+        seeing_limited = [item for item in fault_free if item.misses_limit_by_seeing]
+        false_alarms = [item for item in fault_free if item.has_cause_or_action and not item.misses_limit_by_seeing]
         faulty = [item for item in judged if item.loss > min_loss]
-        silent = [item for item in faulty if not item.is_reported]
+        unreported = [item for item in faulty if not item.is_reported]
         print(f"\n{title}: {len(judged)} exposures")
-        print(f"  fault-free, with a cause or an action: {format_rate(len(alarms), len(clean) - len(seeing))}")
-        print(f"  fault-free, but the seeing misses the camera's limit: {len(seeing)}")
-        print(f"  loss above {min_loss:.0%}, and reported: {format_rate(len(faulty) - len(silent), len(faulty))}")
-        print(f"  not reported, but marked 'cloud not checked': {sum(bool(item.verdict.unchecked) for item in silent)}")
-        for item in (*alarms, *silent) if options.mistakes else ():
+        print(
+            f"  fault-free, with a cause or an action: {format_rate(len(false_alarms), len(fault_free) - len(seeing_limited))}"
+        )
+        print(f"  fault-free, but the seeing misses the camera's limit: {len(seeing_limited)}")
+        print(f"  loss above {min_loss:.0%}, and reported: {format_rate(len(faulty) - len(unreported), len(faulty))}")
+        print(
+            f"  not reported, but marked 'cloud not checked': {sum(bool(item.verdict.unchecked) for item in unreported)}"
+        )
+        for item in (*false_alarms, *unreported) if options.mistakes else ():
             print(
                 f"    {item.what.seed} #{item.what.exposure.seq_num} {item.name}, {item.loss:.0%} lost: {item.verdict.text}"
             )
@@ -127,7 +135,7 @@ def format_rate(count: int, total: int) -> str:
     return f"{count} of {total}, {100 * count / total:.1f} %" if total else "none"
 
 
-def print_random_changes(seeds: range, measurements: Measurements, *, has_mistakes: bool) -> None:
+def print_random_changes(seeds: range, measurements: Measurements, *, list_mistakes: bool) -> None:
     """Judge exposures with changes that no rule was written for, and print which goals are met."""
     outcomes, followed = [], []
     for seed in seeds:
@@ -137,7 +145,7 @@ def print_random_changes(seeds: range, measurements: Measurements, *, has_mistak
             followed.append(pair := Followed(item, measurements.judge_changes(following)))
             if not pair.is_better:
                 mistake += f" then {100 * pair.next.lost:.0f} % lost; verdict: {pair.next.verdict.text}"
-        if has_mistakes and mistake:
+        if list_mistakes and mistake:
             n_ccds = len(item.what.exposure.detectors)
             print(
                 f"{seed}: {item.what.name} on {n_ccds} CCDs, {100 * item.lost:.0f} % lost; verdict: {item.verdict.text}"
@@ -148,22 +156,22 @@ def print_random_changes(seeds: range, measurements: Measurements, *, has_mistak
         print(f"{promise:50} {n_met:3} of {n_all:3}, {100 * n_met / max(n_all, 1):5.1f} %; goal {goal} %")
 
 
-def print_table(assessed: list[Assessed]) -> None:
+def print_confusion_table(assessed: list[Assessed]) -> None:
     """Print the reported main causes against the true ones."""
     table: dict[str, Counter[str]] = defaultdict(Counter)
     for item in assessed:
-        right = "none" if item.judgement is Judgement.GOOD else " / ".join(sorted(item.accepted)) or "atmosphere"
-        table[right][item.main.value if item.main else "none"] += 1
+        true_cause = "none" if item.judgement is Judgement.GOOD else " / ".join(sorted(item.accepted)) or "atmosphere"
+        table[true_cause][item.main.value if item.main else "none"] += 1
     print(f"\n{'true cause':44} reported cause")
-    for right, reported in sorted(table.items()):
-        print(f"{right:44} {', '.join(f'{name} {n}' for name, n in reported.most_common())}")
+    for true_cause, reported in sorted(table.items()):
+        print(f"{true_cause:44} {', '.join(f'{name} {n}' for name, n in reported.most_common())}")
 
 
 def print_scores(assessed: list[Assessed]) -> None:
-    """Print the figures."""
-    far = [item for item in assessed if not item.is_near_limit]
-    good = [item for item in far if item.judgement is Judgement.GOOD]
-    poor = [
+    """Print how often the grade, the main cause and the focus advice are right."""
+    far_from_limit = [item for item in assessed if not item.is_near_limit]
+    good = [item for item in far_from_limit if item.judgement is Judgement.GOOD]
+    not_good = [
         item
         for item in assessed
         if item.judgement is not Judgement.GOOD and item.verdict.judgement is not Judgement.GOOD
@@ -171,19 +179,19 @@ def print_scores(assessed: list[Assessed]) -> None:
     errors = [error for item in assessed if (error := item.focus_error_um) is not None]
 
     print(
-        f"\nverdict right, farther than 5 % from a limit: {format_rate(sum(item.is_right for item in far), len(far))}"
+        f"\nverdict right, farther than 5 % from a limit: {format_rate(sum(item.is_right for item in far_from_limit), len(far_from_limit))}"
     )
     print(f"verdict right, all exposures: {format_rate(sum(item.is_right for item in assessed), len(assessed))}")
-    print(f"main cause right: {format_rate(sum(item.main in item.accepted for item in poor), len(poor))}")
+    print(f"main cause right: {format_rate(sum(item.main in item.accepted for item in not_good), len(not_good))}")
     called_bad = sum(item.verdict.judgement is Judgement.BAD for item in good)
     print(f"good exposures called bad: {format_rate(called_bad, len(good))}")
-    plain = [item for item in assessed if not item.verdict.reason]
+    without_reason = [item for item in assessed if not item.verdict.reason]
     print(
-        f"nothing reported, and lost more than a fifth: {format_rate(sum(item.lost > 0.2 for item in plain), len(plain))}"
+        f"nothing reported, and lost more than a fifth: {format_rate(sum(item.lost > 0.2 for item in without_reason), len(without_reason))}"
     )
-    moved = [width for item in assessed if (width := item.width_after_move) is not None]
+    widths_after_move = [width for item in assessed if (width := item.width_after_move) is not None]
     print(
-        f"stars sharper after the advised move of the hexapod: {format_rate(sum(width < 1 for width in moved), len(moved))}"
+        f"stars sharper after the advised move of the hexapod: {format_rate(sum(width < 1 for width in widths_after_move), len(widths_after_move))}"
     )
     if errors:
         within = format_rate(sum(error <= 15 for error in errors), len(errors))
@@ -191,7 +199,7 @@ def print_scores(assessed: list[Assessed]) -> None:
 
 
 def print_cost(seed: int, measured: list[Measured]) -> None:
-    """Print what a verdict costs a gather of 189 detectors."""
+    """Print the CPU time of a verdict on 189 detectors."""
     camera = load_camera("LSSTCam")
     numbers = sorted(camera.science_ids)
     rows = [
@@ -229,7 +237,7 @@ def main() -> None:
             print_nights(options, measurements, Path(folder))
         if options.changed:
             changed = range(options.first, options.first + options.changed)
-            print_random_changes(changed, measurements, has_mistakes=options.mistakes)
+            print_random_changes(changed, measurements, list_mistakes=options.mistakes)
         measured = {seed: measurements.measure_causes(seed) for seed in seeds}
     if not measured:
         return
@@ -241,7 +249,7 @@ def main() -> None:
                 print(
                     f"{seed}: {item.judgement.value} by {sorted(item.accepted)} {misses}; verdict: {item.verdict.text}"
                 )
-    print_table(assessed)
+    print_confusion_table(assessed)
     print_scores(assessed)
     print_cost(seeds[0], measured[seeds[0]])
 

@@ -2,7 +2,7 @@
 
 Run: ``python bench/bench_viewer.py [--frames 120]``
 
-A display in its own process and Chromium without a graphics card. One CCD of each kind is really processed, without
+It uses a display in its own process and Chromium without a graphics card. One CCD of each type is processed, without
 calibs, and stands for the others; the display still makes each CCD's image separately. CPU times are given beside
 wall times, because only they mean something on a busy machine. The peer is astropy, which just decodes the same raw.
 """
@@ -18,7 +18,7 @@ from pathlib import Path
 import httpx
 import psutil
 from astropy.io import fits
-from bench_display import serve
+from bench_display import start_display
 from bench_scroll import make_cpu_reader, print_frame_times
 from playwright.sync_api import Page, expect
 from sky_raws import make_sky_raw
@@ -30,7 +30,7 @@ from tests.integration.rapid.display.stage import Stage
 from tests.integration.rapid.display.viewer.page_reading import find_viewer_centre, keep_screenshot, wait_until_drawn
 from tests.support.browser import open_browser
 
-PAN = """async ([frames, x, y]) => {
+PAN_SCRIPT = """async ([frames, x, y]) => {
   const deltas = [];
   let before = await new Promise(requestAnimationFrame);
   for (let n = 0; n < frames; n++) {
@@ -42,16 +42,16 @@ PAN = """async ([frames, x, y]) => {
   }
   return deltas;
 }"""
-PRESS = """async (key) => {
+PRESS_KEY_SCRIPT = """async (key) => {
   document.body.dispatchEvent(new KeyboardEvent("keydown", { key, cancelable: true }));
   do await new Promise((done) => requestAnimationFrame(() => setTimeout(done)));
   while (document.querySelector(".card").hidden || document.querySelector(".card b").textContent.startsWith("Loading"));
 }"""
-CHANGE = """async (setting) => {
+CHANGE_SETTING_SCRIPT = """async (setting) => {
   location.hash += `&${setting}`;
   await new Promise((done) => addEventListener("hashchange", () => requestAnimationFrame(() => setTimeout(done)), { once: true }));
 }"""
-GO_TO = """async (view) => {
+GO_TO_VIEW_SCRIPT = """async (view) => {
   location.hash = view;
   await new Promise((done) => addEventListener("hashchange", () => requestAnimationFrame(() => setTimeout(done)), { once: true }));
   const box = document.querySelector("#mosaic");
@@ -61,22 +61,22 @@ GO_TO = """async (view) => {
 """A script that waits until all tiles are drawn with their final levels. Playwright polls only every 100 to 500 ms."""
 
 
-def take(stage: Stage, folder: Path) -> RealExposure:
+def process_exposure(stage: Stage, folder: Path) -> RealExposure:
     """Process and gather an exposure of all science and wavefront CCDs."""
     ccds = [item for item in stage.camera.detectors if item.purpose != "GUIDER"]
-    kinds = {item.physical_type: item.id for item in [*ccds, stage.camera.by_id[94]]}
-    for number in kinds.values():
+    detector_by_sensor_type = {item.physical_type: item.id for item in [*ccds, stage.camera.by_id[94]]}
+    for number in detector_by_sensor_type.values():
         (folder / f"{number}.fits").write_bytes(make_sky_raw(number))
     exposure = RealExposure(stage, folder, raws=sorted(folder.glob("*.fits")))
-    real = exposure.raws
-    exposure.raws = {item.id: real[kinds[item.physical_type]] for item in ccds}
+    processed_raws = exposure.raws
+    exposure.raws = {item.id: processed_raws[detector_by_sensor_type[item.physical_type]] for item in ccds}
     exposure.post()
-    exposure.raws = real
+    exposure.raws = processed_raws
     exposure.process()
     results = {item.detector: item for item in stage.results.results(exposure.exposure_id)}
-    for ccd in (item for item in ccds if item.id not in real):
-        own = {"detector": ccd.id, "detector_name": ccd.name, "finished_at": stage.now}
-        result = results[kinds[ccd.physical_type]].model_copy(update=own)
+    for ccd in (item for item in ccds if item.id not in processed_raws):
+        identity_fields = {"detector": ccd.id, "detector_name": ccd.name, "finished_at": stage.now}
+        result = results[detector_by_sensor_type[ccd.physical_type]].model_copy(update=identity_fields)
         stage.results.put_result(result)
         stage.board.complete(stage.take(ccd.id), result.metrics)
     exposure.gather()
@@ -92,10 +92,13 @@ def timed(label: str, page: Page, display: psutil.Process, *, n: int = 1) -> Ite
 
     before, start_s = cpu_ms(), time.perf_counter()
     yield
-    wall = 1000 * (time.perf_counter() - start_s) / n
-    shown, served = ((end - start) / n for start, end in zip(before, cpu_ms(), strict=True))
+    wall_ms = 1000 * (time.perf_counter() - start_s) / n
+    page_cpu_ms, display_cpu_ms = ((end - start) / n for start, end in zip(before, cpu_ms(), strict=True))
     session.detach()
-    print(f"{label:34} wall {wall:7.1f} ms   CPU: page {shown:6.1f} ms, display {served:6.0f} ms", flush=True)
+    print(
+        f"{label:34} wall {wall_ms:7.1f} ms   CPU: page {page_cpu_ms:6.1f} ms, display {display_cpu_ms:6.0f} ms",
+        flush=True,
+    )
 
 
 def use_viewer(page: Page, url: str, display: psutil.Process, frames: int) -> None:
@@ -103,9 +106,9 @@ def use_viewer(page: Page, url: str, display: psutil.Process, frames: int) -> No
         middle, before = find_viewer_centre(wait_until_drawn(page)), page.url
         page.mouse.move(*middle)
         page.mouse.down()
-        page.evaluate(PAN, [25, *middle])
+        page.evaluate(PAN_SCRIPT, [25, *middle])
         with timed(f"a frame of panning, {label}", page, display, n=frames):
-            deltas = page.evaluate(PAN, [frames, *middle])
+            deltas = page.evaluate(PAN_SCRIPT, [frames, *middle])
         page.mouse.up()
         expect(page).not_to_have_url(before)
         print_frame_times("", deltas)
@@ -118,32 +121,37 @@ def use_viewer(page: Page, url: str, display: psutil.Process, frames: int) -> No
     keep_screenshot(page, "focal_plane")
     pan("all CCDs")
     with timed("smooth=4, all CCDs", wait_until_drawn(page), display):
-        page.evaluate(CHANGE, "smooth=4")
+        page.evaluate(CHANGE_SETTING_SCRIPT, "smooth=4")
     for label, x in (("the witness CCD", 0), ("another CCD", 4225), ("a third CCD", -4225)):
         with timed(f"{label}, full resolution", page, display):
-            assert page.evaluate(GO_TO, f"view={x},0,1.2") == "post-ISR, full resolution"
+            assert page.evaluate(GO_TO_VIEW_SCRIPT, f"view={x},0,1.2") == "post-ISR, full resolution"
     pan("full resolution")
     for key, label in (("r", "star"), ("m", "box"), ("j", "cut with fit"), ("e", "contours")):
         with timed(label, wait_until_drawn(page), display):
-            page.evaluate(PRESS, key)
+            page.evaluate(PRESS_KEY_SCRIPT, key)
         page.keyboard.press("Escape")
     for setting in ("levels=500,3000", "colours=viridis", "grid=1", "smooth=2", "smooth=4"):
         with timed(setting, wait_until_drawn(page), display):
-            page.evaluate(CHANGE, setting)
+            page.evaluate(CHANGE_SETTING_SCRIPT, setting)
     with timed("a CCD with overscans", page, display):
-        assert page.evaluate(GO_TO, "view=0,0,0.3&correction=untrimmed") == "raw with overscans, binned 4 \u00d7 4"
+        assert (
+            page.evaluate(GO_TO_VIEW_SCRIPT, "view=0,0,0.3&correction=untrimmed")
+            == "raw with overscans, binned 4 \u00d7 4"
+        )
     keep_screenshot(page, "lsstcam_overscans")
-    page.evaluate(GO_TO, "view=0,0,0.86&large=1")  # the most pixels that a window shows, before they are binned
+    page.evaluate(
+        GO_TO_VIEW_SCRIPT, "view=0,0,0.86&large=1"
+    )  # the most pixels that a window shows, before they are binned
     box = page.locator("#mosaic").bounding_box()
     page.mouse.move(box["x"] + 200, box["y"] + 100)
     page.keyboard.press("w")
     page.mouse.move(box["x"] + 200 + 0.86 * 1000, box["y"] + 100 + 0.86 * 500)
     with timed("a box of 1000 x 500 pixels", wait_until_drawn(page), display):
-        page.evaluate(PRESS, "w")
+        page.evaluate(PRESS_KEY_SCRIPT, "w")
     page.keyboard.press("Escape")
     for setting in ("colours=viridis", "smooth=1", "smooth=4"):
         with timed(f"{setting}, fullest window", wait_until_drawn(page), display):
-            page.evaluate(CHANGE, setting)
+            page.evaluate(CHANGE_SETTING_SCRIPT, setting)
     page.evaluate("location.hash = 'sensors=wavefront'")
     keep_screenshot(page, "wavefront")
 
@@ -163,9 +171,9 @@ def main() -> None:
         closing(Stage(load_camera("LSSTCam"), valkey.url, Path(name))) as stage,
         open_browser() as browser,
     ):
-        exposure = take(stage, Path(name))
+        exposure = process_exposure(stage, Path(name))
         os.environ.update(TMPDIR=name, RAPID_IMAGES_MB="420")
-        process, address = serve("LSSTCam", valkey.url, Path(name))
+        process, address = start_display("LSSTCam", valkey.url, Path(name))
         try:
             display, page = psutil.Process(process.pid), browser.new_page(viewport={"width": 1600, "height": 900})
             page.set_default_timeout(300_000)

@@ -39,13 +39,13 @@ def _processes(target: Callable[..., None], n: int = N_WORKERS) -> Iterator[None
             process.kill()
 
 
-def _done() -> None:
+def _signal_gather_done() -> None:
     with redis.Redis.from_url(URL) as client:
         client.lpush("done", 1)
 
 
-class _Waiting:
-    """Enqueue, then wait for the gather's push."""
+class _QueueRunner:
+    """Times a round: enqueues the jobs, then waits until the gather pushes to the Redis list ``done``."""
 
     def __init__(self, enqueue: Callable[[int], None]) -> None:
         self.enqueue = enqueue
@@ -69,7 +69,7 @@ def rq_job(detector: int) -> int:
 
 
 def rq_gather() -> None:
-    _done()
+    _signal_gather_done()
 
 
 def rq_worker() -> None:
@@ -80,7 +80,7 @@ def rq_worker() -> None:
 
 
 @contextlib.contextmanager
-def serve_rq(url: str) -> Iterator[_Waiting]:
+def serve_rq(url: str) -> Iterator[_QueueRunner]:
     from rq import Queue
 
     queue = Queue(connection=redis.Redis.from_url(url))
@@ -90,7 +90,7 @@ def serve_rq(url: str) -> Iterator[_Waiting]:
         queue.enqueue(rq_gather, depends_on=jobs)
 
     with _processes(rq_worker):
-        yield _Waiting(enqueue)
+        yield _QueueRunner(enqueue)
 
 
 # arq --------------------------------------------------------------------------
@@ -111,7 +111,7 @@ def arq_worker() -> None:
 
 
 @contextlib.contextmanager
-def serve_arq(url: str) -> Iterator[_Waiting]:
+def serve_arq(url: str) -> Iterator[_QueueRunner]:
     from arq import create_pool
     from arq.connections import RedisSettings
 
@@ -122,13 +122,13 @@ def serve_arq(url: str) -> Iterator[_Waiting]:
         await asyncio.gather(*(pool.enqueue_job("arq_job", number, d) for d in range(N_JOBS)))
 
     with _processes(arq_worker):
-        yield _Waiting(lambda number: loop.run_until_complete(enqueue_all(number)))
+        yield _QueueRunner(lambda number: loop.run_until_complete(enqueue_all(number)))
 
 
 # dramatiq ---------------------------------------------------------------------
 
 
-def _dramatiq() -> tuple[Any, Any, Any]:
+def _set_up_dramatiq() -> tuple[Any, Any, Any]:
     import dramatiq
     from dramatiq.brokers.redis import RedisBroker
     from dramatiq.middleware import GroupCallbacks
@@ -144,7 +144,7 @@ def _dramatiq() -> tuple[Any, Any, Any]:
 
     @dramatiq.actor(broker=broker)
     def dramatiq_gather() -> None:
-        _done()
+        _signal_gather_done()
 
     return broker, dramatiq_job, dramatiq_gather
 
@@ -154,16 +154,16 @@ def dramatiq_worker() -> None:
 
     import dramatiq
 
-    broker, _, _ = _dramatiq()
+    broker, _, _ = _set_up_dramatiq()
     dramatiq.Worker(broker, worker_threads=8).start()
     threading.Event().wait()
 
 
 @contextlib.contextmanager
-def serve_dramatiq(_url: str) -> Iterator[_Waiting]:
+def serve_dramatiq(_url: str) -> Iterator[_QueueRunner]:
     import dramatiq
 
-    broker, job, gather = _dramatiq()
+    broker, job, gather = _set_up_dramatiq()
 
     def enqueue(_number: int) -> None:
         group = dramatiq.group([job.message(d) for d in range(N_JOBS)], broker=broker)
@@ -171,13 +171,13 @@ def serve_dramatiq(_url: str) -> Iterator[_Waiting]:
         group.run()
 
     with _processes(dramatiq_worker):
-        yield _Waiting(enqueue)
+        yield _QueueRunner(enqueue)
 
 
 # celery -----------------------------------------------------------------------
 
 
-def _celery() -> tuple[Any, Any, Any]:
+def _set_up_celery() -> tuple[Any, Any, Any]:
     from celery import Celery
 
     app = Celery("bench", broker=URL, backend=URL)
@@ -191,32 +191,32 @@ def _celery() -> tuple[Any, Any, Any]:
 
     @app.task(name="celery_gather")
     def celery_gather(results: list[int]) -> int:
-        _done()
+        _signal_gather_done()
         return len(results)
 
     return app, celery_job, celery_gather
 
 
 def celery_worker() -> None:
-    app, _, _ = _celery()
+    app, _, _ = _set_up_celery()
     app.worker_main(
         ["worker", "-c", str(N_WORKERS), "--pool", "prefork", "--without-gossip", "--without-mingle", "-l", "ERROR"]
     )
 
 
 @contextlib.contextmanager
-def serve_celery(_url: str) -> Iterator[_Waiting]:
+def serve_celery(_url: str) -> Iterator[_QueueRunner]:
     from celery import chord
 
-    _, job, gather = _celery()
+    _, job, gather = _set_up_celery()
     with _processes(celery_worker, 1):
-        yield _Waiting(lambda _number: chord([job.s(d) for d in range(N_JOBS)])(gather.s()) and None)
+        yield _QueueRunner(lambda _number: chord([job.s(d) for d in range(N_JOBS)])(gather.s()) and None)
 
 
 # taskiq -----------------------------------------------------------------------
 
 
-def _taskiq() -> tuple[Any, Any]:
+def _set_up_taskiq() -> tuple[Any, Any]:
     import redis.asyncio
     from taskiq_redis import RedisStreamBroker
 
@@ -236,29 +236,29 @@ def taskiq_worker() -> None:
     from taskiq.api import run_receiver_task
 
     async def run() -> None:
-        broker, _ = _taskiq()
+        broker, _ = _set_up_taskiq()
         await run_receiver_task(broker, run_startup=True)
 
     asyncio.run(run())
 
 
 @contextlib.contextmanager
-def serve_taskiq(_url: str) -> Iterator[_Waiting]:
+def serve_taskiq(_url: str) -> Iterator[_QueueRunner]:
     loop = asyncio.new_event_loop()
-    broker, job = _taskiq()
+    broker, job = _set_up_taskiq()
     loop.run_until_complete(broker.startup())
 
     async def enqueue_all(number: int) -> None:
         await asyncio.gather(*(job.kiq(number, d) for d in range(N_JOBS)))
 
     with _processes(taskiq_worker):
-        yield _Waiting(lambda number: loop.run_until_complete(enqueue_all(number)))
+        yield _QueueRunner(lambda number: loop.run_until_complete(enqueue_all(number)))
 
 
 # dask.distributed ---------------------------------------------------------------
 
 
-class _Dask:
+class _DaskRunner:
     def __init__(self, client: Any) -> None:
         self.client = client
 
@@ -277,14 +277,14 @@ def _dask_job(job: tuple[int, int]) -> int:
 
 
 @contextlib.contextmanager
-def serve_dask(_url: str) -> Iterator[_Dask]:
+def serve_dask(_url: str) -> Iterator[_DaskRunner]:
     from distributed import Client, LocalCluster
 
     with (
         LocalCluster(n_workers=N_WORKERS, threads_per_worker=1, dashboard_address=None) as cluster,
         Client(cluster) as client,
     ):
-        yield _Dask(client)
+        yield _DaskRunner(client)
 
 
 @dataclass(frozen=True)

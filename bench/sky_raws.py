@@ -69,7 +69,7 @@ class SharedPixelRaws:
 
     Attributes
     ----------
-    sources
+    pixel_donors
         For each detector id, the detector whose pixels it gets.
     """
 
@@ -77,12 +77,12 @@ class SharedPixelRaws:
         self.camera = load_camera(CAMERA_NAME)
         self._renderer = Renderer(self.camera, 1)
         detectors = [self.camera.by_id[number] for number in detector_ids]
-        self.sources: dict[int, Detector] = {}
+        self.pixel_donors: dict[int, Detector] = {}
         for vendor in {detector.vendor for detector in detectors}:
             group = [detector for detector in detectors if detector.vendor == vendor]
             n = max(1, round(n_distinct * len(group) / len(detectors)))
             rendered = group[:: max(1, len(group) // n)][:n]
-            self.sources |= {detector.id: rendered[index % len(rendered)] for index, detector in enumerate(group)}
+            self.pixel_donors |= {detector.id: rendered[index % len(rendered)] for index, detector in enumerate(group)}
         self._exposure_id = 0
         self._extensions: dict[int, bytes] = {}
 
@@ -90,12 +90,12 @@ class SharedPixelRaws:
         """Return one CCD's raw. Rendered pixels are cached for the most recent exposure."""
         if exposure.exposure_id != self._exposure_id:
             self._exposure_id, self._extensions = exposure.exposure_id, {}
-        source = self.sources[detector_id]
-        if source.id not in self._extensions:
-            stack, _ = self._renderer.render(exposure, source)
-            self._extensions[source.id] = raw_bytes({}, stack, source)[len(_write_primary({})) :]
+        donor = self.pixel_donors[detector_id]
+        if donor.id not in self._extensions:
+            stack, _ = self._renderer.render(exposure, donor)
+            self._extensions[donor.id] = raw_bytes({}, stack, donor)[len(_write_primary({})) :]
         keys = primary_header(exposure, self.camera, self.camera.by_id[detector_id])
-        return _write_primary(keys) + self._extensions[source.id]
+        return _write_primary(keys) + self._extensions[donor.id]
 
 
 def _write_primary(keys) -> bytes:

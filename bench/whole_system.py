@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
-from threading import Event as Flag
+from threading import Event as ThreadEvent
 
 import psutil
 from sky_raws import CAMERA_NAME, SharedPixelRaws
@@ -104,7 +104,7 @@ def wait_until_idle(supervisor: Supervisor) -> float:
     """Wait until the roles are idle, as between two exposures; return their CPU time so far [s]."""
     previous_s, cpu_s = -math.inf, measure_cpu_s(supervisor).total()
     while cpu_s - previous_s > MAX_IDLE_CPU_S:
-        Flag().wait(2.0)
+        ThreadEvent().wait(2.0)
         previous_s, cpu_s = cpu_s, measure_cpu_s(supervisor).total()
     return cpu_s
 

@@ -71,8 +71,8 @@ def _list_members(module: ModuleType) -> Iterator[tuple[str, Any]]:
     for name, member in vars(module).items():
         is_imported = callable(member) and getattr(member, "__module__", None) != module.__name__
         is_alias = inspect.isclass(member) and member.__name__ != name
-        is_promised = is_imported and f"`{name}`" in list_public_modules()[module.__name__]
-        if is_promised or not (name.startswith("_") or is_imported or is_alias):
+        is_documented_import = is_imported and f"`{name}`" in list_public_modules()[module.__name__]
+        if is_documented_import or not (name.startswith("_") or is_imported or is_alias):
             yield name, member
 
 
@@ -135,21 +135,25 @@ def _format_type(annotation: Any) -> str:
 
 def _format_signature(function: Any) -> str:
     signature = inspect.signature(function)
-    words = []
+    parameter_texts = []
     for parameter in signature.parameters.values():
         if parameter.name == "self":
             continue
-        if parameter.kind is parameter.KEYWORD_ONLY and not any(word.startswith("*") for word in words):
-            words.append("*")
-        word = {parameter.VAR_POSITIONAL: "*", parameter.VAR_KEYWORD: "**"}.get(parameter.kind, "") + parameter.name
+        if parameter.kind is parameter.KEYWORD_ONLY and not any(
+            parameter_text.startswith("*") for parameter_text in parameter_texts
+        ):
+            parameter_texts.append("*")
+        parameter_text = {parameter.VAR_POSITIONAL: "*", parameter.VAR_KEYWORD: "**"}.get(
+            parameter.kind, ""
+        ) + parameter.name
         if parameter.annotation is not parameter.empty:
-            word += ": " + _format_type(parameter.annotation).replace("…", "...")
+            parameter_text += ": " + _format_type(parameter.annotation).replace("…", "...")
         if parameter.default is not parameter.empty:
             is_literal = type(parameter.default) in (bool, int, float, str, type(None)) or parameter.default == ()
-            word += f" = {parameter.default!r}" if is_literal else " = ..."
-        words.append(word)
+            parameter_text += f" = {parameter.default!r}" if is_literal else " = ..."
+        parameter_texts.append(parameter_text)
     returned = "" if signature.return_annotation is signature.empty else _format_type(signature.return_annotation)
-    return f"({', '.join(words)})" + (f" -> {returned}" if returned else "")
+    return f"({', '.join(parameter_texts)})" + (f" -> {returned}" if returned else "")
 
 
 def _format_docstring(docstring: str | None) -> Iterator[str]:

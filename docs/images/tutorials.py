@@ -26,7 +26,7 @@ SETTLE_MS = 2500
 TIMEOUT_MS = 120_000
 
 
-def take_picture(url: str, name: str) -> None:
+def take_screenshot(url: str, name: str) -> None:
     """Save a screenshot of a page, once it has loaded everything."""
     with open_browser() as browser:
         page = browser.new_page(viewport={"width": 1366, "height": 768})
@@ -58,7 +58,7 @@ def main() -> None:
         with tempfile.TemporaryDirectory() as folder:
             user = Newcomer(Path(folder))
             try:
-                TUTORIALS[name](user, take_picture)
+                TUTORIALS[name](user, take_screenshot)
             finally:
                 for commands, output in user.transcript.items():
                     print(f"$ {commands.strip()}\n{output}", flush=True)

@@ -1,1 +1,1 @@
-"""An all-sky camera in Rapid Analysis: one fish-eye JPEG an exposure, no CCD mosaic at all."""
+"""An all-sky camera in Rapid Analysis. Each exposure is one fish-eye JPEG instead of a mosaic of CCDs."""

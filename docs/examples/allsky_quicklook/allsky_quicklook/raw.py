@@ -1,4 +1,4 @@
-"""How the all-sky camera names and writes its files: ``allsky_20261120_000123.jpg``, the time in EXIF."""
+"""Read the files of the all-sky camera, such as ``allsky_20261120_000123.jpg``. The time is in the EXIF data."""
 
 import io
 import re
@@ -14,10 +14,10 @@ from rapid.definitions.exposure.models import ExposureInfo, ImageType, make_expo
 from rapid.definitions.exposure.naming import RawName
 from rapid.errors import CorruptRawError, EmptyRawError, HeaderError, TruncatedRawError
 
-_NAME = re.compile(r"(?:^|/)allsky_(\d{8})_(\d{6})\.jpe?g$", re.IGNORECASE)
-_EXIF, _TAKEN, _EXPOSURE_TIME = 0x8769, 0x9003, 0x829A
+_FILE_NAME_PATTERN = re.compile(r"(?:^|/)allsky_(\d{8})_(\d{6})\.jpe?g$", re.IGNORECASE)
+_EXIF_IFD_TAG, _DATE_TIME_TAG, _EXPOSURE_TIME_TAG = 0x8769, 0x9003, 0x829A
 _TAI_MINUS_UTC = timedelta(seconds=37)
-"""Since 2017; the camera's clock is UTC, and Rapid Analysis counts in TAI."""
+"""The offset since 2017. The camera's clock runs in UTC, and Rapid Analysis uses TAI."""
 
 
 class AllSkyJpeg:
@@ -26,15 +26,15 @@ class AllSkyJpeg:
     reads_whole: ClassVar[bool] = True
 
     def parse_name(self, path: str) -> RawName | None:
-        """Return day and number from a path; None for any other file, which is then left alone."""
-        match = _NAME.search(path)
+        """Return the observing day and sequence number in a path, or None for any other file, which is then ignored."""
+        match = _FILE_NAME_PATTERN.search(path)
         if match is None:
             return None
         day_obs, seq_num = int(match[1]), int(match[2])
         return RawName(day_obs=day_obs, seq_num=seq_num, exposure_id=make_exposure_id(day_obs, seq_num))
 
     def read(self, data: bytes, *, uri: str, camera: Camera | None) -> RawMetadata:
-        """Return who a raw is; raise what the arrival door understands: wait for the rest, or set it aside."""
+        """Return the metadata of a raw. The type of an error decides whether the head waits or quarantines the file."""
         name = self.parse_name(uri)
         if name is None or name.exposure_id is None or name.day_obs is None or name.seq_num is None:
             raise HeaderError("file name", "is not like allsky_20261120_000123.jpg")
@@ -45,8 +45,8 @@ class AllSkyJpeg:
         if b"\xff\xd9" not in data[-64:]:
             raise TruncatedRawError("the JPEG has no end", got_bytes=len(data))
         camera = camera or load_camera("AllSkyDemo")
-        header = _header(data)
-        begin = _time(header.get("DateTimeOriginal"))
+        header = _read_header(data)
+        begin = _parse_exif_time(header.get("DateTimeOriginal"))
         exposure_time_s = header.get("ExposureTime")
         info = ExposureInfo(
             camera=camera.name,
@@ -65,22 +65,22 @@ class AllSkyJpeg:
         return RawMetadata(info=info, data=data, header=header)
 
 
-def _header(data: bytes) -> dict[str, Any]:
-    """Return what the file tells besides its pixels, for rules and payloads."""
+def _read_header(data: bytes) -> dict[str, Any]:
+    """Return the size and the EXIF fields of a JPEG as a header, for use by rules and payloads."""
     try:
         with Image.open(io.BytesIO(data)) as image:
-            exif = image.getexif().get_ifd(_EXIF)
+            exif = image.getexif().get_ifd(_EXIF_IFD_TAG)
             header: dict[str, Any] = {"Width": image.width, "Height": image.height}
     except (UnidentifiedImageError, OSError, SyntaxError) as error:
         raise CorruptRawError(f"the JPEG cannot be read: {error}") from error
-    if _TAKEN in exif:
-        header["DateTimeOriginal"] = str(exif[_TAKEN])
-    if _EXPOSURE_TIME in exif:
-        header["ExposureTime"] = float(exif[_EXPOSURE_TIME])
+    if _DATE_TIME_TAG in exif:
+        header["DateTimeOriginal"] = str(exif[_DATE_TIME_TAG])
+    if _EXPOSURE_TIME_TAG in exif:
+        header["ExposureTime"] = float(exif[_EXPOSURE_TIME_TAG])
     return header
 
 
-def _time(text: str | None) -> datetime | None:
+def _parse_exif_time(text: str | None) -> datetime | None:
     try:
         return None if text is None else datetime.strptime(text, "%Y:%m:%d %H:%M:%S") + _TAI_MINUS_UTC  # noqa: DTZ007 - TAI
     except ValueError:
